@@ -13,7 +13,7 @@ import { printableJson } from '../store/support/escape.ts'
 import { exitCode, exitCodeOf, interruptedCode } from './shell/outcome/exit-code.ts'
 import { toStoreError } from '../platforms/nodejs/control/plain-error.ts'
 import { failureJson, failureText } from './shell/outcome/failure.ts'
-import { commandHelp, programHelp, type Floor } from './shell/invocation/help.ts'
+import { commandHelp, programHelp, type HelpSection } from './shell/invocation/help.ts'
 import { BrokenPipe, processTerminal, type Terminal } from './shell/terminal/terminal.ts'
 
 type Loaders = Readonly<Record<string, () => Promise<Command>>>
@@ -22,7 +22,7 @@ type Loaders = Readonly<Record<string, () => Promise<Command>>>
  * All commands, by the floors of the manual. Only the one that runs is loaded: that halves the time
  * until it begins.
  */
-const floors: Readonly<Record<string, Loaders>> = {
+const sections: Readonly<Record<string, Loaders>> = {
   'Building an app': {
     create: async () => (await import('./commands/create.ts')).createCommand,
     browse: async () => (await import('./commands/browse.ts')).browseCommand,
@@ -65,11 +65,11 @@ const floors: Readonly<Record<string, Loaders>> = {
     simulate: async () => (await import('./commands/simulate.ts')).simulateCommand
   }
 }
-const commands = new Map(Object.values(floors).flatMap(loaders => Object.entries(loaders)))
+const commands = new Map(Object.values(sections).flatMap(loaders => Object.entries(loaders)))
 
-const allFloors = (): Promise<readonly Floor[]> =>
+const allFloors = (): Promise<readonly HelpSection[]> =>
   Promise.all(
-    Object.entries(floors).map(async ([title, loaders]) => ({
+    Object.entries(sections).map(async ([title, loaders]) => ({
       title,
       commands: await Promise.all(Object.values(loaders).map(load => load()))
     }))

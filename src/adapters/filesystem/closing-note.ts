@@ -14,58 +14,63 @@ import { decodeRow } from '../rows/row-checksum.ts'
 import { encodeRow } from '../rows/row-writing.ts'
 import { unlessMissing } from './filesystem-error.ts'
 
-export const closingFile = 'CLOSED'
-const KEY = Buffer.from(closingFile)
+export const shutdownMarkerFile = 'CLOSED'
+const KEY = Buffer.from(shutdownMarkerFile)
 
 /** Acknowledged bytes by the name of the log. */
 export type LogLengths = ReadonlyMap<string, number>
 
 /** A marker is a list of these. Earlier releases write and read only the first two parts. */
-type Line = readonly [log: string, bytes: number, files?: string]
+type MarkerEntry = readonly [log: string, bytes: number, files?: string]
 
 /** Writes the marker into the database at `path`. */
-export async function writeClosingNote(path: string, lengths: LogLengths): Promise<void> {
+export async function writeShutdownMarker(path: string, lengths: LogLengths): Promise<void> {
   // A new file: a snapshot of hard links shares the old one.
-  await rm(join(path, closingFile), { force: true })
-  await writeFile(join(path, closingFile), encodeClosingNote(lengths, await nameOfFiles(path)))
+  await rm(join(path, shutdownMarkerFile), { force: true })
+  await writeFile(
+    join(path, shutdownMarkerFile),
+    encodeShutdownMarker(lengths, await identityOfFiles(path))
+  )
 }
 
-export async function readClosingNote(path: string): Promise<LogLengths> {
-  return decodeClosingNote(await bytesOfNote(path)) ?? new Map()
+export async function readShutdownMarker(path: string): Promise<LogLengths> {
+  return decodeShutdownMarker(await readMarkerBytes(path)) ?? new Map()
 }
 
 /** True if the database at `path` was closed in these very files, and has not been opened since. */
 export async function isAsClosed(path: string): Promise<boolean> {
-  const files = linesOf(await bytesOfNote(path))?.[0]?.[2]
-  return files !== undefined && files === (await nameOfFiles(path))
+  const files = entriesOf(await readMarkerBytes(path))?.[0]?.[2]
+  return files !== undefined && files === (await identityOfFiles(path))
 }
 
-export function encodeClosingNote(lengths: LogLengths, files = ''): Uint8Array {
+export function encodeShutdownMarker(lengths: LogLengths, files = ''): Uint8Array {
   return encodeRow(
     KEY,
-    Buffer.from(JSON.stringify([...lengths].map(([log, bytes]): Line => [log, bytes, files])))
+    Buffer.from(
+      JSON.stringify([...lengths].map(([log, bytes]): MarkerEntry => [log, bytes, files]))
+    )
   )
 }
 
-export function decodeClosingNote(note: Uint8Array): LogLengths | undefined {
-  const lines = linesOf(note)
-  return lines && new Map(lines.map(([log, bytes]) => [log, bytes]))
+export function decodeShutdownMarker(marker: Uint8Array): LogLengths | undefined {
+  const entries = entriesOf(marker)
+  return entries && new Map(entries.map(([log, bytes]) => [log, bytes]))
 }
 
-function linesOf(note: Uint8Array): readonly Line[] | undefined {
-  const text = decodeRow(KEY, note)
-  return text && (JSON.parse(Buffer.from(text).toString()) as Line[])
+function entriesOf(marker: Uint8Array): readonly MarkerEntry[] | undefined {
+  const text = decodeRow(KEY, marker)
+  return text && (JSON.parse(Buffer.from(text).toString()) as MarkerEntry[])
 }
 
-async function bytesOfNote(path: string): Promise<Uint8Array> {
-  return (await unlessMissing(readFile(join(path, closingFile)))) ?? Buffer.alloc(0)
+async function readMarkerBytes(path: string): Promise<Uint8Array> {
+  return (await unlessMissing(readFile(join(path, shutdownMarkerFile)))) ?? Buffer.alloc(0)
 }
 
 /**
  * LevelDB makes the file `CURRENT` anew when it opens, and no program can give a copy of a file the
  * same time of change.
  */
-async function nameOfFiles(path: string): Promise<string> {
+async function identityOfFiles(path: string): Promise<string> {
   const found = await unlessMissing(stat(join(path, 'CURRENT'), { bigint: true }))
   return `${found?.ino}:${found?.ctimeNs}`
 }

@@ -48,7 +48,7 @@ import { keyText, scanBounds } from '../rows/key-text.ts'
 import { diskOf, FolderWatch } from './folder-watch.ts'
 import { LevelEngine, rowsFolder, type StoredRow } from './level-engine.ts'
 import { findLevelFiles } from './salvage/level-files.ts'
-import { mendRows } from './salvage/level-repair.ts'
+import { repairRows } from './salvage/level-repair.ts'
 import { Lifecycle } from '../rows/lifecycle.ts'
 import { decodeRow, valueBytesOf } from '../rows/row-checksum.ts'
 import { RowSizes } from '../rows/row-sizes.ts'
@@ -356,7 +356,7 @@ class FilesystemStorage implements Storage {
     this.#absent.clear()
     const hasRows =
       this.#claim?.hasRows === true || (await findLevelFiles(join(this.#path, rowsFolder))).hasRows
-    const repaired = hasRows ? await mendRows(this.#path, this.#watch === undefined) : undefined
+    const repaired = hasRows ? await repairRows(this.#path, this.#watch === undefined) : undefined
     const engine = await LevelEngine.open(this.#path, !hasRows)
     try {
       this.#bytes = engine.total()

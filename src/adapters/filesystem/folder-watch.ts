@@ -10,7 +10,7 @@ import { closeSync, openSync, readdirSync, readFileSync, readSync, statSync } fr
 import { stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { StoreError } from '../../dynamo/core/errors.ts'
-import { writeClosingNote } from './closing-note.ts'
+import { writeShutdownMarker } from './closing-note.ts'
 import { unlessMissing } from './filesystem-error.ts'
 import { rowsFolder } from './level-engine.ts'
 import { currentFile, fileName, isLog, numberOf } from './salvage/level-files.ts'
@@ -92,7 +92,7 @@ export class FolderWatch {
         this.#look('.')?.identity !== this.#identity
       )
         return
-      await writeClosingNote(this.#rows, new Map(logs.map(([name, { bytes }]) => [name, bytes])))
+      await writeShutdownMarker(this.#rows, new Map(logs.map(([name, { bytes }]) => [name, bytes])))
     } catch {
       // A full disk must not keep a storage from closing. The next start is then like one after a
       // crash.

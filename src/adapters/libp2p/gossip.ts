@@ -17,7 +17,7 @@ import { requiredMemberParts } from './patches/member-parts.ts'
 type GossipFactory = ReturnType<typeof gossipsub>
 
 /** Validates a message that `from` forwarded. */
-export type GossipJudge = (from: PeerId, bytes: Uint8Array) => 'accept' | 'ignore' | 'reject'
+export type GossipValidator = (from: PeerId, bytes: Uint8Array) => 'accept' | 'ignore' | 'reject'
 
 const results = {
   accept: TopicValidatorResult.Accept,
@@ -99,7 +99,7 @@ function withMuteClients(service: GossipSub, isClient: (peer: PeerId) => boolean
 }
 
 /** Subscribes to the topic, with `judge` deciding what is passed on. */
-export function joinGossip(service: GossipSub, topic: string, judge: GossipJudge): void {
+export function joinGossip(service: GossipSub, topic: string, judge: GossipValidator): void {
   service.topicValidators.set(
     topic,
     (from, message) => results[judge(from.toString() as PeerId, message.data)]

@@ -24,7 +24,7 @@ export async function iceObstacle(
   signal: AbortSignal
 ): Promise<Obstacle> {
   try {
-    return judgeCandidates(servers, await candidateTypes(servers, signal))
+    return diagnoseCandidates(servers, await candidateTypes(servers, signal))
   } catch {
     return { reason: 'no-webrtc', message: 'WebRTC is missing or switched off here.' }
   }
@@ -34,7 +34,7 @@ export async function iceObstacle(
  * `types` are those of the gathered candidates: `srflx` needs an answer over UDP, `relay` an
  * allocation at a TURN server.
  */
-export function judgeCandidates(
+export function diagnoseCandidates(
   servers: readonly IceServer[],
   types: ReadonlySet<string>
 ): Obstacle {

@@ -14,7 +14,7 @@ import type { Logger } from '../../dynamo/ports/logger.ts'
 import type { Metrics } from '../../dynamo/ports/metrics.ts'
 import type { IceServer, LanCluster, Obstacle, RelayStatus } from '../../dynamo/ports/network.ts'
 import type { HttpRequest } from './admission/local-requests.ts'
-import type { Stranger, Strangers } from './admission/strangers.ts'
+import type { PendingConnection, PendingConnections } from './admission/strangers.ts'
 import type { NoiseSettings } from './patches/encrypter.ts'
 
 /** Makes a transport from the parts of a libp2p host. */
@@ -24,7 +24,7 @@ export type TransportFactory = NonNullable<Libp2pOptions['transports']>[number]
 export interface Entrance {
   /** How many connections are not admitted yet, and not silent. */
   readonly strangers?: number
-  came(host: string, port: number, end: () => void): Stranger
+  came(host: string, port: number, end: () => void): PendingConnection
   /** False for an HTTP request that may neither connect nor read the list of peers. */
   isWelcome(request: HttpRequest): boolean
   /** The contents of `dynamesh.json`. @default not served */
@@ -68,7 +68,7 @@ export interface TransportNeeds extends EntranceNeeds {
 export interface Transports {
   readonly factories: readonly TransportFactory[]
   /** Only where the platform listens on sockets. */
-  readonly strangers?: Pick<Strangers, 'secured' | 'admitted'>
+  readonly strangers?: Pick<PendingConnections, 'secured' | 'admitted'>
   /** What the host is made with on this platform only. */
   readonly settings?: Pick<Libp2pOptions, 'logger' | 'services'>
 }

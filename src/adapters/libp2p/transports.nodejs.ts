@@ -8,7 +8,7 @@ import { lessBookkeeping } from './patches/bookkeeping.nodejs.ts'
 import { allowUnrefOfChannels } from './patches/broadcast-channel.nodejs.ts'
 import { PeerEntrance } from './admission/entrance.ts'
 import type { HandedSockets } from './admission/handed-sockets.nodejs.ts'
-import { Strangers } from './admission/strangers.ts'
+import { PendingConnections } from './admission/strangers.ts'
 import { guardedTcp, guardedWebRtc, guardedWebSockets } from './admission/guards.nodejs.ts'
 import { rtcConfiguration, rtcOptions } from './ice.ts'
 import { avoidCopies, nodejsNoiseCrypto } from './patches/noise-crypto.nodejs.ts'
@@ -46,7 +46,7 @@ export async function loadTransports(
   needs: TransportNeeds,
   onListening?: (handed: HandedSockets) => void
 ): Promise<Transports> {
-  const strangers = new Strangers(needs.clock)
+  const strangers = new PendingConnections(needs.clock)
   const entrance = new PeerEntrance(needs, strangers)
   allowUnrefOfChannels()
   const factories = [

@@ -2,7 +2,7 @@
 import { webOrigin } from '../../adapters/system/web-origin.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { BrowserDatabase } from './browser-database.ts'
-import { partBytesMax, type Device, type News, type Upload } from './device.ts'
+import { partBytesMax, type Device, type TabMessage, type Upload } from './device.ts'
 import { inMemory } from './pieces.ts'
 import { SendingLock } from './sending-lock.ts'
 import { releaseStaleBlobs, releaseStaleBlobsSoon } from './stale-blobs.ts'
@@ -11,7 +11,7 @@ const copiedBytesMax = 64 * 2 ** 20
 
 export async function openBrowserDevice(
   storage: string,
-  onNews: (news: News) => void
+  onMessage: (message: TabMessage) => void
 ): Promise<Device> {
   if (globalThis.indexedDB === undefined || globalThis.navigator?.locks === undefined)
     throw new StoreError(
@@ -19,9 +19,9 @@ export async function openBrowserDevice(
       'Files need IndexedDB and Web Locks. Serve the page over https, and allow site data.'
     )
   const name = `dynamesh-files:${storage}`
-  const hear = (news: News): void => {
-    releaseAfter(news)
-    onNews(news)
+  const hear = (message: TabMessage): void => {
+    releaseAfter(message)
+    onMessage(message)
   }
   const database = new BrowserDatabase(name, () => hear({ kind: 'forgotten' }))
   await database.open().catch((error: unknown) => {
@@ -30,11 +30,11 @@ export async function openBrowserDevice(
   })
   const lock = new SendingLock(webOrigin, name)
   const channel = new BroadcastChannel(name)
-  channel.onmessage = ({ data }: MessageEvent<News>) => {
+  channel.onmessage = ({ data }: MessageEvent<TabMessage>) => {
     if (data.kind === 'progress') lock.heard()
     hear(data)
   }
-  const onOnline = (): void => onNews({ kind: 'changed' })
+  const onOnline = (): void => onMessage({ kind: 'changed' })
   addEventListener('online', onOnline)
   return {
     rows: () => database.rows(),
@@ -47,9 +47,9 @@ export async function openBrowserDevice(
       return database.clear(check)
     },
     alone: (send, signal) => lock.hold(send, signal),
-    tell: news => {
-      releaseAfter(news)
-      channel.postMessage(news)
+    tell: message => {
+      releaseAfter(message)
+      channel.postMessage(message)
     },
     put,
     close: () => {
@@ -62,7 +62,7 @@ export async function openBrowserDevice(
 }
 
 /** Each tab may have read the files that its user may no longer have. */
-function releaseAfter({ kind }: News): void {
+function releaseAfter({ kind }: TabMessage): void {
   if (kind === 'forgotten' || kind === 'forbidden') releaseStaleBlobsSoon()
 }
 

@@ -4,7 +4,7 @@
  * lost grant.
  */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
-import { isDelete, isDeleting, type News } from './device.ts'
+import { isDelete, isDeleting, type TabMessage } from './device.ts'
 import { DownloadQueue } from './download-queue.ts'
 import type { KnownRows } from './known-rows.ts'
 import type { LostGrants } from './lost-grants.ts'
@@ -14,22 +14,22 @@ const pathsMax = 4096
 /** A list that is drawn again and again asks for each file only this often. */
 const checkEveryMs = 5000
 
-export interface Learning {
+export interface DeletionsParts {
   readonly rows: KnownRows
   readonly lostGrants: LostGrants
   readonly closed: AbortSignal
-  readonly announce: (news: News) => void
+  readonly announce: (message: TabMessage) => void
 }
 
 export class Deletions {
-  readonly #parts: Learning
+  readonly #parts: DeletionsParts
   readonly #deleted = new RecentMap<string, true>(pathsMax)
   readonly #checkedAt = new RecentMap<string, number>(pathsMax)
   readonly #waiting = new Set<string>()
   readonly #checks = new DownloadQueue(1)
   readonly #watchers = new Map<string, Set<() => void>>()
 
-  constructor(parts: Learning) {
+  constructor(parts: DeletionsParts) {
     this.#parts = parts
   }
 

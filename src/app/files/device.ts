@@ -61,7 +61,7 @@ export interface Reason {
 }
 
 /** What the tabs broadcast to each other. After `'changed'`, a tab reads all rows again. */
-export type News =
+export type TabMessage =
   | { readonly kind: 'changed' | 'forgotten' }
   | { readonly kind: 'row' | 'deleted' | 'forbidden'; readonly path: string }
   | { readonly kind: 'progress'; readonly path: string; readonly sentBytes: number }
@@ -88,12 +88,15 @@ export interface Device {
   clear(check: (rows: readonly Row[]) => void): Promise<void>
   /** Runs `send` while no other tab does. Its signal aborts if another tab takes over. */
   alone(send: (stolen: AbortSignal) => Promise<void>, signal: AbortSignal): Promise<void>
-  tell(news: News): void
+  tell(message: TabMessage): void
   put(upload: Upload): Promise<{ readonly status: number; readonly text: string }>
   close(): void
 }
 
-export type OpenDevice = (storage: string, onNews: (news: News) => void) => Promise<Device>
+export type OpenDevice = (
+  storage: string,
+  onMessage: (message: TabMessage) => void
+) => Promise<Device>
 
 export function closedError(): StoreError {
   return new StoreError('ERR_CLOSED', 'These files were closed or forgotten. Open them again.')

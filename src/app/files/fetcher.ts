@@ -13,7 +13,7 @@ import { Spool } from './spool.ts'
 const memoryBytesMax = 64 * 2 ** 20
 const downloadsMax = 4
 
-export interface Fetching {
+export interface FetcherParts {
   readonly rows: KnownRows
   readonly cache: Cache
   readonly remote: Remote
@@ -22,12 +22,12 @@ export interface Fetching {
 }
 
 export class Fetcher {
-  readonly #parts: Fetching
+  readonly #parts: FetcherParts
   readonly #queue = new DownloadQueue(downloadsMax)
   /** The last large downloads, whose blobs would be unreadable if the cache dropped them. */
   readonly #lent: string[] = []
 
-  constructor(parts: Fetching) {
+  constructor(parts: FetcherParts) {
     this.#parts = parts
   }
 

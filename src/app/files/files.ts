@@ -18,7 +18,7 @@ import {
   isDeleting,
   sourcesOf,
   type Device,
-  type News,
+  type TabMessage,
   type OpenDevice,
   type Reason,
   type Row
@@ -31,7 +31,7 @@ import { LostGrants } from './lost-grants.ts'
 import { decrypt } from './pieces.ts'
 import { checkedReference, fileUrl, type FileReference } from './reference.ts'
 import { Remote } from './remote.ts'
-import { Review } from './review.ts'
+import { Reconciler } from './review.ts'
 import { pauseAfter, Sender, unsentOf } from './sender.ts'
 import type { Files, FilesOptions, FileView, UnsentFile, Uploads } from './types.ts'
 import { problemOf, waitsForOthers, Work } from './work.ts'
@@ -43,13 +43,14 @@ const verifyMsMax = 2500
 export async function openFilesOn(openDevice: OpenDevice, options: FilesOptions): Promise<Files> {
   const settings = settingsOf(options)
   let files: DeviceFiles | undefined
-  const early: News[] = []
+  const early: TabMessage[] = []
   try {
-    const hear = (news: News): unknown => (files ? files.hear(news) : early.push(news))
+    const hear = (message: TabMessage): unknown =>
+      files ? files.hear(message) : early.push(message)
     const device = await openDevice(settings.storage, hear)
     files = new DeviceFiles(device, settings, await device.rows())
     // Another tab may have changed a row while this one read them.
-    for (const news of early) files.hear(news)
+    for (const message of early) files.hear(message)
     return files
   } catch (error) {
     throw diskError(error)
@@ -84,7 +85,7 @@ class DeviceFiles implements Files {
   readonly #closed = new AbortController()
   /** Aborts at a sign-out, and takes the files off the screen. */
   readonly #forgotten = new AbortController()
-  readonly #review: Review
+  readonly #reconciler: Reconciler
   readonly #uploads = cell<Uploads>({ unsent: [], error: undefined })
   readonly #work = cell(noWork)
   /** The peer of which these files are a part. */
@@ -93,7 +94,7 @@ class DeviceFiles implements Files {
   #unsent: readonly Row[]
   #isRefreshDue = false
   /** What the sending tab has told last. */
-  #attempt: News | undefined
+  #attempt: TabMessage | undefined
   #adding = 0
   #isForgotten = false
 
@@ -105,18 +106,18 @@ class DeviceFiles implements Files {
     const rows = (this.#rows = new KnownRows(device, stored, (a, b) => this.#rowChanged(a, b)))
     const cache = (this.#cache = new Cache(rows, settings))
     const [remote, closed] = [new Remote(settings, device.put), this.#closed.signal]
-    const announce = (news: News): void => this.#announce(news)
+    const announce = (message: TabMessage): void => this.#announce(message)
     const lostGrants = (this.#lostGrants = new LostGrants({ rows, remote, closed, announce }))
     const deletions = (this.#deletions = new Deletions({ rows, lostGrants, closed, announce }))
     const shared = { ...settings, rows, cache, remote, deletions, closed, announce }
     const fetcher = (this.#fetcher = new Fetcher(shared))
-    const review = (this.#review = new Review(shared))
+    const reconciler = (this.#reconciler = new Reconciler(shared))
     this.#taken = new Work({ ...shared, fetcher })
-    this.#sender = new Sender({ ...shared, device, review, peer: settings.peer })
+    this.#sender = new Sender({ ...shared, device, reconciler, peer: settings.peer })
     const { peer } = settings
     this.#peer = peer !== undefined && 'addPart' in peer ? peer : undefined
     if (this.#peer !== undefined) this.#becomePartOf(this.#peer)
-    this.#review.soon()
+    this.#reconciler.soon()
     void lostGrants.checkIfDue()
   }
 
@@ -138,7 +139,7 @@ class DeviceFiles implements Files {
 
   /** The network or the login may be back, so nothing waits for the end of its pause. */
   readonly #mayBeBack = (): void => {
-    this.#review.soon()
+    this.#reconciler.soon()
     void this.#lostGrants.checkIfDue()
     this.#deletions.checkWatched()
     this.#sender.wake()
@@ -231,14 +232,14 @@ class DeviceFiles implements Files {
   async #verify(): Promise<void> {
     await this.#rows.reread().catch(() => {})
     this.#announce({ kind: 'changed' })
-    await this.#review.findAllLost()
+    await this.#reconciler.findAllLost()
   }
 
   /** Without a peer, nobody else bounds the wait for a handler that is silent. */
   async #verifyBriefly(): Promise<void> {
     const over = new AbortController()
     await Promise.race([
-      this.#review.findAllLost().catch(() => {}),
+      this.#reconciler.findAllLost().catch(() => {}),
       pause(realSurroundings, verifyMsMax, over.signal)
     ])
     over.abort()
@@ -263,7 +264,7 @@ class DeviceFiles implements Files {
 
   /** Resolves when the files that are unsent now have been sent, refused or discarded. */
   async #sent(signal: AbortSignal): Promise<void> {
-    await this.#review.once()
+    await this.#reconciler.once()
     await this.#rows.reread()
     // A copy may have become a problem with time, and is listed before anything passes it.
     this.#show()
@@ -283,18 +284,18 @@ class DeviceFiles implements Files {
     this.#device.close()
   }
 
-  hear(news: News): void {
-    if (news.kind === 'deleted') return this.#deletions.heard(news.path)
-    if (news.kind === 'forbidden') return this.#deletions.changed(news.path)
+  hear(message: TabMessage): void {
+    if (message.kind === 'deleted') return this.#deletions.heard(message.path)
+    if (message.kind === 'forbidden') return this.#deletions.changed(message.path)
     // The sender reads the same rows, and tells of a failure.
-    if (news.kind === 'row') return void this.#rows.reread(news.path).catch(() => {})
-    this.#attempt = news
-    if (news.kind === 'forgotten') {
+    if (message.kind === 'row') return void this.#rows.reread(message.path).catch(() => {})
+    this.#attempt = message
+    if (message.kind === 'forgotten') {
       this.#unsent = []
       this.#isForgotten = true
       void this.close()
     }
-    if (news.kind === 'changed') {
+    if (message.kind === 'changed') {
       this.#rows.reread().catch(() => {})
       void this.#lostGrants.checkIfDue()
       this.#sender.wake()
@@ -302,10 +303,10 @@ class DeviceFiles implements Files {
     this.#show()
   }
 
-  #announce(news: News): void {
+  #announce(message: TabMessage): void {
     if (this.#closed.signal.aborted) return
-    this.#device.tell(news)
-    this.hear(news)
+    this.#device.tell(message)
+    this.hear(message)
   }
 
   #rowChanged(before: Row | undefined, after: Row | undefined): void {

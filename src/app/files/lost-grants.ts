@@ -2,16 +2,16 @@
  * A device drops the files of a group when the handler says that its user may no longer read them.
  * A 403 does not say that: it may be a proxy's, or be meant for whoever has logged in since.
  */
-import { diskError, isDelete, type News, type Row } from './device.ts'
+import { diskError, isDelete, type TabMessage, type Row } from './device.ts'
 import type { KnownRows } from './known-rows.ts'
 import { groupOf, userOf } from './reference.ts'
 import type { FileState, Remote } from './remote.ts'
 
-export interface Losing {
+export interface LostGrantsParts {
   readonly rows: KnownRows
   readonly remote: Remote
   readonly closed: AbortSignal
-  readonly announce: (news: News) => void
+  readonly announce: (message: TabMessage) => void
 }
 
 /** Unsent work stays, and so do the rows without bytes that are repeated after a restore. */
@@ -19,11 +19,11 @@ const isDroppable = (row: Row): boolean => row.isSent && row.kind !== 'copy' && 
 const fileOf = ({ path }: Row): string => path.split('@')[0] ?? path
 
 export class LostGrants {
-  readonly #parts: Losing
+  readonly #parts: LostGrantsParts
   #isDue = true
   #isChecking = false
 
-  constructor(parts: Losing) {
+  constructor(parts: LostGrantsParts) {
     this.#parts = parts
   }
 

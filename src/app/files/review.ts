@@ -17,11 +17,11 @@ import type { FileState, Remote } from './remote.ts'
 
 /** After so many failures, the reconciler waits for its next trigger. */
 const attemptsMax = 8
-const askedAtOnce = 6
+const concurrentChecksMax = 6
 
 export const backoff = { firstMs: 400, longestMs: 15_000 } as const
 
-export interface Reviewing {
+export interface ReconcilerParts {
   readonly rows: KnownRows
   readonly remote: Remote
   readonly deletions: Deletions
@@ -30,14 +30,14 @@ export interface Reviewing {
 
 type Finding = 'stored' | 'missing' | 'deleted' | 'no grant' | 'unknown'
 
-export class Review {
-  readonly #parts: Reviewing
+export class Reconciler {
+  readonly #parts: ReconcilerParts
   /** Sent files that the handler would not answer for. Later uploads hide them from the search. */
   readonly #unanswered = new Set<string>()
   #attemptsLeft = 0
   #woken: AbortController | undefined
 
-  constructor(parts: Reviewing) {
+  constructor(parts: ReconcilerParts) {
     this.#parts = parts
     parts.closed.addEventListener('abort', () => this.#woken?.abort())
   }
@@ -66,7 +66,7 @@ export class Review {
 
   /** For a sign-out, which must not rely on the order in which a backup has copied the files. */
   async findAllLost(): Promise<void> {
-    await this.#checkAll(await this.#recent(), askedAtOnce)
+    await this.#checkAll(await this.#recent(), concurrentChecksMax)
   }
 
   /** After a restore, a team's grant may come back only when its founding has run again. */
@@ -94,7 +94,7 @@ export class Review {
       .sort((a, b) => (b.sentAt ?? 0) - (a.sentAt ?? 0))
   }
 
-  async #checkAll(recent: readonly Row[], askers: number, last?: Finding): Promise<void> {
+  async #checkAll(recent: readonly Row[], concurrency: number, last?: Finding): Promise<void> {
     // The concurrent workers share one iterator.
     const [rows, withoutGrant, lostDeletes] = [recent.values(), new Set<string>(), [] as Row[]]
     const ask = async (): Promise<void> => {
@@ -107,7 +107,7 @@ export class Review {
         else if (finding === 'missing') await this.#sendAgain(row)
       }
     }
-    await Promise.all(Array.from({ length: askers }, ask))
+    await Promise.all(Array.from({ length: concurrency }, ask))
     // A delete must find the lost copies of its file unsent, to wait for them.
     for (const row of lostDeletes) await this.#sendAgain(row)
   }

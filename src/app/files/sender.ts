@@ -6,12 +6,19 @@ import { realSurroundings } from '../../store/support/surroundings.ts'
 import { until } from '../../store/support/live.ts'
 import type { Cache } from './cache.ts'
 import type { Deletions } from './deletions.ts'
-import { diskError, isDelete, isUnsentCopyOf, type Device, type News, type Row } from './device.ts'
+import {
+  diskError,
+  isDelete,
+  isUnsentCopyOf,
+  type Device,
+  type TabMessage,
+  type Row
+} from './device.ts'
 import type { KnownRows } from './known-rows.ts'
 import { hashOf } from './pieces.ts'
 import { isDeletedError } from './reference.ts'
 import type { FileState, Remote } from './remote.ts'
-import { backoff, type Review } from './review.ts'
+import { backoff, type Reconciler } from './review.ts'
 import type { FilesOptions } from './types.ts'
 
 /** Trying again does not fix these. A login that has expired is not among them. */
@@ -26,16 +33,16 @@ const REFUSALS: readonly ErrorCode[] = [
 const writesWaitMs = 30_000
 const attemptsInARow = 3
 
-export interface Sending {
+export interface SenderParts {
   readonly device: Pick<Device, 'alone'>
   readonly rows: KnownRows
   readonly cache: Cache
   readonly remote: Remote
-  readonly review: Review
+  readonly reconciler: Reconciler
   readonly deletions: Deletions
   readonly peer: FilesOptions['peer']
   readonly closed: AbortSignal
-  readonly announce: (news: News) => void
+  readonly announce: (message: TabMessage) => void
 }
 
 /** `wasStored` is set if the storage had the file before this attempt. */
@@ -43,14 +50,14 @@ type Sent = FileState & { readonly wasStored?: true }
 
 export class Sender {
   readonly ended: Promise<void>
-  readonly #parts: Sending
+  readonly #parts: SenderParts
   #woken = new AbortController()
   #failures = 0
   #sending: { readonly row: Row; readonly discarded: AbortController } | undefined
   /** How far the last upload had come. */
   #reached = { path: '', offset: 0 }
 
-  constructor(parts: Sending) {
+  constructor(parts: SenderParts) {
     this.#parts = parts
     parts.closed.addEventListener('abort', () => this.wake())
     this.ended = this.#run()
@@ -133,7 +140,7 @@ export class Sender {
 
   /** Without a state, the work was discarded, or another tab has sent it. */
   async #sent(row: Row, state: Sent | undefined): Promise<void> {
-    const { rows, cache, review, deletions } = this.#parts
+    const { rows, cache, reconciler, deletions } = this.#parts
     if (state === undefined) return rows.reread(row.path)
     if (state.isDeleted && !isDelete(row)) return deletions.learned(row.path)
     // A restore has taken the file and its mark, and another device may send the file again. Only a
@@ -150,7 +157,7 @@ export class Sender {
         if (refusal?.code === 'ERR_QUOTA')
           await rows.change(path, now => ({ ...now, refusal: undefined }))
     const isUndated = state.wasStored === true || this.#failures > 0 || undefined
-    const sentAt = await review.findLost()
+    const sentAt = await reconciler.findLost()
     await this.#change(row, { isSent: true, sentAt, isUndated, isWaiting: undefined })
     await cache.trim()
   }

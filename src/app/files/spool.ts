@@ -14,7 +14,7 @@ const saveAfterMs = 1000
 /** Less is not worth a row. A large file has at most about 512 parts. */
 const partBytesMin = (fileBytes: number): number => Math.max(64 * 1024, fileBytes / 512)
 
-export interface Spooling {
+export interface SpoolParts {
   readonly rows: KnownRows
   readonly cache: Cache
   /** True if each part is stored and then leaves the memory. */
@@ -23,7 +23,7 @@ export interface Spooling {
 
 export class Spool {
   offset = 0
-  readonly #parts: Spooling
+  readonly #parts: SpoolParts
   readonly #path: string
   readonly #bytes: number
   readonly #blobs: Blob[] = []
@@ -35,7 +35,7 @@ export class Spool {
   readonly #saving = new Mutex()
   #timer: ReturnType<typeof setTimeout> | undefined
 
-  constructor(parts: Spooling, path: string, bytes: number) {
+  constructor(parts: SpoolParts, path: string, bytes: number) {
     this.#parts = parts
     this.#path = path
     this.#bytes = bytes

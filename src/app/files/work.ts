@@ -30,7 +30,7 @@ import {
 import type { Remote } from './remote.ts'
 import { dropParts } from './spool.ts'
 
-export interface Working {
+export interface WorkParts {
   readonly user: string
   readonly fileBytesMax: number
   readonly rows: KnownRows
@@ -48,12 +48,12 @@ type NewRow = Pick<
 const earlierSourcesMax = 8
 
 export class Work {
-  readonly #parts: Working
+  readonly #parts: WorkParts
   /** A copy and the delete of its source are taken in the order of their calls, awaited or not. */
   readonly #mutex = new Mutex()
   #lastMs: number
 
-  constructor(parts: Working) {
+  constructor(parts: WorkParts) {
     this.#parts = parts
     const unsent = parts.rows.all().filter(({ isSent }) => !isSent)
     this.#lastMs = unsent.reduce((latest, { usedAt }) => Math.max(latest, usedAt), 0)

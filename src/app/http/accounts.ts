@@ -2,7 +2,7 @@
  * Rate limits and concurrency limits of the HTTP handler. It enforces the rates of each login, and
  * limits open requests and buffered bytes, for each user and for all together.
  */
-import { Allowance } from '../../dynamo/core/allowance.ts'
+import { LeakyBucket } from '../../dynamo/core/allowance.ts'
 import { Counts } from '../../dynamo/core/containers/counts.ts'
 import { requestsPerSecondDefault, writtenBytesPerSecondDefault } from '../../dynamo/core/limits.ts'
 import type { Limits } from '../../dynamo/core/members/ticket.ts'
@@ -44,14 +44,14 @@ export interface Admission {
   end(): void
 }
 
-export class Accounts {
+export class RequestLimiter {
   readonly #streamsMax: number
   readonly #rates = new RecentMap<
     string,
-    { readonly requests: Allowance; readonly bytes: Allowance }
+    { readonly requests: LeakyBucket; readonly bytes: LeakyBucket }
   >(usersMax)
-  readonly #requests = new Places('requests under way')
-  readonly #streams = new Places('open streams')
+  readonly #requests = new ConcurrencyLimit('requests under way')
+  readonly #streams = new ConcurrencyLimit('open streams')
   readonly #bytesOfUsers = new Counts<string>()
   #bytesOfAll = 0
 
@@ -67,7 +67,7 @@ export class Accounts {
       requestsPerSecond = requestsPerSecondDefault,
       writtenBytesPerSecond = writtenBytesPerSecondDefault
     } = limits
-    const rates = this.#rates.get(user) ?? { requests: new Allowance(), bytes: new Allowance() }
+    const rates = this.#rates.get(user) ?? { requests: new LeakyBucket(), bytes: new LeakyBucket() }
     this.#rates.set(user, rates)
     const nowMs = performance.now()
     const waitMs = Math.max(
@@ -79,8 +79,8 @@ export class Accounts {
     rates.requests.use(1)
     const free =
       kind === 'stream'
-        ? this.#streams.take(user, limits.watches ?? streamsOfUserDefault, this.#streamsMax)
-        : this.#requests.take(user, requestsAtOnceMax.ofUser, requestsAtOnceMax.ofAll)
+        ? this.#streams.acquire(user, limits.watches ?? streamsOfUserDefault, this.#streamsMax)
+        : this.#requests.acquire(user, requestsAtOnceMax.ofUser, requestsAtOnceMax.ofAll)
     const charge = (requests: number, writtenBytes: number): void => {
       rates.requests.use(requests)
       rates.bytes.use(writtenBytes)
@@ -90,7 +90,7 @@ export class Accounts {
     const isSmall = (): boolean => heldBytes <= smallBytesMax
     const hold = (bytes: number): void => {
       if (hasEnded) return
-      if (isSmall() && bytes > smallBytesMax && !hasRoom()) throw this.#noRoom(user)
+      if (isSmall() && bytes > smallBytesMax && !hasRoom()) throw this.#memoryLimitError(user)
       this.#bytesOfUsers.add(user, bytes - heldBytes)
       this.#bytesOfAll += bytes - heldBytes
       heldBytes = bytes
@@ -107,7 +107,7 @@ export class Accounts {
     return (this.#bytesOfUsers.get(user) ?? 0) >= heldBytesMax.ofUser
   }
 
-  #noRoom(user: string): Refusal {
+  #memoryLimitError(user: string): Refusal {
     return this.#isFull(user)
       ? overloaded(
           429,
@@ -121,7 +121,7 @@ export class Accounts {
   }
 }
 
-class Places {
+class ConcurrencyLimit {
   readonly #what: string
   readonly #ofUsers = new Counts<string>()
   #taken = 0
@@ -131,7 +131,7 @@ class Places {
   }
 
   /** Returns the function that releases the permit. */
-  take(user: string, ofUserMax: number, ofAllMax: number): () => void {
+  acquire(user: string, ofUserMax: number, ofAllMax: number): () => void {
     if ((this.#ofUsers.get(user) ?? 0) >= ofUserMax)
       throw overloaded(429, `This login has ${ofUserMax} ${this.#what}, and may have no more.`)
     if (this.#taken >= ofAllMax)

@@ -6,7 +6,7 @@
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { hasLabels } from '../../dynamo/core/members/grants.ts'
 import type { EntryWrite } from '../../store/api/collections.ts'
-import { judgeOn } from '../runtime/write-check.ts'
+import { validatorOf } from '../runtime/write-check.ts'
 import type { Call } from './call.ts'
 
 /** Throws `ERR_REJECTED` or `ERR_DEFERRED`. Without `siblings`, the write replaces what was read. */
@@ -15,7 +15,7 @@ export type Check = (write: Partial<EntryWrite>) => void
 /** An app without a model has no check, and its writes need no further read. */
 export async function checkOf(call: Call, key: Uint8Array): Promise<Check | undefined> {
   const { peer, login, target } = call
-  const judge = judgeOn(peer)
+  const judge = validatorOf(peer)
   if (judge === undefined && !hasLabels(login.grants)) return undefined
   if (judge === undefined)
     throw new StoreError(

@@ -4,13 +4,13 @@
  */
 import type { Peer } from '../../store/api/peer.ts'
 import { writingAs } from '../../store/extension/write-author.ts'
-import { Accounts, type Admission } from './accounts.ts'
+import { RequestLimiter, type Admission } from './accounts.ts'
 import { readBody } from './body.ts'
 import type { Call } from './call.ts'
 import { failureOf, Refusal, type Failure } from './failures.ts'
 import { Gate } from './gate.ts'
 import { HiddenValues } from './hidden-values.ts'
-import { ListRoom } from './list-room.ts'
+import { ListQuota } from './list-room.ts'
 import { loggedIn } from './login.ts'
 import { settingsOf, type HttpHandler, type HttpOptions, type Settings } from './options.ts'
 import { mustBeOwnSite, sharingHeaders } from './origins.ts'
@@ -28,7 +28,7 @@ const urlLengthMax = 16 * 1024
  * `turnMs`, so that a read which waits for a silent owner holds up no other.
  */
 const turnsMax = 8
-const turnMs = 5
+const permitMs = 5
 /** The longest wait for a permit, or for space on the heap. */
 const gateWaitMs = 120_000
 
@@ -49,8 +49,8 @@ export function httpHandler<Extra = void, Values = Readonly<Record<string, unkno
   const server: Server = {
     peer,
     settings,
-    accounts: new Accounts(settings.streamsMax),
-    room: new ListRoom(peer),
+    limiter: new RequestLimiter(settings.streamsMax),
+    listQuota: new ListQuota(peer),
     turns: new Gate(turnsMax, gateWaitMs),
     heap: new Gate(weightAtOnceMax, gateWaitMs),
     hidden: new HiddenValues(error => tell(settings, error))
@@ -61,8 +61,8 @@ export function httpHandler<Extra = void, Values = Readonly<Record<string, unkno
 interface Server {
   readonly peer: Peer
   readonly settings: Settings
-  readonly accounts: Accounts
-  readonly room: ListRoom
+  readonly limiter: RequestLimiter
+  readonly listQuota: ListQuota
   readonly turns: Gate
   readonly heap: Gate
   readonly hidden: HiddenValues
@@ -92,7 +92,7 @@ class Exchange {
   }
 
   async #reply(): Promise<Reply> {
-    const [{ peer, settings, accounts, room, heap, hidden }, request] = [
+    const [{ peer, settings, limiter, listQuota, heap, hidden }, request] = [
       this.#server,
       this.#request
     ]
@@ -113,7 +113,7 @@ class Exchange {
         allow: methodsOf(operations)
       })
     const login = await loggedIn(this.#askLogin)
-    const { charge, hold, isSmall, hasRoom } = (this.#admission = accounts.admit(
+    const { charge, hold, isSmall, hasRoom } = (this.#admission = limiter.admit(
       login,
       operation.kind
     ))
@@ -139,7 +139,7 @@ class Exchange {
         )
         return body
       },
-      adding: (key, write) => room.adding(login.grants, key, () => charge(1, 0), write),
+      adding: (key, write) => listQuota.adding(login.grants, key, () => charge(1, 0), write),
       inTurn: read => this.#inTurn(read),
       decoding: async (weight, write) => {
         const leave = await heap.enter(weight)
@@ -160,7 +160,7 @@ class Exchange {
 
   async #inTurn<Result>(read: () => Promise<Result>): Promise<Result> {
     const leave = await this.#server.turns.enter(1)
-    const timer = setTimeout(leave, turnMs)
+    const timer = setTimeout(leave, permitMs)
     try {
       return await read()
     } finally {

@@ -13,7 +13,7 @@ import type { Peer } from '../../store/api/peer.ts'
 import { KeyedMutex } from '../../store/support/mutex.ts'
 import { stepBytes, stepItems } from './pages.ts'
 
-export class ListRoom {
+export class ListQuota {
   readonly #peer: Peer
   readonly #mutex = new KeyedMutex<string>()
 

@@ -27,15 +27,15 @@ export async function changeByBackEnd(
   const isGrowth = await addsMembers(memberships, team, change)
   const isRemoval = !isGrowth && change.type !== 'invite' && change.type !== 'rename'
   const id = randomDigits() + (isRemoval ? removalMark : '')
-  const notes = unsettledOf(peer)
-  await notes.put(id, null, team, majorityOf(peer).write).catch((error: unknown) => {
+  const intents = unsettledOf(peer)
+  await intents.put(id, null, team, majorityOf(peer).write).catch((error: unknown) => {
     // Servers that take no new key may still take a change that needs none.
     if (isGrowth || !isStoreError(error) || error.code !== 'ERR_MAX_KEYS') throw error
   })
   const outcome = await memberships.agree(team, change, undefined, id)
   if (outcome.refusal === undefined) await memberships.settle(team, outcome.users)
   // The change is made. An intent record that stays only has the team settled once more.
-  await notes.delete(id, null, { force: true }).catch(() => undefined)
+  await intents.delete(id, null, { force: true }).catch(() => undefined)
   return outcome
 }
 
@@ -51,7 +51,9 @@ async function addsMembers(
 }
 
 /** Runs until the signal aborts. */
-export function settleLeftChanges(parts: Worker & { readonly memberships: Memberships }): void {
+export function recoverInterruptedChanges(
+  parts: Worker & { readonly memberships: Memberships }
+): void {
   const { memberships } = parts
   finishLeftWork(
     {

@@ -85,13 +85,13 @@ function issueOf(
 }
 
 /** Ben edits a job offline, and meanwhile Ada deletes it. To him, his write is no add. */
-const againstAnyAdd = ({ before }: JudgedWrite): string =>
+const addForbiddenError = ({ before }: JudgedWrite): string =>
   before.length === 0
     ? 'You may not add an entry here.'
     : 'This entry has been deleted, and you may not add it again.'
 
 /** The first field beyond `fields` in which `after` differs from the entry, or from `defaults`. */
-function closedChangeOf(
+function forbiddenFieldOf(
   effect: WriteEffect | undefined,
   fields: FieldSet,
   defaults?: unknown
@@ -100,15 +100,22 @@ function closedChangeOf(
   const [before, after] = [defaults ?? effect.before(), effect.after()]
   const closed = Object.keys(after as object).filter(name => !fields.has(name))
   const changed = closed.filter(name => differsIn(name, before, after))
-  const is = changed.length === 0 ? undefined : effect.original('after')
+  const originalAfter = changed.length === 0 ? undefined : effect.original('after')
   // Ben's old tab sets the status, and `upgrade` fills a closed field from it. That is the app's
   // change, if he has left the closed fields of the original alone.
-  const was =
-    is && (defaults ? { ...is, value: defaults, upgraded: defaults } : effect.original('before'))
-  if (is === undefined || was?.version !== is.version) return changed[0]
-  if (closed.some(name => differsIn(name, was.value, is.value))) return changed[0]
+  const originalBefore =
+    originalAfter &&
+    (defaults
+      ? { ...originalAfter, value: defaults, upgraded: defaults }
+      : effect.original('before'))
+  if (originalAfter === undefined || originalBefore?.version !== originalAfter.version)
+    return changed[0]
+  if (closed.some(name => differsIn(name, originalBefore.value, originalAfter.value)))
+    return changed[0]
   return changed.find(
-    name => differsIn(name, was.upgraded, before) || differsIn(name, is.upgraded, after)
+    name =>
+      differsIn(name, originalBefore.upgraded, before) ||
+      differsIn(name, originalAfter.upgraded, after)
   )
 }
 
@@ -124,28 +131,28 @@ export function breachOf(write: JudgedWrite, limits: Limits, who: Who): string |
   const before = isUnreadable ? type && defaultsOf(type) : effect?.before()
   const ask = (from: unknown, to: unknown): string | undefined =>
     objectionOf(limits, { ...who, id, before: from, after: to })
-  const againstDelete = (value: unknown): string | undefined =>
+  const deleteError = (value: unknown): string | undefined =>
     limits.delete ? ask(value, undefined) : 'You may not delete this entry.'
   const after = effect?.after()
-  const againstTombstone = (): string | undefined => {
+  const tombstoneError = (): string | undefined => {
     if (isUnreadable && limits.edit !== undefined && !limits.delete) return ask(before, before)
     // Somebody else has deleted the entry, or its device has added and deleted it offline.
     if (limits.delete && !exists) return undefined
     // Ben could hide a value in a sibling, and then delete the other siblings.
     const isEdit = limits.edit !== undefined && leavesOtherValue(effect)
-    const isBeyondRole = isEdit && (closedChangeOf(effect, limits.edit) ?? ask(before, after))
-    return againstDelete(before) ?? (isBeyondRole ? 'This entry has changed meanwhile.' : undefined)
+    const isBeyondRole = isEdit && (forbiddenFieldOf(effect, limits.edit) ?? ask(before, after))
+    return deleteError(before) ?? (isBeyondRole ? 'This entry has changed meanwhile.' : undefined)
   }
-  if (written.value === undefined) return againstTombstone()
-  if (write.setsExpiry && againstDelete(after) !== undefined)
+  if (written.value === undefined) return tombstoneError()
+  if (write.setsExpiry && deleteError(after) !== undefined)
     return 'You may not let this entry expire.'
-  const againstAdd = (): string | undefined => {
-    if (limits.add === undefined) return againstAnyAdd(write)
-    const field = closedChangeOf(effect, limits.add, type && defaultsOf(type))
+  const addError = (): string | undefined => {
+    if (limits.add === undefined) return addForbiddenError(write)
+    const field = forbiddenFieldOf(effect, limits.add, type && defaultsOf(type))
     return field === undefined ? ask(undefined, after) : `You may not set the field ${field}.`
   }
-  if (!exists) return againstAdd()
-  const againstEdit = (): string | undefined => {
+  if (!exists) return addError()
+  const editError = (): string | undefined => {
     const { edit } = limits
     if (edit === undefined) return 'You may not change this entry.'
     // A dropped field is closed to nobody, because no new page reads it.
@@ -153,18 +160,18 @@ export function breachOf(write: JudgedWrite, limits: Limits, who: Who): string |
       !hasField(edit, name) &&
       !(collection.dropped.has(name) && !Object.hasOwn(Object(after) as object, name))
     const field =
-      closedChangeOf(effect, edit, isUnreadable ? before : undefined) ??
+      forbiddenFieldOf(effect, edit, isUnreadable ? before : undefined) ??
       (edit === true ? undefined : effect?.statedFields(write.peerId).find(isClosed))
     if (field !== undefined) return `You may not change the field ${field}.`
     if (effect?.speaksForOthers(write.peerId) === true)
       return 'Your change builds on edits of others that the server does not have.'
     return ask(before, after)
   }
-  const objection = againstEdit()
+  const objection = editError()
   // Offline, Ben deletes an entry and undoes that. A page of 0.5.0 sends both steps as one write.
   const isPutBack = (): boolean =>
     effect !== undefined &&
     isSameData(before, after) &&
-    (againstDelete(before) ?? againstAdd()) === undefined
+    (deleteError(before) ?? addError()) === undefined
   return objection === undefined || isPutBack() ? undefined : objection
 }

@@ -26,20 +26,20 @@ interface Action {
   readonly retries?: readonly string[] | undefined
 }
 
-interface Kept extends Action {
+interface JournalledAction extends Action {
   readonly sender: string
   readonly keptAtMs: number
 }
 
 interface Row {
-  readonly action: Kept
+  readonly action: JournalledAction
   readonly value: Uint8Array
 }
 
 const rowPrefix = 'sent-action/1/'
-const readsAtOnce = 16
+const concurrentReadsMax = 16
 
-export class KeptActions implements Journal {
+export class ActionJournal implements Journal {
   readonly #environment: JournalEnvironment
   /** The latest first. They are loaded lazily, and changes are serialised on this promise. */
   #rows: Promise<readonly Row[]> | undefined
@@ -106,11 +106,11 @@ export class KeptActions implements Journal {
   }
 
   /** The answer of an older action may have expired. */
-  #isYoung({ keptAtMs }: Kept): boolean {
+  #isYoung({ keptAtMs }: JournalledAction): boolean {
     return this.#environment.wallMs() - keptAtMs < actionRecordMsMax
   }
 
-  async #add(rows: readonly Row[], actions: readonly Kept[]): Promise<readonly Row[]> {
+  async #add(rows: readonly Row[], actions: readonly JournalledAction[]): Promise<readonly Row[]> {
     const ids = new Set(rows.map(({ action }) => action.id))
     const added = actions
       .filter(({ id }) => !ids.has(id))
@@ -141,7 +141,7 @@ export class KeptActions implements Journal {
     try {
       for await (const { value } of this.#environment.rows(rowPrefix))
         for (const action of actionsIn(value))
-          rows.push({ action: action as Kept, value: value.slice() })
+          rows.push({ action: action as JournalledAction, value: value.slice() })
     } catch {
       // The storage has closed or failed, which the outbox's own rows report.
     }
@@ -151,10 +151,13 @@ export class KeptActions implements Journal {
 
 const latestFirst = (a: Row, b: Row): number => b.action.order - a.action.order
 
-async function unanswered(actions: readonly Kept[], read: FreshRead): Promise<Kept[] | undefined> {
-  const found: Kept[] = []
-  for (let from = 0; from < actions.length; from += readsAtOnce) {
-    const some = actions.slice(from, from + readsAtOnce)
+async function unanswered(
+  actions: readonly JournalledAction[],
+  read: FreshRead
+): Promise<JournalledAction[] | undefined> {
+  const found: JournalledAction[] = []
+  for (let from = 0; from < actions.length; from += concurrentReadsMax) {
+    const some = actions.slice(from, from + concurrentReadsMax)
     const answers = await Promise.all(
       some.map(({ sender, id }) => read(keyBytes([answersList(sender), id])))
     )

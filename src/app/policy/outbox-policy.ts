@@ -5,7 +5,7 @@ import type { Dependency, KeyValue, OutboxPolicy } from '../../store/extension/p
 import { isInboxKey, partsOfSender } from '../keys/action-keys.ts'
 import { isRemovalId } from '../keys/removal-keys.ts'
 import { awaited } from './awaited.ts'
-import { KeptActions } from './kept-actions.ts'
+import { ActionJournal } from './kept-actions.ts'
 import { elementsOf, fieldsOf } from './untrusted-json.ts'
 
 /**
@@ -21,7 +21,7 @@ export const outboxPolicy: OutboxPolicy = {
   isDependent: isInboxKey,
   dependenciesOf,
   mayOvertake: removesOnlyOthers,
-  openJournal: environment => new KeptActions(environment)
+  openJournal: environment => new ActionJournal(environment)
 }
 
 /** What the actions of an inbox name in `waitsFor` (`app/actions/stored.ts`). */

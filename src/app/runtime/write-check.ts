@@ -40,7 +40,7 @@ type OwnWrite = Pick<EntryWrite, 'value' | 'expiresAt'> & {
  * The peer's validator, if it has one, for a write that it makes on behalf of somebody with these
  * grants. The write replaces all `siblings`.
  */
-export function judgeOn(
+export function validatorOf(
   peer: Peer
 ):
   | ((grants: readonly Grant[], key: Uint8Array, write: OwnWrite) => Verdict | undefined)

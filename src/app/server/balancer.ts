@@ -18,7 +18,7 @@ export const drainMsOf = (sinceLastCheckMs: number): number =>
  * If the server closed an idle connection first, the balancer might just have sent a request into
  * it. A time that the app has chosen stays. Returns a function that takes the change back.
  */
-export function outwaitBalancer(server: Server): () => void {
+export function extendKeepAlive(server: Server): () => void {
   if (server.keepAliveTimeout !== keepAliveMsOfNode) return () => {}
   server.keepAliveTimeout = keepAliveMs
   return () => void (server.keepAliveTimeout = keepAliveMsOfNode)

@@ -4,7 +4,7 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import { meshPath } from '../session/mesh-paths.ts'
-import { outwaitBalancer } from './balancer.ts'
+import { extendKeepAlive } from './balancer.ts'
 
 export interface Takers {
   readonly isBehindBalancer: boolean
@@ -81,7 +81,7 @@ export class NodeServers {
       return true
     }
     listenForWebSockets(server)
-    const endOutwaiting = this.#takers.isBehindBalancer ? outwaitBalancer(server) : undefined
+    const endOutwaiting = this.#takers.isBehindBalancer ? extendKeepAlive(server) : undefined
     server.close = callback => {
       // A connection that is busy now would keep the server open for all that time.
       endOutwaiting?.()

@@ -3,7 +3,7 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 import { cell, type Cell } from '../../store/support/live.ts'
 import { shortText } from '../files/answers.ts'
 import { knownData, knownDataHeader, knownSinceHeader, sessionPath } from './mesh-paths.ts'
-import { fetchUnlessLedAway, isTurnedAway, type Answer } from './turned-away.ts'
+import { fetchUnlessRedirected, isUnauthenticated, type Answer } from './turned-away.ts'
 import type { PageOptions } from './types.ts'
 import { userHeader } from './user-header.ts'
 
@@ -76,7 +76,7 @@ export class AppServer {
     // The page of a hotel's network, or of a single-page app without the handler, is a 200 too.
     if (status === 200 && names.every(name => typeof fields[name] === 'string'))
       return fields as Record<Name, string>
-    if (method === 'GET' && isTurnedAway(answer, url)) return undefined
+    if (method === 'GET' && isUnauthenticated(answer, url)) return undefined
     const { message } = Object(fields['error']) as { message?: unknown }
     const why = typeof message === 'string' ? message : 'That is no answer of sessionHandler.'
     throw new StoreError('ERR_NETWORK', `${url} answered ${status}. ${why}`, {
@@ -106,7 +106,7 @@ export class AppServer {
     // Many guards answer 401 then, and do not redirect.
     if (!headers.has('accept')) headers.set('accept', 'application/json')
     const init = { method, headers, signal, credentials: 'include' } as const
-    const response = await (method === 'GET' ? fetchUnlessLedAway(url, init) : fetch(url, init))
+    const response = await (method === 'GET' ? fetchUnlessRedirected(url, init) : fetch(url, init))
     if (response === undefined) return undefined
     const text = await shortText(response, answerBytesMax)
     return { response, text, fields: fieldsOf(text) }

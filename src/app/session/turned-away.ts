@@ -16,32 +16,33 @@ export interface Answer {
 }
 
 /** Laravel says 419 for a login that has expired, and IIS says 440. */
-const turnedAwayStatuses = [403, 419, 440]
+const unauthenticatedStatuses = [403, 419, 440]
 /** As in `{"code":401}`, `{"user":null}`, `{"loggedIn":false}` and `{"error":"Not signed in"}`. */
-const jsonOfGuards = [
+const loggedOutJsonPatterns = [
   /"(code|status|statusCode)":\s*"?(401|403|419|440)\b/i,
   /^\s*null\s*$|"(user|session)":\s*null/,
   /authenticated":\s*false|un(authenticated|authori[sz]ed)|not[ _-]?auth|auth\w{0,20}[ _-]required/i,
   /(\b|_|is)(log|logged|sign|signed)[ _-]?(in|out)(?!g)|(session|token)[ _-](has )?expired/i
 ]
 /** A password field, or a title such as "Sign in". */
-const pagesOfGuards = [
+const loginPagePatterns = [
   /<input\s[^<>]*\btype=["']?password/i,
   /<title[^<>]*>[^<]{0,200}\b(log|sign)[ -]?in\b/i
 ]
 
 /** For an answer to `GET url` that names no user. */
-export function isTurnedAway({ response, text, fields }: Answer, url: string): boolean {
+export function isUnauthenticated({ response, text, fields }: Answer, url: string): boolean {
   const { code } = Object(fields['error']) as { code?: unknown }
   // The handler's own 403 is for a page of another site, and no new login fixes that.
   if (typeof code === 'string' && code.startsWith('ERR_')) return false
-  if (turnedAwayStatuses.includes(response.status) || isLedAway(response, url)) return true
+  if (unauthenticatedStatuses.includes(response.status) || isLedAway(response, url)) return true
   if (isOutage(response)) return false
   if (isRewritten(response, url)) return true
-  if (mediaTypeOf(response).endsWith('json')) return jsonOfGuards.some(form => form.test(text))
+  if (mediaTypeOf(response).endsWith('json'))
+    return loggedOutJsonPatterns.some(pattern => pattern.test(text))
   // A hotel's page is a login too, but no hotel can answer over HTTPS.
   const isOfSite = response.ok && response.url.startsWith('https:')
-  return isOfSite && pagesOfGuards.some(form => form.test(text))
+  return isOfSite && loginPagePatterns.some(pattern => pattern.test(text))
 }
 
 /**
@@ -60,7 +61,7 @@ function isRewritten(response: Response, url: string): boolean {
  * Gives `undefined` for a redirect that the page may not follow, as to the login of another origin.
  * That fails just as a broken link does, and only a request that stops at the redirect tells which.
  */
-export async function fetchUnlessLedAway(
+export async function fetchUnlessRedirected(
   url: string,
   init: RequestInit
 ): Promise<Response | undefined> {

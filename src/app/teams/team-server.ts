@@ -34,7 +34,7 @@ import {
   membersIn
 } from '../members/stored.ts'
 import type { ServeTeamsOptions, TeamServer } from '../members/types.ts'
-import { changeByBackEnd, settleLeftChanges } from '../members/unsettled.ts'
+import { changeByBackEnd, recoverInterruptedChanges } from '../members/unsettled.ts'
 
 /** What `startServer` and `serveUsers` need beside the public calls. */
 export interface InnerTeamServer extends TeamServer<AppRules> {
@@ -77,7 +77,7 @@ export function serveTeamsOn(
   const filesOf = shareWith?.(spacesOf(memberships, counts))
   if (counts !== undefined) counts.filesOf = filesOf
   eraseDeletedTeams({ memberships, namesUnder, files, onError: report, signal: ending.signal })
-  settleLeftChanges({ memberships, onError: report, signal: ending.signal })
+  recoverInterruptedChanges({ memberships, onError: report, signal: ending.signal })
   void settleRestoredLinks(memberships, { onError: report, signal: ending.signal })
 
   async function make(team: string, change: Change): Promise<void> {

@@ -9,7 +9,7 @@ import { consoleAnswer, type Change } from '../console/routes.ts'
 import { pageAddresses, peerPageAnswer, type Browsed } from '../console/browse-routes.ts'
 import { pageFolder } from '../dev/demo/page-folder.ts'
 import { openPageServer } from '../dev/demo/page-port.ts'
-import { behindPass, createPass, type BrowseAnswer } from '../console/pass.ts'
+import { requireToken, createToken, type BrowseAnswer } from '../console/pass.ts'
 import { usageError } from '../shell/invocation/arguments.ts'
 import type { Command, Invocation } from '../shell/invocation/command.ts'
 import { accessFlags, commonFlags } from '../shell/invocation/shared-flags.ts'
@@ -138,11 +138,11 @@ async function serve(
   invocation: Invocation,
   terminal: Terminal
 ): Promise<void> {
-  const pass = createPass()
+  const pass = createToken()
   // By default the port is new each time, so that no service worker of another app on localhost can
   // answer for the page.
   const server = await openPageServer(folder, invocation.number('port') ?? 0, 0, {
-    routes: behindPass(pass, answer)
+    routes: requireToken(pass, answer)
   })
   try {
     const url = `http://localhost:${server.port}/?${mode}#pass=${pass}`

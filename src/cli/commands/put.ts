@@ -7,7 +7,7 @@ import { counted } from '../../dynamo/core/text/counted.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { PutResult } from '../../store/api/requests.ts'
 import { putEntry } from '../data/entries/put-entry.ts'
-import { mustNotWreck } from '../data/entries/wrecking.ts'
+import { mustNotCorrupt } from '../data/entries/wrecking.ts'
 import { modelFlags, modelOf } from '../data/model/load-model.ts'
 import type { Access } from '../access/access.ts'
 import { usageError } from '../shell/invocation/arguments.ts'
@@ -91,7 +91,7 @@ async function write(
 ): Promise<PutResult> {
   const isSibling = invocation.switch('add-sibling')
   const known = isSibling ? undefined : await writeContext(invocation, terminal, access, key)
-  if (!invocation.switch('raw')) await mustNotWreck(access, key, value, known?.read, terminal)
+  if (!invocation.switch('raw')) await mustNotCorrupt(access, key, value, known?.read, terminal)
   if (terminal.interrupted.aborted)
     throw new StoreError('ERR_ABORTED', 'Interrupted before anything was written.')
   return access.put(key, known?.context, value, putOptions(invocation, terminal))

@@ -10,7 +10,7 @@ import { exitCode } from '../shell/outcome/exit-code.ts'
 import { checkBackup, summaryText } from '../shell/report/backup-summary.ts'
 import { bytesText } from '../shell/report/bytes-text.ts'
 import { printableJson } from '../../store/support/escape.ts'
-import { momentFlags, namesMoment } from '../recovery/stream/time.ts'
+import { restorePointFlags, namesRestorePoint } from '../recovery/stream/time.ts'
 import { bytesOf, isOfApp } from '../shell/terminal/backup-file.ts'
 import { namedPath } from '../shell/terminal/named-file.ts'
 import type { Terminal } from '../shell/terminal/terminal.ts'
@@ -28,7 +28,7 @@ export const restoreCommand: Command = {
   ],
   arguments: [{ name: 'FILE', required: false }],
   flags: {
-    ...momentFlags,
+    ...restorePointFlags,
     stale: {
       kind: 'text',
       value: 'WHAT',
@@ -58,9 +58,9 @@ export const restoreCommand: Command = {
     const [stale, isJson] = [invocation.text('stale'), invocation.switch('json')]
     if (stale !== undefined && stale !== 'restore' && stale !== 'skip')
       throw usageError('--stale must be "restore" or "skip".')
-    if (namesMoment(invocation, name !== '', invocation.switch('check'))) {
-      const { restoreMoment } = await import('../recovery/stream/restore-moment.ts')
-      await restoreMoment(invocation, terminal, stale).catch(inFlags)
+    if (namesRestorePoint(invocation, name !== '', invocation.switch('check'))) {
+      const { restorePointInTime } = await import('../recovery/stream/restore-moment.ts')
+      await restorePointInTime(invocation, terminal, stale).catch(inFlags)
       return exitCode.ok
     }
     const file = namedPath(terminal, name)

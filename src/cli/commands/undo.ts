@@ -23,7 +23,7 @@ import { modelFlags, modelOf } from '../data/model/load-model.ts'
 import { exitCode } from '../shell/outcome/exit-code.ts'
 import { notDurable } from '../shell/report/not-durable.ts'
 import { typedKey } from '../data/requests/request-options.ts'
-import { momentFlags, namesMoment } from '../recovery/stream/time.ts'
+import { restorePointFlags, namesRestorePoint } from '../recovery/stream/time.ts'
 import { confirm, confirmFlags } from '../shell/invocation/confirm.ts'
 import { namedPath } from '../shell/terminal/named-file.ts'
 import type { Terminal } from '../shell/terminal/terminal.ts'
@@ -44,7 +44,7 @@ export const undoCommand: Command = {
   ],
   arguments: [{ name: 'FILE', required: false, repeated: true }],
   flags: {
-    ...momentFlags,
+    ...restorePointFlags,
     key: { kind: 'text', value: 'KEY', help: `One entry, as '["tasks","milk"]', or a plain key.` },
     ...selectionFlags,
     from: { kind: 'text', value: 'ID', help: 'Only ID and those after it.' },
@@ -83,15 +83,15 @@ export const undoCommand: Command = {
     ['dynamesh undo first.backup second.backup --collection orders --dry-run', 'in a ring']
   ],
   run: async (invocation, terminal) => {
-    const isMoment = namesMoment(invocation, invocation.words('FILE').length > 0)
+    const isMoment = namesRestorePoint(invocation, invocation.words('FILE').length > 0)
     const model = await modelOf(invocation, terminal)
     const target = targetOf(invocation, selectionOf(invocation, model))
     await withAccess(invocation, terminal, async access => {
       const { cluster } = await access.status()
       const saved = new SavedData({ ...target, cluster }, terminal)
       for (const name of invocation.words('FILE')) await saved.read(namedPath(terminal, name))
-      const { openMoment, runningBackup } = await import('../recovery/stream/open-moment.ts')
-      const moment = isMoment ? await openMoment(invocation, terminal) : undefined
+      const { openRestorePoint, runningBackup } = await import('../recovery/stream/open-moment.ts')
+      const moment = isMoment ? await openRestorePoint(invocation, terminal) : undefined
       if (moment !== undefined) await saved.readMoment(moment.found)
       mustHave(saved, target)
       const options = bulkOptions(invocation, terminal)

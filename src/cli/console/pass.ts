@@ -15,13 +15,13 @@ import type { PageRoutes } from '../dev/demo/page-server.ts'
 /** The JSON for a request that has the token. `signal` aborts when the page has left. */
 export type BrowseAnswer = (request: IncomingMessage, signal: AbortSignal) => Promise<object>
 
-export function createPass(): string {
+export function createToken(): string {
   return randomBytes(24).toString('base64url')
 }
 
-export function behindPass(pass: string, answer: BrowseAnswer): PageRoutes {
+export function requireToken(token: string, answer: BrowseAnswer): PageRoutes {
   return async (request, response) => {
-    if (!hasPass(request, pass))
+    if (!hasToken(request, token))
       return send(response, 401, {
         code: 'ERR_NOT_ADMITTED',
         message: 'Open the whole link that `dynamesh browse` has printed.'
@@ -49,9 +49,9 @@ const refusalOf = ({ code, message, outcome }: StoreError): Refused => ({
   mayBeWritten: outcome === 'indeterminate'
 })
 
-function hasPass({ headers }: IncomingMessage, pass: string): boolean {
+function hasToken({ headers }: IncomingMessage, token: string): boolean {
   const digestOf = (text: string): Buffer => createHash('sha256').update(text).digest()
-  return timingSafeEqual(digestOf(headers.authorization ?? ''), digestOf(`Bearer ${pass}`))
+  return timingSafeEqual(digestOf(headers.authorization ?? ''), digestOf(`Bearer ${token}`))
 }
 
 function send(response: ServerResponse, status: number, body: object): void {

@@ -2,7 +2,7 @@
 import { backupSettingsOf } from '../../app/server/backup/options.ts'
 import { restoreServer } from '../../platforms/nodejs/backup/restoring.ts'
 import {
-  noteMissingBackup,
+  recordBackupGap,
   startBackup,
   type ServerBackup
 } from '../../platforms/nodejs/backup/server-backup.ts'
@@ -28,7 +28,7 @@ export function backingUp(
     const warn = (message: string): void => logger?.warn(message)
     try {
       if (backup === undefined) {
-        await noteMissingBackup(peer, warn)
+        await recordBackupGap(peer, warn)
         return undefined
       }
       const start = { backup, waitMs: 0, warn }

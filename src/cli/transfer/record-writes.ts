@@ -4,7 +4,7 @@ import { keptExpiryMs } from '../../dynamo/core/versions/overdue.ts'
 import type { KeyWrite } from '../../platforms/nodejs/control/many-keys.ts'
 import type { Current } from '../data/entries/current-items.ts'
 import { siblingOf, valuesOf, type EntryFormat } from '../data/entries/entry-format.ts'
-import { wreckedBy } from '../data/entries/wrecking.ts'
+import { kindCorruptedBy } from '../data/entries/wrecking.ts'
 import { bad } from './faults.ts'
 import { unknownList, type ImportedRecord } from './records.ts'
 
@@ -37,7 +37,7 @@ function mustBeReadable(
   stored: readonly Uint8Array[],
   format: EntryFormat | undefined
 ): void {
-  const what = wreckedBy(value, stored)
+  const what = kindCorruptedBy(value, stored)
   if (what !== undefined) throw bad(`its value would take the place of ${what}, and is none`)
   const isReadable = (bytes: Uint8Array): boolean =>
     format?.read([siblingOf(bytes)]).error === undefined

@@ -5,7 +5,7 @@
  * Once it is spent, it stays so until a second's worth is free. A read is several messages, and
  * single ones let through would be wasted.
  */
-export class Allowance {
+export class LeakyBucket {
   #used = 0
   #atMs = 0
   #isSpent = false

@@ -15,7 +15,7 @@ interface CallParts {
   readonly reader: () => Queries
   readonly beforeWrite: (table: string) => void
   /** Resolves when what has been written would survive the loss of this machine. */
-  readonly saved: () => Promise<void> | undefined
+  readonly awaitBackup: () => Promise<void> | undefined
 }
 
 interface Call {
@@ -31,7 +31,7 @@ export function callsOf({
   queries,
   reader,
   beforeWrite,
-  saved
+  awaitBackup
 }: CallParts): AdapterFactoryCustomizeAdapterCreator {
   return ({ schema, getDefaultModelName, getFieldName }) => {
     const tableOf = ({ model, modelKey }: Call): string => modelKey ?? getDefaultModelName(model)
@@ -39,7 +39,7 @@ export function callsOf({
       getFieldName({ model: tableOf(call), field })
 
     /** As in SQL, a field without a value is `null`. The caller chooses the type of the result. */
-    function shown(call: Call, row: Row | undefined): never {
+    function toResult(call: Call, row: Row | undefined): never {
       const { select = [] } = call
       const names =
         select.length > 0
@@ -75,10 +75,10 @@ export function callsOf({
         )
       )
       const hasWritten = result !== undefined && result !== 0
-      if (hasWritten && mustBeSaved(table, change === undefined)) await saved()
+      if (hasWritten && mustAwaitBackup(table, change === undefined)) await awaitBackup()
       return result
     }
-    const one = queries.writeOne.bind(queries)
+    const writeOne = queries.writeOne.bind(queries)
     const writeAll = queries.writeAll.bind(queries)
 
     return {
@@ -86,30 +86,30 @@ export function callsOf({
         const table = tableOf(call)
         const row = call.data as unknown as Row
         beforeWrite(table)
-        await tracked(queries.create(table, row)).catch(tellIfUserExists)
-        if (mustBeSaved(table, false)) await saved()
-        return shown(call, row)
+        await tracked(queries.create(table, row)).catch(rethrowAsUserExists)
+        if (mustAwaitBackup(table, false)) await awaitBackup()
+        return toResult(call, row)
       },
-      findOne: async call => shown(call, await reader().first(tableOf(call), whereOf(call))),
+      findOne: async call => toResult(call, await reader().first(tableOf(call), whereOf(call))),
       findMany: async call => {
         const sortBy = call.sortBy && { ...call.sortBy, field: storedName(call, call.sortBy.field) }
         const rows = await reader().page(tableOf(call), whereOf(call), { ...call, sortBy })
-        return rows.map(row => shown(call, row))
+        return rows.map(row => toResult(call, row))
       },
       count: call => reader().count(tableOf(call), whereOf(call)),
       update: async call =>
-        shown(call, await write(call, one, row => ({ ...row, ...call.update }))),
+        toResult(call, await write(call, writeOne, row => ({ ...row, ...call.update }))),
       updateMany: call => write(call, writeAll, row => ({ ...row, ...call.update })),
       incrementOne: async call =>
-        shown(
+        toResult(
           call,
-          await write(call, one, row => ({ ...raised(row, call.increment), ...call.set }))
+          await write(call, writeOne, row => ({ ...incremented(row, call.increment), ...call.set }))
         ),
       delete: async call => {
         if (call.where.length > 0) await write(call, writeAll)
       },
       deleteMany: call => write(call, writeAll),
-      consumeOne: async call => shown(call, await write(call, one))
+      consumeOne: async call => toResult(call, await write(call, writeOne))
     }
   }
 }
@@ -118,7 +118,7 @@ export function callsOf({
  * If a restore loses a session, its user only logs in again. But a revoked session must stay
  * revoked, so its removal waits for the backup.
  */
-const mustBeSaved = (table: string, isRemoval: boolean): boolean =>
+const mustAwaitBackup = (table: string, isRemoval: boolean): boolean =>
   table === 'session' || table === 'verification' ? isRemoval : table !== 'rateLimit'
 
 /** Better Auth converts a single value to its stored form, but not the values of `in`. */
@@ -132,7 +132,7 @@ function storedForm(value: unknown): unknown {
   return typeof value === 'boolean' ? Number(value) : value
 }
 
-function raised(row: Row, steps: Increments): Row {
+function incremented(row: Row, steps: Increments): Row {
   const sums = Object.entries(steps).map(
     ([field, step]) => [field, Number(row[field] ?? 0) + step] as const
   )
@@ -140,7 +140,7 @@ function raised(row: Row, steps: Increments): Row {
 }
 
 /** The loser of two concurrent sign-ups gets the answer that she would have got a moment later. */
-function tellIfUserExists(error: unknown): never {
+function rethrowAsUserExists(error: unknown): never {
   if (isStoreError(error) && error.details['table'] === userTable && 'taken' in error.details)
     throw APIError.from('UNPROCESSABLE_ENTITY', BASE_ERROR_CODES.USER_ALREADY_EXISTS)
   throw error

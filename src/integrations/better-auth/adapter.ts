@@ -66,23 +66,23 @@ export function dynameshAdapter(
       table === 'session' ? renew?.(String(row[userField])) : undefined
     )
     const local = new Queries(new Tables({ ...store, isLocal: true }, schema), schema, false)
-    let tidyAtMs = 0
+    let nextRecoveryMs = 0
     const beforeWrite = (table: string): void => {
       // Better Auth may not have published its version yet when the adapter was opened.
       mustBeSupported(runningVersion())
       mustHaveDurableOwners(peer, [listOf(store, table), 'any'])
-      if (Date.now() < tidyAtMs) return
-      tidyAtMs = Date.now() + abandonedAfterMs
+      if (Date.now() < nextRecoveryMs) return
+      nextRecoveryMs = Date.now() + abandonedAfterMs
       // After a failure the intent records stay, so the next recovery tries again.
       tables.finishAbandoned().catch(() => undefined)
     }
     const adapterOn = (queries: Queries): DBAdapter => {
       // A transaction waits for the backup once, at its end.
-      const saved = (): Promise<void> | undefined =>
+      const awaitBackup = (): Promise<void> | undefined =>
         queries.isTransaction ? undefined : backedUp(peer)
       const reader = (): Queries =>
         islandModeOf(peer).state === 'island' && !queries.isTransaction ? local : queries
-      const adapter = callsOf({ tables, queries, reader, beforeWrite, saved })
+      const adapter = callsOf({ tables, queries, reader, beforeWrite, awaitBackup })
       return createAdapterFactory({ config: { ...config, transaction }, adapter })(authOptions)
     }
     const transaction: DBAdapter['transaction'] = async work => {

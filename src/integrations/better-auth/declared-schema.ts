@@ -4,7 +4,7 @@ import { getAuthTables } from 'better-auth/db'
 import type { Index, Reference, Schema, Table } from './schema.ts'
 
 /** Logins search by these fields, although their tables declare no index for them. */
-const searched: Readonly<Record<string, readonly string[]>> = {
+const implicitIndexes: Readonly<Record<string, readonly string[]>> = {
   account: ['accountId'],
   deviceCode: ['deviceCode', 'userCode'],
   verification: ['value'],
@@ -25,7 +25,7 @@ export function schemaOf(options: BetterAuthOptions): Schema {
     const references: Reference[] = []
     for (const [name, { unique, index, references: target }] of Object.entries(fields)) {
       const isSearched =
-        unique === true || index === true || searched[table]?.includes(name) === true
+        unique === true || index === true || implicitIndexes[table]?.includes(name) === true
       if (name !== 'id' && (isSearched || target !== undefined)) addIndex([name], unique)
       const onDelete = target?.onDelete ?? 'cascade'
       if (target === undefined || (onDelete !== 'cascade' && onDelete !== 'set null')) continue

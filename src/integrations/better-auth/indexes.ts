@@ -10,14 +10,14 @@ import { forEach } from '../../app/members/memberships.ts'
 import { Register, type Stored } from './register.ts'
 import type { Index, Row } from './schema.ts'
 import { itemsOf, listOf, readQuorumOf, type Key, type Store } from './store.ts'
-import { folded, isAlternative, valuesOf, type Where } from './where.ts'
+import { caseFolded, isAlternative, valuesOf, type Where } from './where.ts'
 
 type Fields = Index['fields']
 
 /** Each index that any server has declared, by its fields, and whether its backfill is complete. */
 type Catalog = ReadonlyMap<string, boolean>
 
-const rowsPerStep = 500
+const rowsPerBatch = 500
 
 export class Indexes {
   readonly #store: Store
@@ -51,7 +51,7 @@ export class Indexes {
     return indexes.flatMap(fields => {
       const values = fields.map(field => row?.[field] ?? null)
       if (row === undefined || values.includes(null)) return []
-      return [[this.#listOf(fields), `${groupOf(values)}/${row.id}`] as const]
+      return [[this.#listOf(fields), `${hashOfValues(values)}/${row.id}`] as const]
     })
   }
 
@@ -69,7 +69,7 @@ export class Indexes {
    * the row is fenced. So a concurrent change that needs one writes it again, and the delete does
    * not supersede that write.
    */
-  async tidy(register: Register, entries: readonly Key[]): Promise<void> {
+  async deleteStaleEntries(register: Register, entries: readonly Key[]): Promise<void> {
     const { peer } = this.#store
     const { read, write } = majorityOf(peer)
     const found = await Promise.all(
@@ -92,7 +92,7 @@ export class Indexes {
   }
 
   async idsWith(fields: Fields, values: readonly unknown[]): Promise<readonly string[]> {
-    const group = groupOf(values)
+    const group = hashOfValues(values)
     const ids: string[] = []
     for await (const { itemText = '' } of itemsOf(this.#store, this.#listOf(fields), group))
       ids.push(itemText.slice(group.length + 1))
@@ -136,7 +136,7 @@ export class Indexes {
     if (missing.length === 0) return
     // From this write on, all servers make the entries of the rows that they change.
     await this.#addToCatalog(missing, false)
-    await this.#fill(missing)
+    await this.#backfill(missing)
     await this.#addToCatalog(missing, true)
   }
 
@@ -154,16 +154,16 @@ export class Indexes {
     await peer.put(this.#catalogKey, context, text, majorityOf(peer).write)
   }
 
-  async #fill(indexes: readonly Fields[]): Promise<void> {
+  async #backfill(indexes: readonly Fields[]): Promise<void> {
     const [list, ids] = [listOf(this.#store, this.#table), [] as string[]]
-    const enter = async (id: string): Promise<void> => {
+    const indexRow = async (id: string): Promise<void> => {
       const stored = await new Register(this.#store, [list, id]).fence()
       if (stored === undefined) return
       for (const entry of this.entriesOf(stored.row, indexes)) await this.add(entry, stored)
     }
     for await (const { itemText = '' } of itemsOf(this.#store, list))
-      if (ids.push(itemText) === rowsPerStep) await forEach(ids.splice(0), enter)
-    await forEach(ids, enter)
+      if (ids.push(itemText) === rowsPerBatch) await forEach(ids.splice(0), indexRow)
+    await forEach(ids, indexRow)
   }
 
   get #catalogKey(): Key {
@@ -176,7 +176,8 @@ export class Indexes {
 }
 
 /** In lower case, so that the index also serves a search that ignores the case. */
-const groupOf = (values: readonly unknown[]): string => hashOf(JSON.stringify(folded(values)))
+const hashOfValues = (values: readonly unknown[]): string =>
+  hashOf(JSON.stringify(caseFolded(values)))
 
 export const hasEntry = (entries: readonly Key[], [list, item]: Key): boolean =>
   entries.some(entry => entry[0] === list && entry[1] === item)

@@ -8,7 +8,7 @@ import { accountRemovalMark, signUpMark } from '../../app/keys/removal-keys.ts'
 import { majorityOf } from '../../app/agree/paxos.ts'
 import { itemsOf, listOf, type Key, type Store } from './store.ts'
 
-export interface Note {
+export interface Intent {
   readonly table: string
   readonly id: string
   /** The index entries that the row may not need. */
@@ -26,31 +26,31 @@ export type Purpose = 'sign-up' | 'change' | 'removal'
 export const abandonedAfterMs = 3_600_000
 
 /** Returns a function that deletes the intent record. */
-export async function writeNote(
+export async function writeIntent(
   store: Store,
-  note: Note,
+  intent: Intent,
   purpose: Purpose
 ): Promise<() => Promise<unknown>> {
   const { peer, surroundings } = store
   const { write } = majorityOf(peer)
   const id = (purpose === 'sign-up' ? signUpMark : '') + toHex(surroundings.randomBytes(12))
-  const key = [notesList(store), id] as const
-  const text = JSON.stringify(note) + (purpose === 'removal' ? accountRemovalMark : '')
+  const key = [intentsList(store), id] as const
+  const text = JSON.stringify(intent) + (purpose === 'removal' ? accountRemovalMark : '')
   const { context } = await peer.put(key, null, text, write)
   return () => peer.delete(key, context, write)
 }
 
 export async function finishAbandoned(
   store: Store,
-  finish: (note: Note) => Promise<void>
+  cleanUp: (intent: Intent) => Promise<void>
 ): Promise<void> {
   const { peer, surroundings } = store
-  for await (const { itemText = '', siblings, context } of itemsOf(store, notesList(store))) {
+  for await (const { itemText = '', siblings, context } of itemsOf(store, intentsList(store))) {
     const { text, wallTimeMs = 0 } = siblings.find(({ value }) => value) ?? {}
     if (text === undefined || wallTimeMs + abandonedAfterMs > surroundings.wallMs()) continue
-    await finish(JSON.parse(text) as Note)
-    await peer.delete([notesList(store), itemText], context, majorityOf(peer).write)
+    await cleanUp(JSON.parse(text) as Intent)
+    await peer.delete([intentsList(store), itemText], context, majorityOf(peer).write)
   }
 }
 
-const notesList = (store: Store): string => listOf(store, '@notes')
+const intentsList = (store: Store): string => listOf(store, '@notes')

@@ -9,7 +9,7 @@ import { forEach } from '../../app/members/memberships.ts'
 import { userTable, type Row, type Schema } from './schema.ts'
 import type { Tables } from './tables.ts'
 import { UndoLog } from './undo-log.ts'
-import { fits, order, type Where } from './where.ts'
+import { matches, compareValues, type Where } from './where.ts'
 
 export interface Page {
   readonly sortBy?: { readonly field: string; readonly direction: 'asc' | 'desc' } | undefined
@@ -20,7 +20,7 @@ export interface Page {
 /** Gives the row that was written, or `undefined` if the row no longer matches. */
 type Write = (id: string) => Promise<Row | undefined>
 
-const rowsPerStep = 1000
+const rowsPerBatch = 1000
 
 export class Queries {
   readonly #tables: Tables
@@ -72,10 +72,10 @@ export class Queries {
     const [rows, end] = [[] as Row[], offset + limit]
     const sign = sortBy?.direction === 'desc' ? -1 : 1
     const sorted = (): Row[] =>
-      sortBy ? rows.sort((a, b) => sign * order(a[sortBy.field], b[sortBy.field])) : rows
+      sortBy ? rows.sort((a, b) => sign * compareValues(a[sortBy.field], b[sortBy.field])) : rows
     for await (const row of this.#find(table, where)) {
       if (rows.push(row) >= end && sortBy === undefined) break
-      if (rows.length > 2 * end + rowsPerStep) sorted().splice(end)
+      if (rows.length > 2 * end + rowsPerBatch) sorted().splice(end)
     }
     return sorted().slice(offset, end)
   }
@@ -100,13 +100,13 @@ export class Queries {
     if (table === userTable) await this.#storeNewUser()
     const ids: string[] = []
     let count = 0
-    const step = (): Promise<void> =>
+    const writeBatch = (): Promise<void> =>
       forEach(ids.splice(0), async id => {
         if ((await write(id)) !== undefined) count++
       })
     for await (const { id } of this.#find(table, where))
-      if (ids.push(id) === rowsPerStep) await step()
-    await step()
+      if (ids.push(id) === rowsPerBatch) await writeBatch()
+    await writeBatch()
     return count
   }
 
@@ -130,15 +130,17 @@ export class Queries {
 
   async *#find(table: string, where: Where): AsyncIterable<Row> {
     yield* this.#newRows(table, where)
-    if (!this.#isCleanUp(table, where)) yield* this.#tables.find(table, where)
+    if (!this.#isExpirySweep(table, where)) yield* this.#tables.find(table, where)
   }
 
   #newRows(table: string, where: Where): readonly Row[] {
-    return table === userTable && this.#newUser && fits(this.#newUser, where) ? [this.#newUser] : []
+    return table === userTable && this.#newUser && matches(this.#newUser, where)
+      ? [this.#newUser]
+      : []
   }
 
   /** Within a login, Better Auth scans for expired tokens. The store deletes those by itself. */
-  #isCleanUp(table: string, [only, ...others]: Where): boolean {
+  #isExpirySweep(table: string, [only, ...others]: Where): boolean {
     if (table !== 'verification' || only?.operator !== 'lt' || others.length > 0) return false
     return (
       only.field === this.#schema.get(table)?.expiry && Date.parse(String(only.value)) <= Date.now()

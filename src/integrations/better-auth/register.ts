@@ -57,7 +57,7 @@ interface Reading {
   readonly state: RowState
   readonly context: Context
   /** True if a late write has put the bytes of a removed row beside its tombstone. */
-  readonly hasRemains: boolean
+  readonly hasStaleRow: boolean
 }
 
 /** Only a crash or a race leaves ballots without a row. They outlast a server's outage. */
@@ -66,9 +66,9 @@ const ballotsKeptMs = 7 * 24 * 3_600_000
  * A tombstone has no value, so its Paxos state is in the first 24 digits of its request id: whether
  * the key has had a row (1 digit), the ballot's round (7), and the ballot's tie-breaker (16).
  */
-const formOfDelete = /^(.)(.{7})(.{16})/
+const deleteIdPattern = /^(.)(.{7})(.{16})/
 
-const looks = { most: 10, firstMs: 10, longestMs: 500 }
+const polling = { most: 10, firstMs: 10, longestMs: 500 }
 
 export class Register {
   readonly #store: Store
@@ -84,8 +84,8 @@ export class Register {
 
   /** The agreed row. `item` is the key as a majority has just given it in a range. */
   async read(item?: Item): Promise<Stored | undefined> {
-    const { state, hasRemains } = item === undefined ? await this.#read() : readingOf(item)
-    if (state.isAgreed === true && !hasRemains) return rowIn(state.value)
+    const { state, hasStaleRow } = item === undefined ? await this.#read() : readingOf(item)
+    if (state.isAgreed === true && !hasStaleRow) return rowIn(state.value)
     // The link may have failed while Ada's login was being extended. No round can settle that now.
     if (this.#store.isLocal === true) return rowIn(state.value)
     return this.#withMutex(() => this.fence())
@@ -95,18 +95,22 @@ export class Register {
    * Reads the row with a higher ballot. A change in flight either takes effect now, or must retry.
    */
   async fence(): Promise<Stored | undefined> {
-    const { state, hasRemains } = await this.#read()
-    if (isQuiet(state) && !hasRemains) return rowIn(state.value)
+    const { state, hasStaleRow } = await this.#read()
+    if (isSettled(state) && !hasStaleRow) return rowIn(state.value)
     // This bypasses the mutex, because two changes may fence each other and would deadlock. So it
     // proposes as an author of its own.
     return (await this.#propose({}, old => old)).after
   }
 
   /** Gives a change that is under way about two seconds to end. Its proposer may have crashed. */
-  async giveWay(): Promise<void> {
+  async awaitPendingChange(): Promise<void> {
     const { surroundings } = this.#store
-    for (let look = 1; look <= looks.most && !isQuiet((await this.#read()).state); look++)
-      await pause(surroundings, jitteredBackoffMs(surroundings, look, looks))
+    for (
+      let attempt = 1;
+      attempt <= polling.most && !isSettled((await this.#read()).state);
+      attempt++
+    )
+      await pause(surroundings, jitteredBackoffMs(surroundings, attempt, polling))
   }
 
   change(change: Change): Promise<Changed> {
@@ -142,13 +146,13 @@ export class Register {
     const isRemover = changed.before !== undefined && changed.after === undefined
     const isGone = value === 'removing' ? isRemover : rowIn(value) === undefined
     // The change has taken effect. If this fails, the next reader marks the state.
-    await (isGone ? this.#delete(last) : this.#mark(last)).catch(() => undefined)
+    await (isGone ? this.#delete(last) : this.#markAgreed(last)).catch(() => undefined)
     return changed
   }
 
-  async #mark({ state, context }: Reading): Promise<void> {
+  async #markAgreed({ state, context }: Reading): Promise<void> {
     const { siblings } = await this.#write({ ...state, isAgreed: true }, context)
-    if (siblings > 1 && (await this.#read()).hasRemains) await this.fence()
+    if (siblings > 1 && (await this.#read()).hasStaleRow) await this.fence()
   }
 
   async #delete({ state, context }: Reading): Promise<void> {
@@ -182,7 +186,7 @@ export class Register {
 
 const rowIn = (value: Value): Stored | undefined => (typeof value === 'object' ? value : undefined)
 
-const isQuiet = ({ isAgreed, promised, accepted }: RowState): boolean =>
+const isSettled = ({ isAgreed, promised, accepted }: RowState): boolean =>
   isAgreed === true && compare(promised, accepted) === 0
 
 function readingOf({ siblings, context }: Omit<Item, 'itemText'>): Reading {
@@ -201,13 +205,13 @@ function readingOf({ siblings, context }: Omit<Item, 'itemText'>): Reading {
       'ERR_STORE_VERSION',
       'A later release has written this account. Upgrade dynamesh.'
     )
-  return { state, context, hasRemains: !stored && states.some(({ value }) => rowIn(value)) }
+  return { state, context, hasStaleRow: !stored && states.some(({ value }) => rowIn(value)) }
 }
 
 function stateOf({ value, expiresAt, requestId }: SiblingInfo): readonly RowState[] {
   if (value !== undefined) return [stateIn(value) as RowState]
   if (expiresAt !== undefined) return []
-  const [, hadRow, round = '', tieBreaker = ''] = formOfDelete.exec(requestId) ?? []
+  const [, hadRow, round = '', tieBreaker = ''] = deleteIdPattern.exec(requestId) ?? []
   const ballot: Ballot = [Number.parseInt(round, 16), tieBreaker]
   return [
     {

@@ -46,7 +46,7 @@ export const defaultName = 'main'
 /**
  * After a deploy, all tabs present their sessions at once. A server would refuse so many ranges.
  */
-const rangesAtOnce = 16
+const concurrentRangesMax = 16
 
 export function checkedName(name: string): string {
   if (/^[\w-]{1,40}$/.test(name)) return name
@@ -62,13 +62,13 @@ export const listOf = ({ name }: Store, ...parts: readonly string[]): string =>
 /** The items of a list, or those that begin with `group` and a slash. */
 export async function* itemsOf(store: Store, list: string, group?: string): AsyncIterable<Item> {
   const { peer, surroundings } = store
-  const [line = 0] = surroundings.randomBytes(1)
+  const [randomByte = 0] = surroundings.randomBytes(1)
   // The digit 0 follows the slash.
   const to = group && `${group}0`
   let from: string | Uint8Array | undefined = group && `${group}/`
   do {
     const options: RangeOptions = { ...readQuorumOf(store), from, to, limit: 500 }
-    const page = await withMutex(peer, `range ${line % rangesAtOnce}`, () =>
+    const page = await withMutex(peer, `range ${randomByte % concurrentRangesMax}`, () =>
       peer.range(list, options)
     )
     yield* page.entries

@@ -30,7 +30,7 @@ const beforeReset = createAuthMiddleware(async ({ context, body, query }) => {
 const afterReset = createAuthMiddleware(async ({ context }) => {
   const user = resetUsers.get(context)
   if (user === undefined || isAPIError(context.returned)) return
-  await endEarlierAccess(context, 'id', user)
+  await revokeEarlierAccess(context, 'id', user)
   await context.internalAdapter.updateUser(user, { emailVerified: true })
 })
 
@@ -39,11 +39,11 @@ const afterResetOf = (field: keyof User, valueIn: (body: Fields) => string | und
   createAuthMiddleware(async ({ context, body }) => {
     const value = valueIn(fieldsOf(body))
     if (value !== undefined && !isAPIError(context.returned))
-      await endEarlierAccess(context, field, value)
+      await revokeEarlierAccess(context, field, value)
   })
 
 /** The links and codes go first, because each of them could make a new login. */
-async function endEarlierAccess(
+async function revokeEarlierAccess(
   { adapter, internalAdapter }: Pick<AuthContext, 'adapter' | 'internalAdapter'>,
   field: keyof User,
   value: string
@@ -79,7 +79,7 @@ const afterLogin = createAuthMiddleware(async ({ context, body }) => {
 })
 
 /** Better Auth revokes only the first hundred sessions. */
-const afterEndingOthers = createAuthMiddleware(async request => {
+const afterRevokingOthers = createAuthMiddleware(async request => {
   const own = isAPIError(request.context.returned) ? null : await getSessionFromCtx(request)
   if (own === null) return
   await request.context.adapter.deleteMany({
@@ -137,7 +137,7 @@ export function strictPasswords(): BetterAuthPlugin {
           matcher: at('/sign-in/email', '/sign-in/username', '/sign-in/phone-number'),
           handler: afterLogin
         },
-        { matcher: at('/revoke-other-sessions'), handler: afterEndingOthers }
+        { matcher: at('/revoke-other-sessions'), handler: afterRevokingOthers }
       ]
     }
   }

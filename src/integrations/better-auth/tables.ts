@@ -8,20 +8,26 @@ import { utf8Bytes } from '../../store/support/text.ts'
 import { hashOf } from '../../app/model/ids.ts'
 import { forEach } from '../../app/members/memberships.ts'
 import { hasEntry, Indexes } from './indexes.ts'
-import { abandonedAfterMs, finishAbandoned, writeNote, type Note, type Purpose } from './notes.ts'
+import {
+  abandonedAfterMs,
+  finishAbandoned,
+  writeIntent,
+  type Intent,
+  type Purpose
+} from './notes.ts'
 import { Register, type Changed, type Stored } from './register.ts'
 import { userTable, type Index, type Reference, type Row, type Schema } from './schema.ts'
 import { itemsOf, listOf, type Key, type Store } from './store.ts'
 import { withMutex } from './peer-mutex.ts'
-import { fits, type Where } from './where.ts'
+import { matches, type Where } from './where.ts'
 
 /** For so long, an expired link is still called expired, and not unknown. */
 const keptAfterExpiryMs = 600_000
 const idBytesMax = 512
 /** A row has a profile, a key or a token. Anybody can make one by signing up. */
 const rowBytesMax = 256 * 1024
-const rowsAtOnce = 32
-const rememberedQueriesMax = 10_000
+const concurrentReadsMax = 32
+const cachedQueriesMax = 10_000
 
 /** A change that has taken effect. A new row has no `before`, and a removed row no `after`. */
 export interface RowChange {
@@ -42,7 +48,7 @@ export class Tables {
    * The id that each query found last. Every request looks up its session, and the cached id saves
    * the read of the index. The row itself is still read.
    */
-  readonly #lastFound = new RecentMap<string, string>(rememberedQueriesMax)
+  readonly #idCache = new RecentMap<string, string>(cachedQueriesMax)
 
   constructor(
     store: Store,
@@ -57,7 +63,7 @@ export class Tables {
   /** In the order of their ids. */
   async *find(table: string, where: Where): AsyncIterable<Row> {
     for await (const stored of this.#candidates(table, where)) {
-      if (stored === undefined || !fits(stored.row, where)) continue
+      if (stored === undefined || !matches(stored.row, where)) continue
       const { row, needsUser } = stored
       if (needsUser === undefined || (await this.#register(userTable, needsUser).read())) yield row
     }
@@ -66,11 +72,11 @@ export class Tables {
   /** Any matching row. */
   async first(table: string, where: Where): Promise<Row | undefined> {
     const query = hashOf(JSON.stringify([table, where]))
-    const id = this.#lastFound.take(query)
+    const id = this.#idCache.take(query)
     const attempts = id === undefined ? [where] : [[{ field: 'id', value: id }, ...where], where]
     for (const attempt of attempts)
       for await (const row of this.find(table, attempt)) {
-        this.#lastFound.set(query, row.id)
+        this.#idCache.set(query, row.id)
         return row
       }
     return undefined
@@ -88,10 +94,10 @@ export class Tables {
     const unique = (this.#schema.get(table)?.indexes ?? []).filter(
       ({ isUnique, fields }) => isUnique && fields.every(field => (row[field] ?? null) !== null)
     )
-    const { before } = await this.#afterRivals(table, row, unique, () =>
+    const { before } = await this.#withUniqueMutexes(table, row, unique, () =>
       this.#write(table, row.id, purpose, old => old ?? stored)
     )
-    if (before !== undefined) throw takenError(table, ['id'])
+    if (before !== undefined) throw uniqueViolation(table, ['id'])
     if (needsUser === undefined && stored.expiresAtMs === undefined)
       await this.#mustHaveParents(table, row)
   }
@@ -101,20 +107,20 @@ export class Tables {
     const { surroundings } = this.#store
     // Otherwise the row would count at once, as a way into that other user's account.
     if (await this.first(userTable, [{ field: 'id', value: user.id }]))
-      throw takenError(userTable, ['id'])
-    const note = { table: userTable, id: user.id, entries: [], referred: { id: user.id } }
-    const lateMs = surroundings.wallMs() + abandonedAfterMs / 2
-    const deleteNote = await writeNote(this.#store, note, 'sign-up')
+      throw uniqueViolation(userTable, ['id'])
+    const intent = { table: userTable, id: user.id, entries: [], referred: { id: user.id } }
+    const deadlineMs = surroundings.wallMs() + abandonedAfterMs / 2
+    const deleteIntent = await writeIntent(this.#store, intent, 'sign-up')
     try {
       await this.insert(table, row, user.id)
-      if (surroundings.wallMs() > lateMs)
+      if (surroundings.wallMs() > deadlineMs)
         throw new StoreError('ERR_ABORTED', 'This sign-up has taken too long. Try again.')
       await this.insert(userTable, user)
     } catch (error) {
-      await this.#finish(note).then(deleteNote).catch(leftToNote)
+      await this.#cleanUp(intent).then(deleteIntent).catch(leaveToRecovery)
       throw error
     }
-    await deleteNote().catch(leftToNote)
+    await deleteIntent().catch(leaveToRecovery)
   }
 
   /** Changes the row if it still matches, and returns the new row. */
@@ -126,7 +132,7 @@ export class Tables {
     onChange?: OnChange
   ): Promise<Row | undefined> {
     const { before, after } = await this.#write(table, id, 'change', old => {
-      if (old === undefined || !fits(old.row, where)) return old
+      if (old === undefined || !matches(old.row, where)) return old
       const row = change(old.row)
       if (row.id === id) return this.#stored(table, row)
       throw new StoreError('ERR_USAGE', `The id of a row of ${table} cannot change. Add a new row.`)
@@ -147,7 +153,7 @@ export class Tables {
       table,
       id,
       'removal',
-      old => (old && fits(old.row, where) ? undefined : old),
+      old => (old && matches(old.row, where) ? undefined : old),
       onChange
     )
     if (before === undefined || after !== undefined) return undefined
@@ -158,7 +164,7 @@ export class Tables {
 
   /** Cleans up after the changes that a crash has interrupted. */
   finishAbandoned(): Promise<void> {
-    return finishAbandoned(this.#store, note => this.#finish(note))
+    return finishAbandoned(this.#store, intent => this.#cleanUp(intent))
   }
 
   async *#candidates(table: string, where: Where): AsyncIterable<Stored | undefined> {
@@ -169,9 +175,9 @@ export class Tables {
       return
     }
     const ids = [...new Set(found)].filter(isId).sort()
-    for (let at = 0; at < ids.length; at += rowsAtOnce)
+    for (let at = 0; at < ids.length; at += concurrentReadsMax)
       yield* await Promise.all(
-        ids.slice(at, at + rowsAtOnce).map(id => this.#register(table, id).read())
+        ids.slice(at, at + concurrentReadsMax).map(id => this.#register(table, id).read())
       )
   }
 
@@ -180,7 +186,7 @@ export class Tables {
    * this process hold a mutex for each unique value, and all but the first only read the winner's
    * row.
    */
-  #afterRivals(
+  #withUniqueMutexes(
     table: string,
     row: Row,
     [index, ...others]: readonly Index[],
@@ -188,10 +194,10 @@ export class Tables {
   ): Promise<Changed> {
     if (index === undefined) return write()
     const where = index.fields.map(field => ({ field, value: row[field] }))
-    const line = JSON.stringify([listOf(this.#store, table), where])
-    return withMutex(this.#store.peer, line, async hasWaited => {
-      if (hasWaited && (await this.first(table, where))) throw takenError(table, index.fields)
-      return this.#afterRivals(table, row, others, write)
+    const mutexName = JSON.stringify([listOf(this.#store, table), where])
+    return withMutex(this.#store.peer, mutexName, async hasWaited => {
+      if (hasWaited && (await this.first(table, where))) throw uniqueViolation(table, index.fields)
+      return this.#withUniqueMutexes(table, row, others, write)
     })
   }
 
@@ -203,24 +209,26 @@ export class Tables {
     onCascade?: OnChange
   ): Promise<Changed> {
     await this.#indexesOf(table).built()
-    const rounds: { readonly note: Note; deleteNote?: () => Promise<unknown> }[] = []
-    const tidyUp = async (): Promise<void> => {
+    const rounds: { readonly intent: Intent; deleteIntent?: () => Promise<unknown> }[] = []
+    const cleanUpRounds = async (): Promise<void> => {
       // A round that has failed early has left its promise.
       if (rounds.length === 0) await this.#register(table, id, 'removal').fence()
-      for (const { note, deleteNote } of rounds)
-        await this.#finish(note, onCascade).then(deleteNote)
+      for (const { intent, deleteIntent } of rounds)
+        await this.#cleanUp(intent, onCascade).then(deleteIntent)
     }
     try {
       const changed = await this.#register(table, id, purpose).change(async before => {
         const after = change(before)
         if (after === before) return before
-        const { added, note } = await this.#plan(table, id, { before, after })
+        const { added, intent } = await this.#plan(table, id, { before, after })
         // The entries of a row that expires go with it, also after a crash.
-        const needsNote =
+        const needsIntent =
           (after ?? before)?.expiresAtMs === undefined &&
-          (note.entries.length > 0 || after === undefined)
+          (intent.entries.length > 0 || after === undefined)
         rounds.push(
-          needsNote ? { note, deleteNote: await writeNote(this.#store, note, purpose) } : { note }
+          needsIntent
+            ? { intent, deleteIntent: await writeIntent(this.#store, intent, purpose) }
+            : { intent }
         )
         if (after === undefined) return undefined
         await forEach(added, entry => this.#indexesOf(table).add(entry, after))
@@ -228,12 +236,12 @@ export class Tables {
         return after
       })
       // A new row that took one round needs all the entries that were written for it.
-      const isTidy =
+      const isClean =
         changed.before === undefined && changed.after !== undefined && rounds.length === 1
-      await (isTidy ? rounds[0]?.deleteNote?.() : tidyUp())?.catch(leftToNote)
+      await (isClean ? rounds[0]?.deleteIntent?.() : cleanUpRounds())?.catch(leaveToRecovery)
       return changed
     } catch (error) {
-      await tidyUp().catch(leftToNote)
+      await cleanUpRounds().catch(leaveToRecovery)
       throw error
     }
   }
@@ -245,7 +253,7 @@ export class Tables {
     table: string,
     id: string,
     { before, after }: Changed
-  ): Promise<{ readonly added: readonly Key[]; readonly note: Note }> {
+  ): Promise<{ readonly added: readonly Key[]; readonly intent: Intent }> {
     const indexes = this.#indexesOf(table)
     const inUse = await indexes.inUse()
     const [old, next] = [
@@ -258,7 +266,7 @@ export class Tables {
     const entries = [...added, ...old.filter(entry => !hasEntry(next, entry))]
     const fields = after === undefined ? this.#referencesTo(table).map(({ to }) => to.field) : []
     const referred = Object.fromEntries(fields.map(field => [field, before?.row[field]]))
-    return { added, note: { table, id, entries, referred } }
+    return { added, intent: { table, id, entries, referred } }
   }
 
   /**
@@ -274,8 +282,9 @@ export class Tables {
       for (const id of await this.#indexesOf(table).idsWith(fields, values)) {
         const other = this.#register(table, id)
         // If each made the other begin again, neither would get through.
-        if (id < row.id) await other.giveWay()
-        if (id !== row.id && hasThem((await other.fence())?.row)) throw takenError(table, fields)
+        if (id < row.id) await other.awaitPendingChange()
+        if (id !== row.id && hasThem((await other.fence())?.row))
+          throw uniqueViolation(table, fields)
       }
     }
   }
@@ -300,8 +309,8 @@ export class Tables {
    * Deletes stale index entries, and cascades a removal. It is idempotent, and is correct whether
    * or not the intended change has taken effect.
    */
-  async #finish({ table, id, entries, referred }: Note, onCascade?: OnChange): Promise<void> {
-    await this.#indexesOf(table).tidy(this.#register(table, id, 'removal'), entries)
+  async #cleanUp({ table, id, entries, referred }: Intent, onCascade?: OnChange): Promise<void> {
+    await this.#indexesOf(table).deleteStaleEntries(this.#register(table, id, 'removal'), entries)
     for (const { from, field, to, onDelete } of this.#referencesTo(table)) {
       const value = referred[to.field] ?? null
       if (value === null || (await this.first(table, [{ field: to.field, value }]))) continue
@@ -357,9 +366,9 @@ const isId = (id: unknown): boolean =>
   typeof id === 'string' && id !== '' && id.isWellFormed() && utf8Bytes(id) <= idBytesMax
 
 /** A failed clean-up does not fail the call. Crash recovery or an expiry completes it later. */
-const leftToNote = (): void => {}
+const leaveToRecovery = (): void => {}
 
-const takenError = (table: string, fields: readonly string[]): StoreError =>
+const uniqueViolation = (table: string, fields: readonly string[]): StoreError =>
   new StoreError(
     'ERR_CONFLICT',
     `Another row of ${table} has this ${fields.join(' and ')} already, which must be unique.`,

@@ -25,23 +25,23 @@ type Operator =
   | 'starts_with'
   | 'ends_with'
 
-const tests: Readonly<Record<Operator, (held: unknown, given: unknown) => boolean>> = {
-  eq: (held, given) => held === given,
-  ne: (held, given) => held !== given,
-  lt: (held, given) => order(held, given) < 0,
-  lte: (held, given) => order(held, given) <= 0,
-  gt: (held, given) => order(held, given) > 0,
-  gte: (held, given) => order(held, given) >= 0,
-  in: (held, given) => [given].flat().includes(held),
-  not_in: (held, given) => ![given].flat().includes(held),
-  contains: (held, given) => String(held).includes(String(given)),
-  starts_with: (held, given) => String(held).startsWith(String(given)),
-  ends_with: (held, given) => String(held).endsWith(String(given))
+const operators: Readonly<Record<Operator, (actual: unknown, given: unknown) => boolean>> = {
+  eq: (actual, given) => actual === given,
+  ne: (actual, given) => actual !== given,
+  lt: (actual, given) => compareValues(actual, given) < 0,
+  lte: (actual, given) => compareValues(actual, given) <= 0,
+  gt: (actual, given) => compareValues(actual, given) > 0,
+  gte: (actual, given) => compareValues(actual, given) >= 0,
+  in: (actual, given) => [given].flat().includes(actual),
+  not_in: (actual, given) => ![given].flat().includes(actual),
+  contains: (actual, given) => String(actual).includes(String(given)),
+  starts_with: (actual, given) => String(actual).startsWith(String(given)),
+  ends_with: (actual, given) => String(actual).endsWith(String(given))
 }
 
 export const isAlternative = ({ connector }: Condition): boolean => connector === 'OR'
 
-export function fits(row: Row, where: Where): boolean {
+export function matches(row: Row, where: Where): boolean {
   const alternatives = where.filter(isAlternative)
   return (
     where.every(condition => isAlternative(condition) || meets(row, condition)) &&
@@ -50,24 +50,24 @@ export function fits(row: Row, where: Where): boolean {
 }
 
 function meets(row: Row, { field, value, operator = 'eq', mode }: Condition): boolean {
-  const held = row[field] ?? null
+  const actual = row[field] ?? null
   // A token that a request lacks must not find the rows without one.
   if (value === undefined) return false
-  if (value === null) return operator === (held === null ? 'eq' : 'ne')
+  if (value === null) return operator === (actual === null ? 'eq' : 'ne')
   // As in SQL, an empty field is neither equal to a value nor different from it.
-  if (held === null) return false
+  if (actual === null) return false
   return mode === 'insensitive'
-    ? tests[operator](folded(held), folded(value))
-    : tests[operator](held, value)
+    ? operators[operator](caseFolded(actual), caseFolded(value))
+    : operators[operator](actual, value)
 }
 
-export function folded(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(folded)
+export function caseFolded(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(caseFolded)
   return typeof value === 'string' ? value.toLowerCase() : value
 }
 
 /** Empty fields come first. */
-export function order(a: unknown = null, b: unknown = null): number {
+export function compareValues(a: unknown = null, b: unknown = null): number {
   if (a === null || b === null) return Number(b === null) - Number(a === null)
   return Number((a as string) > (b as string)) - Number((a as string) < (b as string))
 }

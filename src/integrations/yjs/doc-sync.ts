@@ -24,7 +24,7 @@ import { Progress } from './progress.ts'
 import { Reader } from './reader.ts'
 import { Refusals } from './refusals.ts'
 import { Saver } from './saver.ts'
-import type { Surroundings } from './surroundings.ts'
+import type { DocEnvironment } from './surroundings.ts'
 import type { DocOptions, DocStatus, SyncedDoc } from './synced-doc.ts'
 import { merged } from './updates.ts'
 
@@ -57,7 +57,7 @@ export class DocSync implements SyncedDoc {
     given: KeyInput,
     doc: Doc,
     { onError, awareness }: DocOptions,
-    surroundings: Surroundings
+    surroundings: DocEnvironment
   ) {
     const key = keyBytes(given)
     const stopReason = peer.stopped().snapshot()

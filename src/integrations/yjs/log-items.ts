@@ -12,7 +12,7 @@
  */
 import { concatBytes, toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
-import type { Surroundings } from './surroundings.ts'
+import type { DocEnvironment } from './surroundings.ts'
 
 export interface Item {
   readonly name: string
@@ -47,7 +47,7 @@ export class ItemMaker {
   readonly #partBytesMax: number
   #count = 0
 
-  constructor(surroundings: Surroundings) {
+  constructor(surroundings: DocEnvironment) {
     this.writer = toBase64Url(surroundings.randomBytes(6))
     this.edition = surroundings.randomBytes(3).reduce((number, byte) => 256 * number + byte)
     this.#partBytesMax = surroundings.partBytesMax

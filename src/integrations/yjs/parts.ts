@@ -3,7 +3,7 @@ import type { Doc } from 'yjs'
 import type { Peer } from '../../store/api/peer.ts'
 import type { Failures } from './failures.ts'
 import type { ItemMaker } from './log-items.ts'
-import type { Surroundings } from './surroundings.ts'
+import type { DocEnvironment } from './surroundings.ts'
 
 export interface DocParts {
   readonly peer: Peer
@@ -15,7 +15,7 @@ export interface DocParts {
   readonly doc: Doc
   readonly items: ItemMaker
   readonly failures: Failures
-  readonly surroundings: Surroundings
+  readonly surroundings: DocEnvironment
   /** Aborts when the sync or the peer has stopped. */
   readonly signal: AbortSignal
 }

@@ -3,7 +3,7 @@
  * so that a seed decides a run and short runs compact.
  */
 
-export interface Surroundings {
+export interface DocEnvironment {
   /** Calls `act` after a delay. Returns a function that cancels it. */
   schedule(delayMs: number, act: () => void): () => void
   randomBytes(count: number): Uint8Array
@@ -15,7 +15,7 @@ export interface Surroundings {
   readonly recordsPerCompaction: number
 }
 
-export const realSurroundings: Surroundings = {
+export const realEnvironment: DocEnvironment = {
   schedule: (delayMs, act) => {
     const timer = setTimeout(act, delayMs)
     return () => clearTimeout(timer)

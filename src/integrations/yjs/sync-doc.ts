@@ -11,7 +11,7 @@ import type { Source } from '../../store/api/requests.ts'
 import { keyBytes } from '../../store/support/key-input.ts'
 import { DocSync } from './doc-sync.ts'
 import { hasCode } from './failures.ts'
-import { realSurroundings } from './surroundings.ts'
+import { realEnvironment } from './surroundings.ts'
 import type { DocOptions, SyncedDoc } from './synced-doc.ts'
 
 /**
@@ -30,7 +30,7 @@ export function syncDoc(peer: Peer, key: KeyInput, doc: Doc, options: DocOptions
       'ERR_OPTIONS',
       'awareness must be an Awareness of y-protocols: new Awareness(doc).'
     )
-  return new DocSync(peer, key, doc, options, realSurroundings)
+  return new DocSync(peer, key, doc, options, realEnvironment)
 }
 
 /**

@@ -337,7 +337,7 @@ export class Cluster {
         ({ ringPeer }) =>
           ringPeer !== undefined &&
           (ringPeer.member?.settling.isUnderWay === true ||
-            ringPeer.member?.spares.isHolding === true)
+            ringPeer.member?.deferredCopies.isHolding === true)
       ) && this.#isAtRest()
     )
   }

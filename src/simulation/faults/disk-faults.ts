@@ -107,7 +107,7 @@ export const bitFlip: FaultAction = scene =>
   })
 
 /** Ends every fault of a disk. */
-export function mendDisk({ storage }: SimulatedPeer): void {
+export function healDisk({ storage }: SimulatedPeer): void {
   storage.slowness = 1
   storage.failuresLeft = 0
   storage.isFull = false

@@ -14,7 +14,7 @@ import {
   diskFull,
   diskLoss,
   diskRollback,
-  mendDisk,
+  healDisk,
   slowDisk,
   tornWrite
 } from './disk-faults.ts'
@@ -56,7 +56,7 @@ import {
   crashLoop,
   crashMidStep,
   lateTimers,
-  mendPeer,
+  healPeer,
   pause,
   throttledTimers
 } from './peer-faults.ts'
@@ -149,8 +149,8 @@ export class Faults {
     for (const stranger of cluster.strangers) void stranger.stop()
     for (const name of cluster.peers) {
       const peer = cluster.peer(name)
-      mendPeer(peer)
-      mendDisk(peer)
+      healPeer(peer)
+      healDisk(peer)
       startAgain(cluster, name)
     }
     cluster.time.after(unheardMs, () => takeOutUnheard(cluster, this.#forgetful()))

@@ -90,7 +90,7 @@ export const throttledTimers: FaultAction = scene =>
   })
 
 /** Ends all faults of a peer, including pending ones. */
-export function mendPeer(peer: SimulatedPeer): void {
+export function healPeer(peer: SimulatedPeer): void {
   peer.clock.ratePerMille = 1000
   peer.mendTimers()
   peer.resume()

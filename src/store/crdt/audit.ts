@@ -46,7 +46,7 @@ function fieldsOf(type: DataType<unknown>): ReadonlyMap<string, string> {
 }
 
 /** The misfits of `node` that `before` does not have in the same way. */
-export function misfitsIn(
+export function typeErrorsIn(
   type: DataType<unknown>,
   node: DotNode,
   before: DotNode = emptyNode,
@@ -58,7 +58,7 @@ export function misfitsIn(
     const isInner = type.fallbackOf === undefined ? name[0] === '/' : fieldsOf(type).has(name)
     const inner = isInner ? type.typeOf?.(key) : undefined
     const earlier = childOf(before, name)
-    if (inner !== undefined) misfits.push(...misfitsIn(inner, child, earlier, [...path, key]))
+    if (inner !== undefined) misfits.push(...typeErrorsIn(inner, child, earlier, [...path, key]))
     else if (!isNote(name)) {
       const fits = leafFits(type, node, name)
       if (fits !== true && !isSameJson(contentOf(child), contentOf(earlier)))
@@ -149,6 +149,6 @@ export function speaksForOthers({ before, after, device, mayUpgrade }: Audited):
 }
 
 /** The bytes of the notes on upgrades and repeats, which a write takes over from earlier writes. */
-export function bytesOfNotes({ root }: DotStore): number {
+export function metadataBytes({ root }: DotStore): number {
   return JSON.stringify(['^', '<', '@', '~'].map(name => plainOf(childOf(root, name)))).length
 }

@@ -198,7 +198,7 @@ export class PublicPeer extends EventTarget implements Peer {
             contextInput(context)
           ] as const
       )
-      return this.#clearings.inTurn(bytes, () =>
+      return this.#clearings.afterClear(bytes, () =>
         this.#link.call('put', request, bytes, seen, stored, request)
       )
     })
@@ -211,7 +211,7 @@ export class PublicPeer extends EventTarget implements Peer {
         key,
         () => [keyBytes(key), this.#request('delete', options), contextInput(context)] as const
       )
-      return this.#clearings.inTurn(bytes, () =>
+      return this.#clearings.afterClear(bytes, () =>
         this.#link.call('delete', request, bytes, seen, request)
       )
     })
@@ -245,7 +245,7 @@ export class PublicPeer extends EventTarget implements Peer {
           isStep: isStep(options)
         }
       }
-      return this.#clearings.inTurn(bytes, () =>
+      return this.#clearings.afterClear(bytes, () =>
         this.#link.call('update', { signal: request.signal, back }, bytes, 'always', request)
       )
     })

@@ -6,8 +6,8 @@ import { readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { ClassicLevel } from 'classic-level'
 import {
-  decodeClosingNote,
-  encodeClosingNote
+  decodeShutdownMarker,
+  encodeShutdownMarker
 } from '../../../src/adapters/filesystem/closing-note.ts'
 import { readLog, readRun, writeLog } from '../../../src/adapters/filesystem/salvage/level-log.ts'
 import { readManifest } from '../../../src/adapters/filesystem/salvage/level-manifest.ts'
@@ -24,7 +24,7 @@ import {
 } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import { encodeRow } from '../../../src/dynamo/protocol/replica/value-row-writes.ts'
 import { hintKey, parseHintKey } from '../../../src/dynamo/protocol/handoff/hint-keys.ts'
-import { noteRow } from '../../../src/dynamo/protocol/membership/contact-note.ts'
+import { checkpointRow } from '../../../src/dynamo/protocol/membership/contact-note.ts'
 import { leftRow } from '../../../src/dynamo/protocol/membership/minting-id.ts'
 import { graveTimesRow } from '../../../src/dynamo/protocol/replica/grave-keys.ts'
 import { encodeSum, sumOfRow } from '../../../src/dynamo/protocol/partition/partition-sums.ts'
@@ -34,9 +34,9 @@ import {
 } from '../../../src/dynamo/protocol/replica/tombstone-index.ts'
 import { rowCodec } from '../../../src/dynamo/protocol/wire/fields.ts'
 import { parts } from '../../../src/dynamo/protocol/wire/messages.ts'
-import { ownOf } from '../../../src/store/peer/service/said.ts'
-import { decodeKept } from '../../../src/store/sync/local/kept-rows.ts'
-import { encodeKept } from '../../../src/store/sync/local/kept-row-writing.ts'
+import { decodeVisitorState } from '../../../src/store/peer/service/said.ts'
+import { decodeCached } from '../../../src/store/sync/local/kept-rows.ts'
+import { encodeCached } from '../../../src/store/sync/local/kept-row-writing.ts'
 import { parseDescription } from '../../../src/store/engine/disk/storage-state.ts'
 import { newFolder } from '../../setup/folders.ts'
 import type { Target } from './fuzz.ts'
@@ -119,16 +119,16 @@ export const targets: readonly Target[] = [
     { encode: encodeRow, decode: decodeRow },
     records.map((record, minted) => ({ epoch: 7, minted, record }))
   ),
-  rows<NonNullable<ReturnType<typeof decodeKept>>>(
+  rows<NonNullable<ReturnType<typeof decodeCached>>>(
     'kept copy',
     {
-      encode: ({ usedMs, record }) => encodeKept(usedMs, record) ?? new Uint8Array(),
-      decode: decodeKept
+      encode: ({ usedMs, record }) => encodeCached(usedMs, record) ?? new Uint8Array(),
+      decode: decodeCached
     },
     records.map(record => ({ usedMs: 1e12, record }))
   ),
   rows('number', { encode: encodeNumber, decode: decodeNumber }, [0, 1, 2 ** 40]),
-  rows('contact note', noteRow, [
+  rows('contact note', checkpointRow, [
     {
       timeMs: 9,
       countedMs: 8,
@@ -139,13 +139,13 @@ export const targets: readonly Target[] = [
     }
   ]),
   rows('sum', { encode: encodeSum, decode: sumOfRow }, [{ high: 1, low: 2, count: 3 }]),
-  rows('closing note', { encode: encodeClosingNote, decode: decodeClosingNote }, [
+  rows('closing note', { encode: encodeShutdownMarker, decode: decodeShutdownMarker }, [
     new Map([['000003.log', 77]])
   ]),
   jsonRows('cluster description', parseDescription, ['shop', 1024, 3]),
   jsonRows(
     'visitor',
-    bytes => Object.values(ownOf(bytes) ?? {}).filter(part => part !== undefined),
+    bytes => Object.values(decodeVisitorState(bytes) ?? {}).filter(part => part !== undefined),
     ['Ada', { x: 1 }]
   ),
   rows('times of graves', graveTimesRow, [{ beganMs: 7, forgottenMs: 1e9 }]),

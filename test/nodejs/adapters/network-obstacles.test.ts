@@ -3,7 +3,7 @@
  * them in real networks.
  */
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { judgeCandidates } from '../../../src/adapters/libp2p/ice.ts'
+import { diagnoseCandidates } from '../../../src/adapters/libp2p/ice.ts'
 import { dialObstacle } from '../../../src/adapters/libp2p/dialling/obstacles.ts'
 import { browserTransports } from '../../../src/adapters/libp2p/transports.browser.ts'
 import { ed25519Identity } from '../../../src/adapters/identity/ed25519-identity.ts'
@@ -20,7 +20,7 @@ test.each([
   ['no-path', ['turn:a'], ['relay']]
 ])('the reason is %s when the servers %j give the candidates %j', (reason, servers, types) => {
   expect(
-    judgeCandidates(
+    diagnoseCandidates(
       servers.map(urls => ({ urls })),
       new Set(types)
     ).reason

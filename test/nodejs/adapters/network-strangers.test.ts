@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest'
-import { HandshakeTurns } from '../../../src/adapters/libp2p/admission/handshake-turns.ts'
+import { HandshakeLimiter } from '../../../src/adapters/libp2p/admission/handshake-turns.ts'
 import { clientsBehind } from '../../../src/adapters/libp2p/admission/proxies.nodejs.ts'
 import {
-  Strangers,
+  PendingConnections,
   type Forwarded,
-  type Stranger
+  type PendingConnection
 } from '../../../src/adapters/libp2p/admission/strangers.ts'
 import {
   handshakesAtOnceMax,
@@ -18,11 +18,11 @@ import { virtualClock, type VirtualClock } from '../../setup/virtual-clock.ts'
 
 /** Records the name of each stranger that is disconnected. */
 function entrance(): {
-  readonly strangers: Strangers
+  readonly strangers: PendingConnections
   readonly ended: string[]
-  come(host: string, port: number): ReturnType<Strangers['came']>
+  come(host: string, port: number): ReturnType<PendingConnections['came']>
 } {
-  const [strangers, ended] = [new Strangers(testClock), [] as string[]]
+  const [strangers, ended] = [new PendingConnections(testClock), [] as string[]]
   return {
     strangers,
     ended,
@@ -85,11 +85,12 @@ describe('a newcomer', () => {
     'keeps its slot among strangers that all %s',
     async how => {
       const clock = virtualClock()
-      const [strangers, ended] = [new Strangers(clock), [] as string[]]
-      const come = (host: string): Stranger => strangers.came(host, 1, () => ended.push(host))
+      const [strangers, ended] = [new PendingConnections(clock), [] as string[]]
+      const come = (host: string): PendingConnection =>
+        strangers.came(host, 1, () => ended.push(host))
       for (let host = 0; host < strangersMax; host++) {
         if (how === 'come from addresses of members') strangers.admitted(`host ${host}`, 2)
-        come(`host ${host}`).speaks(() => {})
+        come(`host ${host}`).queueHandshake(() => {})
       }
       if (how === 'have had their turn') await clock.advance(20_000)
       come('newcomer')
@@ -107,17 +108,18 @@ describe('a newcomer', () => {
 
   test('that has begun its handshake outlasts any number of silent sockets', () => {
     const { ended, come } = entrance()
-    come('newcomer', 1).speaks(() => {})
+    come('newcomer', 1).queueHandshake(() => {})
     for (let host = 0; host < 2 * strangersMax; host++) come(`host ${host}`, 1)
     expect(ended).not.toContain('newcomer 1')
   })
 
   test('gets more time for its handshake only while it makes progress, up to a limit', async () => {
     const clock = virtualClock()
-    const [strangers, ended] = [new Strangers(clock), [] as string[]]
-    const come = (host: string): Stranger => strangers.came(host, 1, () => ended.push(host))
+    const [strangers, ended] = [new PendingConnections(clock), [] as string[]]
+    const come = (host: string): PendingConnection =>
+      strangers.came(host, 1, () => ended.push(host))
     const [silent, dripping, done] = [come('silent'), come('dripping'), come('done')]
-    for (const stranger of [silent, dripping, done]) stranger.owesHandshake()
+    for (const stranger of [silent, dripping, done]) stranger.startTimeouts()
     strangers.secured('done', 1)
     for (const expected of [[], ['silent'], ['silent'], ['silent', 'dripping']]) {
       dripping.sent(1)
@@ -138,18 +140,18 @@ describe('behind a proxy', () => {
     named: (client: string) => Forwarded | undefined
   ): Promise<boolean> {
     const clock = virtualClock()
-    const strangers = new Strangers(clock)
+    const strangers = new PendingConnections(clock)
     let ports = 0
     const hoard = (): void =>
       strangers
         .came('proxy', ports++, () => clock.schedule(20, hoard))
-        .speaks(() => {}, named('203.0.113.7'))
+        .queueHandshake(() => {}, named('203.0.113.7'))
     for (let socket = 0; socket < sockets; socket++) hoard()
     await clock.advance(7000)
     const newcomer = { isHeard: false, isEnded: false }
     strangers
       .came('proxy', ports++, () => (newcomer.isEnded = true))
-      .speaks(() => (newcomer.isHeard = true), named('198.51.100.9'))
+      .queueHandshake(() => (newcomer.isHeard = true), named('198.51.100.9'))
     while (!newcomer.isHeard && !newcomer.isEnded && clock.monotonicMs() < 15_000)
       await clock.advance(100)
     await clock.advance(2000)
@@ -206,7 +208,7 @@ describe('handshakes with strangers', () => {
     wait(host: string, name: string): () => void
   } {
     const clock = virtualClock()
-    const [turns, begun] = [new HandshakeTurns(clock), [] as string[]]
+    const [turns, begun] = [new HandshakeLimiter(clock), [] as string[]]
     for (let count = 0; count < handshakesAtOnceMax; count++)
       turns.wait('flood', () => begun.push('first'))
     expect(begun.splice(0)).toHaveLength(handshakesAtOnceMax)
@@ -222,10 +224,10 @@ describe('handshakes with strangers', () => {
   })
 
   test('do not count once their peer is admitted, unless that peer comes again and again', () => {
-    const turns = new HandshakeTurns(virtualClock())
+    const turns = new HandshakeLimiter(virtualClock())
     let begun = 0
     for (let count = 0; count < 1000; count++) turns.wait('crowd', () => (begun += 1))
-    for (let count = 0; count < 500; count++) turns.giveBack(`peer ${count % 300}`)
+    for (let count = 0; count < 500; count++) turns.refund(`peer ${count % 300}`)
     expect(begun).toBe(handshakesAtOnceMax + 300)
   })
 
@@ -257,7 +259,7 @@ describe('handshakes with strangers', () => {
 
   test('give priority to addresses that members have used', async () => {
     const clock = virtualClock()
-    const [turns, begun] = [new HandshakeTurns(clock, host => host === 'home'), [] as string[]]
+    const [turns, begun] = [new HandshakeLimiter(clock, host => host === 'home'), [] as string[]]
     for (let count = 0; count < handshakesAtOnceMax; count++) turns.wait('flood', () => {})
     for (const host of ['one', 'home', 'two', 'three']) turns.wait(host, () => begun.push(host))
     await clock.advance(4 * everyMs)

@@ -5,7 +5,7 @@ import { controlClient } from '../../../src/cli/access/control/client.ts'
 import type { Questions } from '../../../src/cli/console/questions.ts'
 import { consoleAnswer, type Change } from '../../../src/cli/console/routes.ts'
 import { pageServer } from '../../../src/cli/dev/demo/page-server.ts'
-import { behindPass } from '../../../src/cli/console/pass.ts'
+import { requireToken } from '../../../src/cli/console/pass.ts'
 import { openedIn } from '../../../src/cli/data/model/earlier-releases/earlier-models.ts'
 import { Model } from '../../../src/cli/data/model/model.ts'
 import { number, record } from '../../../src/entry/public.ts'
@@ -32,7 +32,7 @@ async function openConsole(mayEdit = true) {
     mayEdit,
     onChange: change => changes.push(change)
   })
-  const server = await pageServer(folder, 0, { routes: behindPass('pass', answer) })
+  const server = await pageServer(folder, 0, { routes: requireToken('pass', answer) })
   onTestFinished(() => server.close())
   const post = (name: string, body: string, more = {}) =>
     new Promise<{ status: number; text: string }>((resolve, reject) => {

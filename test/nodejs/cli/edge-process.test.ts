@@ -5,12 +5,12 @@ import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import process from 'node:process'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { EdgeProcess, type EdgeSurroundings } from '../../../src/cli/dev/demo/edge-process.ts'
+import { EdgeProcess, type EdgeEnvironment } from '../../../src/cli/dev/demo/edge-process.ts'
 import { createSecret } from '../../../src/platforms/secret.ts'
 import { choosePorts, type EdgePlan } from '../../../src/cli/dev/demo/layout.ts'
 import { newFolder } from '../../setup/folders.ts'
 
-async function edgeProcess(surroundings: Partial<EdgeSurroundings>): Promise<EdgeProcess> {
+async function edgeProcess(surroundings: Partial<EdgeEnvironment>): Promise<EdgeProcess> {
   const folder = newFolder('edge')
   const plan: EdgePlan = {
     name: 'edge-1',

@@ -12,7 +12,7 @@ import {
 import { putSibling } from '../../../src/dynamo/core/versions/puts.ts'
 import { memoryStorage, type Storage } from '../../../src/entry/nodejs.ts'
 import { keptKey } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
-import { KeptCopies } from '../../../src/store/sync/local/kept-copies.ts'
+import { CachedCopies } from '../../../src/store/sync/local/kept-copies.ts'
 import {
   cursorKey,
   cursorMarkKey,
@@ -59,7 +59,7 @@ async function opened(storage: Storage): Promise<Storage> {
   return storage
 }
 
-async function known(kept: KeptCopies, keys: readonly string[]): Promise<readonly string[]> {
+async function known(kept: CachedCopies, keys: readonly string[]): Promise<readonly string[]> {
   const found = await Promise.all(keys.map(async key => kept.find(bytes(key))))
   return keys.filter((_, index) => found[index] !== undefined)
 }
@@ -68,7 +68,7 @@ const five = ['a', 'b', 'c', 'd', 'e']
 
 describe('kept copies', () => {
   test('do not take an old value from the replica for a key that was found absent since', async () => {
-    const kept = new KeptCopies(
+    const kept = new CachedCopies(
       await opened(memoryStorage()),
       { ...virtualClock(), wallMs: () => 60_000 },
       100_000
@@ -85,7 +85,7 @@ describe('kept copies', () => {
   test('are evicted past the bound, least recently used first, even after a restart', async () => {
     const storage = await opened(memoryStorage())
     const clock = virtualClock()
-    const kept = new KeptCopies(storage, clock, 11_000)
+    const kept = new CachedCopies(storage, clock, 11_000)
     await kept.load()
     for (const [index, key] of five.entries()) {
       kept.keep(bytes(key), written(index + 1))
@@ -95,7 +95,7 @@ describe('kept copies', () => {
     kept.keep(bytes('f'), written(6))
     expect(await known(kept, [...five, 'f'])).toEqual(['a', 'c', 'd', 'e', 'f'])
     await kept.written()
-    const again = new KeptCopies(storage, clock, 7000)
+    const again = new CachedCopies(storage, clock, 7000)
     await again.load()
     expect(await known(again, [...five, 'f'])).toEqual(['d', 'e', 'f'])
     expect(await again.find(bytes('f'))).toEqual(written(6))
@@ -103,7 +103,7 @@ describe('kept copies', () => {
 
   test('make room for everything else when the storage is full, and never take the last room', async () => {
     const storage = await opened(memoryStorage({ bytesMax: 11_000 }))
-    const kept = new KeptCopies(storage, virtualClock(), 1_000_000)
+    const kept = new CachedCopies(storage, virtualClock(), 1_000_000)
     await kept.load()
     for (const [index, key] of five.entries()) kept.keep(bytes(key), written(index + 1))
     await kept.written()
@@ -123,7 +123,7 @@ describe('kept copies', () => {
   test('distinguish absent keys from unknown keys, and discard damaged rows', async () => {
     const storage = rottingStorage()
     await storage.open()
-    const kept = new KeptCopies(storage, virtualClock(), 1_000_000)
+    const kept = new CachedCopies(storage, virtualClock(), 1_000_000)
     kept.keep(bytes('empty'), emptyRecord)
     kept.keep(bytes('a'), written(1))
     await kept.written()
@@ -133,7 +133,7 @@ describe('kept copies', () => {
     ])
     storage.rot(keptKey(bytes('a')))
     expect(await kept.find(bytes('a'))).toBeUndefined()
-    const again = new KeptCopies(storage, virtualClock(), 1_000_000)
+    const again = new CachedCopies(storage, virtualClock(), 1_000_000)
     await again.load()
     await again.written()
     expect(storage.rotten).toBe(0)
@@ -142,7 +142,7 @@ describe('kept copies', () => {
 
   test('take over records that the replica drops if there is room, and deletes of keys already shown', async () => {
     const storage = await opened(memoryStorage())
-    const kept = new KeptCopies(storage, virtualClock(), 5500)
+    const kept = new CachedCopies(storage, virtualClock(), 5500)
     await kept.load()
     kept.keep(bytes('b'), written(2))
     await kept.keepDropped(bytes('a'), written(1))
@@ -159,7 +159,7 @@ describe('kept copies', () => {
 
   test('make room for several writes at once', async () => {
     const storage = await opened(memoryStorage({ bytesMax: 11_000 }))
-    const kept = new KeptCopies(storage, virtualClock(), 1_000_000)
+    const kept = new CachedCopies(storage, virtualClock(), 1_000_000)
     await kept.load()
     const large = written(1).siblings.map(sibling => ({ ...sibling, value: new Uint8Array(9000) }))
     kept.keep(bytes('a'), { context: written(1).context, siblings: large })
@@ -174,7 +174,7 @@ describe('kept copies', () => {
   })
 
   test('lose no record from the owners that arrives while a write is being added', async () => {
-    const kept = new KeptCopies(await opened(memoryStorage()), virtualClock(), 1_000_000)
+    const kept = new CachedCopies(await opened(memoryStorage()), virtualClock(), 1_000_000)
     kept.keep(bytes('a'), written(1))
     await kept.written()
     const adding = kept.add(bytes('a'), written(3))
@@ -185,10 +185,10 @@ describe('kept copies', () => {
 
   test('with a bound of 0 keep nothing', async () => {
     const storage = await opened(memoryStorage())
-    const before = new KeptCopies(storage, virtualClock(), 5000)
+    const before = new CachedCopies(storage, virtualClock(), 5000)
     before.keep(bytes('a'), written(1))
     await before.written()
-    const kept = new KeptCopies(storage, virtualClock(), 0)
+    const kept = new CachedCopies(storage, virtualClock(), 0)
     await kept.load()
     kept.keep(bytes('b'), written(2))
     await kept.written()
@@ -200,7 +200,7 @@ test.each([
   ['is evicted', 4000],
   ['is too large', 1500]
 ])('a list is no longer marked as read when one of its items %s', async (_what, bytesMax) => {
-  const kept = new KeptCopies(await opened(memoryStorage()), virtualClock(), bytesMax)
+  const kept = new CachedCopies(await opened(memoryStorage()), virtualClock(), bytesMax)
   await kept.load()
   const list = bytes('list')
   kept.keep(itemKey(list, bytes('a')), written(1))
@@ -216,9 +216,9 @@ describe('a list with a cursor', () => {
 
   async function keeping(
     bytesMax: number
-  ): Promise<{ readonly storage: Storage; readonly kept: KeptCopies }> {
+  ): Promise<{ readonly storage: Storage; readonly kept: CachedCopies }> {
     const storage = await opened(memoryStorage())
-    const kept = new KeptCopies(storage, virtualClock(), bytesMax)
+    const kept = new CachedCopies(storage, virtualClock(), bytesMax)
     await kept.load()
     for (const [index, key] of items.entries()) kept.keep(key, written(index + 1))
     kept.markComplete(list, spanOf({ list }))
@@ -248,7 +248,7 @@ describe('a list with a cursor', () => {
   test('keeps the cursor over a restart, unless an earlier release has removed the marks', async () => {
     const { storage } = await keeping(1_000_000)
     const cursorAtStart = async (): Promise<Uint8Array | undefined> => {
-      const kept = new KeptCopies(storage, virtualClock(), 1_000_000)
+      const kept = new CachedCopies(storage, virtualClock(), 1_000_000)
       await kept.load()
       await kept.written()
       return kept.cursor(list)
@@ -290,7 +290,7 @@ test('a list is not whole after a reload if the disk failed when its first item 
   }
   const list = bytes('chat')
   const [first, second] = [itemKey(list, bytes('1')), itemKey(list, bytes('2'))]
-  const kept = new KeptCopies(storage, virtualClock(), 1_000_000)
+  const kept = new CachedCopies(storage, virtualClock(), 1_000_000)
   await kept.load()
   kept.keep(first, written(1))
   kept.keep(second, written(2))
@@ -302,7 +302,7 @@ test('a list is not whole after a reload if the disk failed when its first item 
   isFailing = false
   kept.forgetDamaged(second)
   await kept.written()
-  const reloaded = new KeptCopies(storage, virtualClock(), 1_000_000)
+  const reloaded = new CachedCopies(storage, virtualClock(), 1_000_000)
   await reloaded.load()
   expect(await reloaded.find(second)).toBeUndefined()
   expect(reloaded.isWhole(list)).toBe(false)

@@ -17,7 +17,7 @@ import {
   type TicketGrant,
   type TicketOptions
 } from '../../../src/entry/nodejs.ts'
-import { encodeHello, judgeHello } from '../../../src/dynamo/protocol/membership/hello.ts'
+import { encodeHello, validateHello } from '../../../src/dynamo/protocol/membership/hello.ts'
 import { parseTicketText } from '../../../src/store/engine/access/ticket-text.ts'
 import { keyBytes } from '../../../src/store/support/key-input.ts'
 import { addressOf, errorOf, nextEvent, startPeer, until } from '../../setup/peers.ts'
@@ -96,7 +96,7 @@ test('a hello is refused with the reason, if its ticket is stolen, foreign, expi
   const judge = (text: string, laterMs = 0): string => {
     const { ticket } = parseTicketText(text)
     const hello = encodeHello(configuration, { member: { ...record, ticket }, timeMs: 1 })
-    const judged = judgeHello(
+    const judged = validateHello(
       configuration,
       holder.peerId,
       () => hello,

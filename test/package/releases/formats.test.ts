@@ -27,8 +27,8 @@ import {
 import { encodeRow } from '../../../src/dynamo/protocol/replica/value-row-writes.ts'
 import { gravesIn } from '../../../src/dynamo/protocol/replica/grave-rows.ts'
 import { rowOfGrave } from '../../../src/dynamo/protocol/replica/grave-keys.ts'
-import { decodeKept } from '../../../src/store/sync/local/kept-rows.ts'
-import { encodeKept } from '../../../src/store/sync/local/kept-row-writing.ts'
+import { decodeCached } from '../../../src/store/sync/local/kept-rows.ts'
+import { encodeCached } from '../../../src/store/sync/local/kept-row-writing.ts'
 import { decodeEntry, encodeEntry } from '../../../src/store/sync/outbox/entry-row.ts'
 import { rowsOnDisk } from '../../setup/disk-rows.ts'
 import { newFolder } from '../../setup/folders.ts'
@@ -205,7 +205,7 @@ const codecs: readonly (readonly [
     'kept',
     3,
     ({ value }) =>
-      writtenAgain(decodeKept(value), ({ usedMs, record }) => encodeKept(usedMs, record))
+      writtenAgain(decodeCached(value), ({ usedMs, record }) => encodeCached(usedMs, record))
   ],
   ['grave', 3, row => gravesIn([row]).map(rowOfGrave)[0]?.value],
   ['log', 3, logRowAgain]

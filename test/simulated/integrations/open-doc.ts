@@ -1,7 +1,7 @@
 /** Opens Yjs documents on simulated peers, with virtual time and seeded chance. */
 import { Doc } from 'yjs'
 import { DocSync } from '../../../src/integrations/yjs/doc-sync.ts'
-import { realSurroundings, type Surroundings } from '../../../src/integrations/yjs/surroundings.ts'
+import { realEnvironment, type DocEnvironment } from '../../../src/integrations/yjs/surroundings.ts'
 import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import type { KeyInput, Peer, StoreError } from '../../../src/entry/public.ts'
 import type { DocOptions, SyncedDoc } from '../../../src/entry/yjs.ts'
@@ -10,7 +10,7 @@ import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 export interface Opening
   extends
     Pick<DocOptions, 'awareness'>,
-    Partial<Pick<Surroundings, 'partBytesMax' | 'savesPerItem' | 'recordsPerCompaction'>> {
+    Partial<Pick<DocEnvironment, 'partBytesMax' | 'savesPerItem' | 'recordsPerCompaction'>> {
   readonly key?: KeyInput
   readonly doc?: Doc
 }
@@ -36,8 +36,8 @@ export async function openNote(
   const { time, random } = cluster
   const errors: StoreError[] = []
   let isFrozen = false
-  const surroundings: Surroundings = {
-    ...realSurroundings,
+  const surroundings: DocEnvironment = {
+    ...realEnvironment,
     ...sizes,
     schedule: (delayMs, act) => {
       let isCancelled = false

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { Doc } from 'yjs'
 import { DocSync } from '../../../src/integrations/yjs/doc-sync.ts'
-import { realSurroundings } from '../../../src/integrations/yjs/surroundings.ts'
+import { realEnvironment } from '../../../src/integrations/yjs/surroundings.ts'
 import type { SimulatedTab } from '../../../src/simulation/browser/simulated-tab.ts'
 import { twoTabs } from '../store/two-tabs.ts'
 import { storedText } from './open-doc.ts'
@@ -15,7 +15,7 @@ test.each([0, 3000])(
       const doc = Object.assign(new Doc(), { clientID })
       const schedule = (delayMs: number, act: () => void): (() => void) =>
         host.startTimer(delayMs, () => tab.input(act))
-      void new DocSync(await tab.created, 'note', doc, {}, { ...realSurroundings, schedule })
+      void new DocSync(await tab.created, 'note', doc, {}, { ...realEnvironment, schedule })
       const text = doc.getText()
       return { text, type: (letters: string) => text.insert(text.length, letters) }
     }

@@ -13,8 +13,8 @@ export const batchBugs: readonly PlantedBug[] = [
     name: 'awaited-write-overtakes',
     breaks: 'an order is complete at the server before its lines are there',
     file: sendOrder,
-    find: 'mustWait ? this.newPlace()',
-    replace: 'mustWait ? this.#lastPlace',
+    find: 'mustWait ? this.newRank()',
+    replace: 'mustWait ? this.#lastRank',
     devices: true,
     check: 'OVERTAKEN'
   },
@@ -64,8 +64,8 @@ export const batchBugs: readonly PlantedBug[] = [
     name: 'place-lost-at-reload',
     breaks: 'after a reload, an order overtakes its lines',
     file: 'store/sync/outbox/entry-row.ts',
-    find: 'entry.place = row.stampOrPlace',
-    replace: 'entry.place = 0',
+    find: 'entry.rank = row.stampOrRank',
+    replace: 'entry.rank = 0',
     foundBy
   },
   {
@@ -106,7 +106,7 @@ export const batchBugs: readonly PlantedBug[] = [
     breaks: 'a card is deleted while the owners of its new board keep failing',
     file: sender,
     find: 'if (!entries.awaitsPuts(entry)) return false',
-    replace: 'if (place >= 0) return false',
+    replace: 'if (rank >= 0) return false',
     foundBy
   },
   {
@@ -145,8 +145,8 @@ export const batchBugs: readonly PlantedBug[] = [
     name: 'replacing-edit-keeps-place',
     breaks: 'an order that was begun offline overtakes its lines',
     file: outbox,
-    find: 'entry.place = this.entries.at',
-    replace: 'entry.place = replaced[0]?.place ?? this.entries.at',
+    find: 'entry.rank = this.entries.at',
+    replace: 'entry.rank = replaced[0]?.rank ?? this.entries.at',
     foundBy
   },
   {

@@ -42,8 +42,8 @@ export const dayBugs: readonly PlantedBug[] = [
     name: 'typing-waits-for-the-connection',
     breaks: 'letters that are typed just after a start are lost',
     file: 'store/peer/collections/editor.ts',
-    find: 'shown.isOnScreen && !this.#isOverdue(shown)',
-    replace: 'shown.isOnScreen && this.#isOverdue(shown)',
+    find: 'shown.isOnScreen && !this.#isExpired(shown)',
+    replace: 'shown.isOnScreen && this.#isExpired(shown)',
     day: true,
     check: 'SWALLOWED'
   },

@@ -23,7 +23,7 @@ const oneIsMajority = {
 
 const feedIsNotKept = {
   file: 'store/sync/watch/list-follower.ts',
-  find: 'confirmed.siblings.length > 0 || view.kept.has(key)',
+  find: 'confirmed.siblings.length > 0 || view.cache.has(key)',
   replace: 'confirmed.siblings.length < 0'
 }
 
@@ -33,8 +33,8 @@ const ofRing: readonly PlantedBug[] = [
     name: 'read-delete-is-not-kept',
     breaks: 'a peer that is cut off does not know any deleted key that it has read',
     file: 'store/sync/local/local-view.ts',
-    find: 'else this.kept.keep(key, record)',
-    replace: 'else if (hasValue(record)) this.kept.keep(key, record)',
+    find: 'else this.cache.keep(key, record)',
+    replace: 'else if (hasValue(record)) this.cache.keep(key, record)',
     faults: cuts,
     check: 'shown, and not known offline'
   },

@@ -30,7 +30,7 @@ const bugs: readonly PlantedBug[] = [
     name: 'limited-role-inherits-the-spare-copy',
     breaks: 'after a restore, an edit is only on a device whose role may not write it',
     file: 'store/sync/outbox/delivered-writes.ts',
-    find: 'receipt.isSpareCopy && isChecked &&',
+    find: 'receipt.isRetained && isChecked &&',
     replace: 'false && isChecked &&',
     foundBy: 'simulated/app/checked-restore.test.ts'
   },

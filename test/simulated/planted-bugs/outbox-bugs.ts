@@ -10,8 +10,8 @@ export const outboxBugs: readonly PlantedBug[] = [
     name: 'entry-leaves-at-acknowledgement',
     breaks: 'an own write disappears between its acknowledgement and its echo',
     file: 'store/sync/outbox/entries.ts',
-    find: 'entry.standsInForKeptCopy || !this.#isTooOldToShow(entry)',
-    replace: 'entry.standsInForKeptCopy',
+    find: 'entry.standsInForCachedCopy || !this.#isTooOldToShow(entry)',
+    replace: 'entry.standsInForCachedCopy',
     foundBy
   },
   {
@@ -189,7 +189,7 @@ export const outboxBugs: readonly PlantedBug[] = [
     name: 'expired-write-is-given-up',
     breaks: 'the value that an expired write had replaced comes back with a restored server',
     file: 'store/sync/outbox/delivered-writes.ts',
-    find: 'receipt.isSpareCopy && entry.hasExpiredIn(record)',
+    find: 'receipt.isRetained && entry.hasExpiredIn(record)',
     replace: 'false',
     foundBy
   }

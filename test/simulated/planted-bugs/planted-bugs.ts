@@ -301,8 +301,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'withheld-value-waited-for',
     breaks: 'one owner that withholds a value fails every read',
     file: 'dynamo/protocol/requests/get-coordinator.ts',
-    find: 'const patienceShare = 0.8',
-    replace: 'const patienceShare = 2',
+    find: 'const timeoutShare = 0.8',
+    replace: 'const timeoutShare = 2',
     foundBy: 'simulated/simulation/lies.test.ts'
   },
   {
@@ -1021,8 +1021,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'damage-not-mended',
     breaks: 'a damaged row is not repaired',
     file: 'dynamo/protocol/anti-entropy/damaged-rows.ts',
-    find: 'if (this.#mending.has(name) || this.#mending.size >= mendsMax) continue',
-    replace: 'if (this.#mending.has(name) || this.#mending.size < mendsMax) continue',
+    find: 'if (this.#repairing.has(name) || this.#repairing.size >= mendsMax) continue',
+    replace: 'if (this.#repairing.has(name) || this.#repairing.size < mendsMax) continue',
     foundBy: 'simulated/dynamo/damaged-rows.test.ts'
   },
   {

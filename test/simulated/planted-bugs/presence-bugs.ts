@@ -107,8 +107,8 @@ export const presenceBugs: readonly PlantedBug[] = [
     name: 'clients-told-once',
     breaks: 'a client that misses one message has an old ring for a minute',
     file: 'dynamo/protocol/membership/client-news.ts',
-    find: 'const tellings = 3',
-    replace: 'const tellings = 1',
+    find: 'const sendsPerChange = 3',
+    replace: 'const sendsPerChange = 1',
     foundBy: 'simulated/dynamo/client-traffic.test.ts'
   }
 ]

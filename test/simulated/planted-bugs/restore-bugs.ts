@@ -54,7 +54,7 @@ export const restoreBugs: readonly PlantedBug[] = [
     name: 'spare-copies-are-not-checked',
     breaks: 'the last second is lost where no screen shows it',
     file: 'store/sync/outbox/restore-check.ts',
-    find: 'sender.verifySpareCopies()',
+    find: 'sender.verifyRetainedWrites()',
     replace: '',
     foundBy
   },
@@ -86,8 +86,8 @@ export const restoreBugs: readonly PlantedBug[] = [
     name: 'spare-copy-forgets-other-writers',
     breaks: 'a history gives the lost edit of one user to the user whose write brings it back',
     file: 'store/sync/outbox/entry.ts',
-    find: 'lasts.length > 0',
-    replace: 'lasts.length < 0',
+    find: 'latestPerWriter.length > 0',
+    replace: 'latestPerWriter.length < 0',
     foundBy: 'simulated/app/resent-order.test.ts'
   },
   {

@@ -37,8 +37,8 @@ export const viewBugs: readonly PlantedBug[] = [
     name: 'new-item-outdates-nothing',
     breaks: 'offline, a list with a hole before its newest item is called whole',
     file: 'store/sync/local/local-view.ts',
-    find: 'if (!isInReplica) this.kept.noteArrival',
-    replace: 'if (isInReplica) this.kept.noteArrival',
+    find: 'if (!isInReplica) this.cache.recordArrival',
+    replace: 'if (isInReplica) this.cache.recordArrival',
     foundBy: wholeLists
   },
   {
@@ -109,8 +109,8 @@ export const viewBugs: readonly PlantedBug[] = [
     name: 'check-is-ignored',
     breaks: 'a kept list that differs from its cursor stays wrong',
     file: 'store/sync/watch/list-follower.ts',
-    find: 'this.#ownersCheck === this.watched.items.check',
-    replace: 'this.#ownersCheck >= 0',
+    find: 'this.#ownersChecksum === this.watched.items.checksum',
+    replace: 'this.#ownersChecksum >= 0',
     foundBy
   },
   {
@@ -157,8 +157,8 @@ export const viewBugs: readonly PlantedBug[] = [
     name: 'damaged-list-is-whole',
     breaks: 'a list with a damaged row keeps its mark and its cursor',
     file: 'store/sync/local/local-view.ts',
-    find: 'kept.forgetDamaged(keyOfRow(row))',
-    replace: 'kept.forget(keyOfRow(row))',
+    find: 'cache.forgetDamaged(keyOfRow(row))',
+    replace: 'cache.forget(keyOfRow(row))',
     foundBy
   },
   {
@@ -182,7 +182,7 @@ export const viewBugs: readonly PlantedBug[] = [
     breaks:
       'after a reload, an own write that is not acknowledged yet comes back beside its delete',
     file: 'store/sync/outbox/entries.ts',
-    find: 'entry.noteEcho(confirmed)',
+    find: 'entry.recordEcho(confirmed)',
     replace: 'void confirmed',
     foundBy
   },
@@ -247,7 +247,7 @@ export const viewBugs: readonly PlantedBug[] = [
     breaks: 'a deleted item is back when its old delete is forgotten',
     file: 'store/sync/local/local-view.ts',
     find: '!hasValue((await this.stored.replica(key)) ?? emptyRecord)',
-    replace: '!hasValue((await this.kept.find(key)) ?? emptyRecord)',
+    replace: '!hasValue((await this.cache.find(key)) ?? emptyRecord)',
     foundBy
   },
   {

@@ -3,12 +3,12 @@ import { expect, test } from 'vitest'
 import { memoryStorage } from '../../../src/adapters/memory/memory-storage.ts'
 import { systemClock } from '../../../src/adapters/system/system-clock.ts'
 import { emptyRecord } from '../../../src/dynamo/core/versions/record.ts'
-import { KeptCopies } from '../../../src/store/sync/local/kept-copies.ts'
+import { CachedCopies } from '../../../src/store/sync/local/kept-copies.ts'
 
 test('a write that waited for room does not overwrite a later write of its row', async () => {
   const disk = memoryStorage({ bytesMax: 1000 })
   await disk.open()
-  const kept = new KeptCopies(disk, systemClock(), 10_000)
+  const kept = new CachedCopies(disk, systemClock(), 10_000)
   await kept.load()
   kept.keep(new Uint8Array(600), emptyRecord)
   await kept.written()

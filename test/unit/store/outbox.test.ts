@@ -53,7 +53,7 @@ test('an entry that replaces its own replacement keeps its row', async () => {
     invariants: new Invariants(vi.fn<() => void>()),
     needsRow: () => true,
     written: () => undefined,
-    makeRoom: () => []
+    freeSpace: () => []
   })
   const [first, retry] = [entryOf(1, encodeUtf8('k')), entryOf(2, encodeUtf8('k'))]
   await rows.save(first)

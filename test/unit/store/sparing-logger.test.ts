@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { sparingLogger } from '../../../src/store/engine/runtime/sparing-logger.ts'
+import { rateLimitedLogger } from '../../../src/store/engine/runtime/sparing-logger.ts'
 
 test('only a few of a thousand warnings of one kind are logged, with their count', () => {
   let nowMs = 0
@@ -7,7 +7,7 @@ test('only a few of a thousand warnings of one kind are logged, with their count
   const tell = (message: string, details?: object): void =>
     void told.push(`${message} ${JSON.stringify(details ?? {})}`)
   const clock = { monotonicMs: () => nowMs, wallMs: () => 0, schedule: () => () => undefined }
-  const logger = sparingLogger({ debug: tell, info: tell, warn: tell }, clock)
+  const logger = rateLimitedLogger({ debug: tell, info: tell, warn: tell }, clock)
   for (let stranger = 0; stranger < 1000; stranger++)
     logger.warn('a peer was refused', { peer: stranger })
   logger.warn('the storage failed')

@@ -9,7 +9,7 @@
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { unlessMissing } from '../filesystem-error.ts'
-import { readClosingNote } from '../closing-note.ts'
+import { readShutdownMarker } from '../closing-note.ts'
 import { readLog } from './level-log.ts'
 import { readManifest, type Manifest } from './level-manifest.ts'
 import { isTableSound } from './level-table.ts'
@@ -42,7 +42,7 @@ export interface LevelFiles {
 export async function findLevelFiles(path: string, isThorough = false): Promise<LevelFiles> {
   const sizes = await fileSizes(path)
   const found = await compareWithManifest(path, sizes)
-  const lengths = await readClosingNote(path)
+  const lengths = await readShutdownMarker(path)
   const damaged: string[] = []
   for (const name of found.names.filter(file => isThorough || isLog(file))) {
     const bytes = await unlessMissing(readFile(join(path, name)))

@@ -16,7 +16,7 @@ import { StoreError } from '../../../dynamo/core/errors.ts'
 import { atomicWrite } from '../atomic-write.ts'
 import { unlessMissing } from '../filesystem-error.ts'
 import { LevelEngine, loadEngine, rowsFolder, type RowCount } from '../level-engine.ts'
-import { closingFile } from '../closing-note.ts'
+import { shutdownMarkerFile } from '../closing-note.ts'
 import { readLog, writeLog } from './level-log.ts'
 import { rescueTable } from './level-table.ts'
 import {
@@ -141,7 +141,7 @@ export class LevelRepair {
     )
     for (const name of names) await link(join(saved, name), join(rows, name))
     await this.name((await readFile(join(saved, currentFile), 'latin1')).trim())
-    await rm(join(rows, closingFile), { force: true })
+    await rm(join(rows, shutdownMarkerFile), { force: true })
   }
 
   /** Points `CURRENT` at a manifest. */
@@ -173,7 +173,7 @@ export class LevelRepair {
  *
  * @throws `ERR_RECORD_CORRUPT` when rows are missing; then nothing was changed
  */
-export async function mendRows(folder: string, isThorough: boolean): Promise<string | undefined> {
+export async function repairRows(folder: string, isThorough: boolean): Promise<string | undefined> {
   if ((await findLevelFiles(join(folder, rowsFolder), isThorough)).problems.length === 0)
     return undefined
   const repair = await LevelRepair.begin(folder)

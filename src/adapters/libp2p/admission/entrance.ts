@@ -2,7 +2,7 @@
 import { signOfElsewhere, type HttpRequest } from './local-requests.ts'
 import { noUpgradeText } from '../dialling/obstacles.ts'
 import { ownPeerList } from '../peer-list.ts'
-import type { Stranger, Strangers } from './strangers.ts'
+import type { PendingConnection, PendingConnections } from './strangers.ts'
 import type { Entrance, EntranceNeeds } from '../transport-set.ts'
 
 /**
@@ -15,23 +15,23 @@ export class PeerEntrance implements Entrance {
   readonly proxies: readonly string[] | undefined
   readonly edgeAddresses: (peer: string) => readonly string[]
   readonly #options: EntranceNeeds
-  readonly #strangers: Strangers
-  readonly #told = new Set<string>()
+  readonly #pending: PendingConnections
+  readonly #loggedReasons = new Set<string>()
   #missedUpgradeAtMs = Number.NEGATIVE_INFINITY
 
-  constructor(options: EntranceNeeds, strangers: Strangers) {
+  constructor(options: EntranceNeeds, strangers: PendingConnections) {
     this.edgeAddresses = options.edgeAddresses
     this.#options = options
-    this.#strangers = strangers
+    this.#pending = strangers
     this.proxies = options.proxies
   }
 
   get strangers(): number {
-    return this.#strangers.activeCount
+    return this.#pending.activeCount
   }
 
-  came(host: string, port: number, end: () => void): Stranger {
-    return this.#strangers.came(host, port, end)
+  came(host: string, port: number, end: () => void): PendingConnection {
+    return this.#pending.came(host, port, end)
   }
 
   peerList(): string {
@@ -45,14 +45,14 @@ export class PeerEntrance implements Entrance {
 
   missedUpgrade(): void {
     this.#missedUpgradeAtMs = this.#options.clock.monotonicMs()
-    this.#tell('a request for a WebSocket came without its Upgrade header', noUpgradeText)
+    this.#warnOnce('a request for a WebSocket came without its Upgrade header', noUpgradeText)
   }
 
   isWelcome(request: HttpRequest): boolean {
     const sign = this.#options.isLocalOnly === true ? signOfElsewhere(request) : undefined
     if (sign === undefined) return true
     this.#options.metrics?.count('network.refused')
-    this.#tell(
+    this.#warnOnce(
       'a request was turned away, because a cluster without a secret stays on its machine: give it a secret',
       sign
     )
@@ -60,8 +60,8 @@ export class PeerEntrance implements Entrance {
   }
 
   /** Each reason is logged once, so that unauthenticated peers cannot fill the log. */
-  #tell(message: string, reason: string): void {
-    if (!this.#told.has(reason)) this.#options.logger?.warn(message, { reason })
-    this.#told.add(reason)
+  #warnOnce(message: string, reason: string): void {
+    if (!this.#loggedReasons.has(reason)) this.#options.logger?.warn(message, { reason })
+    this.#loggedReasons.add(reason)
   }
 }

@@ -15,7 +15,7 @@ import { requiredPart } from '../patches/private-parts.ts'
 import { requiredMemberParts } from '../patches/member-parts.ts'
 import { HandedSockets } from './handed-sockets.nodejs.ts'
 import { clientsBehind, type ClientOf } from './proxies.nodejs.ts'
-import type { Stranger } from './strangers.ts'
+import type { PendingConnection } from './strangers.ts'
 import type { Entrance, TransportFactory } from '../transport-set.ts'
 import { Tunnels } from './tunnels.nodejs.ts'
 import { endedBy } from '../patches/web-sockets.ts'
@@ -69,10 +69,10 @@ export function guardedWebSockets(
   return withListeners(factory, created => {
     const listener = requiredPart<WebSocketListener>(requiredMemberParts.webSocketListener, created)
     const clientOf = clientsBehind(entrance.proxies ?? [])
-    const strangers = new WeakMap<Duplex, Stranger>()
+    const strangers = new WeakMap<Duplex, PendingConnection>()
     const tunnels = new Tunnels(peer => entrance.edgeAddresses?.(peer) ?? [])
-    const handed = new HandedSockets(entrance, clientOf, (request, socket, head, stranger) => {
-      strangers.set(socket, stranger)
+    const handed = new HandedSockets(entrance, clientOf, (request, socket, head, pending) => {
+      strangers.set(socket, pending)
       listener.onUpgrade(request, socket, head)
     })
     created.addEventListener('listening', () => onListening?.(handed))
@@ -134,17 +134,17 @@ function asksForList(firstBytes: Uint8Array): boolean {
 }
 
 /** Only the port for WebSockets has a `clientOf`. */
-function watch(socket: Socket, entrance: Entrance, clientOf?: ClientOf): Stranger {
+function watch(socket: Socket, entrance: Entrance, clientOf?: ClientOf): PendingConnection {
   const host = hostText(socket.remoteAddress ?? '')
-  const stranger = entrance.came(host, socket.remotePort ?? 0, () => socket.destroy())
-  stranger.owesHandshake()
-  socket.once('close', () => stranger.left())
+  const pending = entrance.came(host, socket.remotePort ?? 0, () => socket.destroy())
+  pending.startTimeouts()
+  socket.once('close', () => pending.left())
   // A `data` listener would start consuming the stream, so wrap `push` instead.
   const push = socket.push.bind(socket)
   const early: Uint8Array[] = []
   const listen = (): void => {
     socket.push = (part: Uint8Array | null, encoding) => {
-      if (part !== null) stranger.sent(part.length)
+      if (part !== null) pending.sent(part.length)
       return push(part, encoding)
     }
     for (const part of early.splice(0)) if (!socket.destroyed) push(part)
@@ -152,15 +152,15 @@ function watch(socket: Socket, entrance: Entrance, clientOf?: ClientOf): Strange
   socket.push = (part: Uint8Array | null) => {
     // The client hung up while it was queued.
     if (part === null) return socket.destroy().readable
-    stranger.sent(part.length)
+    pending.sent(part.length)
     if (early.push(part) > 1) return true
     if (clientOf !== undefined && asksForList(part)) {
       listReaders.add(socket)
       listen()
-    } else stranger.speaks(listen, clientOf?.(host, part))
+    } else pending.queueHandshake(listen, clientOf?.(host, part))
     return true
   }
-  return stranger
+  return pending
 }
 
 const unwelcomeText = 'This peer serves only its own machine. Its log says why.\n'
@@ -274,12 +274,12 @@ export function guardedWebRtc(factory: TransportFactory, entrance: Entrance): Tr
       }
       const connection = listener.connections.get(`${host}:${port}:${name}`)
       if (connection === undefined) return
-      const stranger = entrance.came(hostText(host), port, () => connection.close())
-      const looks = countBytes(connection, stranger)
+      const pending = entrance.came(hostText(host), port, () => connection.close())
+      const looks = countBytes(connection, pending)
       connection.addEventListener('connectionstatechange', () => {
         if (!['failed', 'disconnected', 'closed'].includes(connection.connectionState)) return
         clearInterval(looks)
-        stranger.left()
+        pending.left()
       })
     }
   })
@@ -299,12 +299,12 @@ async function mustBeFree(host: string, port: number): Promise<void> {
 }
 
 /** Reports received bytes for as long as the other end may still be unauthenticated. */
-function countBytes(connection: WebRtcConnection, stranger: Stranger): NodeJS.Timeout {
+function countBytes(connection: WebRtcConnection, pending: PendingConnection): NodeJS.Timeout {
   let before = 0
   const look = async (): Promise<void> => {
     const stats = [...(await connection.getStats()).values()]
     const bytes = stats.find(({ type }) => type === 'transport')?.bytesReceived ?? 0
-    stranger.sent(bytes - before)
+    pending.sent(bytes - before)
     before = bytes
   }
   const looks = setInterval(() => void look().catch(() => clearInterval(looks)), lookMs.every)

@@ -6,7 +6,7 @@ import type { IncomingMessage } from 'node:http'
 import type { Duplex } from 'node:stream'
 import type { Entrance } from '../transport-set.ts'
 import type { ClientOf } from './proxies.nodejs.ts'
-import type { Stranger } from './strangers.ts'
+import type { PendingConnection } from './strangers.ts'
 import { headOf } from './tunnels.nodejs.ts'
 
 /** A request as a proxy on this machine would pass it on. Its `x-forwarded-for` names the visitor. */
@@ -15,7 +15,12 @@ export interface HandedRequest {
   readonly headers: Readonly<Record<string, string>>
 }
 
-type Upgrade = (request: IncomingMessage, socket: Duplex, head: Buffer, stranger: Stranger) => void
+type Upgrade = (
+  request: IncomingMessage,
+  socket: Duplex,
+  head: Buffer,
+  pending: PendingConnection
+) => void
 
 /**
  * An admission frees the slot with its address and port, and a Unix socket has neither. So each
@@ -48,7 +53,7 @@ export class HandedSockets {
     socket.on('error', end)
     if (this.#isClosed || socket.destroyed || this.#byPort.size === portsMax) return end()
     const remotePort = this.#portFor(socket)
-    const stranger = this.#entrance.came(remoteAddress, remotePort, end)
+    const pending = this.#entrance.came(remoteAddress, remotePort, end)
     const rawHeaders = Object.entries(headers).flat()
     const request = {
       method: 'GET',
@@ -60,7 +65,7 @@ export class HandedSockets {
     }
     const [firstBytes, early] = [headOf(url, rawHeaders, head), [head]]
     const hold = (part: Buffer): void => void early.push(part)
-    const count = (part: Buffer): void => stranger.sent(part.length)
+    const count = (part: Buffer): void => pending.sent(part.length)
     const listen = (): void => {
       if (socket.destroyed) return
       // The early bytes are put back into the socket, and any listener would take them.
@@ -69,15 +74,15 @@ export class HandedSockets {
         request as unknown as IncomingMessage,
         socket,
         Buffer.concat(early.splice(0)),
-        stranger
+        pending
       )
       socket.on('data', count)
     }
-    socket.once('close', () => stranger.left()).once('end', end)
+    socket.once('close', () => pending.left()).once('end', end)
     socket.on('data', count).on('data', hold)
-    stranger.owesHandshake()
-    stranger.sent(firstBytes.length)
-    stranger.speaks(listen, this.#clientOf('127.0.0.1', firstBytes))
+    pending.startTimeouts()
+    pending.sent(firstBytes.length)
+    pending.queueHandshake(listen, this.#clientOf('127.0.0.1', firstBytes))
   }
 
   close(): void {

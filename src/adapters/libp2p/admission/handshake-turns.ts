@@ -19,7 +19,7 @@ import type { Clock } from '../../../dynamo/ports/clock.ts'
 
 const everyMs = 1000 / handshakesPerSecondMax
 /** Time after which an address counts as new again. */
-const forgetTurnMs = 10_000
+const cooldownMs = 10_000
 
 interface Waiter {
   /** Whom a proxy names; empty if nobody. */
@@ -27,12 +27,12 @@ interface Waiter {
   readonly begin: () => void
 }
 
-export class HandshakeTurns {
+export class HandshakeLimiter {
   readonly #clock: Clock
   readonly #isFamiliar: (host: string) => boolean
   readonly #waiting = new Map<string, Set<Waiter>>()
   /** When addresses had their last handshake. */
-  readonly #turnsMs = new RecentMap<string, number>(familiarHostsMax)
+  readonly #lastHandshakeMs = new RecentMap<string, number>(familiarHostsMax)
   /**
    * Addresses that got no permit. They have priority next time, so a newcomer does not depend on
    * luck.
@@ -67,9 +67,9 @@ export class HandshakeTurns {
    * A handshake has ended with an admitted peer, so the next may begin. A peer that connects again
    * and again earns no further refunds.
    */
-  giveBack(peer: string): void {
+  refund(peer: string): void {
     const nowMs = this.#clock.monotonicMs()
-    if (nowMs - (this.#admittedMs.get(peer) ?? Number.NEGATIVE_INFINITY) < forgetTurnMs) return
+    if (nowMs - (this.#admittedMs.get(peer) ?? Number.NEGATIVE_INFINITY) < cooldownMs) return
     this.#admittedMs.set(peer, nowMs)
     this.#paidUntilMs -= everyMs
     this.#next()
@@ -92,11 +92,17 @@ export class HandshakeTurns {
 
   #nextHost(nowMs: number): string {
     const hosts = [...this.#waiting.keys()]
-    const rested = hosts.filter(
-      host => nowMs - (this.#turnsMs.get(host) ?? Number.NEGATIVE_INFINITY) >= forgetTurnMs
+    const cooledDown = hosts.filter(
+      host => nowMs - (this.#lastHandshakeMs.get(host) ?? Number.NEGATIVE_INFINITY) >= cooldownMs
     )
-    const again = rested.findLast(host => this.#passedOver.get(host) === true)
-    return rested.find(host => this.#isFamiliar(host)) ?? again ?? rested.at(-1) ?? hosts[0] ?? ''
+    const again = cooledDown.findLast(host => this.#passedOver.get(host) === true)
+    return (
+      cooledDown.find(host => this.#isFamiliar(host)) ??
+      again ??
+      cooledDown.at(-1) ??
+      hosts[0] ??
+      ''
+    )
   }
 
   #begin(host: string, nowMs: number): void {
@@ -108,7 +114,7 @@ export class HandshakeTurns {
     this.#waiting.delete(host)
     if (next !== undefined) ofHost.delete(next)
     if (ofHost.size > 0) this.#waiting.set(host, ofHost)
-    this.#turnsMs.set(host, nowMs)
+    this.#lastHandshakeMs.set(host, nowMs)
     this.#passedOver.take(host)
     next?.begin()
   }

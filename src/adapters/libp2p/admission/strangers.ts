@@ -22,7 +22,7 @@ import {
   strangersMax,
   strangersOfHostMax
 } from '../../../dynamo/core/limits.ts'
-import { byClient, HandshakeTurns } from './handshake-turns.ts'
+import { byClient, HandshakeLimiter } from './handshake-turns.ts'
 
 /** Longest handshake of a socket: some round trips of a slow link. */
 export const handshakeMs = 20_000
@@ -32,16 +32,16 @@ const silenceMs = 8_000
  * Up to this many slots count as one when ranking addresses: a few tabs, or a redial next to an
  * abandoned dial.
  */
-const fewPlaces = 4
+const fewSlots = 4
 
 /** A socket, from its first moment until its peer is admitted. */
-export interface Stranger {
+export interface PendingConnection {
   /** Starts the silence and handshake timeouts, which run until the connection is secured. */
-  owesHandshake(): void
+  startTimeouts(): void
   /** Counts bytes received on the connection. */
   sent(bytes: number): void
   /** Calls `listen` when the connection's handshake may start. */
-  speaks(listen: () => void, forwarded?: Forwarded): void
+  queueHandshake(listen: () => void, forwarded?: Forwarded): void
   /** The socket was closed. */
   left(): void
 }
@@ -54,7 +54,7 @@ export interface Forwarded {
   readonly claim?: string
 }
 
-interface Place {
+interface Slot {
   /** The network that it counts for. */
   host: string
   /** The network of its client, as a proxy names it that is not trusted. */
@@ -64,28 +64,28 @@ interface Place {
   readonly end: () => void
   bytes: number
   /** Its handshake has begun. */
-  isHeard: boolean
+  isHandshaking: boolean
   /** When it last sent something, or its handshake began. */
   activeMs: number
-  waitNoLonger: () => void
+  cancelWait: () => void
   cancelTimeout: () => void
 }
 
-export class Strangers {
+export class PendingConnections {
   /**
    * The slots of each address, oldest first. One remote address and port may have one for each
    * local port.
    */
-  readonly #hosts = new Map<string, Set<Place>>()
+  readonly #hosts = new Map<string, Set<Slot>>()
   readonly #clock: Clock
-  readonly #turns: HandshakeTurns
+  readonly #handshakes: HandshakeLimiter
   /** Addresses that members came from. */
   readonly #familiar = new RecentMap<string, true>(familiarHostsMax)
   #count = 0
 
   constructor(clock: Clock) {
     this.#clock = clock
-    this.#turns = new HandshakeTurns(clock, host => this.#familiar.get(host) === true)
+    this.#handshakes = new HandshakeLimiter(clock, host => this.#familiar.get(host) === true)
   }
 
   get count(): number {
@@ -95,36 +95,36 @@ export class Strangers {
   /** Those that have sent something in the last two seconds. A silent socket costs no CPU time. */
   get activeCount(): number {
     const sinceMs = this.#clock.monotonicMs() - 2000
-    return [...this.#hosts.values()].flatMap(places =>
-      [...places].filter(({ activeMs }) => activeMs > sinceMs)
+    return [...this.#hosts.values()].flatMap(slots =>
+      [...slots].filter(({ activeMs }) => activeMs > sinceMs)
     ).length
   }
 
-  came(address: string, port: number, end: () => void): Stranger {
+  came(address: string, port: number, end: () => void): PendingConnection {
     const nowMs = this.#clock.monotonicMs()
-    const place: Place = {
+    const slot: Slot = {
       host: networkOf(address),
       client: '',
       socket: socketOf(address, port),
       end,
       bytes: 0,
-      isHeard: false,
+      isHandshaking: false,
       activeMs: nowMs,
-      waitNoLonger: () => {},
+      cancelWait: () => {},
       cancelTimeout: () => {}
     }
-    this.#add(place)
+    this.#add(slot)
     return {
-      owesHandshake: () => this.#endWhenLate(place, nowMs + handshakeMs),
-      sent: bytes => this.#sent(place, bytes),
-      speaks: (listen, forwarded) => this.#speaks(place, listen, forwarded),
-      left: () => this.#free(place)
+      startTimeouts: () => this.#endOnTimeout(slot, nowMs + handshakeMs),
+      sent: bytes => this.#sent(slot, bytes),
+      queueHandshake: (listen, forwarded) => this.#queueHandshake(slot, listen, forwarded),
+      left: () => this.#free(slot)
     }
   }
 
   /** The handshake at this address and port is over; the hello has its own timeout. */
   secured(address: string, port: number): void {
-    for (const place of this.#at(address, port)) place.cancelTimeout()
+    for (const slot of this.#at(address, port)) slot.cancelTimeout()
   }
 
   /**
@@ -132,96 +132,97 @@ export class Strangers {
    * a restart is not rate-limited.
    */
   admitted(address: string, port: number, peer?: string): void {
-    const places = this.#at(address, port)
-    this.#familiar.set(places[0]?.host ?? networkOf(address), true)
-    for (const place of places) this.#free(place)
-    if (peer !== undefined && places.length > 0) this.#turns.giveBack(peer)
+    const slots = this.#at(address, port)
+    this.#familiar.set(slots[0]?.host ?? networkOf(address), true)
+    for (const slot of slots) this.#free(slot)
+    if (peer !== undefined && slots.length > 0) this.#handshakes.refund(peer)
   }
 
-  #at(address: string, port: number): readonly Place[] {
+  #at(address: string, port: number): readonly Slot[] {
     const socket = socketOf(address, port)
-    return [...this.#hosts.values()].flatMap(places =>
-      [...places].filter(place => place.socket === socket)
+    return [...this.#hosts.values()].flatMap(slots =>
+      [...slots].filter(slot => slot.socket === socket)
     )
   }
 
-  #add(place: Place): void {
-    this.#hosts.set(place.host, (this.#hosts.get(place.host) ?? new Set<Place>()).add(place))
+  #add(slot: Slot): void {
+    this.#hosts.set(slot.host, (this.#hosts.get(slot.host) ?? new Set<Slot>()).add(slot))
     this.#count += 1
-    this.#limitHost(place)
+    this.#limitHost(slot)
     if (this.#count > strangersMax) this.#end(oldest(this.#busiest()))
   }
 
   /** Queued connections and those in their handshake have a limit each. */
-  #limitHost({ host, isHeard }: Place): void {
-    const alike = [...(this.#hosts.get(host) ?? [])].filter(place => place.isHeard === isHeard)
+  #limitHost({ host, isHandshaking }: Slot): void {
+    const alike = [...(this.#hosts.get(host) ?? [])].filter(
+      slot => slot.isHandshaking === isHandshaking
+    )
     if (alike.length > strangersOfHostMax) this.#end(oldest(alike))
   }
 
-  #speaks(place: Place, listen: () => void, forwarded: Forwarded | undefined): void {
+  #queueHandshake(slot: Slot, listen: () => void, forwarded: Forwarded | undefined): void {
     const isTrusted = forwarded?.isTrusted === true
-    place.client = networkOf((isTrusted ? forwarded.claim : forwarded?.address) ?? '')
-    if (isTrusted && this.#remove(place))
-      this.#add(Object.assign(place, { host: networkOf(forwarded.address) }))
+    slot.client = networkOf((isTrusted ? forwarded.claim : forwarded?.address) ?? '')
+    if (isTrusted && this.#remove(slot))
+      this.#add(Object.assign(slot, { host: networkOf(forwarded.address) }))
     const begin = (): void => {
-      place.isHeard = true
-      place.activeMs = this.#clock.monotonicMs()
-      this.#limitHost(place)
+      slot.isHandshaking = true
+      slot.activeMs = this.#clock.monotonicMs()
+      this.#limitHost(slot)
       listen()
     }
-    place.waitNoLonger = this.#turns.wait(place.host, begin, place.client)
+    slot.cancelWait = this.#handshakes.wait(slot.host, begin, slot.client)
   }
 
-  #endWhenLate(place: Place, latestMs: number): void {
-    if (this.#hosts.get(place.host)?.has(place) !== true) return
-    const leftMs = Math.min(place.activeMs + silenceMs, latestMs) - this.#clock.monotonicMs()
-    if (leftMs <= 0) this.#end(place)
-    else
-      place.cancelTimeout = this.#clock.schedule(leftMs, () => this.#endWhenLate(place, latestMs))
+  #endOnTimeout(slot: Slot, latestMs: number): void {
+    if (this.#hosts.get(slot.host)?.has(slot) !== true) return
+    const leftMs = Math.min(slot.activeMs + silenceMs, latestMs) - this.#clock.monotonicMs()
+    if (leftMs <= 0) this.#end(slot)
+    else slot.cancelTimeout = this.#clock.schedule(leftMs, () => this.#endOnTimeout(slot, latestMs))
   }
 
-  #sent(place: Place, bytes: number): void {
-    if (this.#hosts.get(place.host)?.has(place) !== true) return
-    place.activeMs = this.#clock.monotonicMs()
-    place.bytes += bytes
-    if (place.bytes > strangerBytesMax) this.#end(place)
+  #sent(slot: Slot, bytes: number): void {
+    if (this.#hosts.get(slot.host)?.has(slot) !== true) return
+    slot.activeMs = this.#clock.monotonicMs()
+    slot.bytes += bytes
+    if (slot.bytes > strangerBytesMax) this.#end(slot)
   }
 
-  #free(place: Place): void {
-    if (!this.#remove(place)) return
-    place.waitNoLonger()
-    place.cancelTimeout()
+  #free(slot: Slot): void {
+    if (!this.#remove(slot)) return
+    slot.cancelWait()
+    slot.cancelTimeout()
   }
 
   /** False if it had no slot. */
-  #remove(place: Place): boolean {
-    const ofHost = this.#hosts.get(place.host)
-    if (ofHost?.delete(place) !== true) return false
+  #remove(slot: Slot): boolean {
+    const ofHost = this.#hosts.get(slot.host)
+    if (ofHost?.delete(slot) !== true) return false
     this.#count -= 1
-    if (ofHost.size === 0) this.#hosts.delete(place.host)
+    if (ofHost.size === 0) this.#hosts.delete(slot.host)
     return true
   }
 
-  #end(place: Place | undefined): void {
-    if (place === undefined) return
-    this.#free(place)
-    place.end()
+  #end(slot: Slot | undefined): void {
+    if (slot === undefined) return
+    this.#free(slot)
+    slot.end()
   }
 
-  #busiest(): Set<Place> {
+  #busiest(): Set<Slot> {
     const all = [...this.#hosts]
     const unknown = all.filter(([host]) => this.#familiar.get(host) !== true)
-    const unheard = unknown.filter(([, places]) => [...places].some(({ isHeard }) => !isHeard))
+    const queued = unknown.filter(([, slots]) =>
+      [...slots].some(({ isHandshaking }) => !isHandshaking)
+    )
     // If nearly all were spared, each newcomer would be evicted at once.
     const among =
-      [unheard, unknown].find(
+      [queued, unknown].find(
         hosts => hosts.reduce((sum, [, { size }]) => sum + size, 0) > strangersMax / 2
       ) ?? all
     return among
-      .map(([, places]) => places)
-      .reduce((busiest, places) =>
-        places.size > Math.max(busiest.size, fewPlaces) ? places : busiest
-      )
+      .map(([, slots]) => slots)
+      .reduce((busiest, slots) => (slots.size > Math.max(busiest.size, fewSlots) ? slots : busiest))
   }
 }
 
@@ -229,9 +230,9 @@ export class Strangers {
  * The slot to give up: the oldest of the client that has the most, and one that still waits if
  * there is any.
  */
-function oldest(places: Iterable<Place>): Place | undefined {
-  const [busiest = []] = byClient(places).sort((a, b) => b.length - a.length)
-  return busiest.find(({ isHeard }) => !isHeard) ?? busiest[0]
+function oldest(slots: Iterable<Slot>): Slot | undefined {
+  const [busiest = []] = byClient(slots).sort((a, b) => b.length - a.length)
+  return busiest.find(({ isHandshaking }) => !isHandshaking) ?? busiest[0]
 }
 
 function socketOf(address: string, port: number): string {

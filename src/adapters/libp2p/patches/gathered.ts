@@ -5,12 +5,12 @@
 import { Writer } from '../../../dynamo/core/bytes/codec.ts'
 
 /** A message of Noise has at most 64 KiB, so this stays small. */
-const gathering = new Writer()
+const scratch = new Writer()
 
 /** The bytes in one piece, which is valid until the next call. */
 export function gathered(data: Uint8Array | Iterable<Uint8Array>): Uint8Array {
   if (data instanceof Uint8Array) return data
-  gathering.reset()
-  for (const piece of data) gathering.raw(piece)
-  return gathering.view()
+  scratch.reset()
+  for (const chunk of data) scratch.raw(chunk)
+  return scratch.view()
 }

@@ -12,7 +12,7 @@ import { Refusal } from '../../http/failures.ts'
 /** Who downloads. All who fetch public files without a login are `undefined`. */
 export type Reader = string | undefined
 
-export interface Turn {
+export interface DownloadPermit {
   /** Call it when the client has read a part. */
   readonly moved: () => void
   /** Call it once. */
@@ -24,34 +24,34 @@ interface ReaderDownloads {
   movedAtMs: number
 }
 
-const bounds = {
+const limits = {
   ofUser: { open: 128, waiting: 2048 },
   ofPublic: { open: 1024, waiting: 16_384 }
 } as const
 
-const standstillMsMax = 5000
+const stallMsMax = 5000
 /** A browser reads what these elements have asked for, however slow its link is. */
 const elements = ['image', 'audio', 'video']
 
-export class DownloadTurns {
+export class DownloadLimiter {
   readonly #readers = new Map<Reader, ReaderDownloads>()
-  readonly #standstillMs: number
+  readonly #stallMs: number
 
   /** After `silenceMs`, a download that stands still is broken off. */
   constructor(silenceMs: number) {
-    this.#standstillMs = Math.min(standstillMsMax, silenceMs / 2)
+    this.#stallMs = Math.min(stallMsMax, silenceMs / 2)
   }
 
-  async take(reader: Reader, request: Request): Promise<Turn> {
-    const most = reader === undefined ? bounds.ofPublic : bounds.ofUser
+  async take(reader: Reader, request: Request): Promise<DownloadPermit> {
+    const limit = reader === undefined ? limits.ofPublic : limits.ofUser
     const downloads = this.#readers.get(reader) ?? {
-      semaphore: new Semaphore(most.open),
+      semaphore: new Semaphore(limit.open),
       movedAtMs: 0
     }
     this.#readers.set(reader, downloads)
     const { semaphore } = downloads
-    if (semaphore.waiting >= most.waiting)
-      throw overloaded(`${most.open} downloads are open, and ${most.waiting} wait.`)
+    if (semaphore.waiting >= limit.waiting)
+      throw overloaded(`${limit.open} downloads are open, and ${limit.waiting} wait.`)
     const release = semaphore.tryAcquire() ?? (await this.#wait(downloads, request))
     const moved = (): void => void (downloads.movedAtMs = performance.now())
     const end = (): void => {
@@ -68,7 +68,7 @@ export class DownloadTurns {
     let timer: ReturnType<typeof setTimeout> | undefined
     const leave = (): void => waiting.abort(new StoreError('ERR_ABORTED', 'The client has left.'))
     const watch = (): void => {
-      const leftMs = downloads.movedAtMs + this.#standstillMs - performance.now()
+      const leftMs = downloads.movedAtMs + this.#stallMs - performance.now()
       if (leftMs > 0) timer = setTimeout(watch, leftMs)
       else
         waiting.abort(
@@ -78,7 +78,7 @@ export class DownloadTurns {
     if (signal.aborted) leave()
     signal.addEventListener('abort', leave)
     if (!elements.includes(headers.get('sec-fetch-dest') ?? ''))
-      timer = setTimeout(watch, this.#standstillMs)
+      timer = setTimeout(watch, this.#stallMs)
     try {
       return await semaphore.acquire({ signal: waiting.signal })
     } finally {

@@ -1,7 +1,7 @@
 /** Serves files, with the conditional and range requests of RFC 9110, and limits open responses. */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { Refusal } from '../../http/failures.ts'
-import { DownloadTurns, type Reader, type Turn } from './download-turns.ts'
+import { DownloadLimiter, type Reader, type DownloadPermit } from './download-turns.ts'
 import type { StoredFiles } from './stored-files.ts'
 import { wraps } from './wrapped-storage.ts'
 
@@ -10,12 +10,12 @@ export const plainType = 'application/octet-stream'
 export class Downloads {
   readonly #files: StoredFiles
   readonly #silenceMs: number
-  readonly #turns: DownloadTurns
+  readonly #limiter: DownloadLimiter
 
   constructor(files: StoredFiles, silenceMs: number) {
     this.#files = files
     this.#silenceMs = silenceMs
-    this.#turns = new DownloadTurns(silenceMs)
+    this.#limiter = new DownloadLimiter(silenceMs)
   }
 
   /** What a device gets: the bytes, or the URL at which S3 has them. */
@@ -26,22 +26,22 @@ export class Downloads {
     if (storage.extended !== undefined && (request.method === 'HEAD' || isDirect))
       return this.serve(request, path, reader, headers)
     // A download that waits must not hold its file open.
-    const turn = await this.#turns.take(reader, request)
+    const permit = await this.#limiter.take(reader, request)
     let found: ReadableStream<Uint8Array> | URL | undefined
     try {
       found = await this.#files.read(path)
       // After a redirect, a browser would send the cookies' mode and the app's headers on to S3.
-      if (found instanceof URL) return (turn.end(), Response.json({ url: found.href }))
+      if (found instanceof URL) return (permit.end(), Response.json({ url: found.href }))
       // A device goes on where its download broke off, and `read` always begins at the start.
       const bytes = request.headers.has('range') ? await storage.extended?.sizeOf(path) : undefined
       const range = bytes === undefined ? undefined : rangeOf(request, etagOf(path), bytes)
       const wanted = range === undefined ? found : found.pipeThrough(slicing(...range))
-      const body = watched(wanted, request.signal, this.#silenceMs, turn)
+      const body = watched(wanted, request.signal, this.#silenceMs, permit)
       if (range === undefined) return new Response(body, { headers })
       const told = `bytes ${range[0]}-${range[1] - 1}/${bytes}`
       return new Response(body, { status: 206, headers: { ...headers, 'content-range': told } })
     } catch (error) {
-      turn.end()
+      permit.end()
       if (!(found instanceof URL)) await found?.cancel().catch(() => {})
       throw error
     }
@@ -81,11 +81,11 @@ export class Downloads {
     reader: Reader,
     open: () => Promise<ReadableStream<Uint8Array>>
   ): Promise<ReadableStream<Uint8Array>> {
-    const turn = await this.#turns.take(reader, request)
+    const permit = await this.#limiter.take(reader, request)
     try {
-      return watched(await open(), request.signal, this.#silenceMs, turn)
+      return watched(await open(), request.signal, this.#silenceMs, permit)
     } catch (error) {
-      turn.end()
+      permit.end()
       throw error
     }
   }
@@ -133,7 +133,7 @@ function watched(
   source: ReadableStream<Uint8Array>,
   left: AbortSignal,
   silenceMs: number,
-  turn: Turn
+  permit: DownloadPermit
 ): ReadableStream<Uint8Array> {
   const [parts, ended] = [source.getReader(), new AbortController()]
   let timer: ReturnType<typeof setTimeout> | undefined
@@ -142,7 +142,7 @@ function watched(
     ended.abort()
     clearTimeout(timer)
     parts.cancel().catch(() => {})
-    turn.end()
+    permit.end()
   }
   // Unlike `close` and `enqueue`, `error` does nothing to a stream that is over.
   const fail = (controller: ReadableStreamDefaultController, error?: unknown): void => {
@@ -150,7 +150,7 @@ function watched(
     controller.error(error ?? new StoreError('ERR_ABORTED', 'The download has stood still.'))
   }
   const moved = (controller: ReadableStreamDefaultController): void => {
-    turn.moved()
+    permit.moved()
     clearTimeout(timer)
     timer = setTimeout(() => fail(controller), silenceMs)
     // An answer that nobody reads must not keep a process alive.

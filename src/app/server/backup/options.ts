@@ -52,7 +52,7 @@ export interface BackupOptions {
     | undefined
 }
 
-export interface BackupSurroundings {
+export interface BackupEnvironment {
   readonly variables: Readonly<Record<string, string | undefined>>
   /** The folder that is backed up. */
   readonly data: string
@@ -69,7 +69,7 @@ const secretLengthMin = 24
 /** `undefined` if nothing asks for a backup. Throws `ERR_OPTIONS` with all problems. */
 export function backupSettingsOf(
   given: unknown,
-  { variables, data, key }: BackupSurroundings
+  { variables, data, key }: BackupEnvironment
 ): BackupSettings | undefined {
   if (given === false) return undefined
   const variable: Variable = name => variables[name]?.trim() || undefined

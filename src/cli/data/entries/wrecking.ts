@@ -23,7 +23,7 @@ const kinds = {
 export type AppKind = keyof typeof kinds
 
 /** A put with a context works without the owners, so it does not wait long for these reads. */
-const lookMs = 2000
+const readTimeoutMs = 2000
 const neighboursMax = 8
 
 export function appKindOf(value: Uint8Array): AppKind | undefined {
@@ -33,20 +33,23 @@ export function appKindOf(value: Uint8Array): AppKind | undefined {
 }
 
 /** What the stored values are, in words, if `value` would take their place and is something else. */
-export function wreckedBy(value: Uint8Array, stored: readonly Uint8Array[]): string | undefined {
+export function kindCorruptedBy(
+  value: Uint8Array,
+  stored: readonly Uint8Array[]
+): string | undefined {
   const kind = stored.map(appKindOf).find(one => one !== undefined)
   return kind === undefined || kind === appKindOf(value) ? undefined : kinds[kind]
 }
 
 /** Throws `ERR_USAGE`. `read` is the key as it has just been read, if it has. */
-export async function mustNotWreck(
+export async function mustNotCorrupt(
   access: Access,
   key: Uint8Array,
   value: Uint8Array,
   read: GetResult | undefined,
   terminal: Terminal
 ): Promise<void> {
-  const options = { r: 1, timeoutMs: lookMs, signal: terminal.interrupted }
+  const options = { r: 1, timeoutMs: readTimeoutMs, signal: terminal.interrupted }
   const stored = (read ?? (await access.get(key, options).catch(unlessUnknown)))?.values
   if (stored === undefined) return
   const [list] = partsOf(key) ?? []
@@ -54,7 +57,7 @@ export async function mustNotWreck(
   const others = isNewItem ? await firstValuesOf(access, list, options) : stored
   // A list that has plain values is no collection, whatever else it has.
   if (isNewItem && others.some(other => appKindOf(other) === undefined)) return
-  const what = wreckedBy(value, others)
+  const what = kindCorruptedBy(value, others)
   if (what === undefined) return
   // Any bytes may look like the key of a document, but only a document has a log.
   const isDocument = what === kinds.document

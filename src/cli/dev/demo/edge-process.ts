@@ -30,7 +30,7 @@ const portAttempts = 3
 type ReadyMessage = Extract<ParentMessage, { type: 'ready' }>
 
 /** What the demo gives to its peers. */
-export interface EdgeSurroundings {
+export interface EdgeEnvironment {
   readonly cluster: string
   /** Passed on in the environment, where other users of this machine cannot read it. */
   readonly secret: string
@@ -47,14 +47,14 @@ export interface EdgeSurroundings {
 export class EdgeProcess {
   readonly plan: EdgePlan
   addresses: readonly string[] = []
-  readonly #surroundings: EdgeSurroundings
+  readonly #surroundings: EdgeEnvironment
   #child: ChildProcess | undefined
   #restart: NodeJS.Timeout | undefined
   #deaths = 0
   #readyAtMs = 0
   #isStopping = false
 
-  constructor(plan: EdgePlan, surroundings: EdgeSurroundings) {
+  constructor(plan: EdgePlan, surroundings: EdgeEnvironment) {
     this.plan = plan
     this.#surroundings = surroundings
   }
@@ -198,7 +198,7 @@ function programFile(): string {
 async function firstMessage(
   child: ChildProcess,
   name: string,
-  note: EdgeSurroundings['note']
+  note: EdgeEnvironment['note']
 ): Promise<ReadyMessage> {
   const slow = `${name} is still starting, as process ${child.pid ?? '-'}. A busy machine can take minutes. Ctrl-C stops the demo.`
   const reminder = setInterval(() => note(slow), reminderMs)

@@ -1,7 +1,7 @@
 /** Finds the restore point that a command's flags name. The command reads the bucket by itself. */
 import { backupSettingsOf } from '../../../app/server/backup/options.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
-import { findMoment, type Found } from '../../../platforms/nodejs/backup/restoring.ts'
+import { findRestorePoint, type FoundBackup } from '../../../platforms/nodejs/backup/restoring.ts'
 import type { BackupAccess } from '../../../platforms/nodejs/backup/server-backup.ts'
 import { isOverNetwork } from '../../access/cluster-options.ts'
 import { dataFolder, localAccess } from '../../access/open-access.ts'
@@ -10,8 +10,8 @@ import type { Invocation } from '../../shell/invocation/command.ts'
 import type { Terminal } from '../../shell/terminal/terminal.ts'
 import { timeIn } from './time.ts'
 
-export interface OpenMoment {
-  readonly found: Found
+export interface OpenRestorePoint {
+  readonly found: FoundBackup
   readonly location: string
   /** Is there if the server that writes this backup runs on --data. */
   readonly running: BackupAccess | undefined
@@ -34,7 +34,10 @@ export async function runningBackup(
   }
 }
 
-export async function openMoment(invocation: Invocation, terminal: Terminal): Promise<OpenMoment> {
+export async function openRestorePoint(
+  invocation: Invocation,
+  terminal: Terminal
+): Promise<OpenRestorePoint> {
   const atMs = timeIn(invocation.text('at') ?? 'now', Date.now())
   const running = invocation.has('backup') ? undefined : await runningBackup(invocation, terminal)
   const data = dataFolder(invocation, terminal)
@@ -63,7 +66,14 @@ export async function openMoment(invocation: Invocation, terminal: Terminal): Pr
   // `undo` has no such flag.
   const takesOldAccounts =
     'old-accounts' in invocation.command.flags && invocation.switch('old-accounts')
-  const found = await findMoment(backup, { atMs, takesOldAccounts, skipsDamage, gap, warn, signal })
+  const found = await findRestorePoint(backup, {
+    atMs,
+    takesOldAccounts,
+    skipsDamage,
+    gap,
+    warn,
+    signal
+  })
   const { location } = running?.status ?? backup.bucket
   if (found !== undefined) return { found, location, running, gaps }
   throw new StoreError('ERR_NOT_FOUND', `There is no backup in ${location}. Check its name.`)

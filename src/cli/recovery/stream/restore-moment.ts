@@ -15,9 +15,9 @@ import { usageError } from '../../shell/invocation/arguments.ts'
 import type { Invocation } from '../../shell/invocation/command.ts'
 import { pairs } from '../../shell/terminal/table.ts'
 import type { Terminal } from '../../shell/terminal/terminal.ts'
-import { openMoment, runningBackup, type OpenMoment } from './open-moment.ts'
+import { openRestorePoint, runningBackup, type OpenRestorePoint } from './open-moment.ts'
 
-export async function restoreMoment(
+export async function restorePointInTime(
   invocation: Invocation,
   terminal: Terminal,
   stale: ImportOptions['stale']
@@ -33,8 +33,8 @@ export async function restoreMoment(
   const server = await runningServer(invocation, terminal)
   if (server === undefined) return unpack(invocation, terminal)
   // As with a file, all is checked before a part is merged.
-  await check(await openMoment(invocation, terminal), terminal)
-  const opened = await openMoment(invocation, terminal)
+  await check(await openRestorePoint(invocation, terminal), terminal)
+  const opened = await openRestorePoint(invocation, terminal)
   const { cluster, moment } = opened.found
   await server.import(moment.asBackup(cluster, moment.blocksToRestore(replicaPolicy)), stale)
   await report('restored', opened, invocation, terminal)
@@ -45,9 +45,12 @@ export async function restoreMoment(
 }
 
 /** No listing shows damaged bytes, so the server that writes this backup is told of them. */
-async function checkAndReport(invocation: Invocation, terminal: Terminal): Promise<OpenMoment> {
+async function checkAndReport(
+  invocation: Invocation,
+  terminal: Terminal
+): Promise<OpenRestorePoint> {
   try {
-    const opened = await openMoment(invocation, terminal)
+    const opened = await openRestorePoint(invocation, terminal)
     await check(opened, terminal)
     return opened
   } catch (error) {
@@ -78,7 +81,7 @@ async function unpack(invocation: Invocation, terminal: Terminal): Promise<void>
     throw usageError('Name the empty folder of an app with --data, or that of a running server.')
   const folder = dataFolder(invocation, terminal)
   await mustBeEmpty(folder)
-  const opened = await openMoment(invocation, terminal)
+  const opened = await openRestorePoint(invocation, terminal)
   await fillFolder(folder, async draft => {
     await opened.found.withProgress(line => terminal.note(line), opened.found.unpack(draft))
     if (!opened.found.files().has(appNames.label) && opened.gaps.length === 0)
@@ -92,7 +95,10 @@ async function unpack(invocation: Invocation, terminal: Terminal): Promise<void>
 }
 
 /** Reads all that a restore would read. */
-async function check({ found, location, running }: OpenMoment, terminal: Terminal): Promise<void> {
+async function check(
+  { found, location, running }: OpenRestorePoint,
+  terminal: Terminal
+): Promise<void> {
   const { moment } = found
   try {
     for await (const _ of moment.blocks()) terminal.redraw(`checking: ${moment.copies} copies`)
@@ -116,7 +122,7 @@ async function check({ found, location, running }: OpenMoment, terminal: Termina
 
 function report(
   done: string,
-  { found, location, gaps }: OpenMoment,
+  { found, location, gaps }: OpenRestorePoint,
   invocation: Invocation,
   terminal: Terminal
 ): Promise<void> {

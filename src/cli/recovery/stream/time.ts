@@ -2,7 +2,7 @@
 import { usageError } from '../../shell/invocation/arguments.ts'
 import type { Flags, Invocation } from '../../shell/invocation/command.ts'
 
-export const momentFlags: Flags = {
+export const restorePointFlags: Flags = {
   at: {
     kind: 'text',
     value: 'TIME',
@@ -20,8 +20,12 @@ export const momentFlags: Flags = {
 }
 
 /** True for a restore point, and false for a file. Only a check defaults to the latest one. */
-export function namesMoment(invocation: Invocation, hasFile: boolean, isCheck = false): boolean {
-  const flag = Object.keys(momentFlags).find(name => invocation.has(name))
+export function namesRestorePoint(
+  invocation: Invocation,
+  hasFile: boolean,
+  isCheck = false
+): boolean {
+  const flag = Object.keys(restorePointFlags).find(name => invocation.has(name))
   if (hasFile && flag !== undefined)
     throw usageError(`--${flag} is for the continuous backup, so give no FILE.`)
   if (hasFile || isCheck || invocation.has('at')) return !hasFile
@@ -38,18 +42,20 @@ const unitsMs: Readonly<Record<string, number>> = {
   w: 7 * 86_400_000
 }
 /** A count and a unit, as in `10 minutes ago`, `1.5h ago` or `an hour ago`. */
-const ago = /^(\d+(?:\.\d+)?|an?) ?([smhdw]|(?:sec|second|min|minute|hour|day|week)s?) ago$/
+const relativeTime =
+  /^(\d+(?:\.\d+)?|an?) ?([smhdw]|(?:sec|second|min|minute|hour|day|week)s?) ago$/
 /** A day, a time and an optional zone of ISO 8601 in lower case, as in `2027-03-01t14:30z`. */
-const dated = /^(\d{4}-\d\d-\d\d)[t ](\d\d:\d\d(?::\d\d(?:\.\d{1,3})?)?) ?(z|[+-]\d\d:?\d\d)?$/
+const absoluteTime =
+  /^(\d{4}-\d\d-\d\d)[t ](\d\d:\d\d(?::\d\d(?:\.\d{1,3})?)?) ?(z|[+-]\d\d:?\d\d)?$/
 
 /** `undefined` for `now`, which is the latest restore point. */
 export function timeIn(given: string, nowMs: number): number | undefined {
   const text = given.trim().toLowerCase()
   if (text === 'now') return undefined
-  const [, count, unit = ''] = ago.exec(text) ?? []
+  const [, count, unit = ''] = relativeTime.exec(text) ?? []
   if (count !== undefined)
     return nowMs - (count.startsWith('a') ? 1 : Number(count)) * (unitsMs[unit.charAt(0)] ?? 0)
-  const [, day = '', time, zone = ''] = dated.exec(text) ?? []
+  const [, day = '', time, zone = ''] = absoluteTime.exec(text) ?? []
   const atMs = Date.parse(`${day}T${time}${zone.toUpperCase()}`)
   // JavaScript takes February 30 for a day in March.
   if (Number.isNaN(atMs) || !new Date(day).toISOString().startsWith(day))

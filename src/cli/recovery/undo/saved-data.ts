@@ -17,7 +17,7 @@ import {
 } from '../../../dynamo/core/versions/record.ts'
 import { appNames } from '../../../platforms/nodejs/app-folder/layout.ts'
 import type { SavedFile } from '../../../platforms/nodejs/backup/file-bytes.ts'
-import type { Found } from '../../../platforms/nodejs/backup/restoring.ts'
+import type { FoundBackup } from '../../../platforms/nodejs/backup/restoring.ts'
 import { readBackup } from '../../../store/sync/device/backup-reader.ts'
 import { decodeUtf8 } from '../../../store/support/escape.ts'
 import { reasonOf } from '../../../store/support/text.ts'
@@ -78,7 +78,7 @@ export class SavedData {
     }
   }
 
-  async readMoment(found: Found): Promise<void> {
+  async readMoment(found: FoundBackup): Promise<void> {
     const { cluster, moment } = found
     await this.#readStore(moment.asBackup(cluster, moment.blocks())).finally(() =>
       this.#terminal.redraw('')

@@ -23,13 +23,13 @@ export function commandHelp(command: Command): string {
 }
 
 /** The commands of one part of the manual. */
-export interface Floor {
+export interface HelpSection {
   readonly title: string
   readonly commands: readonly Command[]
 }
 
 /** Help of the program. */
-export function programHelp(floors: readonly Floor[], version: string): string {
+export function programHelp(sections: readonly HelpSection[], version: string): string {
   const codes = exitCodeHelp
     .map(([code, meaning]) => row(String(code).padStart(5), meaning, 7))
     .join('\n')
@@ -43,7 +43,7 @@ export function programHelp(floors: readonly Floor[], version: string): string {
     // Scripts find the commands in one block, each indented by two spaces.
     [
       'Commands:',
-      ...floors.flatMap(({ title, commands }) => [
+      ...sections.flatMap(({ title, commands }) => [
         ` ${title}`,
         ...commands.map(({ name, summary }) => row(`  ${name}`, summary, 12))
       ])

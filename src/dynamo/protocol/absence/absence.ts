@@ -10,7 +10,12 @@ import type { PeerId } from '../../core/identifiers.ts'
 import type { BatchOperation } from '../machine/effect.ts'
 import { Machine } from '../machine/io.ts'
 import type { Task } from '../machine/task.ts'
-import { contactKey, decodeNote, encodeNote, type ContactNote } from '../membership/contact-note.ts'
+import {
+  contactKey,
+  decodeCheckpoint,
+  encodeCheckpoint,
+  type ContactCheckpoint
+} from '../membership/contact-note.ts'
 import type { PutCoordinator } from '../requests/put-coordinator.ts'
 import type { MessageOf } from '../wire/messages.ts'
 import type { Rejoin, RejoinParts } from './rejoin.ts'
@@ -46,10 +51,10 @@ export class Absence extends Machine<AbsenceParts> {
    * since.
    */
   count = 0
-  /** See {@link ContactNote}. */
+  /** See {@link ContactCheckpoint}. */
   confirmedMs: number
   #knownMs: number
-  #noted: ContactNote | undefined
+  #checkpoint: ContactCheckpoint | undefined
   #wasInDoubt: boolean
   /** True once anti-entropy has had time to deliver what the last run could not. */
   #hasSettled = false
@@ -63,18 +68,18 @@ export class Absence extends Machine<AbsenceParts> {
   /** `note` is from {@link contactKey}. */
   constructor(parts: AbsenceParts, note: Uint8Array | undefined) {
     super(parts)
-    this.#noted = decodeNote(note)
-    this.#wasInDoubt = this.#noted?.isInDoubt ?? false
-    this.#knownMs = this.#noted?.knownMs ?? 0
-    this.confirmedMs = this.#noted?.confirmedMs ?? 0
-    this.vouchers = new Vouchers(parts.routing, this.#noted?.vouchers ?? new Map())
+    this.#checkpoint = decodeCheckpoint(note)
+    this.#wasInDoubt = this.#checkpoint?.isInDoubt ?? false
+    this.#knownMs = this.#checkpoint?.knownMs ?? 0
+    this.confirmedMs = this.#checkpoint?.confirmedMs ?? 0
+    this.vouchers = new Vouchers(parts.routing, this.#checkpoint?.vouchers ?? new Map())
   }
 
   *run(): Task {
     this.#noteAlone()
     for (yield* this.io.sleep(0); ; yield* this.io.sleep(absenceMs.look)) {
       if (this.rejoin === undefined) this.#look()
-      else if (this.#noted === undefined) this.#writeNote()
+      else if (this.#checkpoint === undefined) this.#writeNote()
     }
   }
 
@@ -135,12 +140,12 @@ export class Absence extends Machine<AbsenceParts> {
     this.rejoin = undefined
     this.#wasInDoubt = false
     this.#knowAll()
-    this.noteAgain()
+    this.rewriteCheckpoint()
   }
 
   /** The next look writes the note, whatever the disk was thought to hold. */
-  noteAgain(): void {
-    this.#noted = undefined
+  rewriteCheckpoint(): void {
+    this.#checkpoint = undefined
   }
 
   get #isAlone(): boolean {
@@ -211,7 +216,7 @@ export class Absence extends Machine<AbsenceParts> {
     const { time, member } = this.parts
     this.#noteAlone()
     if (member?.transfer.isRunning !== true) this.vouchers.prune()
-    const before = this.#noted
+    const before = this.#checkpoint
     const timeMs = time.at(this.io.now)
     const isStale =
       before === undefined || timeMs - before.timeMs >= Math.min(this.#settleMs, absenceMs.note)
@@ -232,13 +237,21 @@ export class Absence extends Machine<AbsenceParts> {
       knownMs: this.#knownMs,
       confirmedMs: this.confirmedMs
     }
-    this.#noted = { ...times, isInDoubt: this.rejoin !== undefined, vouchers: this.vouchers.all }
-    const note: BatchOperation = { type: 'put', key: contactKey, value: encodeNote(this.#noted) }
+    this.#checkpoint = {
+      ...times,
+      isInDoubt: this.rejoin !== undefined,
+      vouchers: this.vouchers.all
+    }
+    const note: BatchOperation = {
+      type: 'put',
+      key: contactKey,
+      value: encodeCheckpoint(this.#checkpoint)
+    }
     // After a rollback, an earlier release must not take up a discard of long ago.
     this.io.emit({
       kind: 'write',
       batch: [note, { type: 'delete', key: discardKey }],
-      fail: () => this.noteAgain()
+      fail: () => this.rewriteCheckpoint()
     })
   }
 }

@@ -21,7 +21,7 @@ import { updateAll } from '../replica/row-walk.ts'
 interface Extent {
   readonly keptFrom: number
   readonly partitions: ReadonlySet<number>
-  /** See `ContactNote`. */
+  /** See `ContactCheckpoint`. */
   readonly confirmedMs: number
 }
 

@@ -52,7 +52,7 @@ export class Cutoffs extends Machine<CutoffsParts> {
   constructor(parts: CutoffsParts, options: CutoffsOptions) {
     super(parts)
     this.list = new SignedList<Said>(parts, options, options.cutoffRows ?? [], {
-      notesMax: cutoffsMax,
+      statementsMax: cutoffsMax,
       row: rowCodec('a cutoff', wireParts.Cutoff),
       rowKey: cutoffKey,
       signedBytes: said => cutoffBytes(options.configuration.cluster, said),

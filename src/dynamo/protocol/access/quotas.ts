@@ -4,7 +4,7 @@
  * A client has one account here, for what this peer serves and for what it forwards as a gateway.
  * The account outlasts a connection, so that dialling again gains nothing.
  */
-import { Allowance } from '../../core/allowance.ts'
+import { LeakyBucket } from '../../core/allowance.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { clientsMax, forwardedClientsMax, upkeepPerSecondMax } from '../../core/limits.ts'
 import { limitsOf, type TicketTerms } from '../../core/members/ticket.ts'
@@ -18,9 +18,9 @@ export const requestBytes: number = 16 * 1024
 const minuteMs = 60_000
 
 class Account {
-  readonly requests = new Allowance()
-  readonly writtenBytes = new Allowance()
-  readonly upkeep = new Allowance()
+  readonly requests = new LeakyBucket()
+  readonly writtenBytes = new LeakyBucket()
+  readonly upkeep = new LeakyBucket()
   /** Sums that fade within a minute, so each is about the amount of one minute. */
   readonly lately = { requests: 0, bytes: 0, refused: 0 }
   #fadedAtMs = 0

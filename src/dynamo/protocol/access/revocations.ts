@@ -42,11 +42,11 @@ export class Revocations extends Machine<SignedListParts> {
   constructor(parts: SignedListParts, options: RevocationsOptions) {
     super(parts)
     this.list = new SignedList<Said>(parts, options, options.revocationRows ?? [], {
-      notesMax: options.revocationsMax ?? revocationsMax,
+      statementsMax: options.revocationsMax ?? revocationsMax,
       row: revocationRow,
       rowKey: revocationKey,
       signedBytes: said => revocationBytes(options.configuration.cluster, said),
-      messageOf: ({ notes, ...rest }) => ticketsOf({ revocations: notes, ...rest }),
+      messageOf: ({ statements, ...rest }) => ticketsOf({ revocations: statements, ...rest }),
       isForgottenBefore,
       took: ({ peer }) => {
         this.#lockOut(peer)
@@ -76,7 +76,7 @@ export class Revocations extends Machine<SignedListParts> {
 
   /** `from` is a member. */
   receive(from: PeerId, { revocations, digests, isAnswer }: MessageOf<'tickets'>): void {
-    this.list.receive(from, { notes: revocations, digests, isAnswer })
+    this.list.receive(from, { statements: revocations, digests, isAnswer })
   }
 
   /** Clients compare no digests, so they are told more than once. */

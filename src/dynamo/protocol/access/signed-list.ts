@@ -30,34 +30,34 @@ interface Signature {
   readonly ticket: Uint8Array
 }
 
-type Signed<Said> = Said & Signature
+type Signed<Payload> = Payload & Signature
 
 /** What members tell each other of their lists. */
-export interface ListNews<Note> {
-  readonly notes: readonly Note[]
+export interface ListUpdate<Statement> {
+  readonly statements: readonly Statement[]
   readonly digests: Uint8Array
   /** The digests answer the receiver's. */
   readonly isAnswer: boolean
 }
 
 /** What sets one list apart from another. */
-interface NoteKind<Said> {
-  readonly notesMax: number
+interface StatementKind<Payload> {
+  readonly statementsMax: number
   readonly row: {
-    encode(note: Signed<Said>): Uint8Array
-    decode(stored: Uint8Array): Signed<Said> | undefined
+    encode(statement: Signed<Payload>): Uint8Array
+    decode(stored: Uint8Array): Signed<Payload> | undefined
   }
   rowKey(peer: PeerId): Uint8Array
-  signedBytes(said: Said): Uint8Array
-  messageOf(update: ListNews<Signed<Said>>): Message
+  signedBytes(payload: Payload): Uint8Array
+  messageOf(update: ListUpdate<Signed<Payload>>): Message
   /** Of two statements about one peer, the one that is forgotten later replaces the other. */
-  isForgottenBefore(a: Said, b: Said): boolean
+  isForgottenBefore(a: Payload, b: Payload): boolean
   /** True for a statement that is not worth taking any more. */
-  isOutlived?(said: Said): boolean
+  isOutlived?(payload: Payload): boolean
   /** A new statement takes effect. */
-  took(note: Signed<Said>): void
+  took(statement: Signed<Payload>): void
   /** A member has passed these new statements on to the others. */
-  passedOn?(notes: readonly Signed<Said>[]): void
+  passedOn?(statements: readonly Signed<Payload>[]): void
 }
 
 export interface SignedListOptions extends GateOptions {
@@ -69,38 +69,40 @@ export type SignedListParts = Pick<GateParts, 'io' | 'self' | 'membership'> & {
   readonly member: { readonly evictions: { evict(peer: PeerId): void } } | undefined
 }
 
-export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<SignedListParts> {
+export class SignedList<
+  Payload extends { readonly peer: PeerId }
+> extends Machine<SignedListParts> {
   /** Is called with the statements that a member sends, known or not. */
-  onHeard: ((notes: readonly Said[]) => void) | undefined
+  onReceived: ((statements: readonly Payload[]) => void) | undefined
   readonly #options: SignedListOptions
-  readonly kind: NoteKind<Said>
-  readonly #byPeer = new Map<PeerId, Signed<Said> & { readonly branch: number }>()
+  readonly kind: StatementKind<Payload>
+  readonly #byPeer = new Map<PeerId, Signed<Payload> & { readonly branch: number }>()
   /** For each branch, the XOR of 4 bytes of its statements' hashes. */
   readonly #digests = new Uint8Array(4 * revocationBranches)
   readonly #keeper = new MemberKeeper({ io: this.io, allKept: () => undefined })
   readonly #timer = new Timer(this.io, () => this.#compare())
   readonly #checking = new Semaphore(1)
   #arrivals = 0
-  #turn = 0
+  #roundRobin = 0
 
   constructor(
     parts: SignedListParts,
     options: SignedListOptions,
     rows: readonly ScannedRow[],
-    kind: NoteKind<Said>
+    kind: StatementKind<Payload>
   ) {
     super(parts)
     this.#options = options
     this.kind = kind
-    for (const note of rows.map(({ value }) => kind.row.decode(value)))
-      if (note !== undefined) this.#add(note)
+    for (const statement of rows.map(({ value }) => kind.row.decode(value)))
+      if (statement !== undefined) this.#add(statement)
   }
 
   get size(): number {
     return this.#byPeer.size
   }
 
-  get(peer: PeerId): Signed<Said> | undefined {
+  get(peer: PeerId): Signed<Payload> | undefined {
     return this.#byPeer.get(peer)
   }
 
@@ -110,8 +112,8 @@ export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<
   }
 
   /** The statement that one more would evict. */
-  get nextForgotten(): Said | undefined {
-    return this.size < this.kind.notesMax ? undefined : this.#firstForgotten()
+  get nextForgotten(): Payload | undefined {
+    return this.size < this.kind.statementsMax ? undefined : this.#firstForgotten()
   }
 
   start(): void {
@@ -124,13 +126,13 @@ export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<
   }
 
   /** `from` is a member. */
-  receive(from: PeerId, { notes, digests, isAnswer }: ListNews<Signed<Said>>): void {
+  receive(from: PeerId, { statements, digests, isAnswer }: ListUpdate<Signed<Payload>>): void {
     if (this.parts.gate.isOpen) return
-    this.onHeard?.(notes)
+    this.onReceived?.(statements)
     // Those beyond the bound come again with a comparison.
-    if (notes.length > 0 && this.#arrivals < arrivalsMax) {
+    if (statements.length > 0 && this.#arrivals < arrivalsMax) {
       this.#arrivals += 1
-      spawn(this.#checking.run(this.#check(notes)), () => (this.#arrivals -= 1))
+      spawn(this.#checking.run(this.#check(statements)), () => (this.#arrivals -= 1))
     }
     if (digests.length === 0 || equalBytes(digests, this.#digests)) return
     const differing = [...this.#byPeer.values()].filter(
@@ -140,11 +142,11 @@ export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<
     if (!isAnswer) this.#sendDigests(from, true)
   }
 
-  send(to: PeerId, notes: readonly Signed<Said>[]): void {
-    const lane = notes.length > revocationBatchMax ? 'bulk' : 'request'
-    for (let at = 0; at < notes.length; at += revocationBatchMax) {
+  send(to: PeerId, statements: readonly Signed<Payload>[]): void {
+    const lane = statements.length > revocationBatchMax ? 'bulk' : 'request'
+    for (let at = 0; at < statements.length; at += revocationBatchMax) {
       const update = {
-        notes: notes.slice(at, at + revocationBatchMax),
+        notes: statements.slice(at, at + revocationBatchMax),
         digests: new Uint8Array(),
         isAnswer: false
       }
@@ -157,53 +159,57 @@ export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<
    * in a browser.
    */
   *checked(
-    notes: readonly Signed<Said>[]
-  ): Task<{ readonly valid: readonly Signed<Said>[]; readonly refused: number }> {
-    const valid: Signed<Said>[] = []
-    const news = notes.filter(each => this.#isNews(each))
-    for (const note of news) {
+    statements: readonly Signed<Payload>[]
+  ): Task<{ readonly valid: readonly Signed<Payload>[]; readonly refused: number }> {
+    const valid: Signed<Payload>[] = []
+    const fresh = statements.filter(each => this.#isNew(each))
+    for (const statement of fresh) {
       // A copy, because it outlives its frame.
-      if (this.#isValid(note))
-        valid.push({ ...note, signature: note.signature.slice(), ticket: note.ticket.slice() })
+      if (this.#isValid(statement))
+        valid.push({
+          ...statement,
+          signature: statement.signature.slice(),
+          ticket: statement.ticket.slice()
+        })
       else this.io.count('refused.ERR_FORBIDDEN')
       yield* this.io.sleep(0)
     }
-    return { valid, refused: news.length - valid.length }
+    return { valid, refused: fresh.length - valid.length }
   }
 
   /** Valid statements take effect at once, and are passed on when their write has ended. */
-  take(notes: readonly Signed<Said>[], told?: () => void): void {
+  take(statements: readonly Signed<Payload>[], told?: () => void): void {
     const { gate } = this.parts
     const kind = this.kind
     const rows: MemberRows[] = []
-    const news: Signed<Said>[] = []
-    for (const note of notes) {
-      if (!this.#isNews(note)) continue
-      const { peer } = note
-      const forgotten = this.#add(note)
+    const fresh: Signed<Payload>[] = []
+    for (const statement of statements) {
+      if (!this.#isNew(statement)) continue
+      const { peer } = statement
+      const forgotten = this.#add(statement)
       if (forgotten === peer) continue
       if (forgotten !== undefined) rows.push(this.#noRow(forgotten))
       rows.push({
         peer,
-        batch: [{ type: 'put', key: kind.rowKey(peer), value: kind.row.encode(note) }]
+        batch: [{ type: 'put', key: kind.rowKey(peer), value: kind.row.encode(statement) }]
       })
-      news.push(note)
-      kind.took(note)
+      fresh.push(statement)
+      kind.took(statement)
       this.#timer.by(this.nowMs + compareEveryMs)
     }
     this.#keeper.keep(rows, () => {
       if (gate.isClient) return
-      for (const member of gate.members.keys()) this.send(member, news)
-      kind.passedOn?.(news)
+      for (const member of gate.members.keys()) this.send(member, fresh)
+      kind.passedOn?.(fresh)
       told?.()
     })
   }
 
   forgetOutlived(): void {
     const outlived = [...this.#byPeer.values()].filter(
-      note => this.kind.isOutlived?.(note) === true
+      statement => this.kind.isOutlived?.(statement) === true
     )
-    for (const note of outlived) this.#remove(note)
+    for (const statement of outlived) this.#remove(statement)
     this.#keeper.keep(outlived.map(({ peer }) => this.#noRow(peer)))
   }
 
@@ -215,30 +221,33 @@ export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<
     const { gate } = this.parts
     if (gate.isClient || this.size === 0) return
     this.#timer.after(compareEveryMs)
-    const peer = [...gate.members.keys()][this.#turn++ % gate.members.size]
+    const peer = [...gate.members.keys()][this.#roundRobin++ % gate.members.size]
     if (peer !== undefined) this.#sendDigests(peer, false)
   }
 
   #sendDigests(to: PeerId, isAnswer: boolean): void {
-    this.io.send(to, this.kind.messageOf({ notes: [], digests: this.#digests.slice(), isAnswer }))
+    this.io.send(
+      to,
+      this.kind.messageOf({ statements: [], digests: this.#digests.slice(), isAnswer })
+    )
   }
 
-  *#check(notes: readonly Signed<Said>[]): Task {
-    this.take((yield* this.checked(notes)).valid)
+  *#check(statements: readonly Signed<Payload>[]): Task {
+    this.take((yield* this.checked(statements)).valid)
   }
 
   /**
    * A statement stays valid when its issuer's ticket expires or is revoked. Otherwise new members
    * would let revoked peers in.
    */
-  #isValid(note: Signed<Said>): boolean {
+  #isValid(statement: Signed<Payload>): boolean {
     const { configuration, verifier } = this.#options
-    const { issuer, ticket, signature } = note
+    const { issuer, ticket, signature } = statement
     try {
       checkTicket(ticket, issuer, configuration, verifier)
       return (
         this.parts.gate.isOperator(ticket) &&
-        verifier.verify(issuer, this.kind.signedBytes(note), signature)
+        verifier.verify(issuer, this.kind.signedBytes(statement), signature)
       )
     } catch (error) {
       if (!isStoreError(error)) throw error
@@ -246,39 +255,39 @@ export class SignedList<Said extends { readonly peer: PeerId }> extends Machine<
     }
   }
 
-  #isNews(note: Said): boolean {
-    const known = this.#byPeer.get(note.peer)
+  #isNew(statement: Payload): boolean {
+    const known = this.#byPeer.get(statement.peer)
     return (
-      this.kind.isOutlived?.(note) !== true &&
-      (known === undefined || this.kind.isForgottenBefore(known, note))
+      this.kind.isOutlived?.(statement) !== true &&
+      (known === undefined || this.kind.isForgottenBefore(known, statement))
     )
   }
 
   /** Returns the peer that was forgotten to make room. */
-  #add(note: Signed<Said>): PeerId | undefined {
-    const known = this.#byPeer.get(note.peer)
+  #add(statement: Signed<Payload>): PeerId | undefined {
+    const known = this.#byPeer.get(statement.peer)
     if (known !== undefined) this.#toggleDigest(known)
-    this.#byPeer.set(note.peer, { ...note, branch: this.#toggleDigest(note) })
-    const first = this.size > this.kind.notesMax ? this.#firstForgotten() : undefined
+    this.#byPeer.set(statement.peer, { ...statement, branch: this.#toggleDigest(statement) })
+    const first = this.size > this.kind.statementsMax ? this.#firstForgotten() : undefined
     if (first !== undefined) this.#remove(first)
     return first?.peer
   }
 
-  #remove(note: Said): void {
-    this.#toggleDigest(note)
-    this.#byPeer.delete(note.peer)
+  #remove(statement: Payload): void {
+    this.#toggleDigest(statement)
+    this.#byPeer.delete(statement.peer)
   }
 
   /** Returns the statement's branch. */
-  #toggleDigest(note: Said): number {
-    const hash = sha256(this.kind.signedBytes(note))
+  #toggleDigest(statement: Payload): number {
+    const hash = sha256(this.kind.signedBytes(statement))
     const branch = (hash[4] ?? 0) % revocationBranches
     const digest = digestAt(this.#digests, branch)
     digest.set(digest.map((byte, index) => byte ^ (hash[index] ?? 0)))
     return branch
   }
 
-  #firstForgotten(): Said {
+  #firstForgotten(): Payload {
     return [...this.#byPeer.values()].reduce((first, other) =>
       this.kind.isForgottenBefore(other, first) ? other : first
     )

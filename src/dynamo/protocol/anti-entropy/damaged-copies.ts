@@ -20,7 +20,7 @@ export interface DamagedCopiesParts extends CompletionParts {
 
 export class DamagedCopies extends Machine<DamagedCopiesParts> {
   /** `gone` deletes the damaged row. */
-  *mend(gone: BatchOperation): Task<unknown> {
+  *repair(gone: BatchOperation): Task<unknown> {
     const { values, index } = this.parts
     const storageKey = gone.key
     switch (storageKey[0]) {
@@ -35,7 +35,7 @@ export class DamagedCopies extends Machine<DamagedCopiesParts> {
       case prefixes.tombstone[0]:
         return yield* this.#mendCopy(gone, parseTombstoneKey(storageKey)?.key ?? storageKey)
       case prefixes.hint[0]:
-        return yield* this.#mendHint(gone)
+        return yield* this.#repairHint(gone)
       case prefixes.sum[0]:
         return index.sums.mend(storageKey) || (yield* this.io.write([gone]))
       // The log of a list.
@@ -98,7 +98,7 @@ export class DamagedCopies extends Machine<DamagedCopiesParts> {
    * Without a copy, the hint's key may be the damaged part. Then a new transfer pass finds the
    * copy; after a crash, the next start makes that pass.
    */
-  *#mendHint(gone: BatchOperation): Task {
+  *#repairHint(gone: BatchOperation): Task {
     const { replica, hints, routing, transfer } = this.parts
     const { target, key } = parseHintKey(gone.key) ?? { target: routing.self, key: gone.key }
     const copy = { isFound: false }

@@ -42,20 +42,20 @@ export interface DamagedRowsParts {
 
 export class DamagedRows extends Machine<DamagedRowsParts> {
   /** Rows under repair. They may be found again meanwhile. */
-  readonly #mending = new Set<string>()
+  readonly #repairing = new Set<string>()
 
   /** A row beyond the bound, or whose repair fails, waits until it is found again. */
   found(storageKeys: readonly Uint8Array[]): void {
     for (const storageKey of storageKeys) {
       const name = toMapKey(storageKey)
-      if (this.#mending.has(name) || this.#mending.size >= mendsMax) continue
+      if (this.#repairing.has(name) || this.#repairing.size >= mendsMax) continue
       this.io.report({ type: 'row-damaged', storageKey })
-      this.#mending.add(name)
-      spawn(this.#mend(storageKey), () => this.#mending.delete(name))
+      this.#repairing.add(name)
+      spawn(this.#repair(storageKey), () => this.#repairing.delete(name))
     }
   }
 
-  *#mend(storageKey: Uint8Array): Task<unknown> {
+  *#repair(storageKey: Uint8Array): Task<unknown> {
     const { membership, member } = this.parts
     const gone: BatchOperation = { type: 'delete', key: storageKey }
     switch (storageKey[0]) {
@@ -75,16 +75,16 @@ export class DamagedRows extends Machine<DamagedRowsParts> {
       case prefixes.hint[0]:
       case prefixes.sum[0]:
       case prefixes.log[0]:
-        return yield* member?.damagedCopies.mend(gone) ?? this.io.write([gone])
+        return yield* member?.damagedCopies.repair(gone) ?? this.io.write([gone])
       default:
-        return yield* this.#mendMeta(gone)
+        return yield* this.#repairMeta(gone)
     }
   }
 
-  *#mendMeta({ key }: BatchOperation): Task {
+  *#repairMeta({ key }: BatchOperation): Task {
     const { absence, membership, member, fixedRows } = this.parts
     if (equalBytes(key, epochLeaseKey)) return member?.lease.renew()
-    if (equalBytes(key, contactKey)) return absence.noteAgain()
+    if (equalBytes(key, contactKey)) return absence.rewriteCheckpoint()
     const rows: readonly BatchOperation[] = [
       { type: 'put', key: formatKey, value: encodeNumber(storedFormat) },
       membership.identityRow(),

@@ -154,7 +154,7 @@ export class Follower extends Machine<FollowerParts> {
       if (answer === undefined) {
         this.owner = undefined
         yield* this.#hand({})
-        const hasNews = yield* this.#news(this.nowMs + retryMs)
+        const hasNews = yield* this.#untilNotified(this.nowMs + retryMs)
         retryMs = hasNews ? followMs.retryMin : Math.min(2 * retryMs, followMs.retryMax)
         continue
       }
@@ -238,7 +238,7 @@ export class Follower extends Machine<FollowerParts> {
         this.#owners.isUnconnected(distant) &&
         connected() === undefined
       )
-        yield* this.#news(untilMs)
+        yield* this.#untilNotified(untilMs)
     }
     return connected()
   }
@@ -311,7 +311,7 @@ export class Follower extends Machine<FollowerParts> {
       if (!this.parts.routing.isDurable(owner) && this.#owners.connectedServers > servers) return
       const live = this.#live
       this.#live = undefined
-      if (live === undefined || live.version <= version) yield* this.#news(renewAtMs)
+      if (live === undefined || live.version <= version) yield* this.#untilNotified(renewAtMs)
       else {
         const items = live.items.flatMap(({ key, record }) =>
           isWhole(record) ? [{ key, record }] : []
@@ -359,7 +359,7 @@ export class Follower extends Machine<FollowerParts> {
   }
 
   /** False if the time has come without a notification. */
-  *#news(untilMs: number): Task<boolean> {
+  *#untilNotified(untilMs: number): Task<boolean> {
     if (!this.#hasNews) {
       this.#timer.at(untilMs)
       yield* wait(run => (this.#resume = { at: 'news', run }))

@@ -6,7 +6,7 @@
  * hides a whole "create, delete, reap", which leaves the sum as it was. It takes a grace period. So
  * after a long break, no state counts as older than the end of that break.
  */
-import { Allowance } from '../../core/allowance.ts'
+import { LeakyBucket } from '../../core/allowance.ts'
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import { assert } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -66,7 +66,7 @@ export class ListLog {
   room = 0
   /** Another owner has had this sum, and more changes since. */
   lag: { readonly sum: number; readonly behind: PeerId; readonly untilMs: number } | undefined
-  readonly awaitedWrites: Allowance = new Allowance()
+  readonly awaitedWrites: LeakyBucket = new LeakyBucket()
 
   constructor(prefix: Uint8Array, partition: number, head: LogHead) {
     this.prefix = prefix.slice()

@@ -168,7 +168,7 @@ export class HintedHandoff extends HintBook<HintedHandoffParts> {
     this.#delivering.add(target)
     try {
       for (let refusals = 0; ;) {
-        yield* this.parts.admission.turn()
+        yield* this.parts.admission.acquire()
         const { owed, strays } = this.#nextBatch(target, refusals > 0)
         if (owed.length + strays.length === 0) return
         const isReaddressed = (yield* all(strays, ({ key }) => this.#readdress(target, key))).every(

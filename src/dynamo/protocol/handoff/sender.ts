@@ -178,7 +178,7 @@ class Handover extends Machine<SenderParts> {
       if (backlog < this.#backlog) this.#deliveredAtMs = this.#heardAtMs = this.nowMs
       this.#backlog = backlog
       if (backlog <= transferHintsMax || this.nowMs - this.#deliveredAtMs >= senderMs.stalled)
-        return yield* this.parts.admission.turn()
+        return yield* this.parts.admission.acquire()
       yield* this.io.sleep(senderMs.backlog)
     }
   }

@@ -74,7 +74,7 @@ export class Inspector extends Machine<
 
   *#inspect({ task, after, owners: [owner], partitions }: MessageOf<'inspect'>): Task<Findings> {
     if (this.#open > inspectionsMax) return { status: 'overloaded' }
-    yield* this.parts.admission.turn()
+    yield* this.parts.admission.acquire()
     if (task === 'scan') return yield* this.#scan(after)
     if (task === 'names') return yield* this.#names(after)
     if (task === 'repair')

@@ -77,7 +77,7 @@ export class AdmissionControl extends Machine {
     return this.mayStart() ? 0 : Math.ceil(((1 - this.#allowance) / this.#perSecond) * 1000)
   }
 
-  *turn(): Task {
+  *acquire(): Task {
     while (!this.mayStart()) yield* this.io.sleep(this.waitMs())
   }
 

@@ -9,32 +9,32 @@ import { Machine, Timer } from '../machine/io.ts'
 import { viewDigest } from './view-exchange.ts'
 
 /** The least time between two digests to the clients. */
-const newsEveryMs = 1000
+const notifyEveryMs = 1000
 /** How often the same digest is sent, because a message may get lost. */
-const tellings = 3
+const sendsPerChange = 3
 
-interface ClientNewsParts {
+interface ViewNotifierParts {
   readonly gate: { readonly clients: ReadonlyMap<PeerId, unknown> }
   readonly membership: { readonly shared: MembershipView }
 }
 
-export class ClientNews extends Machine<ClientNewsParts> {
-  readonly #timer = new Timer(this.io, () => this.#tell())
-  #toldMs = Number.NEGATIVE_INFINITY
-  #tellingsLeft = 0
+export class ViewNotifier extends Machine<ViewNotifierParts> {
+  readonly #timer = new Timer(this.io, () => this.#sendDigest())
+  #sentMs = Number.NEGATIVE_INFINITY
+  #sendsLeft = 0
 
   /** This peer's view has changed. */
   changed(): void {
     if (this.parts.gate.clients.size === 0) return
-    this.#tellingsLeft = tellings
-    this.#timer.by(Math.max(this.nowMs, this.#toldMs + newsEveryMs))
+    this.#sendsLeft = sendsPerChange
+    this.#timer.by(Math.max(this.nowMs, this.#sentMs + notifyEveryMs))
   }
 
-  #tell(): void {
+  #sendDigest(): void {
     const { gate, membership } = this.parts
     const digest = viewDigest(membership.shared)
     for (const client of gate.clients.keys()) this.io.send(client, digest)
-    this.#toldMs = this.nowMs
-    if (--this.#tellingsLeft > 0) this.#timer.after(newsEveryMs)
+    this.#sentMs = this.nowMs
+    if (--this.#sendsLeft > 0) this.#timer.after(notifyEveryMs)
   }
 }

@@ -12,7 +12,7 @@
  */
 import { clusterTimeLeadMsMax } from '../../core/limits.ts'
 import type { Instant } from '../machine/io.ts'
-import { decodeNote } from './contact-note.ts'
+import { decodeCheckpoint } from './contact-note.ts'
 
 export const silenceMsMin = 15_000
 
@@ -33,7 +33,7 @@ export class ClusterTime {
 
   /** `note` as read from `contactKey`. */
   constructor(note: Uint8Array | undefined, graceMs: number) {
-    const { timeMs, countedMs } = decodeNote(note) ?? { timeMs: 1, countedMs: 1 }
+    const { timeMs, countedMs } = decodeCheckpoint(note) ?? { timeMs: 1, countedMs: 1 }
     this.#ms = timeMs
     this.#countedMs = countedMs
     this.graceMs = graceMs

@@ -9,7 +9,7 @@ import { bool, codecOf, list, part, partitionSet, peer, rowCodec, uint } from '.
 export const contactKey: Uint8Array = metaKey('contact')
 
 const voucher = codecOf('a voucher', { owner: peer(1), partitions: partitionSet(2) })
-export const noteRow = rowCodec('a note of contacts', {
+export const checkpointRow = rowCodec('a note of contacts', {
   timeMs: uint(1),
   countedMs: uint(2),
   knownMs: uint(3),
@@ -19,7 +19,7 @@ export const noteRow = rowCodec('a note of contacts', {
 })
 
 /** Cluster times in milliseconds. */
-export interface ContactNote {
+export interface ContactCheckpoint {
   readonly timeMs: number
   /** The part of `timeMs` that this peer has counted itself. */
   readonly countedMs: number
@@ -33,14 +33,14 @@ export interface ContactNote {
   readonly vouchers: ReadonlyMap<PeerId, ReadonlySet<number>>
 }
 
-export function encodeNote({
+export function encodeCheckpoint({
   timeMs,
   countedMs,
   knownMs,
   confirmedMs,
   isInDoubt,
   vouchers
-}: ContactNote): Uint8Array {
+}: ContactCheckpoint): Uint8Array {
   const whole = (ms: number): number => Math.max(Math.floor(ms), 0)
   const times = {
     timeMs: whole(timeMs),
@@ -48,7 +48,7 @@ export function encodeNote({
     knownMs: whole(knownMs),
     confirmedMs: whole(confirmedMs)
   }
-  return noteRow.encode({
+  return checkpointRow.encode({
     ...times,
     isInDoubt,
     vouchers: [...vouchers].map(([owner, partitions]) => ({ owner, partitions }))
@@ -59,12 +59,12 @@ export function encodeNote({
  * `undefined` for a missing or unreadable checkpoint. The peer then counts as away since the
  * cluster began.
  */
-export function decodeNote(bytes: Uint8Array | undefined): ContactNote | undefined {
-  const note = noteRow.decode(bytes)
+export function decodeCheckpoint(bytes: Uint8Array | undefined): ContactCheckpoint | undefined {
+  const checkpoint = checkpointRow.decode(bytes)
   return (
-    note && {
-      ...note,
-      vouchers: new Map(note.vouchers.map(({ owner, partitions }) => [owner, partitions]))
+    checkpoint && {
+      ...checkpoint,
+      vouchers: new Map(checkpoint.vouchers.map(({ owner, partitions }) => [owner, partitions]))
     }
   )
 }

@@ -150,7 +150,7 @@ export interface Refusal {
  * hello, or throws. The ticket is checked first, so that an unauthenticated peer learns nothing
  * about the cluster, not even how its configuration differs.
  */
-export function judgeHello(
+export function validateHello(
   own: ClusterConfiguration,
   peer: PeerId,
   read: () => Uint8Array,

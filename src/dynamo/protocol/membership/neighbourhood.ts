@@ -25,7 +25,7 @@ export interface NeighbourhoodOptions {
   readonly neighboursMax?: number
 }
 
-export interface NeighbourhoodNews {
+export interface NeighbourhoodChange {
   readonly areOtherRings: boolean
   /**
    * Distant members to count as reachable again: former neighbours, and suspects that published a
@@ -91,7 +91,7 @@ export class Neighbourhood extends Machine<{ readonly detector: FailureDetector 
   }
 
   /** Takes the newest view, in which `peers` changed, and reports what follows. */
-  update(view: MembershipView, peers: readonly PeerId[]): NeighbourhoodNews {
+  update(view: MembershipView, peers: readonly PeerId[]): NeighbourhoodChange {
     const before = { view: this.#view, rings: this.#rings, neighbours: this.#neighbours }
     this.io.report({ type: 'members-changed', peers })
     this.#view = view

@@ -249,7 +249,7 @@ export class Graves extends Machine<GravesParts> {
 
   *#giveWay(): Task {
     this.parts.admission.spend(graveBatchMax / 16)
-    yield* this.parts.admission.turn()
+    yield* this.parts.admission.acquire()
   }
 
   #count(row: ScannedRow, sign: 1 | -1): void {

@@ -26,7 +26,7 @@ export function* updateAll(
   change: (key: Uint8Array, row: LocalRow | undefined) => RowChange
 ): Task {
   for (let { after } = range; ;) {
-    yield* admission.turn()
+    yield* admission.acquire()
     const rows = yield* io.scan({ ...range, after, limit: transferPageRows })
     admission.spend(rows?.length ?? 0)
     const results = yield* all(keysOf(rows ?? []), key =>

@@ -42,7 +42,7 @@ export interface GetCall extends ReadCall {
  */
 const valuesMs = { reading: 2000, pause: 200 } as const
 /** The part of the caller's time in which a value that only one peer has is waited for. */
-const patienceShare = 0.8
+const timeoutShare = 0.8
 
 /**
  * Values that a first reply may have: 32 KiB, so that no quorum waits for a slow link. A digest has
@@ -146,7 +146,7 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
    * owners answer without it.
    */
   #givesUpOn(dot: Dot): boolean {
-    const lateMs = this.startedMs + (this.deadlineMs - this.startedMs) * patienceShare
+    const lateMs = this.startedMs + (this.deadlineMs - this.startedMs) * timeoutShare
     if (this.nowMs < lateMs) this.reviewBy(lateMs)
     const [holder, another] = this.#holdersOf(dot)
     if (

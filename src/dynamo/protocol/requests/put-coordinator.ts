@@ -40,7 +40,7 @@ import { type MessageOf, type PutCall, type PutStatus, nothingWritten } from '..
 import { quorumIn, QuorumRequest, type RequestParts } from './quorum-request.ts'
 import { sendingPlan, type SendingPlan } from './sending-plan.ts'
 import { lingerMsMax } from './affinity.ts'
-import type { SpareCopies } from './spare-copies.ts'
+import type { DeferredCopies } from './spare-copies.ts'
 import type { UnsharedWrites } from '../serverless/unshared-writes.ts'
 
 /** Largest value that is sent back to the peer that forwarded it, or that waits for a batch. */
@@ -69,7 +69,7 @@ export interface PutCoordinatorParts extends RequestParts {
   readonly operations: ReplicaOperations
   readonly hints: HintedHandoff
   readonly coordinator: PutCoordinator
-  readonly spares: SpareCopies
+  readonly deferredCopies: DeferredCopies
   readonly unshared: UnsharedWrites
   readonly logs: { countAwaited(key: Uint8Array): boolean }
 }
@@ -262,12 +262,12 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
 
   /** A replica replied; this peer's own does so too. */
   replied(from: PeerId, { status }: MessageOf<'replicated'>): void {
-    const { routing, admission, coordinator, spares } = this.parts
+    const { routing, admission, coordinator, deferredCopies } = this.parts
     if (!wasAsked(this.tally, from)) return
     this.heard(from, status === 'ok')
     // The caller has waited for this reply, so the peer's copies are not deferred: a faster owner
     // may hang or refuse.
-    if (!this.isSettled) spares.release(from)
+    if (!this.isSettled) deferredCopies.release(from)
     if (status === 'failed' && from === this.#from && this.#hasOwnValue) {
       // Its caller has stopped waiting, so it has forgotten the value.
       this.#hasOwnValue = false
@@ -422,7 +422,7 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
    * changing ring needs more owners. A teammate may be watching the list at any owner.
    */
   #spareOwners(): readonly PeerId[] {
-    const { routing, spares, coordinator, logs } = this.parts
+    const { routing, deferredCopies, coordinator, logs } = this.parts
     const { serving, next } = routing.rings()
     if (
       coordinator.open.size > lingeringPutsMax ||
@@ -432,7 +432,7 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
     if (serving !== next || this.deadlineMs - this.nowMs < lingeringTimeoutMsMin) return none
     if (logs.countAwaited(this.#put.key)) return none
     const reached = this.firstOwners.filter(owner => this.#plan.recipients.has(owner))
-    return spares.among(reached, Math.max(this.#put.w - 1, 1))
+    return deferredCopies.among(reached, Math.max(this.#put.w - 1, 1))
   }
 
   #sendTo(peer: PeerId, isSpare = false): void {
@@ -452,8 +452,8 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
         hintFor,
         isOwn
       })
-    if (isSpare) return this.parts.spares.send(peer, send)
-    this.parts.spares.release(peer)
+    if (isSpare) return this.parts.deferredCopies.send(peer, send)
+    this.parts.deferredCopies.release(peer)
     send()
   }
 

@@ -20,22 +20,22 @@ const putBytes = 4096
 /** Nothing was done, and the device may try again: that is what this status says. */
 const notTried: PutAnswer = { ...nothingWritten, status: 'overloaded' }
 
-interface Turn {
+interface SequencedPut {
   /** `expected`: a later put has overtaken it on the way, as a small one may a large one. */
   state: 'expected' | 'open' | 'acknowledged' | 'failed'
   /** Each wakes a put that comes after it. */
   readonly waiting: Set<Timer>
 }
 
-export class PutTurns extends Machine<{ readonly io: Io }> {
+export class PutSequencer extends Machine<{ readonly io: Io }> {
   /** By sender and sequence number. */
-  readonly #turns = new RecentMap<string, Turn>(rememberedRequestsMax)
+  readonly #puts = new RecentMap<string, SequencedPut>(rememberedRequestsMax)
   #waitingBytes = 0
 
   /**
    * Calls `start` once the puts before this one are acknowledged, with the time that is left then.
    */
-  inTurn(
+  inOrder(
     from: PeerId,
     put: Put,
     reply: (answer: PutAnswer) => void,
@@ -48,49 +48,50 @@ export class PutTurns extends Machine<{ readonly io: Io }> {
       this.#end(own, answer.status === 'ok' ? 'acknowledged' : 'failed')
     }
     const [bytes, sinceMs] = [putBytes + put.key.length + (put.value?.length ?? 0), this.nowMs]
-    const go = (): void => {
+    const tryStart = (): void => {
       assert(own.state === 'open', 'a put that was answered does not begin')
-      const name = before.find(each => this.#turns.get(each)?.state !== 'acknowledged')
+      const name = before.find(each => this.#puts.get(each)?.state !== 'acknowledged')
       const timeoutMs = Math.floor(put.timeoutMs - (this.nowMs - sinceMs))
       if (timeoutMs < 1) return answered(notTried)
       if (name === undefined) return start({ ...put, timeoutMs }, answered)
-      const turn = this.#turns.get(name) ?? this.#expect(name)
-      if (turn.state === 'failed' || this.#waitingBytes + bytes > waitingPutBytesMax)
+      const sequenced = this.#puts.get(name) ?? this.#expect(name)
+      if (sequenced.state === 'failed' || this.#waitingBytes + bytes > waitingPutBytesMax)
         return answered(notTried)
       this.#waitingBytes += bytes
       // The timer also ends puts that wait for each other.
       const timer = new Timer(this.io, () => {
-        turn.waiting.delete(timer)
+        sequenced.waiting.delete(timer)
         this.#waitingBytes -= bytes
         assert(this.#waitingBytes >= 0, 'a waiting put gives its room back once')
-        go()
+        tryStart()
       })
-      turn.waiting.add(timer)
+      sequenced.waiting.add(timer)
       timer.after(timeoutMs)
     }
-    go()
+    tryStart()
   }
 
-  #arrived(name: string): Turn {
-    const known = this.#turns.get(name)
-    const turn: Turn = known?.state === 'expected' ? known : { state: 'open', waiting: new Set() }
-    turn.state = 'open'
-    this.#turns.set(name, turn)
-    return turn
+  #arrived(name: string): SequencedPut {
+    const known = this.#puts.get(name)
+    const sequenced: SequencedPut =
+      known?.state === 'expected' ? known : { state: 'open', waiting: new Set() }
+    sequenced.state = 'open'
+    this.#puts.set(name, sequenced)
+    return sequenced
   }
 
-  #expect(name: string): Turn {
-    const turn: Turn = { state: 'expected', waiting: new Set() }
-    this.#turns.set(name, turn)
+  #expect(name: string): SequencedPut {
+    const sequenced: SequencedPut = { state: 'expected', waiting: new Set() }
+    this.#puts.set(name, sequenced)
     this.io.at(this.nowMs + waits.replyMs, () => {
-      if (turn.state === 'expected') this.#end(turn, 'failed')
+      if (sequenced.state === 'expected') this.#end(sequenced, 'failed')
     })
-    return turn
+    return sequenced
   }
 
   /** The puts behind it go on in steps of their own, or a long chain would end within one call. */
-  #end(turn: Turn, state: 'acknowledged' | 'failed'): void {
-    turn.state = state
-    for (const timer of turn.waiting) timer.at(this.nowMs)
+  #end(sequenced: SequencedPut, state: 'acknowledged' | 'failed'): void {
+    sequenced.state = state
+    for (const timer of sequenced.waiting) timer.at(this.nowMs)
   }
 }

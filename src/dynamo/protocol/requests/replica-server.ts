@@ -29,7 +29,7 @@ import type { CheckedPuts, CheckedPutsParts } from './checked-puts.ts'
 import { firstReplyBytesMax } from './get-coordinator.ts'
 import { acknowledgement, type PutAnswer } from './put-coordinator.ts'
 import type { PutRequestParts } from './put-request.ts'
-import { PutTurns } from './put-turns.ts'
+import { PutSequencer } from './put-turns.ts'
 import type { Lineage } from '../serverless/lineage.ts'
 
 export interface ReplicaServerParts extends CheckedPutsParts, PutRequestParts {
@@ -46,7 +46,7 @@ export interface ReplicaServerParts extends CheckedPutsParts, PutRequestParts {
 export class ReplicaServer extends Machine<ReplicaServerParts> {
   /** Forwards that were taken up, by sender and id. */
   readonly #forwards = new RecentMap<string, true>(rememberedRequestsMax)
-  readonly #turns = new PutTurns(this.parts)
+  readonly #sequencer = new PutSequencer(this.parts)
 
   fetch(from: PeerId, fetch: MessageOf<'fetch'>, isRetry = false): void {
     const { routing, replica, gaps, admission, values } = this.parts
@@ -127,7 +127,7 @@ export class ReplicaServer extends Machine<ReplicaServerParts> {
     const grants = this.parts.gate.clients.get(from)?.terms.grants
     if (put.turn === undefined && put.after.length === 0)
       return this.#start(from, grants, put, reply)
-    this.#turns.inTurn(from, put, reply, (due, answered) =>
+    this.#sequencer.inOrder(from, put, reply, (due, answered) =>
       // This peer may have begun to doubt its copies while the put waited.
       this.parts.routing.isClosed()
         ? answered({ ...nothingWritten, status: 'not-owner' })

@@ -22,7 +22,10 @@ interface Batch {
   readonly timer: Timer
 }
 
-export class SpareCopies extends Machine<{ readonly io: Io; readonly detector: FailureDetector }> {
+export class DeferredCopies extends Machine<{
+  readonly io: Io
+  readonly detector: FailureDetector
+}> {
   /**
    * For each peer that got a deferred copy a moment ago, the copies that wait. They belong to open
    * puts, which are bounded.

@@ -30,7 +30,7 @@ import { AdmissionControl } from '../machine/admission-control.ts'
 import type { BatchOperation } from '../machine/effect.ts'
 import { spawn } from '../machine/task.ts'
 import { Evictions } from '../membership/evictions.ts'
-import { ClientNews } from '../membership/client-news.ts'
+import { ViewNotifier } from '../membership/client-news.ts'
 import { Gossip } from '../membership/gossip.ts'
 import { leaveMintingId } from '../membership/left-minting-id.ts'
 import { Settling } from '../membership/settling.ts'
@@ -52,7 +52,7 @@ import { PutCoordinator } from '../requests/put-coordinator.ts'
 import { RangeServer } from '../requests/range-server.ts'
 import { ReadRepair } from '../requests/read-repair.ts'
 import { ReplicaServer } from '../requests/replica-server.ts'
-import { SpareCopies } from '../requests/spare-copies.ts'
+import { DeferredCopies } from '../requests/spare-copies.ts'
 import { WatchServer } from '../requests/watch-server.ts'
 import type { Message, Reply } from '../wire/messages.ts'
 import { refusalOf } from '../wire/refusals.ts'
@@ -100,7 +100,7 @@ export class MemberPeer extends CommonPeer {
   readonly completion: Completion
   readonly coordinator: PutCoordinator
   readonly checked: CheckedPuts
-  readonly spares: SpareCopies
+  readonly deferredCopies: DeferredCopies
   readonly logs: ListLogs
   readonly listSizes: ListSizes
   readonly livePages: LivePages
@@ -110,7 +110,7 @@ export class MemberPeer extends CommonPeer {
   readonly damagedCopies: DamagedCopies
   /** Set by platforms that serve operators. */
   inspector: Inspector | undefined
-  readonly #clientNews: ClientNews = new ClientNews(this)
+  readonly #viewNotifier: ViewNotifier = new ViewNotifier(this)
   readonly #server: ReplicaServer
   readonly #rangeServer: RangeServer
   readonly #watchServer: WatchServer
@@ -144,7 +144,7 @@ export class MemberPeer extends CommonPeer {
     this.completion = new Completion(this)
     this.coordinator = new PutCoordinator(this)
     this.checked = new CheckedPuts(this)
-    this.spares = new SpareCopies(this)
+    this.deferredCopies = new DeferredCopies(this)
     this.logs = new ListLogs(this, options.epochLease)
     this.listSizes = new ListSizes(this)
     this.livePages = new LivePages(this)
@@ -277,7 +277,7 @@ export class MemberPeer extends CommonPeer {
 
   override membersChanged(peers: readonly PeerId[]): void {
     super.membersChanged(peers)
-    this.#clientNews.changed()
+    this.#viewNotifier.changed()
     this.unshared.membersChanged(peers)
     this.settling.check()
   }

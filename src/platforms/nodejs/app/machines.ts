@@ -62,12 +62,12 @@ export async function startNewMachine(
 
 /** The copy may take any time, for as long as another machine answers. */
 async function untilFilled(peer: Peer, settings: MachineSettings): Promise<void> {
-  const patienceMs = Math.max(settings.folderWaitMs, waitsMs.connect)
+  const timeoutMs = Math.max(settings.folderWaitMs, waitsMs.connect)
   for (let heardAtMs = performance.now(); ; await pause(waitsMs.look)) {
     const isReaching = reachedBy(peer).length > 0
     if (isReaching && peer.status().state === 'up') return
     if (isReaching) heardAtMs = performance.now()
-    else if (performance.now() - heardAtMs > patienceMs) throw nobodyError(settings)
+    else if (performance.now() - heardAtMs > timeoutMs) throw nobodyError(settings)
   }
 }
 

@@ -13,15 +13,15 @@ const handshakesMax = 8
  * A handshake begins some round trips after its list, so their count alone would tell too late.
  * While tabs queue, more may ask at once, because their retry timers are not exact.
  */
-const rush = { tabsMin: 5, whileQueueing: 20, tabsMax: 40, fadeMs: 20 } as const
+const burst = { tabsMin: 5, whileQueueing: 20, tabsMax: 40, fadeMs: 20 } as const
 /** The retries are further apart than `fadeMs`, so they are no burst themselves. */
-const turnMs = { first: 1000, apart: 30, last: 30_000 } as const
+const retryAfterMs = { first: 1000, apart: 30, last: 30_000 } as const
 /**
  * While tabs queue, the event loop must be idle for `idleMs` between two of them. Node.js accepts
  * one new connection in each round of its loop, so otherwise the app's own requests would pile up.
  * A process that is never idle still admits a tab after `apartMsMax`.
  */
-const rest = { idleMs: 10, apartMsMax: 250 } as const
+const idleGap = { idleMs: 10, apartMsMax: 250 } as const
 
 export interface Load {
   readonly handshakes: number
@@ -35,8 +35,8 @@ export class ReturningTabs {
   readonly #startedMs: number
   /** When the requests so far will have faded. */
   #calmMs = 0
-  #lastTurnMs = 0
-  #lastTaken = { atMs: 0, idleMs: 0 }
+  #lastRetryAtMs = 0
+  #lastAdmitted = { atMs: 0, idleMs: 0 }
 
   constructor(clock: Clock, load: () => Load) {
     this.#clock = clock
@@ -48,24 +48,24 @@ export class ReturningTabs {
   nextWaitMs(): number {
     const nowMs = this.#clock.monotonicMs() - this.#startedMs
     if (nowMs >= afterStartMs) return 0
-    const recent = Math.max(this.#calmMs - nowMs, 0) / rush.fadeMs
-    this.#calmMs = nowMs + Math.min(recent + 1, rush.tabsMax) * rush.fadeMs
+    const recent = Math.max(this.#calmMs - nowMs, 0) / burst.fadeMs
+    this.#calmMs = nowMs + Math.min(recent + 1, burst.tabsMax) * burst.fadeMs
     const { handshakes, idleMs } = this.#load()
-    const isQueueing = this.#lastTurnMs > nowMs
-    const needsRest =
+    const isQueueing = this.#lastRetryAtMs > nowMs
+    const needsIdleGap =
       isQueueing &&
-      idleMs - this.#lastTaken.idleMs < rest.idleMs &&
-      nowMs - this.#lastTaken.atMs < rest.apartMsMax
-    const isRush = recent >= (isQueueing ? rush.whileQueueing : rush.tabsMin)
-    if (!isRush && handshakes < handshakesMax && !needsRest) {
-      this.#lastTaken = { atMs: nowMs, idleMs }
+      idleMs - this.#lastAdmitted.idleMs < idleGap.idleMs &&
+      nowMs - this.#lastAdmitted.atMs < idleGap.apartMsMax
+    const isBurst = recent >= (isQueueing ? burst.whileQueueing : burst.tabsMin)
+    if (!isBurst && handshakes < handshakesMax && !needsIdleGap) {
+      this.#lastAdmitted = { atMs: nowMs, idleMs }
       return 0
     }
     const waitMs = Math.min(
-      Math.max(this.#lastTurnMs + turnMs.apart - nowMs, turnMs.first),
-      turnMs.last
+      Math.max(this.#lastRetryAtMs + retryAfterMs.apart - nowMs, retryAfterMs.first),
+      retryAfterMs.last
     )
-    this.#lastTurnMs = nowMs + waitMs
+    this.#lastRetryAtMs = nowMs + waitMs
     return Math.round(waitMs)
   }
 }

@@ -32,8 +32,8 @@ import { issueTicket } from '../authority.ts'
 import { ringTools } from '../control/ring-tools.ts'
 import { controlServer } from '../control/server.ts'
 import { platformWith } from '../platform-parts.ts'
-import { restoreFolder, takeInUnpacked } from '../backup/restoring.ts'
-import { noteMissingBackup, startBackup, type ServerBackup } from '../backup/server-backup.ts'
+import { restoreFolder, importUnpacked } from '../backup/restoring.ts'
+import { recordBackupGap, startBackup, type ServerBackup } from '../backup/server-backup.ts'
 import {
   needsRestore,
   openAppFolder,
@@ -131,7 +131,7 @@ async function open(settings: StoreSettings): Promise<AppStore> {
     const connect = isReturning ? await checkReturningMachine(peer, settings) : undefined
     await opened.writeLabel()
     if (streaming && stores) backup = await startBackup(peer, streaming, folder)
-    else await noteMissingBackup(peer, message => logger.warn(message))
+    else await recordBackupGap(peer, message => logger.warn(message))
     // This comes late, because the others send writes at once, which wait for the app's model.
     await connect?.()
     const island = islandMs === undefined ? undefined : await allowIslandMode(peer, islandMs)
@@ -227,7 +227,7 @@ const inUseError = (folder: string, cause: StoreError): StoreError =>
 
 /** No device is served meanwhile. The file goes last, so a start that is cut off is repeated. */
 async function takeIn(peer: Peer, file: string, settings: StoreSettings): Promise<void> {
-  if (!(await takeInUnpacked(peer, settings))) await importFile(peer, file, settings)
+  if (!(await importUnpacked(peer, settings))) await importFile(peer, file, settings)
   await rm(file)
   await syncFolder(settings.folder)
   await rm(join(settings.folder, appNames.origin), { force: true })

@@ -21,17 +21,17 @@ import type { BackupSettings } from '../../../store/support/bucket.ts'
 import { Mutex } from '../../../store/support/mutex.ts'
 import { forEachConcurrently, Semaphore } from '../../../store/support/semaphore.ts'
 import { appNames, savedFilesIn } from '../app-folder/layout.ts'
-import { hiddenName, sealedBucketOf } from './cipher.ts'
-import { FileBytes, keyOfFile, type FileRow } from './file-bytes.ts'
+import { keyedHash, sealedBucketOf } from './cipher.ts'
+import { FileChunks, keyOfFile, type FileRow } from './file-bytes.ts'
 import { logSuffixes } from './sqlite-snapshot.ts'
-import { stillCopies } from './still-copies.ts'
+import { fileSnapshots } from './still-copies.ts'
 
-interface Known {
+interface TrackedFile {
   readonly row: FileRow
   /**
    * Only for the app's own files: a text that changes with each write, and the time of the copy.
    */
-  readonly stamp?: string
+  readonly fingerprint?: string
   readonly copiedAtMs?: number
 }
 
@@ -39,10 +39,10 @@ const uploads = `${appNames.uploads}/`
 const arrivals = `${uploads}.arrived/`
 const hourMs = 3_600_000
 /** With the default delay, the app's own files are scanned once a minute. */
-const delaysPerLook = 40
+const delaysPerScan = 40
 /** A larger file skips some scans, so a busy database does not fill the bucket. */
-const bytesPerLook = 2 ** 20
-const copiesAtOnce = 32
+const bytesPerScan = 2 ** 20
+const snapshotsPerBatch = 32
 /** With the default times, the files are listed every five minutes for each page of their listing. */
 const listing = { verificationsPerPage: 5, pageObjects: 1000 } as const
 const isUpload = (name: string): boolean => name.startsWith(uploads)
@@ -51,14 +51,14 @@ export class AppFiles implements StreamFiles {
   readonly #folder: string
   readonly #settings: BackupSettings
   readonly #stream: () => BackupStream
-  readonly #known = new Map<string, Known>()
+  readonly #tracked = new Map<string, TrackedFile>()
   /** The last work on each upload, the oldest first. */
   readonly #sending = new Map<string, { readonly done: Promise<void>; readonly sinceMs: number }>()
   readonly #transfers = new Semaphore(8)
   /** Scans and pruning exclude each other. */
-  readonly #looks = new Mutex()
+  readonly #scanMutex = new Mutex()
   readonly #stopped = new AbortController()
-  #bytes: FileBytes | undefined
+  #chunks: FileChunks | undefined
   /** When the first upload came that was not sent. */
   #missedSinceMs = Infinity
   #misses = 0
@@ -76,31 +76,33 @@ export class AppFiles implements StreamFiles {
   }
 
   async all(stream: number): Promise<Iterable<Row>> {
-    const isFirst = this.#bytes === undefined
-    const bytes = this.#bytes ?? new FileBytes(sealedBucketOf(this.#settings), stream)
+    const isFirst = this.#chunks === undefined
+    const bytes = this.#chunks ?? new FileChunks(sealedBucketOf(this.#settings), stream)
     await bytes.list()
-    this.#bytes = bytes
-    if (isFirst) void this.#keepLooking()
-    await this.#looks.run(() => this.#lookAtOwn(false))
-    await this.#looks.run(() => this.#lookAtUploads())
+    this.#chunks = bytes
+    if (isFirst) void this.#scanPeriodically()
+    await this.#scanMutex.run(() => this.#scanOwnFiles(false))
+    await this.#scanMutex.run(() => this.#scanUploads())
     return this.#rows()
   }
 
   /** It is lazy, so a snapshot has the files as of the time when it is written. */
   *#rows(): Iterable<Row> {
-    for (const [name, { row }] of this.#known) yield [keyOfFile(name), toJson(row)]
+    for (const [name, { row }] of this.#tracked) yield [keyOfFile(name), toJson(row)]
   }
 
   get #fileRows(): readonly FileRow[] {
-    return Array.from(this.#known.values(), ({ row }) => row)
+    return Array.from(this.#tracked.values(), ({ row }) => row)
   }
 
   async prune(oldestMs: number, bucketNowMs: number): Promise<void> {
-    await this.#looks.run(async () => this.#bytes?.prune(this.#fileRows, oldestMs, bucketNowMs))
+    await this.#scanMutex.run(async () =>
+      this.#chunks?.prune(this.#fileRows, oldestMs, bucketNowMs)
+    )
   }
 
   async verify(isDemanded: boolean): Promise<boolean> {
-    const bytes = this.#bytes
+    const bytes = this.#chunks
     if (bytes === undefined) return true
     const pages = Math.ceil(bytes.objects / listing.pageObjects)
     if (!isDemanded && ++this.#skippedListings < pages * listing.verificationsPerPage) return true
@@ -111,7 +113,7 @@ export class AppFiles implements StreamFiles {
   }
 
   noticeDamage(object: string): void {
-    this.#bytes?.noticeDamage(object)
+    this.#chunks?.noticeDamage(object)
   }
 
   async changed(paths: readonly string[]): Promise<void> {
@@ -127,62 +129,63 @@ export class AppFiles implements StreamFiles {
 
   /** Sends the app's own files that have changed, whatever their size. Never rejects. */
   sendChangedOwn(): Promise<void> {
-    return this.#look('files', () => this.#lookAtOwn(true))
+    return this.#scan('files', () => this.#scanOwnFiles(true))
   }
 
   async catchUp(): Promise<void> {
     await this.sendChangedOwn()
-    await this.#look('uploads', () => this.#lookAtUploads())
+    await this.#scan('uploads', () => this.#scanUploads())
   }
 
   /** On a host without a volume, what is not sent now is lost. */
   async stop(): Promise<void> {
     const sending = [...this.#sending.values()].map(({ done }) => done)
     if (this.#missedSinceMs !== Infinity)
-      sending.push(this.#look('uploads', () => this.#lookAtUploads()))
+      sending.push(this.#scan('uploads', () => this.#scanUploads()))
     const last = Promise.allSettled([...sending, this.sendChangedOwn()])
     if ((await atMost(systemClock(), 4 * streamWaitMs, last)) === undefined)
       this.#stream().problems.failed('files', 'It was still being sent when the server stopped.')
     this.#stopped.abort()
   }
 
-  get #isAway(): boolean {
+  get #isBucketUnavailable(): boolean {
     const { problems } = this.#stream()
     return problems.has('pieces') || problems.has('holding')
   }
 
-  async #keepLooking(): Promise<void> {
+  async #scanPeriodically(): Promise<void> {
     const { delayMs, takeoverMs } = this.#settings
     const { signal } = this.#stopped
     const retryMs = takeoverMs * takeoverShares.retry
     let [ownAtMs, uploadsAtMs, failures] = [performance.now(), performance.now(), 0]
     while (await pause(retryMs, true, { signal, ref: false }).catch(() => false)) {
-      if (this.#isAway) continue
-      if (performance.now() - ownAtMs >= delaysPerLook * delayMs) {
+      if (this.#isBucketUnavailable) continue
+      if (performance.now() - ownAtMs >= delaysPerScan * delayMs) {
         ownAtMs = performance.now()
-        await this.#look('files', () => this.#lookAtOwn(false))
+        await this.#scan('files', () => this.#scanOwnFiles(false))
       }
       if (this.#missedSinceMs === Infinity) failures = 0
       const pauseMs = this.#missedSinceMs === Infinity ? hourMs : retryMs * (2 ** failures - 1)
       if (performance.now() - uploadsAtMs < Math.min(pauseMs, hourMs)) continue
-      await this.#look('uploads', () => this.#lookAtUploads())
+      await this.#scan('uploads', () => this.#scanUploads())
       uploadsAtMs = performance.now()
       failures += 1
     }
   }
 
-  async #look(work: 'files' | 'uploads', look: () => Promise<void>): Promise<void> {
-    if (this.#bytes === undefined || this.#isAway) return
-    await this.#looks.run(look).catch((error: unknown) => this.#failed(work, error))
+  async #scan(work: 'files' | 'uploads', scan: () => Promise<void>): Promise<void> {
+    if (this.#chunks === undefined || this.#isBucketUnavailable) return
+    await this.#scanMutex.run(scan).catch((error: unknown) => this.#failed(work, error))
   }
 
   #failed(work: 'files' | 'uploads', error: unknown): void {
-    if (!this.#stopped.signal.aborted && !this.#isAway) this.#stream().problems.failed(work, error)
+    if (!this.#stopped.signal.aborted && !this.#isBucketUnavailable)
+      this.#stream().problems.failed(work, error)
   }
 
   /** The names that are there, and those that have gone. A lost disk must not pass for deletes. */
   async #names(ofUploads: boolean): Promise<ReadonlySet<string>> {
-    const names = new Set([...this.#known.keys()].filter(name => isUpload(name) === ofUploads))
+    const names = new Set([...this.#tracked.keys()].filter(name => isUpload(name) === ofUploads))
     const root = join(this.#folder, ofUploads ? appNames.uploads : appNames.label)
     if (names.size > 0 || (await unlessMissing(lstat(root))) !== undefined) await stat(root)
     const found = ofUploads
@@ -192,7 +195,7 @@ export class AppFiles implements StreamFiles {
     return ofUploads ? names : names.add(appNames.label)
   }
 
-  async #lookAtUploads(): Promise<void> {
+  async #scanUploads(): Promise<void> {
     const misses = this.#misses
     // Half of the transfers stay free for the uploads that users wait for.
     await forEachConcurrently(await this.#names(true), 4, name =>
@@ -222,7 +225,7 @@ export class AppFiles implements StreamFiles {
   }
 
   async #sendUploadNow(name: string): Promise<void> {
-    const [file, bytes, { signal }] = [join(this.#folder, name), this.#bytes, this.#stopped]
+    const [file, bytes, { signal }] = [join(this.#folder, name), this.#chunks, this.#stopped]
     if (bytes === undefined) return
     signal.throwIfAborted()
     // With this mark and without the file, a restored server would tell its device not to send it.
@@ -230,63 +233,69 @@ export class AppFiles implements StreamFiles {
     const found = await unlessMissing(stat(file))
     if (found === undefined) return this.#set(name, undefined)
     // An upload never changes, so its path stands for its bytes.
-    const id = `u${hiddenName(this.#settings.secret, `${name} ${found.size}`)}`
+    const id = `u${keyedHash(this.#settings.secret, `${name} ${found.size}`)}`
     const row = { id, bytes: found.size, changedAtMs: Math.round(found.mtimeMs) }
     const send = async (): Promise<true> => {
-      if (this.#isAway && !bytes.has(row)) throw new StoreError('ERR_IO', 'The bucket is away.')
+      if (this.#isBucketUnavailable && !bytes.has(row))
+        throw new StoreError('ERR_IO', 'The bucket is away.')
       return bytes.send(file, row, signal).then(() => true)
     }
     const isThere = await unlessMissing(bytes.has(row) ? send() : this.#transfers.run(send))
     this.#set(name, isThere && { row })
   }
 
-  async #lookAtOwn(isUrgent: boolean): Promise<void> {
+  async #scanOwnFiles(isUrgent: boolean): Promise<void> {
     const names = await this.#names(false)
     const changed: (readonly [name: string, stamp: string])[] = []
     const logs = new Set<string>()
     // A log is copied together with its database, whose name sorts before it.
     for (const name of [...names].sort()) {
       if (logs.has(name)) continue
-      const stamp = await unlessMissing(stampOf(join(this.#folder, name)))
-      if (stamp !== undefined) for (const suffix of logSuffixes) logs.add(name + suffix)
-      if (stamp === undefined) this.#set(name, undefined)
-      else if (this.#isDue(name, stamp, isUrgent)) changed.push([name, stamp])
+      const fingerprint = await unlessMissing(fingerprintOf(join(this.#folder, name)))
+      if (fingerprint !== undefined) for (const suffix of logSuffixes) logs.add(name + suffix)
+      if (fingerprint === undefined) this.#set(name, undefined)
+      else if (this.#isDue(name, fingerprint, isUrgent)) changed.push([name, fingerprint])
     }
     const failures: string[] = []
     while (changed.length > 0)
-      failures.push(...(await this.#sendOwn(changed.splice(0, copiesAtOnce))))
+      failures.push(...(await this.#sendOwn(changed.splice(0, snapshotsPerBatch))))
     if (failures.length === 0) this.#stream().problems.succeeded('files')
     else this.#failed('files', new StoreError('ERR_IO', failures.slice(0, 3).join(' ')))
   }
 
-  #isDue(name: string, stamp: string, isUrgent: boolean): boolean {
-    const known = this.#known.get(name)
-    const rows = ['', ...logSuffixes].flatMap(suffix => this.#known.get(name + suffix)?.row ?? [])
-    if (known === undefined || rows.some(row => this.#bytes?.has(row) !== true)) return true
+  #isDue(name: string, fingerprint: string, isUrgent: boolean): boolean {
+    const tracked = this.#tracked.get(name)
+    const rows = ['', ...logSuffixes].flatMap(suffix => this.#tracked.get(name + suffix)?.row ?? [])
+    if (tracked === undefined || rows.some(row => this.#chunks?.has(row) !== true)) return true
     const bytes = rows.reduce((sum, row) => sum + row.bytes, 0)
-    const restMs = Math.floor(bytes / bytesPerLook) * delaysPerLook * this.#settings.delayMs
+    const intervalMs = Math.floor(bytes / bytesPerScan) * delaysPerScan * this.#settings.delayMs
     return (
-      known.stamp !== stamp && (isUrgent || performance.now() - (known.copiedAtMs ?? 0) >= restMs)
+      tracked.fingerprint !== fingerprint &&
+      (isUrgent || performance.now() - (tracked.copiedAtMs ?? 0) >= intervalMs)
     )
   }
 
   /** Returns a sentence for each file that cannot be copied. */
   async #sendOwn(files: readonly (readonly [string, string])[]): Promise<readonly string[]> {
-    const stamps = new Map(files)
+    const fingerprints = new Map(files)
     const failures: string[] = []
-    for await (const { name, copy, logs, failure } of stillCopies(this.#folder, [
-      ...stamps.keys()
+    for await (const { name, copy, logs, failure } of fileSnapshots(this.#folder, [
+      ...fingerprints.keys()
     ])) {
       if (failure !== undefined) {
         failures.push(failure)
         continue
       }
       const row = await this.#sendCopy(copy)
-      const sentLogs = new Map<string, Known>()
+      const sentLogs = new Map<string, TrackedFile>()
       for (const suffix of logs) sentLogs.set(suffix, { row: await this.#sendCopy(copy + suffix) })
       // Nothing is awaited between these rows, so no restore point has a database with the log of
       // another copy.
-      this.#set(name, { row, stamp: stamps.get(name) ?? '', copiedAtMs: performance.now() })
+      this.#set(name, {
+        row,
+        fingerprint: fingerprints.get(name) ?? '',
+        copiedAtMs: performance.now()
+      })
       for (const suffix of logSuffixes) this.#set(name + suffix, sentLogs.get(suffix))
     }
     return failures
@@ -295,24 +304,24 @@ export class AppFiles implements StreamFiles {
   async #sendCopy(copy: string): Promise<FileRow> {
     const hash = createHash('sha256')
     for await (const part of createReadStream(copy)) hash.update(part as Buffer)
-    const id = `o${hiddenName(this.#settings.secret, hash.digest('hex'))}`
+    const id = `o${keyedHash(this.#settings.secret, hash.digest('hex'))}`
     const row = { id, bytes: (await stat(copy)).size, changedAtMs: Date.now() }
-    await this.#bytes?.send(copy, row, this.#stopped.signal)
+    await this.#chunks?.send(copy, row, this.#stopped.signal)
     return row
   }
 
-  #set(name: string, known: Known | undefined): void {
-    const before = this.#known.get(name)?.row
-    if (before?.id !== known?.row.id) {
-      if (before !== undefined) this.#bytes?.release(before)
-      this.#stream().add([keyOfFile(name), known === undefined ? deleted : toJson(known.row)])
+  #set(name: string, tracked: TrackedFile | undefined): void {
+    const before = this.#tracked.get(name)?.row
+    if (before?.id !== tracked?.row.id) {
+      if (before !== undefined) this.#chunks?.release(before)
+      this.#stream().add([keyOfFile(name), tracked === undefined ? deleted : toJson(tracked.row)])
     }
-    if (known === undefined) this.#known.delete(name)
-    else this.#known.set(name, known)
+    if (tracked === undefined) this.#tracked.delete(name)
+    else this.#tracked.set(name, tracked)
   }
 }
 
-async function stampOf(link: string): Promise<string> {
+async function fingerprintOf(link: string): Promise<string> {
   const file = await realpath(link)
   const found = [
     await stat(file),

@@ -26,47 +26,50 @@ export interface SavedFile extends FileRow {
 }
 
 /** It is part of the format. */
-const partBytes = 4 * 2 ** 20
+const chunkBytes = 4 * 2 ** 20
 
 export const keyOfFile = (name: string): string => rowKinds.file + toMapKey(utf8(name))
 
-const partsOf = (stream: number, { id, bytes }: FileRow): readonly string[] =>
+const chunksOf = (stream: number, { id, bytes }: FileRow): readonly string[] =>
   Array.from(
-    { length: Math.ceil(bytes / partBytes) },
+    { length: Math.ceil(bytes / chunkBytes) },
     (_, at) => `${names.files(stream)}${id}-${at}`
   )
 
-async function opened(sealed: SealedBucket, name: string): Promise<Uint8Array | undefined> {
+async function readDecrypted(sealed: SealedBucket, name: string): Promise<Uint8Array | undefined> {
   const bytes = await sealed.bucket.read(name)
   return bytes && sealed.cipher.open(name, bytes)
 }
 
 /** By their paths in the app's folder. The blocks of the restore point must have been read. */
-export function filesOf(sealed: SealedBucket, moment: Moment): ReadonlyMap<string, SavedFile> {
+export function filesOf(
+  sealed: SealedBucket,
+  restorePoint: Moment
+): ReadonlyMap<string, SavedFile> {
   const files = new Map<string, SavedFile>()
-  for (const [key, { stream, value }] of moment.files) {
+  for (const [key, { stream, value }] of restorePoint.files) {
     const [name = '', row] = [textOf(fromMapKey(key.slice(1))), fromJson(value) as FileRow]
     async function* read(): AsyncGenerator<Uint8Array> {
-      for (const part of partsOf(stream, row))
-        yield (await opened(sealed, part)) ?? lost(sealed, name, part)
+      for (const chunk of chunksOf(stream, row))
+        yield (await readDecrypted(sealed, chunk)) ?? throwDamaged(sealed, name, chunk)
     }
     files.set(name, { ...row, read })
   }
   return files
 }
 
-function lost({ bucket }: SealedBucket, name: string, part: string): never {
+function throwDamaged({ bucket }: SealedBucket, name: string, chunk: string): never {
   throw new StoreError(
     'ERR_BACKUP_CORRUPT',
-    `The file ${name} (${part}) is damaged or missing in ${bucket.location}. ${mendFirst} If the server still ` +
+    `The file ${name} (${chunk}) is damaged or missing in ${bucket.location}. ${mendFirst} If the server still ` +
       'has its folder, "dynamesh restore --check" beside it makes it send the file again. Otherwise ' +
       '"dynamesh restore --at now --skip-damaged" restores all else.',
-    { details: { object: part } }
+    { details: { object: chunk } }
   )
 }
 
 /** The writing side, for one stream. */
-export class FileBytes {
+export class FileChunks {
   readonly #sealed: SealedBucket
   readonly #stream: number
   readonly #unusedName: string
@@ -101,22 +104,22 @@ export class FileBytes {
     for (const name of gone) this.#stored.delete(name)
     const hasUnused =
       this.#stored.delete(this.#unusedName) && !this.#unreadable.delete(this.#unusedName)
-    const bytes = hasUnused ? await opened(this.#sealed, this.#unusedName) : undefined
+    const bytes = hasUnused ? await readDecrypted(this.#sealed, this.#unusedName) : undefined
     if (this.#savedUnused === undefined)
       this.#unused = new Map(bytes && (fromJson(bytes) as [string, number][]))
     this.#savedUnused = bytes ?? toJson([])
   }
 
   has(row: FileRow): boolean {
-    return partsOf(this.#stream, row).every(part => this.#hasPart(part))
+    return chunksOf(this.#stream, row).every(chunk => this.#hasChunk(chunk))
   }
 
-  noticeDamage(part: string): void {
-    if (this.#stored.has(part)) this.#unreadable.add(part)
+  noticeDamage(chunk: string): void {
+    if (this.#stored.has(chunk)) this.#unreadable.add(chunk)
   }
 
-  #hasPart(part: string): boolean {
-    return this.#stored.has(part) && !this.#unreadable.has(part)
+  #hasChunk(chunk: string): boolean {
+    return this.#stored.has(chunk) && !this.#unreadable.has(chunk)
   }
 
   /** A clock that is behind must not make a chunk look as if it had been unused for long. */
@@ -125,36 +128,39 @@ export class FileBytes {
   }
 
   async send(file: string, row: FileRow, signal: AbortSignal): Promise<void> {
-    for (const [at, part] of partsOf(this.#stream, row).entries()) {
-      this.#unused.delete(part)
-      if (this.#hasPart(part)) continue
+    for (const [at, chunk] of chunksOf(this.#stream, row).entries()) {
+      this.#unused.delete(chunk)
+      if (this.#hasChunk(chunk)) continue
       signal.throwIfAborted()
       await using handle = await open(file)
-      const bytes = Buffer.allocUnsafe(Math.min(partBytes, row.bytes - at * partBytes))
-      const { bytesRead } = await handle.read(bytes, 0, bytes.length, at * partBytes)
+      const bytes = Buffer.allocUnsafe(Math.min(chunkBytes, row.bytes - at * chunkBytes))
+      const { bytesRead } = await handle.read(bytes, 0, bytes.length, at * chunkBytes)
       if (bytesRead < bytes.length) throw new StoreError('ERR_IO', `${file} has become shorter.`)
-      await this.#put(part, bytes)
-      this.#stored.add(part)
-      this.#unreadable.delete(part)
+      await this.#put(chunk, bytes)
+      this.#stored.add(chunk)
+      this.#unreadable.delete(chunk)
     }
   }
 
   /** The file has been deleted or replaced. */
   release(row: FileRow): void {
-    for (const part of partsOf(this.#stream, row)) this.#unused.set(part, this.#nowMs)
+    for (const chunk of chunksOf(this.#stream, row)) this.#unused.set(chunk, this.#nowMs)
   }
 
   /** Deletes the chunks that were unused already at the oldest restore point. */
   async prune(rows: Iterable<FileRow>, oldestMs: number, bucketNowMs: number): Promise<void> {
     this.#bucketNowMs = bucketNowMs
-    const spare = new Set(this.#stored)
-    for (const row of rows) for (const part of partsOf(this.#stream, row)) spare.delete(part)
-    const unused = [...spare].map(part => [part, this.#unused.get(part) ?? this.#nowMs] as const)
+    const unreferenced = new Set(this.#stored)
+    for (const row of rows)
+      for (const chunk of chunksOf(this.#stream, row)) unreferenced.delete(chunk)
+    const unused = [...unreferenced].map(
+      chunk => [chunk, this.#unused.get(chunk) ?? this.#nowMs] as const
+    )
     this.#unused = new Map(unused)
-    const due = unused.filter(([, sinceMs]) => sinceMs < oldestMs).map(([part]) => part)
+    const due = unused.filter(([, sinceMs]) => sinceMs < oldestMs).map(([chunk]) => chunk)
     await this.#sealed.bucket.delete(due)
-    for (const part of due)
-      for (const parts of [this.#unused, this.#stored, this.#unreadable]) parts.delete(part)
+    for (const chunk of due)
+      for (const chunks of [this.#unused, this.#stored, this.#unreadable]) chunks.delete(chunk)
     const saved = toJson([...this.#unused])
     if (this.#savedUnused !== undefined && equalBytes(saved, this.#savedUnused)) return
     await this.#put(this.#unusedName, saved)

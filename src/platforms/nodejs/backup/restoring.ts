@@ -32,7 +32,7 @@ import type { BackupStart } from './server-backup.ts'
 import { SpillingRows } from './spilling-rows.ts'
 
 /** A restore point that has been found, and whose entries and files are yet to be read. */
-export class Found {
+export class FoundBackup {
   readonly cluster: string
   readonly moment: Moment
   readonly #reading: Reading
@@ -64,13 +64,13 @@ export class Found {
   /** Writes the folder of an app into the empty folder `draft`. */
   async unpack(draft: string): Promise<void> {
     const { moment, cluster } = this
-    const whole = { mode: 0o600, flush: true }
+    const writeOptions = { mode: 0o600, flush: true }
     const store = moment.asBackup(cluster, moment.blocksToRestore(replicaPolicy))
-    await writeFile(join(draft, appNames.restored), store, whole)
+    await writeFile(join(draft, appNames.restored), store, writeOptions)
     await writeFile(
       join(draft, appNames.origin),
       JSON.stringify({ origin: moment.origin, ends: moment.ends, mark: moment.mark }),
-      whole
+      writeOptions
     )
     const [parents, lost] = [new Set<string>(), new Set<string>()]
     const drafts = await earlierDrafts(draft)
@@ -84,7 +84,7 @@ export class Found {
       for (const earlier of name.startsWith(`${appNames.uploads}/`) ? drafts : [])
         if (await linkIfWhole(join(earlier, name), path, file)) return
       lost.add(name)
-      await writeFile(path, read(), whole)
+      await writeFile(path, read(), writeOptions)
       lost.delete(name)
       // A sweep of old uploads goes by this time.
       await utimes(path, changedAtMs / 1000, changedAtMs / 1000)
@@ -129,36 +129,39 @@ async function linkIfWhole(from: string, to: string, file: SavedFile): Promise<b
 }
 
 /** `undefined` if there is no backup. */
-export async function findMoment(
+export async function findRestorePoint(
   backup: BackupSettings,
   wanted: Omit<Reading, 'sealed'> &
     Pick<BackupStart, 'warn'> & { readonly cluster?: string | undefined }
-): Promise<Found | undefined> {
+): Promise<FoundBackup | undefined> {
   // A wrong setting fails here at once. Only a bucket that has answered is waited for.
   const direct = sealedBucketOf(backup)
   const cluster = (await direct.readLabel(wanted.cluster)) ?? wanted.cluster
   const sealed = withPatientReads(direct, { ...wanted, clock: systemClock() })
   const reading = { ...wanted, sealed, newRowMap: () => new SpillingRows() }
   const moment = cluster === undefined ? undefined : await Moment.read(reading)
-  return moment && new Found(cluster as string, moment, reading)
+  return moment && new FoundBackup(cluster as string, moment, reading)
 }
 
 /** The latest restore point, once no other server holds the backup lease. */
-async function lastMoment(start: BackupStart, cluster: string): Promise<Found | undefined> {
+async function latestRestorePoint(
+  start: BackupStart,
+  cluster: string
+): Promise<FoundBackup | undefined> {
   const { backup, warn } = start
   const [sealed, clock, { location }] = [sealedBucketOf(backup), systemClock(), backup.bucket]
-  async function find(): Promise<Found | undefined> {
+  async function find(): Promise<FoundBackup | undefined> {
     const hasLabel = (await sealed.readLabel(cluster)) !== undefined
     const below = hasLabel ? undefined : await sealed.backupBelow(cluster)
-    if (below !== undefined) throw tooHighError(location, below)
+    if (below !== undefined) throw parentLocationError(location, below)
     await untilFree({ ...start, sealed, clock })
-    return findMoment(backup, { cluster, gap: warn, warn })
+    return findRestorePoint(backup, { cluster, gap: warn, warn })
   }
   const describe = (): string => `This server has no data, and waits for the backup in ${location}.`
   return withProgress({ clock, warn }, describe, find())
 }
 
-const tooHighError = (location: string, below: string): StoreError =>
+const parentLocationError = (location: string, below: string): StoreError =>
   new StoreError(
     'ERR_CONFIG',
     `There is no backup in ${location}, but this app has one in ${location}/${below}. Name that in ` +
@@ -172,7 +175,7 @@ export async function restoreFolder(
 ): Promise<void> {
   const hasLabel = (): boolean => existsSync(join(folder, appNames.label))
   const hadLabel = hasLabel()
-  const found = await lastMoment(start, cluster)
+  const found = await latestRestorePoint(start, cluster)
   if (found === undefined) return
   await fillFolder(folder, async draft => {
     await found.withProgress(start.warn, found.unpack(draft))
@@ -185,12 +188,12 @@ export async function restoreFolder(
       )
     for (const name of found.files().keys())
       if (!/^(key$|uploads\/)/.test(name) && existsSync(join(folder, name)))
-        throw inTheWayError(join(folder, name))
+        throw fileExistsError(join(folder, name))
   })
   start.warn(`${folder} had no store. ${found.summary}`)
 }
 
-const inTheWayError = (file: string): StoreError =>
+const fileExistsError = (file: string): StoreError =>
   new StoreError(
     'ERR_CONFIG',
     `The backup has a file for ${file}, which is there already. Let the app open its own files ` +
@@ -198,7 +201,7 @@ const inTheWayError = (file: string): StoreError =>
   )
 
 /** Imports the store that `unpack` has left. False if it is that of a backup file. */
-export async function takeInUnpacked(
+export async function importUnpacked(
   peer: Peer,
   { folder, backup }: { readonly folder: string; readonly backup: BackupSettings | undefined }
 ): Promise<boolean> {
@@ -222,7 +225,7 @@ export async function restoreServer(start: BackupStart, peer: Peer): Promise<voi
   const { isRestoring, noted } = await readNote(storage)
   const isAlone = peer.members().every(({ self, durable }) => self || !durable)
   const isNew = noted === undefined && isAlone && (await someRows(storage, prefixes.row)) === 0
-  const found = isRestoring || isNew ? await lastMoment(start, peer.cluster) : undefined
+  const found = isRestoring || isNew ? await latestRestorePoint(start, peer.cluster) : undefined
   if (found === undefined) return
   await writeNote(storage, { isRestoring: true })
   const blocks = found.moment.blocks(key => !key.startsWith(rowKinds.file))

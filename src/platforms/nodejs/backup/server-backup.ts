@@ -53,7 +53,7 @@ export async function startBackup(
     sealed: sealedBucketOf(backup),
     clock: systemClock(),
     times: backup,
-    place: await placeOf(peer.status().storage.location),
+    place: await folderIdOf(peer.status().storage.location),
     waitMs,
     warn,
     files
@@ -94,7 +94,7 @@ export async function startBackup(
  * For a start without a backup. If the server had one, its next segment tells a restore of this
  * gap.
  */
-export async function noteMissingBackup(peer: Peer, warn: BackupStart['warn']): Promise<void> {
+export async function recordBackupGap(peer: Peer, warn: BackupStart['warn']): Promise<void> {
   const { storage } = runOf(peer)
   const note = await readNote(storage)
   if (note.noted === undefined || note.hasGap === true) return
@@ -110,7 +110,7 @@ export async function noteMissingBackup(peer: Peer, warn: BackupStart['warn']): 
  * Identifies this folder on this boot of this machine. Holding the lock of the same folder proves
  * that the previous process has ended. The lock of a copy proves nothing.
  */
-async function placeOf(folder: string): Promise<string> {
+async function folderIdOf(folder: string): Promise<string> {
   const machine = await readFile('/proc/sys/kernel/random/boot_id', 'utf8').catch(hostname)
   const { dev, ino } = await stat(folder)
   return hash('sha256', [machine, dev, ino].join()).slice(0, 16)

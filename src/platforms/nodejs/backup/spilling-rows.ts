@@ -14,10 +14,10 @@ const overheadBytes = 300
 
 export class SpillingRows implements RowMap {
   #rows: RowMap = new Map()
-  #roomBytes: number
+  #freeBytes: number
 
   constructor(memoryBytesMax: number = 16 * 1024 * 1024) {
-    this.#roomBytes = memoryBytesMax
+    this.#freeBytes = memoryBytesMax
   }
 
   get(key: string): Uint8Array | undefined {
@@ -25,9 +25,9 @@ export class SpillingRows implements RowMap {
   }
 
   set(key: string, value: Uint8Array): void {
-    this.#roomBytes -= key.length + value.length + overheadBytes
+    this.#freeBytes -= key.length + value.length + overheadBytes
     try {
-      if (this.#roomBytes < 0) this.#spill()
+      if (this.#freeBytes < 0) this.#spill()
       this.#rows.set(key, value)
     } catch (cause) {
       throw new StoreError(
@@ -53,7 +53,7 @@ export class SpillingRows implements RowMap {
   }
 
   #spill(): void {
-    this.#roomBytes = Infinity
+    this.#freeBytes = Infinity
     // Bun and Node.js 22.12 lack SQLite, and go on in memory.
     const sqlite: typeof import('node:sqlite') | undefined = process.getBuiltinModule('node:sqlite')
     if (sqlite === undefined) return

@@ -32,9 +32,9 @@ async function copy(link, to) {
 
 type Pair = readonly [file: string, copy: string]
 
-const holdStillMs = 2000
+const blockingCopyMsMax = 2000
 
-export interface StillCopy {
+export interface FileSnapshot {
   readonly name: string
   /** The path of the copy, which lasts until the iteration ends. */
   readonly copy: string
@@ -44,19 +44,19 @@ export interface StillCopy {
 }
 
 /** A file that has gone meanwhile is left out. */
-export async function* stillCopies(
+export async function* fileSnapshots(
   folder: string,
   names: readonly string[]
-): AsyncGenerator<StillCopy> {
+): AsyncGenerator<FileSnapshot> {
   // Only a start writes these two, so most apps need no other process.
-  const isStill = (name: string): boolean => name === appNames.key || name === appNames.label
-  yield* names.filter(isStill).map(name => ({ name, copy: join(folder, name), logs: [] }))
-  const others = names.filter(name => !isStill(name))
+  const isStatic = (name: string): boolean => name === appNames.key || name === appNames.label
+  yield* names.filter(isStatic).map(name => ({ name, copy: join(folder, name), logs: [] }))
+  const others = names.filter(name => !isStatic(name))
   if (others.length === 0) return
   const scratch = await mkdtemp(join(tmpdir(), 'dynamesh-backup-'))
   try {
     const pairs = others.map((name, at): Pair => [join(folder, name), join(scratch, String(at))])
-    for (const [at, outcome] of (await copyStill(pairs)).entries()) {
+    for (const [at, outcome] of (await copyInChildProcess(pairs)).entries()) {
       const [name, [file, copy]] = [others[at] as string, pairs[at] as Pair]
       const failure = `${file} cannot be copied: ${outcome}. Let this user read it, and give a database a write-ahead log.`
       const logs = logSuffixes.filter(suffix => existsSync(copy + suffix))
@@ -69,7 +69,7 @@ export async function* stillCopies(
 }
 
 /** For each pair, `'copied'` or what went wrong. */
-async function copyStill(pairs: readonly Pair[]): Promise<readonly string[]> {
+async function copyInChildProcess(pairs: readonly Pair[]): Promise<readonly string[]> {
   const flags = (some: readonly Pair[]): string[] => [
     '--no-warnings',
     '-e',
@@ -91,7 +91,7 @@ async function copyStill(pairs: readonly Pair[]): Promise<readonly string[]> {
     if (!outcome.endsWith('all the time')) return outcome
     try {
       // While this thread waits, the app writes nothing.
-      const waiting = { ...options, timeout: holdStillMs }
+      const waiting = { ...options, timeout: blockingCopyMsMax }
       const again = execFileSync(process.execPath, flags(pairs.slice(at, at + 1)), waiting)
       return (JSON.parse(again) as string[]).join()
     } catch {

@@ -9,7 +9,7 @@ const answerMsMax = 30_000
  * Calls a `ticket` function once, in the tab that has it. Rejects, and aborts the function's
  * signal, after 30 seconds or when `stopped` aborts.
  */
-export async function askInTime(
+export async function fetchTicketWithTimeout(
   source: TicketSource,
   peerId: string,
   clock: Clock,
@@ -17,15 +17,15 @@ export async function askInTime(
 ): Promise<unknown> {
   if (stopped.aborted) throw new StoreError('ERR_ABORTED', 'the peer has stopped')
   const [asking, over] = [new AbortController(), new AbortController()]
-  const late = Promise.withResolvers<never>()
+  const timeout = Promise.withResolvers<never>()
   const giveUp = (): void => {
-    late.reject(new StoreError('ERR_ABORTED', 'the ticket function did not answer in time'))
+    timeout.reject(new StoreError('ERR_ABORTED', 'the ticket function did not answer in time'))
     asking.abort()
   }
   const cancel = clock.schedule(answerMsMax, giveUp)
   stopped.addEventListener('abort', giveUp, { signal: over.signal })
   try {
-    return await Promise.race([source({ peerId, signal: asking.signal }), late.promise])
+    return await Promise.race([source({ peerId, signal: asking.signal }), timeout.promise])
   } finally {
     cancel()
     over.abort()

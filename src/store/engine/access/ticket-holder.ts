@@ -30,7 +30,7 @@ import { reasonOf, textOf, utf8 } from '../../support/text.ts'
 import type { TicketInfo } from '../../api/access.ts'
 import { lastRunKey } from '../disk/last-run-key.ts'
 import { askTabs, type TicketSources } from './ticket-sources.ts'
-import { startWaitMs, askInTime } from './ask-in-time.ts'
+import { startWaitMs, fetchTicketWithTimeout } from './ask-in-time.ts'
 import { nextBest, rightsLost, type Candidate } from './ticket-choice.ts'
 import { parseTicketText, ticketText, type TicketParts } from './ticket-text.ts'
 import { atMost } from '../runtime/wait.ts'
@@ -355,7 +355,7 @@ export class TicketHolder {
     const renewal = this.#renewals.taken
     try {
       const ticket = this.#checked(
-        await askInTime(
+        await fetchTicketWithTimeout(
           this.#sources.of(tab),
           this.#peerId,
           this.#platform.clock,

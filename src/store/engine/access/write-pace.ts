@@ -2,15 +2,15 @@
  * Client-side rate limiting. It keeps the outbox below the rates of its ticket, so that it sends
  * nothing that the servers would only refuse.
  */
-import { Allowance } from '../../../dynamo/core/allowance.ts'
+import { LeakyBucket } from '../../../dynamo/core/allowance.ts'
 import { limitsOf, type TicketTerms } from '../../../dynamo/core/members/ticket.ts'
 
 /** The rest is left for reads, watches and rooms. */
 const outboxShare = 0.75
 
-export class WritePace {
-  readonly #requests = new Allowance()
-  readonly #bytes = new Allowance()
+export class WriteRateLimiter {
+  readonly #requests = new LeakyBucket()
+  readonly #bytes = new LeakyBucket()
 
   /** The time until the next write may go; 0 for now. */
   waitMs(terms: TicketTerms | undefined, nowMs: number): number {

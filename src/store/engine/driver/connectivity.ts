@@ -29,7 +29,7 @@ type ConnectivityState = 'connecting' | 'online' | 'offline' | 'refused'
 /**
  * How long a peer is `connecting` after its start. Shorter on a device, where a user is waiting.
  */
-const firstPatienceMs = { device: 250, server: waits.replyMs } as const
+const firstWaitMs = { device: 250, server: waits.replyMs } as const
 
 /**
  * The longest wait of an edit for a connection that is being dialled: one takes about eight round
@@ -38,7 +38,7 @@ const firstPatienceMs = { device: 250, server: waits.replyMs } as const
 const diallingMs = { longest: 4000, look: 50 } as const
 
 /** Events after which a starting peer looks again whether it has waited enough. */
-const news = [
+const wakeEvents = [
   'members:known',
   'member:up',
   'member:reachable',
@@ -262,7 +262,7 @@ export class Connectivity {
     const { clock, options } = this.#parts
     if (!this.isOnline)
       this.#patientUntilMs =
-        clock.monotonicMs() + firstPatienceMs[options.durable ? 'server' : 'device']
+        clock.monotonicMs() + firstWaitMs[options.durable ? 'server' : 'device']
   }
 
   #tell(): void {
@@ -395,7 +395,7 @@ export class Connectivity {
     if (isDecided()) return
     const over = new AbortController()
     await within(clock, timeoutMs, done => {
-      for (const name of news)
+      for (const name of wakeEvents)
         events.addEventListener(name, () => isDecided() && done(), { signal: over.signal })
     })
     over.abort()

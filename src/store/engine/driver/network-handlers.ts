@@ -7,7 +7,7 @@ import type { Admission } from '../../../dynamo/ports/network.ts'
 import { refusalWords } from '../../../dynamo/protocol/access/gate.ts'
 import {
   encodeHello,
-  judgeHello,
+  validateHello,
   membersFor,
   type ClusterConfiguration,
   type Greeting,
@@ -46,7 +46,7 @@ export function handlers(
     reasons.take(peer)
     // A visitor's clock may be far behind, so it checks only the expiry, in its gate.
     const nowMs = ringPeer.gate.isClient ? 0 : platform.clock.wallMs()
-    const judged = judgeHello(
+    const judged = validateHello(
       configuration,
       peer,
       () => seal.open(peer, hello),

@@ -351,7 +351,7 @@ export class Protocol {
 
   /** Sends what was held back, because the network is about to end. */
   releaseSpares(): void {
-    this.#driver.step(() => this.#peer.member?.spares.releaseAll())
+    this.#driver.step(() => this.#peer.member?.deferredCopies.releaseAll())
   }
 
   /**

@@ -5,7 +5,7 @@ import type { Expiry } from './expiry.ts'
 import type { SpaceReclaimer } from '../disk/space-reclaimer.ts'
 import type { Metrics } from '../../../dynamo/ports/metrics.ts'
 import type { Run } from './run.ts'
-import { tellWatchers, type ReplicaEvent, type Watchers } from './reporter.ts'
+import { notifyWatchers, type ReplicaEvent, type Watchers } from './reporter.ts'
 
 interface Audience {
   readonly watchers: Watchers
@@ -24,7 +24,7 @@ export function replicaReporter(
   { watchers, reclaimer, expiry, copies }: Audience
 ): (event: ReplicaEvent) => void {
   const keyChanged = (key: Uint8Array): void => {
-    if (watchers.size > 0) for (const name of watchNamesOf(key)) tellWatchers(watchers, name)
+    if (watchers.size > 0) for (const name of watchNamesOf(key)) notifyWatchers(watchers, name)
     if (events.hears('key:changed')) events.emit('key:changed', { key: key.slice() })
   }
   return event => {

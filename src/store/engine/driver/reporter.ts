@@ -15,7 +15,7 @@ import type { Run } from './run.ts'
 /** The callbacks of each watched key or list, by its `watchName`. */
 export type Watchers = Map<string, Set<() => void>>
 
-export function tellWatchers(watchers: Watchers, name: string): void {
+export function notifyWatchers(watchers: Watchers, name: string): void {
   for (const changed of watchers.get(name) ?? []) changed()
 }
 
@@ -45,20 +45,20 @@ export interface Describer {
   misconduct(report: Misconduct): MisconductReport
 }
 
-interface Audience {
+interface Subscribers {
   readonly watchers: Watchers
   /** A client has no replica. */
   readonly ofReplica: ((event: ReplicaEvent) => void) | undefined
   readonly describe: Describer
 }
 
-const unheard =
+const unconfirmedLeaveWarning =
   'No member confirmed that this peer left: ' +
   'members that wait for it are blocked until it is evicted (dynamesh evict).'
 
 export function reporter(
   { ringPeer, events, metrics, options, connectivity, tickets }: Omit<Run, 'seal'>,
-  { watchers, ofReplica, describe }: Audience
+  { watchers, ofReplica, describe }: Subscribers
 ): (event: ProtocolEvent) => void {
   // Bounded, because clients keep coming and going. At worst, a forgotten status is reported twice.
   const statuses = new RecentMap<PeerId, string>(membersMax)
@@ -96,7 +96,7 @@ export function reporter(
   return event => {
     switch (event.type) {
       case 'watched-changed':
-        return tellWatchers(watchers, event.name)
+        return notifyWatchers(watchers, event.name)
       case 'members-changed':
         connectivity.changed()
         return event.peers.forEach(memberChanged)
@@ -152,7 +152,7 @@ export function reporter(
       case 'left':
         hasLeft = true
         if (!event.isHeard && ringPeer.ring().members.length > 0 && !isPassingBy())
-          options.logger.warn(unheard)
+          options.logger.warn(unconfirmedLeaveWarning)
         return memberChanged(ringPeer.self)
       case 'counted':
         return metrics.count(event.name)

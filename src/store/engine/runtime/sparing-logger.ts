@@ -8,10 +8,10 @@ import type { Logger } from '../../../dynamo/ports/logger.ts'
 const minuteMs = 60_000
 const perMinuteMax = 10
 
-export function sparingLogger(logger: Logger, clock: Clock): Logger {
+export function rateLimitedLogger(logger: Logger, clock: Clock): Logger {
   let counts = new Map<string, number>()
   let sinceMs = clock.monotonicMs()
-  const renew = (nowMs: number): void => {
+  const startWindow = (nowMs: number): void => {
     const before = counts
     counts = new Map()
     sinceMs = nowMs
@@ -24,7 +24,7 @@ export function sparingLogger(logger: Logger, clock: Clock): Logger {
     info: (message, details) => logger.info(message, details),
     warn: (message, details) => {
       const nowMs = clock.monotonicMs()
-      if (nowMs - sinceMs >= minuteMs) renew(nowMs)
+      if (nowMs - sinceMs >= minuteMs) startWindow(nowMs)
       const count = (counts.get(message) ?? 0) + 1
       counts.set(message, count)
       if (count <= perMinuteMax) logger.warn(message, details)

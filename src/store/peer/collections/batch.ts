@@ -15,7 +15,7 @@ import type { SiblingInfo, UpdateChange } from '../../api/requests.ts'
 import { checkRequestOptions } from '../../engine/input/options.ts'
 import { hasValue, PendingEdit, type PendingEdits } from '../mirror/edits.ts'
 import type { BatchAnswer, BatchKey, BatchQuestion } from '../../sync/requests/batch.ts'
-import type { Patience } from '../../sync/requests/edit-basis.ts'
+import type { WaitPolicy } from '../../sync/requests/edit-basis.ts'
 import type { PlannedWrite, UpdateRound } from '../../sync/requests/update.ts'
 import { preparing } from '../service/failing-early.ts'
 import type { Link } from '../service/link.ts'
@@ -90,7 +90,7 @@ export async function writeBatch(
   }
   try {
     const result = await parts.collections.amending.after(() =>
-      clearings.allInTurn(keys, () =>
+      clearings.afterClears(keys, () =>
         link.call('batch', { signal: request.signal, back }, asked, request)
       )
     )
@@ -205,7 +205,7 @@ class CollectedBatch {
     }
     // The user has acted on what a screen shows, so such a write does not wait for the owners.
     // But an update of yesterday's copy would undo what others have done since.
-    const patience = (): Patience => {
+    const waitPolicy = (): WaitPolicy => {
       const shown = this.#parts.edits.shown(key)
       const isFit = shown !== undefined && (shown.isEditable || kind === 'delete')
       return isFit && hasValue(shown.siblings) ? 'never' : 'always'
@@ -224,7 +224,7 @@ class CollectedBatch {
         this.#copiedBytes += stored?.length ?? bytes.length / 2
         const asked: BatchKey =
           context === undefined
-            ? { key, patience: this.#parts.edits.isShown(key) ? 'never' : 'if-known' }
+            ? { key, waitPolicy: this.#parts.edits.isShown(key) ? 'never' : 'if-known' }
             : { key, context: contextInput(context) }
         return this.#add(asked, { valueAfter, expiresAtMs, format })
       }
@@ -244,7 +244,7 @@ class CollectedBatch {
             siblings.every(isAtOwners)
           return isStored && expiresAtMs === undefined ? 'unchanged' : bytes
         }
-        return this.#add({ key, patience: patience() }, { valueAfter, expiresAtMs, format })
+        return this.#add({ key, waitPolicy: waitPolicy() }, { valueAfter, expiresAtMs, format })
       }
       case 'delete': {
         const valueAfter: Step['valueAfter'] = siblings => {
@@ -254,7 +254,7 @@ class CollectedBatch {
           return undefined
         }
         return this.#add(
-          { key, patience: patience() },
+          { key, waitPolicy: waitPolicy() },
           { valueAfter, noteDelete: format.noteDelete, format }
         )
       }
@@ -277,14 +277,14 @@ class CollectedBatch {
           return value === undefined ? undefined : valueBytes(value)
         }
         const expiresAtMs = this.#expiryOf(input[1])
-        return this.#add({ key, patience: 'always' }, { valueAfter, expiresAtMs })
+        return this.#add({ key, waitPolicy: 'always' }, { valueAfter, expiresAtMs })
       }
       case 'delete': {
         const reader = new OptionReader('batch.delete options', input[1], ['force'])
         const [context, isForced] = [contextInput(input[0]), reader.boolean('force', false)]
         reader.finish()
         if (context === undefined && !isForced) throw contextRequired()
-        const asked: BatchKey = isForced ? { key, patience: 'always' } : { key, context }
+        const asked: BatchKey = isForced ? { key, waitPolicy: 'always' } : { key, context }
         return this.#add(asked, { valueAfter: () => undefined })
       }
     }

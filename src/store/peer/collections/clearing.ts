@@ -54,12 +54,12 @@ export class Clearings {
   }
 
   /** Begins a write of this key: at once, or after its list is cleared. */
-  inTurn<Result>(key: Uint8Array, write: () => Promise<Result>): Promise<Result> {
-    return this.#queues.size === 0 ? write() : this.allInTurn([key], write)
+  afterClear<Result>(key: Uint8Array, write: () => Promise<Result>): Promise<Result> {
+    return this.#queues.size === 0 ? write() : this.afterClears([key], write)
   }
 
   /** Begins a write of all these keys: at once, or after their lists are cleared. */
-  allInTurn<Result>(keys: readonly Uint8Array[], write: () => Promise<Result>): Promise<Result> {
+  afterClears<Result>(keys: readonly Uint8Array[], write: () => Promise<Result>): Promise<Result> {
     if (!keys.some(key => this.holdsBack(key))) return write()
     // In an array, so that the next write waits only until this one has begun.
     return this.#after([...new Set(keys.map(listOfKey))], async () => [write()] as const).then(

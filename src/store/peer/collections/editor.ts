@@ -24,7 +24,7 @@ import {
   type requestOptions
 } from '../../engine/input/options.ts'
 import { hasValue, PendingEdit, type PendingEdits, type ShownEntry } from '../mirror/edits.ts'
-import type { Patience } from '../../sync/requests/edit-basis.ts'
+import type { WaitPolicy } from '../../sync/requests/edit-basis.ts'
 import type { ShownEdit } from '../../sync/requests/update.ts'
 import { textOf } from '../../support/text.ts'
 import { preparing } from '../service/failing-early.ts'
@@ -69,11 +69,11 @@ export class Editor {
     options: unknown
   ): Promise<PutResult> {
     const edit = this.#editOf(key)
-    const request = this.#request(edit, 'update', options, change.isPut ? 'put' : 'update')
+    const request = this.#checkedOptions(edit, 'update', options, change.isPut ? 'put' : 'update')
     // A caller who names a read quorum wants the edit applied to that quorum's answer.
-    const mayBeMade = !request.named.includes('r')
-    const shown = this.#shown(edit, request, mayBeMade && !change.isPut)
-    const basis = mayBeMade ? this.#basisOf(edit, shown, change.isPut) : 'read'
+    const isOptimistic = !request.named.includes('r')
+    const shown = this.#shown(edit, request, isOptimistic && !change.isPut)
+    const basis = isOptimistic ? this.#basisOf(edit, shown, change.isPut) : 'read'
     const write = new EntryWrite({
       link: this.#link,
       edits: this.#edits,
@@ -84,27 +84,29 @@ export class Editor {
       shown,
       newWriter: name => this.writer(key, change.isPut, name),
       sibling: (value, beside) => this.sibling(value, beside),
-      isExpired: () => this.#leftMs(request) <= 0
+      isExpired: () => this.#msUntilExpiry(request) <= 0
     })
     // Ann adds a task, and types its title while the put still waits for the owners.
-    if (change.isPut && mayBeMade) edit.makeNow = write.makeNow
+    if (change.isPut && isOptimistic) edit.makeNow = write.makeNow
     const onScreen = write.makeToScreen(basis)
     // Ann puts twice, and her first put will be made again. The second, as it is shown now, would
     // not replace that one, and could even lose to it.
     const asShown = this.#edits.isAnyUnfinished(edit.key)
       ? undefined
       : shown && onScreen && shownEdit(onScreen, shown.siblings, request)
-    const patience = patienceOf(change, basis, asShown)
+    const waitPolicy = waitPolicyOf(change, basis, asShown)
     const rendered = renderedAmong(write.base)
     const call = (): Promise<PutResult> =>
       this.#send(
         edit,
         write,
-        patience,
+        waitPolicy,
         rendered.length === 0 ? request : { ...request, rendered },
         asShown
       )
-    const result = await this.#during(edit, request, () => this.#clearings.inTurn(edit.key, call))
+    const result = await this.#showDuring(edit, request, () =>
+      this.#clearings.afterClear(edit.key, call)
+    )
     write.noteSuccess()
     return result
   }
@@ -113,12 +115,12 @@ export class Editor {
   async #send<Value>(
     edit: PendingEdit,
     write: EntryWrite<Value>,
-    patience: Patience,
+    waitPolicy: WaitPolicy,
     request: CheckedRequestOptions,
     asShown: ShownEdit | undefined
   ): Promise<PutResult> {
     const caller = { signal: request.signal, back: write.answer }
-    const written = await this.#link.call('update', caller, edit.key, patience, request, asShown)
+    const written = await this.#link.call('update', caller, edit.key, waitPolicy, request, asShown)
     // If this tab has hung in the middle of the call, the leader has written the edit as it was
     // shown, or its draft, and no round has told the id.
     edit.setRequest(retryIdOf(written.requestId as RequestId))
@@ -151,7 +153,7 @@ export class Editor {
     options: WriteOptions | undefined
   ): Promise<DeleteResult> {
     const edit = this.#editOf(key)
-    const request = this.#request(edit, 'delete', { ...options, force: true })
+    const request = this.#checkedOptions(edit, 'delete', { ...options, force: true })
     const shown = this.#shown(edit, request)
     const isMade = shown !== undefined && hasValue(shown.siblings) && this.#isFit(shown)
     const rendered = renderedAmong(shown?.siblings ?? [])
@@ -161,7 +163,7 @@ export class Editor {
       back: async (siblings: Siblings) => format.noteDelete?.(siblings)
     }
     return this.showing(key, { staying: () => [] }, options, () =>
-      this.#clearings.inTurn(edit.key, () =>
+      this.#clearings.afterClear(edit.key, () =>
         this.#link.call('delete', caller, edit.key, undefined, { ...request, isMade, rendered })
       )
     )
@@ -178,7 +180,7 @@ export class Editor {
     call: () => Promise<Result>
   ): Promise<Result> {
     const edit = this.#editOf(key)
-    const request = this.#request(edit, value === undefined ? 'delete' : 'put', options)
+    const request = this.#checkedOptions(edit, value === undefined ? 'delete' : 'put', options)
     const shown = this.#shown(edit, request)
     // The running peer may not know an entry that shows no value. Its delete then fails, so no
     // later edit is made to the result.
@@ -191,7 +193,7 @@ export class Editor {
         ],
         isSure
       )
-    return this.#during(edit, request, call)
+    return this.#showDuring(edit, request, call)
   }
 
   #editOf(key: Key): PendingEdit {
@@ -199,13 +201,13 @@ export class Editor {
   }
 
   /** Shows an edit during its call, but not beyond the expiry that the call names. */
-  #during<Result>(
+  #showDuring<Result>(
     edit: PendingEdit,
     request: CheckedRequestOptions,
     call: () => Promise<Result>
   ): Promise<Result> {
     const writing = this.#edits.during(edit, call)
-    const leftMs = this.#leftMs(request)
+    const leftMs = this.#msUntilExpiry(request)
     if (leftMs > callMsMax) return writing
     const cancel = this.#link.clock.schedule(Math.max(leftMs, 0), () => {
       if (edit.item !== undefined) edit.setResult([], edit.isFinal)
@@ -215,7 +217,7 @@ export class Editor {
     return writing
   }
 
-  #leftMs({ expiresAtMs }: CheckedRequestOptions): number {
+  #msUntilExpiry({ expiresAtMs }: CheckedRequestOptions): number {
     return (expiresAtMs || Infinity) - this.nowMs
   }
 
@@ -227,7 +229,7 @@ export class Editor {
     return this.#link.clock.wallMs() - this.#link.clockLeadMs
   }
 
-  #request(
+  #checkedOptions(
     { key }: PendingEdit,
     kind: keyof typeof requestOptions,
     options: unknown,
@@ -262,17 +264,17 @@ export class Editor {
       edit.isEarly = shown.edit?.isEarly === true
       return 'fit'
     }
-    const isTypedInto = shown.isKnown && shown.isOnScreen && !this.#isOverdue(shown)
+    const isTypedInto = shown.isKnown && shown.isOnScreen && !this.#isExpired(shown)
     edit.isEarly = isTypedInto && !isPut
     return edit.isEarly ? 'early' : 'read'
   }
 
   #isFit(shown: ShownEntry): boolean {
-    return shown.isKnown && shown.isEditable && !this.#isOverdue(shown)
+    return shown.isKnown && shown.isEditable && !this.#isExpired(shown)
   }
 
   /** A tab that has just woken up may still show an overdue value. The running peer decides that. */
-  #isOverdue({ siblings }: ShownEntry): boolean {
+  #isExpired({ siblings }: ShownEntry): boolean {
     return (keptExpiryMs(siblings) || Infinity) <= this.nowMs
   }
 
@@ -304,11 +306,11 @@ export class Editor {
  * When the running peer waits for the owners (`requests/edit-basis.ts`). An edit of a fit value
  * gains nothing by waiting. An early one waits only if it can be stored meanwhile.
  */
-function patienceOf(
+function waitPolicyOf(
   { isPut, isUrgent }: ValueChange<unknown>,
   basis: Basis,
   asShown: ShownEdit | undefined
-): Patience {
+): WaitPolicy {
   if (isUrgent === true || basis === 'fit') return 'never'
   if (basis === 'early') return asShown === undefined ? 'never' : 'drafted'
   return isPut ? 'if-known' : 'always'

@@ -4,7 +4,7 @@ import type { Link } from '../service/link.ts'
 export class Notices {
   readonly #link: Pick<Link, 'events' | 'options'>
   /** For each collection, the highest version that a listener has been told. */
-  readonly #told = new Map<string, number>()
+  readonly #reportedVersions = new Map<string, number>()
 
   constructor(link: Pick<Link, 'events' | 'options'>) {
     this.#link = link
@@ -14,9 +14,12 @@ export class Notices {
   newerVersion(list: string, newerVersion: number): void {
     const { events } = this.#link
     const [collection = list] = list.split(':', 1)
-    if (!events.hears('collection:newer') || newerVersion <= (this.#told.get(collection) ?? 0))
+    if (
+      !events.hears('collection:newer') ||
+      newerVersion <= (this.#reportedVersions.get(collection) ?? 0)
+    )
       return
-    this.#told.set(collection, newerVersion)
+    this.#reportedVersions.set(collection, newerVersion)
     void Promise.resolve().then(() => events.emit('collection:newer', { collection, newerVersion }))
   }
 

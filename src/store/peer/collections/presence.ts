@@ -16,8 +16,8 @@ import { untilStopped, withReason } from '../../engine/runtime/stop-reason.ts'
 import { kindOf, utf8, utf8Bytes } from '../../support/text.ts'
 import { compare } from '../../crdt/dot-store.ts'
 import { copyWithoutMinusZero } from './json-codec.ts'
-import { ownOf, saidBy, type Own } from '../service/said.ts'
-import type { RoomNews, VisitAnswer, VisitQuestion } from '../service/visit.ts'
+import { decodeVisitorState, encodeVisitorState, type VisitorState } from '../service/said.ts'
+import type { RoomUpdate, VisitAnswer, VisitQuestion } from '../service/visit.ts'
 
 /**
  * - `alive`: the time between two signs of life to the running peer.
@@ -26,7 +26,7 @@ import type { RoomNews, VisitAnswer, VisitQuestion } from '../service/visit.ts'
  */
 const visitMs = { alive: 1000, takeover: 5000 } as const
 
-interface Somebody extends Own {
+interface Somebody extends VisitorState {
   readonly id: string
   readonly peerId: string
 }
@@ -47,7 +47,7 @@ export function presenceOf<State>(parts: VisitParts, room: string): Presence<Sta
     )
   // The name must fit into the room's key.
   keyBytes(presencePrefix + room)
-  let own: Own | undefined
+  let own: VisitorState | undefined
   let visit: Visit | undefined
   const running = live<Visitors<State>>([], (set, signal) => {
     visit = new Visit(parts, room, visitors => set(visitors as Visitors<State>))
@@ -82,7 +82,7 @@ class Visit {
   readonly #room: string
   readonly #tell: (visitors: Visitors<unknown>) => void
   readonly #stayId: string
-  #own: Own | undefined
+  #own: VisitorState | undefined
   #version = 0
   #hasLeft = false
   /** Resolves when the running peer is to be answered. */
@@ -91,7 +91,7 @@ class Visit {
   /** What earlier leading tabs told, until the present one tells it too. */
   #earlier = new Map<string, Somebody>()
   #earlierUntilMs = 0
-  #status: RoomNews['status'] = 'ok'
+  #status: RoomUpdate['status'] = 'ok'
   #shown: Visitors<unknown> | undefined
   #cancelTick: () => void = () => undefined
 
@@ -102,9 +102,9 @@ class Visit {
     this.#stayId = toHex(parts.random.bytes(8))
   }
 
-  set(own: Own | undefined): void {
+  set(own: VisitorState | undefined): void {
     if (this.#hasLeft) return
-    if (!equalBytes(saidBy(own), saidBy(this.#own))) {
+    if (!equalBytes(encodeVisitorState(own), encodeVisitorState(this.#own))) {
       this.#own = own
       this.#version += 1
       this.#wake()
@@ -158,12 +158,12 @@ class Visit {
     return {
       id: this.#stayId,
       version: this.#version,
-      said: saidBy(this.#own),
+      said: encodeVisitorState(this.#own),
       hasLeft: this.#hasLeft
     }
   }
 
-  #take({ isFirst, changed, gone, status }: RoomNews): undefined {
+  #take({ isFirst, changed, gone, status }: RoomUpdate): undefined {
     if (this.#hasLeft) return
     if (isFirst) {
       this.#earlier = new Map([...this.#earlier, ...this.#others])
@@ -172,7 +172,7 @@ class Visit {
     }
     for (const id of gone) this.#others.delete(id)
     for (const { id, peerId, said } of changed) {
-      const own = ownOf(said)
+      const own = decodeVisitorState(said)
       if (own === undefined) this.#others.delete(id)
       else this.#others.set(id, { id, peerId, ...own })
       this.#earlier.delete(id)
@@ -222,7 +222,7 @@ function visitorOf(
 }
 
 function refusalOf(
-  status: RoomNews['status'],
+  status: RoomUpdate['status'],
   room: string,
   isShown: boolean
 ): readonly [code: 'ERR_FORBIDDEN' | 'ERR_OVERLOADED', message: string] | undefined {

@@ -12,7 +12,7 @@ import type { SiblingInfo } from '../../api/requests.ts'
 import type { EntryChange, Misfit, WriteEffect } from '../../api/write-effect.ts'
 import { siblingInfo } from '../../sync/requests/read-results.ts'
 import { deviceOf } from '../../crdt/actors.ts'
-import { bytesOfNotes, misfitsIn, speaksForOthers, statedFields } from '../../crdt/audit.ts'
+import { metadataBytes, typeErrorsIn, speaksForOthers, statedFields } from '../../crdt/audit.ts'
 import { decodeStore, isSameJson, type DotStore } from '../../crdt/dot-store.ts'
 import { originalsIn } from '../../crdt/originals.ts'
 import { asStored, codecFormat, dataTypeFormat, plain, type Format } from './formats.ts'
@@ -110,9 +110,9 @@ export function effectOf(options: CollectionOptions<unknown>, change: EntryChang
     },
     // A stale copy may have a type error that somebody has fixed since.
     misfits: once(() => [
-      ...(misfitsIn(type, own().root).length === 0
+      ...(typeErrorsIn(type, own().root).length === 0
         ? []
-        : misfitsIn(type, willBe().root, was()?.root)),
+        : typeErrorsIn(type, willBe().root, was()?.root)),
       ...(encodes(anyJson, after()) || !encodes(anyJson, values.before() ?? null)
         ? []
         : [wholeValue])
@@ -133,7 +133,8 @@ export function effectOf(options: CollectionOptions<unknown>, change: EntryChang
     bytesBefore: () => {
       const before = was()
       return (
-        largestBefore() - (before === undefined ? 0 : Math.min(bytesOfNotes(before), notesBytesMax))
+        largestBefore() -
+        (before === undefined ? 0 : Math.min(metadataBytes(before), notesBytesMax))
       )
     },
     bytesBeyond: bytesMax => {
@@ -142,8 +143,8 @@ export function effectOf(options: CollectionOptions<unknown>, change: EntryChang
       const before = was()
       // An upgrade adds a copy of the entry to the notes.
       const isUpgrade = mayUpgrade && before !== undefined && before.version < own().version
-      const notes = before === undefined ? 0 : bytesOfNotes(isUpgrade ? willBe() : before)
-      const exempt = Math.min(notes, bytesOfNotes(willBe()), notesBytesMax)
+      const notes = before === undefined ? 0 : metadataBytes(isUpgrade ? willBe() : before)
+      const exempt = Math.min(notes, metadataBytes(willBe()), notesBytesMax)
       return Math.max(afterBytes().length, bytes.length) - exempt
     }
   }

@@ -4,7 +4,7 @@ import { live, type Live } from '../../support/live.ts'
 import type { OfflineState } from '../../api/offline.ts'
 import { untilStopped } from '../../engine/runtime/stop-reason.ts'
 import type { Link } from '../service/link.ts'
-import type { OfflineNews } from '../../sync/watch/patches.ts'
+import type { OfflineUpdate } from '../../sync/watch/patches.ts'
 
 const unknown: OfflineState = {
   isKnown: false,
@@ -17,7 +17,7 @@ const unknown: OfflineState = {
 
 export function offlineState(link: Link): Live<OfflineState> {
   const state = live(unknown, (set, signal) => {
-    const back = async (news: OfflineNews): Promise<void> => set(stateOf(news))
+    const back = async (update: OfflineUpdate): Promise<void> => set(stateOf(update))
     link.call('offline', { signal, back }).catch((error: unknown) => {
       if (isStoreError(error)) set({ ...unknown, error })
     })
@@ -25,13 +25,13 @@ export function offlineState(link: Link): Live<OfflineState> {
   return untilStopped(link.stopped, state, error => ({ ...unknown, error }))
 }
 
-function stateOf(news: OfflineNews): OfflineState {
-  const lists = news.lists.map(({ error, ...list }) => ({
+function stateOf(update: OfflineUpdate): OfflineState {
+  const lists = update.lists.map(({ error, ...list }) => ({
     ...list,
     error: error && new StoreError(error.code, error.message)
   }))
   return {
-    ...news,
+    ...update,
     lists,
     isKnown: true,
     isReady: lists.length > 0 && lists.every(({ isReady }) => isReady),

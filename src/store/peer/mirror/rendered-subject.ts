@@ -242,15 +242,15 @@ class HandOver implements FirstRows {
     const kept = record ? siblingInfos(record, { ofReplica: () => undefined }) : item?.siblings
     for (const { dot, requestId } of kept ?? [])
       if (isProvisional(parseDot(dot))) this.#own.add(requestId)
-    const news = writes.filter(([dot]) => record && !covers(record.context, parseDot(dot)))
+    const unseen = writes.filter(([dot]) => record && !covers(record.context, parseDot(dot)))
     // An edit of the rendered writes covers them too, and leaves the older copy beside it.
     const isLater = ({ hybridTime }: SiblingInfo): boolean =>
-      news.length === 0 && writes.some(([, , time]) => hybridTime > time)
+      unseen.length === 0 && writes.some(([, , time]) => hybridTime > time)
     const staying = (kept ?? []).filter(
       sibling =>
         isLater(sibling) || !this.#isStale(sibling) || writes.some(([dot]) => dot === sibling.dot)
     )
-    const added = news.filter(
+    const added = unseen.filter(
       ([, requestId, , expiresAt]) =>
         (expiresAt ?? Infinity) > this.#nowMs && !staying.some(own => own.requestId === requestId)
     )

@@ -24,7 +24,7 @@ import {
 } from '../../engine/runtime/stop-reason.ts'
 import { reasonOf } from '../../support/text.ts'
 import type { Run } from '../../engine/driver/run.ts'
-import type { KeptCopies } from '../../sync/local/kept-copies.ts'
+import type { CachedCopies } from '../../sync/local/kept-copies.ts'
 import type { LocalView } from '../../sync/local/local-view.ts'
 import type { Watchers } from '../../engine/driver/reporter.ts'
 import { whileAdvancing } from '../../engine/runtime/progress.ts'
@@ -105,8 +105,8 @@ export class Lifecycle {
     return this.#requests
   }
 
-  get kept(): KeptCopies {
-    return this.view.kept
+  get cache(): CachedCopies {
+    return this.view.cache
   }
 
   get view(): LocalView {
@@ -260,9 +260,9 @@ export class Lifecycle {
   }
 
   #begin({ run, view, outbox, reads, storageGone, broken }: Started): Requests {
-    outbox.onNews = this.sync.news
+    outbox.onChange = this.sync.notify
     outbox.dependents.tabs = this.tabsWithParts
-    this.sync.news()
+    this.sync.notify()
     void storageGone.then(error => {
       if (this.#phase === 'running') this.#returning = this.#return(error)
     })
@@ -371,7 +371,7 @@ export class Lifecycle {
     await network.stop()
     await protocol.stop()
     await outboxStopped
-    await view.kept.written()
+    await view.cache.written()
     try {
       await lastWrite()
     } finally {

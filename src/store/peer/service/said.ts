@@ -3,19 +3,21 @@
  */
 import { textOf, utf8 } from '../../support/text.ts'
 
-export interface Own {
+export interface VisitorState {
   readonly name: string
   readonly state: unknown
 }
 
 /** A hidden visitor is encoded as no bytes. */
-export function saidBy(own: Own | undefined): Uint8Array {
-  if (own === undefined) return new Uint8Array()
-  return utf8(JSON.stringify(own.state === undefined ? [own.name] : [own.name, own.state]))
+export function encodeVisitorState(visitor: VisitorState | undefined): Uint8Array {
+  if (visitor === undefined) return new Uint8Array()
+  return utf8(
+    JSON.stringify(visitor.state === undefined ? [visitor.name] : [visitor.name, visitor.state])
+  )
 }
 
 /** `undefined` for malformed bytes. Such a visitor is not shown. */
-export function ownOf(said: Uint8Array): Own | undefined {
+export function decodeVisitorState(said: Uint8Array): VisitorState | undefined {
   try {
     const parts: unknown = JSON.parse(textOf(said) ?? '')
     return Array.isArray(parts) && typeof parts[0] === 'string'

@@ -24,19 +24,19 @@ import type {
 } from '../../engine/input/options.ts'
 import { checkJoin, sortAddresses } from '../../engine/input/usable-addresses.ts'
 import {
-  refusalNews,
+  refusalReporter,
   refusedEntry,
   unsentWrites,
-  type RefusalNews
+  type RefusalUpdate
 } from '../../sync/outbox/refusals.ts'
 import { untilSent, type NotAwaited } from '../../sync/outbox/sent.ts'
-import type { SyncNews } from '../../sync/outbox/sync-scopes.ts'
+import type { SyncUpdate } from '../../sync/outbox/sync-scopes.ts'
 import type { SiblingInfo } from '../../api/requests.ts'
 import type { BatchAnswer, BatchKey, BatchQuestion } from '../../sync/requests/batch.ts'
-import type { Patience } from '../../sync/requests/edit-basis.ts'
+import type { WaitPolicy } from '../../sync/requests/edit-basis.ts'
 import type { PlannedWrite, ShownEdit, UpdateRound } from '../../sync/requests/update.ts'
 import { OfflineLists } from '../../sync/watch/offline-lists.ts'
-import type { OfflineNews, RangePatch } from '../../sync/watch/patches.ts'
+import type { OfflineUpdate, RangePatch } from '../../sync/watch/patches.ts'
 import { Watches } from '../../sync/watch/watches.ts'
 import { listChanges } from './changes.ts'
 import { clearLists } from './clear.ts'
@@ -59,10 +59,10 @@ export interface AskedCaller<Question = unknown, Answer = unknown> extends Calle
 }
 
 /** A caller who may want to know what the call deletes. The call does not wait for that. */
-type ToldCaller<News> = Partial<AskedCaller<News, void>>
+type ToldCaller<Update> = Partial<AskedCaller<Update, void>>
 
-function telling<News>({ back }: ToldCaller<News>): ((news: News) => void) | undefined {
-  return back && (news => void back(news).catch(() => undefined))
+function telling<Update>({ back }: ToldCaller<Update>): ((update: Update) => void) | undefined {
+  return back && (update => void back(update).catch(() => undefined))
 }
 
 export type Service = ReturnType<typeof serviceOf>
@@ -105,14 +105,14 @@ export function serviceOf(peer: Lifecycle) {
     update: (
       caller: AskedCaller<UpdateRound, PlannedWrite>,
       key: Uint8Array,
-      patience: Patience,
+      waitPolicy: WaitPolicy,
       request: Request,
       shown?: ShownEdit,
       takesOffer?: boolean
     ) =>
       peer.requests.update(
         key,
-        { decide: caller.back, patience, shown, takesOffer: takesOffer === true },
+        { decide: caller.back, waitPolicy, shown, takesOffer: takesOffer === true },
         served(request, caller)
       ),
     batch: (
@@ -150,7 +150,7 @@ export function serviceOf(peer: Lifecycle) {
       peer.mustRun()
       await (isWanted ? offlineLists.change(lists, []) : offlineLists.change([], lists))
     },
-    offline: (caller: AskedCaller<OfflineNews>) =>
+    offline: (caller: AskedCaller<OfflineUpdate>) =>
       notifying(caller, tell => offlineLists.follow(tell)),
     visit: ({ signal, back }: AskedCaller<VisitQuestion, VisitAnswer>, room: Uint8Array) =>
       serveVisit(peer, room, back, signal),
@@ -166,15 +166,18 @@ export function serviceOf(peer: Lifecycle) {
     sync: (caller: AskedCaller<SyncState>, scope: CheckedScope) =>
       notifying(caller, peer.sync.live(scope).subscribe),
     group: (caller: AskedCaller<GroupState>) => notifying(caller, tell => followGroup(peer, tell)),
-    syncNews: (caller: AskedCaller<SyncNews>) => notifying(caller, tell => peer.sync.follow(tell)),
+    syncNews: (caller: AskedCaller<SyncUpdate>) =>
+      notifying(caller, tell => peer.sync.follow(tell)),
     writeFailed: (_caller: Caller, scope: CheckedScope) => peer.sync.rejected(scope),
     outbox: async (_caller: Caller) => {
       peer.mustRun()
       return unsentWrites(peer.outbox.entries)
     },
     sent: ({ signal }: Caller, except: NotAwaited) => untilSent(peer, except, signal),
-    refused: (caller: AskedCaller<RefusalNews>) =>
-      notifying(caller, tell => peer.sync.onNews(refusalNews(() => peer.outbox.entries, tell))),
+    refused: (caller: AskedCaller<RefusalUpdate>) =>
+      notifying(caller, tell =>
+        peer.sync.onChange(refusalReporter(() => peer.outbox.entries, tell))
+      ),
     decideRefused: async (_caller: Caller, id: string, decision: 'retry' | 'discard') => {
       peer.mustRun()
       const entry = refusedEntry(peer.outbox.entries, id)
@@ -184,7 +187,7 @@ export function serviceOf(peer: Lifecycle) {
       const mustRun = peer.thisRun()
       for await (const chunk of exportBackup(
         peer.run,
-        peer.kept,
+        peer.cache,
         peer.outbox,
         peer.memberCode?.replicaBackup
       )) {

@@ -19,8 +19,8 @@ import { withLanPeers } from '../../engine/driver/lan.ts'
 import { notAdmitted } from '../../engine/driver/refusals.ts'
 import { noSeal, type HelloSeal } from '../../engine/driver/plain-hello.ts'
 import { handlers } from '../../engine/driver/network-handlers.ts'
-import { keptBound } from '../../sync/local/kept-bound.ts'
-import { KeptCopies } from '../../sync/local/kept-copies.ts'
+import { cacheLimit } from '../../sync/local/kept-bound.ts'
+import { CachedCopies } from '../../sync/local/kept-copies.ts'
 import { LocalView } from '../../sync/local/local-view.ts'
 import { Outbox } from '../../sync/outbox/outbox.ts'
 import { Lifecycle, type Started } from './lifecycle.ts'
@@ -33,7 +33,7 @@ import { ClientPeer } from '../../../dynamo/protocol/roles/client-peer.ts'
 import type { MemberCode, PeerPlatform } from './member-code.ts'
 import { Reads } from '../../sync/requests/reads.ts'
 import { rememberedJoin, remembersJoin } from '../../engine/disk/remembered-join.ts'
-import { sparingLogger } from '../../engine/runtime/sparing-logger.ts'
+import { rateLimitedLogger } from '../../engine/runtime/sparing-logger.ts'
 import {
   forgetCluster,
   hasCopies,
@@ -97,7 +97,7 @@ async function startLifecycle(
   const given = checkPeerOptions(platform, options, addressCheck(platform))
   for (const doubt of optionWarnings(given))
     given.logger.warn('an option may not be what was meant', { doubt })
-  const checked = { ...given, logger: sparingLogger(given.logger, platform.clock) }
+  const checked = { ...given, logger: rateLimitedLogger(given.logger, platform.clock) }
   const storage =
     typeof checked.storage === 'string'
       ? platform.storage(checked.storage, checked.storageBytesMax)
@@ -293,7 +293,7 @@ async function startOn(
     inFlightMax: platform.defaults.inFlightMax,
     abandon: call => protocol.abandon(call)
   })
-  const kept = new KeptCopies(storage, platform.clock, keptBound(platform, options))
+  const cache = new CachedCopies(storage, platform.clock, cacheLimit(platform, options))
   // A new peer should say how many keys it holds, but a large store is not waited for.
   let hasIndexed = (): void => undefined
   const indexed = within(platform.clock, indexWaitMs, done => (hasIndexed = done))
@@ -314,7 +314,7 @@ async function startOn(
   const broken = Promise.withResolvers<StoreError>()
   const driver = new Driver({
     peer: ringPeer,
-    storage: kept.makingRoom(),
+    storage: cache.makingRoom(),
     network,
     clock: platform.clock,
     metrics,
@@ -349,15 +349,15 @@ async function startOn(
     connectivity,
     tickets
   }
-  const outbox: Outbox = new Outbox(parts, kept.makingRoom())
-  const view = new LocalView(parts, kept, outbox)
+  const outbox: Outbox = new Outbox(parts, cache.makingRoom())
+  const view = new LocalView(parts, cache, outbox)
   outbox.view = view
   const upkeep: ReplicaUpkeep | undefined =
     memberCode && new memberCode.ReplicaUpkeep(parts, view, watchers)
   const reads = new Reads(parts, view, upkeep?.restoreCopy)
   const tell = reporter(parts, { watchers, ofReplica: upkeep?.report, describe: describer(parts) })
-  kept.onFailure = error => driver.checkGone(error)
-  void kept.load()
+  cache.onFailure = error => driver.checkGone(error)
+  void cache.load()
   protocol.start()
   tickets?.keep({
     renewed: (ticket, readsLess) => {
@@ -379,7 +379,7 @@ async function startOn(
     await outbox.open(lasting.advanced)
   } catch (error) {
     hasIndexed()
-    kept.firstScan.release()
+    cache.firstScan.release()
     connectivity.stop()
     upkeep?.stop()
     tickets?.stop()
@@ -406,7 +406,7 @@ async function startOn(
     seed: state.seed,
     release: () => {
       connectivity.stop()
-      kept.firstScan.release()
+      cache.firstScan.release()
       tickets?.stop()
       upkeep?.stop()
     },

@@ -13,17 +13,17 @@ import type { Stay } from '../../../dynamo/protocol/wire/messages.ts'
 import type { Run } from '../../engine/driver/run.ts'
 import { untilAborted } from '../../engine/runtime/wait.ts'
 
-interface Somebody {
+interface RemoteVisitor {
   readonly id: string
   readonly peerId: string
   readonly said: Uint8Array
 }
 
-export interface RoomNews extends Pick<RoomState, 'status'> {
+export interface RoomUpdate extends Pick<RoomState, 'status'> {
   /** True for the first update from this leader, which may know nothing of the room yet. */
   readonly isFirst: boolean
   /** Other visitors that have come or changed. */
-  readonly changed: readonly Somebody[]
+  readonly changed: readonly RemoteVisitor[]
   readonly gone: readonly string[]
 }
 
@@ -31,7 +31,7 @@ export interface RoomNews extends Pick<RoomState, 'status'> {
  * The tab answers with its stay when that is newer than `after`, and within a second in any case.
  * An update needs no answer.
  */
-export type VisitQuestion = { readonly after: number } | RoomNews
+export type VisitQuestion = { readonly after: number } | RoomUpdate
 export type VisitAnswer = (Stay & { readonly hasLeft: boolean }) | undefined
 
 interface VisitedPeer {
@@ -50,37 +50,37 @@ export async function serveVisit(
 ): Promise<void> {
   // A signal of its own, so that many visits do not all listen to the peer's.
   const stopped = AbortSignal.any([peer.stopped])
-  let teller: Teller | undefined
+  let sender: UpdateSender | undefined
   try {
     for (let after = -1; ;) {
       const answer = await untilAborted([signal, stopped], () => back({ after }))
       if (answer === undefined) return
       const { hasLeft, ...stay } = answer
       const { protocol } = peer.run
-      teller ??= new Teller(
+      sender ??= new UpdateSender(
         () => peer.run.protocol.roomState(room),
         nameOf(protocol.peerId, stay.id),
         back
       )
-      protocol.showVisitor(room, stay, teller.wake)
+      protocol.showVisitor(room, stay, sender.wake)
       if (hasLeft) return
-      teller.wake()
+      sender.wake()
       after = stay.version
     }
   } finally {
-    teller?.end()
+    sender?.end()
   }
 }
 
 /** Sends a tab the difference between the room and what the tab was sent before. */
-class Teller {
+class UpdateSender {
   readonly #state: () => RoomState | undefined
   readonly #self: string
   readonly #back: Back
-  #told = new Map<string, Somebody>()
-  #toldStatus: RoomState['status'] | undefined
+  #sent = new Map<string, RemoteVisitor>()
+  #sentStatus: RoomState['status'] | undefined
   #isDue = false
-  #isTelling = false
+  #isSending = false
   #hasEnded = false
 
   constructor(state: () => RoomState | undefined, self: string, back: Back) {
@@ -92,44 +92,44 @@ class Teller {
   readonly wake = (): void => {
     this.#isDue = true
     // A tab that is gone fails the call's other question too.
-    if (!this.#isTelling) this.#tell().catch(() => this.end())
+    if (!this.#isSending) this.#send().catch(() => this.end())
   }
 
   end(): void {
     this.#hasEnded = true
   }
 
-  async #tell(): Promise<void> {
-    this.#isTelling = true
+  async #send(): Promise<void> {
+    this.#isSending = true
     // The protocol is in the middle of a step.
     await Promise.resolve()
     while (this.#isDue && !this.#hasEnded) {
       this.#isDue = false
       const state = this.#state()
-      const news = state && this.#newsOf(state)
-      if (news !== undefined) await this.#back(news)
+      const update = state && this.#updateOf(state)
+      if (update !== undefined) await this.#back(update)
     }
-    this.#isTelling = false
+    this.#isSending = false
   }
 
-  #newsOf({ visitors, status }: RoomState): RoomNews | undefined {
-    const others = new Map<string, Somebody>(
+  #updateOf({ visitors, status }: RoomState): RoomUpdate | undefined {
+    const others = new Map<string, RemoteVisitor>(
       [...visitors].map(([id, { peer, said }]) => [id, { id, peerId: peer, said }])
     )
     others.delete(this.#self)
-    const gone = [...this.#told.keys()].filter(id => !others.has(id))
+    const gone = [...this.#sent.keys()].filter(id => !others.has(id))
     const changed = [...others.values()].filter(
-      ({ id, said }) => !isSame(this.#told.get(id)?.said, said)
+      ({ id, said }) => !isSame(this.#sent.get(id)?.said, said)
     )
-    const before = this.#toldStatus
-    this.#told = others
-    this.#toldStatus = status
+    const before = this.#sentStatus
+    this.#sent = others
+    this.#sentStatus = status
     return gone.length + changed.length === 0 && status === before
       ? undefined
       : { isFirst: before === undefined, changed, gone, status }
   }
 }
 
-function isSame(told: Uint8Array | undefined, said: Uint8Array): boolean {
-  return told === said || (told !== undefined && equalBytes(told, said))
+function isSame(sent: Uint8Array | undefined, said: Uint8Array): boolean {
+  return sent === said || (sent !== undefined && equalBytes(sent, said))
 }

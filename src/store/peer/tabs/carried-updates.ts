@@ -13,7 +13,7 @@ import { keptExpiryMs } from '../../../dynamo/core/versions/overdue.ts'
 import type { PutResult, SiblingInfo } from '../../api/requests.ts'
 import { waitOf } from '../../engine/input/call-input.ts'
 import type { CheckedRequestOptions, TabCall } from '../../engine/input/options.ts'
-import type { Patience } from '../../sync/requests/edit-basis.ts'
+import type { WaitPolicy } from '../../sync/requests/edit-basis.ts'
 import type { PlannedWrite, ShownEdit, UpdateRound } from '../../sync/requests/update.ts'
 import type { InputOf } from '../service/call-table.ts'
 import { textOf } from '../../support/text.ts'
@@ -51,7 +51,7 @@ export class CarriedUpdates {
   async carry(
     back: Decide,
     key: Uint8Array,
-    patience: Patience,
+    waitPolicy: WaitPolicy,
     request: CheckedRequestOptions,
     asked: NumberedRequest,
     shown: ShownEdit | undefined
@@ -65,7 +65,7 @@ export class CarriedUpdates {
       else requestId ??= write.requestId
       return write
     }
-    const mayWait = patience === 'always'
+    const mayWait = waitPolicy === 'always'
     const update: OpenUpdate = {
       name: toMapKey(key),
       call: asked.call,
@@ -92,7 +92,7 @@ export class CarriedUpdates {
     const unsubscribe = mayWait ? platform.onLeaving?.(() => this.#leave(key, update)) : undefined
     this.#open.add(update)
     try {
-      return await calls.run('update', [key, patience, asked, shown, mayWait], {
+      return await calls.run('update', [key, waitPolicy, asked, shown, mayWait], {
         ...waitOf(request),
         attempt,
         beforeResending,

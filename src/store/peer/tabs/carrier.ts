@@ -275,11 +275,11 @@ function writes(tab: Tab): Careful {
       )
       return counted({ key }, deleting)
     },
-    update: ({ back }, key, patience, request, shown) => {
+    update: ({ back }, key, waitPolicy, request, shown) => {
       const named = shown && { ...shown, requestId: idOf(request) }
       // An edit that is on the screen was made to the tab's edits before it.
       const updating = numbers.during(request, shown !== undefined, asked =>
-        updates.carry(back, key, patience, request, asked, named)
+        updates.carry(back, key, waitPolicy, request, asked, named)
       )
       return counted({ key }, updating)
     },

@@ -24,7 +24,7 @@ import {
 import type * as Outbox from '../../sync/outbox/stored-overlay.ts'
 import { getResult, seenEarly, type Writers } from '../../sync/requests/read-results.ts'
 import { textOf } from '../../support/text.ts'
-import { pieceMax, readerOf, type KeyPatch, type RangePatch } from '../../sync/watch/patches.ts'
+import { patchMax, readerOf, type KeyPatch, type RangePatch } from '../../sync/watch/patches.ts'
 import type { LastRun } from './last-run.ts'
 
 /**
@@ -114,9 +114,9 @@ export class EarlyReads {
   }
 
   *#pieces({ items, next, isWhole }: StoredRange): Generator<RangePatch> {
-    for (let start = 0; start === 0 || start < items.length; start += pieceMax.items) {
+    for (let start = 0; start === 0 || start < items.length; start += patchMax.items) {
       const changed = items
-        .slice(start, start + pieceMax.items)
+        .slice(start, start + patchMax.items)
         .map(({ key, record }) => ({ name: toMapKey(itemOf(key)), record }))
       const reader = readerOf(changed, this.#writers, this.run.seal, true)
       const view =

@@ -5,7 +5,7 @@
  */
 import { Counts } from '../../../dynamo/core/containers/counts.ts'
 import type { SyncState } from '../../api/sync.ts'
-import { clearOf, type SyncNews } from '../../sync/outbox/sync-scopes.ts'
+import { clearOf, type SyncUpdate } from '../../sync/outbox/sync-scopes.ts'
 import type { OpenCalls } from './open-calls.ts'
 
 export class FollowedSync {
@@ -25,12 +25,12 @@ export class FollowedSync {
   follow(calls: OpenCalls, signal: AbortSignal): Promise<void> {
     for (const count of this.#begunAsLeader) count()
     const states = new Map<string, SyncState>()
-    const tell = async (news: SyncNews): Promise<void> => {
-      for (const [name, state] of news.states) {
+    const tell = async (update: SyncUpdate): Promise<void> => {
+      for (const [name, state] of update.states) {
         if (state === undefined) states.delete(name)
         else states.set(name, state)
       }
-      this.#told = { rest: news.rest, states }
+      this.#told = { rest: update.rest, states }
       this.#changed()
     }
     return calls.run('syncNews', [], { signal, attempt: () => tell })

@@ -1,7 +1,7 @@
 /** Lets each leader call this tab's `ticket` function. A function cannot cross to another tab. */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { Clock } from '../../../dynamo/ports/clock.ts'
-import { askInTime } from '../../engine/access/ask-in-time.ts'
+import { fetchTicketWithTimeout } from '../../engine/access/ask-in-time.ts'
 import type { TicketSource } from '../../api/access.ts'
 import type { Stopped } from '../../engine/runtime/stop-reason.ts'
 import { reasonOf } from '../../support/text.ts'
@@ -23,7 +23,7 @@ export function offerTickets(
   stopped.subscribe(reason => (reason === undefined ? undefined : over.abort()))
   const ask = async (peerId: string): Promise<string> => {
     try {
-      const text = await askInTime(source, peerId, platform.clock, over.signal)
+      const text = await fetchTicketWithTimeout(source, peerId, platform.clock, over.signal)
       // The leader says what is wrong with it. A `Response`, say, could not be sent there.
       return typeof text === 'string' ? text : ''
     } catch (cause) {

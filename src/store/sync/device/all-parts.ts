@@ -19,7 +19,7 @@ export class AllParts {
   readonly #tabs: ReadonlySet<AskParts>
   readonly #clock: Clock
   /** The tabs that have not answered their last question. They get no further one meanwhile. */
-  readonly #silent = new Set<AskParts>()
+  readonly #unresponsive = new Set<AskParts>()
   readonly #verifying = new Set<AskParts>()
 
   constructor(tabs: ReadonlySet<AskParts>, clock: Clock) {
@@ -28,7 +28,7 @@ export class AllParts {
   }
 
   /** True if no part has work that could still be sent now. */
-  get isAtRest(): boolean {
+  get isIdle(): boolean {
     return this.counts.every(
       ({ unsent, state }) => unsent === 0 || state === 'waiting for the network'
     )
@@ -47,16 +47,16 @@ export class AllParts {
     const answers = await Promise.all([...this.#tabs].map(ask => this.#countOf(ask)))
     const byName = new Map<unknown, PartCount>()
     // A tab may not have heard of another's latest work yet, so the highest count is taken.
-    for (const count of answers.flat().toSorted((a, b) => piecesOf(a) - piecesOf(b)))
+    for (const count of answers.flat().toSorted((a, b) => pendingCountOf(a) - pendingCountOf(b)))
       byName.set(count.name === undefined ? count : `${count.kind} ${count.name}`, count)
     this.counts = [...byName.values()]
   }
 
   async erase(isForced: boolean): Promise<void> {
-    const hasWork = this.counts.some(count => piecesOf(count) > 0)
+    const hasWork = this.counts.some(count => pendingCountOf(count) > 0)
     assert(isForced || !hasWork, 'a sign-out deletes unsent work only by force')
     for (const ask of this.#tabs) {
-      if (this.#silent.has(ask)) continue
+      if (this.#unresponsive.has(ask)) continue
       await ask(isForced ? 'erase by force' : 'erase').catch((error: unknown) => {
         // A tab's offer is aborted when it has no parts any more, or has to connect again.
         const isAborted = isStoreError(error) && error.code === 'ERR_ABORTED'
@@ -66,11 +66,11 @@ export class AllParts {
   }
 
   async #countOf(ask: AskParts): Promise<readonly PartCount[]> {
-    if (this.#silent.has(ask)) return [silentTab]
-    this.#silent.add(ask)
+    if (this.#unresponsive.has(ask)) return [silentTab]
+    this.#unresponsive.add(ask)
     const answer = ask('count')
       .catch(() => (this.#tabs.has(ask) ? [silentTab] : []))
-      .finally(() => this.#silent.delete(ask))
+      .finally(() => this.#unresponsive.delete(ask))
     return (await atMost(this.#clock, answerMsMax, answer)) ?? [silentTab]
   }
 }
@@ -84,6 +84,6 @@ const silentTab: PartCount = {
   refused: 0
 }
 
-export function piecesOf({ unsent, refused }: PartCount): number {
+export function pendingCountOf({ unsent, refused }: PartCount): number {
   return unsent + refused
 }

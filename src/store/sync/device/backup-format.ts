@@ -78,12 +78,12 @@ export function copiesIn(entries: readonly BackupEntry[]): number {
   return entries.filter(({ isContinued }) => !isContinued).length
 }
 
-export function nextSum(sum: Uint8Array, body: Uint8Array): Uint8Array {
-  return sha256(concatBytes(sum, body)).slice()
+export function nextChecksum(checksum: Uint8Array, body: Uint8Array): Uint8Array {
+  return sha256(concatBytes(checksum, body)).slice()
 }
 
 export class BackupWriter {
-  #sum = firstLine
+  #checksum = firstLine
 
   head(head: BackupHead): Uint8Array<ArrayBuffer> {
     return new Uint8Array(concatBytes(firstLine, this.#frame(headCodec.encode(head))))
@@ -98,11 +98,11 @@ export class BackupWriter {
   }
 
   #frame(body: Uint8Array): Uint8Array<ArrayBuffer> {
-    this.#sum = nextSum(this.#sum, body)
-    const frame = new Uint8Array(4 + body.length + this.#sum.length)
+    this.#checksum = nextChecksum(this.#checksum, body)
+    const frame = new Uint8Array(4 + body.length + this.#checksum.length)
     new DataView(frame.buffer).setUint32(0, body.length)
     frame.set(body, 4)
-    frame.set(this.#sum, 4 + body.length)
+    frame.set(this.#checksum, 4 + body.length)
     return frame
   }
 }

@@ -8,7 +8,7 @@ import {
   emptyBlock,
   firstLine,
   headCodec,
-  nextSum,
+  nextChecksum,
   readableLines,
   type BackupBlock,
   type BackupHead
@@ -29,7 +29,7 @@ export async function* readBackup(
   try {
     const start = await input.firstLine()
     if (!readableLines.some(line => equalBytes(start, line)))
-      throw new StoreError('ERR_BACKUP_CORRUPT', foreignStart(start), {
+      throw new StoreError('ERR_BACKUP_CORRUPT', diagnoseStart(start), {
         details: { offset: start.length }
       })
     const head = headCodec.decode(await input.frame()) ?? input.fail('has a malformed head')
@@ -43,7 +43,7 @@ export async function* readBackup(
 }
 
 /** How files begin, with a character for each byte, and what then happened to the backup. */
-const FOREIGN_STARTS: readonly (readonly [RegExp, string])[] = [
+const MAGIC_NUMBERS: readonly (readonly [RegExp, string])[] = [
   [
     /^\x1f\x8b/,
     'The backup is compressed with gzip. Unpack it first: ' +
@@ -67,9 +67,9 @@ const FOREIGN_STARTS: readonly (readonly [RegExp, string])[] = [
   ]
 ]
 
-function foreignStart(start: Uint8Array): string {
+function diagnoseStart(start: Uint8Array): string {
   const text = String.fromCharCode(...start)
-  const found = FOREIGN_STARTS.find(([pattern]) => pattern.test(text))
+  const found = MAGIC_NUMBERS.find(([pattern]) => pattern.test(text))
   const format = /^dynamesh backup (\d+)/.exec(text)?.[1]
   if (found === undefined && format !== undefined)
     return (
@@ -86,7 +86,7 @@ function foreignStart(start: Uint8Array): string {
 class FrameReader {
   readonly #chunks: AsyncIterator<Uint8Array, void>
   #rest: Uint8Array = new Uint8Array(0)
-  #sum = firstLine
+  #checksum = firstLine
   #offset = 0
 
   constructor(chunks: AsyncIterator<Uint8Array, void>) {
@@ -95,16 +95,18 @@ class FrameReader {
 
   /** The checksums begin with it. */
   async firstLine(): Promise<Uint8Array> {
-    this.#sum = await this.take(firstLine.length)
-    return this.#sum
+    this.#checksum = await this.take(firstLine.length)
+    return this.#checksum
   }
 
   async frame(): Promise<Uint8Array> {
     const length = new DataView((await this.take(4)).buffer).getUint32(0)
     if (length > frameBytesMax) this.fail('is damaged')
     const body = await this.take(length)
-    this.#sum = nextSum(this.#sum, body)
-    return equalBytes(await this.take(this.#sum.length), this.#sum) ? body : this.fail('is damaged')
+    this.#checksum = nextChecksum(this.#checksum, body)
+    return equalBytes(await this.take(this.#checksum.length), this.#checksum)
+      ? body
+      : this.fail('is damaged')
   }
 
   async take(length: number): Promise<Uint8Array> {

@@ -16,10 +16,10 @@ import { keyOfRow, prefixes } from '../../../dynamo/protocol/machine/storage-lay
 import { valueRowsOf, withStoredValues } from '../../../dynamo/protocol/replica/value-rows.ts'
 import { intactRows } from '../../engine/disk/intact-rows.ts'
 import { pause } from '../../support/pause.ts'
-import { decodeKept } from '../local/kept-rows.ts'
+import { decodeCached } from '../local/kept-rows.ts'
 import { BackupWriter, copiesIn, type BackupEntry } from './backup-format.ts'
 import type { Run } from '../../engine/driver/run.ts'
-import type { KeptCopies } from '../local/kept-copies.ts'
+import type { CachedCopies } from '../local/kept-copies.ts'
 import { backupDot } from '../../../dynamo/core/versions/client-dots.ts'
 import type { OutboxEntry } from '../outbox/entry.ts'
 import type { Outbox } from '../outbox/outbox.ts'
@@ -32,14 +32,14 @@ type OfReplica = (run: Run) => AsyncIterable<BackupEntry>
 
 export async function* exportBackup(
   run: Run,
-  kept: KeptCopies,
+  cache: CachedCopies,
   outbox: Outbox,
   ofReplica: OfReplica | undefined
 ): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
   const { protocol, options, clock, events } = run
   const writer = new BackupWriter()
-  await kept.load()
-  const copies = protocol.keys + kept.size + outbox.entries.undelivered().length
+  await cache.load()
+  const copies = protocol.keys + cache.size + outbox.entries.undelivered().length
   // A closed peer has missed deletes already, so its backup is stale from the start.
   const clusterMs = protocol.isClosed ? 0 : protocol.clusterMs
   yield writer.head({
@@ -51,7 +51,7 @@ export async function* exportBackup(
   yield* stateBlocks(run.storage, writer)
   let [copiesDone, bytes] = [0, 0]
   const block: BackupEntry[] = []
-  for await (const entry of entriesOf(run, kept, outbox, ofReplica)) {
+  for await (const entry of entriesOf(run, cache, outbox, ofReplica)) {
     copiesDone += copiesIn([entry])
     bytes += recordBytesGuess(entry.record)
     if (block.push(entry) < backupBlockCopiesMax && bytes < backupBlockBytes) continue
@@ -72,7 +72,7 @@ export async function* exportBackup(
 
 async function* entriesOf(
   run: Run,
-  kept: KeptCopies,
+  cache: CachedCopies,
   outbox: Outbox,
   ofReplica: OfReplica | undefined
 ): AsyncGenerator<BackupEntry> {
@@ -80,13 +80,13 @@ async function* entriesOf(
   // The outbox goes first, so a write that is delivered meanwhile is not missed.
   yield* unsentEntries(run, outbox)
   yield* ofReplica?.(run) ?? []
-  await kept.written()
+  await cache.written()
   for await (const { key, value } of intactRows(
     storage,
     { prefix: prefixes.kept },
     () => undefined
   )) {
-    const record = decodeKept(value)?.record ?? emptyRecord
+    const record = decodeCached(value)?.record ?? emptyRecord
     if (record.siblings.length > 0) yield* partsOf(run, keyOfRow(key), record, 'kept')
   }
 }
@@ -101,13 +101,13 @@ async function* unsentEntries(run: Run, outbox: Outbox): AsyncGenerator<BackupEn
   const deliveredBefore = new Set(entries.at.delivered.entries.values())
   for (let from = 0; from < names.length; from += backupBlockCopiesMax) {
     const batch = names.slice(from, from + backupBlockCopiesMax)
-    const noted = outbox.backedUp(batch)
+    const dotsStored = outbox.backedUp(batch)
     const unsent = batch
       .flatMap(name => entries.of(name))
       .filter(entry => !deliveredBefore.has(entry))
     const copies = unsent.map(entry => ({ key: entry.key, record: recordOf(run, entry) }))
     // The next run must know every dot that a backup has.
-    await noted
+    await dotsStored
     for (const { key, record } of copies) yield* partsOf(run, key, record, 'unsent')
   }
 }

@@ -15,11 +15,11 @@ import { ringOf } from '../../engine/cluster/status.ts'
 import { pause } from '../../support/pause.ts'
 import { unsentKeys } from '../local/unsent.ts'
 import type { CheckedForgetting } from '../../engine/input/call-input.ts'
-import { AllParts, piecesOf } from './all-parts.ts'
+import { AllParts, pendingCountOf } from './all-parts.ts'
 import type { AskParts } from './tab-parts.ts'
 import { sum, UnsentWork, type CountedPeer } from './unsent-work.ts'
 
-const lookEveryMs = 50
+const pollEveryMs = 50
 /**
  * How long batches and clears prolong the wait once the calls before `forget` have ended. One may
  * have waited in its tab behind those. But an app that saves every second would never let it end.
@@ -79,7 +79,7 @@ export async function forgetDevice(
   const deliveries = peers.map(peer => deliver(peer, isLate))
   parts.verify()
   const isDelivered = (): boolean =>
-    deliveries.every(isOver => isOver()) && parts.isAtRest && (parts.isVerified || isLate())
+    deliveries.every(isOver => isOver()) && parts.isIdle && (parts.isVerified || isLate())
   await until(isDelivered)
   // If a server is lost before its backup has the last edits, only this device can send them again.
   const writers = peers.filter(({ outbox }) => outbox.entries.at.delivered.size > 0)
@@ -93,7 +93,7 @@ export async function forgetDevice(
     (left.inDoubt > 0 ||
       own.sync.underWay().length > 0 ||
       peers.some(({ outbox }) => outbox.entries.undelivered().length > 0) ||
-      sum(parts.counts, piecesOf) > 0)
+      sum(parts.counts, pendingCountOf) > 0)
   if (isCheckOnly) {
     // A connected member hands the copies of its replica over when it leaves.
     if (isBlocked || isForced || !isOnline(own)) check()
@@ -144,7 +144,7 @@ async function endAll(
 
 interface Waiting {
   /** Waits until the condition holds or the time is over. The parts have just been counted then. */
-  readonly until: (isSo: () => boolean) => Promise<void>
+  readonly until: (condition: () => boolean) => Promise<void>
   /**
    * True in the second half of the time. Acknowledged work counts as safe unless the servers say
    * otherwise. If they are silent, leaving still needs some of the time.
@@ -171,7 +171,7 @@ function waitingFor(
   let { steps } = calls
   const hasEarlierCalls = own.sync.stillUnderWay()
   let stepsCountUntilMs = clock.monotonicMs() + laterCallsMs
-  const look = async (): Promise<void> => {
+  const poll = async (): Promise<void> => {
     await parts.count()
     own.mustRun()
     if (hasEarlierCalls()) stepsCountUntilMs = clock.monotonicMs() + laterCallsMs
@@ -185,15 +185,15 @@ function waitingFor(
     fewestUnsent = Math.min(fewestUnsent, unsent)
   }
   return {
-    until: async isSo => {
-      for (await look(); !isSo() && clock.monotonicMs() < untilMs; await look())
-        await pause(clock, lookEveryMs)
+    until: async condition => {
+      for (await poll(); !condition() && clock.monotonicMs() < untilMs; await poll())
+        await pause(clock, pollEveryMs)
     },
     untilFlushed: async flushes => {
       const leftMs = untilMs - clock.monotonicMs()
       const endMs = givenMs === undefined ? Infinity : untilMs - leftMs / 2
       while (!flushes.every(isOver => isOver()) && clock.monotonicMs() < endMs) {
-        await pause(clock, lookEveryMs)
+        await pause(clock, pollEveryMs)
         for (const peer of peers) peer.mustRun()
       }
       if (givenMs === undefined) untilMs = clock.monotonicMs() + leftMs

@@ -34,7 +34,7 @@ export async function importBackup(
   let hasBegun = false
   const filter = policy.beginImport<BackupEntry>(environmentOf(parts, requests))
   let isOld: boolean | undefined
-  const tell = (total: number): void =>
+  const reportProgress = (total: number): void =>
     parts.events.emit('backup:progress', {
       direction: 'import',
       copiesDone: copies + skipped,
@@ -52,7 +52,7 @@ export async function importBackup(
       copies += copiesIn(taken)
       skipped += copiesIn(entries) - copiesIn(taken)
       await merge(await filter.before(taken))
-      tell(Math.max(head.copies, copies + skipped + 1))
+      reportProgress(Math.max(head.copies, copies + skipped + 1))
       await delivered(parts, transferHintsMax, signal)
     }
   } catch (error) {
@@ -73,7 +73,7 @@ export async function importBackup(
   }
   await gravesDelivered(parts, signal)
   await filter.end()
-  tell(copies + skipped)
+  reportProgress(copies + skipped)
   return { copies, skipped }
 }
 

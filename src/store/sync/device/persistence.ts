@@ -27,7 +27,7 @@ export class Persistence {
     if (this.#hasWritten || isRoomKey(key)) return
     this.#hasWritten = true
     if (this.#run().storage.needsPageToPersist === true) this.#pageIsNeeded.resolve()
-    else void this.#tell()
+    else void this.#requestAndReport()
   }
 
   /** Each page offers to `ask` the browser in the place of a worker. One of them is taken. */
@@ -36,10 +36,10 @@ export class Persistence {
     if (this.#isAsked || signal?.aborted === true) return
     this.#isAsked = true
     await ask().catch(() => undefined)
-    await this.#tell()
+    await this.#requestAndReport()
   }
 
-  async #tell(): Promise<void> {
+  async #requestAndReport(): Promise<void> {
     const { storage, events } = this.#run()
     const persistent = await storage.persist?.().catch(() => false)
     if (persistent !== undefined) events.emit('storage:persistence', { persistent })

@@ -7,7 +7,7 @@ import { unsentKeys } from '../local/unsent.ts'
 import type { OutboxEntry } from '../outbox/entry.ts'
 import type { Outbox } from '../outbox/outbox.ts'
 import type { SyncStates } from '../outbox/sync-state.ts'
-import { piecesOf } from './all-parts.ts'
+import { pendingCountOf } from './all-parts.ts'
 import type { PartCount } from './tab-parts.ts'
 import { isFullyReplicated } from '../../../dynamo/core/ring/full-replication.ts'
 
@@ -19,7 +19,7 @@ export interface CountedPeer {
 }
 
 /** All that a sign-out deletes. */
-export interface Doomed {
+export interface DeletionScope {
   readonly own: CountedPeer
   /** The peers of closed tabs. */
   readonly others: readonly CountedPeer[]
@@ -31,32 +31,32 @@ export interface Doomed {
 export class UnsentWork {
   /** The keys, and the unsent or refused items of all parts. */
   readonly total: number
-  readonly #doomed: Doomed
+  readonly #scope: DeletionScope
   readonly #parts: readonly PartCount[]
   /** Forty actions are one write, which is counted as those forty. */
   readonly #keysOfParts: ReadonlySet<string | undefined>
   readonly #ownKeys: number
   readonly #keys: number
 
-  constructor(doomed: Doomed) {
-    const { own, others, inDoubt } = doomed
-    this.#doomed = doomed
-    this.#parts = doomed.parts.filter(part => piecesOf(part) > 0)
+  constructor(scope: DeletionScope) {
+    const { own, others, inDoubt } = scope
+    this.#scope = scope
+    this.#parts = scope.parts.filter(part => pendingCountOf(part) > 0)
     this.#keysOfParts = new Set(this.#parts.map(({ key }) => key))
     const peerIds = [own, ...others].map(({ run }) => run.protocol.peerId)
     this.#ownKeys = this.#keysAtRisk(own, peerIds)
     this.#keys = sum(others, peer => this.#keysAtRisk(peer, peerIds)) + this.#ownKeys + inDoubt
-    this.total = this.#keys + sum(this.#parts, piecesOf)
+    this.total = this.#keys + sum(this.#parts, pendingCountOf)
   }
 
   get error(): StoreError {
-    const { own, others } = this.#doomed
+    const { own, others } = this.#scope
     const { total } = this
     const refusedWrites = sum([own, ...others], peer => this.#refusedOf(peer).length)
     const refused = refusedWrites + sum(this.#parts, part => part.refused)
     const details: Record<string, number> = { total, keys: total, refused, writes: this.#keys }
     for (const part of this.#parts)
-      details[`${part.kind}s`] = (details[`${part.kind}s`] ?? 0) + piecesOf(part)
+      details[`${part.kind}s`] = (details[`${part.kind}s`] ?? 0) + pendingCountOf(part)
     let saving = 'You can'
     if (this.#keys > this.#ownKeys)
       saving = 'Some are of closed tabs, which export() leaves out. You can'
@@ -69,7 +69,7 @@ export class UnsentWork {
 
   /** Each kind needs another remedy. */
   #reasons(): readonly string[] {
-    const { own, others, inDoubt } = this.#doomed
+    const { own, others, inDoubt } = this.#scope
     const reasons: string[] = []
     const ownRefused = this.#refusedOf(own).length
     if (ownRefused > 0)

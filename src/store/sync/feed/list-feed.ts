@@ -55,7 +55,7 @@ class Feed implements ListFeed {
   #lastPage: FeedPage
   #mustReset = false
   #hasReturned = false
-  #hasNews = false
+  #isNotified = false
   #wake: () => void = () => undefined
   /** The last run whose storage was lost. */
   #lost: Run | undefined
@@ -98,7 +98,7 @@ class Feed implements ListFeed {
 
   /** A reader that has aborted may never ask again, so the feed lets go of everything at once. */
   readonly #notify = (): void => {
-    this.#hasNews = true
+    this.#isNotified = true
     if (this.#hasEnded) this.#release()
     this.#wake()
   }
@@ -120,7 +120,7 @@ class Feed implements ListFeed {
 
   async *#read(run: Run): AsyncGenerator<FeedPage, void, undefined> {
     const follower = this.#followerOf(run, this.#position)
-    for (; this.#goesOn(run); await this.#news()) {
+    for (; this.#shouldContinue(run); await this.#untilNotified()) {
       if (this.#lost === run) yield* this.#yieldIfNew(this.#stalled())
       else if (follower.page !== undefined) {
         yield* this.#yieldIfNew(follower.page)
@@ -161,15 +161,15 @@ class Feed implements ListFeed {
   }
 
   /** @throws `ERR_FORBIDDEN` */
-  #goesOn(run: Run): boolean {
-    this.#hasNews = false
+  #shouldContinue(run: Run): boolean {
+    this.#isNotified = false
     if (this.#hasEnded || this.#mustReset || run !== this.#peer.run) return false
     run.tickets?.mustGrant('list', this.#prefix)
     return true
   }
 
-  async #news(): Promise<void> {
-    if (!this.#hasNews) await new Promise<void>(resolve => (this.#wake = resolve))
+  async #untilNotified(): Promise<void> {
+    if (!this.#isNotified) await new Promise<void>(resolve => (this.#wake = resolve))
   }
 
   #followerOf({ protocol, tickets }: Run, start: Position | 'now'): Follower {

@@ -24,20 +24,20 @@ export class DroppedCopies {
    * complete there. It also resolves if that commit fails.
    */
   async keep({ key, record, cause }: Drop): Promise<void> {
-    const { kept } = this.#view
+    const { cache } = this.#view
     if (cause === 'deleted') return
-    await kept.load()
-    if (cause === 'maybe-deleted') kept.invalidateListOf(key)
-    else if (isWhole(record)) await kept.keepDropped(key, record)
+    await cache.load()
+    if (cause === 'maybe-deleted') cache.invalidateListOf(key)
+    else if (isWhole(record)) await cache.keepDropped(key, record)
     else await this.#large.run(() => this.#keepLarge(key, record))
-    await kept.committed(key)
+    await cache.committed(key)
   }
 
   /** Large values have rows of their own, so `record` lacks them, and they must be read first. */
   async #keepLarge(key: Uint8Array, record: StoredRecord): Promise<void> {
-    const { kept, stored } = this.#view
-    const whole = kept.hasRoom(key, valueBytes(record)) ? await stored.replica(key) : undefined
-    if (whole?.siblings.length === record.siblings.length) await kept.keepDropped(key, whole)
-    else kept.invalidateListOf(key)
+    const { cache, stored } = this.#view
+    const whole = cache.hasRoom(key, valueBytes(record)) ? await stored.replica(key) : undefined
+    if (whole?.siblings.length === record.siblings.length) await cache.keepDropped(key, whole)
+    else cache.invalidateListOf(key)
   }
 }

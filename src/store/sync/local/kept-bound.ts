@@ -7,7 +7,7 @@ import type { Platform } from '../../engine/runtime/platform.ts'
  * By default they get half of what a browser offers. The rest is for the outbox, the replica, the
  * database's own overhead and the site's other data. A browser may take a while to answer.
  */
-export function keptBound(
+export function cacheLimit(
   { offeredBytes }: Pick<Platform, 'offeredBytes'>,
   { keptBytesMax, storage }: Pick<CheckedPeerOptions, 'keptBytesMax' | 'storage'>
 ): number | Promise<number> {

@@ -32,19 +32,19 @@ import { keptKey, keyOfRow, prefixes } from '../../../dynamo/protocol/machine/st
 import { intactPages, intactRows } from '../../engine/disk/intact-rows.ts'
 import { TimeSlice } from '../../engine/runtime/time-slice.ts'
 import { FirstScan } from './first-scan.ts'
-import { KeptIndex, type IndexedCopy, type Needs } from './kept-index.ts'
+import { CacheIndex, type IndexedCopy, type Needs } from './kept-index.ts'
 import {
-  decodeKept,
+  decodeCached,
   wasDeletedBy,
   markedList,
   markedListName,
   markedSpans,
   spanMarksName,
   spanMarksOf,
-  type KeptRow
+  type CacheRow
 } from './kept-rows.ts'
-import { cursorKey, cursorMarkKey, encodeKept, spanMarkKey } from './kept-row-writing.ts'
-import { bytesOf, KeptWrites, operationOf } from './kept-writes.ts'
+import { cursorKey, cursorMarkKey, encodeCached, spanMarkKey } from './kept-row-writing.ts'
+import { bytesOf, CacheWrites, operationOf } from './kept-writes.ts'
 import { readOfflineLists } from './offline-row.ts'
 import { boundsOf, isIn, type Span } from './spans.ts'
 import { endedBefore, withComplete } from './span-sets.ts'
@@ -56,7 +56,7 @@ const usedEveryMs = 24 * 3_600_000
 /** Lists whose latest loss is remembered; past it all count as having just lost an item. */
 const lossesMax = 1024
 
-export class KeptCopies {
+export class CachedCopies {
   /**
    * Is called when a write fails. A device that owns nothing writes little else, so this is how it
    * learns that its storage is gone.
@@ -69,12 +69,12 @@ export class KeptCopies {
   readonly firstScan = new FirstScan(list => this.#index.needs.watchedLists.has(list))
   readonly #storage: Storage
   readonly #clock: Clock
-  readonly #bound: number | Promise<number>
+  readonly #limit: number | Promise<number>
   #bytesMax: number
   /** The cursors of lists, by name. Each has a span mark beside it. */
   readonly #cursors = new Map<string, Uint8Array>()
-  readonly #index = new KeptIndex(this.#cursors)
-  readonly #writes: KeptWrites
+  readonly #index = new CacheIndex(this.#cursors)
+  readonly #writes: CacheWrites
   /** The latest change of each row among the batches that may be retried once there is room. */
   readonly #latestOperations = new InFlightMap<string, StorageOperation>()
   #loading: Promise<void> | undefined
@@ -95,9 +95,9 @@ export class KeptCopies {
   constructor(storage: Storage, clock: Clock, bytesMax: number | Promise<number>) {
     this.#storage = storage
     this.#clock = clock
-    this.#bound = bytesMax
+    this.#limit = bytesMax
     this.#bytesMax = typeof bytesMax === 'number' ? bytesMax : Infinity
-    this.#writes = new KeptWrites(storage, (error, rows, bytes) =>
+    this.#writes = new CacheWrites(storage, (error, rows, bytes) =>
       this.#commitFailed(error, rows, bytes)
     )
   }
@@ -131,7 +131,7 @@ export class KeptCopies {
   }
 
   /** Changes of copies that are on their way to the disk, by the name of their key. */
-  get unwritten(): ReadonlyMap<string, KeptRow> {
+  get unwritten(): ReadonlyMap<string, CacheRow> {
     return this.#writes.rows
   }
 
@@ -140,10 +140,10 @@ export class KeptCopies {
     this.#loading ??= this.#load()
       .catch(() => this.firstScan.release())
       .then(async () => {
-        this.#bytesMax = await this.#bound
+        this.#bytesMax = await this.#limit
         this.#isBounded = true
         this.#changedEarly.clear()
-        this.evictBeyondBound()
+        this.evictOverLimit()
       })
     return this.#loading
   }
@@ -157,7 +157,7 @@ export class KeptCopies {
     try {
       const value =
         unwritten === undefined ? (await this.#storage.read([keptKey(key)]))[0] : unwritten.value
-      return value === undefined ? undefined : decodeKept(value)?.record
+      return value === undefined ? undefined : decodeCached(value)?.record
     } catch {
       return undefined
     }
@@ -213,7 +213,7 @@ export class KeptCopies {
    * To be called before an item with a value is kept that somebody else has written. If the item
    * is new here, the span marks around it are outdated, except those within the `current` spans.
    */
-  noteArrival(key: Uint8Array, current: readonly Span[]): void {
+  recordArrival(key: Uint8Array, current: readonly Span[]): void {
     const name = toMapKey(key)
     const list = listNameOf(name)
     if (list === undefined || this.#index.get(name)?.content === 'value') return
@@ -277,7 +277,7 @@ export class KeptCopies {
     const hash = hashOf(record)
     if (known?.hash === hash && Math.abs(usedMs - known.usedMs) < usedEveryMs)
       return this.#index.set(known, isUnread)
-    const value = encodeKept(usedMs, record)
+    const value = encodeCached(usedMs, record)
     const content = contentOf(record)
     if (value === undefined || chargedBytes(key, value) > this.#bytesMax) {
       if (content === 'value') this.#dropItem(key)
@@ -286,11 +286,11 @@ export class KeptCopies {
     const bytes = chargedBytes(key, value)
     this.#index.set({ name: mapKey, bytes, usedMs, hash, content }, isUnread)
     this.#write(mapKey, { key, value })
-    this.evictBeyondBound()
+    this.evictOverLimit()
   }
 
   /** Evicts what is too much, as far as offline lists allow. */
-  evictBeyondBound(): void {
+  evictOverLimit(): void {
     const isOver = this.#index.bytes > this.#bytesMax || this.#index.size > keptRowsMax
     if (isOver && this.#isBounded) this.evict(this.#index.bytes - this.#bytesMax)
   }
@@ -521,10 +521,10 @@ export class KeptCopies {
     if (list === undefined) return
     const name = toMapKey(list)
     const isWatched = this.#index.needs.watchedLists.has(name)
-    const isNews = this.isWhole(list) || (isWatched && !this.#droppedWhileWatched.has(name))
+    const shouldReport = this.isWhole(list) || (isWatched && !this.#droppedWhileWatched.has(name))
     if (isWatched) this.#droppedWhileWatched.add(name)
     this.invalidateListOf(key)
-    if (isNews) this.onListDropped?.(list)
+    if (shouldReport) this.onListDropped?.(list)
   }
 
   /** Evicts at least `bytes` bytes, or everything but the offline lists if there is less. */
@@ -556,7 +556,7 @@ export class KeptCopies {
     this.#write(name, { key, value: undefined })
   }
 
-  #write(mapKey: string, row: KeptRow): void {
+  #write(mapKey: string, row: CacheRow): void {
     if (!this.#isBounded) this.#changedEarly.add(mapKey)
     this.firstScan.outdate(mapKey)
     if (markedListName(mapKey) !== undefined) this.#writes.writeClaim(operationOf(row))
@@ -569,7 +569,7 @@ export class KeptCopies {
    */
   #commitFailed(
     error: unknown,
-    rows: readonly (readonly [mapKey: string, row: KeptRow])[],
+    rows: readonly (readonly [mapKey: string, row: CacheRow])[],
     bytes: number
   ): void {
     this.onFailure?.(error)
@@ -583,7 +583,7 @@ export class KeptCopies {
 
 /** `undefined` for a row that cannot be read. */
 function indexedCopyOf(key: Uint8Array, row: Uint8Array): IndexedCopy | undefined {
-  const kept = decodeKept(row)
+  const kept = decodeCached(row)
   if (kept === undefined) return undefined
   const { usedMs, record } = kept
   const [name, bytes] = [toMapKey(key), chargedBytes(key, row)]

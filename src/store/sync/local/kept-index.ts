@@ -42,7 +42,7 @@ interface IndexedList {
 
 const noNames: ReadonlySet<string> = new Set()
 
-export class KeptIndex {
+export class CacheIndex {
   bytes = 0
   needs: Needs = { watchedKeys: noNames, watchedLists: noNames, offlineLists: noNames }
   readonly #listsWithCursor: Names
@@ -50,13 +50,13 @@ export class KeptIndex {
   /** The span marks of a list count as a list of their own. */
   readonly #lists = new Map<string, IndexedList>()
   /** Each copy is in one of these three, oldest first. */
-  readonly #spare = new Set<string>()
-  readonly #used = new Set<string>()
+  readonly #cold = new Set<string>()
+  readonly #lru = new Set<string>()
   /**
    * Copies that eviction has skipped because they were needed, by the name of the key or list that
    * pins them. Otherwise each eviction would look at all of them again.
    */
-  readonly #passed = new Map<string, Set<string>>()
+  readonly #pinned = new Map<string, Set<string>>()
 
   constructor(listsWithCursor: Names) {
     this.#listsWithCursor = listsWithCursor
@@ -82,7 +82,7 @@ export class KeptIndex {
 
   /** True for a copy that has a value which somebody has read. */
   isRead(name: string): boolean {
-    return this.#copies.get(name)?.content === 'value' && !this.#spare.has(name)
+    return this.#copies.get(name)?.content === 'value' && !this.#cold.has(name)
   }
 
   /** Adds a copy as the most recently used one. */
@@ -91,8 +91,8 @@ export class KeptIndex {
     this.delete(name)
     this.#copies.set(name, copy)
     this.bytes += copy.bytes
-    if (isUnread || copy.content === 'delete') this.#spare.add(name)
-    else this.#used.add(name)
+    if (isUnread || copy.content === 'delete') this.#cold.add(name)
+    else this.#lru.add(name)
     const listName = listedUnder(copy)
     if (listName === undefined) return
     const list = this.#lists.get(listName) ?? { names: new Set<string>(), bytes: 0 }
@@ -103,10 +103,10 @@ export class KeptIndex {
 
   /** Makes the copies that have been added so far more recent than those that `add` adds. */
   async addOlder(add: () => Promise<void>): Promise<void> {
-    const newer = [...this.#used]
+    const newer = [...this.#lru]
     await add()
-    const recent = newer.filter(name => this.#used.delete(name))
-    for (const name of recent) this.#used.add(name)
+    const recent = newer.filter(name => this.#lru.delete(name))
+    for (const name of recent) this.#lru.add(name)
   }
 
   delete(name: string): void {
@@ -114,8 +114,8 @@ export class KeptIndex {
     if (copy === undefined) return
     this.#copies.delete(name)
     this.bytes -= copy.bytes
-    if (!this.#spare.delete(name) && !this.#used.delete(name))
-      for (const need of [name, neededFor(copy) ?? name]) this.#unpass(need, name)
+    if (!this.#cold.delete(name) && !this.#lru.delete(name))
+      for (const need of [name, neededFor(copy) ?? name]) this.#unpin(need, name)
     const listName = listedUnder(copy) ?? ''
     const list = this.#lists.get(listName)
     if (list === undefined) return
@@ -126,8 +126,8 @@ export class KeptIndex {
 
   /** A key or list may be needed less than before. Its copies count as just used. */
   release(need: string): void {
-    for (const name of this.#passed.get(need) ?? []) this.#used.add(name)
-    this.#passed.delete(need)
+    for (const name of this.#pinned.get(need) ?? []) this.#lru.add(name)
+    this.#pinned.delete(need)
   }
 
   /**
@@ -135,24 +135,24 @@ export class KeptIndex {
    * `isInCompleteSpan` says whether a list would cease to be whole without an item.
    */
   *victims(isInCompleteSpan: (key: Uint8Array) => boolean): Generator<IndexedCopy, void> {
-    for (const name of this.#spare) {
+    for (const name of this.#cold) {
       const copy = this.#copies.get(name) as IndexedCopy
       const isNeeded =
         this.needs.watchedKeys.has(name) ||
         (copy.content === 'value' &&
           (this.#needOf(name, copy) !== undefined || isInCompleteSpan(fromMapKey(name))))
       if (!isNeeded) yield copy
-      else if (this.#spare.delete(name)) this.#used.add(name)
+      else if (this.#cold.delete(name)) this.#lru.add(name)
     }
-    for (const name of this.#used) {
+    for (const name of this.#lru) {
       const copy = this.#copies.get(name) as IndexedCopy
       const need = this.#needOf(name, copy)
       if (need === undefined) yield copy
-      else if (this.#used.delete(name))
-        this.#passed.set(need, (this.#passed.get(need) ?? new Set<string>()).add(name))
+      else if (this.#lru.delete(name))
+        this.#pinned.set(need, (this.#pinned.get(need) ?? new Set<string>()).add(name))
     }
     const { offlineLists } = this.needs
-    const largestFirst = [...this.#passed]
+    const largestFirst = [...this.#pinned]
       .filter(([need]) => !offlineLists.has(need))
       .sort(([a], [b]) => this.bytesOf(b) - this.bytesOf(a))
     for (const [, names] of largestFirst)
@@ -173,9 +173,9 @@ export class KeptIndex {
     return watchedKeys.has(name) ? name : undefined
   }
 
-  #unpass(need: string, name: string): void {
-    const names = this.#passed.get(need)
-    if (names?.delete(name) === true && names.size === 0) this.#passed.delete(need)
+  #unpin(need: string, name: string): void {
+    const names = this.#pinned.get(need)
+    if (names?.delete(name) === true && names.size === 0) this.#pinned.delete(need)
   }
 }
 

@@ -10,7 +10,7 @@ import { prefixes } from '../../../dynamo/protocol/machine/storage-layout.ts'
 import { spanMarksOf } from './kept-rows.ts'
 
 /** `undefined` if the record exceeds the storage limits. */
-export function encodeKept(usedMs: number, record: WholeRecord): Uint8Array | undefined {
+export function encodeCached(usedMs: number, record: WholeRecord): Uint8Array | undefined {
   const out = borrowWriter()
   try {
     out.uint(1, Math.max(Math.floor(usedMs), 0))

@@ -11,7 +11,7 @@ import type { Span } from './spans.ts'
 import { forwards } from '../../engine/runtime/sorted-rows.ts'
 
 /** A change of the cached copy of a key; a deletion if it has no value. */
-export interface KeptRow {
+export interface CacheRow {
   readonly key: Uint8Array
   readonly value: Uint8Array | undefined
 }
@@ -73,7 +73,7 @@ const SPAN_MARKS = Uint8Array.of(0xff, ...encodeUtf8('marks'))
 const SPAN_MARKS_NAME = toMapKey(SPAN_MARKS)
 
 /** `undefined` for malformed bytes: the copy counts as lost. */
-export function decodeKept(
+export function decodeCached(
   value: Uint8Array
 ): { readonly usedMs: number; readonly record: WholeRecord } | undefined {
   try {

@@ -11,12 +11,12 @@ import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { commitBytesMax } from '../../../dynamo/core/limits.ts'
 import type { Storage, StorageOperation } from '../../../dynamo/ports/storage.ts'
 import { keptKey } from '../../../dynamo/protocol/machine/storage-layout.ts'
-import type { KeptRow } from './kept-rows.ts'
+import type { CacheRow } from './kept-rows.ts'
 
 /** A browser takes the rows of a commit in one step of the main thread. */
 const commitRowsMax = 1024
 
-type NamedRow = readonly [name: string, row: KeptRow]
+type NamedRow = readonly [name: string, row: CacheRow]
 
 /**
  * Is called after a failed commit, with those of its rows that have not changed again since, and
@@ -24,12 +24,12 @@ type NamedRow = readonly [name: string, row: KeptRow]
  */
 type CommitFailed = (error: unknown, rows: readonly NamedRow[], bytes: number) => void
 
-export class KeptWrites {
+export class CacheWrites {
   /** Is set while anything is unwritten, and resolves when nothing is. */
   writing: Promise<void> | undefined
   readonly #storage: Storage
   readonly #failed: CommitFailed
-  readonly #rows = new Map<string, KeptRow>()
+  readonly #rows = new Map<string, CacheRow>()
   /** By the name of their row. */
   readonly #claims = new Map<string, StorageOperation>()
   /**
@@ -45,11 +45,11 @@ export class KeptWrites {
   }
 
   /** The changes that are on their way, by the name of their key. */
-  get rows(): ReadonlyMap<string, KeptRow> {
+  get rows(): ReadonlyMap<string, CacheRow> {
     return this.#rows
   }
 
-  write(name: string, row: KeptRow): void {
+  write(name: string, row: CacheRow): void {
     this.#rows.set(name, row)
     this.writing ??= this.#writeAll()
   }
@@ -132,7 +132,7 @@ function isDeletion([, { type }]: readonly [string, StorageOperation]): boolean 
   return type === 'delete'
 }
 
-export function operationOf({ key, value }: KeptRow): StorageOperation {
+export function operationOf({ key, value }: CacheRow): StorageOperation {
   return value === undefined
     ? { type: 'delete', key: keptKey(key) }
     : { type: 'put', key: keptKey(key), value }

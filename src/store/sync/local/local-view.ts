@@ -26,7 +26,7 @@ import { hasAll } from '../../../dynamo/protocol/requests/quorum-read.ts'
 import type { Run } from '../../engine/driver/run.ts'
 import type { CheckedRange } from '../../engine/input/options.ts'
 import { withHiddenWritesNamed } from './hidden-writes.ts'
-import type { KeptCopies } from './kept-copies.ts'
+import type { CachedCopies } from './kept-copies.ts'
 import type { Overlay } from './overlay.ts'
 import { ReadPages } from './read-pages.ts'
 import { isCovered, isIn, readSpan, spanOf, type Span } from './spans.ts'
@@ -51,8 +51,8 @@ export interface ViewWatch {
   replicaStored(key: Uint8Array): void
   /** The spans of a list in which it hears of every new item, and has missed none. */
   readonly currentSpans?: readonly Span[]
-  /** See {@link LocalView.noteArrival}. */
-  noteArrival?(name: string, current: readonly Span[]): void
+  /** See {@link LocalView.recordArrival}. */
+  recordArrival?(name: string, current: readonly Span[]): void
 }
 
 export interface KnownKey {
@@ -80,7 +80,7 @@ interface ReplicaChange {
 const noWatches: readonly ViewWatch[] = []
 
 export class LocalView {
-  readonly kept: KeptCopies
+  readonly cache: CachedCopies
   readonly stored: StoredView
   readonly overlay: Overlay
   readonly pages: ReadPages
@@ -100,23 +100,23 @@ export class LocalView {
 
   constructor(
     parts: Pick<Run, 'protocol' | 'storage' | 'clock' | 'options'>,
-    kept: KeptCopies,
+    cache: CachedCopies,
     overlay: Overlay
   ) {
     const { storage, clock, protocol } = parts
     const damaged = (row: Uint8Array): void => {
-      if (row[0] === prefixes.kept[0]) kept.forgetDamaged(keyOfRow(row))
+      if (row[0] === prefixes.kept[0]) cache.forgetDamaged(keyOfRow(row))
       else protocol.damaged(row)
-      if (row[0] === prefixes.row[0]) kept.invalidateListOf(keyOfRow(row))
+      if (row[0] === prefixes.row[0]) cache.invalidateListOf(keyOfRow(row))
     }
     this.#parts = parts
-    this.kept = kept
-    this.pages = new ReadPages(kept, clock)
+    this.cache = cache
+    this.pages = new ReadPages(cache, clock)
     this.overlay = overlay
     this.stored = new StoredView({
       rows: storage,
-      unwritten: kept.unwritten,
-      firstScan: kept.firstScan,
+      unwritten: cache.unwritten,
+      firstScan: cache.firstScan,
       clock,
       leadMs: () => protocol.clockLeadMs,
       own: overlay,
@@ -130,7 +130,7 @@ export class LocalView {
     const stored =
       this.#inMemory(key) === undefined
         ? await this.#fromDisk(key).then(
-            found => found ?? (this.kept.isInCompleteSpan(key) ? emptyRecord : undefined),
+            found => found ?? (this.cache.isInCompleteSpan(key) ? emptyRecord : undefined),
             () => undefined
           )
         : undefined
@@ -167,15 +167,15 @@ export class LocalView {
     range: CheckedRange,
     more: Omit<RangeParts, 'spans'>
   ): Promise<StoredRange | undefined> {
-    await this.kept.load()
-    const found = await this.stored.range(range, { ...more, spans: this.kept.spans(range.list) })
+    await this.cache.load()
+    const found = await this.stored.range(range, { ...more, spans: this.cache.spans(range.list) })
     // The spans are looked at again, because the scan may have met a damaged row or a new item.
     return (
       found && {
         ...found,
         isWhole:
           this.isReplicaWhole(range.list) ||
-          (found.isWhole && isCovered(this.kept.spans(range.list), readSpan(range, found.next)))
+          (found.isWhole && isCovered(this.cache.spans(range.list), readSpan(range, found.next)))
       }
     )
   }
@@ -185,10 +185,10 @@ export class LocalView {
    * them, or not yet.
    */
   async keysIn(range: CheckedRange): Promise<ReadonlyMap<string, Uint8Array>> {
-    await this.kept.load()
+    await this.cache.load()
     const span = spanOf(range)
     const keys = new Map<string, Uint8Array>()
-    for (const name of this.kept.items(range.list))
+    for (const name of this.cache.items(range.list))
       if (isIn(span, name)) keys.set(name, fromMapKey(name))
     for (const key of this.overlay.keys(range.list, span)) keys.set(toMapKey(key), key)
     return keys
@@ -210,7 +210,7 @@ export class LocalView {
    */
   applyAnswer(key: Uint8Array, { record, hintedCopy, isHere }: Answer): WholeRecord {
     const answer = hintedCopy === undefined ? record : mergeRecords(record, hintedCopy)
-    this.noteArrival(key, record, isHere === true)
+    this.recordArrival(key, record, isHere === true)
     let inMemory: WholeRecord | undefined
     for (const watch of this.watchesOf(key)) {
       const result = watch.applyAnswer(key, answer)
@@ -227,7 +227,7 @@ export class LocalView {
    * around it are outdated, except those within the `current` spans. This device's own writes are
    * always shown on top, and show nothing of the kind.
    */
-  noteArrival(
+  recordArrival(
     key: Uint8Array,
     record: StoredRecord,
     isInReplica: boolean,
@@ -236,8 +236,8 @@ export class LocalView {
     if (!hasValue(record) || this.overlay.has(key)) return
     const watches = this.watchesOf(key)
     const spans = current ?? watches.flatMap(({ currentSpans = [] }) => currentSpans)
-    for (const watch of watches) watch.noteArrival?.(toMapKey(key), spans)
-    if (!isInReplica) this.kept.noteArrival(key, spans)
+    for (const watch of watches) watch.recordArrival?.(toMapKey(key), spans)
+    if (!isInReplica) this.cache.recordArrival(key, spans)
   }
 
   /**
@@ -246,10 +246,10 @@ export class LocalView {
    */
   keep(key: Uint8Array, record: WholeRecord, isInReplica: boolean): void {
     this.#outdateDiskReads(key)
-    if (this.isLeftToReplica(key)) return this.kept.forget(key)
+    if (this.isLeftToReplica(key)) return this.cache.forget(key)
     if (isInReplica && record.siblings.length > 0 && this.#parts.protocol.holds(key))
-      this.kept.forget(key)
-    else this.kept.keep(key, record)
+      this.cache.forget(key)
+    else this.cache.keep(key, record)
   }
 
   /** Adds a write that owners have acknowledged. Resolves when {@link find} has it. */
@@ -258,7 +258,7 @@ export class LocalView {
     this.#outdateDiskReads(key)
     for (const watch of this.watchesOf(key)) watch.mergeWrites(key, record)
     // The replica here gets the write from its coordinator.
-    return this.#parts.protocol.holds(key) ? undefined : this.kept.add(key, record, true)
+    return this.#parts.protocol.holds(key) ? undefined : this.cache.add(key, record, true)
   }
 
   /**
@@ -267,10 +267,10 @@ export class LocalView {
    */
   async applyPartialAnswer(key: Uint8Array, record: WholeRecord): Promise<void> {
     if (record.siblings.length === 0 || hasAll((await this.find(key))?.confirmed, record)) return
-    this.noteArrival(key, record, false)
+    this.recordArrival(key, record, false)
     this.#outdateDiskReads(key)
     for (const watch of this.watchesOf(key)) watch.mergeWrites(key, record)
-    await this.kept.add(key, record)
+    await this.cache.add(key, record)
   }
 
   /**
@@ -279,7 +279,7 @@ export class LocalView {
    * deleted item again.
    */
   forgetDelete(key: Uint8Array): void {
-    void this.kept.forgetIf(
+    void this.cache.forgetIf(
       key,
       async copy => !hasValue(copy) && !hasValue((await this.stored.replica(key)) ?? emptyRecord)
     )
@@ -292,14 +292,14 @@ export class LocalView {
 
   /** The replica has stored a change of the key. */
   replicaStored({ key, record, before = emptyRecord }: ReplicaChange): void {
-    if (!hasValue(before) && this.#mayMissWrites(key)) this.noteArrival(key, record, false)
+    if (!hasValue(before) && this.#mayMissWrites(key)) this.recordArrival(key, record, false)
     // The replica takes the place of the cached copy only once it has all of its writes. One that
     // lags may get one write and still lack another, which the user has seen and would then lose.
-    if (this.kept.mayHave(key) && this.#parts.protocol.holds(key))
-      void this.kept.forgetIf(key, async copy => hasAll(await this.stored.replica(key), copy))
+    if (this.cache.mayHave(key) && this.#parts.protocol.holds(key))
+      void this.cache.forgetIf(key, async copy => hasAll(await this.stored.replica(key), copy))
     // The cached copy says that the key was absent, but this write has arrived since. Left there,
     // the copy could hide the write (`wasDeletedBy`).
-    else if (this.kept.isAbsent(key)) this.kept.forget(key)
+    else if (this.cache.isAbsent(key)) this.cache.forget(key)
     for (const watch of this.watchesOf(key)) watch.replicaStored(key)
   }
 

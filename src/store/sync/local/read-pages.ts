@@ -6,7 +6,7 @@
 import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import type { CheckedRange } from '../../engine/input/options.ts'
-import type { KeptCopies } from './kept-copies.ts'
+import type { CachedCopies } from './kept-copies.ts'
 import { pageSpan, spanOf, type Span } from './spans.ts'
 
 /** How soon after a page the next one must be asked for. */
@@ -21,13 +21,13 @@ interface ReadSoFar {
 }
 
 export class ReadPages {
-  readonly #kept: KeptCopies
+  readonly #cache: CachedCopies
   readonly #clock: Clock
   /** By the direction and the place in which each goes on. */
   readonly #reads = new RecentMap<string, ReadSoFar>(readsMax)
 
-  constructor(kept: KeptCopies, clock: Clock) {
-    this.#kept = kept
+  constructor(cache: CachedCopies, clock: Clock) {
+    this.#cache = cache
     this.#clock = clock
   }
 
@@ -41,13 +41,13 @@ export class ReadPages {
     const known = this.#reads.take(placeOf(reverse ? wanted.before : wanted.from))
     const goesOn =
       known?.isIntact() === true && this.#clock.monotonicMs() - known.endedMs <= nextPageWithinMs
-    const isIntact = goesOn ? known.isIntact : this.#kept.guard(list)
+    const isIntact = goesOn ? known.isIntact : this.#cache.guard(list)
     return next => {
       if (!isIntact()) return
       const page = pageSpan(range, next)
       const start = goesOn ? known.span : page
       const span = reverse ? { ...page, before: start.before } : { ...page, from: start.from }
-      this.#kept.markComplete(list, span)
+      this.#cache.markComplete(list, span)
       if (next === undefined) return
       const endedMs = this.#clock.monotonicMs()
       this.#reads.set(placeOf(reverse ? page.from : page.before), { span, isIntact, endedMs })

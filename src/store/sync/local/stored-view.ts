@@ -36,7 +36,7 @@ import { intactPages, intactValues } from '../../engine/disk/intact-rows.ts'
 import type { CheckedRange } from '../../engine/input/options.ts'
 import { TimeSlice } from '../../engine/runtime/time-slice.ts'
 import type { FirstScan, ScannedRow } from './first-scan.ts'
-import { decodeKept, wasDeletedBy, type KeptRow } from './kept-rows.ts'
+import { decodeCached, wasDeletedBy, type CacheRow } from './kept-rows.ts'
 import type { OwnWrites } from './overlay.ts'
 import { isCovered, isIn, nextAfter, pageSpan, readSpan, spanOf, type Span } from './spans.ts'
 import { zipped, type RowSource } from './zipped-rows.ts'
@@ -46,7 +46,7 @@ export type StoredRows = Pick<Storage, 'read' | 'scan' | 'scanPages'>
 export interface StoredLayers {
   readonly rows: StoredRows
   /** Changes of cached copies that are on their way to the disk, by the name of their key. */
-  readonly unwritten: ReadonlyMap<string, KeptRow>
+  readonly unwritten: ReadonlyMap<string, CacheRow>
   /** The cached copies of a list, where they have just been read. */
   readonly firstScan?: Pick<FirstScan, 'rowsOf'>
   readonly clock: Clock
@@ -218,7 +218,7 @@ export class StoredView {
     replicaRow: Uint8Array | undefined,
     keptRow: Uint8Array | undefined
   ): Confirmed | undefined | Promise<Confirmed | undefined> {
-    const kept = keptRow && decodeKept(keptRow)
+    const kept = keptRow && decodeCached(keptRow)
     if (keptRow !== undefined && kept === undefined) this.#layers.damaged(keptKey(key))
     const copy = replicaRow && this.#decoded(key, replicaRow)
     return copy === undefined || isWhole(copy)
@@ -253,7 +253,7 @@ export class StoredView {
 function confirmedOf(
   key: Uint8Array,
   replica: WholeRecord | undefined,
-  kept: ReturnType<typeof decodeKept>
+  kept: ReturnType<typeof decodeCached>
 ): Confirmed | undefined {
   if (
     replica === undefined ||

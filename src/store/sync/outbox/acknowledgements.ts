@@ -12,12 +12,12 @@ import type { OutboxEntry } from './entry.ts'
 import { Delivered, Held, Receipt } from './entry-state.ts'
 import type { OutboxSteps } from './outbox-steps.ts'
 import { isProvisional } from './provisional.ts'
-import { noteArrival } from './retention.ts'
+import { stampReceipt } from './retention.ts'
 import type { SenderParts } from './sender.ts'
 
 /** A restored server must validate the steps one by one again, so each step is retained. */
-const isKeptStep = ({ endsStep, stage, receipt }: OutboxEntry): boolean =>
-  endsStep && stage === 'delivered' && receipt?.isSpareCopy === true
+const isRetainedStep = ({ endsStep, stage, receipt }: OutboxEntry): boolean =>
+  endsStep && stage === 'delivered' && receipt?.isRetained === true
 
 export class Acknowledgements {
   readonly #parts: SenderParts
@@ -104,11 +104,11 @@ export class Acknowledgements {
     // The heartbeats of a room are worth nothing a moment later.
     const isAtRisk = !options.durable && !isRoomKey(entry.key)
     const isInOwnReplica = protocol.holds(entry.key) && acknowledged.includes(protocol.peerId)
-    receipt.isSpareCopy = isAtRisk && this.#steps.isDevice && !isInOwnReplica
+    receipt.isRetained = isAtRisk && this.#steps.isDevice && !isInOwnReplica
     if (entry.isDependent && this.#steps.isDevice) this.#steps.journal?.keep(entry)
     receipt.isUnreadResend = entry.state.stage === 'waiting' && entry.state.isResend
     receipt.earlierEcho = entry.echo
-    noteArrival(this.#parts, receipt)
+    stampReceipt(this.#parts, receipt)
     // A full replica keeps the write for good, so an absent server must not fill its outbox.
     const isHeld = isAtRisk && !durable && hasServers(this.#parts) && !protocol.isFullReplica
     this.#steps.entries.move(entry, isHeld ? new Held(receipt) : new Delivered(receipt))
@@ -129,7 +129,7 @@ export class Acknowledgements {
         this.#steps.rows.update(other)
       } else if (
         other.stage !== 'refused' &&
-        (other.request === entry.request || (entry.hasSeen(other) && !isKeptStep(other)))
+        (other.request === entry.request || (entry.hasSeen(other) && !isRetainedStep(other)))
       ) {
         this.#steps.replace(other, entry)
         this.#steps.callers.acknowledged(entry, outcome)
@@ -144,7 +144,7 @@ export class Acknowledgements {
   }
 
   #squashOldestStep({ name }: OutboxEntry): void {
-    const steps = this.#steps.entries.of(name).filter(isKeptStep)
+    const steps = this.#steps.entries.of(name).filter(isRetainedStep)
     const [oldest, next] = steps
     if (steps.length <= keptStepsMax || oldest === undefined || next?.hasSeen(oldest) !== true)
       return
@@ -154,7 +154,7 @@ export class Acknowledgements {
 
   reachedServer(entry: OutboxEntry, receipt: Receipt): void {
     this.#steps.entries.move(entry, new Delivered(receipt))
-    if (entry.standsInForKeptCopy) this.#steps.sender.verifySoon(entry)
+    if (entry.standsInForCachedCopy) this.#steps.sender.verifySoon(entry)
     this.#steps.storeAndShow(entry)
     this.#steps.forgetOldest()
   }

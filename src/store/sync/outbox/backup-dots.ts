@@ -21,7 +21,7 @@ import type { OutboxEntry } from './entry.ts'
  * Gives each unacknowledged entry of one key its backup dot, and those of the entries that it has
  * seen. Returns the entries that changed.
  */
-export function noteBackupDots(
+export function assignBackupDots(
   device: PeerId,
   entries: readonly OutboxEntry[]
 ): readonly OutboxEntry[] {
@@ -31,12 +31,13 @@ export function noteBackupDots(
   for (const entry of unsent) {
     const { context, writes } = entry.seen
     const requests = [entry.request, ...entry.follows, ...writes.map(({ request }) => request)]
-    const news = requests
+    const missing = requests
       .flatMap(request => dots.get(request) ?? [])
       .filter(dot => !covers(context, dot))
     // A device that stays offline adds an actor with each edit that it backs up.
-    if (news.length === 0 || context.vector.size + news.length > contextTokenActorsMax) continue
-    entry.seen = { context: withDots(context, news), writes }
+    if (missing.length === 0 || context.vector.size + missing.length > contextTokenActorsMax)
+      continue
+    entry.seen = { context: withDots(context, missing), writes }
     changed.push(entry)
   }
   return changed

@@ -226,14 +226,14 @@ export class Callers {
       const progressMs = options.named.includes('timeoutMs') ? -Infinity : this.#hooks.progressMs()
       return Math.min(waitedMs, nowMs - progressMs) < options.timeoutMs
         ? undefined
-        : this.#rejectAndKeepWrite(caller, indeterminateError('ERR_IO', diskHangs, caller))
+        : this.#rejectAndKeepWrite(caller, indeterminateError('ERR_IO', diskTimeoutMessage, caller))
     }
     // Without the disk, the network is the only hope, and gets all of the time.
     const storedWaitMs = options.until === 'saved here' ? 0 : options.timeoutMs / 2
     const isLate = waitedMs >= (row === 'stored' ? storedWaitMs : options.timeoutMs)
-    const isCutOff =
+    const isDisconnected =
       !connectivity.isReaching && (waitedMs >= connectionWaitMs || connectivity.isOffline)
-    if (!caller.hasAttemptFailed && !isLate && !isCutOff) return
+    if (!caller.hasAttemptFailed && !isLate && !isDisconnected) return
     if (row === 'stored') this.#resolveAsStoredHere(caller)
     else this.#hooks.failed(caller.entry, row)
   }
@@ -263,7 +263,8 @@ export class Callers {
   }
 }
 
-const diskHangs = 'The storage of this device did not answer in time, and no other peer did.'
+const diskTimeoutMessage =
+  'The storage of this device did not answer in time, and no other peer did.'
 
 function indeterminateError(
   code: StoreError['code'],

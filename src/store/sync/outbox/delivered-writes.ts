@@ -11,7 +11,7 @@ import type { OutboxEntry } from './entry.ts'
 import { Waiting, type Receipt } from './entry-state.ts'
 import type { OutboxSteps } from './outbox-steps.ts'
 import {
-  isKeptForRestore,
+  isRetainedForRestore,
   isTooYoungToBeReaped,
   mayHaveBeenReaped,
   mayNotBeBackedUp
@@ -35,11 +35,11 @@ export class DeliveredWrites {
    */
   compareWith(key: Uint8Array, record: WholeRecord): void {
     for (const entry of this.#entries.ofKey(key)) {
-      if (entry.stage === 'waiting') this.#noteEcho(entry, record)
+      if (entry.stage === 'waiting') this.#recordEcho(entry, record)
       if (entry.state.stage !== 'delivered') continue
-      const { isSpareCopy, isUnreadRepetition } = entry.state.receipt
+      const { isRetained, isUnreadRepetition } = entry.state.receipt
       if (mayHaveBeenReaped(this.#parts, entry)) this.#compareOld(entry, record)
-      else if (!isSpareCopy && !isUnreadRepetition) continue
+      else if (!isRetained && !isUnreadRepetition) continue
       else if (!entry.isIn(record)) this.#steps.sender.verifySoon(entry)
       else this.foundAtOwners(entry, record)
     }
@@ -48,7 +48,7 @@ export class DeliveredWrites {
   #compareOld(entry: OutboxEntry, record: WholeRecord): void {
     if (this.#steps.mayBeLost(entry)) return
     const isCurrent = record.siblings.some(({ request }) => request === entry.request)
-    if (!isKeptForRestore(this.#parts, entry) || !isCurrent) this.#steps.remove(entry)
+    if (!isRetainedForRestore(this.#parts, entry) || !isCurrent) this.#steps.remove(entry)
   }
 
   /**
@@ -56,8 +56,8 @@ export class DeliveredWrites {
    * supersedes it. That record no longer names the first write, so only the echo tells that it is
    * superseded. The row gets the echo now, or the write would be shown again after a reload.
    */
-  #noteEcho(entry: OutboxEntry, record: WholeRecord): void {
-    entry.noteEcho(record)
+  #recordEcho(entry: OutboxEntry, record: WholeRecord): void {
+    entry.recordEcho(record)
     if (entry.isEchoedIn(record.context) && writeOf(record, entry.request) === undefined)
       this.#steps.rows.update(entry)
   }
@@ -77,15 +77,15 @@ export class DeliveredWrites {
     // The write replaced a value, and has expired since. No device keeps the delete of an expiry.
     // If a server is now restored from an old backup, only this write can take that value away
     // again.
-    if (receipt.isSpareCopy && entry.hasExpiredIn(record)) return
+    if (receipt.isRetained && entry.hasExpiredIn(record)) return
     // Ben's edit contains Ada's. But after a restore, a server that validates writes takes her
     // change only from her.
     const isChecked = this.#parts.tickets?.isChecked === true && !entry.isDependent
-    if (receipt.isSpareCopy && isChecked && !isDeleted(record)) return
+    if (receipt.isRetained && isChecked && !isDeleted(record)) return
     // The later edit may be the back end's, of which no device has a copy.
     if (mayNotBeBackedUp(this.#parts, entry) && !isDeleted(record)) return
     // The write is superseded, so there is no need to retain it.
-    receipt.isSpareCopy = false
+    receipt.isRetained = false
     // A repeated write may be of any age, so its tombstone may be reaped at any time. The entry
     // would then show the deleted value again.
     if (wasRepetition && isDeleted(record)) this.#steps.remove(entry)
@@ -98,7 +98,7 @@ export class DeliveredWrites {
       if (this.#wasDeletedAndReaped(entry, receipt)) return this.#steps.remove(entry)
       // This write is not retained, so it is not sent again. It leaves the view by itself in a
       // moment.
-      if (!receipt.isSpareCopy && receipt.isUnreadRepetition) return
+      if (!receipt.isRetained && receipt.isUnreadRepetition) return
     }
     this.#parts.metrics.count('outbox.resent')
     const state = new Waiting(true)
@@ -113,8 +113,8 @@ export class DeliveredWrites {
     }
     // A retained write that was loaded from disk has no rank. It must not block an earlier entry of
     // its key, which it waits for.
-    for (const { number, place } of this.#entries.of(entry.name))
-      if (number < entry.number) entry.place = Math.max(entry.place, place)
+    for (const { number, rank } of this.#entries.of(entry.name))
+      if (number < entry.number) entry.rank = Math.max(entry.rank, rank)
     this.#entries.move(entry, state)
     this.#steps.storeAndShow(entry)
   }
@@ -130,7 +130,7 @@ export class DeliveredWrites {
   #wasDeletedAndReaped(entry: OutboxEntry, receipt: Receipt): boolean {
     if (this.#steps.mayBeLost(entry) && !receipt.isUnreadResend) return false
     if (mayHaveBeenReaped(this.#parts, entry)) return true
-    const willNotBeResent = receipt.isUnreadResend || !receipt.isSpareCopy
+    const willNotBeResent = receipt.isUnreadResend || !receipt.isRetained
     return (
       receipt.isUnreadRepetition && willNotBeResent && !isTooYoungToBeReaped(this.#parts, entry)
     )

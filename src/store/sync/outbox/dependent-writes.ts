@@ -43,13 +43,13 @@ export class DependentWrites {
   readonly #entries: Entries
   readonly #send: (name: string) => void
   /** The writes whose earlier work has reached the server. */
-  readonly #free = new WeakSet<OutboxEntry>()
+  readonly #released = new WeakSet<OutboxEntry>()
   /** The keys that wait, each with the function that wakes it. */
   readonly #waits = new Map<string, () => void>()
   /** The dependencies that each tab has yet to answer for. It gets no second question meanwhile. */
   readonly #asked = new WeakMap<AskParts, Set<string>>()
   /** The last write that the servers refused for lack of space. */
-  #unfit: OutboxEntry | undefined
+  #refusedAsFull: OutboxEntry | undefined
   #isStopped = false
 
   constructor(
@@ -64,15 +64,15 @@ export class DependentWrites {
 
   /** True if this dependent write must not be sent yet. Its key is woken when it may. */
   holdsBack(entry: OutboxEntry): boolean {
-    this.#noteScopes(entry)
+    this.#recordScopes(entry)
     if (this.isPaused) return true
-    if (this.#isFree(entry) || this.#mayOvertake(entry)) return false
+    if (this.#isReleased(entry) || this.#mayOvertake(entry)) return false
     if (this.#waits.has(entry.name)) return true
     if (this.#dependenciesOf(entry).length === 0 && this.#earlierWrites()()) {
-      this.#free.add(entry)
+      this.#released.add(entry)
       return false
     }
-    void this.#freeInTurn(entry.name)
+    void this.#releaseInOrder(entry.name)
     return true
   }
 
@@ -89,7 +89,7 @@ export class DependentWrites {
 
   /** True if the write waits for a part that may be the caller of `peer.sent()` (`sent.ts`). */
   mayAwaitCaller(entry: OutboxEntry): boolean {
-    if (!entry.isDependent || this.#isFree(entry)) return false
+    if (!entry.isDependent || this.#isReleased(entry)) return false
     return this.#dependenciesOf(entry).some(({ mayAwaitWrites }) => mayAwaitWrites === true)
   }
 
@@ -97,22 +97,22 @@ export class DependentWrites {
   moved(entry: OutboxEntry): void {
     if (entry.isDependent) this.#passOnScopes(entry)
     // After a new login, the work that was refused with it goes first again.
-    if (entry.stage === 'refused') this.#free.delete(entry)
-    if (this.#waits.size > 0) this.#lookAgain()
+    if (entry.stage === 'refused') this.#released.delete(entry)
+    if (this.#waits.size > 0) this.#wakeWaiters()
   }
 
   metFullServer(entry: OutboxEntry): void {
     if (entry.isDependent) return
-    this.#unfit = entry
+    this.#refusedAsFull = entry
     for (const name of this.#waits.keys()) this.#send(name)
   }
 
   stop(): void {
     this.#isStopped = true
-    this.#lookAgain()
+    this.#wakeWaiters()
   }
 
-  #noteScopes(entry: OutboxEntry): void {
+  #recordScopes(entry: OutboxEntry): void {
     const scopes = this.earlierScopes.get(entry) ?? { names: new Set<string>(), upTo: 0 }
     if (scopes.upTo === entry.number || this.#dependenciesOf(entry).length > 0) return
     for (const { key, number, isDependent } of unsentOf(this.#entries))
@@ -130,18 +130,18 @@ export class DependentWrites {
     if (replacement !== undefined) this.earlierScopes.set(replacement, scopes)
   }
 
-  #lookAgain(): void {
-    for (const look of this.#waits.values()) look()
+  #wakeWaiters(): void {
+    for (const wake of this.#waits.values()) wake()
   }
 
   /** A write that has been sent before was released then, perhaps in an earlier run. */
-  #isFree(entry: OutboxEntry): boolean {
-    return entry.mayBeStoredElsewhere || this.#free.has(entry)
+  #isReleased(entry: OutboxEntry): boolean {
+    return entry.mayBeStoredElsewhere || this.#released.has(entry)
   }
 
   /** Ada's edit waits for space, and her removal of the member who fills the server must not. */
   #mayOvertake(entry: OutboxEntry): boolean {
-    const isFull = this.#unfit !== undefined && isUnsent(this.#entries, this.#unfit)
+    const isFull = this.#refusedAsFull !== undefined && isUnsent(this.#entries, this.#refusedAsFull)
     return isFull && this.#parts.platform.outboxPolicy?.mayOvertake(entry) === true
   }
 
@@ -161,10 +161,10 @@ export class DependentWrites {
     return checkOfSent(this.#entries, ({ isDependent }) => !isDependent)
   }
 
-  async #freeInTurn(name: string): Promise<void> {
+  async #releaseInOrder(name: string): Promise<void> {
     this.#waits.set(name, () => undefined)
     while (!this.#isStopped) {
-      const waiting = this.#waitingOf(name).filter(entry => !this.#isFree(entry))
+      const waiting = this.#waitingOf(name).filter(entry => !this.#isReleased(entry))
       if (waiting[0] === undefined) break
       const dependencies = this.#dependenciesOf(waiting[0])
       for (const dependency of dependencies)
@@ -173,10 +173,10 @@ export class DependentWrites {
           : this.#partSent(name, dependency))
       const areSent = this.#earlierWrites()
       while (!areSent() && !this.#isStopped)
-        await new Promise<void>(look => this.#waits.set(name, look))
+        await new Promise<void>(wake => this.#waits.set(name, wake))
       if (this.#isStopped) break
       for (const entry of waiting)
-        if (this.#dependsOnlyOn(entry, dependencies)) this.#free.add(entry)
+        if (this.#dependsOnlyOn(entry, dependencies)) this.#released.add(entry)
       this.#send(name)
     }
     this.#waits.delete(name)
@@ -199,12 +199,12 @@ export class DependentWrites {
           () => {
             asked.delete(id)
             answer.isSent = true
-            this.#lookAgain()
+            this.#wakeWaiters()
           },
           () => asked.delete(id)
         )
       }
-      await within(clock, askAgainMs, look => this.#waits.set(name, look))
+      await within(clock, askAgainMs, wake => this.#waits.set(name, wake))
     }
   }
 
@@ -217,12 +217,12 @@ export class DependentWrites {
       await ask('count')
       busy.add(ask)
       await ask({ sent: dependency }).finally(() => busy.delete(ask))
-      this.#lookAgain()
+      this.#wakeWaiters()
     }
     const untilMs = clock.monotonicMs() + silentTabMs
     while (!this.#isStopped) {
       for (const ask of this.tabs) if (!asked.has(ask)) askTab(ask).catch(() => undefined)
-      await within(clock, askAgainMs, look => this.#waits.set(name, look))
+      await within(clock, askAgainMs, wake => this.#waits.set(name, wake))
       if (clock.monotonicMs() >= untilMs && ![...busy].some(ask => this.tabs.has(ask))) return
     }
   }

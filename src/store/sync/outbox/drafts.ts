@@ -26,7 +26,7 @@ export class Drafts {
     this.#steps.mustHaveRoom(draft.bytes)
     const stopReason = this.#steps.stopReason()
     if (stopReason !== undefined) throw stopReason
-    draft.place = this.#steps.entries.at.waiting.order.placeFor([draft.key])
+    draft.rank = this.#steps.entries.at.waiting.order.rankFor([draft.key])
     draft.marks = calls.map(call => this.#steps.taken.markOf(call, write.key, write.request))
     this.#steps.entries.move(draft, asDraft)
     this.#drafts.add(draft)

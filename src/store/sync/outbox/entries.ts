@@ -223,7 +223,7 @@ export class Entries implements OwnWrites {
     for (const entry of this.ofKey(key)) {
       // After a reload, a cached copy may be the only record that still names the write. If the
       // next record has a delete of it, only the echo keeps the write from coming back beside that.
-      entry.noteEcho(confirmed)
+      entry.recordEcho(confirmed)
       const isOnTop = this.#isShown(entry) && !entry.isIn(confirmed)
       if (entry.state.stage === 'delivered') entry.state.isShownWithoutCopy = isOnTop
       if (isOnTop) record = entry.onTopOf(record)
@@ -253,7 +253,7 @@ export class Entries implements OwnWrites {
   /** A cached copy is shown at any age, and so is an entry that stands in for one. */
   #isShown(entry: OutboxEntry): boolean {
     if (entry.stage !== 'delivered') return entry.stage !== 'refused'
-    return entry.standsInForKeptCopy || !this.#isTooOldToShow(entry)
+    return entry.standsInForCachedCopy || !this.#isTooOldToShow(entry)
   }
 
   #atStageOf({ stage }: OutboxEntry): StageEntries | undefined {

@@ -53,7 +53,7 @@ const fields = {
   dot: nested(12, 'Dot', writeDot, readDot),
   // An entry has either a receipt, or a rank and a batch, so they share two fields. Release 0.2.0
   // treats a row with an unknown field as damaged, and ignores these two in a row without a dot.
-  stampOrPlace: uint(13),
+  stampOrRank: uint(13),
   wallTimeOrBatch: uint(14),
   wallMs: uint(15),
   clusterMs: uint(16),
@@ -96,7 +96,7 @@ export function encodeEntry(entry: OutboxEntry): Uint8Array {
     echo
   } = entry
   const {
-    stamp: stampOrPlace = entry.place,
+    stamp: stampOrRank = entry.rank,
     wallTime: wallTimeOrBatch = entry.batch,
     wallMs = 0,
     clusterMs = 0,
@@ -119,7 +119,7 @@ export function encodeEntry(entry: OutboxEntry): Uint8Array {
     reason,
     words: state.stage === 'refused' ? state.words : undefined,
     dot: receipt,
-    stampOrPlace,
+    stampOrRank,
     wallTimeOrBatch,
     wallMs,
     clusterMs,
@@ -145,7 +145,7 @@ export function decodeEntry({ key, value }: StorageRow): OutboxEntry | undefined
   entry.follows = row.follows
   entry.series = row.series
   if (row.dot === undefined) {
-    entry.place = row.stampOrPlace
+    entry.rank = row.stampOrRank
     entry.batch = row.wallTimeOrBatch
   }
   return entry
@@ -164,7 +164,7 @@ function stateOf(row: ValuesOf<typeof fields>): EntryState | undefined {
     return reason === undefined ? waiting : new Refused(reason, waiting, row.words)
   }
   if (dot === undefined || isProvisional(dot)) return undefined
-  const receipt = new Receipt(dot, row.stampOrPlace, row.wallTimeOrBatch)
+  const receipt = new Receipt(dot, row.stampOrRank, row.wallTimeOrBatch)
   receipt.wallMs = row.wallMs
   receipt.clusterMs = row.clusterMs
   receipt.isUnreadRepetition = row.isUnreadRepetition

@@ -165,7 +165,7 @@ export class Receipt implements Dot, Version {
    * True if this device keeps the write on its disk, to send it again should the owners lose it.
    * Any other delivered write is remembered briefly, and in memory only.
    */
-  isSpareCopy = true
+  isRetained = true
 
   // A *repetition* is an attempt to send a write that the owners know already. They acknowledge it
   // without writing anything, and their answer does not say what the key has now.

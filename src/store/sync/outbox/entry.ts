@@ -28,7 +28,7 @@ import type { SiblingInfo } from '../../api/requests.ts'
 import type { OwnChange } from '../../crdt/own-change.ts'
 import { asNew, type EntryState, type Receipt, type Stage, type Version } from './entry-state.ts'
 import { isProvisional, provisionalDot } from './provisional.ts'
-import type { Mark } from './taken-calls.ts'
+import type { CallMark } from './taken-calls.ts'
 
 /** What the outbox needs of a write that the servers validate (`README.md`, "Under a model"). */
 export interface Provenance {
@@ -51,7 +51,7 @@ export interface Write extends Provenance {
 
 const namedOthersMax = 3
 const noRequests: readonly RequestId[] = []
-const noMarks: readonly Mark[] = []
+const noMarks: readonly CallMark[] = []
 
 export class OutboxEntry implements Write {
   /** The entries of one key are sent in the order of their numbers. */
@@ -85,7 +85,7 @@ export class OutboxEntry implements Write {
   /** True if it waits for all work before it (`dependent-writes.ts`). */
   isDependent = false
   /** It is sent when no entry of a lower rank waits (`send-order.ts`). */
-  place = 0
+  rank = 0
   /**
    * Identifies its batch, if that has both deletes and other writes, and is 0 otherwise. It is the
    * rank of the batch's deletes.
@@ -168,9 +168,9 @@ export class OutboxEntry implements Write {
    * the key. But if the owners knew the write already (a repetition), their acknowledgement does
    * not say what the key has now, and no cached copy is made.
    */
-  get standsInForKeptCopy(): boolean {
+  get standsInForCachedCopy(): boolean {
     const { receipt } = this
-    return receipt !== undefined && receipt.isSpareCopy && receipt.isUnreadRepetition
+    return receipt !== undefined && receipt.isRetained && receipt.isUnreadRepetition
   }
 
   /**
@@ -248,8 +248,10 @@ export class OutboxEntry implements Write {
   nameOthersSeenBy(earlier: OutboxEntry): void {
     const all = [this, earlier].flatMap(({ seen }) => writesOfOthers(seen, this.request))
     const writers = new Set<string>()
-    const lasts = all.filter(({ request }) => writers.size < writers.add(writerOf(request)).size)
-    if (lasts.length > 0) this.#name(lasts.slice(0, namedOthersMax))
+    const latestPerWriter = all.filter(
+      ({ request }) => writers.size < writers.add(writerOf(request)).size
+    )
+    if (latestPerWriter.length > 0) this.#name(latestPerWriter.slice(0, namedOthersMax))
   }
 
   /** The dot that the write had before the owners lost it (`dynamo/core/versions/lost-dots.ts`). */
@@ -290,7 +292,7 @@ export class OutboxEntry implements Write {
   }
 
   /** Remembers the dot under which the owners' record has this write, if it is still waiting. */
-  noteEcho(record: StoredRecord): void {
+  recordEcho(record: StoredRecord): void {
     if (this.state.stage !== 'waiting') return
     const dot = writeOf(record, this.request)?.dot
     if (dot !== undefined && !isProvisional(dot)) this.state.echo = dot

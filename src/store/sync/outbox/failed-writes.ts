@@ -38,7 +38,7 @@ export class FailedWrites {
       entry.isAcceptedAndWaiting ||
       this.#steps.isEnding() ||
       this.#entries.builtOn(entry).length > 0
-    if (outcome?.status === 'deferred') this.#tellOfDeferral(outcome)
+    if (outcome?.status === 'deferred') this.#reportDeferral(outcome)
     else if (isOwnersAnswer && outcome.status !== 'forbidden' && !isReliedOn)
       return this.#withdraw(entry, outcome)
     else if (isOwnersAnswer)
@@ -51,7 +51,7 @@ export class FailedWrites {
   }
 
   /** Each attempt of each write gets the same answer, and the app needs it once. */
-  #tellOfDeferral({ reason = new Uint8Array() }: PutOutcome): void {
+  #reportDeferral({ reason = new Uint8Array() }: PutOutcome): void {
     const message = `A write waits on this device, because no server takes it yet. ${textOf(reason)}`
     if (message === this.#lastDeferral) return
     this.#lastDeferral = message
@@ -107,7 +107,7 @@ export class FailedWrites {
       code: error.code
     })
     events.emit('write:refused', { id: idOf(entry), key: entry.key.slice(), ...error })
-    this.#steps.tellNews()
+    this.#steps.notifyChange()
   }
 
   /**
@@ -131,7 +131,7 @@ export class FailedWrites {
     const discarded = entry.value === undefined ? [entry] : [entry, ...deletes]
     for (const each of discarded) this.#steps.remove(each)
     this.#steps.rows.updateTogether(discarded)
-    this.#steps.tellNews()
+    this.#steps.notifyChange()
     await this.#steps.rows.save(entry)
   }
 
@@ -155,7 +155,7 @@ export class FailedWrites {
     entry.state.before.rebases = 0
     this.#entries.move(entry, entry.state.before)
     this.#steps.show(entry)
-    this.#steps.tellNews()
+    this.#steps.notifyChange()
   }
 
   /**

@@ -37,7 +37,7 @@ interface RowParts {
   /** The row of an entry was written or deleted, or with `failure` was not. */
   written(entry: OutboxEntry, failure: StoreError | undefined): void
   /** The storage is full. Returns entries that no longer need their rows. */
-  makeRoom(): readonly OutboxEntry[]
+  freeSpace(): readonly OutboxEntry[]
 }
 
 /** The operations that bring one entry's rows up to date. They succeed or fail together. */
@@ -130,7 +130,7 @@ export class OutboxRows {
   updateLater(entry: OutboxEntry): void {
     const isDelivered = entry.stage === 'delivered'
     const mayWait = isDelivered
-      ? entry.receipt?.isSpareCopy === true
+      ? entry.receipt?.isRetained === true
       : entry.stage === 'waiting' && entry.mayBeStoredElsewhere
     if (!mayWait || this.hasOrAwaitsRow(entry) || this.#changed.get(entry.number) !== undefined)
       return this.update(entry)
@@ -282,12 +282,12 @@ export class OutboxRows {
     groups: readonly (readonly RowUpdate[])[],
     failure: StoreError
   ): Promise<readonly (StoreError | undefined)[]> {
-    const spare =
+    const evicted =
       failure.code === 'ERR_QUOTA'
-        ? this.#parts.makeRoom().filter(entry => this.isStored(entry))
+        ? this.#parts.freeSpace().filter(entry => this.isStored(entry))
         : []
-    if (spare.length === 0 && groups.length === 1) return [failure]
-    if (spare.length > 0) await this.#write(spare.map(entry => this.#changeOf(entry)))
+    if (evicted.length === 0 && groups.length === 1) return [failure]
+    if (evicted.length > 0) await this.#write(evicted.map(entry => this.#changeOf(entry)))
     return Promise.all(groups.map(changes => this.#write(changes)))
   }
 

@@ -36,7 +36,7 @@ export interface OutboxSteps {
   /** Drops the oldest delivered entries that are past their bound. */
   forgetOldest(): void
   /** Calls `Outbox.onChange`. */
-  tellNews(): void
+  notifyChange(): void
   /** The local view follows the entry. */
   show(entry: OutboxEntry): void
   /** The entry's row and the local view follow it. */

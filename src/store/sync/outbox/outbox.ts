@@ -21,7 +21,7 @@ import type { Overlay } from '../local/overlay.ts'
 import type { Span } from '../local/spans.ts'
 import { inSteps, writesPerStep } from '../../engine/runtime/time-slice.ts'
 import { Acknowledgements } from './acknowledgements.ts'
-import { noteBackupDots } from './backup-dots.ts'
+import { assignBackupDots } from './backup-dots.ts'
 import { Callers, type Caller } from './callers.ts'
 import { Coalescing } from './coalescing.ts'
 import { DeliveredWrites } from './delivered-writes.ts'
@@ -40,7 +40,7 @@ import { passOnChange } from './own-changes.ts'
 import { Rebasing } from './rebasing.ts'
 import { outboxFull, tooManyUnsentSiblings } from './refusals.ts'
 import { RestoreCheck } from './restore-check.ts'
-import { forgetOldest, isKeptForRestore, mayHaveBeenReaped } from './retention.ts'
+import { forgetOldest, isRetainedForRestore, mayHaveBeenReaped } from './retention.ts'
 import { RetriedWrites } from './retried-writes.ts'
 import { Sender, streamWritesMin, type SenderParts, type SendingOutbox } from './sender.ts'
 import { TakenCalls } from './taken-calls.ts'
@@ -95,7 +95,7 @@ export class Outbox implements Overlay, SendingOutbox {
    * Called when the refused entries have changed, when the peer stops, and on a peer that is not
    * durable when an entry has changed and none is `waiting` any more.
    */
-  onNews: (() => void) | undefined
+  onChange: (() => void) | undefined
   readonly #parts: SenderParts
   readonly #rows: OutboxRows
   readonly #callers: Callers
@@ -118,7 +118,7 @@ export class Outbox implements Overlay, SendingOutbox {
       invariants: this.invariants,
       needsRow: entry => this.#needsRow(entry),
       written: (entry, failure) => this.#rowWritten(entry, failure),
-      makeRoom: () => this.#giveUpSpareCopies()
+      freeSpace: () => this.#evictRetainedWrites()
     })
     this.#callers = new Callers(
       parts,
@@ -155,7 +155,7 @@ export class Outbox implements Overlay, SendingOutbox {
       stopReason: () => this.#stopReason,
       mustHaveRoom: bytes => this.mustHaveRoom(bytes),
       forgetOldest: () => forgetOldest(this.entries, this.isDevice, this.#forget),
-      tellNews: () => this.onNews?.(),
+      notifyChange: () => this.onChange?.(),
       show: entry => this.#show(entry),
       storeAndShow: entry => this.#storeAndShow(entry),
       remove: entry => this.#remove(entry),
@@ -193,8 +193,8 @@ export class Outbox implements Overlay, SendingOutbox {
     for (const entry of [...this.entries.at.refused.entries.values()])
       this.failed.refuseDeletesOf(entry)
     for (const entry of [...this.entries.at.delivered.entries.values()]) {
-      if (entry.standsInForKeptCopy) this.#sender.verifySoon(entry)
-      else if (isKeptForRestore(this.#parts, entry)) continue
+      if (entry.standsInForCachedCopy) this.#sender.verifySoon(entry)
+      else if (isRetainedForRestore(this.#parts, entry)) continue
       else if (mayHaveBeenReaped(this.#parts, entry)) this.#remove(entry)
     }
     this.failed.ticketChanged()
@@ -221,7 +221,7 @@ export class Outbox implements Overlay, SendingOutbox {
     this.restores.stop()
     await this.#rows.flushed()
     this.#callers.stop(reason)
-    this.onNews?.()
+    this.onChange?.()
     const marking = this.taken.stop()
     if (marking !== undefined) await marking
   }
@@ -276,7 +276,7 @@ export class Outbox implements Overlay, SendingOutbox {
     this.mustHaveRoom(entry.bytes, replaced)
     if (replaced.length > 0 && entry.hasCallersRequestId)
       entry = this.maker.withFreshRequestId(entry)
-    entry.place = this.entries.at.waiting.order.placeFor([entry.key])
+    entry.rank = this.entries.at.waiting.order.rankFor([entry.key])
     if (options.call !== undefined)
       entry.marks = [this.taken.markOf(options.call, write.key, write.request)]
     if (draft !== undefined) passOnChange(this.#parts.protocol.peerId, draft, entry)
@@ -311,12 +311,12 @@ export class Outbox implements Overlay, SendingOutbox {
     const entries = writes.map(write => this.maker.entryOf(write))
     if (entries.some(entry => this.#hasTooManySiblings(entry))) throw tooManyUnsentSiblings()
     const { order } = this.entries.at.waiting
-    const place = order.placeFor(writes.map(({ key }) => key))
+    const rank = order.rankFor(writes.map(({ key }) => key))
     const deletes = writes.filter(({ value }) => value === undefined).length
-    const batch = deletes > 0 && deletes < writes.length ? order.newPlace() : 0
+    const batch = deletes > 0 && deletes < writes.length ? order.newRank() : 0
     for (const entry of entries) {
       entry.batch = batch
-      entry.place = entry.value === undefined && batch > 0 ? batch : place
+      entry.rank = entry.value === undefined && batch > 0 ? batch : rank
     }
     const replaced = entries.map((entry, index) =>
       this.#coalescing.replacedBy(entry, writes[index] as Write)
@@ -471,7 +471,7 @@ export class Outbox implements Overlay, SendingOutbox {
    * check that all reads are answered.
    */
   verifyDelivered(): () => boolean {
-    this.#sender.verifySpareCopies()
+    this.#sender.verifyRetainedWrites()
     return () => this.#sender.unverifiedEntries().length === 0 && !this.restores.isUnderWay
   }
 
@@ -488,7 +488,7 @@ export class Outbox implements Overlay, SendingOutbox {
   async backedUp(names: readonly string[]): Promise<void> {
     if (this.#stopReason !== undefined) return
     const changed = names.flatMap(name =>
-      noteBackupDots(this.#parts.protocol.peerId, this.entries.of(name))
+      assignBackupDots(this.#parts.protocol.peerId, this.entries.of(name))
     )
     await Promise.all(changed.map(entry => this.#rows.save(entry)))
   }
@@ -496,20 +496,18 @@ export class Outbox implements Overlay, SendingOutbox {
   #needsRow(entry: OutboxEntry): boolean {
     const { state } = entry
     if (state.stage === 'draft') return this.drafts.needsRow(entry)
-    return (
-      this.entries.contains(entry) && (state.stage !== 'delivered' || state.receipt.isSpareCopy)
-    )
+    return this.entries.contains(entry) && (state.stage !== 'delivered' || state.receipt.isRetained)
   }
 
   /** The disk is full, and an unsent write matters more than a retained one that was delivered. */
-  #giveUpSpareCopies(): readonly OutboxEntry[] {
-    const spares: OutboxEntry[] = []
+  #evictRetainedWrites(): readonly OutboxEntry[] {
+    const evicted: OutboxEntry[] = []
     for (const entry of this.entries.at.delivered.entries.values()) {
-      if (entry.receipt?.isSpareCopy !== true) continue
-      entry.receipt.isSpareCopy = false
-      spares.push(entry)
+      if (entry.receipt?.isRetained !== true) continue
+      entry.receipt.isRetained = false
+      evicted.push(entry)
     }
-    return spares
+    return evicted
   }
 
   #rowWritten(entry: OutboxEntry, failure: StoreError | undefined): void {
@@ -575,7 +573,7 @@ export class Outbox implements Overlay, SendingOutbox {
     if (this.#sender.isStreaming && this.entries.contains(entry)) this.#rows.updateLater(entry)
     else this.#rows.update(entry)
     this.#show(entry)
-    if (!this.#parts.options.durable && this.entries.at.waiting.size === 0) this.onNews?.()
+    if (!this.#parts.options.durable && this.entries.at.waiting.size === 0) this.onChange?.()
   }
 
   #show(entry: OutboxEntry): void {

@@ -31,10 +31,10 @@ export class Pipeline {
   readonly #order: SendOrder
   readonly #flights = new Set<Flight>()
   /** Halves with each failure, since all that is behind the failed write was sent in vain. */
-  #flightsMax = outboxInFlightMax
+  #windowSize = outboxInFlightMax
   /** True from a failure until all flights have ended. */
   #isBroken = false
-  #lastTurn: number | undefined
+  #lastSequenceNumber: number | undefined
 
   constructor(parts: Pick<Run, 'protocol' | 'random'>, order: SendOrder) {
     this.#parts = parts
@@ -42,27 +42,34 @@ export class Pipeline {
   }
 
   /** The entries up to this rank may be sent, or offered to {@link join}. */
-  get lastPlace(): number {
-    const isOpen = !this.#isBroken && this.#flights.size < this.#flightsMax
-    return isOpen ? this.#order.firstUnsentPlace : this.#order.firstPlace
+  get lastRank(): number {
+    const isOpen = !this.#isBroken && this.#flights.size < this.#windowSize
+    return isOpen ? this.#order.firstUnsentRank : this.#order.firstRank
   }
 
   /** `undefined` if the entry cannot go this way, or no other would gain by it. */
   join(entry: OutboxEntry): Flight | undefined {
-    if (this.#isBroken || !this.#order.hasSeveralPlaces) return undefined
-    const { key, place } = entry
+    if (this.#isBroken || !this.#order.hasSeveralRanks) return undefined
+    const { key, rank } = entry
     const coordinators = this.#parts.protocol.orderingCoordinators(key)
     const [first] = this.#flights
-    const via = first?.via ?? this.#best(coordinators)
+    const via = first?.via ?? this.#bestCoordinator(coordinators)
     if (via === undefined || !coordinators.includes(via)) return undefined
-    const isEarly = place > this.#order.firstPlace
+    const isEarly = rank > this.#order.firstRank
     const after = isEarly
-      ? [...this.#flights].filter(each => each.entry.place < place && each.followedFrom >= place)
+      ? [...this.#flights].filter(each => each.entry.rank < rank && each.followedFrom >= rank)
       : []
     if (after.length > turnsBeforeMax || (isEarly && after.length === 0)) return undefined
-    for (const each of after) each.followedFrom = place
+    for (const each of after) each.followedFrom = rank
     const left = Promise.withResolvers<void>()
-    const flight = { entry, via, turn: this.#nextTurn(), after, left, followedFrom: Infinity }
+    const flight = {
+      entry,
+      via,
+      turn: this.#nextSequenceNumber(),
+      after,
+      left,
+      followedFrom: Infinity
+    }
     this.#flights.add(flight)
     this.#order.sent(entry)
     return flight
@@ -74,9 +81,9 @@ export class Pipeline {
     flight.left.resolve()
     // Otherwise each flight would keep all those before it in memory.
     flight.after = []
-    if (isAcknowledged) this.#flightsMax = Math.min(this.#flightsMax + 1, outboxInFlightMax)
+    if (isAcknowledged) this.#windowSize = Math.min(this.#windowSize + 1, outboxInFlightMax)
     else {
-      if (!this.#isBroken) this.#flightsMax = Math.ceil(this.#flightsMax / 2)
+      if (!this.#isBroken) this.#windowSize = Math.ceil(this.#windowSize / 2)
       this.#isBroken = true
       this.#order.unsent(flight.entry)
     }
@@ -84,7 +91,7 @@ export class Pipeline {
   }
 
   /** The one that can coordinate the most of the waiting lists. */
-  #best(coordinators: readonly PeerId[]): PeerId | undefined {
+  #bestCoordinator(coordinators: readonly PeerId[]): PeerId | undefined {
     const others = this.#order
       .someKeys()
       .flatMap(key => this.#parts.protocol.orderingCoordinators(key))
@@ -95,8 +102,8 @@ export class Pipeline {
   /**
    * The numbers begin at random, because a coordinator may still remember those of the last run.
    */
-  #nextTurn(): string {
-    this.#lastTurn ??= Number.parseInt(toHex(this.#parts.random.bytes(6)), 16)
-    return (++this.#lastTurn).toString(16).padStart(16, '0')
+  #nextSequenceNumber(): string {
+    this.#lastSequenceNumber ??= Number.parseInt(toHex(this.#parts.random.bytes(6)), 16)
+    return (++this.#lastSequenceNumber).toString(16).padStart(16, '0')
   }
 }

@@ -83,7 +83,7 @@ export class Rebasing {
       .of(entry.name)
       .filter(other => other.number < entry.number && entry.hasSeen(other) && !other.isIn(record))
     for (const other of earlier)
-      if (other.receipt?.isSpareCopy === true) this.#delivered.missingAtOwners(other, other.receipt)
+      if (other.receipt?.isRetained === true) this.#delivered.missingAtOwners(other, other.receipt)
     return earlier.some(({ stage }) => stage === 'waiting')
   }
 
@@ -144,7 +144,7 @@ export class Rebasing {
     // The metadata of its counts must keep the name of the first request.
     rest.value = encodeStore(storeOfWrite(value, request))
     rest.change = { ...change, leaves: removals }
-    rest.place = this.#steps.entries.at.waiting.order.placeFor([entry.key])
+    rest.rank = this.#steps.entries.at.waiting.order.rankFor([entry.key])
     rest.mayBeStoredElsewhere = true
     if (formerDot !== undefined) rest.nameFormerDot(formerDot)
     const withoutTheirDots = [...removals.keys()].map(path => [path, []] as const)

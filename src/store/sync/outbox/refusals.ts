@@ -26,7 +26,7 @@ export interface Refusal extends OutboxWrite {
 }
 
 /** What has changed among the refused writes. With `isFirst`, `added` has them all. */
-export interface RefusalNews {
+export interface RefusalUpdate {
   readonly isFirst: boolean
   readonly added: readonly Refusal[]
   /** The ids of those that were retried or discarded. */
@@ -89,7 +89,10 @@ export function unsentWrites(entries: Entries): readonly UnsentWrite[] {
 }
 
 /** Returns a function that tells what has changed since it was last called. */
-export function refusalNews(entries: () => Entries, tell: (news: RefusalNews) => void): () => void {
+export function refusalReporter(
+  entries: () => Entries,
+  report: (update: RefusalUpdate) => void
+): () => void {
   let reportedIds: ReadonlySet<string> | undefined
   return () => {
     const before = reportedIds
@@ -98,7 +101,7 @@ export function refusalNews(entries: () => Entries, tell: (news: RefusalNews) =>
     const added = refused.filter(entry => before?.has(idOf(entry)) !== true)
     const removed = [...(before ?? [])].filter(id => !now.has(id))
     if (before !== undefined && added.length + removed.length === 0) return
-    tell({ isFirst: before === undefined, added: added.flatMap(refusalOf), removed })
+    report({ isFirst: before === undefined, added: added.flatMap(refusalOf), removed })
   }
 }
 

@@ -2,11 +2,11 @@
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { RefusedWrite } from '../../api/sync.ts'
 import { live, type Live } from '../../support/live.ts'
-import type { Refusal, RefusalNews } from './refusals.ts'
+import type { Refusal, RefusalUpdate } from './refusals.ts'
 
 interface RefusalCalls {
   /** Calls `tell` with all refused writes, and then with each change, until the peer stops. */
-  follow(tell: (news: RefusalNews) => Promise<void>): Promise<unknown>
+  follow(tell: (update: RefusalUpdate) => Promise<void>): Promise<unknown>
   decide(id: string, decision: 'retry' | 'discard'): Promise<void>
 }
 
@@ -28,7 +28,7 @@ export function refusedWrites({ follow, decide }: RefusalCalls): Live<readonly R
     retry: () => decide(write.id, 'retry'),
     discard: () => decide(write.id, 'discard')
   })
-  const tell = async ({ isFirst, added, removed }: RefusalNews): Promise<void> => {
+  const tell = async ({ isFirst, added, removed }: RefusalUpdate): Promise<void> => {
     const before = byId
     if (isFirst) byId = new Map()
     for (const id of removed) byId.delete(id)

@@ -23,7 +23,7 @@ import type { OutboxEntry, Write } from './entry.ts'
 import type { FailedWrites } from './failed-writes.ts'
 import type { OutboxSteps } from './outbox-steps.ts'
 import { buildsOnLost } from './rebasing.ts'
-import { isKeptForRestore, isOutlived } from './retention.ts'
+import { isRetainedForRestore, isOutlived } from './retention.ts'
 import type { SenderParts } from './sender.ts'
 
 interface CheckingOutbox {
@@ -35,7 +35,7 @@ interface CheckingOutbox {
 
 /** The time of the last restore that this device has checked to the end. */
 const checkedKey = metaKey('checked-restore/1')
-const lookMs = { first: 100, later: 2000, atRejected: 20_000 } as const
+const pollMs = { first: 100, later: 2000, atRejected: 20_000 } as const
 /** A write that keeps failing, as on a full server, holds the dependent writes back this long. */
 const holdMsMax = 30_000
 const othersResendMs = 12_000
@@ -48,7 +48,7 @@ export class RestoreCheck {
   readonly #outbox: CheckingOutbox
   /** Of each rejected write: what the owners had of its key when it was last tried. */
   readonly #triedAt = new WeakMap<OutboxEntry, CausalContext | 'final'>()
-  #heardAtMs = 0
+  #latestRestoreMs = 0
   #verifyingSinceMs = -Infinity
   #unchecked: Restore | undefined
   #state: 'loading' | 'idle' | 'running' | 'stopped' = 'loading'
@@ -58,7 +58,7 @@ export class RestoreCheck {
     this.#parts = parts
     this.#steps = steps
     this.#outbox = outbox
-    if (steps.isDevice) parts.connectivity.onRestore = restore => this.#heard(restore)
+    if (steps.isDevice) parts.connectivity.onRestore = restore => this.#onRestore(restore)
   }
 
   get isUnderWay(): boolean {
@@ -91,14 +91,14 @@ export class RestoreCheck {
    */
   mayHaveTaken({ receipt }: OutboxEntry): boolean {
     const { atMs = 0, backupAtMs = 0 } = this.#unchecked ?? {}
-    if (backupAtMs === 0 || receipt?.isSpareCopy !== true) return false
+    if (backupAtMs === 0 || receipt?.isRetained !== true) return false
     return receipt.wallMs >= backupAtMs - marginMs && wallTimeMs(receipt.wallTime) <= atMs
   }
 
-  #heard(restore: Restore): void {
+  #onRestore(restore: Restore): void {
     // A restored app also looks like a rebuilt cluster, after its hello.
-    if (this.#heardAtMs > 0 && restore.atMs <= this.#heardAtMs) return
-    this.#heardAtMs = restore.atMs
+    if (this.#latestRestoreMs > 0 && restore.atMs <= this.#latestRestoreMs) return
+    this.#latestRestoreMs = restore.atMs
     this.#unchecked = restore
     this.#steps.dependents.isPaused = true
     if (this.#state === 'idle') void this.#run()
@@ -118,7 +118,7 @@ export class RestoreCheck {
         })
         this.#resumeDependents()
       }
-    } while (await this.#rest(this.isUnderWay ? lookMs.later : lookMs.atRejected))
+    } while (await this.#sleep(this.isUnderWay ? pollMs.later : pollMs.atRejected))
   }
 
   async #check(restore: Restore): Promise<void> {
@@ -127,7 +127,7 @@ export class RestoreCheck {
     if (restore.atMs === 0 || (row && textOf(row)) !== String(restore.atMs)) {
       if (!(await this.#verifyWrites(restore))) return
       while (!(await this.#resubmitLost()))
-        if (!(await this.#rest(lookMs.later)) || this.#unchecked !== restore) return
+        if (!(await this.#sleep(pollMs.later)) || this.#unchecked !== restore) return
       // A reload must find the lost writes waiting, or check them again.
       await this.#steps.rows.flushed()
       const value = utf8(String(restore.atMs))
@@ -142,16 +142,16 @@ export class RestoreCheck {
   /** False if the peer has stopped, or has heard of a later restore. */
   async #verifyWrites(restore: Restore): Promise<boolean> {
     const { sender, entries } = this.#steps
-    const copies = [...entries.at.delivered.entries.values()].map(
+    const retained = [...entries.at.delivered.entries.values()].map(
       entry => [entry, entry.receipt] as const
     )
     this.#verifyingSinceMs = this.#parts.clock.monotonicMs()
-    sender.verifySpareCopies()
-    for (let heldMs = 0; ; heldMs += lookMs.first) {
-      if (!(await this.#rest(heldMs < holdMsMax ? lookMs.first : lookMs.later))) return false
+    sender.verifyRetainedWrites()
+    for (let heldMs = 0; ; heldMs += pollMs.first) {
+      if (!(await this.#sleep(heldMs < holdMsMax ? pollMs.first : pollMs.later))) return false
       if (this.#unchecked !== restore) return false
       // No read can tell of a write in a vanished team. Sent again, it is refused, and so listed.
-      for (const [entry, receipt] of copies) {
+      for (const [entry, receipt] of retained) {
         if (receipt === undefined || receipt !== entry.receipt || !entries.contains(entry)) continue
         if (!this.mayHaveTaken(entry) || !isLostIn(restore, receipt.wallMs) || this.#mayRead(entry))
           continue
@@ -159,7 +159,7 @@ export class RestoreCheck {
         sender.wake(entry.name, false)
       }
       const unverified = sender.unverifiedEntries()
-      const resent = copies
+      const resent = retained
         .map(([entry]) => entry)
         .filter(entry => entry.stage === 'waiting' && entries.contains(entry))
       if (heldMs < holdMsMax && [...unverified, ...resent].some(entry => !entry.isDependent))
@@ -215,7 +215,7 @@ export class RestoreCheck {
     if (this.isUnderWay || this.#state === 'stopped' || !this.#parts.connectivity.isReaching) return
     for (const entry of [...this.#steps.entries.at.delivered.entries.values()]) {
       const isOnScreen = entry.state.stage === 'delivered' && entry.state.isShownWithoutCopy
-      if (isKeptForRestore(this.#parts, entry) && isOutlived(this.#parts, entry) && !isOnScreen)
+      if (isRetainedForRestore(this.#parts, entry) && isOutlived(this.#parts, entry) && !isOnScreen)
         this.#steps.remove(entry)
     }
   }
@@ -236,7 +236,7 @@ export class RestoreCheck {
   }
 
   /** Waits, and then until a server is reached. False if the peer has stopped. */
-  async #rest(delayMs: number): Promise<boolean> {
+  async #sleep(delayMs: number): Promise<boolean> {
     const { clock, connectivity } = this.#parts
     if (this.#isRunning) await within(clock, delayMs, wake => void (this.#wake = wake))
     await connectivity.when(() => connectivity.isReaching || !this.#isRunning, undefined)

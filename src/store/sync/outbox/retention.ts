@@ -20,15 +20,15 @@ type Parts = Pick<Run, 'clock' | 'protocol'>
 /** How long every acknowledged write is shown. No tombstone can be reaped in that time. */
 const recentMs = tombstoneGraceMsMin / 2
 /** Several times what a commit takes to reach the bucket. */
-const streamLagMs = 10_000
+const backupLagMs = 10_000
 
 /**
  * Records when a write was acknowledged. Only a retained write needs times that survive a reload.
  */
-export function noteArrival({ clock, protocol }: Parts, receipt: Receipt): void {
+export function stampReceipt({ clock, protocol }: Parts, receipt: Receipt): void {
   receipt.monotonicMs = clock.monotonicMs()
   receipt.absences = protocol.absences
-  if (!receipt.isSpareCopy) return
+  if (!receipt.isRetained) return
   receipt.wallMs = Math.max(Math.floor(clock.wallMs()), 1)
   receipt.clusterMs = protocol.clusterMs
 }
@@ -49,21 +49,21 @@ export function mayHaveBeenReaped({ clock, protocol }: Parts, { receipt }: Outbo
     Math.abs(clock.wallMs() - receipt.wallMs),
     protocol.clusterMs - receipt.clusterMs
   )
-  return !receipt.isSpareCopy || ageMs >= protocol.tombstoneGraceMs / 2
+  return !receipt.isRetained || ageMs >= protocol.tombstoneGraceMs / 2
 }
 
 /**
  * True for a retained write that stays when it is too old to show. Last night's backup may be a day
  * old, and a server tells its clients which of their writes a restore may have taken.
  */
-export function isKeptForRestore({ protocol }: Parts, { receipt }: OutboxEntry): boolean {
-  return protocol.isClient && receipt?.isSpareCopy === true && !receipt.isUnreadRepetition
+export function isRetainedForRestore({ protocol }: Parts, { receipt }: OutboxEntry): boolean {
+  return protocol.isClient && receipt?.isRetained === true && !receipt.isUnreadRepetition
 }
 
 /** True if a retained write is so young that the server's continuous backup may still lack it. */
 export function mayNotBeBackedUp(parts: Parts, entry: OutboxEntry): boolean {
   const ageMs = Math.abs(parts.clock.wallMs() - (entry.receipt?.wallMs ?? 0))
-  return ageMs < streamLagMs && isKeptForRestore(parts, entry) && !entry.isDependent
+  return ageMs < backupLagMs && isRetainedForRestore(parts, entry) && !entry.isDependent
 }
 
 /** True if a retained write is older than any backup that should be restored. */

@@ -27,7 +27,7 @@ export function listOf(key: Uint8Array): string {
 const sampledListsMax = 8
 
 /** A multiset of ranks, which knows its lowest. */
-class Places {
+class Ranks {
   readonly #counts = new Counts<number>()
   /** Deletion is lazy: behind the first rank, there may be some that have no entry any more. */
   readonly #queue = new DeadlineQueue<number>()
@@ -40,72 +40,72 @@ class Places {
     return this.#counts.size
   }
 
-  add({ place }: OutboxEntry): void {
-    if (!this.#counts.has(place)) this.#queue.add(place, place)
-    this.#counts.add(place, 1)
+  add({ rank }: OutboxEntry): void {
+    if (!this.#counts.has(rank)) this.#queue.add(rank, rank)
+    this.#counts.add(rank, 1)
   }
 
-  delete({ place }: OutboxEntry): void {
+  delete({ rank }: OutboxEntry): void {
     const queue = this.#queue
-    this.#counts.add(place, -1)
+    this.#counts.add(rank, -1)
     while (queue.first !== undefined && !this.#counts.has(queue.first)) queue.takeDue(Infinity)
   }
 }
 
 export class SendOrder {
-  #lastPlace = 1
+  #lastRank = 1
   /** The lists for which a call of the last rank has resolved. Two tell as much as all. */
   #resolvedLists: readonly string[] = []
   /** The waiting entries that block higher ranks, by their list. */
-  readonly #holding = new Map<string, Set<OutboxEntry>>()
-  readonly #places = new Places()
+  readonly #blocking = new Map<string, Set<OutboxEntry>>()
+  readonly #ranks = new Ranks()
   /** Those of them that are in the pipeline, and the ranks of the others. */
   readonly #sent = new Set<OutboxEntry>()
-  readonly #unsentPlaces = new Places()
+  readonly #unsentRanks = new Ranks()
   /** Since when the writes of a list have failed, without a success in between. */
   readonly #failingSinceMs = new Map<string, number>()
 
   /** The entries up to this rank may be sent. */
-  get firstPlace(): number {
-    return this.#places.first
+  get firstRank(): number {
+    return this.#ranks.first
   }
 
   /** All entries below this rank are in the pipeline (`pipeline.ts`). */
-  get firstUnsentPlace(): number {
-    return this.#unsentPlaces.first
+  get firstUnsentRank(): number {
+    return this.#unsentRanks.first
   }
 
-  get hasSeveralPlaces(): boolean {
-    return this.#places.size > 1
+  get hasSeveralRanks(): boolean {
+    return this.#ranks.size > 1
   }
 
   /** A key of each of the first few lists that have waiting entries. */
   someKeys(): readonly Uint8Array[] {
     const keys: Uint8Array[] = []
-    for (const [entry] of this.#holding.values())
+    for (const [entry] of this.#blocking.values())
       if (entry !== undefined && keys.push(entry.key) === sampledListsMax) break
     return keys
   }
 
   /** The rank for writes of these keys that are made now. */
-  placeFor(keys: readonly Uint8Array[]): number {
+  rankFor(keys: readonly Uint8Array[]): number {
     const mustWait = this.#resolvedLists.some(list => keys.some(key => listOf(key) !== list))
-    return mustWait ? this.newPlace() : this.#lastPlace
+    return mustWait ? this.newRank() : this.#lastRank
   }
 
-  newPlace(): number {
+  newRank(): number {
     this.#resolvedLists = []
-    return ++this.#lastPlace
+    return ++this.#lastRank
   }
 
   /** The calls of an earlier run may all have resolved, so this run's writes come after them. */
-  loaded({ place, batch }: OutboxEntry): void {
-    this.#lastPlace = Math.max(this.#lastPlace, place + 1, batch + 1)
+  loaded({ rank, batch }: OutboxEntry): void {
+    this.#lastRank = Math.max(this.#lastRank, rank + 1, batch + 1)
   }
 
   /** The call of an entry has ended before the owners acknowledged its write. */
-  resolved({ place, key }: OutboxEntry): void {
-    if (place < this.#lastPlace || this.#resolvedLists.length > 1) return
+  resolved({ rank, key }: OutboxEntry): void {
+    if (rank < this.#lastRank || this.#resolvedLists.length > 1) return
     const list = listOf(key)
     if (!this.#resolvedLists.includes(list)) this.#resolvedLists = [...this.#resolvedLists, list]
   }
@@ -114,31 +114,31 @@ export class SendOrder {
   add(entry: OutboxEntry): void {
     if (entry.isDependent) return
     const list = listOf(entry.key)
-    this.#holding.set(list, (this.#holding.get(list) ?? new Set<OutboxEntry>()).add(entry))
-    this.#places.add(entry)
-    this.#unsentPlaces.add(entry)
+    this.#blocking.set(list, (this.#blocking.get(list) ?? new Set<OutboxEntry>()).add(entry))
+    this.#ranks.add(entry)
+    this.#unsentRanks.add(entry)
   }
 
   /** The entry has gone into the pipeline. */
   sent(entry: OutboxEntry): void {
-    if (this.#holding.get(listOf(entry.key))?.has(entry) !== true) return
+    if (this.#blocking.get(listOf(entry.key))?.has(entry) !== true) return
     this.#sent.add(entry)
-    this.#unsentPlaces.delete(entry)
+    this.#unsentRanks.delete(entry)
   }
 
   /** The entry has come out of the pipeline without an acknowledgement. */
   unsent(entry: OutboxEntry): void {
-    if (this.#sent.delete(entry)) this.#unsentPlaces.add(entry)
+    if (this.#sent.delete(entry)) this.#unsentRanks.add(entry)
   }
 
   /** The entry blocks no other any more. If it still waits, it keeps its own rank. */
   delete(entry: OutboxEntry): void {
     const list = listOf(entry.key)
-    const holding = this.#holding.get(list)
-    if (holding?.delete(entry) !== true) return
-    this.#places.delete(entry)
-    if (!this.#sent.delete(entry)) this.#unsentPlaces.delete(entry)
-    if (holding.size === 0) this.#holding.delete(list)
+    const blocking = this.#blocking.get(list)
+    if (blocking?.delete(entry) !== true) return
+    this.#ranks.delete(entry)
+    if (!this.#sent.delete(entry)) this.#unsentRanks.delete(entry)
+    if (blocking.size === 0) this.#blocking.delete(list)
   }
 
   /**
@@ -150,7 +150,7 @@ export class SendOrder {
     const sinceMs = this.#failingSinceMs.get(list) ?? nowMs
     this.#failingSinceMs.set(list, sinceMs)
     if (nowMs - sinceMs < failingMsMax) return
-    for (const entry of this.#holding.get(list) ?? []) this.delete(entry)
+    for (const entry of this.#blocking.get(list) ?? []) this.delete(entry)
   }
 
   /** The owners have given their final answer to an entry. */

@@ -15,7 +15,7 @@ import { none } from '../../../dynamo/core/containers/short-list.ts'
 import { emptyRecord, type WholeRecord } from '../../../dynamo/core/versions/record.ts'
 import type { PutCall } from '../../../dynamo/protocol/wire/messages.ts'
 import type { GetOutcome, PutOutcome } from '../../../dynamo/protocol/machine/effect.ts'
-import { WritePace } from '../../engine/access/write-pace.ts'
+import { WriteRateLimiter } from '../../engine/access/write-pace.ts'
 import type { Run } from '../../engine/driver/run.ts'
 import { hasServers, reachableServers, serverCopies } from '../../engine/driver/servers.ts'
 import type { CheckedRequestOptions } from '../../engine/input/options.ts'
@@ -36,7 +36,7 @@ import { UploadWindow } from './upload-window.ts'
  */
 const backoff = { firstMs: 250, longestMs: 15_000 } as const
 /** The longest time between two checks of the ticket's rate limits. */
-const slowingMsMax = 2000
+const throttleMsMax = 2000
 /** The slowest link that a large value is given time for, at its first attempt and at any. */
 const bytesPerMsMin = { first: 16, ever: 2 } as const
 /**
@@ -122,14 +122,14 @@ export class Sender {
   readonly #order: SendOrder
   readonly #pipeline: Pipeline
   readonly #window = new UploadWindow()
-  readonly #busy = new Set<string>()
+  readonly #inFlight = new Set<string>()
   readonly #paused = new Set<string>()
   /** Failed attempts in a row, by key. */
   readonly #failures = new Map<string, number>()
   /** Delivered entries that the owners may have lost, and whose keys are yet to be read. */
   readonly #unverified = new WeakSet<OutboxEntry>()
-  readonly #pace = new WritePace()
-  #cancelSlowing: (() => void) | undefined
+  readonly #rateLimiter = new WriteRateLimiter()
+  #cancelThrottle: (() => void) | undefined
   #retries = 0
   #cancel: (() => void) | undefined
   #isStopped = false
@@ -142,7 +142,7 @@ export class Sender {
   }
 
   get isStreaming(): boolean {
-    return this.#busy.size >= streamWritesMin
+    return this.#inFlight.size >= streamWritesMin
   }
 
   /** The key has something new to do. */
@@ -168,9 +168,9 @@ export class Sender {
    * Asks the owners now whether they still have the retained writes. The latest go first, because a
    * rollback loses those.
    */
-  verifySpareCopies(): void {
+  verifyRetainedWrites(): void {
     for (const entry of this.#outbox.entries.at.delivered.entries.values())
-      if (entry.receipt?.isSpareCopy === true) this.#unverified.add(entry)
+      if (entry.receipt?.isRetained === true) this.#unverified.add(entry)
     this.restart()
   }
 
@@ -206,7 +206,7 @@ export class Sender {
 
   stop(): void {
     this.#isStopped = true
-    this.#cancelSlowing?.()
+    this.#cancelThrottle?.()
     this.#cancel?.()
   }
 
@@ -219,12 +219,12 @@ export class Sender {
 
   /** Enqueues the keys whose rank is due. */
   #enqueueDue(): void {
-    this.#enqueueUpTo(this.#passedOver, this.#order.firstPlace)
-    this.#enqueueUpTo(this.#early, this.#pipeline.lastPlace)
+    this.#enqueueUpTo(this.#passedOver, this.#order.firstRank)
+    this.#enqueueUpTo(this.#early, this.#pipeline.lastRank)
   }
 
-  #enqueueUpTo(keys: DeadlineQueue<string>, place: number): void {
-    while (keys.first !== undefined && keys.next() <= place) {
+  #enqueueUpTo(keys: DeadlineQueue<string>, rank: number): void {
+    while (keys.first !== undefined && keys.next() <= rank) {
       const due = keys.takeDue(Infinity) as string
       this.#enqueue(due, this.#nextEntry(due))
     }
@@ -232,16 +232,16 @@ export class Sender {
 
   /** True if a waiting entry must not be sent yet. Its key comes up again when that may change. */
   #holdsBack(entry: OutboxEntry): boolean {
-    const { state, place, name } = entry
+    const { state, rank, name } = entry
     const { entries } = this.#outbox
     if (state.stage !== 'waiting') return false
     if (state.awaitsCommit) return true
     if (entry.isDependent && this.#outbox.dependents.holdsBack(entry)) return true
-    if (place > this.#pipeline.lastPlace) {
-      this.#early.add(place, name)
+    if (rank > this.#pipeline.lastRank) {
+      this.#early.add(rank, name)
       return true
     }
-    if (place > this.#order.firstPlace) return false
+    if (rank > this.#order.firstRank) return false
     if (!entries.awaitsPuts(entry)) return false
     // Its rank is due before its puts are acknowledged, so their owners keep failing. Like those
     // puts, this key then blocks no other.
@@ -252,23 +252,23 @@ export class Sender {
 
   #startRequests(): void {
     while (!this.#isStopped && this.#parts.connectivity.isReaching) {
-      if (this.#busy.size >= outboxInFlightMax) return
-      const waitMs = this.#pace.waitMs(
+      if (this.#inFlight.size >= outboxInFlightMax) return
+      const waitMs = this.#rateLimiter.waitMs(
         this.#parts.tickets?.held?.terms,
         this.#parts.clock.monotonicMs()
       )
-      if (waitMs > 0) return this.#slowDown(waitMs)
+      if (waitMs > 0) return this.#throttle(waitMs)
       this.#enqueueDue()
       const { hasRoom } = this.#window
       const name = hasRoom
         ? (this.#bulky.shift() ?? this.#urgent.shift() ?? this.#backlog.shift())
         : this.#urgent.shift()
       if (name === undefined) return
-      const entry = this.#busy.has(name) ? undefined : this.#nextEntry(name)
+      const entry = this.#inFlight.has(name) ? undefined : this.#nextEntry(name)
       if (entry !== undefined && this.#holdsBack(entry)) continue
       if (entry !== undefined && !hasRoom && entry.bytes > smallBytesMax) this.#bulky.push(name)
       else if (entry !== undefined) this.#begin(entry)
-      else if (!this.#busy.has(name)) this.#failures.delete(name)
+      else if (!this.#inFlight.has(name)) this.#failures.delete(name)
     }
   }
 
@@ -278,8 +278,8 @@ export class Sender {
     const mayJoin =
       isWaiting && this.#isGranted('write', entry) && !this.#outbox.entries.awaitsPuts(entry)
     const flight = mayJoin ? this.#pipeline.join(entry) : undefined
-    if (flight === undefined && isWaiting && entry.place > this.#order.firstPlace)
-      this.#passedOver.add(entry.place, entry.name)
+    if (flight === undefined && isWaiting && entry.rank > this.#order.firstRank)
+      this.#passedOver.add(entry.rank, entry.name)
     else void this.#attempt(entry, flight)
   }
 
@@ -287,10 +287,10 @@ export class Sender {
    * The ticket's rate limit is reached. Callers do not wait for that: their writes are safe on this
    * device.
    */
-  #slowDown(waitMs: number): void {
+  #throttle(waitMs: number): void {
     // A new ticket may allow more, so a long wait is looked at again.
-    this.#cancelSlowing ??= this.#parts.clock.schedule(Math.min(waitMs, slowingMsMax), () => {
-      this.#cancelSlowing = undefined
+    this.#cancelThrottle ??= this.#parts.clock.schedule(Math.min(waitMs, throttleMsMax), () => {
+      this.#cancelThrottle = undefined
       this.#startRequests()
     })
     for (let name = this.#urgent.shift(); name !== undefined; name = this.#urgent.shift()) {
@@ -316,10 +316,10 @@ export class Sender {
 
   async #attempt(entry: OutboxEntry, flight: Flight | undefined): Promise<void> {
     const { name, bytes, state, receipt } = entry
-    this.#busy.add(name)
+    this.#inFlight.add(name)
     const sinceMs = this.#parts.clock.monotonicMs()
     this.#window.begun(bytes)
-    this.#pace.sent(entry.stage === 'waiting' ? bytes : 0)
+    this.#rateLimiter.sent(entry.stage === 'waiting' ? bytes : 0)
     let isDone = false
     try {
       if (state.stage === 'waiting') isDone = await this.#send(entry, state, flight)
@@ -331,7 +331,7 @@ export class Sender {
         this.#outbox.failed.postponed(entry, undefined)
     }
     if (flight !== undefined) this.#pipeline.ended(flight, false)
-    this.#busy.delete(name)
+    this.#inFlight.delete(name)
     this.#window.ended(bytes, this.#parts.clock.monotonicMs() - sinceMs, isDone)
     if (isDone) {
       this.#failures.delete(name)
@@ -409,7 +409,7 @@ export class Sender {
   #failed(entry: OutboxEntry, outcome: PutOutcome): boolean | Promise<boolean> {
     const { status } = outcome
     const reason = refusalReasons.find(each => each === status)
-    if (reason !== undefined && !this.#mayRefusalPass(entry, reason))
+    if (reason !== undefined && !this.#isRefusalTransient(entry, reason))
       return this.#refuse(entry, reason, outcome)
     this.#outbox.failed.postponed(entry, outcome)
     return false
@@ -458,7 +458,7 @@ export class Sender {
   }
 
   /** True if the owners' refusal is probably out of date soon, so that the write is sent again. */
-  #mayRefusalPass(entry: OutboxEntry, reason: RefusalReason): boolean {
+  #isRefusalTransient(entry: OutboxEntry, reason: RefusalReason): boolean {
     const failures = this.#failures.get(entry.name) ?? 0
     // The ticket here has the grant, so the owners have probably checked an earlier ticket. They
     // learn of a new one within seconds.

@@ -14,7 +14,7 @@ import { checkOfSent } from './unsent-entries.ts'
 /**
  * The outbox notifies only when it is empty. While a user types or a write is held, it is polled.
  */
-const lookEveryMs = 250
+const pollEveryMs = 250
 /**
  * How long a connected device waits for writes that wait for a part of the app's own. The caller
  * may be that very part, which sends its work after the writes.
@@ -41,9 +41,9 @@ export async function untilSent(
   signal: AbortSignal | undefined
 ): Promise<void> {
   const { outbox } = peer
-  const left = except.key && toMapKey(except.key)
+  const exceptedName = except.key && toMapKey(except.key)
   const isAwaited = ({ name, isDependent }: OutboxEntry): boolean =>
-    name !== left && !(except.dependents && isDependent)
+    name !== exceptedName && !(except.dependents && isDependent)
   const areSent = checkOfSent(outbox.entries, isAwaited)
   const areOthersSent = checkOfSent(outbox.entries, isAwaited, entry =>
     outbox.dependents.mayAwaitCaller(entry)
@@ -51,7 +51,7 @@ export async function untilSent(
   const { clock, connectivity } = peer.run
   let sinceMs = clock.monotonicMs()
   let wake = (): void => undefined
-  const unsubscribe = peer.sync.onNews(() => wake())
+  const unsubscribe = peer.sync.onChange(() => wake())
   try {
     for (;;) {
       if (peer.stopped.aborted) peer.mustRun()
@@ -65,7 +65,7 @@ export async function untilSent(
       if (!connectivity.isReaching || !areOthersSent()) sinceMs = clock.monotonicMs()
       if (clock.monotonicMs() - sinceMs >= ownPartMsMax) return
       await untilAborted([signal, peer.stopped], () =>
-        within(clock, lookEveryMs, done => (wake = done))
+        within(clock, pollEveryMs, done => (wake = done))
       )
     }
   } finally {

@@ -15,7 +15,7 @@ export const wholePeer = '*'
  * What has changed among the states of all scopes. The first update names every scope whose state
  * is not `rest`.
  */
-export interface SyncNews {
+export interface SyncUpdate {
   /** The state of every scope that has none of its own. */
   readonly rest: SyncState
   /** By the name of their scope. One without a state has `rest` from now on. */

@@ -21,7 +21,7 @@ import { untilAborted } from '../../engine/runtime/wait.ts'
 import type { OutboxEntry } from './entry.ts'
 import type { StoredStage } from './entry-state.ts'
 import type { Outbox } from './outbox.ts'
-import { scopesOf, scopesOfClear, wholePeer, type SyncNews } from './sync-scopes.ts'
+import { scopesOf, scopesOfClear, wholePeer, type SyncUpdate } from './sync-scopes.ts'
 
 /** How often subscribed states are computed. Too many events bear on them to follow each. */
 const checkEveryMs = 250
@@ -80,7 +80,7 @@ export class SyncStates {
   readonly #subscribers = new Map<(state: SyncState) => void, Scope>()
   readonly #listeners = new Set<() => void>()
   /** The following tabs. */
-  readonly #followers = new Set<(update: SyncNews) => void>()
+  readonly #followers = new Set<(update: SyncUpdate) => void>()
   #sentToFollowers: { readonly rest: SyncState; readonly states: Map<string, SyncState> } = {
     rest: 'saving',
     states: new Map()
@@ -88,7 +88,7 @@ export class SyncStates {
   #nextWalkMs = 0
   #calls = 0
   #cancel: (() => void) | undefined
-  #hasNews = false
+  #isNotifyScheduled = false
   #isStopped = false
 
   constructor(peer: SyncedPeer) {
@@ -113,19 +113,19 @@ export class SyncStates {
    * Tells a following tab the states of all scopes, and then each change. Returns a function that
    * unsubscribes.
    */
-  follow(tell: (update: SyncNews) => void): () => void {
+  follow(send: (update: SyncUpdate) => void): () => void {
     this.#sendChanges()
-    this.#followers.add(tell)
-    tell({ rest: this.#sentToFollowers.rest, states: [...this.#sentToFollowers.states] })
+    this.#followers.add(send)
+    send({ rest: this.#sentToFollowers.rest, states: [...this.#sentToFollowers.states] })
     this.#schedule()
-    return () => void this.#followers.delete(tell)
+    return () => void this.#followers.delete(send)
   }
 
   /**
    * Calls `listener` now, and whenever the outbox has changed. Returns a function that
    * unsubscribes.
    */
-  onNews(listener: () => void): () => void {
+  onChange(listener: () => void): () => void {
     this.#listeners.add(listener)
     listener()
     return () => void this.#listeners.delete(listener)
@@ -147,7 +147,7 @@ export class SyncStates {
   /** Resolves when other peers have all writes, or when one of the signals aborts. */
   async sent(signals: readonly (AbortSignal | undefined)[]): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>()
-    const unsubscribe = this.onNews(() =>
+    const unsubscribe = this.onChange(() =>
       this.#peer.outbox.entries.at.waiting.size === 0 ? resolve() : undefined
     )
     await untilAborted(signals, () => promise)
@@ -155,14 +155,17 @@ export class SyncStates {
   }
 
   /** The outbox has changed. Listeners hear once of all the changes of one step. */
-  readonly news = (): void => {
-    if (this.#hasNews || this.#subscribers.size + this.#listeners.size + this.#followers.size === 0)
+  readonly notify = (): void => {
+    if (
+      this.#isNotifyScheduled ||
+      this.#subscribers.size + this.#listeners.size + this.#followers.size === 0
+    )
       return
-    this.#hasNews = true
+    this.#isNotifyScheduled = true
     const { run, outbox } = this.#peer
     const isLong = outbox.entries.at.refused.size > promptRefusalsMax && !this.#isStopped
     void (isLong ? pause(run.clock, checkEveryMs) : Promise.resolve()).then(() => {
-      this.#hasNews = false
+      this.#isNotifyScheduled = false
       for (const listener of this.#listeners) listener()
       if (this.#saving.size === 0) this.#refresh()
     })
@@ -204,7 +207,7 @@ export class SyncStates {
     // The scopes of the lists come last, so that the marks of many keys do not push them out.
     const scopes = keys.map(key => scopesOf({ key }))
     const names = new Set([...scopes.map(([own]) => own), ...scopes.flatMap(all => all.slice(1))])
-    this.#noteFailure([...names], run.clock.monotonicMs() + rejectedMs)
+    this.#recordFailure([...names], run.clock.monotonicMs() + rejectedMs)
   }
 
   /**
@@ -246,14 +249,14 @@ export class SyncStates {
    */
   rejected(scope: CheckedScope): void {
     if (scope.key !== undefined && documentOf(scope.key) !== undefined) this.lost(scope)
-    else this.#noteFailure(scopesOf(scope), this.#peer.run.clock.monotonicMs() + rejectedMs)
+    else this.#recordFailure(scopesOf(scope), this.#peer.run.clock.monotonicMs() + rejectedMs)
   }
 
   /**
    * A write has failed, and no call was rejected for it. So the mark stays until the next write.
    */
   lost(scope: CheckedScope): void {
-    this.#noteFailure(scopesOf(scope), Number.POSITIVE_INFINITY)
+    this.#recordFailure(scopesOf(scope), Number.POSITIVE_INFINITY)
   }
 
   #hasFailed(scope: string): boolean {
@@ -261,11 +264,11 @@ export class SyncStates {
     return untilMs !== undefined && untilMs > this.#peer.run.clock.monotonicMs()
   }
 
-  #noteFailure(scopes: readonly string[], untilMs: number): void {
+  #recordFailure(scopes: readonly string[], untilMs: number): void {
     for (const each of scopes)
       this.#failed.set(each, Math.max(untilMs, this.#failed.get(each) ?? 0))
     this.#sendAtOnce(scopes, 'refused')
-    this.news()
+    this.notify()
   }
 
   stop(): void {
@@ -301,7 +304,7 @@ export class SyncStates {
     )
     for (const name of changed) states.set(name, state)
     if (changed.length > 0)
-      for (const tell of this.#followers) tell({ rest, states: changed.map(name => [name, state]) })
+      for (const send of this.#followers) send({ rest, states: changed.map(name => [name, state]) })
   }
 
   #sendChanges(): void {
@@ -309,22 +312,22 @@ export class SyncStates {
     const before = this.#sentToFollowers
     const rest = whereCopiesAre(run, () => false)
     const states = new Map<string, SyncState>()
-    const note = (reason: Reason): void => {
+    const addReason = (reason: Reason): void => {
       for (const name of 'key' in reason ? scopesOf(reason) : reason.scopes)
         if (!states.has(name)) states.set(name, reason.state)
     }
-    for (const reason of this.#reasons(undefined, this.#savingWrites())) note(reason)
+    for (const reason of this.#reasons(undefined, this.#savingWrites())) addReason(reason)
     if (rest === 'on the server')
       for (const [key, state] of hintedCopies(run, name => !name.startsWith(presencePrefix)))
-        note({ state, key })
+        addReason({ state, key })
     this.#sentToFollowers = { rest, states }
     this.#nextWalkMs = run.clock.monotonicMs() + states.size * pauseMsPerScope
     const changed = [...new Set([...before.states.keys(), ...states.keys()])].filter(
       name => states.get(name) !== before.states.get(name)
     )
     if (changed.length === 0 && rest === before.rest) return
-    for (const tell of this.#followers)
-      tell({ rest, states: changed.map(name => [name, states.get(name)]) })
+    for (const send of this.#followers)
+      send({ rest, states: changed.map(name => [name, states.get(name)]) })
   }
 
   /** The state of one scope is that of its first reason. Without one, the replica decides. */

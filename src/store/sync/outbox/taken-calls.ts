@@ -22,7 +22,7 @@ const keptMs = 3_600_000
 /** How long a mark without a write waits for a commit to share. In a stream it is needless by then. */
 const looseMs = 50
 
-export class Mark {
+export class CallMark {
   readonly tab: string
   readonly number: number
   readonly atMs: number
@@ -45,9 +45,9 @@ export class TakenCalls {
   readonly #storage: Storage
   readonly #clock: Clock
   /** By tab and number. A peer without tabs has none, and never reads their rows. */
-  readonly #marks = new Map<string, Map<number, Mark>>()
+  readonly #marks = new Map<string, Map<number, CallMark>>()
   /** The marks whose rows are to be written or deleted, and belong to no entry. */
-  readonly #loose = new Set<Mark>()
+  readonly #loose = new Set<CallMark>()
   #loading: Promise<void> | undefined
   #cancelWriting: (() => void) | undefined
 
@@ -66,20 +66,20 @@ export class TakenCalls {
   }
 
   /** The mark of this very call, if it was taken. */
-  own({ tab, number }: TabCall): Mark | undefined {
+  own({ tab, number }: TabCall): CallMark | undefined {
     const mark = this.#marks.get(tab)?.get(number)
     return mark?.isTaken === true ? mark : undefined
   }
 
   /** The marks of the tab's later calls that overwrite their keys. */
-  overwriting({ tab, number }: TabCall): readonly Mark[] {
+  overwriting({ tab, number }: TabCall): readonly CallMark[] {
     return [...(this.#marks.get(tab)?.values() ?? [])].filter(
       mark => mark.isTaken && mark.number > number && mark.overwritten !== undefined
     )
   }
 
   /** The mark that answers for a call of one key; `undefined` if the call has to be made. */
-  answering(call: TabCall, key: Uint8Array): Mark | undefined {
+  answering(call: TabCall, key: Uint8Array): CallMark | undefined {
     return (
       this.own(call) ??
       this.overwriting(call).find(({ overwritten = key }) => equalBytes(overwritten, key))
@@ -87,7 +87,7 @@ export class TakenCalls {
   }
 
   /** The mark for a call that makes this write. It counts once it is taken. */
-  markOf(call: TabCall, key?: Uint8Array, request?: RequestId): Mark {
+  markOf(call: TabCall, key?: Uint8Array, request?: RequestId): CallMark {
     const { tab, number, firstOpen } = call
     if (!this.#marks.has(tab)) {
       this.#forgetSilentTabs()
@@ -100,7 +100,7 @@ export class TakenCalls {
       if (mark.number >= firstOpen) break
       this.#forget(mark)
     }
-    const mark = marks.get(number) ?? new Mark(tab, number, Math.floor(this.#clock.wallMs()))
+    const mark = marks.get(number) ?? new CallMark(tab, number, Math.floor(this.#clock.wallMs()))
     marks.set(number, mark)
     if (call.overwrites) mark.overwritten = key
     mark.request = request ?? mark.request
@@ -122,17 +122,17 @@ export class TakenCalls {
   }
 
   /** The write of these calls has failed, so a repetition must try it again. */
-  takeBack(marks: readonly Mark[]): void {
+  takeBack(marks: readonly CallMark[]): void {
     for (const mark of marks) this.#forget(mark)
   }
 
   /** False once the mark's tab has had its answer, or the mark was taken back. */
-  has(mark: Mark): boolean {
+  has(mark: CallMark): boolean {
     return this.#marks.get(mark.tab)?.get(mark.number) === mark
   }
 
   /** Commits `operations` together with the rows of these marks, and of all loose ones. */
-  async write(operations: readonly StorageOperation[], own: readonly Mark[]): Promise<void> {
+  async write(operations: readonly StorageOperation[], own: readonly CallMark[]): Promise<void> {
     if (own.length + this.#loose.size === 0) return this.#storage.write(operations)
     const unstored = own.filter(({ row }) => row !== 'stored')
     const kept = [...new Set([...unstored, ...this.#loose])].filter(mark => this.has(mark))
@@ -168,8 +168,8 @@ export class TakenCalls {
     this.#forgetSilentTabs()
   }
 
-  #marksOf(tab: string): Map<number, Mark> {
-    const marks = this.#marks.get(tab) ?? new Map<number, Mark>()
+  #marksOf(tab: string): Map<number, CallMark> {
+    const marks = this.#marks.get(tab) ?? new Map<number, CallMark>()
     this.#marks.set(tab, marks)
     return marks
   }
@@ -183,14 +183,14 @@ export class TakenCalls {
     }
   }
 
-  #forget(mark: Mark): void {
+  #forget(mark: CallMark): void {
     if (!this.has(mark)) return
     this.#marks.get(mark.tab)?.delete(mark.number)
     if (mark.row === 'none') this.#loose.delete(mark)
     else this.#changeSoon(mark)
   }
 
-  #changeSoon(mark: Mark): void {
+  #changeSoon(mark: CallMark): void {
     this.#loose.add(mark)
     this.#cancelWriting ??= this.#clock.schedule(looseMs, () => void this.#writeLoose())
   }
@@ -204,15 +204,15 @@ export class TakenCalls {
 }
 
 /** The numbers have one length, so that a scan finds a tab's marks in their order. */
-function keyOf({ tab, number }: Mark): Uint8Array {
+function keyOf({ tab, number }: CallMark): Uint8Array {
   return concatBytes(prefix, encodeUtf8(`${tab}/${String(number).padStart(16, '0')}`))
 }
 
-function deletion(mark: Mark): StorageOperation {
+function deletion(mark: CallMark): StorageOperation {
   return { type: 'delete', key: keyOf(mark) }
 }
 
-function rowOf(mark: Mark): StorageOperation {
+function rowOf(mark: CallMark): StorageOperation {
   const out = new Writer()
   out.uint(1, Math.max(mark.atMs, 0))
   if (mark.request !== undefined) out.string(2, mark.request)
@@ -221,12 +221,12 @@ function rowOf(mark: Mark): StorageOperation {
 }
 
 /** `undefined` for a row that this version cannot read. */
-function decodeMark({ key, value }: StorageRow): Mark | undefined {
+function decodeMark({ key, value }: StorageRow): CallMark | undefined {
   try {
     const [tab = '', number] = decodeUtf8(key.subarray(prefix.length))?.split('/') ?? []
     const reader = new Reader(value)
     let atMs = 0
-    const written: Partial<Pick<Mark, 'request' | 'overwritten'>> = {}
+    const written: Partial<Pick<CallMark, 'request' | 'overwritten'>> = {}
     for (let field = reader.field(); field !== 0; field = reader.field()) {
       if (field === 1) atMs = reader.uint()
       else if (field === 2) written.request = reader.string(value.length) as RequestId
@@ -234,7 +234,7 @@ function decodeMark({ key, value }: StorageRow): Mark | undefined {
       else reader.unknown(field)
     }
     const stored = { ...written, isTaken: true, row: 'stored' } as const
-    return Object.assign(new Mark(tab, Number(number), atMs), stored)
+    return Object.assign(new CallMark(tab, Number(number), atMs), stored)
   } catch {
     return undefined
   }

@@ -20,10 +20,10 @@ import type { ContextToken } from '../../engine/input/call-input.ts'
 import type { CheckedRequestOptions } from '../../engine/input/options.ts'
 import { pause } from '../../support/pause.ts'
 import type { OutboxEntry, Write } from '../outbox/entry.ts'
-import type { Mark } from '../outbox/taken-calls.ts'
+import type { CallMark } from '../outbox/taken-calls.ts'
 import { inSteps, TimeSlice, writesPerStep } from '../../engine/runtime/time-slice.ts'
 import { untilAborted } from '../../engine/runtime/wait.ts'
-import type { Patience } from './edit-basis.ts'
+import type { WaitPolicy } from './edit-basis.ts'
 import type { Reading } from './reads.ts'
 import { putError } from './results.ts'
 import { readResult, resultOf, seenForPut, seenIn } from './sealed-results.ts'
@@ -38,7 +38,7 @@ import type { WriteParts, Writes } from './write.ts'
 
 /** One key of a batch. It is read with this wait policy, unless its write has a context. */
 export type BatchKey =
-  | { readonly key: Uint8Array; readonly patience: Patience }
+  | { readonly key: Uint8Array; readonly waitPolicy: WaitPolicy }
   | { readonly key: Uint8Array; readonly context: ContextToken }
 
 /**
@@ -73,7 +73,7 @@ export class Batches {
   async run(
     call: BatchCall,
     request: CheckedRequestOptions,
-    endTurns: () => void
+    releaseLocks: () => void
   ): Promise<BatchResult> {
     const { run, outbox } = this.#parts
     const { signal } = request
@@ -85,7 +85,7 @@ export class Batches {
     if (repeated !== undefined && (await outbox.retried.hasBatch(repeated)))
       return { durable: false }
     const overwritten = repeated === undefined ? [] : outbox.taken.overwriting(repeated)
-    const { writes, unsent } = await this.#made(call, request, overwritten)
+    const { writes, unsent } = await this.#makeWrites(call, request, overwritten)
     if (writes.length > writesPerStep) await pause(run.clock, 0)
     if (signal?.aborted === true) throw aborted(undefined, signal)
     if (!outbox.takesBatch) return this.#direct(writes, request)
@@ -97,7 +97,7 @@ export class Batches {
       first !== undefined && writes.length === 1
         ? [this.#writes.answer(first.key, outbox.put(first, options, {}), options)]
         : outbox.putAll(writes, options)
-    endTurns()
+    releaseLocks()
     const durable = Promise.all(outcomes.map(outcome => outcome.then(isDurable))).catch(
       (error: unknown) => {
         throw withoutRequestId(error)
@@ -119,10 +119,10 @@ export class Batches {
    * `unsent` has the entries that the writes were made to. The keys that `later` calls of the tab
    * have overwritten are left out.
    */
-  async #made(
+  async #makeWrites(
     { keys, back }: BatchCall,
     request: CheckedRequestOptions,
-    later: readonly Mark[]
+    later: readonly CallMark[]
   ): Promise<{ writes: Write[]; unsent: OutboxEntry[] }> {
     const { run, outbox, basis } = this.#parts
     const made = { writes: [] as Write[], unsent: [] as OutboxEntry[] }
@@ -131,7 +131,7 @@ export class Batches {
     const release = basis.hurriedTogether(keys.map(({ key }) => key))
     const read = async (each: BatchKey): Promise<Reading | undefined> => {
       const reading =
-        'patience' in each ? await basis.read(each.key, request, each.patience) : undefined
+        'waitPolicy' in each ? await basis.read(each.key, request, each.waitPolicy) : undefined
       for (const entry of outbox.entries.ofKey(each.key))
         if (reading !== undefined && entry.stage === 'waiting') made.unsent.push(entry)
       return reading
@@ -175,7 +175,7 @@ export class Batches {
     const found = reading as Reading
     // A put takes a key that is not known yet as absent.
     const { siblings } =
-      each.patience !== 'always' && found.status === 'quorum'
+      each.waitPolicy !== 'always' && found.status === 'quorum'
         ? resultOf(run, each.key, found)
         : readResult(run, each.key, found, request)
     return roundOf(seenIn(run, found.record), siblings)

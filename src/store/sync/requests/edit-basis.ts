@@ -31,7 +31,7 @@ import type { Reading, Reads } from './reads.ts'
  * - `if-online`: never for such a connection.
  * - `never`: the edit is made already.
  */
-export type Patience = 'always' | 'drafted' | 'if-known' | 'if-online' | 'never'
+export type WaitPolicy = 'always' | 'drafted' | 'if-known' | 'if-online' | 'never'
 
 /**
  * How long a write that is on the screen may stay off the disk for the owners' answer. On a quick
@@ -62,11 +62,11 @@ export class EditBasis {
     this.#outbox = outbox
   }
 
-  read(key: Uint8Array, request: CheckedRequestOptions, patience: Patience): Promise<Reading> {
+  read(key: Uint8Array, request: CheckedRequestOptions, waitPolicy: WaitPolicy): Promise<Reading> {
     const isDirect = !this.#outbox.takes(key, request) || mustBeMet(request, 'r')
     return isDirect
       ? this.#reads.read(key, request)
-      : this.#readUnlessHurried(key, request, patience)
+      : this.#readUnlessHurried(key, request, waitPolicy)
   }
 
   /**
@@ -227,12 +227,13 @@ export class EditBasis {
   async #readUnlessHurried(
     key: Uint8Array,
     request: CheckedRequestOptions,
-    patience: Patience
+    waitPolicy: WaitPolicy
   ): Promise<Reading> {
     this.#run.tickets?.mustGrant('read', key)
     const name = toMapKey(key)
     // An update of a key that the view does not know would fail, so it waits on.
-    const isGoodEnough = ({ status }: Reading): boolean => status === 'ok' || patience !== 'always'
+    const isGoodEnough = ({ status }: Reading): boolean =>
+      status === 'ok' || waitPolicy !== 'always'
     const local = this.isHurried(key, request) ? await this.#readView(key, request) : undefined
     if (local !== undefined && isGoodEnough(local)) return local
     return new Promise<Reading>((resolve, reject) => {
@@ -244,38 +245,38 @@ export class EditBasis {
             reject
           )
       )
-      this.#readOnDevice(key, request, patience).then(resolve, reject)
+      this.#readOnDevice(key, request, waitPolicy).then(resolve, reject)
     }).finally(() => this.#waits.delete(name))
   }
 
   async #readOnDevice(
     key: Uint8Array,
     request: CheckedRequestOptions,
-    patience: Patience
+    waitPolicy: WaitPolicy
   ): Promise<Reading> {
     const { connectivity } = this.#run
     const { signal } = request
     const isDecided = (): boolean => connectivity.isReaching || connectivity.isOffline
     if (
       !isDecided() &&
-      (patience === 'always' ||
-        patience === 'drafted' ||
-        (patience === 'if-known' && (await this.#wasWritten(key))))
+      (waitPolicy === 'always' ||
+        waitPolicy === 'drafted' ||
+        (waitPolicy === 'if-known' && (await this.#wasWritten(key))))
     )
       await connectivity.when(isDecided, signal)
     if (signal?.aborted === true) throw aborted(undefined, signal)
     // An edit that the calling tab has made already is on the screen, so it must reach the disk
     // whatever the link does.
-    const needsNoRead = patience === 'never' || this.#isFresh(key, request)
+    const needsNoRead = waitPolicy === 'never' || this.#isFresh(key, request)
     const answer =
       connectivity.isReaching && !needsNoRead ? await this.#askOwners(key, request) : undefined
     // A put needs no earlier value, so it must not fail because the owners are too busy for a read,
     // or their value is late.
     const hasNoValue = answer?.status === 'overloaded' || answer?.status === 'unfinished'
-    if (answer !== undefined && (!hasNoValue || patience === 'always')) return answer
+    if (answer !== undefined && (!hasNoValue || waitPolicy === 'always')) return answer
     const reading = await this.#readView(key, request)
     // An owner that is a read quorum by itself can tell that a key is absent, also offline.
-    return reading.status === 'ok' || patience !== 'always' || connectivity.isOnline
+    return reading.status === 'ok' || waitPolicy !== 'always' || connectivity.isOnline
       ? reading
       : this.#reads.read(key, request)
   }

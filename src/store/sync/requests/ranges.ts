@@ -85,7 +85,7 @@ export class Ranges {
     const items: RangeReading['items'][number][] = []
     let replied: RangeReading['replied'] | undefined
     let from: Reading['from'] = 'owners'
-    const inTime = (): CheckedRequestOptions => ({
+    const withTimeLeft = (): CheckedRequestOptions => ({
       ...request,
       timeoutMs: Math.max(Math.ceil(endsAtMs - this.#parts.clock.monotonicMs()), 1)
     })
@@ -107,16 +107,16 @@ export class Ranges {
     ): Promise<RangeReading> => {
       if (bounds !== first) return page(quorum, startOf(range, bounds))
       const untilMs = Math.max(endsAtMs, this.#parts.clock.monotonicMs() + localReadMs)
-      const heard = (quorum.entries ?? []).flatMap(({ key, record }) =>
+      const partialAnswers = (quorum.entries ?? []).flatMap(({ key, record }) =>
         isWhole(record) ? [{ key, record }] : []
       )
       if (!isQuorumExplicit)
         await Promise.all(
-          heard.map(({ key, record }) => this.#view.applyPartialAnswer(key, record))
+          partialAnswers.map(({ key, record }) => this.#view.applyPartialAnswer(key, record))
         )
       const kept = isQuorumExplicit
         ? undefined
-        : await this.#view.range(range, { partialAnswers: heard, untilMs })
+        : await this.#view.range(range, { partialAnswers, untilMs })
       const { replied, r, n } = quorum
       return {
         status: kept === undefined ? 'quorum' : 'ok',
@@ -130,19 +130,19 @@ export class Ranges {
         ...kept
       }
     }
-    for (let passed = 0, bytes = 0; ;) {
+    for (let scanned = 0, bytes = 0; ;) {
       // One extra item shows whether there is another page.
-      const limit = Math.min(Math.max(range.limit + 1, passed), rangeRowsMax)
+      const limit = Math.min(Math.max(range.limit + 1, scanned), rangeRowsMax)
       const canAsk = await this.#reads.canAsk(anyItem, request.r, isQuorumExplicit)
       const ownLeft = canAsk ? ownNames.filter(isWithin(bounds)) : []
       const ownItems = await Promise.all(
         ownLeft.slice(0, limit).map(name => this.#withHintedCopy(own.get(name) as Uint8Array))
       )
       const outcome = canAsk
-        ? this.#reads.judged(
+        ? this.#reads.withQuorumChecked(
             anyItem,
             asked,
-            await this.#pageWithValues(range, { ...bounds, limit }, inTime)
+            await this.#pageWithValues(range, { ...bounds, limit }, withTimeLeft)
           )
         : undefined
       if (outcome?.status !== 'ok')
@@ -159,7 +159,7 @@ export class Ranges {
       for (const [index, entry] of entries.entries()) {
         await slice.pauseIfOver()
         const { key } = entry
-        const reading = await this.#reading(entry, outcome, inTime())
+        const reading = await this.#reading(entry, outcome, withTimeLeft())
         if (isUnknown(reading)) return withoutQuorum(reading)
         bounds = beyond(range, bounds, key)
         replied = inBoth(replied, reading.replied)
@@ -178,7 +178,7 @@ export class Ranges {
       if (isEnd) return page(outcome, undefined)
       if (endsWithReply(range, items.length, entries.length < limit))
         return page(outcome, startOf(range, bounds))
-      passed += entries.length
+      scanned += entries.length
     }
   }
 
@@ -196,12 +196,12 @@ export class Ranges {
   async #pageWithValues(
     range: CheckedRange,
     page: Bounds & Pick<RangeCall, 'limit'>,
-    inTime: () => CheckedRequestOptions
+    withTimeLeft: () => CheckedRequestOptions
   ): Promise<RangeOutcome> {
-    const outcome = await this.#page(range, { ...page, takesDigests: true }, inTime())
+    const outcome = await this.#page(range, { ...page, takesDigests: true }, withTimeLeft())
     const lacking = outcome.entries.filter(({ record }) => !isWhole(record))
     return outcome.status === 'ok' && outcome.hadDigests && lacking.length > singleGetsMax
-      ? this.#page(range, { ...page, takesDigests: false }, inTime())
+      ? this.#page(range, { ...page, takesDigests: false }, withTimeLeft())
       : outcome
   }
 

@@ -70,7 +70,7 @@ export class Reads {
     // Read the hinted copy first: it may be handed off and dropped here during the read, after the
     // owner has replied without it.
     const hinted = this.#parts.protocol.hasHint(key) ? await this.hintedCopy(key) : undefined
-    const outcome = this.judged(key, asked, await this.#ask(key, request, known))
+    const outcome = this.withQuorumChecked(key, asked, await this.#ask(key, request, known))
     const hintedCopy = this.mayLack(key, outcome)
       ? await this.lastCopy(key, outcome.record, hinted)
       : hinted
@@ -106,7 +106,7 @@ export class Reads {
     return (
       status === 'ok' &&
       this.#parts.protocol.mayHaveLastCopy(key) &&
-      (this.#view.kept.mayHave(key) || this.#view.watchesOf(key).length > 0)
+      (this.#view.cache.mayHave(key) || this.#view.watchesOf(key).length > 0)
     )
   }
 
@@ -179,7 +179,7 @@ export class Reads {
    * R shrinks where few owners count, and a browser could then be a quorum by itself. Its replica
    * may have missed writes, so that answer is one of too few owners, unless the caller wants R = 1.
    */
-  judged<Outcome extends QuorumOutcome | GetOutcome>(
+  withQuorumChecked<Outcome extends QuorumOutcome | GetOutcome>(
     key: Uint8Array,
     { r }: CheckedRequestOptions,
     outcome: Outcome

@@ -1,6 +1,6 @@
 /**
- * Lets callers' requests in, keeps those of one key in order, and counts them until they end. Their
- * input has been checked.
+ * The entry point of gets, puts, updates and deletes at the running peer. It admits them,
+ * serialises those of one key, and counts them until they end. Their input has been checked.
  */
 import { openContext } from '../../../dynamo/core/versions/context-token.ts'
 import { nothingSeen } from '../../../dynamo/core/versions/record.ts'
@@ -21,7 +21,7 @@ import type { SyncStates } from '../outbox/sync-state.ts'
 import { Batches, type BatchCall } from './batch.ts'
 import { EditBasis, unsavedMs } from './edit-basis.ts'
 import { withRetryId } from './retries.ts'
-import { Turns, type Turn, type WaitLimits } from './turns.ts'
+import { KeyLocks, type KeyLock, type WaitLimits } from './turns.ts'
 import type { Run } from '../../engine/driver/run.ts'
 import type { LocalView } from '../local/local-view.ts'
 import {
@@ -54,7 +54,7 @@ export class Requests {
   readonly #outbox: Outbox
   readonly #sync: SyncStates
   readonly #mustRun: () => void
-  readonly #turns: Turns
+  readonly #locks: KeyLocks
   readonly #basis: EditBasis
   readonly #reads: Reads
   readonly #ranges: Ranges
@@ -76,7 +76,7 @@ export class Requests {
     this.#outbox = outbox
     this.#sync = sync
     this.#mustRun = mustRun
-    this.#turns = new Turns(run.clock)
+    this.#locks = new KeyLocks(run.clock)
     this.#basis = parts.basis
     this.#reads = reads
     this.#ranges = new Ranges(run, view, reads)
@@ -129,15 +129,15 @@ export class Requests {
       // The writes of a key enter the outbox in the order of their calls.
       const written =
         request.call?.isRepeated === true ||
-        (this.#turns.isTaken(key) && this.#outbox.takes(key, request))
-          ? this.#inTurn(
+        (this.#locks.isLocked(key) && this.#outbox.takes(key, request))
+          ? this.#withLock(
               key,
               request,
-              this.#once(
+              this.#deduplicated(
                 key,
                 request,
                 outcome => outcome,
-                turn => this.#writes.put(key, seen, value, request, { entered: turn.end })
+                lock => this.#writes.put(key, seen, value, request, { entered: lock.release })
               )
             )
           : this.#writes.put(key, seen, value, request)
@@ -159,10 +159,10 @@ export class Requests {
   ): Promise<DeleteResult> {
     return this.#editing(key, request, false, () => {
       const seen = seenRendered(request.rendered) ?? openContext(this.#run.seal, key, context)
-      const remove = (turn?: Turn): Promise<DeleteResult> =>
+      const remove = (lock?: KeyLock): Promise<DeleteResult> =>
         this.#writes.delete(key, seen, context === undefined, request, {
           found,
-          ...(turn && { entered: turn.end })
+          ...(lock && { entered: lock.release })
         })
       const again = (outcome: PutOutcome, existed: boolean): DeleteResult => {
         const { durable, context } = deleteResult(this.#run, key, seen, outcome)
@@ -170,7 +170,7 @@ export class Requests {
       }
       // A forced delete removes what it reads, as an update does.
       return request.force || request.call?.isRepeated === true || this.#outbox.takes(key, request)
-        ? this.#inTurn(key, request, this.#once(key, request, again, remove))
+        ? this.#withLock(key, request, this.#deduplicated(key, request, again, remove))
         : remove()
     })
   }
@@ -179,34 +179,36 @@ export class Requests {
     // A user makes two edits in one task, and closes the page. It may not live to see a second
     // commit. So an edit that a tab has shown shares the commit of the one before it.
     const entered =
-      call.shown?.requestId !== undefined && call.patience !== 'drafted' && this.#turns.isTaken(key)
+      call.shown?.requestId !== undefined &&
+      call.waitPolicy !== 'drafted' &&
+      this.#locks.isLocked(key)
         ? this.#outbox.expectWrite()
         : undefined
     const again = (outcome: PutOutcome): PutResult =>
       writeResult(this.#run, key, nothingSeen, outcome)
-    const once = this.#once(key, request, again, turn =>
-      this.#updates.run(key, call, request, turn)
+    const once = this.#deduplicated(key, request, again, lock =>
+      this.#updates.run(key, call, request, lock)
     )
     let dropDraft: (() => void) | undefined
-    const update = (turn: Turn): Promise<PutResult> => {
-      const end = (): void => {
+    const update = (lock: KeyLock): Promise<PutResult> => {
+      const release = (): void => {
         dropDraft?.()
         entered?.()
-        turn.end()
+        lock.release()
       }
-      return once({ ...turn, end })
+      return once({ ...lock, release })
     }
     // An update that has yet to run is not on the screen, and one with a draft is on the disk. They
     // must not cost the one before them the owners' answer.
-    const inTurn = (): Promise<PutResult> => {
-      if (call.patience === 'always') return this.#turns.run(key, waitOf(request), update)
-      if (call.patience !== 'drafted') return this.#inTurn(key, request, update)
+    const withLock = (): Promise<PutResult> => {
+      if (call.waitPolicy === 'always') return this.#locks.run(key, waitOf(request), update)
+      if (call.waitPolicy !== 'drafted') return this.#withLock(key, request, update)
       dropDraft = call.shown && this.#updates.draftShown(key, call.shown, request)
-      return this.#turns
+      return this.#locks
         .run(key, { ...waitOf(request), timeoutMs: undefined }, update)
         .finally(dropDraft)
     }
-    return this.#editing(key, request, this.#turns.isTaken(key), inTurn)
+    return this.#editing(key, request, this.#locks.isLocked(key), withLock)
   }
 
   async batch(call: BatchCall, request: CheckedRequestOptions): Promise<BatchResult> {
@@ -214,16 +216,18 @@ export class Requests {
     const saving = this.#sync.beganAll(keys)
     const hurries =
       request.until === 'saved here'
-        ? keys.filter(key => this.#turns.isTaken(key)).map(key => this.#basis.hurry(key, unsavedMs))
+        ? keys
+            .filter(key => this.#locks.isLocked(key))
+            .map(key => this.#basis.hurry(key, unsavedMs))
         : []
     let isAdmitted = false
     try {
       this.#admit(request)
       this.#run.calls.began()
       isAdmitted = true
-      return await this.#turns.runAll(keys, waitOf(request), endTurns => {
+      return await this.#locks.runAll(keys, waitOf(request), releaseLocks => {
         for (const end of hurries.splice(0)) end()
-        return this.#batches.run(call, request, endTurns)
+        return this.#batches.run(call, request, releaseLocks)
       })
     } catch (error) {
       this.#sync.failedAll(keys, error)
@@ -242,7 +246,7 @@ export class Requests {
    */
   hurry(key: Uint8Array, made?: PlannedWrite, calls: readonly TabCall[] = []): Promise<void> {
     if (made !== undefined) this.#basis.enter(plannedAsWrite(key, made, false), calls)
-    return this.#inTurnHurryingOthers(
+    return this.#withLockHurryingOthers(
       key,
       0,
       { signal: undefined, timeoutMs: undefined },
@@ -254,17 +258,17 @@ export class Requests {
     this.#basis.hurryAll()
   }
 
-  /** What a write does in its turn: `make`, unless a tab repeats a call that was taken. */
-  #once<Result>(
+  /** What a write does under its lock: `make`, unless a tab repeats a call that was taken. */
+  #deduplicated<Result>(
     key: Uint8Array,
     request: CheckedRequestOptions,
     again: (outcome: PutOutcome, hasWritten: boolean) => Result,
-    make: (turn: Turn) => Promise<Result>
-  ): (turn: Turn) => Promise<Result> {
+    make: (lock: KeyLock) => Promise<Result>
+  ): (lock: KeyLock) => Promise<Result> {
     if (request.call?.isRepeated !== true) return make
-    return async turn => {
-      const taken = await this.#writes.repeated(key, request, turn.end)
-      return taken === undefined ? make(turn) : again(taken.outcome, taken.hasWritten)
+    return async lock => {
+      const taken = await this.#writes.repeated(key, request, lock.release)
+      return taken === undefined ? make(lock) : again(taken.outcome, taken.hasWritten)
     }
   }
 
@@ -292,36 +296,36 @@ export class Requests {
   }
 
   /** For a write whose value is settled. On a device it belongs on the disk at once. */
-  #inTurn<Result>(
+  #withLock<Result>(
     key: Uint8Array,
     request: CheckedRequestOptions,
-    action: (turn: Turn) => Promise<Result>
+    action: (lock: KeyLock) => Promise<Result>
   ): Promise<Result> {
-    const isBehind = this.#turns.isTaken(key) && this.#outbox.takes(key, request)
+    const isBehind = this.#locks.isLocked(key) && this.#outbox.takes(key, request)
     return isBehind
-      ? this.#inTurnHurryingOthers(key, unsavedMs, waitOf(request), action)
-      : this.#turns.run(key, waitOf(request), action)
+      ? this.#withLockHurryingOthers(key, unsavedMs, waitOf(request), action)
+      : this.#locks.run(key, waitOf(request), action)
   }
 
-  #inTurnHurryingOthers<Result>(
+  #withLockHurryingOthers<Result>(
     key: Uint8Array,
     afterMs: number,
     limits: WaitLimits,
-    action: (turn: Turn) => Promise<Result>
+    action: (lock: KeyLock) => Promise<Result>
   ): Promise<Result> {
     const end = this.#basis.hurry(key, afterMs)
-    const begin = (turn: Turn): Promise<Result> => {
+    const begin = (lock: KeyLock): Promise<Result> => {
       end()
-      return action(turn)
+      return action(lock)
     }
-    return this.#turns.run(key, limits, begin).finally(end)
+    return this.#locks.run(key, limits, begin).finally(end)
   }
 
   #admit(request: CheckedRequestOptions, wouldWait = false): void {
     this.#mustRun()
     this.#warnOfQuorumGap(request)
     // Updates that wait for a busy key must not keep calls of other keys out.
-    this.#run.calls.mustHaveRoom(wouldWait ? undefined : this.#turns)
+    this.#run.calls.mustHaveRoom(wouldWait ? undefined : this.#locks)
   }
 
   /**

@@ -19,17 +19,17 @@ export interface WaitLimits {
 }
 
 /** The right to write a key. It is released when the action ends, at the latest. */
-export interface Turn {
+export interface KeyLock {
   /** Lets the next action begin. */
-  readonly end: () => void
+  readonly release: () => void
   /** Waits for the lock if it has been released. True if it had been. */
-  takeAgain(): Promise<boolean>
+  reacquire(): Promise<boolean>
 }
 
 /** Maps each queued update's resolve function to its reject function. */
 type Queue = Map<() => void, (error: StoreError) => void>
 
-export class Turns {
+export class KeyLocks {
   readonly #clock: Clock
   /** Updates that wait for each busy key, in order. */
   readonly #queues = new Map<string, Queue>()
@@ -47,28 +47,28 @@ export class Turns {
   async run<Result>(
     key: Uint8Array,
     limits: WaitLimits,
-    action: (turn: Turn) => Promise<Result>
+    action: (lock: KeyLock) => Promise<Result>
   ): Promise<Result> {
     const mapKey = toMapKey(key)
     let isHeld = false
-    const turn: Turn = {
-      end: () => {
-        if (isHeld) this.#end(mapKey)
+    const lock: KeyLock = {
+      release: () => {
+        if (isHeld) this.#release(mapKey)
         isHeld = false
       },
-      takeAgain: async () => {
+      reacquire: async () => {
         if (isHeld) return false
-        await this.#take(mapKey, limits)
+        await this.#acquire(mapKey, limits)
         return (isHeld = true)
       }
     }
-    const waiting = this.#take(mapKey, limits)
+    const waiting = this.#acquire(mapKey, limits)
     if (waiting !== undefined) await waiting
     isHeld = true
     try {
-      return await action(turn)
+      return await action(lock)
     } finally {
-      turn.end()
+      lock.release()
     }
   }
 
@@ -79,32 +79,32 @@ export class Turns {
   async runAll<Result>(
     keys: readonly Uint8Array[],
     limits: WaitLimits,
-    action: (end: () => void) => Promise<Result>
+    action: (release: () => void) => Promise<Result>
   ): Promise<Result> {
     const held = new Set<string>()
     const waits: Promise<void>[] = []
     let isOver = false
-    const end = (): void => {
+    const release = (): void => {
       isOver = true
-      for (const mapKey of held) this.#end(mapKey)
+      for (const mapKey of held) this.#release(mapKey)
       held.clear()
     }
-    const hold = (mapKey: string): void => (isOver ? this.#end(mapKey) : void held.add(mapKey))
+    const hold = (mapKey: string): void => (isOver ? this.#release(mapKey) : void held.add(mapKey))
     for (const mapKey of keys.map(toMapKey)) {
-      const waiting = this.#take(mapKey, limits)
+      const waiting = this.#acquire(mapKey, limits)
       if (waiting === undefined) hold(mapKey)
       else waits.push(waiting.then(() => hold(mapKey)))
     }
     try {
       if (waits.length > 0) await Promise.all(waits)
-      return await action(end)
+      return await action(release)
     } finally {
-      end()
+      release()
     }
   }
 
   /** True while an update of the key would have to wait. */
-  isTaken(key: Uint8Array): boolean {
+  isLocked(key: Uint8Array): boolean {
     return this.#queues.size > 0 && this.#queues.has(toMapKey(key))
   }
 
@@ -119,14 +119,14 @@ export class Turns {
   }
 
   /** Acquires the lock of a key at once, or returns the wait for it. */
-  #take(mapKey: string, limits: WaitLimits): Promise<void> | undefined {
+  #acquire(mapKey: string, limits: WaitLimits): Promise<void> | undefined {
     const queue = this.#queues.get(mapKey)
-    if (queue !== undefined) return this.#turn(queue, limits)
+    if (queue !== undefined) return this.#waitIn(queue, limits)
     this.#queues.set(mapKey, new Map())
     return undefined
   }
 
-  async #turn(queue: Queue, { signal, timeoutMs }: WaitLimits): Promise<void> {
+  async #waitIn(queue: Queue, { signal, timeoutMs }: WaitLimits): Promise<void> {
     if (signal?.aborted === true) throw aborted(undefined, signal)
     const over = new AbortController()
     try {
@@ -141,7 +141,7 @@ export class Turns {
           signal: over.signal
         })
         if (timeoutMs === undefined) return
-        const cancel = this.#clock.schedule(timeoutMs, () => giveUp(tooLate(timeoutMs)))
+        const cancel = this.#clock.schedule(timeoutMs, () => giveUp(timeoutError(timeoutMs)))
         over.signal.addEventListener('abort', cancel, { once: true })
       })
     } finally {
@@ -149,7 +149,7 @@ export class Turns {
     }
   }
 
-  #end(mapKey: string): void {
+  #release(mapKey: string): void {
     const queue = this.#queues.get(mapKey)
     const [next] = queue?.keys() ?? []
     if (next === undefined) this.#queues.delete(mapKey)
@@ -158,7 +158,7 @@ export class Turns {
   }
 }
 
-function tooLate(timeoutMs: number): StoreError {
+function timeoutError(timeoutMs: number): StoreError {
   const message =
     `Other updates of this key were still under way after ${timeoutMs} ms (timeoutMs). ` +
     'Nothing was done; try again.'

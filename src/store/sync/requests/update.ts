@@ -25,7 +25,7 @@ import { mustBeMet, type CheckedRequestOptions } from '../../engine/input/option
 import type { OutboxEntry, Provenance, Write } from '../outbox/entry.ts'
 import type { Outbox } from '../outbox/outbox.ts'
 import { CallerGone } from '../../engine/runtime/caller-gone.ts'
-import type { EditBasis, Patience } from './edit-basis.ts'
+import type { EditBasis, WaitPolicy } from './edit-basis.ts'
 import type { Reading, Reads } from './reads.ts'
 import { earlierUpdate } from './retries.ts'
 import type { Run } from '../../engine/driver/run.ts'
@@ -38,7 +38,7 @@ import {
   seenRendered,
   writeResult
 } from './sealed-results.ts'
-import type { Turn } from './turns.ts'
+import type { KeyLock } from './turns.ts'
 import { isRepetition, type WriteParts, type Writes } from './write.ts'
 
 /** Times that `update` reads and merges again while other writers keep adding siblings. */
@@ -100,7 +100,7 @@ export interface UpdateCall {
   /** May answer with the plan of an earlier attempt, to repeat exactly that write. */
   readonly decide: (round: UpdateRound) => Promise<PlannedWrite>
   /** With any but `'always'`, a key that is not known yet counts as absent. */
-  readonly patience: Patience
+  readonly waitPolicy: WaitPolicy
   /** True if the calling tab wants an offer (`UpdateRound.standIn`) when the owners are slow. */
   readonly takesOffer: boolean
   readonly shown: ShownEdit | undefined
@@ -134,15 +134,15 @@ export class Updates {
     key: Uint8Array,
     update: UpdateCall,
     request: CheckedRequestOptions,
-    turn: Turn
+    lock: KeyLock
   ): Promise<PutResult> {
-    const retried = this.#retryInOutbox(key, request, turn)
+    const retried = this.#retryInOutbox(key, request, lock)
     if (retried !== undefined) return retried
-    const isPut = update.patience === 'if-known'
+    const isPut = update.waitPolicy === 'if-known'
     // These read first, but they are on the screen already.
-    if (['if-known', 'drafted'].includes(update.patience))
+    if (['if-known', 'drafted'].includes(update.waitPolicy))
       this.#run.tickets?.mustGrant('write', key)
-    const read = this.#basis.read(key, request, update.patience)
+    const read = this.#basis.read(key, request, update.waitPolicy)
     const draft = isPut
       ? await this.#basis.draft(key, request, read, local =>
           this.#draftWrite(key, local, update, request)
@@ -161,13 +161,13 @@ export class Updates {
     let written: PutResult
     try {
       const reading = await read
-      const repeated = this.#retryInRecord(key, reading, request, turn)
+      const repeated = this.#retryInRecord(key, reading, request, lock)
       if (repeated !== undefined) return await repeated
       // The draft may yet be sent: the next leading tab finds it, and a backup has it. So the write
       // is made on top of the draft, and supersedes it. Otherwise a counter would count both.
       const basis =
         draft === undefined ? reading : { ...reading, record: draft.onTopOf(reading.record) }
-      written = await this.#round(key, basis, { ...update, decide }, request, turn, draft)
+      written = await this.#round(key, basis, { ...update, decide }, request, lock, draft)
     } catch (error) {
       if (draft !== undefined && error instanceof CallerGone) this.#outbox.drafts.enter(draft)
       throw error
@@ -184,7 +184,7 @@ export class Updates {
           key,
           { ...update, shown: undefined },
           { ...request, requestId: undefined, expiresAtMs: undefined, call: undefined },
-          turn
+          lock
         )
         if (merged === undefined) return written
         written = merged
@@ -265,13 +265,13 @@ export class Updates {
     key: Uint8Array,
     update: UpdateCall,
     request: CheckedRequestOptions,
-    turn: Turn
+    lock: KeyLock
   ): Promise<PutResult | undefined> {
-    const wasPassedOn = await turn.takeAgain()
+    const wasReleased = await lock.reacquire()
     const reading = await this.#reads.read(key, request)
-    return wasPassedOn && maximalSiblings(reading.record).length < 2
+    return wasReleased && maximalSiblings(reading.record).length < 2
       ? undefined
-      : this.#round(key, reading, update, request, turn)
+      : this.#round(key, reading, update, request, lock)
   }
 
   /**
@@ -281,7 +281,7 @@ export class Updates {
   #retryInOutbox(
     key: Uint8Array,
     request: CheckedRequestOptions,
-    turn: Turn
+    lock: KeyLock
   ): Promise<PutResult> | undefined {
     const { requestId } = request
     if (requestId === undefined || !this.#outbox.takes(key, request)) return undefined
@@ -292,7 +292,7 @@ export class Updates {
       request
     )
     if (outcome === undefined) return undefined
-    turn.end()
+    lock.release()
     return this.#writes
       .answer(key, outcome, request)
       .then(written => writeResult(this.#run, key, nothingSeen, written))
@@ -306,7 +306,7 @@ export class Updates {
     key: Uint8Array,
     { record, confirmed }: Reading,
     request: CheckedRequestOptions,
-    turn: Turn
+    lock: KeyLock
   ): Promise<PutResult> | undefined {
     if (request.requestId === undefined) return undefined
     const { members } = this.#run.protocol
@@ -317,7 +317,7 @@ export class Updates {
     if (earlier?.current === undefined) {
       const indeterminateWrite = this.#indeterminateWrites.get(nameOf(key, request.requestId))
       return (
-        indeterminateWrite && this.#write(key, indeterminateWrite, request, request.requestId, turn)
+        indeterminateWrite && this.#write(key, indeterminateWrite, request, request.requestId, lock)
       )
     }
     const { current, dot } = earlier
@@ -332,7 +332,7 @@ export class Updates {
     const own = current.superseded.find(write => compareDots(write.dot, dot) === 0)
     // The caller has not seen a later value: its context covers its own write only.
     return this.#writes
-      .put(key, seen, current.value, again, { entered: turn.end })
+      .put(key, seen, current.value, again, { entered: lock.release })
       .then(written =>
         writeResult(this.#run, key, own === undefined ? seen : nothingSeen, { ...written, ...own })
       )
@@ -343,11 +343,11 @@ export class Updates {
     reading: Reading,
     update: UpdateCall,
     request: CheckedRequestOptions,
-    turn: Turn,
+    lock: KeyLock,
     draft?: OutboxEntry
   ): Promise<PutResult> {
     const isKeyUnknown =
-      update.patience !== 'always' && reading.status === 'quorum' && !mustBeMet(request, 'r')
+      update.waitPolicy !== 'always' && reading.status === 'quorum' && !mustBeMet(request, 'r')
     const { siblings } = isKeyUnknown
       ? resultOf(this.#run, key, reading)
       : readResult(this.#run, key, reading, request)
@@ -384,7 +384,7 @@ export class Updates {
       write,
       request,
       write.requestId === plan.requestId ? request.requestId : write.requestId,
-      turn,
+      lock,
       draft
     )
   }
@@ -425,7 +425,7 @@ export class Updates {
     write: PlannedWrite,
     request: CheckedRequestOptions,
     retryId: RequestId | undefined,
-    turn: Turn,
+    lock: KeyLock,
     draft?: OutboxEntry
   ): Promise<PutResult> {
     const { value, requestId, expiresAtMs } = write
@@ -443,7 +443,7 @@ export class Updates {
       draft,
       base: write.base,
       isStep: write.isStep,
-      entered: turn.end
+      entered: lock.release
     }
     try {
       const written = await this.#writes.put(key, seen, value, options, origin)

@@ -131,7 +131,7 @@ export class Writes {
   async repeated(
     key: Uint8Array,
     options: CheckedRequestOptions,
-    endTurn: () => void
+    releaseLock: () => void
   ): Promise<{ readonly outcome: PutOutcome; readonly hasWritten: boolean } | undefined> {
     await this.#outbox.taken.load()
     const mark = options.call && this.#outbox.taken.answering(options.call, key)
@@ -141,7 +141,7 @@ export class Writes {
       mark.request ?? this.nextRequest(),
       options
     )
-    endTurn()
+    releaseLock()
     const outcome = await answer
     if (outcome.status !== 'ok') return this.#failed(key, outcome, options)
     return { outcome, hasWritten: mark.request !== undefined }

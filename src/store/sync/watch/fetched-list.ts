@@ -9,7 +9,7 @@ import { ChangeFlag } from './change-flag.ts'
 import type { ListWatch } from './list-watch.ts'
 import type { WatchedPeer } from './watched-peer.ts'
 import type { Watches } from './watches.ts'
-import type { ListNews } from './patches.ts'
+import type { OfflineListStatus } from './patches.ts'
 
 /** The pause after a refusal. The next ticket may have the grant. */
 const retryMs = 1000
@@ -55,8 +55,8 @@ export class FetchedList {
     return this.#mark === 'being written'
   }
 
-  get news(): ListNews {
-    const kept = this.#parts.peer.view.kept.items(this.list).size
+  get status(): OfflineListStatus {
+    const kept = this.#parts.peer.view.cache.items(this.list).size
     const watched = this.#watch?.followsWholeList === true ? this.#watch.watched : undefined
     return {
       list: textOf(this.list),
@@ -96,8 +96,8 @@ export class FetchedList {
 
   /** Looks at what the disk has. True if it has lost some of the list, which is fetched again. */
   review(): boolean {
-    const { kept } = this.#parts.peer.view
-    if (!this.isFollowed || !kept.isWhole(this.list)) this.#mark = 'nowhere'
+    const { cache } = this.#parts.peer.view
+    if (!this.isFollowed || !cache.isWhole(this.list)) this.#mark = 'nowhere'
     else if (this.#mark === 'nowhere') void this.#awaitMark()
     if (this.#watch?.hasLostCopies !== true) return false
     if (this.#refetches++ < refetchesMax) this.#watch.beginAgain()
@@ -108,8 +108,8 @@ export class FetchedList {
   async #awaitMark(): Promise<void> {
     const { peer, changed } = this.#parts
     this.#mark = 'being written'
-    await peer.view.kept.written()
-    this.#mark = peer.view.kept.isWhole(this.list) ? 'on the disk' : 'nowhere'
+    await peer.view.cache.written()
+    this.#mark = peer.view.cache.isWhole(this.list) ? 'on the disk' : 'nowhere'
     if (this.isReady) this.#refetches = 0
     changed()
   }

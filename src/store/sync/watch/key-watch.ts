@@ -54,7 +54,7 @@ export class KeyWatch implements ViewWatch {
   readonly #reads: WatchReads
   readonly #readers = new Set<KeyReader>()
   /** The key may have changed at its owners. */
-  readonly #notices = new ChangeFlag()
+  readonly #invalidated = new ChangeFlag()
   #from: Source = 'kept'
   #isReading = false
   #isLoaded = false
@@ -75,7 +75,7 @@ export class KeyWatch implements ViewWatch {
     this.#items = new WatchedItems({
       peer,
       dropsAbsentKeys: false,
-      mismatchChanged: mismatches.note,
+      mismatchChanged: mismatches.track,
       changed: () => this.#wakeReaders()
     })
     if (firstWaitOf(peer) > 0)
@@ -112,12 +112,12 @@ export class KeyWatch implements ViewWatch {
   }
 
   connectionChanged(): void {
-    if (this.#from === 'kept' && this.#parts.peer.run.connectivity.isOnline) this.#notices.set()
+    if (this.#from === 'kept' && this.#parts.peer.run.connectivity.isOnline) this.#invalidated.set()
     this.#wakeReaders()
   }
 
   async reopened(): Promise<void> {
-    this.#notices.set()
+    this.#invalidated.set()
     this.#items.refresh(this.#parts.key)
   }
 
@@ -127,7 +127,7 @@ export class KeyWatch implements ViewWatch {
 
   isCurrent(): boolean {
     const { protocol, connectivity } = this.#parts.peer.run
-    const isQuiet = this.#from === 'owners' && !this.#isReading && !this.#notices.isSet
+    const isQuiet = this.#from === 'owners' && !this.#isReading && !this.#invalidated.isSet
     return (
       this.#sourceList === undefined &&
       isQuiet &&
@@ -180,9 +180,9 @@ export class KeyWatch implements ViewWatch {
   async #run(): Promise<void> {
     const { signal } = this.#parts
     while (!signal.aborted) {
-      const isNotified = this.#notices.isSet
-      this.#notices.clear()
-      if (this.#switchToList()) await this.#notices.wait()
+      const isNotified = this.#invalidated.isSet
+      this.#invalidated.clear()
+      if (this.#switchToList()) await this.#invalidated.wait()
       else await this.#readAndWait(isNotified)
     }
   }
@@ -190,7 +190,7 @@ export class KeyWatch implements ViewWatch {
   async #readAndWait(isNotified: boolean): Promise<void> {
     const { peer, signal } = this.#parts
     const { clock } = peer.run
-    this.#listenForNotices()
+    this.#listenForInvalidations()
     const { absences } = peer.run.protocol
     const startMs = clock.monotonicMs()
     await this.#read(isNotified ? peer.run.protocol.leaseOwner(this.#leaseSubject) : undefined)
@@ -212,8 +212,8 @@ export class KeyWatch implements ViewWatch {
         clock.monotonicMs() - startMs >= Math.min(readEveryMs.leased, protocol.tombstoneGraceMs / 4)
       )
     }
-    do await this.#notices.waitAtMost(clock, readEveryMs.unleased)
-    while (!this.#notices.isSet && !isDue())
+    do await this.#invalidated.waitAtMost(clock, readEveryMs.unleased)
+    while (!this.#invalidated.isSet && !isDue())
     const earlyMs = startMs + readEveryMs.least - clock.monotonicMs()
     if (earlyMs > 0 && !signal.aborted) await pause(clock, earlyMs)
   }
@@ -270,7 +270,7 @@ export class KeyWatch implements ViewWatch {
    */
   #copyFrom(list: ListWatch): void {
     const { key } = this.#parts
-    if (list !== this.#usableList()) return this.#notices.set()
+    if (list !== this.#usableList()) return this.#invalidated.set()
     this.#items.replace(key, list.watched.items.all.get(this.#name)?.record ?? emptyRecord)
     this.#setFrom(list.isCurrent(key) ? 'owners' : 'kept')
   }
@@ -278,20 +278,20 @@ export class KeyWatch implements ViewWatch {
   /**
    * A ticket with fewer grants is a notice too. A read that is under way may take seconds to fail.
    */
-  readonly #noticed = (): void => {
+  readonly #onInvalidation = (): void => {
     const { peer, key, failed } = this.#parts
     try {
       peer.run.tickets?.mustGrant('read', key)
-      this.#notices.set()
+      this.#invalidated.set()
     } catch (error) {
       failed(error)
     }
   }
 
-  #listenForNotices(): void {
+  #listenForInvalidations(): void {
     const { peer } = this.#parts
     const name = watchName(this.#leaseSubject)
-    peer.watchers.set(name, new Set([this.#noticed]))
+    peer.watchers.set(name, new Set([this.#onInvalidation]))
     this.#endLease = () => {
       this.#endLease = undefined
       peer.watchers.delete(name)
@@ -322,6 +322,6 @@ export class KeyWatch implements ViewWatch {
     this.#sourceList?.itemListeners.delete(this.#name)
     this.#endLease?.()
     this.#endWait()
-    this.#notices.set()
+    this.#invalidated.set()
   }
 }

@@ -115,7 +115,7 @@ export class ListFollower implements WindowFeed {
    * something has changed.
    */
   #outdated: readonly Span[] = []
-  #ownersCheck: number | undefined
+  #ownersChecksum: number | undefined
   #failedChecks = 0
   #cancelReset: (() => void) | undefined
   #cancelReport: (() => void) | undefined
@@ -172,8 +172,8 @@ export class ListFollower implements WindowFeed {
     const wasWhole = this.followsWholeList
     this.followsWholeList = false
     this.#interrupted = []
-    this.#ownersCheck = undefined
-    this.#compareChecks()
+    this.#ownersChecksum = undefined
+    this.#compareChecksums()
     if (wasWhole && !this.isLive) this.#endSession()
     this.#parts.changed()
   }
@@ -192,12 +192,12 @@ export class ListFollower implements WindowFeed {
 
   async #run(): Promise<void> {
     const { peer, watched, signal, loaded, wantsAll } = this.#parts
-    await peer.view.kept.load()
-    const cursor = peer.view.kept.cursor(watched.list)
+    await peer.view.cache.load()
+    const cursor = peer.view.cache.cursor(watched.list)
     if (
       cursor !== undefined &&
       this.#lastItemOf(cursor) === undefined &&
-      peer.view.kept.items(watched.list).size <= smallListMax
+      peer.view.cache.items(watched.list).size <= smallListMax
     )
       await this.#loadWholeList()
     while (!signal.aborted) {
@@ -219,7 +219,7 @@ export class ListFollower implements WindowFeed {
     if (!isCovered(watched.loaded, this.#all))
       await watched.load({ span: this.#all, count: Infinity, reverse: false }, signal)
     // A damaged row has taken the cursor with it by now.
-    this.#cursor = watched.hasFailedToLoad ? undefined : peer.view.kept.cursor(watched.list)
+    this.#cursor = watched.hasFailedToLoad ? undefined : peer.view.cache.cursor(watched.list)
     this.followsWholeList = true
     this.#interrupted = []
     changed()
@@ -257,11 +257,11 @@ export class ListFollower implements WindowFeed {
     this.#session?.ended.abort()
     this.#session = undefined
     this.#fill = undefined
-    this.#ownersCheck = undefined
+    this.#ownersChecksum = undefined
     this.#interrupted = this.followsWholeList || !this.#cursor?.length ? [] : this.downloaded
     this.watched.followed = []
     this.#outdated = []
-    this.#compareChecks()
+    this.#compareChecksums()
     this.#setLive(false)
     this.#changeFlag.set()
   }
@@ -285,12 +285,12 @@ export class ListFollower implements WindowFeed {
     )
     if (isInReset && session === this.#session) await mismatches.readFromQuorum()
     // A download must not outrun the disk, or its cursor would never get there.
-    if (page.last !== undefined) await peer.view.kept.written()
+    if (page.last !== undefined) await peer.view.cache.written()
     if (session !== this.#session) return
     const isWhole = this.#bringsWholeList(page, endsReset)
     this.#followSpans(page, isWhole)
     if (isInReset || isWhole) this.#hasPartOfDownload = !isWhole
-    const agrees = this.#compareChecks()
+    const agrees = this.#compareChecksums()
     this.#setLive(page.isCurrent && (this.isLive || agrees || endsReset) && !this.#isCutOff())
     if (isInReset || (isWhole && !this.isLive)) changed()
     this.#setOrphaned(page.isOrphaned === true)
@@ -326,7 +326,7 @@ export class ListFollower implements WindowFeed {
     return (
       this.followsWholeList &&
       (isCurrent || check !== undefined) &&
-      (this.isLive || endsReset || this.#agrees())
+      (this.isLive || endsReset || this.#checksumsAgree())
     )
   }
 
@@ -353,9 +353,9 @@ export class ListFollower implements WindowFeed {
       const name = toMapKey(key)
       if (!this.followsWholeList && !belongsInMemory(name) && !view.overlay.has(key)) continue
       this.#fill?.paged.add(name)
-      view.noteArrival(key, record, areInReplica[index] === true, current)
+      view.recordArrival(key, record, areInReplica[index] === true, current)
       const confirmed = watched.items.applyAnswer(key, record, true)
-      if (confirmed.siblings.length > 0 || view.kept.has(key))
+      if (confirmed.siblings.length > 0 || view.cache.has(key))
         view.keep(key, confirmed, areInReplica[index] === true && hasAll(record, confirmed))
       this.#parts.itemReceived(key, record, isUnproven)
       if (page.isCurrent) view.overlay.confirmed(key, record)
@@ -365,13 +365,13 @@ export class ListFollower implements WindowFeed {
       if (page.last === undefined) session.unlisted = undefined
     }
     if (isFromOwner(page)) session.lastAnswer = { owner: page.owner }
-    this.#reach(page, endsReset)
+    this.#storeProgress(page, endsReset)
   }
 
   /** Stores how far a page has brought the list. */
-  #reach(page: FeedPage, endsReset: boolean): void {
+  #storeProgress(page: FeedPage, endsReset: boolean): void {
     this.#cursor = page.cursor
-    this.#ownersCheck = page.check
+    this.#ownersChecksum = page.check
     if (this.#bringsWholeList(page, endsReset)) this.#markComplete([this.#all])
     if (this.followsWholeList) this.#keepCursor()
     else if (page.items.length > 0 && !this.#isUnproven(page.owner))
@@ -407,19 +407,19 @@ export class ListFollower implements WindowFeed {
   #markComplete(spans: readonly Span[]): void {
     if (this.#parts.peer.run.protocol.isOrphaned(this.watched.list)) return
     for (const span of spans)
-      if (this.#isDiskIntact()) this.#parts.peer.view.kept.markComplete(this.watched.list, span)
+      if (this.#isDiskIntact()) this.#parts.peer.view.cache.markComplete(this.watched.list, span)
   }
 
   #keepCursor(): void {
     const cursor = this.#isDiskIntact() && this.#cursor?.length !== 0 ? this.#cursor : undefined
-    this.#parts.peer.view.kept.keepCursor(this.watched.list, cursor)
+    this.#parts.peer.view.cache.keepCursor(this.watched.list, cursor)
   }
 
-  #agrees(): boolean {
+  #checksumsAgree(): boolean {
     return (
       !this.followsWholeList ||
-      this.#ownersCheck === undefined ||
-      this.#ownersCheck === this.watched.items.check
+      this.#ownersChecksum === undefined ||
+      this.#ownersChecksum === this.watched.items.checksum
     )
   }
 
@@ -427,12 +427,12 @@ export class ListFollower implements WindowFeed {
    * False while the owner's checksum differs from that of the copy here. If it keeps differing, the
    * list is read again.
    */
-  #compareChecks(): boolean {
-    const agrees = this.#agrees()
+  #compareChecksums(): boolean {
+    const agrees = this.#checksumsAgree()
     if (agrees) {
       this.#cancelReset?.()
       this.#cancelReset = undefined
-      if (this.#ownersCheck !== undefined) this.#failedChecks = 0
+      if (this.#ownersChecksum !== undefined) this.#failedChecks = 0
     } else
       this.#cancelReset ??= this.#parts.peer.run.clock.schedule(
         backoffMs(this.#failedChecks + 1, checkBackoff),
@@ -526,7 +526,7 @@ export class ListFollower implements WindowFeed {
     if (session.lastAnswer?.owner !== undefined && isCovered(watched.followed, this.#all)) {
       this.followsWholeList = true
       this.#keepCursor()
-      this.#compareChecks()
+      this.#compareChecksums()
     }
     return splitAtHole([read], span, reverse).rest
   }
@@ -550,7 +550,7 @@ export class ListFollower implements WindowFeed {
 
   #guardDisk(): () => boolean {
     const { view } = this.#parts.peer
-    const isIntact = view.kept.guard(this.watched.list)
+    const isIntact = view.cache.guard(this.watched.list)
     return () => view === this.#parts.peer.view && isIntact()
   }
 

@@ -46,7 +46,7 @@ export class ListWatch implements ViewWatch {
     })
     this.watched = new WatchedList(list, {
       peer,
-      mismatchChanged: mismatches.note,
+      mismatchChanged: mismatches.track,
       changed: (name, shown) => this.#changed(name, shown)
     })
     this.#follower = new ListFollower({
@@ -152,8 +152,8 @@ export class ListWatch implements ViewWatch {
     return this.#follower.isCurrent(toMapKey(key))
   }
 
-  noteArrival(name: string, current: readonly Span[]): void {
-    this.watched.noteArrival(name, current)
+  recordArrival(name: string, current: readonly Span[]): void {
+    this.watched.recordArrival(name, current)
   }
 
   applyAnswer(key: Uint8Array, record: WholeRecord): WholeRecord | undefined {

@@ -18,7 +18,7 @@ import type { WatchedPeer } from './watched-peer.ts'
  * its way arrives within the first.
  */
 const waitMs = { first: 5000, longest: 60_000 } as const
-const readsAtOnce = 32
+const concurrentReadsMax = 32
 
 export interface MismatchesParts {
   readonly peer: WatchedPeer
@@ -43,7 +43,7 @@ export class Mismatches {
     parts.signal.addEventListener('abort', () => this.#cancel?.())
   }
 
-  readonly note = (name: string, isMismatched: boolean): void => {
+  readonly track = (name: string, isMismatched: boolean): void => {
     if (!isMismatched) return void this.#mismatches.delete(name)
     if (this.#mismatches.has(name)) return
     const sinceMs = this.#parts.peer.run.clock.monotonicMs()
@@ -81,9 +81,13 @@ export class Mismatches {
   }
 
   async #readAll(names: readonly string[], needsAllOwners: boolean): Promise<void> {
-    for (let start = 0; start < names.length && !this.#parts.signal.aborted; start += readsAtOnce)
+    for (
+      let start = 0;
+      start < names.length && !this.#parts.signal.aborted;
+      start += concurrentReadsMax
+    )
       await Promise.all(
-        names.slice(start, start + readsAtOnce).map(name => this.#read(name, needsAllOwners))
+        names.slice(start, start + concurrentReadsMax).map(name => this.#read(name, needsAllOwners))
       )
   }
 

@@ -12,7 +12,7 @@ import { readOfflineLists, writeOfflineLists } from '../local/offline-row.ts'
 import type { WatchedPeer } from './watched-peer.ts'
 import type { Watches } from './watches.ts'
 import { FetchedList, type FetchedListParts } from './fetched-list.ts'
-import type { OfflineNews } from './patches.ts'
+import type { OfflineUpdate } from './patches.ts'
 
 /** How long changes are collected before the lists are looked at. */
 const reviewMs = 50
@@ -22,10 +22,10 @@ export class OfflineLists {
   readonly #parts: FetchedListParts
   /** By name, in the order in which they were asked for. */
   readonly #lists = new Map<string, FetchedList>()
-  readonly #listeners = new Set<(news: OfflineNews) => void>()
+  readonly #listeners = new Set<(update: OfflineUpdate) => void>()
   readonly #mutex = new Mutex()
   #hasReadRow = false
-  #news: OfflineNews | undefined
+  #lastUpdate: OfflineUpdate | undefined
   #cancelReview: (() => void) | undefined
 
   constructor(peer: WatchedPeer, watches: Watches) {
@@ -45,17 +45,17 @@ export class OfflineLists {
   }
 
   /** Tells the state as soon as it is known, and after each change. Returns the way to stop. */
-  follow(tell: (news: OfflineNews) => void): () => void {
-    this.#listeners.add(tell)
-    if (this.#news !== undefined) tell(this.#news)
-    return () => void this.#listeners.delete(tell)
+  follow(listener: (update: OfflineUpdate) => void): () => void {
+    this.#listeners.add(listener)
+    if (this.#lastUpdate !== undefined) listener(this.#lastUpdate)
+    return () => void this.#listeners.delete(listener)
   }
 
   /** Connects the lists to the current run. A storage that was lost gets their names again. */
   #attach(): void {
     const { view, run } = this.#peer
-    view.kept.onLoss = () => (this.#lists.size > 0 ? this.#reviewSoon() : undefined)
-    view.kept.onListDropped = list => {
+    view.cache.onLoss = () => (this.#lists.size > 0 ? this.#reviewSoon() : undefined)
+    view.cache.onListDropped = list => {
       run.options.logger.warn('a list is not kept, for lack of room', { list: textOf(list) })
       run.events.emit('list:dropped', { list: textOf(list) })
     }
@@ -69,7 +69,7 @@ export class OfflineLists {
 
   async #change(added: readonly Uint8Array[], removed: readonly Uint8Array[]): Promise<void> {
     const { view, run } = this.#peer
-    await view.kept.load()
+    await view.cache.load()
     const before = this.#hasReadRow
       ? [...this.#lists.values()].map(({ list }) => list)
       : await readOfflineLists(run.storage)
@@ -82,7 +82,7 @@ export class OfflineLists {
       )
     // A call either adds or removes, so the number tells whether anything has changed.
     if (wanted.size !== before.length)
-      await writeOfflineLists(view.kept.makingRoom(), [...wanted.values()])
+      await writeOfflineLists(view.cache.makingRoom(), [...wanted.values()])
     if (this.#peer.isStopped) return
     this.#hasReadRow = view === this.#peer.view
     this.#take(wanted)
@@ -90,19 +90,19 @@ export class OfflineLists {
 
   /** Lists that did not fit are tried again, because there may be room now. */
   #take(wanted: ReadonlyMap<string, Uint8Array>): void {
-    const { kept } = this.#peer.view
+    const { cache } = this.#peer.view
     for (const [name, list] of this.#lists) {
       if (wanted.has(name)) continue
       list.stop()
       this.#lists.delete(name)
-      kept.release(name)
+      cache.release(name)
     }
     for (const [name, list] of wanted) {
       const fetched = this.#lists.get(name) ?? new FetchedList(this.#parts, list)
       this.#lists.set(name, fetched)
       fetched.start()
     }
-    kept.need({ offlineLists: { has: name => this.#lists.get(name)?.isFollowed === true } })
+    cache.need({ offlineLists: { has: name => this.#lists.get(name)?.isFollowed === true } })
     this.#review()
   }
 
@@ -116,8 +116,8 @@ export class OfflineLists {
 
   #review(): void {
     const { view, run } = this.#peer
-    const { kept } = view
-    const bytesMax = kept.offlineBytesMax
+    const { cache } = view
+    const bytesMax = cache.offlineBytesMax
     // A browser may offer less than yesterday. That must not cost a user in the basement her lists.
     if (run.connectivity.isOnline) this.#makeFit(bytesMax)
     const lists = [...this.#lists.values()]
@@ -126,15 +126,15 @@ export class OfflineLists {
     // The storage may have been full of other copies.
     const storage = run.storage.status()
     if (hasLost && storage.bytesMax !== undefined)
-      kept.evict(bytesMax - bytes - (storage.bytesMax - storage.bytes))
-    for (const [name, { isFollowed }] of this.#lists) if (!isFollowed) kept.release(name)
-    kept.evictBeyondBound()
+      cache.evict(bytesMax - bytes - (storage.bytesMax - storage.bytes))
+    for (const [name, { isFollowed }] of this.#lists) if (!isFollowed) cache.release(name)
+    cache.evictOverLimit()
     // After a reload, "ready for offline" must not go out for a moment.
-    if (this.#news === undefined && lists.some(({ isBeingWritten }) => isBeingWritten)) return
-    const news = { lists: lists.map(list => list.news), bytes, bytesMax }
-    if (isSameData(news, this.#news)) return
-    this.#news = news
-    for (const tell of [...this.#listeners]) tell(news)
+    if (this.#lastUpdate === undefined && lists.some(({ isBeingWritten }) => isBeingWritten)) return
+    const update = { lists: lists.map(list => list.status), bytes, bytesMax }
+    if (isSameData(update, this.#lastUpdate)) return
+    this.#lastUpdate = update
+    for (const listener of [...this.#listeners]) listener(update)
   }
 
   /**
@@ -142,15 +142,16 @@ export class OfflineLists {
    * wish does not cost the user what was there.
    */
   #makeFit(bytesMax: number): void {
-    const { kept } = this.#peer.view
+    const { cache } = this.#peer.view
     let bytes = this.#bytes()
     if (bytes <= bytesMax) return
     const lists = this.#followed().sort(
-      (a, b) => Number(a.isReady) - Number(b.isReady) || kept.bytesOf(b.list) - kept.bytesOf(a.list)
+      (a, b) =>
+        Number(a.isReady) - Number(b.isReady) || cache.bytesOf(b.list) - cache.bytesOf(a.list)
     )
     for (const each of lists) {
       if (bytes <= bytesMax) return
-      bytes -= kept.bytesOf(each.list)
+      bytes -= cache.bytesOf(each.list)
       each.giveUp(`the offline lists need more than the ${bytesMax} bytes that they may take`)
     }
   }
@@ -160,7 +161,7 @@ export class OfflineLists {
   }
 
   #bytes(): number {
-    const { kept } = this.#peer.view
-    return this.#followed().reduce((bytes, { list }) => bytes + kept.bytesOf(list), 0)
+    const { cache } = this.#peer.view
+    return this.#followed().reduce((bytes, { list }) => bytes + cache.bytesOf(list), 0)
   }
 }

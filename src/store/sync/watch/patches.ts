@@ -11,7 +11,7 @@ import type { OfflineList, OfflineState } from '../../api/offline.ts'
 import type { RangeChange, WatchChange } from '../../api/requests.ts'
 
 /** Bounds of one patch. The tab that takes it must be able to draw before the next. */
-export const pieceMax = { items: 256, bytes: 256 * 1024 } as const
+export const patchMax = { items: 256, bytes: 256 * 1024 } as const
 
 /** An item as it is shown. A tab makes siblings and a context of it only when it needs them. */
 export interface ShownItem {
@@ -96,10 +96,10 @@ export function readerOf(
 }
 
 /** How far an offline list has got. An error does not cross to another tab as it is. */
-export interface ListNews extends Omit<OfflineList, 'error'> {
+export interface OfflineListStatus extends Omit<OfflineList, 'error'> {
   readonly error: { readonly code: ErrorCode; readonly message: string } | undefined
 }
 
-export interface OfflineNews extends Pick<OfflineState, 'bytes' | 'bytesMax'> {
-  readonly lists: readonly ListNews[]
+export interface OfflineUpdate extends Pick<OfflineState, 'bytes' | 'bytesMax'> {
+  readonly lists: readonly OfflineListStatus[]
 }

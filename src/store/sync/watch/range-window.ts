@@ -13,7 +13,7 @@ import { hasValue } from '../local/stored-view.ts'
 import type { WatchedList, MissingSpan } from './watched-list.ts'
 import { ChangeFlag } from './change-flag.ts'
 import {
-  pieceMax,
+  patchMax,
   readerOf,
   type RangePatch,
   type RangeState,
@@ -26,7 +26,7 @@ import { firstWaitOf, type WatchedPeer } from './watched-peer.ts'
  * Items that are in memory beyond the limit, so that most deletes need no read to fill the window
  * again.
  */
-const spareItems = 8
+const readAheadItems = 8
 /**
  * How long a window still counts as current after its feed has ceased to be. A change of owner
  * takes less, and the app's "offline" badge would flicker for it.
@@ -88,12 +88,12 @@ export class RangeWindow {
     const count = rest === undefined ? Infinity : this.#feed.watched.countIn(covered)
     return rest === undefined || count > this.limit
       ? undefined
-      : { span: rest, count: this.limit + spareItems - count, reverse }
+      : { span: rest, count: this.limit + readAheadItems - count, reverse }
   }
 
   /** The span that must stay in memory for this window. */
   get needed(): Span {
-    return this.#firstItems(this.#feed.watched.loaded, this.limit + spareItems)
+    return this.#firstItems(this.#feed.watched.loaded, this.limit + readAheadItems)
   }
 
   /**
@@ -145,7 +145,7 @@ export class RangeWindow {
     if (isFirst && !isKnown && !hasFirstPages) return this.#unknownPatch()
     if (this.#awaitsReplacements(visibleSpan)) return undefined
     this.#moveTo(visibleSpan)
-    const { changed, removed } = this.#piece(visibleSpan)
+    const { changed, removed } = this.#takeDirty(visibleSpan)
     const state =
       this.#dirty.size > 0 ? undefined : this.#stateOf(visibleSpan, !isKnown && hasFirstPages)
     if (
@@ -245,14 +245,14 @@ export class RangeWindow {
     this.#visibleSpan = visibleSpan
   }
 
-  #piece(visibleSpan: Span): Pick<RangePatch, 'changed' | 'removed'> {
+  #takeDirty(visibleSpan: Span): Pick<RangePatch, 'changed' | 'removed'> {
     const { list, items } = this.#feed.watched
     const prefixLength = listPrefix(list).length
     const changed: ShownItem[] = []
     const removed: string[] = []
     let bytes = 0
     for (const name of this.#dirty) {
-      if (changed.length + removed.length === pieceMax.items || bytes >= pieceMax.bytes) break
+      if (changed.length + removed.length === patchMax.items || bytes >= patchMax.bytes) break
       this.#dirty.delete(name)
       const item = isIn(visibleSpan, name) ? items.all.get(name) : undefined
       const shown = item?.shown ?? emptyRecord

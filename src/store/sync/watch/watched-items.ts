@@ -44,7 +44,7 @@ class MutableItem implements WatchedItem {
   sourceRecord: WholeRecord | undefined
   shown: WholeRecord = emptyRecord
   /** What `sourceRecord` adds to the checksum. */
-  check = 0
+  checksum = 0
   /** When it is queued to be looked at again. */
   reviewAtMs = Infinity
 
@@ -73,7 +73,7 @@ export interface WatchedItemsParts {
 
 export class WatchedItems {
   /** The sum over the visible values in the source's records, to compare with an owner's. */
-  check = 0
+  checksum = 0
   readonly #parts: WatchedItemsParts
   readonly #items = new Map<string, MutableItem>()
   readonly #reviews = new DeadlineQueue<MutableItem>()
@@ -159,7 +159,7 @@ export class WatchedItems {
 
   /** Removes a key from memory, without reporting a change. */
   drop(name: string): void {
-    this.check = minus(this.check, this.#items.get(name)?.check ?? 0)
+    this.checksum = minus(this.checksum, this.#items.get(name)?.checksum ?? 0)
     this.#items.delete(name)
     this.#parts.mismatchChanged(name, false)
   }
@@ -180,21 +180,21 @@ export class WatchedItems {
 
   #setConfirmed(item: MutableItem, record: WholeRecord): void {
     // Otherwise a record that comes after the return would count as one from before it.
-    this.#noteReturn()
+    this.#detectReturn()
     item.record = record
     item.learnedMs = this.#parts.peer.run.clock.wallMs()
   }
 
-  #noteReturn(): void {
+  #detectReturn(): void {
     const { protocol, clock } = this.#parts.peer.run
     if (protocol.absences !== this.#absences) this.#returnedMs = clock.wallMs()
     this.#absences = protocol.absences
   }
 
   #setSourceRecord(item: MutableItem, record: WholeRecord): void {
-    const check = checkOf(item.key, record)
-    this.check = plus(minus(this.check, item.check), check)
-    item.check = check
+    const checksum = checkOf(item.key, record)
+    this.checksum = plus(minus(this.checksum, item.checksum), checksum)
+    item.checksum = checksum
     item.sourceRecord = record
   }
 
@@ -206,7 +206,7 @@ export class WatchedItems {
    */
   #cannotBeReaped({ key, learnedMs }: MutableItem): boolean {
     const { protocol, clock } = this.#parts.peer.run
-    this.#noteReturn()
+    this.#detectReturn()
     const isRecent =
       learnedMs >= this.#returnedMs &&
       Math.abs(clock.wallMs() - learnedMs) <= protocol.tombstoneGraceMs / 2

@@ -92,7 +92,7 @@ export class WatchedList {
     const { view } = this.#peer
     let read = span
     try {
-      await view.kept.load()
+      await view.cache.load()
       let left = count
       await view.stored.walk({ ...boundsOf(this.list, span), reverse }, item => {
         if (signal.aborted) return false
@@ -104,7 +104,7 @@ export class WatchedList {
         return false
       })
       if (signal.aborted) return
-      for (const marked of eachWithin(view.kept.spans(this.list), withSpan(this.loaded, read)))
+      for (const marked of eachWithin(view.cache.spans(this.list), withSpan(this.loaded, read)))
         this.complete = withComplete(this.complete, marked)
     } catch (error) {
       if (!isStoreError(error)) throw error
@@ -134,8 +134,8 @@ export class WatchedList {
       )
   }
 
-  /** Somebody else has written this item. See `LocalView.noteArrival`. */
-  noteArrival(name: string, current: readonly Span[]): void {
+  /** Somebody else has written this item. See `LocalView.recordArrival`. */
+  recordArrival(name: string, current: readonly Span[]): void {
     const record = this.items.all.get(name)?.record
     if (record === undefined || !hasValue(record))
       this.complete = endedBefore(this.complete, name, current)

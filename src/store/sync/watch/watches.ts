@@ -154,7 +154,7 @@ export class Watches {
       }
       ended.signal.addEventListener('abort', () => {
         watches.delete(name)
-        this.#peer.view.kept.release(name)
+        this.#peer.view.cache.release(name)
       })
       shared = { watch: begin(ended.signal, failed), ended, failure, failed, readers: 0 }
       watches.set(name, shared)
@@ -165,7 +165,7 @@ export class Watches {
 
   /** Connects the watches to the current run. */
   #attach(): void {
-    this.#peer.view.kept.need({ watchedKeys: this.#keys, watchedLists: this.#lists })
+    this.#peer.view.cache.need({ watchedKeys: this.#keys, watchedLists: this.#lists })
     this.#peer.view.watchesOf = key => this.#watchesOf(key)
     this.#peer.run.connectivity.onChange(() => {
       for (const { watch } of this.#all()) watch.connectionChanged()

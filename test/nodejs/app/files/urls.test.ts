@@ -1,6 +1,6 @@
 /** The URL of a file: RFC 9110 and 9111, grants, and the bounds of downloads. */
 import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest'
-import { DownloadTurns } from '../../../../src/app/files/server/download-turns.ts'
+import { DownloadLimiter } from '../../../../src/app/files/server/download-turns.ts'
 import { fileUrl } from '../../../../src/entry/files-server.ts'
 import { serveOn, storages, stopBuckets } from './buckets.ts'
 import { blobOf, sent, serve } from './file-server.ts'
@@ -170,7 +170,7 @@ test('a program that asks for a whole album before it reads gets 429, and an ima
 test('a download waits on for as long as an open one is being read', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] })
   onTestFinished(() => void vi.useRealTimers())
-  const turns = new DownloadTurns(60_000)
+  const turns = new DownloadLimiter(60_000)
   const take = () => turns.take('bob', new Request('http://localhost'))
   const [slow] = await Promise.all(Array.from({ length: 128 }, take))
   const waiting = take()

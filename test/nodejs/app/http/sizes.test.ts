@@ -2,7 +2,7 @@
  * Answers keep their sizes whatever is stored, and a value that cannot be shown hides only itself.
  */
 import { describe, expect, test } from 'vitest'
-import { Accounts, heldBytesMax, smallBytesMax } from '../../../../src/app/http/accounts.ts'
+import { RequestLimiter, heldBytesMax, smallBytesMax } from '../../../../src/app/http/accounts.ts'
 import { Gate } from '../../../../src/app/http/gate.ts'
 import { itemRow } from '../../../../src/app/http/items.ts'
 import { valueBytesMax } from '../../../../src/dynamo/core/limits.ts'
@@ -136,8 +136,8 @@ test('an item with more siblings than puts can leave is named, without its value
 
 describe('bytes on their way', () => {
   test('are bounded for each user and for all, and are free again when a request ends', async () => {
-    const accounts = new Accounts(0)
-    const admit = (user: string): ReturnType<Accounts['admit']> =>
+    const accounts = new RequestLimiter(0)
+    const admit = (user: string): ReturnType<RequestLimiter['admit']> =>
       accounts.admit({ user, limits: {} }, 'read')
     const [ada, ben] = [admit('ada'), admit('ben')]
     ada.hold(heldBytesMax.ofUser)

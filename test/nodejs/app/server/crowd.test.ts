@@ -2,7 +2,7 @@
 import { createServer } from 'node:http'
 import { connect } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
-import { Strangers } from '../../../../src/adapters/libp2p/admission/strangers.ts'
+import { PendingConnections } from '../../../../src/adapters/libp2p/admission/strangers.ts'
 import { nodejsListener } from '../../../../src/entry/http.ts'
 import { ReturningTabs } from '../../../../src/platforms/nodejs/app/returning-tabs.ts'
 import { getMany, putMany } from '../../../../src/platforms/nodejs/control/many-keys.ts'
@@ -82,7 +82,7 @@ test('a new tab connects to a busy server, and one that comes back waits for wor
 
 test('silent sockets do not make a server count as busy', async () => {
   const clock = virtualClock()
-  const strangers = new Strangers(clock)
+  const strangers = new PendingConnections(clock)
   const [first] = [1, 2, 3].map(port => strangers.came('192.0.2.1', port, () => {}))
   await clock.advance(3000)
   first?.sent(32)

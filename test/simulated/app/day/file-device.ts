@@ -1,7 +1,7 @@
 /** The database in which a browser keeps its files, in memory and under virtual time. */
 import {
   closedError,
-  type News,
+  type TabMessage,
   type OpenDevice,
   type Row
 } from '../../../../src/app/files/device.ts'
@@ -18,7 +18,7 @@ export function fileDevice(page: Page): OpenDevice {
     const name = `files:${storage}`
     const rows: FileRows = device.files.get(storage) ?? new Map()
     device.files.set(storage, rows)
-    const channel = origin.openChannel<News, News>(name, onNews)
+    const channel = origin.openChannel<TabMessage, TabMessage>(name, onNews)
     const lock = new SendingLock(origin, name)
     const onOnline = (): void => onNews({ kind: 'changed' })
     addEventListener('online', onOnline)

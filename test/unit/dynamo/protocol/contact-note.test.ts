@@ -3,12 +3,12 @@ import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
 import {
-  decodeNote,
-  encodeNote,
-  type ContactNote
+  decodeCheckpoint,
+  encodeCheckpoint,
+  type ContactCheckpoint
 } from '../../../../src/dynamo/protocol/membership/contact-note.ts'
 
-const note: ContactNote = {
+const note: ContactCheckpoint = {
   timeMs: 5,
   countedMs: 2,
   knownMs: 4,
@@ -22,18 +22,20 @@ const note: ContactNote = {
 
 describe('the contact note', () => {
   test('is read as it was written, with and without vouchers', () => {
-    expect(decodeNote(encodeNote(note))).toEqual(note)
-    expect(decodeNote(encodeNote({ ...note, isInDoubt: false, vouchers: new Map() }))).toEqual({
+    expect(decodeCheckpoint(encodeCheckpoint(note))).toEqual(note)
+    expect(
+      decodeCheckpoint(encodeCheckpoint({ ...note, isInDoubt: false, vouchers: new Map() }))
+    ).toEqual({
       ...note,
       isInDoubt: false,
       vouchers: new Map()
     })
-    expect(decodeNote(undefined)).toBeUndefined()
+    expect(decodeCheckpoint(undefined)).toBeUndefined()
   })
 
   test('is treated as absent when it is truncated or altered, and never throws', () => {
-    const bytes = encodeNote(note)
-    expect(decodeNote(bytes.subarray(0, bytes.length - 1))).toBeUndefined()
-    fc.assert(fc.property(fc.uint8Array({ maxLength: 60 }), any => void decodeNote(any)))
+    const bytes = encodeCheckpoint(note)
+    expect(decodeCheckpoint(bytes.subarray(0, bytes.length - 1))).toBeUndefined()
+    fc.assert(fc.property(fc.uint8Array({ maxLength: 60 }), any => void decodeCheckpoint(any)))
   })
 })

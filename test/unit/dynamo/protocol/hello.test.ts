@@ -11,7 +11,7 @@ import {
   decodeHello,
   encodeHello,
   helloCodec,
-  judgeHello,
+  validateHello,
   type ClusterConfiguration,
   type Greeting
 } from '../../../../src/dynamo/protocol/membership/hello.ts'
@@ -52,13 +52,18 @@ function greeting(peerId: PeerId, cluster?: string): Greeting {
  * `ben` is admitted.
  */
 function refusal(own: ClusterConfiguration, hello: Uint8Array, from: PeerId = ben): string {
-  const judged = judgeHello(own, from, () => hello, simulatedVerifier)
+  const judged = validateHello(own, from, () => hello, simulatedVerifier)
   return 'refusal' in judged ? `${judged.refusal.code} ${judged.refusal.message}` : ''
 }
 
 describe('a hello', () => {
   test('with the same configuration admits the peer, with its member record', () => {
-    const judged = judgeHello(shop, ben, () => encodeHello(shop, greeting(ben)), simulatedVerifier)
+    const judged = validateHello(
+      shop,
+      ben,
+      () => encodeHello(shop, greeting(ben)),
+      simulatedVerifier
+    )
     expect(judged).toEqual({ greeting: { ...greeting(ben), version: protocolVersions.max } })
   })
 
