@@ -27,7 +27,7 @@ test('a client loads nothing that only members need', () => {
     )
   ).toEqual([])
   expect(
-    having(/src\/dynamo\/protocol\/.*\/(admission-control|reserves|settling|client-news)\.ts/)
+    having(/src\/dynamo\/protocol\/.*\/(admission-control|reserves|settling|view-notifier)\.ts/)
   ).toEqual([])
   expect(
     having(

@@ -40,7 +40,7 @@ import type {
 import { AbsentRows } from '../rows/absent-rows.ts'
 import { ByteLimit } from '../rows/byte-limit.ts'
 import { CommitPlan } from '../rows/commit-plan.ts'
-import { isAsClosed } from './closing-note.ts'
+import { isAsClosed } from './shutdown-marker.ts'
 import { DiskReserve } from './disk-reserve.ts'
 import { filesystemError } from './filesystem-error.ts'
 import { GroupCommit, type Batch } from '../rows/group-commit.ts'

@@ -10,7 +10,7 @@ import { closeSync, openSync, readdirSync, readFileSync, readSync, statSync } fr
 import { stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { StoreError } from '../../dynamo/core/errors.ts'
-import { writeShutdownMarker } from './closing-note.ts'
+import { writeShutdownMarker } from './shutdown-marker.ts'
 import { unlessMissing } from './filesystem-error.ts'
 import { rowsFolder } from './level-engine.ts'
 import { currentFile, fileName, isLog, numberOf } from './salvage/level-files.ts'

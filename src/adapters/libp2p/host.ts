@@ -14,7 +14,7 @@ import { addressUpdateStopper } from './patches/leftover-timers.ts'
 import { checkYamux, sturdyYamux } from './patches/muxer.ts'
 import { presumedEncryption, presumingStreams } from './patches/presumed-choice.ts'
 import { requiredPart, requiredParts } from './patches/private-parts.ts'
-import { handshakeMs } from './admission/strangers.ts'
+import { handshakeMs } from './admission/pending-connections.ts'
 import type {
   Mesh,
   TransportFactory,

@@ -14,7 +14,7 @@ import type { Logger } from '../../dynamo/ports/logger.ts'
 import type { Metrics } from '../../dynamo/ports/metrics.ts'
 import type { IceServer, LanCluster, Obstacle, RelayStatus } from '../../dynamo/ports/network.ts'
 import type { HttpRequest } from './admission/local-requests.ts'
-import type { PendingConnection, PendingConnections } from './admission/strangers.ts'
+import type { PendingConnection, PendingConnections } from './admission/pending-connections.ts'
 import type { NoiseSettings } from './patches/encrypter.ts'
 
 /** Makes a transport from the parts of a libp2p host. */

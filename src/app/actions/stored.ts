@@ -30,8 +30,8 @@ export interface StoredAction {
    */
   readonly retries?: readonly string[]
   /**
-   * The name of an action whose answer a restore has taken (`app/policy/kept-actions.ts`). Its `name`
-   * is empty, so that a back end of 0.5.0 refuses it too, and does not run it again.
+   * The name of an action whose answer a restore has taken (`app/policy/action-journal.ts`). Its
+   * `name` is empty, so that a back end of 0.5.0 refuses it too, and does not run it again.
    */
   readonly lost?: string
   /**

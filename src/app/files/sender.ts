@@ -18,7 +18,7 @@ import type { KnownRows } from './known-rows.ts'
 import { hashOf } from './pieces.ts'
 import { isDeletedError } from './reference.ts'
 import type { FileState, Remote } from './remote.ts'
-import { backoff, type Reconciler } from './review.ts'
+import { backoff, type Reconciler } from './reconciler.ts'
 import type { FilesOptions } from './types.ts'
 
 /** Trying again does not fix these. A login that has expired is not among them. */

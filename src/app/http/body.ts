@@ -6,7 +6,7 @@ import { concatBytes } from '../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { jsonDepthMax, valueBytesMax } from '../../dynamo/core/limits.ts'
 import { textOf, utf8 } from '../../store/support/text.ts'
-import { smallBytesMax, type Admission } from './accounts.ts'
+import { smallBytesMax, type Admission } from './request-limiter.ts'
 import { Refusal } from './failures.ts'
 import { faultsIn, placeOf, type JsonFault } from '../runtime/json-faults.ts'
 

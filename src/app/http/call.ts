@@ -2,7 +2,7 @@
 import type { StoreError } from '../../dynamo/core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
-import type { Admission } from './accounts.ts'
+import type { Admission } from './request-limiter.ts'
 import type { Failure } from './failures.ts'
 import type { Login } from './login.ts'
 import type { Settings } from './options.ts'

@@ -1,6 +1,6 @@
 /** Admission control for requests: a weighted semaphore with a timeout, which light work passes. */
 import { Semaphore, type Release } from '../../store/support/semaphore.ts'
-import { overloaded } from './accounts.ts'
+import { overloaded } from './request-limiter.ts'
 
 export class Gate {
   readonly #weightMax: number

@@ -9,7 +9,7 @@ import { listPrefix } from '../../dynamo/core/ring/two-part-key.ts'
 import { grantOf, limitsIn } from '../../store/support/grant-input.ts'
 import { namedKey, namedList } from '../../store/support/key-names.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
-import type { User } from './accounts.ts'
+import type { User } from './request-limiter.ts'
 import { Refusal } from './failures.ts'
 
 export interface Login extends User {

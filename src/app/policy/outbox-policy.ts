@@ -5,7 +5,7 @@ import type { Dependency, KeyValue, OutboxPolicy } from '../../store/extension/p
 import { isInboxKey, partsOfSender } from '../keys/action-keys.ts'
 import { isRemovalId } from '../keys/removal-keys.ts'
 import { awaited } from './awaited.ts'
-import { ActionJournal } from './kept-actions.ts'
+import { ActionJournal } from './action-journal.ts'
 import { elementsOf, fieldsOf } from './untrusted-json.ts'
 
 /**

@@ -3,7 +3,7 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 import { cell, type Cell } from '../../store/support/live.ts'
 import { shortText } from '../files/answers.ts'
 import { knownData, knownDataHeader, knownSinceHeader, sessionPath } from './mesh-paths.ts'
-import { fetchUnlessRedirected, isUnauthenticated, type Answer } from './turned-away.ts'
+import { fetchUnlessRedirected, isUnauthenticated, type Answer } from './unauthenticated.ts'
 import type { PageOptions } from './types.ts'
 import { userHeader } from './user-header.ts'
 

@@ -59,7 +59,7 @@ export const restoreCommand: Command = {
     if (stale !== undefined && stale !== 'restore' && stale !== 'skip')
       throw usageError('--stale must be "restore" or "skip".')
     if (namesRestorePoint(invocation, name !== '', invocation.switch('check'))) {
-      const { restorePointInTime } = await import('../recovery/stream/restore-moment.ts')
+      const { restorePointInTime } = await import('../recovery/stream/point-in-time-restore.ts')
       await restorePointInTime(invocation, terminal, stale).catch(inFlags)
       return exitCode.ok
     }

@@ -90,7 +90,8 @@ export const undoCommand: Command = {
       const { cluster } = await access.status()
       const saved = new SavedData({ ...target, cluster }, terminal)
       for (const name of invocation.words('FILE')) await saved.read(namedPath(terminal, name))
-      const { openRestorePoint, runningBackup } = await import('../recovery/stream/open-moment.ts')
+      const { openRestorePoint, runningBackup } =
+        await import('../recovery/stream/open-restore-point.ts')
       const moment = isMoment ? await openRestorePoint(invocation, terminal) : undefined
       if (moment !== undefined) await saved.readMoment(moment.found)
       mustHave(saved, target)

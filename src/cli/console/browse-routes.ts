@@ -9,7 +9,7 @@ import { replicasOption } from '../../dynamo/core/ring/full-replication.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { storedNames } from '../../store/peer/operations/stored-names.ts'
-import type { BrowseAnswer } from './pass.ts'
+import type { BrowseAnswer } from './bearer-token.ts'
 
 /** The cluster that is browsed. */
 export interface Browsed {

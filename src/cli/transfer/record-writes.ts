@@ -4,7 +4,7 @@ import { keptExpiryMs } from '../../dynamo/core/versions/overdue.ts'
 import type { KeyWrite } from '../../platforms/nodejs/control/many-keys.ts'
 import type { Current } from '../data/entries/current-items.ts'
 import { siblingOf, valuesOf, type EntryFormat } from '../data/entries/entry-format.ts'
-import { kindCorruptedBy } from '../data/entries/wrecking.ts'
+import { kindCorruptedBy } from '../data/entries/overwrite-guard.ts'
 import { bad } from './faults.ts'
 import { unknownList, type ImportedRecord } from './records.ts'
 

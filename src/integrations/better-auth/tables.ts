@@ -14,7 +14,7 @@ import {
   writeIntent,
   type Intent,
   type Purpose
-} from './notes.ts'
+} from './intents.ts'
 import { Register, type Changed, type Stored } from './register.ts'
 import { userTable, type Index, type Reference, type Row, type Schema } from './schema.ts'
 import { itemsOf, listOf, type Key, type Store } from './store.ts'

@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest'
-import { HandshakeLimiter } from '../../../src/adapters/libp2p/admission/handshake-turns.ts'
+import { HandshakeLimiter } from '../../../src/adapters/libp2p/admission/handshake-limiter.ts'
 import { clientsBehind } from '../../../src/adapters/libp2p/admission/proxies.nodejs.ts'
 import {
   PendingConnections,
   type Forwarded,
   type PendingConnection
-} from '../../../src/adapters/libp2p/admission/strangers.ts'
+} from '../../../src/adapters/libp2p/admission/pending-connections.ts'
 import {
   handshakesAtOnceMax,
   handshakesPerSecondMax,

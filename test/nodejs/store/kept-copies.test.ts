@@ -12,12 +12,12 @@ import {
 import { putSibling } from '../../../src/dynamo/core/versions/puts.ts'
 import { memoryStorage, type Storage } from '../../../src/entry/nodejs.ts'
 import { keptKey } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
-import { CachedCopies } from '../../../src/store/sync/local/kept-copies.ts'
+import { CachedCopies } from '../../../src/store/sync/local/cached-copies.ts'
 import {
   cursorKey,
   cursorMarkKey,
   spanMarkKey
-} from '../../../src/store/sync/local/kept-row-writing.ts'
+} from '../../../src/store/sync/local/cache-row-writing.ts'
 import { spanOf } from '../../../src/store/sync/local/spans.ts'
 import { virtualClock } from '../../setup/virtual-clock.ts'
 import { bytes } from '../../setup/peers.ts'

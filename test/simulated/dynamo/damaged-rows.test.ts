@@ -5,7 +5,7 @@
 import { describe, expect, test } from 'vitest'
 import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
 import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
-import { contactKey } from '../../../src/dynamo/protocol/membership/contact-note.ts'
+import { contactKey } from '../../../src/dynamo/protocol/membership/contact-checkpoint.ts'
 import { indexOperation } from '../../../src/dynamo/protocol/partition/index-rows.ts'
 import { replicaIdKey } from '../../../src/dynamo/protocol/membership/membership.ts'
 import {

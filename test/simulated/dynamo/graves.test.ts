@@ -5,7 +5,7 @@
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import { prefixes } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
-import { contactKey } from '../../../src/dynamo/protocol/membership/contact-note.ts'
+import { contactKey } from '../../../src/dynamo/protocol/membership/contact-checkpoint.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
 import type { Cluster, ClusterOptions } from '../../../src/simulation/cluster/cluster.ts'
 import type { PeerProfile } from '../../../src/simulation/cluster/peer-parts.ts'

@@ -6,7 +6,7 @@ import { describe, expect, test } from 'vitest'
 import { decodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
 import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import { epochLeaseKey } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
-import { contactKey } from '../../../src/dynamo/protocol/membership/contact-note.ts'
+import { contactKey } from '../../../src/dynamo/protocol/membership/contact-checkpoint.ts'
 
 import type { PeerProfile } from '../../../src/simulation/cluster/peer-parts.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'

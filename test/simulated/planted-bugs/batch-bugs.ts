@@ -71,7 +71,7 @@ export const batchBugs: readonly PlantedBug[] = [
   {
     name: 'coordinator-ignores-turns',
     breaks: 'a write of a backlog is made although the one before it has not arrived',
-    file: 'dynamo/protocol/requests/put-turns.ts',
+    file: 'dynamo/protocol/requests/put-sequencer.ts',
     find: 'put.after.map(',
     replace: 'put.after.slice(0, 0).map(',
     devices: true,

@@ -21,7 +21,7 @@ const ofDevices: readonly PlantedBug[] = [
   {
     name: 'unread-item-is-absent',
     breaks: 'offline, an item counts as absent because another part of its list was read',
-    file: 'store/sync/local/kept-copies.ts',
+    file: 'store/sync/local/cached-copies.ts',
     find: '.some(span => isIn(span, toMapKey(key)))',
     replace: '.some(span => isIn(span, span.from))',
     check: 'ABSENT'

@@ -1104,7 +1104,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'kept-only-in-memory',
     breaks: 'kept copies are never written to disk',
-    file: 'store/sync/local/kept-copies.ts',
+    file: 'store/sync/local/cached-copies.ts',
     find: 'this.#write(mapKey, { key, value })',
     replace: 'void value'
   },

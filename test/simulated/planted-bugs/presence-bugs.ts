@@ -106,7 +106,7 @@ export const presenceBugs: readonly PlantedBug[] = [
   {
     name: 'clients-told-once',
     breaks: 'a client that misses one message has an old ring for a minute',
-    file: 'dynamo/protocol/membership/client-news.ts',
+    file: 'dynamo/protocol/membership/view-notifier.ts',
     find: 'const sendsPerChange = 3',
     replace: 'const sendsPerChange = 1',
     foundBy: 'simulated/dynamo/client-traffic.test.ts'

@@ -44,7 +44,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'two-moments-are-one',
     breaks: 'parts of a list from two contacts are called one whole',
-    file: 'store/sync/local/kept-rows.ts',
+    file: 'store/sync/local/cache-rows.ts',
     find: '.filter(({ from, before }) => from < before)',
     replace: '.map((span, _, all) => (all.length > 1 ? spanOf({ list }) : span))',
     foundBy: wholeLists
@@ -189,7 +189,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'cursor-before-its-page',
     breaks: 'a cursor is stored before all rows of its page are',
-    file: 'store/sync/local/kept-writes.ts',
+    file: 'store/sync/local/cache-writes.ts',
     find: 'rows.length === this.#rows.size',
     replace: 'rows.length <= this.#rows.size',
     foundBy: onDisk
@@ -197,7 +197,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'list-evicted-in-part',
     breaks: 'the items of a list stay behind when its cursor is evicted',
-    file: 'store/sync/local/kept-copies.ts',
+    file: 'store/sync/local/cached-copies.ts',
     find: 'this.items(list)) this.forget(fromMapKey(item))',
     replace: 'this.items(list)) this.invalidateListOf(fromMapKey(item))',
     foundBy: onDisk
@@ -253,7 +253,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'dropped-copy-outranks-absence',
     breaks: 'a deleted item is back when the replica gives up its copy',
-    file: 'store/sync/local/kept-copies.ts',
+    file: 'store/sync/local/cached-copies.ts',
     find: 'wasDeletedBy(record, known.usedMs)',
     replace: 'wasDeletedBy(record, 0)',
     foundBy: onDisk

@@ -10,7 +10,7 @@ import { keptKey, prefixes } from '../../../src/dynamo/protocol/machine/storage-
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import type { Collection, LiveEntries } from '../../../src/store/api/collections.ts'
 import type { WatchRangeOptions } from '../../../src/store/api/requests.ts'
-import { cursorKey } from '../../../src/store/sync/local/kept-row-writing.ts'
+import { cursorKey } from '../../../src/store/sync/local/cache-row-writing.ts'
 import { utf8 } from '../../../src/store/support/text.ts'
 import { ada, addTab, ben, clusterOf, cutOff, holders } from '../../setup/cast.ts'
 import { guardedCluster, own } from '../authority.ts'

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { memoryStorage } from '../../../src/adapters/memory/memory-storage.ts'
 import { systemClock } from '../../../src/adapters/system/system-clock.ts'
 import { emptyRecord } from '../../../src/dynamo/core/versions/record.ts'
-import { CachedCopies } from '../../../src/store/sync/local/kept-copies.ts'
+import { CachedCopies } from '../../../src/store/sync/local/cached-copies.ts'
 
 test('a write that waited for room does not overwrite a later write of its row', async () => {
   const disk = memoryStorage({ bytesMax: 1000 })

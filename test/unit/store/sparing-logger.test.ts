@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { rateLimitedLogger } from '../../../src/store/engine/runtime/sparing-logger.ts'
+import { rateLimitedLogger } from '../../../src/store/engine/runtime/rate-limited-logger.ts'
 
 test('only a few of a thousand warnings of one kind are logged, with their count', () => {
   let nowMs = 0

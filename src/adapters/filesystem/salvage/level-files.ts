@@ -9,7 +9,7 @@
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { unlessMissing } from '../filesystem-error.ts'
-import { readShutdownMarker } from '../closing-note.ts'
+import { readShutdownMarker } from '../shutdown-marker.ts'
 import { readLog } from './level-log.ts'
 import { readManifest, type Manifest } from './level-manifest.ts'
 import { isTableSound } from './level-table.ts'

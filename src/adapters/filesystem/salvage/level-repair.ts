@@ -16,7 +16,7 @@ import { StoreError } from '../../../dynamo/core/errors.ts'
 import { atomicWrite } from '../atomic-write.ts'
 import { unlessMissing } from '../filesystem-error.ts'
 import { LevelEngine, loadEngine, rowsFolder, type RowCount } from '../level-engine.ts'
-import { shutdownMarkerFile } from '../closing-note.ts'
+import { shutdownMarkerFile } from '../shutdown-marker.ts'
 import { readLog, writeLog } from './level-log.ts'
 import { rescueTable } from './level-table.ts'
 import {

@@ -2,7 +2,7 @@
 import { signOfElsewhere, type HttpRequest } from './local-requests.ts'
 import { noUpgradeText } from '../dialling/obstacles.ts'
 import { ownPeerList } from '../peer-list.ts'
-import type { PendingConnection, PendingConnections } from './strangers.ts'
+import type { PendingConnection, PendingConnections } from './pending-connections.ts'
 import type { Entrance, EntranceNeeds } from '../transport-set.ts'
 
 /**

@@ -6,7 +6,7 @@ import type { IncomingMessage } from 'node:http'
 import type { Duplex } from 'node:stream'
 import type { Entrance } from '../transport-set.ts'
 import type { ClientOf } from './proxies.nodejs.ts'
-import type { PendingConnection } from './strangers.ts'
+import type { PendingConnection } from './pending-connections.ts'
 import { headOf } from './tunnels.nodejs.ts'
 
 /** A request as a proxy on this machine would pass it on. Its `x-forwarded-for` names the visitor. */

@@ -1,7 +1,7 @@
 /** Serves files, with the conditional and range requests of RFC 9110, and limits open responses. */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { Refusal } from '../../http/failures.ts'
-import { DownloadLimiter, type Reader, type DownloadPermit } from './download-turns.ts'
+import { DownloadLimiter, type Reader, type DownloadPermit } from './download-limiter.ts'
 import type { StoredFiles } from './stored-files.ts'
 import { wraps } from './wrapped-storage.ts'
 

@@ -16,7 +16,7 @@ import { differenceText } from './difference.ts'
 import { EntryFormat, entryNameOf, type Siblings } from './entry-format.ts'
 import { parseJson } from './json-value.ts'
 import { adviceFor } from './team-names.ts'
-import { appKindOf } from './wrecking.ts'
+import { appKindOf } from './overwrite-guard.ts'
 
 interface Putting {
   readonly invocation: Invocation

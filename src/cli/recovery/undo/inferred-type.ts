@@ -4,7 +4,7 @@ import type { DataType, DotNode } from '../../../store/api/data-types.ts'
 import type { Json } from '../../../store/api/json.ts'
 import { counter, map, record, register, set } from '../../../store/crdt/data-types.ts'
 import { childOf, decodeStore } from '../../../store/crdt/dot-store.ts'
-import { appKindOf } from '../../data/entries/wrecking.ts'
+import { appKindOf } from '../../data/entries/overwrite-guard.ts'
 
 /** `undefined` unless all are entries of one version. Only the app's `upgrade` relates two. */
 export function inferredOptions(

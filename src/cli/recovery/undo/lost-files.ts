@@ -16,7 +16,7 @@ import { moveUploads, type FilesBucket } from '../../../app/server/files-bucket.
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import { folderStorage, type FileStorage } from '../../../entry/files-server.ts'
 import { appNames } from '../../../platforms/nodejs/app-folder/layout.ts'
-import type { SavedFile } from '../../../platforms/nodejs/backup/file-bytes.ts'
+import type { SavedFile } from '../../../platforms/nodejs/backup/file-chunks.ts'
 import { entriesOf } from '../app-backup/unpack.ts'
 import type { ErasedUsers } from '../../data/entries/erased-users.ts'
 import { reason } from '../../shell/terminal/named-file.ts'

@@ -16,7 +16,7 @@ import {
   type StoredRecord
 } from '../../../dynamo/core/versions/record.ts'
 import { appNames } from '../../../platforms/nodejs/app-folder/layout.ts'
-import type { SavedFile } from '../../../platforms/nodejs/backup/file-bytes.ts'
+import type { SavedFile } from '../../../platforms/nodejs/backup/file-chunks.ts'
 import type { FoundBackup } from '../../../platforms/nodejs/backup/restoring.ts'
 import { readBackup } from '../../../store/sync/device/backup-reader.ts'
 import { decodeUtf8 } from '../../../store/support/escape.ts'

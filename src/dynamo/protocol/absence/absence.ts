@@ -15,7 +15,7 @@ import {
   decodeCheckpoint,
   encodeCheckpoint,
   type ContactCheckpoint
-} from '../membership/contact-note.ts'
+} from '../membership/contact-checkpoint.ts'
 import type { PutCoordinator } from '../requests/put-coordinator.ts'
 import type { MessageOf } from '../wire/messages.ts'
 import type { Rejoin, RejoinParts } from './rejoin.ts'

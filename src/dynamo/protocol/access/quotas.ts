@@ -4,7 +4,7 @@
  * A client has one account here, for what this peer serves and for what it forwards as a gateway.
  * The account outlasts a connection, so that dialling again gains nothing.
  */
-import { LeakyBucket } from '../../core/allowance.ts'
+import { LeakyBucket } from '../../core/leaky-bucket.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { clientsMax, forwardedClientsMax, upkeepPerSecondMax } from '../../core/limits.ts'
 import { limitsOf, type TicketTerms } from '../../core/members/ticket.ts'

@@ -25,7 +25,7 @@ import {
 } from '../machine/storage-layout.ts'
 import { spawn, type Task } from '../machine/task.ts'
 import { clockLeadKey } from '../membership/clock-lead.ts'
-import { contactKey } from '../membership/contact-note.ts'
+import { contactKey } from '../membership/contact-checkpoint.ts'
 import type { Membership } from '../membership/membership.ts'
 import { takeMintingId } from '../membership/minting-id.ts'
 import type { EpochLease } from '../replica/epoch-lease.ts'

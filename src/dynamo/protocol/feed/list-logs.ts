@@ -6,7 +6,7 @@
  * hides a whole "create, delete, reap", which leaves the sum as it was. It takes a grace period. So
  * after a long break, no state counts as older than the end of that break.
  */
-import { LeakyBucket } from '../../core/allowance.ts'
+import { LeakyBucket } from '../../core/leaky-bucket.ts'
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import { assert } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'

@@ -12,7 +12,7 @@
  */
 import { clusterTimeLeadMsMax } from '../../core/limits.ts'
 import type { Instant } from '../machine/io.ts'
-import { decodeCheckpoint } from './contact-note.ts'
+import { decodeCheckpoint } from './contact-checkpoint.ts'
 
 export const silenceMsMin = 15_000
 

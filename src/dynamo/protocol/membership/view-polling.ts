@@ -1,6 +1,6 @@
 /**
  * A client begins a comparison of views only seldom, because a member tells it of each change
- * (`client-news.ts`).
+ * (`view-notifier.ts`).
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { Machine } from '../machine/io.ts'

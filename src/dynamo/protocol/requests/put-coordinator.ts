@@ -2,7 +2,7 @@
  * Coordinates a put (the paper, sections 4.5 and 4.6): mint a dot, write it here and at the other
  * N-1 peers at the same time, and answer at W durable acknowledgements from distinct peers. This
  * peer and a durable one must be among them. In a stream of puts, copies that W does not need leave
- * in batches (`spare-copies.ts`).
+ * in batches (`deferred-copies.ts`).
  *
  * An owner that cannot take the write is replaced by the next reachable peer of the preference
  * list, which keeps a hint. If no peer is left, the coordinator keeps the hint itself. So an
@@ -40,7 +40,7 @@ import { type MessageOf, type PutCall, type PutStatus, nothingWritten } from '..
 import { quorumIn, QuorumRequest, type RequestParts } from './quorum-request.ts'
 import { sendingPlan, type SendingPlan } from './sending-plan.ts'
 import { lingerMsMax } from './affinity.ts'
-import type { DeferredCopies } from './spare-copies.ts'
+import type { DeferredCopies } from './deferred-copies.ts'
 import type { UnsharedWrites } from '../serverless/unshared-writes.ts'
 
 /** Largest value that is sent back to the peer that forwarded it, or that waits for a batch. */

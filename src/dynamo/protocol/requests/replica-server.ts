@@ -29,7 +29,7 @@ import type { CheckedPuts, CheckedPutsParts } from './checked-puts.ts'
 import { firstReplyBytesMax } from './get-coordinator.ts'
 import { acknowledgement, type PutAnswer } from './put-coordinator.ts'
 import type { PutRequestParts } from './put-request.ts'
-import { PutSequencer } from './put-turns.ts'
+import { PutSequencer } from './put-sequencer.ts'
 import type { Lineage } from '../serverless/lineage.ts'
 
 export interface ReplicaServerParts extends CheckedPutsParts, PutRequestParts {

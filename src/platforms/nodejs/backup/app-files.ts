@@ -22,9 +22,9 @@ import { Mutex } from '../../../store/support/mutex.ts'
 import { forEachConcurrently, Semaphore } from '../../../store/support/semaphore.ts'
 import { appNames, savedFilesIn } from '../app-folder/layout.ts'
 import { keyedHash, sealedBucketOf } from './cipher.ts'
-import { FileChunks, keyOfFile, type FileRow } from './file-bytes.ts'
+import { FileChunks, keyOfFile, type FileRow } from './file-chunks.ts'
 import { logSuffixes } from './sqlite-snapshot.ts'
-import { fileSnapshots } from './still-copies.ts'
+import { fileSnapshots } from './file-snapshots.ts'
 
 interface TrackedFile {
   readonly row: FileRow

@@ -27,7 +27,7 @@ import { forEachConcurrently } from '../../../store/support/semaphore.ts'
 import { earlierDrafts, fillFolder } from '../app-folder/filling.ts'
 import { appNames } from '../app-folder/layout.ts'
 import { sealedBucketOf } from './cipher.ts'
-import { filesOf, type SavedFile } from './file-bytes.ts'
+import { filesOf, type SavedFile } from './file-chunks.ts'
 import type { BackupStart } from './server-backup.ts'
 import { SpillingRows } from './spilling-rows.ts'
 

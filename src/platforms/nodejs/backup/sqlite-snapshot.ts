@@ -30,7 +30,7 @@ export interface SqliteSnapshot {
 
 /**
  * An expression whose value is a `SqliteSnapshot`. It is source text because an app must run it in a
- * child process (`still-copies.ts`), and the app's bundler would not take a script's file along.
+ * child process (`file-snapshots.ts`), and the app's bundler would not take a script's file along.
  */
 export const sqliteSnapshotSource: string = `(() => {
   const fs = process.getBuiltinModule('node:fs')

@@ -4,7 +4,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { Socket } from 'node:net'
 import { hostText } from '../../../adapters/libp2p/addresses.ts'
 import { addressOf, amongProxies } from '../../../adapters/libp2p/admission/proxies.nodejs.ts'
-import { networkOf } from '../../../adapters/libp2p/admission/strangers.ts'
+import { networkOf } from '../../../adapters/libp2p/admission/pending-connections.ts'
 import { listenFailure } from '../../../adapters/libp2p/listening.ts'
 import { relayService } from '../../../adapters/libp2p/rendezvous/wire.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'

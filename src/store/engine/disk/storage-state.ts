@@ -21,7 +21,7 @@ import type { Storage, StorageOperation, StorageRow } from '../../../dynamo/port
 import { cutoffKey } from '../../../dynamo/protocol/access/cutoffs.ts'
 import { revocationKey } from '../../../dynamo/protocol/access/revocations.ts'
 import type { ClusterConfiguration } from '../../../dynamo/protocol/membership/hello.ts'
-import { contactKey } from '../../../dynamo/protocol/membership/contact-note.ts'
+import { contactKey } from '../../../dynamo/protocol/membership/contact-checkpoint.ts'
 import {
   decodeNumber,
   decodeRow,

@@ -16,7 +16,11 @@ import { untilStopped, withReason } from '../../engine/runtime/stop-reason.ts'
 import { kindOf, utf8, utf8Bytes } from '../../support/text.ts'
 import { compare } from '../../crdt/dot-store.ts'
 import { copyWithoutMinusZero } from './json-codec.ts'
-import { decodeVisitorState, encodeVisitorState, type VisitorState } from '../service/said.ts'
+import {
+  decodeVisitorState,
+  encodeVisitorState,
+  type VisitorState
+} from '../service/visitor-state.ts'
 import type { RoomUpdate, VisitAnswer, VisitQuestion } from '../service/visit.ts'
 
 /**

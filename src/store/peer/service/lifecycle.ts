@@ -24,7 +24,7 @@ import {
 } from '../../engine/runtime/stop-reason.ts'
 import { reasonOf } from '../../support/text.ts'
 import type { Run } from '../../engine/driver/run.ts'
-import type { CachedCopies } from '../../sync/local/kept-copies.ts'
+import type { CachedCopies } from '../../sync/local/cached-copies.ts'
 import type { LocalView } from '../../sync/local/local-view.ts'
 import type { Watchers } from '../../engine/driver/reporter.ts'
 import { whileAdvancing } from '../../engine/runtime/progress.ts'

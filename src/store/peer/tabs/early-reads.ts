@@ -13,7 +13,7 @@ import { clockLeadKey, storedLeadMs } from '../../../dynamo/protocol/membership/
 import type { GetResult, RangeEntry, RangeResult } from '../../api/requests.ts'
 import { firstIntact, intactRows } from '../../engine/disk/intact-rows.ts'
 import type { CheckedRange } from '../../engine/input/options.ts'
-import { markedSpans, spanMarksOf } from '../../sync/local/kept-rows.ts'
+import { markedSpans, spanMarksOf } from '../../sync/local/cache-rows.ts'
 import type { OwnWrites } from '../../sync/local/overlay.ts'
 import {
   itemOf,

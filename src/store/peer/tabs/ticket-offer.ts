@@ -1,7 +1,7 @@
 /** Lets each leader call this tab's `ticket` function. A function cannot cross to another tab. */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { Clock } from '../../../dynamo/ports/clock.ts'
-import { fetchTicketWithTimeout } from '../../engine/access/ask-in-time.ts'
+import { fetchTicketWithTimeout } from '../../engine/access/ticket-timeout.ts'
 import type { TicketSource } from '../../api/access.ts'
 import type { Stopped } from '../../engine/runtime/stop-reason.ts'
 import { reasonOf } from '../../support/text.ts'

@@ -6,7 +6,7 @@
 import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import type { CheckedRange } from '../../engine/input/options.ts'
-import type { CachedCopies } from './kept-copies.ts'
+import type { CachedCopies } from './cached-copies.ts'
 import { pageSpan, spanOf, type Span } from './spans.ts'
 
 /** How soon after a page the next one must be asked for. */

@@ -1,7 +1,7 @@
 /**
  * Request pipelining: sends the writes of higher ranks (`send-order.ts`) without waiting for the
  * answers to lower ones. They all go to one coordinator, which begins each write when those before
- * it are acknowledged (`dynamo/protocol/requests/put-turns.ts`). So a backlog keeps its order
+ * it are acknowledged (`dynamo/protocol/requests/put-sequencer.ts`). So a backlog keeps its order
  * without a round trip for each rank. Where no such coordinator is found, each rank waits for the
  * one before it.
  */

@@ -21,7 +21,7 @@ import type { SyncStates } from '../outbox/sync-state.ts'
 import { Batches, type BatchCall } from './batch.ts'
 import { EditBasis, unsavedMs } from './edit-basis.ts'
 import { withRetryId } from './retries.ts'
-import { KeyLocks, type KeyLock, type WaitLimits } from './turns.ts'
+import { KeyLocks, type KeyLock, type WaitLimits } from './key-locks.ts'
 import type { Run } from '../../engine/driver/run.ts'
 import type { LocalView } from '../local/local-view.ts'
 import {

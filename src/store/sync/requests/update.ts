@@ -38,7 +38,7 @@ import {
   seenRendered,
   writeResult
 } from './sealed-results.ts'
-import type { KeyLock } from './turns.ts'
+import type { KeyLock } from './key-locks.ts'
 import { isRepetition, type WriteParts, type Writes } from './write.ts'
 
 /** Times that `update` reads and merges again while other writers keep adding siblings. */

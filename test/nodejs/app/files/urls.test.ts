@@ -1,6 +1,6 @@
 /** The URL of a file: RFC 9110 and 9111, grants, and the bounds of downloads. */
 import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest'
-import { DownloadLimiter } from '../../../../src/app/files/server/download-turns.ts'
+import { DownloadLimiter } from '../../../../src/app/files/server/download-limiter.ts'
 import { fileUrl } from '../../../../src/entry/files-server.ts'
 import { serveOn, storages, stopBuckets } from './buckets.ts'
 import { blobOf, sent, serve } from './file-server.ts'

@@ -1,6 +1,6 @@
 /** Who gets in over HTTP, what they may do, and how much of it. */
 import { describe, expect, test } from 'vitest'
-import { requestsAtOnceMax } from '../../../../src/app/http/accounts.ts'
+import { requestsAtOnceMax } from '../../../../src/app/http/request-limiter.ts'
 import type { HttpLogin } from '../../../../src/entry/http.ts'
 import {
   authorityOf,

@@ -2,7 +2,11 @@
  * Answers keep their sizes whatever is stored, and a value that cannot be shown hides only itself.
  */
 import { describe, expect, test } from 'vitest'
-import { RequestLimiter, heldBytesMax, smallBytesMax } from '../../../../src/app/http/accounts.ts'
+import {
+  RequestLimiter,
+  heldBytesMax,
+  smallBytesMax
+} from '../../../../src/app/http/request-limiter.ts'
 import { Gate } from '../../../../src/app/http/gate.ts'
 import { itemRow } from '../../../../src/app/http/items.ts'
 import { valueBytesMax } from '../../../../src/dynamo/core/limits.ts'

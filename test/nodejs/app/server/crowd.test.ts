@@ -2,7 +2,7 @@
 import { createServer } from 'node:http'
 import { connect } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
-import { PendingConnections } from '../../../../src/adapters/libp2p/admission/strangers.ts'
+import { PendingConnections } from '../../../../src/adapters/libp2p/admission/pending-connections.ts'
 import { nodejsListener } from '../../../../src/entry/http.ts'
 import { ReturningTabs } from '../../../../src/platforms/nodejs/app/returning-tabs.ts'
 import { getMany, putMany } from '../../../../src/platforms/nodejs/control/many-keys.ts'

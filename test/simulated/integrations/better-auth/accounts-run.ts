@@ -2,7 +2,7 @@
  * One random run of the accounts. Three back ends race for addresses, tokens and a count, and end
  * logins, while the simulator's faults hit them and the servers.
  */
-import { abandonedAfterMs } from '../../../../src/integrations/better-auth/notes.ts'
+import { abandonedAfterMs } from '../../../../src/integrations/better-auth/intents.ts'
 import {
   basicSchema,
   type Row,

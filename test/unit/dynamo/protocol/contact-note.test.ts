@@ -6,7 +6,7 @@ import {
   decodeCheckpoint,
   encodeCheckpoint,
   type ContactCheckpoint
-} from '../../../../src/dynamo/protocol/membership/contact-note.ts'
+} from '../../../../src/dynamo/protocol/membership/contact-checkpoint.ts'
 
 const note: ContactCheckpoint = {
   timeMs: 5,

@@ -52,7 +52,7 @@ import {
   withValueRows
 } from '../../../../../dynamo/protocol/replica/value-row-writes.ts'
 import { hintKey, parseHintKey } from '../../../../../dynamo/protocol/handoff/hint-keys.ts'
-import { contactKey } from '../../../../../dynamo/protocol/membership/contact-note.ts'
+import { contactKey } from '../../../../../dynamo/protocol/membership/contact-checkpoint.ts'
 import { mintingIdKey } from '../../../../../dynamo/protocol/membership/minting-id.ts'
 import { firstIntact, intactValues } from '../../intact-rows.ts'
 import { bytesOf, pagesOf, type ConvertedPage, type MigrationStep } from './migration-step.ts'

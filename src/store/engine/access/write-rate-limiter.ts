@@ -2,7 +2,7 @@
  * Client-side rate limiting. It keeps the outbox below the rates of its ticket, so that it sends
  * nothing that the servers would only refuse.
  */
-import { LeakyBucket } from '../../../dynamo/core/allowance.ts'
+import { LeakyBucket } from '../../../dynamo/core/leaky-bucket.ts'
 import { limitsOf, type TicketTerms } from '../../../dynamo/core/members/ticket.ts'
 
 /** The rest is left for reads, watches and rooms. */

@@ -1,4 +1,4 @@
-/** The size limit of the cache (`kept-copies.ts`). */
+/** The size limit of the cache (`cached-copies.ts`). */
 import { keptBytesMaxDefault, keptBytesMaxInBrowser } from '../../../dynamo/core/limits.ts'
 import type { CheckedPeerOptions } from '../../engine/input/options.ts'
 import type { Platform } from '../../engine/runtime/platform.ts'

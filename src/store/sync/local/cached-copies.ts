@@ -5,7 +5,7 @@
  *
  * A cached copy is not a replica. It serves only local callers and takes no part in anti-entropy or
  * handoff, so it cannot resurrect deleted values. The absence of a key is cached too. Copies are
- * evicted at the byte limit and when the storage is full, in the order of `kept-index.ts`.
+ * evicted at the byte limit and when the storage is full, in the order of `cache-index.ts`.
  *
  * A list can have *span marks*, each of which says that one span of the list is here as it was at
  * one moment, and a cursor of its feed. When any item of the list is lost, the span marks and the
@@ -32,7 +32,7 @@ import { keptKey, keyOfRow, prefixes } from '../../../dynamo/protocol/machine/st
 import { intactPages, intactRows } from '../../engine/disk/intact-rows.ts'
 import { TimeSlice } from '../../engine/runtime/time-slice.ts'
 import { FirstScan } from './first-scan.ts'
-import { CacheIndex, type IndexedCopy, type Needs } from './kept-index.ts'
+import { CacheIndex, type IndexedCopy, type Needs } from './cache-index.ts'
 import {
   decodeCached,
   wasDeletedBy,
@@ -42,9 +42,9 @@ import {
   spanMarksName,
   spanMarksOf,
   type CacheRow
-} from './kept-rows.ts'
-import { cursorKey, cursorMarkKey, encodeCached, spanMarkKey } from './kept-row-writing.ts'
-import { bytesOf, CacheWrites, operationOf } from './kept-writes.ts'
+} from './cache-rows.ts'
+import { cursorKey, cursorMarkKey, encodeCached, spanMarkKey } from './cache-row-writing.ts'
+import { bytesOf, CacheWrites, operationOf } from './cache-writes.ts'
 import { readOfflineLists } from './offline-row.ts'
 import { boundsOf, isIn, type Span } from './spans.ts'
 import { endedBefore, withComplete } from './span-sets.ts'

@@ -1,4 +1,4 @@
-/** Encodes the rows that `kept-rows.ts` decodes. A page reads before it has loaded this file. */
+/** Encodes the rows that `cache-rows.ts` decodes. A page reads before it has loaded this file. */
 import { concatBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError } from '../../../dynamo/core/errors.ts'
 import { itemKey, listPrefix } from '../../../dynamo/core/ring/two-part-key.ts'
@@ -7,7 +7,7 @@ import { writeRecord } from '../../../dynamo/core/versions/record-writing.ts'
 import type { Bounds } from './spans.ts'
 import { borrowWriter, finishBorrowed } from '../../../dynamo/core/bytes/scratch.ts'
 import { prefixes } from '../../../dynamo/protocol/machine/storage-layout.ts'
-import { spanMarksOf } from './kept-rows.ts'
+import { spanMarksOf } from './cache-rows.ts'
 
 /** `undefined` if the record exceeds the storage limits. */
 export function encodeCached(usedMs: number, record: WholeRecord): Uint8Array | undefined {

@@ -2,7 +2,7 @@
  * Rate limits and concurrency limits of the HTTP handler. It enforces the rates of each login, and
  * limits open requests and buffered bytes, for each user and for all together.
  */
-import { LeakyBucket } from '../../dynamo/core/allowance.ts'
+import { LeakyBucket } from '../../dynamo/core/leaky-bucket.ts'
 import { Counts } from '../../dynamo/core/containers/counts.ts'
 import { requestsPerSecondDefault, writtenBytesPerSecondDefault } from '../../dynamo/core/limits.ts'
 import type { Limits } from '../../dynamo/core/members/ticket.ts'

@@ -1,4 +1,4 @@
-/** The rows of cached copies, span marks and cursors (`kept-copies.ts`). */
+/** The rows of cached copies, span marks and cursors (`cached-copies.ts`). */
 import { concatBytes, equalBytes, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { encodeUtf8, Reader } from '../../../dynamo/core/bytes/codec.ts'
 import { isStoreError } from '../../../dynamo/core/errors.ts'

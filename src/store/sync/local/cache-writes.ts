@@ -11,7 +11,7 @@ import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { commitBytesMax } from '../../../dynamo/core/limits.ts'
 import type { Storage, StorageOperation } from '../../../dynamo/ports/storage.ts'
 import { keptKey } from '../../../dynamo/protocol/machine/storage-layout.ts'
-import type { CacheRow } from './kept-rows.ts'
+import type { CacheRow } from './cache-rows.ts'
 
 /** A browser takes the rows of a commit in one step of the main thread. */
 const commitRowsMax = 1024

@@ -15,7 +15,7 @@ import { usageError } from '../../shell/invocation/arguments.ts'
 import type { Invocation } from '../../shell/invocation/command.ts'
 import { pairs } from '../../shell/terminal/table.ts'
 import type { Terminal } from '../../shell/terminal/terminal.ts'
-import { openRestorePoint, runningBackup, type OpenRestorePoint } from './open-moment.ts'
+import { openRestorePoint, runningBackup, type OpenRestorePoint } from './open-restore-point.ts'
 
 export async function restorePointInTime(
   invocation: Invocation,

@@ -22,7 +22,7 @@ import {
   strangersMax,
   strangersOfHostMax
 } from '../../../dynamo/core/limits.ts'
-import { byClient, HandshakeLimiter } from './handshake-turns.ts'
+import { byClient, HandshakeLimiter } from './handshake-limiter.ts'
 
 /** Longest handshake of a socket: some round trips of a slow link. */
 export const handshakeMs = 20_000
