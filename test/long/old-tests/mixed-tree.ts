@@ -17,6 +17,14 @@ import { projectFolder } from '../../setup/project.ts'
 
 /** Private functions that earlier tests import and that are gone, as text to append to a module. */
 const removedFunctions = {
+  'src/adapters/libp2p/admission/pending-connections.ts':
+    'export { PendingConnections as Strangers }',
+  'src/app/files/server/download-limiter.ts': 'export { DownloadLimiter as DownloadTurns }',
+  'src/app/http/request-limiter.ts': 'export { RequestLimiter as Accounts }',
+  'src/cli/console/bearer-token.ts': 'export { requireToken as behindPass }',
+  'src/dynamo/protocol/membership/hello.ts': 'export { validateHello as judgeHello }',
+  'src/integrations/yjs/surroundings.ts': 'export { realEnvironment as realSurroundings }',
+  'src/store/sync/local/cached-copies.ts': 'export { CachedCopies as KeptCopies }',
   'src/support/backed-up.ts': `import { hooksOf } from '../store/extension/hooks.ts'
     export const backedUp = peer => hooksOf(peer).awaitBackup?.()
     export const setBackupWait = (peer, wait) => void (hooksOf(peer).awaitBackup = wait)`,
