@@ -10,7 +10,7 @@ import type { PeerId } from '../dynamo/core/identifiers.ts'
 import { dialsMax, parcelsMax } from '../dynamo/core/limits.ts'
 import type { Lane } from '../dynamo/ports/network.ts'
 
-export interface DialOnDemandParts {
+export interface DialOnDemandDeps {
   /** Resolves once the peer is connected; rejects when it cannot be reached. */
   dial(peer: PeerId): Promise<void>
   send(peer: PeerId, lane: Lane, encode: (out: Writer) => void): boolean
@@ -24,13 +24,13 @@ interface Parcel {
 }
 
 export class DialOnDemand {
-  readonly #parts: DialOnDemandParts
+  readonly #deps: DialOnDemandDeps
   /** Queued messages by peer, in dial order. */
   readonly #waiting = new Map<PeerId, Parcel[]>()
   readonly #dialled = new Set<PeerId>()
 
-  constructor(parts: DialOnDemandParts) {
-    this.#parts = parts
+  constructor(deps: DialOnDemandDeps) {
+    this.#deps = deps
   }
 
   /** Keeps one message, and dials the peer for it; false when too many wait. */
@@ -49,7 +49,7 @@ export class DialOnDemand {
   connected(peer: PeerId): void {
     const parcels = this.#waiting.get(peer) ?? []
     this.#waiting.delete(peer)
-    for (const { lane, bytes } of parcels) this.#parts.send(peer, lane, out => out.raw(bytes))
+    for (const { lane, bytes } of parcels) this.#deps.send(peer, lane, out => out.raw(bytes))
   }
 
   #dialNext(): void {
@@ -62,9 +62,9 @@ export class DialOnDemand {
   async #dial(peer: PeerId): Promise<void> {
     this.#dialled.add(peer)
     try {
-      await this.#parts.dial(peer)
+      await this.#deps.dial(peer)
     } catch {
-      if (this.#waiting.delete(peer)) this.#parts.failed(peer)
+      if (this.#waiting.delete(peer)) this.#deps.failed(peer)
     } finally {
       this.#dialled.delete(peer)
       this.#waiting.delete(peer)

@@ -14,7 +14,7 @@ const pathsMax = 4096
 /** A list that is drawn again and again asks for each file only this often. */
 const checkEveryMs = 5000
 
-export interface DeletionsParts {
+export interface DeletionsDeps {
   readonly rows: KnownRows
   readonly lostGrants: LostGrants
   readonly closed: AbortSignal
@@ -22,25 +22,25 @@ export interface DeletionsParts {
 }
 
 export class Deletions {
-  readonly #parts: DeletionsParts
+  readonly #deps: DeletionsDeps
   readonly #deleted = new RecentMap<string, true>(pathsMax)
   readonly #checkedAt = new RecentMap<string, number>(pathsMax)
   readonly #waiting = new Set<string>()
   readonly #checks = new DownloadQueue(1)
   readonly #watchers = new Map<string, Set<() => void>>()
 
-  constructor(parts: DeletionsParts) {
-    this.#parts = parts
+  constructor(deps: DeletionsDeps) {
+    this.#deps = deps
   }
 
   /** True also while this device's own delete waits to be sent. */
   has(path: string): boolean {
-    return this.#deleted.get(path) ?? isDeleting(this.#parts.rows.get(path))
+    return this.#deleted.get(path) ?? isDeleting(this.#deps.rows.get(path))
   }
 
   /** The handler has said that the file is deleted. */
   async learned(path: string): Promise<void> {
-    const { rows, announce } = this.#parts
+    const { rows, announce } = this.#deps
     announce({ kind: 'deleted', path })
     if (rows.get(path)) await rows.change(path, row => (isDelete(row) ? row : undefined))
     await dropParts(rows, path)
@@ -68,7 +68,7 @@ export class Deletions {
   }
 
   check(path: string): void {
-    const { rows, lostGrants, closed } = this.#parts
+    const { rows, lostGrants, closed } = this.#deps
     const isDue = performance.now() - (this.#checkedAt.get(path) ?? -Infinity) >= checkEveryMs
     if (!isDue || rows.get(path)?.isSent === false || this.#waiting.has(path)) return
     const ask = async (): Promise<void> => {

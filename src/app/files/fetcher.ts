@@ -13,7 +13,7 @@ import { Spool } from './spool.ts'
 const memoryBytesMax = 64 * 2 ** 20
 const downloadsMax = 4
 
-export interface FetcherParts {
+export interface FetcherDeps {
   readonly rows: KnownRows
   readonly cache: Cache
   readonly remote: Remote
@@ -22,13 +22,13 @@ export interface FetcherParts {
 }
 
 export class Fetcher {
-  readonly #parts: FetcherParts
+  readonly #deps: FetcherDeps
   readonly #queue = new DownloadQueue(downloadsMax)
   /** The last large downloads, whose blobs would be unreadable if the cache dropped them. */
   readonly #lent: string[] = []
 
-  constructor(parts: FetcherParts) {
-    this.#parts = parts
+  constructor(deps: FetcherDeps) {
+    this.#deps = deps
   }
 
   /** Resolves when the downloads that have been aborted have stored their parts. */
@@ -45,7 +45,7 @@ export class Fetcher {
 
   /** The bytes, if they are whole on this device. */
   async onDevice(file: FileReference): Promise<Blob | undefined> {
-    const { rows, deletions } = this.#parts
+    const { rows, deletions } = this.#deps
     if (deletions.has(file.path)) throw missingError(true)
     const { row, blob } = (await rows.read(file.path).catch(() => undefined)) ?? {}
     if (row?.kind !== undefined || blob?.size !== storedBytes(file)) return undefined
@@ -59,19 +59,19 @@ export class Fetcher {
     const isCopied = !isKept && storedBytes(file) <= memoryBytesMax
     const blob = found && isCopied ? await inMemory(found).catch(() => undefined) : found
     if (blob === undefined) return undefined
-    const used = this.#parts.rows.change(file.path, row => ({
+    const used = this.#deps.rows.change(file.path, row => ({
       ...row,
       isKept: isKept || row.isKept,
       ...(row.isSent && { usedAt: Date.now() })
     }))
     // Reading must work on a full disk. Only keeping needs a write.
     await (isKept ? used : used.catch(() => {}))
-    this.#parts.deletions.check(file.path)
+    this.#deps.deletions.check(file.path)
     return blob
   }
 
   async #fromStorage(file: FileReference, isKept: boolean, ended: AbortSignal): Promise<Blob> {
-    const { rows, deletions, fileBytesMax } = this.#parts
+    const { rows, deletions, fileBytesMax } = this.#deps
     mustFit(file.size, fileBytesMax)
     const row = rows.get(file.path)
     // A copy that is not made yet has the bytes of its source.
@@ -100,7 +100,7 @@ export class Fetcher {
     isKept: boolean,
     ended: AbortSignal
   ): Promise<Blob> {
-    const { rows, cache, deletions } = this.#parts
+    const { rows, cache, deletions } = this.#deps
     const bytes = storedBytes(file)
     const isOnDisk = bytes > memoryBytesMax
     const spool = new Spool({ rows, cache, isOnDisk }, file.path, bytes)
@@ -139,7 +139,7 @@ export class Fetcher {
       const own = (hasher = offset === 0 ? new Hasher() : undefined)
       if (offset === bytes && bytes > 0) break
       try {
-        await this.#parts.remote.download({ path: source, bytes, offset }, ended, async part => {
+        await this.#deps.remote.download({ path: source, bytes, offset }, ended, async part => {
           await Promise.all([spool.add(part), own?.add(part)])
         })
       } catch (error) {
@@ -157,7 +157,7 @@ export class Fetcher {
   }
 
   #lend(path: string): void {
-    const { inUse } = this.#parts.cache
+    const { inUse } = this.#deps.cache
     if (this.#lent.push(path) > downloadsMax) inUse.delete(this.#lent.shift() ?? '')
     for (const each of this.#lent) inUse.add(each)
   }

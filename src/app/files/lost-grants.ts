@@ -7,7 +7,7 @@ import type { KnownRows } from './known-rows.ts'
 import { groupOf, userOf } from './reference.ts'
 import type { FileState, Remote } from './remote.ts'
 
-export interface LostGrantsParts {
+export interface LostGrantsDeps {
   readonly rows: KnownRows
   readonly remote: Remote
   readonly closed: AbortSignal
@@ -19,17 +19,17 @@ const isDroppable = (row: Row): boolean => row.isSent && row.kind !== 'copy' && 
 const fileOf = ({ path }: Row): string => path.split('@')[0] ?? path
 
 export class LostGrants {
-  readonly #parts: LostGrantsParts
+  readonly #deps: LostGrantsDeps
   #isDue = true
   #isChecking = false
 
-  constructor(parts: LostGrantsParts) {
-    this.#parts = parts
+  constructor(deps: LostGrantsDeps) {
+    this.#deps = deps
   }
 
   /** Asks for the state of a file, and drops the files of its group if the grant is lost. */
   async stateOf(path: string): Promise<FileState> {
-    const { rows, remote, closed, announce } = this.#parts
+    const { rows, remote, closed, announce } = this.#deps
     const state = await remote.stateForUser(path, closed)
     if (state.isForbidden !== true) return state
     const ofGroup = (await rows.current()).filter(row => groupOf(row.path) === groupOf(path))
@@ -56,11 +56,11 @@ export class LostGrants {
     try {
       while (this.#isDue) {
         this.#isDue = false
-        const rows = (await this.#parts.rows.current()).filter(isDroppable)
+        const rows = (await this.#deps.rows.current()).filter(isDroppable)
         // Users who may only write a group keep their own files, so each sender is asked for.
         const files = new Map(rows.map(row => [`${userOf(row.path)}/${groupOf(row.path)}`, row]))
         for (const row of files.values())
-          if (this.#parts.rows.get(row.path)) await this.stateOf(fileOf(row)).catch(unlessRefused)
+          if (this.#deps.rows.get(row.path)) await this.stateOf(fileOf(row)).catch(unlessRefused)
       }
     } catch {
       // Offline, the files stay as they are.
@@ -71,8 +71,8 @@ export class LostGrants {
 
   async #drop(row: Row): Promise<void> {
     if (!isDroppable(row)) return
-    await this.#parts.rows.change(row.path, now => (isDroppable(now) ? undefined : now))
-    this.#parts.announce({ kind: 'forbidden', path: row.path })
+    await this.#deps.rows.change(row.path, now => (isDroppable(now) ? undefined : now))
+    this.#deps.announce({ kind: 'forbidden', path: row.path })
   }
 }
 

@@ -21,7 +21,7 @@ const concurrentChecksMax = 6
 
 export const backoff = { firstMs: 400, longestMs: 15_000 } as const
 
-export interface ReconcilerParts {
+export interface ReconcilerDeps {
   readonly rows: KnownRows
   readonly remote: Remote
   readonly deletions: Deletions
@@ -31,15 +31,15 @@ export interface ReconcilerParts {
 type Finding = 'stored' | 'missing' | 'deleted' | 'no grant' | 'unknown'
 
 export class Reconciler {
-  readonly #parts: ReconcilerParts
+  readonly #deps: ReconcilerDeps
   /** Sent files that the handler would not answer for. Later uploads hide them from the search. */
   readonly #unanswered = new Set<string>()
   #attemptsLeft = 0
   #woken: AbortController | undefined
 
-  constructor(parts: ReconcilerParts) {
-    this.#parts = parts
-    parts.closed.addEventListener('abort', () => this.#woken?.abort())
+  constructor(deps: ReconcilerDeps) {
+    this.#deps = deps
+    deps.closed.addEventListener('abort', () => this.#woken?.abort())
   }
 
   /** The files have opened, or the device has a new connection or a new ticket. */
@@ -77,7 +77,7 @@ export class Reconciler {
   }
 
   async #run(): Promise<void> {
-    for (let failures = 1; this.#attemptsLeft > 0 && !this.#parts.closed.aborted; failures++) {
+    for (let failures = 1; this.#attemptsLeft > 0 && !this.#deps.closed.aborted; failures++) {
       const { signal } = (this.#woken = new AbortController())
       this.#attemptsLeft -= 1
       if ((await this.once()) && !signal.aborted) break
@@ -89,7 +89,7 @@ export class Reconciler {
   /** The files that this device has sent lately and still has, newest first. */
   async #recent(): Promise<readonly Row[]> {
     const sinceMs = Date.now() - recentMs
-    return (await this.#parts.rows.current())
+    return (await this.#deps.rows.current())
       .filter(({ isSent, sentAt = -Infinity }) => isSent && sentAt > sinceMs)
       .sort((a, b) => (b.sentAt ?? 0) - (a.sentAt ?? 0))
   }
@@ -113,14 +113,14 @@ export class Reconciler {
   }
 
   #sendAgain(sent: Row): Promise<void> {
-    return this.#parts.rows.change(sent.path, row =>
+    return this.#deps.rows.change(sent.path, row =>
       row.sentAt === sent.sentAt ? { ...row, isSent: false, usedAt: row.sentAt ?? 0 } : row
     )
   }
 
   /** A refusal stays listed while the handler is asked, so that it does not flicker. */
   async #findGranted(): Promise<void> {
-    const { rows, remote, closed } = this.#parts
+    const { rows, remote, closed } = this.#deps
     const [all, withoutGrant] = [await rows.current(), new Set<string>()]
     for (const refused of all) {
       // A tab of release 0.3.0 takes a copy without bytes for a file whose bytes are lost.
@@ -139,7 +139,7 @@ export class Reconciler {
   }
 
   async #stateOf(row: Row): Promise<FileState> {
-    const { remote, closed } = this.#parts
+    const { remote, closed } = this.#deps
     // The team may have gone with the file. Sent again, that is refused, and so listed.
     if (!isDelete(row))
       return remote.ask(row, closed).catch((error: unknown) => {
@@ -160,7 +160,7 @@ export class Reconciler {
     try {
       const { isStored, isDeleted } = await request()
       if (isDeleted !== true || isDelete(row)) return isStored ? 'stored' : 'missing'
-      await this.#parts.deletions.learned(row.path)
+      await this.#deps.deletions.learned(row.path)
       return 'deleted'
     } catch (error) {
       const { code, details } = diskError(error)

@@ -33,7 +33,7 @@ const REFUSALS: readonly ErrorCode[] = [
 const writesWaitMs = 30_000
 const attemptsInARow = 3
 
-export interface SenderParts {
+export interface SenderDeps {
   readonly device: Pick<Device, 'alone'>
   readonly rows: KnownRows
   readonly cache: Cache
@@ -50,27 +50,27 @@ type Sent = FileState & { readonly wasStored?: true }
 
 export class Sender {
   readonly ended: Promise<void>
-  readonly #parts: SenderParts
+  readonly #deps: SenderDeps
   #woken = new AbortController()
   #failures = 0
   #sending: { readonly row: Row; readonly discarded: AbortController } | undefined
   /** How far the last upload had come. */
   #reached = { path: '', offset: 0 }
 
-  constructor(parts: SenderParts) {
-    this.#parts = parts
-    parts.closed.addEventListener('abort', () => this.wake())
+  constructor(deps: SenderDeps) {
+    this.#deps = deps
+    deps.closed.addEventListener('abort', () => this.wake())
     this.ended = this.#run()
   }
 
   wake(): void {
     this.#woken.abort()
     const { row, discarded } = this.#sending ?? {}
-    if (row !== undefined && !isSameWork(row, this.#parts.rows.get(row.path))) discarded?.abort()
+    if (row !== undefined && !isSameWork(row, this.#deps.rows.get(row.path))) discarded?.abort()
   }
 
   async #run(): Promise<void> {
-    const { device, closed, announce } = this.#parts
+    const { device, closed, announce } = this.#deps
     while (!closed.aborted) {
       const { signal } = (this.#woken = new AbortController())
       try {
@@ -85,7 +85,7 @@ export class Sender {
   }
 
   async #sendAll(over: AbortSignal): Promise<void> {
-    const { rows } = this.#parts
+    const { rows } = this.#deps
     const waiting = unsentOf(await rows.current()).filter(row => row.refusal === undefined)
     const turn = Math.floor(this.#failures / attemptsInARow)
     try {
@@ -118,7 +118,7 @@ export class Sender {
 
   /** A delete waits for the copies of its file, and a copy for this device's upload of its source. */
   #isHeld(row: Row): boolean {
-    const { rows } = this.#parts
+    const { rows } = this.#deps
     if (isDelete(row)) return rows.all().some(other => isUnsentCopyOf(row, other))
     const source = rows.get(row.from ?? '')
     return source?.isSent === false && source.kind === undefined && source.refusal === undefined
@@ -140,7 +140,7 @@ export class Sender {
 
   /** Without a state, the work was discarded, or another tab has sent it. */
   async #sent(row: Row, state: Sent | undefined): Promise<void> {
-    const { rows, cache, reconciler, deletions } = this.#parts
+    const { rows, cache, reconciler, deletions } = this.#deps
     if (state === undefined) return rows.reread(row.path)
     if (state.isDeleted && !isDelete(row)) return deletions.learned(row.path)
     // A restore has taken the file and its mark, and another device may send the file again. Only a
@@ -163,13 +163,13 @@ export class Sender {
   }
 
   #change(row: Row, fields: Partial<Row>): Promise<void> {
-    return this.#parts.rows.change(row.path, now =>
+    return this.#deps.rows.change(row.path, now =>
       isSameWork(row, now) ? { ...now, ...fields } : now
     )
   }
 
   async #send(listed: Row, over: AbortSignal): Promise<Sent | undefined> {
-    const { rows, remote } = this.#parts
+    const { rows, remote } = this.#deps
     const discarded = new AbortController()
     const ended = AbortSignal.any([over, discarded.signal])
     this.#sending = { row: listed, discarded }
@@ -198,7 +198,7 @@ export class Sender {
   async #copy(row: Row, ended: AbortSignal): Promise<FileState | undefined> {
     const hasBytes = row.kind === undefined
     try {
-      const state = await this.#parts.remote.copy(row, ended)
+      const state = await this.#deps.remote.copy(row, ended)
       if (state.isStored) return state
     } catch (thrown) {
       const error = diskError(thrown)
@@ -212,7 +212,7 @@ export class Sender {
   }
 
   async #upload(row: Row, blob: Blob, ended: AbortSignal): Promise<Sent> {
-    const { remote, announce } = this.#parts
+    const { remote, announce } = this.#deps
     const permit = await remote.announce(row, ended)
     if (permit.isStored) return { ...permit, wasStored: true }
     const [{ path }, { offset = 0 }] = [row, permit]
@@ -236,7 +236,7 @@ export class Sender {
 
   /** On a thin link, one photo would hold up all edits. */
   async #afterWrites(ended: AbortSignal): Promise<void> {
-    const { peer } = this.#parts
+    const { peer } = this.#deps
     if (peer === undefined) return
     const over = new AbortController()
     const signal = AbortSignal.any([over.signal, ended])

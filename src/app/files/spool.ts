@@ -14,7 +14,7 @@ const saveAfterMs = 1000
 /** Less is not worth a row. A large file has at most about 512 parts. */
 const partBytesMin = (fileBytes: number): number => Math.max(64 * 1024, fileBytes / 512)
 
-export interface SpoolParts {
+export interface SpoolDeps {
   readonly rows: KnownRows
   readonly cache: Cache
   /** True if each part is stored and then leaves the memory. */
@@ -23,7 +23,7 @@ export interface SpoolParts {
 
 export class Spool {
   offset = 0
-  readonly #parts: SpoolParts
+  readonly #deps: SpoolDeps
   readonly #path: string
   readonly #bytes: number
   readonly #blobs: Blob[] = []
@@ -35,15 +35,15 @@ export class Spool {
   readonly #saving = new Mutex()
   #timer: ReturnType<typeof setTimeout> | undefined
 
-  constructor(parts: SpoolParts, path: string, bytes: number) {
-    this.#parts = parts
+  constructor(deps: SpoolDeps, path: string, bytes: number) {
+    this.#deps = deps
     this.#path = path
     this.#bytes = bytes
   }
 
   /** Takes up what earlier attempts have stored. */
   async resume(): Promise<void> {
-    const { rows, cache, isOnDisk } = this.#parts
+    const { rows, cache, isOnDisk } = this.#deps
     for (let name = this.#nameAt(0); rows.get(name); name = this.#nameAt(this.offset)) {
       cache.inUse.add(name)
       this.#names.push(name)
@@ -65,7 +65,7 @@ export class Spool {
     this.#timer ??= setTimeout(() => void this.save(), saveAfterMs)
     if (this.#heldBytes < heldBytesMax) return
     this.#seal()
-    if (!this.#parts.isOnDisk) return
+    if (!this.#deps.isOnDisk) return
     // One part is written while the next arrives.
     await this.#saving.settled()
     void this.save()
@@ -86,14 +86,14 @@ export class Spool {
 
   /** Ends the use of the parts. Those that are not dropped serve the next attempt. */
   async end(isDropped: boolean): Promise<void> {
-    const { rows, cache } = this.#parts
+    const { rows, cache } = this.#deps
     for (const name of this.#names) cache.inUse.delete(name)
     if (isDropped) await dropParts(rows, this.#path)
     else if (this.#names.length > 0) await cache.trim().catch(() => {})
   }
 
   async #save(): Promise<void> {
-    const { rows, cache, isOnDisk } = this.#parts
+    const { rows, cache, isOnDisk } = this.#deps
     const { blobs: from, bytes: offset } = this.#saved
     if (this.offset - offset < partBytesMin(this.#bytes)) return
     this.#seal()

@@ -30,7 +30,7 @@ import {
 import type { Remote } from './remote.ts'
 import { dropParts } from './spool.ts'
 
-export interface WorkParts {
+export interface WorkDeps {
   readonly user: string
   readonly fileBytesMax: number
   readonly rows: KnownRows
@@ -48,14 +48,14 @@ type NewRow = Pick<
 const earlierSourcesMax = 8
 
 export class Work {
-  readonly #parts: WorkParts
+  readonly #deps: WorkDeps
   /** A copy and the delete of its source are taken in the order of their calls, awaited or not. */
   readonly #mutex = new Mutex()
   #lastMs: number
 
-  constructor(parts: WorkParts) {
-    this.#parts = parts
-    const unsent = parts.rows.all().filter(({ isSent }) => !isSent)
+  constructor(deps: WorkDeps) {
+    this.#deps = deps
+    const unsent = deps.rows.all().filter(({ isSent }) => !isSent)
     this.#lastMs = unsent.reduce((latest, { usedAt }) => Math.max(latest, usedAt), 0)
   }
 
@@ -65,7 +65,7 @@ export class Work {
     reader.finish()
     if (typeof blob?.arrayBuffer !== 'function' || typeof blob.size !== 'number')
       throw new StoreError('ERR_VALUE_TYPE', 'A file must be a Blob or a File.')
-    mustFit(blob.size, this.#parts.fileBytesMax)
+    mustFit(blob.size, this.#deps.fileBytesMax)
     const path = this.#newPath(group)
     const stored = key === undefined ? blob : await encrypt(blob, key)
     const hash = await hashOf(stored)
@@ -76,7 +76,7 @@ export class Work {
   /** The copy gets the bytes if they are here, so that it is shown offline and outlasts a restore. */
   copy(given: unknown, group: unknown): Promise<FileReference> {
     return this.#mutex.run(async () => {
-      const { rows, fetcher } = this.#parts
+      const { rows, fetcher } = this.#deps
       const [file, path] = [checkedReference(given), this.#newPath(group)]
       const [source, blob] = [rows.get(file.path), await fetcher.onDevice(file)]
       const unsent = source?.isSent === false && !isDelete(source) ? source : undefined
@@ -102,7 +102,7 @@ export class Work {
 
   delete(file: unknown): Promise<void> {
     return this.#mutex.run(async () => {
-      const [{ rows }, path] = [this.#parts, checkedPath(file)]
+      const [{ rows }, path] = [this.#deps, checkedPath(file)]
       // Another tab may put the file into the cache between the two steps.
       do {
         await rows.change(path, row => (isDeleting(row) ? row : undefined))
@@ -113,7 +113,7 @@ export class Work {
   }
 
   retry({ path }: { readonly path: string }): Promise<void> {
-    return this.#parts.rows.change(path, row => {
+    return this.#deps.rows.change(path, row => {
       // The source of the copy is deleted, and the user wants this device's bytes to be sent.
       const isUpload = row.refusal?.code === 'ERR_NOT_FOUND' && row.kind === undefined
       return { ...row, refusal: undefined, ...(isUpload && { from: undefined }) }
@@ -122,7 +122,7 @@ export class Work {
 
   discard(file: { readonly path: string }): Promise<void> {
     return this.#mutex.run(async () => {
-      const { rows, remote, closed } = this.#parts
+      const { rows, remote, closed } = this.#deps
       const { path } = file
       await rows.current()
       const row = rows.get(path)
@@ -139,7 +139,7 @@ export class Work {
    * there, it is sent now, with the bytes of the copy.
    */
   async #keepSourceOf(copy: Row): Promise<void> {
-    const { rows } = this.#parts
+    const { rows } = this.#deps
     const { bytes, hash, kind, unsentSources = [] } = copy
     const path = unsentSources.at(-1) ?? copy.from
     const isHeld = (row: Row | undefined): boolean => isDelete(row) && row?.isSent === false
@@ -154,14 +154,14 @@ export class Work {
   }
 
   #newPath(group: unknown): string {
-    return `${segmentOfUser(this.#parts.user)}/${segmentOf(group, 'group')}/${randomHex(16)}`
+    return `${segmentOfUser(this.#deps.user)}/${segmentOf(group, 'group')}/${randomHex(16)}`
   }
 
   /** Work keeps its order when the clock is put back. */
   async #store(row: NewRow, blob: Blob): Promise<void> {
-    if (this.#parts.closed.aborted) throw closedError()
+    if (this.#deps.closed.aborted) throw closedError()
     const usedAt = (this.#lastMs = Math.max(Date.now(), this.#lastMs + 1))
-    await this.#parts.cache.store({ ...row, usedAt, isSent: false, isKept: false }, blob)
+    await this.#deps.cache.store({ ...row, usedAt, isSent: false, isKept: false }, blob)
   }
 }
 

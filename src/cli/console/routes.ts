@@ -21,7 +21,7 @@ export interface Change {
   readonly id: string
 }
 
-export interface ConsoleParts extends Store {
+export interface ConsoleDeps extends Store {
   readonly mayEdit: boolean
   readonly onChange: (change: Change) => void
 }
@@ -33,8 +33,8 @@ type Routes<Table extends Record<keyof Table, [unknown, unknown]>> = {
 /** An edit has the value before and after, and JSON may write a character as six. */
 const questionBytesMax = 12 * valueBytesMax
 
-export function consoleAnswer(parts: ConsoleParts): BrowseAnswer {
-  const [readings, changes] = [readingsOf(parts), changesOf(parts)]
+export function consoleAnswer(deps: ConsoleDeps): BrowseAnswer {
+  const [readings, changes] = [readingsOf(deps), changesOf(deps)]
   return async (request, signal) => {
     const name = (request.url ?? '').slice('/browse/'.length)
     const isChange = Object.hasOwn(changes, name)
@@ -42,30 +42,30 @@ export function consoleAnswer(parts: ConsoleParts): BrowseAnswer {
       throw new StoreError('ERR_NOT_FOUND', 'There is no such route.')
     const question = new Fields(await jsonOf(request))
     if (!isChange) return readings[name as keyof Readings](question, signal)
-    if (parts.mayEdit) return changes[name as keyof Changes](question, signal)
+    if (deps.mayEdit) return changes[name as keyof Changes](question, signal)
     throw new StoreError('ERR_FORBIDDEN', 'This console only reads. Start it with --edit to write.')
   }
 }
 
-function readingsOf(parts: ConsoleParts): Routes<Readings> {
-  const { access, cluster, model, mayEdit } = parts
+function readingsOf(deps: ConsoleDeps): Routes<Readings> {
+  const { access, cluster, model, mayEdit } = deps
   return {
     overview: async (_, signal) => {
-      const found = await listsOf(parts, signal)
+      const found = await listsOf(deps, signal)
       // The lists that can be read are shown also while the owners of one team are away.
-      const teams = await teamsAmong(parts, found.internalLists, signal).catch(() => undefined)
+      const teams = await teamsAmong(deps, found.internalLists, signal).catch(() => undefined)
       const gap = found.gap ?? (teams ? undefined : 'The teams cannot be read at present.')
       return { cluster, mayEdit, hasModel: model !== undefined, ...found, teams: teams ?? [], gap }
     },
-    table: (question, signal) => tableOf(parts, question, signal),
-    entry: question => openEntry(parts, question.bytes('key')),
+    table: (question, signal) => tableOf(deps, question, signal),
+    entry: question => openEntry(deps, question.bytes('key')),
     find: async (question, signal) => {
       const [id, showsInternal] = [question.text('id'), question.flag('showsInternal')]
-      const found = await find(parts, { id, showsInternal }, signal)
-      return { ...found, teams: await teamsOfUser(parts, found.account?.id ?? id, signal) }
+      const found = await find(deps, { id, showsInternal }, signal)
+      return { ...found, teams: await teamsOfUser(deps, found.account?.id ?? id, signal) }
     },
     team: async (question, signal) => ({
-      members: await membersOf(parts, question.text('id'), signal)
+      members: await membersOf(deps, question.text('id'), signal)
     }),
     actions: async () => {
       const operator = await operatorOf(access)
@@ -75,10 +75,10 @@ function readingsOf(parts: ConsoleParts): Routes<Readings> {
 }
 
 /** A change goes on when its page is closed, so it takes no signal. */
-function changesOf(parts: ConsoleParts): Routes<Changes> {
+function changesOf(deps: ConsoleDeps): Routes<Changes> {
   const told = async <Result>(change: Change, write: () => Promise<Result>): Promise<Result> => {
     const result = await writingAs({ via: 'console' }, write)
-    parts.onChange(change)
+    deps.onChange(change)
     return result
   }
   const at = (event: Change['event'], key: Uint8Array): Change => {
@@ -87,22 +87,22 @@ function changesOf(parts: ConsoleParts): Routes<Changes> {
   }
   const order = (event: 'retry' | 'abandon') => async (question: Fields) => {
     const [id, user] = [question.text('id'), question.text('user')]
-    await told({ event, user, id }, async () => (await operatorOf(parts.access))[event](id, user))
+    await told({ event, user, id }, async () => (await operatorOf(deps.access))[event](id, user))
     return { remark: undefined }
   }
   return {
     add: question => {
       const [list, id, value] = [question.text('list'), question.text('id'), question.json('value')]
-      return told({ event: 'add', list, id }, () => addEntry(parts, { list, id, value }))
+      return told({ event: 'add', list, id }, () => addEntry(deps, { list, id, value }))
     },
     edit: question => {
       const key = question.bytes('key')
       const values = { before: question.json('before'), after: question.json('after') }
-      return told(at('edit', key), () => editEntry(parts, key, values))
+      return told(at('edit', key), () => editEntry(deps, key, values))
     },
     delete: question => {
       const key = question.bytes('key')
-      return told(at('delete', key), () => deleteEntry(parts, key, question.bytes('context')))
+      return told(at('delete', key), () => deleteEntry(deps, key, question.bytes('context')))
     },
     retry: order('retry'),
     abandon: order('abandon')

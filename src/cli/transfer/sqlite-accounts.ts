@@ -7,7 +7,7 @@ import { majorityOf } from '../../app/agree/paxos.ts'
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { reasonOf } from '../../store/support/text.ts'
 
-export interface CopyParts {
+export interface CopyDeps {
   readonly store: Store
   readonly isErased: (user: string) => Promise<boolean>
   readonly onProgress: (rows: number) => void
@@ -30,18 +30,18 @@ const leftBehind = new Set(['session', 'verification', 'rateLimit'])
 const rowsAtOnce = 32
 const refusedNamedMax = 100
 
-export async function copyAccounts(file: string, parts: CopyParts): Promise<Copied> {
+export async function copyAccounts(file: string, deps: CopyDeps): Promise<Copied> {
   const { database, names } = await opened(file)
-  const tables = new Tables(parts.store, basicSchema)
+  const tables = new Tables(deps.store, basicSchema)
   const counts: Record<string, Record<Fate, number>> = {}
   const refused: Copied['refused'][number][] = []
   let done = 0
   try {
-    await removeErased(parts, tables)
+    await removeErased(deps, tables)
     for (const table of names) {
       const count = (counts[table] = { added: 0, updated: 0, unchanged: 0, gone: 0, refused: 0 })
       const copy = (row: Row): Promise<Fate> =>
-        copyRow(parts, tables, table, row).catch((error: unknown) => {
+        copyRow(deps, tables, table, row).catch((error: unknown) => {
           if (!isOfOneRow(error)) throw error
           if (refused.length < refusedNamedMax)
             refused.push({ table, id: row.id, reason: reasonOf(error) })
@@ -49,7 +49,7 @@ export async function copyAccounts(file: string, parts: CopyParts): Promise<Copi
         })
       for (const rows of pagesOf(database, table)) {
         for (const fate of await Promise.all(rows.map(copy))) count[fate]++
-        parts.onProgress((done += rows.length))
+        deps.onProgress((done += rows.length))
       }
     }
   } finally {
@@ -59,7 +59,7 @@ export async function copyAccounts(file: string, parts: CopyParts): Promise<Copi
 }
 
 async function copyRow(
-  { store, isErased }: CopyParts,
+  { store, isErased }: CopyDeps,
   tables: Tables,
   table: string,
   row: Row
@@ -92,7 +92,7 @@ async function copyRow(
 }
 
 /** Between two copies, an erasure has deleted the account only from the file. */
-async function removeErased({ store, isErased }: CopyParts, tables: Tables): Promise<void> {
+async function removeErased({ store, isErased }: CopyDeps, tables: Tables): Promise<void> {
   for await (const { itemText = '' } of itemsOf(store, copiedList(store), userTable)) {
     const user = itemText.slice(userTable.length + 1)
     if (await isErased(user)) await tables.remove(userTable, user, [])

@@ -14,7 +14,7 @@ export type Sink = Parameters<SyncConfig<AnyRow, string>['sync']>[0]
 export type Group = string | undefined
 export type Groups = readonly Group[] | Pick<CollectionReads<unknown>, 'live'>
 
-interface RunParts {
+interface RunDeps {
   readonly shape: RowShape
   listOf(group: Group): Pick<CollectionReads<unknown>, 'live'>
   tell(state: RowsState): void
@@ -30,7 +30,7 @@ const sliceMs = 10
 
 export class SyncRun {
   readonly #sink: Sink
-  readonly #parts: RunParts
+  readonly #deps: RunDeps
   readonly #lists = new Map<Group, FollowedList>()
   /** The lists that may have changes to hand over. */
   readonly #behind = new Map<Group, FollowedList>()
@@ -44,9 +44,9 @@ export class SyncRun {
   #isStarting = true
   #isStopped = false
 
-  constructor(sink: Sink, parts: RunParts) {
+  constructor(sink: Sink, deps: RunDeps) {
     this.#sink = sink
-    this.#parts = parts
+    this.#deps = deps
     // A query that was drawn lazily starts its collection first, and listens to its status
     // afterwards. It would stay "not ready" for ever.
     queueMicrotask(() => {
@@ -90,10 +90,10 @@ export class SyncRun {
       this.#behind.set(group, list)
     }
     for (const group of wanted) {
-      const list = this.#lists.get(group) ?? new FollowedList(group, this.#parts.shape)
+      const list = this.#lists.get(group) ?? new FollowedList(group, this.#deps.shape)
       this.#lists.set(group, list)
       if (list.isFollowed) continue
-      list.follow(this.#parts.listOf(group).live(), () => {
+      list.follow(this.#deps.listOf(group).live(), () => {
         this.#behind.set(group, list)
         this.#handOver()
       })
@@ -140,7 +140,7 @@ export class SyncRun {
     const lists = [...this.#lists.values()]
     const names = this.#names
     const all = [...(names === undefined ? [] : [names]), ...lists.map(({ given }) => given)]
-    this.#parts.tell({
+    this.#deps.tell({
       from: all.every(({ from }) => from === 'owners') ? 'owners' : 'kept',
       isWhole: all.every(({ isWhole }) => isWhole),
       errors: [

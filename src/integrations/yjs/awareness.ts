@@ -11,7 +11,7 @@ import type { StoreError } from '../../dynamo/core/errors.ts'
 import { sha256 } from '../../dynamo/core/bytes/hash.ts'
 import type { Visitor } from '../../store/api/presence.ts'
 import { listenerThrew } from './failures.ts'
-import type { DocParts } from './parts.ts'
+import type { DocDeps } from './parts.ts'
 import { checkedState, isCount } from './visitor-state.ts'
 
 /**
@@ -29,7 +29,7 @@ export interface DocAwareness {
 
 /** Runs until the sync is stopped. The others' states are then removed. */
 export function shareAwareness(
-  { peer, log, doc, failures, signal }: DocParts,
+  { peer, log, doc, failures, signal }: DocDeps,
   awareness: DocAwareness
 ): void {
   const room = peer.presence<unknown>(roomOf(log))

@@ -13,7 +13,7 @@ import type { RangeEntry } from '../../store/api/requests.ts'
 import { pause } from '../../store/support/pause.ts'
 import { hasCode } from './failures.ts'
 import { inLikelyOrder, timeOf, updatesOf, type Item, type LogRecord } from './log-items.ts'
-import { retryMs, type DocParts } from './parts.ts'
+import { retryMs, type DocDeps } from './parts.ts'
 import type { Reader } from './reader.ts'
 import { merged, stateAfter } from './updates.ts'
 
@@ -40,7 +40,7 @@ export interface CompactorEvents {
 }
 
 export class Compactor {
-  readonly #parts: DocParts
+  readonly #deps: DocDeps
   readonly #reader: Reader
   readonly #madeRoom: () => void
   readonly #mayCompact: () => boolean
@@ -51,8 +51,8 @@ export class Compactor {
   #deleted = new Set<string>()
   #running: Promise<void> | undefined
 
-  constructor(parts: DocParts, reader: Reader, { mayCompact, madeRoom }: CompactorEvents) {
-    this.#parts = parts
+  constructor(deps: DocDeps, reader: Reader, { mayCompact, madeRoom }: CompactorEvents) {
+    this.#deps = deps
     this.#reader = reader
     this.#madeRoom = madeRoom
     this.#mayCompact = mayCompact
@@ -79,11 +79,11 @@ export class Compactor {
 
   #ended(): void {
     this.#running = undefined
-    if (!this.#parts.signal.aborted) this.consider()
+    if (!this.#deps.signal.aborted) this.consider()
   }
 
   async #run(): Promise<void> {
-    const { surroundings, failures, signal } = this.#parts
+    const { surroundings, failures, signal } = this.#deps
     const { records } = this.#reader
     const share =
       this.#isLogFull || records.length >= 3 * surroundings.recordsPerCompaction
@@ -125,7 +125,7 @@ export class Compactor {
       if (bytes <= Math.max(sum, smallBytes)) [count, smallerBytes] = [index + 1, sum]
       sum += bytes
     }
-    const { recordsPerCompaction } = this.#parts.surroundings
+    const { recordsPerCompaction } = this.#deps.surroundings
     return count + leftovers >= recordsPerCompaction || smallerBytes >= dueBytes
       ? records.slice(0, count)
       : []
@@ -144,7 +144,7 @@ export class Compactor {
 
   /** False if the snapshot has not become safe. Nothing is deleted then. */
   async #replace(chosen: readonly LogRecord[]): Promise<boolean> {
-    const { doc, items, key } = this.#parts
+    const { doc, items, key } = this.#deps
     const { records, keyValues } = this.#reader
     const leftovers = this.#leftovers()
     const updates = inLikelyOrder(chosen).flatMap(updatesOf)
@@ -171,7 +171,7 @@ export class Compactor {
     snapshot: readonly Item[],
     chosen: readonly LogRecord[]
   ): Promise<readonly RangeEntry[] | undefined> {
-    const { peer, log } = this.#parts
+    const { peer, log } = this.#deps
     const entries = chosen.flatMap(record => record.entries)
     const stored: string[] = []
     try {
@@ -215,7 +215,7 @@ export class Compactor {
    * unless that was because it was discarded.
    */
   async #putSafely(item: Item, context: ContextInput, stored: string[]): Promise<boolean> {
-    const { peer, log } = this.#parts
+    const { peer, log } = this.#deps
     const key = keyBytes([log, item.name])
     const { durable, requestId } = await peer.put(key, context, item.value)
     stored.push(item.name)
@@ -229,7 +229,7 @@ export class Compactor {
    * The end itself may write the document's key, and must not make every compaction fail.
    */
   async #leavesOutbox(key: Uint8Array): Promise<boolean> {
-    const { peer, surroundings, signal } = this.#parts
+    const { peer, surroundings, signal } = this.#deps
     for (let looksLeft = looksAfterEnd; ;) {
       const unsent = (await peer.outbox()).find(({ keys }) =>
         keys.some(each => equalBytes(each, key))
@@ -243,7 +243,7 @@ export class Compactor {
   }
 
   async #delete(entries: readonly RangeEntry[]): Promise<void> {
-    const { peer } = this.#parts
+    const { peer } = this.#deps
     for (let start = 0; start < entries.length; start += deletesAtOnce) {
       const deletes = entries
         .slice(start, start + deletesAtOnce)

@@ -7,13 +7,13 @@ import type { StoreError } from '../../dynamo/core/errors.ts'
 import type { PartWork } from '../../store/api/parts.ts'
 import { cell } from '../../store/support/live.ts'
 import { noWork, reasonFor, type DocumentProblem } from '../../app/runtime/work.ts'
-import type { DocParts } from './parts.ts'
+import type { DocDeps } from './parts.ts'
 import type { Saver } from './saver.ts'
 
 const saving: PartWork = { ...noWork, state: 'saving', unsent: 1 }
 
 export class DocPart {
-  readonly #parts: DocParts
+  readonly #deps: DocDeps
   readonly #saver: Saver
   readonly #stop: () => void
   readonly #id: string
@@ -21,21 +21,21 @@ export class DocPart {
   readonly #remove: () => void
 
   /** `stop` ends the sync of the document. */
-  constructor(parts: DocParts, saver: Saver, stop: () => void) {
-    this.#parts = parts
+  constructor(deps: DocDeps, saver: Saver, stop: () => void) {
+    this.#deps = deps
     this.#saver = saver
     this.#stop = stop
-    this.#id = `document ${toHex(parts.key)} ${parts.doc.clientID}`
-    this.#remove = parts.peer.addPart({
+    this.#id = `document ${toHex(deps.key)} ${deps.doc.clientID}`
+    this.#remove = deps.peer.addPart({
       kind: 'document',
       work: this.#work,
       sent: () => saver.handedOver()
     })
-    parts.signal.addEventListener('abort', () => this.changed())
+    deps.signal.addEventListener('abort', () => this.changed())
   }
 
   changed(): void {
-    const { failures, signal } = this.#parts
+    const { failures, signal } = this.#deps
     const error = failures.of('saving')
     if (error === undefined) this.#work.set(this.#saver.hasUnsaved ? saving : noWork)
     else if (this.#work.snapshot().problems[0]?.error !== error) this.#work.set(this.#failed(error))
@@ -47,7 +47,7 @@ export class DocPart {
     const problem: DocumentProblem = {
       id: this.#id,
       kind: 'document',
-      key: this.#parts.key,
+      key: this.#deps.key,
       reason: reasonFor('Some text was not saved.', error),
       error,
       retry: async (): Promise<void> => this.#saver.retry(),

@@ -19,7 +19,7 @@ import { Edits } from './edits.ts'
 import { Failures, hasCode } from './failures.ts'
 import { Listing } from './listing.ts'
 import { ItemMaker } from './log-items.ts'
-import type { DocParts } from './parts.ts'
+import type { DocDeps } from './parts.ts'
 import { Progress } from './progress.ts'
 import { Reader } from './reader.ts'
 import { Refusals } from './refusals.ts'
@@ -31,7 +31,7 @@ import { merged } from './updates.ts'
 export class DocSync implements SyncedDoc {
   readonly loaded: Promise<void>
   readonly status: Live<DocStatus>
-  readonly #parts: DocParts
+  readonly #deps: DocDeps
   readonly #stopped = new AbortController()
   readonly #progress: Progress
   readonly #reader: Reader
@@ -63,7 +63,7 @@ export class DocSync implements SyncedDoc {
     const stopReason = peer.stopped().snapshot()
     if (stopReason !== undefined) throw stopReason
     const log = logOf(key)
-    const parts: DocParts = {
+    const deps: DocDeps = {
       peer,
       key,
       log,
@@ -75,15 +75,15 @@ export class DocSync implements SyncedDoc {
       signal: this.#stopped.signal
     }
     const loaded = Promise.withResolvers<void>()
-    this.#parts = parts
-    this.#cleanUps = cleanUpsOf(doc, parts.signal)
-    const progress = (this.#progress = new Progress(parts))
+    this.#deps = deps
+    this.#cleanUps = cleanUpsOf(doc, deps.signal)
+    const progress = (this.#progress = new Progress(deps))
     this.loaded = loaded.promise
     // An application need not wait for it, since `onError` is told too.
     this.loaded.catch(() => undefined)
-    parts.signal.addEventListener('abort', peer.stopped().subscribe(this.#peerStopped))
-    parts.signal.addEventListener('abort', () => this.#endCatchingUp(this.#endedError()))
-    const reader: Reader = (this.#reader = new Reader(parts, {
+    deps.signal.addEventListener('abort', peer.stopped().subscribe(this.#peerStopped))
+    deps.signal.addEventListener('abort', () => this.#endCatchingUp(this.#endedError()))
+    const reader: Reader = (this.#reader = new Reader(deps, {
       changed: () => {
         this.#read()
         if (reader.isLoaded) loaded.resolve()
@@ -97,29 +97,29 @@ export class DocSync implements SyncedDoc {
         this.#stopped.abort()
       }
     }))
-    const saver = (this.#saver = new Saver(parts, {
+    const saver = (this.#saver = new Saver(deps, {
       isOffline: () => progress.state === 'waiting for the network',
       contextOf: (item, requestId) => reader.contextOf(item, requestId),
       ended: error => this.#saveEnded(error)
     }))
-    const listing = (this.#listing = new Listing(parts, reader, saver))
-    this.#edits = new Edits(parts, { reader, saver, listing, progress })
-    this.#compactor = new Compactor(parts, reader, {
+    const listing = (this.#listing = new Listing(deps, reader, saver))
+    this.#edits = new Edits(deps, { reader, saver, listing, progress })
+    this.#compactor = new Compactor(deps, reader, {
       mayCompact: () => reader.isCurrent && listing.isListed,
       madeRoom: () => {
         this.#refusals.retry('ERR_LIST_FULL')
         saver.retry()
       }
     })
-    this.#refusals = new Refusals(parts, {
+    this.#refusals = new Refusals(deps, {
       hasMet: name => reader.hasMet(name),
       saveWhole: () => this.#edits.saveWhole(),
       keyIsRefused: () => listing.refused(),
       logIsFull: () => this.#compactor.wrote(true)
     })
-    this.#part = new DocPart(parts, saver, () => this.#end())
+    this.#part = new DocPart(deps, saver, () => this.#end())
     this.status = this.#liveStatus()
-    if (awareness !== undefined) shareAwareness(parts, awareness)
+    if (awareness !== undefined) shareAwareness(deps, awareness)
     doc.on('update', this.#edited)
     doc.on('destroy', this.#destroyed)
     if (doc.store.clients.size > 0) {
@@ -130,7 +130,7 @@ export class DocSync implements SyncedDoc {
   }
 
   readonly caughtUp = async (): Promise<void> => {
-    if (this.#parts.signal.aborted) throw this.#endedError()
+    if (this.#deps.signal.aborted) throw this.#endedError()
     if (!this.#reader.isCurrent) await (this.#catchingUp ??= Promise.withResolvers()).promise
   }
 
@@ -143,14 +143,14 @@ export class DocSync implements SyncedDoc {
   }
 
   readonly stop = async (): Promise<void> => {
-    if (!this.#parts.signal.aborted) this.#edits.closing()
+    if (!this.#deps.signal.aborted) this.#edits.closing()
     this.#end()
     await this.saved()
     await this.#compactor.idle()
   }
 
   #end(): void {
-    const { doc } = this.#parts
+    const { doc } = this.#deps
     doc.off('update', this.#edited)
     doc.off('destroy', this.#destroyed)
     this.#stopped.abort()
@@ -161,7 +161,7 @@ export class DocSync implements SyncedDoc {
     if (reason === undefined) return
     // `stop()` and `leave()` are no failures. The status says it all the same.
     if (reason.code !== 'ERR_CLOSED' || reason.details['isForgotten'] === true)
-      this.#parts.failures.tell(reason)
+      this.#deps.failures.tell(reason)
     this.#stopped.abort()
     this.#changed()
   }
@@ -198,12 +198,12 @@ export class DocSync implements SyncedDoc {
 
   #endedError(): StoreError {
     const message = 'The sync of this document has ended. Call syncDoc again to follow it.'
-    return this.#parts.peer.stopped().snapshot() ?? new StoreError('ERR_CLOSED', message)
+    return this.#deps.peer.stopped().snapshot() ?? new StoreError('ERR_CLOSED', message)
   }
 
   #saveEnded(error: unknown): void {
     this.#edits.progressed()
-    if (error === undefined) this.#parts.failures.passed('compacting')
+    if (error === undefined) this.#deps.failures.passed('compacting')
     if (error === undefined || hasCode(error, 'ERR_LIST_FULL'))
       this.#compactor.wrote(error !== undefined)
     this.#changed()
@@ -227,7 +227,7 @@ export class DocSync implements SyncedDoc {
   }
 
   #currentStatus(): DocStatus {
-    const [{ peer, failures, signal }, known] = [this.#parts, this.#status]
+    const [{ peer, failures, signal }, known] = [this.#deps, this.#status]
     const error = peer.stopped().snapshot() ?? failures.error
     const status: DocStatus = {
       isLoaded: this.#reader.isLoaded,

@@ -11,7 +11,7 @@ import { encodeStateAsUpdate } from 'yjs'
 import { strandedError } from './gaps.ts'
 import type { Listing } from './listing.ts'
 import { inLikelyOrder, updatesOf, type LogRecord } from './log-items.ts'
-import type { DocParts } from './parts.ts'
+import type { DocDeps } from './parts.ts'
 import type { Progress } from './progress.ts'
 import type { Reader } from './reader.ts'
 import type { Saver } from './saver.ts'
@@ -28,7 +28,7 @@ interface Others {
 }
 
 export class Edits {
-  readonly #parts: DocParts
+  readonly #deps: DocDeps
   readonly #others: Others
   /** Is set from an edit until all are on the server. It ends the subscription to their state. */
   #stopFollowing: (() => void) | undefined
@@ -36,10 +36,10 @@ export class Edits {
   #isRenewed = false
   #wasCurrent = false
 
-  constructor(parts: DocParts, others: Others) {
-    this.#parts = parts
+  constructor(deps: DocDeps, others: Others) {
+    this.#deps = deps
     this.#others = others
-    parts.signal.addEventListener('abort', () => this.#stopFollowing?.())
+    deps.signal.addEventListener('abort', () => this.#stopFollowing?.())
   }
 
   get mayBeUnsent(): boolean {
@@ -52,7 +52,7 @@ export class Edits {
    * it has stored it.
    */
   get #buildsOnLostEdits(): boolean {
-    const { failures } = this.#parts
+    const { failures } = this.#deps
     // An edit that is refused or has failed is missing from the log too, but is not gone.
     const isStoring = (failures.of('refusal') ?? failures.of('saving')) === undefined
     return isStoring && this.#others.reader.hasLostEdits
@@ -70,7 +70,7 @@ export class Edits {
     const { reader, saver, listing } = this.#others
     reader.savedWhole()
     listing.renew()
-    saver.add(encodeStateAsUpdate(this.#parts.doc))
+    saver.add(encodeStateAsUpdate(this.#deps.doc))
     this.#follow()
   }
 
@@ -90,14 +90,14 @@ export class Edits {
     const hasCaughtUp = isCurrent && !this.#wasCurrent
     this.#wasCurrent = isCurrent
     if (hasCaughtUp) this.#isRenewed = false
-    if (hasCaughtUp || (isCurrent && this.#parts.failures.of('stranded edits') !== undefined))
+    if (hasCaughtUp || (isCurrent && this.#deps.failures.of('stranded edits') !== undefined))
       this.#mendOrTell()
     else if (this.mayBeUnsent && this.#others.listing.isListed && this.#buildsOnLostEdits)
       this.saveWhole()
   }
 
   #follow(): void {
-    const { failures, signal } = this.#parts
+    const { failures, signal } = this.#deps
     failures.passed('stranded edits')
     if (this.#stopFollowing !== undefined || signal.aborted) return
     // The first call of the listener comes from within `subscribe`.
@@ -108,7 +108,7 @@ export class Edits {
   /** The edits may have come further. */
   progressed(): void {
     const { saver, progress } = this.#others
-    if (!this.mayBeUnsent || this.#parts.signal.aborted) return
+    if (!this.mayBeUnsent || this.#deps.signal.aborted) return
     if (progress.state === 'on the server' && !saver.hasUnsaved) {
       this.#stopFollowing?.()
       this.#stopFollowing = undefined
@@ -132,7 +132,7 @@ export class Edits {
 
   /** Looks for edits of this device that build on deleted text. */
   #mendOrTell(): void {
-    const [{ reader, listing }, { peer, doc, failures }] = [this.#others, this.#parts]
+    const [{ reader, listing }, { peer, doc, failures }] = [this.#others, this.#deps]
     const isOwn = ({ name, entries }: LogRecord): boolean =>
       name?.generation === 0 &&
       entries.some(({ siblings }) => siblings.some(it => it.writerReplica === peer.replicaId))

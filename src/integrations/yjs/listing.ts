@@ -5,7 +5,7 @@
 import { equalBytes } from '../../dynamo/core/bytes/bytes.ts'
 import type { PutResult, UpdateChange, WatchChange } from '../../store/api/requests.ts'
 import { editionsOf, hasEdition, listIn, valueOf } from './editions.ts'
-import type { DocParts } from './parts.ts'
+import type { DocDeps } from './parts.ts'
 import type { Reader } from './reader.ts'
 import type { Put, Saver } from './saver.ts'
 import { emptyUpdate } from './updates.ts'
@@ -16,7 +16,7 @@ const latestEditions = 64
 type Shown = Pick<WatchChange, 'values' | 'siblings' | 'context'>
 
 export class Listing {
-  readonly #parts: DocParts
+  readonly #deps: DocDeps
   readonly #reader: Reader
   readonly #saver: Saver
   /**
@@ -27,8 +27,8 @@ export class Listing {
   #stage: 'unlisted' | 'written' | 'listed' | 'deleted' | 'refused' = 'unlisted'
   #merging: Promise<unknown> | undefined
 
-  constructor(parts: DocParts, reader: Reader, saver: Saver) {
-    this.#parts = parts
+  constructor(deps: DocDeps, reader: Reader, saver: Saver) {
+    this.#deps = deps
     this.#reader = reader
     this.#saver = saver
   }
@@ -44,7 +44,7 @@ export class Listing {
 
   /** The reader has an update. */
   changed(): void {
-    const { items } = this.#parts
+    const { items } = this.#deps
     const { key, editions } = this.#reader
     if (key === undefined) return
     if (this.#stage === 'unlisted' && editions.counted !== 'all')
@@ -61,7 +61,7 @@ export class Listing {
   /** Makes the edits of this sync count, unless they do. */
   list(): void {
     // The application may have discarded the refused write.
-    const isDue = this.#stage === 'refused' && this.#parts.failures.of('refusal') === undefined
+    const isDue = this.#stage === 'refused' && this.#deps.failures.of('refusal') === undefined
     if (isDue || this.#stage === 'unlisted' || this.#stage === 'deleted') this.#write()
   }
 
@@ -78,7 +78,7 @@ export class Listing {
    * and the editor closes before the watch shows that delete. The document must not come back.
    */
   renewInTurn(): void {
-    const { peer, key } = this.#parts
+    const { peer, key } = this.#deps
     const renewed: UpdateChange = (values, siblings) => {
       if (values.length === 0) return undefined
       const value = this.#valueOver({ values, siblings }, [])
@@ -98,12 +98,12 @@ export class Listing {
 
   #write(): void {
     const { key, isCurrent, stored } = this.#reader
-    const { edition } = this.#parts.items
+    const { edition } = this.#deps.items
     // A stale key and a fresh log look like a deleted document.
     const put = key && this.#putOver(key, isCurrent ? stored : [])
     const isBegun = this.#stage !== 'listed'
     if (isBegun) this.#stage = 'written'
-    const written = this.#saver.put(put ?? { key: this.#parts.key, value: valueOf([edition], 0) })
+    const written = this.#saver.put(put ?? { key: this.#deps.key, value: valueOf([edition], 0) })
     if (isBegun)
       this.#merging = written.then(result => result && this.#merge(result)).catch(() => undefined)
   }
@@ -113,7 +113,7 @@ export class Listing {
    * like that, the values would pile up, and this one would lift the document's expiry.
    */
   async #merge(own: PutResult): Promise<void> {
-    const { peer, key } = this.#parts
+    const { peer, key } = this.#deps
     const found = await peer.get(key)
     const others = found.siblings.filter(({ requestId }) => requestId !== own.requestId)
     if (found.values.length < 2) return
@@ -125,7 +125,7 @@ export class Listing {
 
   #putOver(shown: Shown, records: Reader['stored']): Put | undefined {
     const [{ siblings, context }, value] = [shown, this.#valueOver(shown, records)]
-    return value && { key: this.#parts.key, context, value, expiresAt: expiryOf(siblings) }
+    return value && { key: this.#deps.key, context, value, expiresAt: expiryOf(siblings) }
   }
 
   /**
@@ -136,7 +136,7 @@ export class Listing {
     { values, siblings }: Omit<Shown, 'context'>,
     records: Reader['stored']
   ): Uint8Array | undefined {
-    const { items } = this.#parts
+    const { items } = this.#deps
     const { counted, deletedUntil } = editionsOf(siblings, records)
     const [foreign = emptyUpdate, ...more] = values.filter(
       value => listIn(value) === undefined && !equalBytes(value, emptyUpdate)

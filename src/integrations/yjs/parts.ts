@@ -5,7 +5,7 @@ import type { Failures } from './failures.ts'
 import type { ItemMaker } from './log-items.ts'
 import type { DocEnvironment } from './surroundings.ts'
 
-export interface DocParts {
+export interface DocDeps {
   readonly peer: Peer
   readonly key: Uint8Array
   /** The name of the list that has the edits. */

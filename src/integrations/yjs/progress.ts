@@ -2,7 +2,7 @@
 import type { OutboxWrite, SyncState } from '../../store/api/sync.ts'
 import type { Live } from '../../store/support/live.ts'
 import { pause } from '../../store/support/pause.ts'
-import type { DocParts } from './parts.ts'
+import type { DocDeps } from './parts.ts'
 import { isFullyReplicated } from '../../dynamo/core/ring/full-replication.ts'
 
 /** As long as a put waits for the owners by default, before it resolves from the disk. */
@@ -10,12 +10,12 @@ const answerWaitMs = 2500
 const askEveryMs = 50
 
 export class Progress {
-  readonly #parts: DocParts
+  readonly #deps: DocDeps
   readonly #scopes: readonly Live<SyncState>[]
 
-  constructor(parts: DocParts) {
-    const { peer, log, key } = parts
-    this.#parts = parts
+  constructor(deps: DocDeps) {
+    const { peer, log, key } = deps
+    this.#deps = deps
     this.#scopes = [peer.sync({ list: log }), peer.sync({ key })]
   }
 
@@ -27,7 +27,7 @@ export class Progress {
 
   /** True with full replication and no server, where edits never get further than `'saved here'`. */
   get isPeerToPeer(): boolean {
-    const { peer } = this.#parts
+    const { peer } = this.#deps
     return (
       isFullyReplicated(peer.ring()) &&
       !peer.members().some(({ durable, connection }) => durable && connection !== undefined)
@@ -46,14 +46,14 @@ export class Progress {
       const changed = new AbortController()
       const { state } = this
       const unsubscribe = this.subscribe(() => this.state !== state && changed.abort())
-      await pause(this.#parts.surroundings, askEveryMs, changed.signal)
+      await pause(this.#deps.surroundings, askEveryMs, changed.signal)
       unsubscribe()
       waitedMs += askEveryMs
     }
   }
 
   async #isOnItsWay(): Promise<boolean> {
-    const [{ peer, isOwnKey }, { state }] = [this.#parts, this]
+    const [{ peer, isOwnKey }, { state }] = [this.#deps, this]
     const isOwn = ({ keys }: OutboxWrite): boolean => keys.some(isOwnKey)
     if (peer.stopped().snapshot() !== undefined) return false
     // The list of refused writes, which has the error, follows the state by a moment.

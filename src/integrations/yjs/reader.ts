@@ -14,7 +14,7 @@ import { allEditions, counts, editionsOf, type Editions } from './editions.ts'
 import { hasCode, listenerThrew } from './failures.ts'
 import { clocksOf } from './gaps.ts'
 import { inLikelyOrder, recordsOf, updatesOf, type ItemName, type LogRecord } from './log-items.ts'
-import { retryMs, type DocParts } from './parts.ts'
+import { retryMs, type DocDeps } from './parts.ts'
 import { spansOf, type Span } from './updates.ts'
 
 /** What a watch has shown of the key or of the log. */
@@ -51,7 +51,7 @@ export class Reader {
   /** The same for the values of the key. */
   keyValues: readonly Uint8Array[] = []
   isLoaded = false
-  readonly #parts: DocParts
+  readonly #deps: DocDeps
   readonly #events: ReaderEvents
   readonly #shown: { key?: Shown; log?: Shown } = {}
   #keyVerdicts: readonly Verdict[] = []
@@ -63,9 +63,9 @@ export class Reader {
   readonly #applied = new Map<number, number>()
   #isAsking = false
 
-  constructor(parts: DocParts, events: ReaderEvents) {
-    const { peer, key, log, signal } = parts
-    this.#parts = parts
+  constructor(deps: DocDeps, events: ReaderEvents) {
+    const { peer, key, log, signal } = deps
+    this.#deps = deps
     this.#events = events
     const ofKey = (): AsyncIterable<WatchChange> => peer.watch(key, { signal })
     const ofLog = (): AsyncIterable<RangeChange> =>
@@ -78,7 +78,7 @@ export class Reader {
 
   /** True while the key and the records are those that the owners have. */
   get isCurrent(): boolean {
-    const [{ key, log }, { failures }] = [this.#shown, this.#parts]
+    const [{ key, log }, { failures }] = [this.#shown, this.#deps]
     const failure = failures.of('reading the key') ?? failures.of('reading the log')
     return key?.from === 'owners' && log?.from === 'owners' && failure === undefined
   }
@@ -91,7 +91,7 @@ export class Reader {
   /** True if the `Doc` has edits that were stored once, and are no longer. */
   get hasLostEdits(): boolean {
     const verdicts = [...this.#keyVerdicts, ...this.#verdicts.values()]
-    const [clocks, { store }] = [clocksOf(verdicts.flatMap(({ spans }) => spans)), this.#parts.doc]
+    const [clocks, { store }] = [clocksOf(verdicts.flatMap(({ spans }) => spans)), this.#deps.doc]
     return [...this.#applied].some(
       ([client, clock]) => (clocks.get(client) ?? 0) < Math.min(clock, getState(store, client))
     )
@@ -123,7 +123,7 @@ export class Reader {
     watch: () => AsyncIterable<Change>,
     take: (change: Change) => void
   ): Promise<void> {
-    const { failures, surroundings, signal } = this.#parts
+    const { failures, surroundings, signal } = this.#deps
     while (!signal.aborted) {
       try {
         for await (const change of watch()) {
@@ -192,9 +192,9 @@ export class Reader {
   #applying<Result>(apply: () => readonly Result[]): readonly Result[] {
     let results: readonly Result[] = []
     try {
-      transact(this.#parts.doc, () => (results = apply()), this, false)
+      transact(this.#deps.doc, () => (results = apply()), this, false)
     } catch (cause) {
-      this.#parts.failures.tell(listenerThrew('Yjs document', cause))
+      this.#deps.failures.tell(listenerThrew('Yjs document', cause))
     }
     return results
   }
@@ -216,7 +216,7 @@ export class Reader {
     for (const value of values) {
       try {
         const spans = spansOf(value)
-        applyUpdate(this.#parts.doc, value, this)
+        applyUpdate(this.#deps.doc, value, this)
         applied.push(spans)
       } catch (cause) {
         error = unreadable(key, cause)
@@ -230,8 +230,8 @@ export class Reader {
 
   #report(source: 'key value' | 'log value', verdicts: readonly Verdict[]): void {
     const error = verdicts.find(verdict => verdict.error !== undefined)?.error
-    if (error === undefined) this.#parts.failures.passed(source)
-    else this.#parts.failures.began(source, error)
+    if (error === undefined) this.#deps.failures.passed(source)
+    else this.#deps.failures.began(source, error)
   }
 
   #judgeLoaded(): void {
@@ -250,7 +250,7 @@ export class Reader {
    * reads find out whether more can come, and if not, the document is what the device has.
    */
   async #settleForKept(): Promise<void> {
-    const { peer, key, log, surroundings, signal } = this.#parts
+    const { peer, key, log, surroundings, signal } = this.#deps
     const hasAllThereIs = async (
       which: 'key' | 'log',
       read: () => Promise<{ readonly from: Source }>

@@ -9,7 +9,7 @@ import { equalBytes } from '../../dynamo/core/bytes/bytes.ts'
 import type { StoreError } from '../../dynamo/core/errors.ts'
 import type { RefusedWrite } from '../../store/api/sync.ts'
 import { parsedName, type ItemName } from './log-items.ts'
-import type { DocParts } from './parts.ts'
+import type { DocDeps } from './parts.ts'
 
 /** The servers do not tell when they have room for more keys. */
 const fullRetryMs = 16_000
@@ -23,13 +23,13 @@ export interface RefusalEvents {
 }
 
 export class Refusals {
-  readonly #parts: DocParts
+  readonly #deps: DocDeps
   #isWholeDue = false
   #cancelRetry: (() => void) | undefined
 
-  constructor(parts: DocParts, events: RefusalEvents) {
-    const { peer, key, items, failures, signal } = parts
-    this.#parts = parts
+  constructor(deps: DocDeps, events: RefusalEvents) {
+    const { peer, key, items, failures, signal } = deps
+    this.#deps = deps
     const isOfKey = ({ keys }: RefusedWrite): boolean => keys.some(each => equalBytes(each, key))
     const isInDoc = ({ item, values }: RefusedWrite): boolean => {
       const name = parsedName(item)
@@ -68,14 +68,14 @@ export class Refusals {
   }
 
   #retryLater(): void {
-    this.#cancelRetry ??= this.#parts.surroundings.schedule(fullRetryMs, () => {
+    this.#cancelRetry ??= this.#deps.surroundings.schedule(fullRetryMs, () => {
       this.#cancelRetry = undefined
       this.retry('ERR_MAX_KEYS')
     })
   }
 
   #writes(): readonly RefusedWrite[] {
-    const { peer, isOwnKey } = this.#parts
+    const { peer, isOwnKey } = this.#deps
     return peer
       .refused()
       .snapshot()

@@ -13,7 +13,7 @@ import type { Context } from '../../store/api/keys.ts'
 import type { PutResult } from '../../store/api/requests.ts'
 import { keyBytes } from '../../store/support/key-input.ts'
 import { hasCode } from './failures.ts'
-import { retryMs, type DocParts } from './parts.ts'
+import { retryMs, type DocDeps } from './parts.ts'
 import { joined, merged } from './updates.ts'
 
 /** Online, each edit sends its whole item again, to the servers and to every reader. */
@@ -45,7 +45,7 @@ export interface SaverEvents {
 }
 
 export class Saver {
-  readonly #parts: DocParts
+  readonly #deps: DocDeps
   readonly #events: SaverEvents
   readonly #underWay = new Map<Put, Promise<unknown>>()
   /** Puts that the peer has not taken, as on a full disk. Their edits are only in the `Doc`. */
@@ -58,10 +58,10 @@ export class Saver {
   #retries = 0
   #cancelRetry: (() => void) | undefined
 
-  constructor(parts: DocParts, events: SaverEvents) {
-    this.#parts = parts
+  constructor(deps: DocDeps, events: SaverEvents) {
+    this.#deps = deps
     this.#events = events
-    parts.signal.addEventListener('abort', () => this.#cancelRetry?.())
+    deps.signal.addEventListener('abort', () => this.#cancelRetry?.())
   }
 
   /** True while some edits are on no disk. */
@@ -72,7 +72,7 @@ export class Saver {
   add(update: Uint8Array): void {
     this.#edits.push(update)
     if (this.#open === undefined || !this.#underWay.has(this.#open.put)) this.flush()
-    else this.#cancelWait ??= this.#parts.surroundings.schedule(contextWaitMs, () => this.flush())
+    else this.#cancelWait ??= this.#deps.surroundings.schedule(contextWaitMs, () => this.flush())
   }
 
   /** Hands over the edits that wait. */
@@ -92,7 +92,7 @@ export class Saver {
       open.savesLeft -= 1
       return void this.put(open.put)
     }
-    const { items, log, surroundings } = this.#parts
+    const { items, log, surroundings } = this.#deps
     const parts = items.itemsOf(update, 0)
     for (const { name, value } of parts) {
       const put = { key: keyBytes([log, name]), value }
@@ -106,7 +106,7 @@ export class Saver {
   put(put: Put): Promise<PutResult | undefined> {
     this.#failed.delete(put)
     const { key, context, value, requestId, expiresAt } = put
-    const ended = this.#parts.peer
+    const ended = this.#deps.peer
       .put(key, context, value, { until: 'saved here', requestId, expiresAt })
       .then(
         result => this.#stored(put, result),
@@ -134,7 +134,7 @@ export class Saver {
     const isWaiting = this.#edits.length > 0
     await Promise.all(this.#underWay.values())
     if (isWaiting) await Promise.all(this.#underWay.values())
-    const failure = this.#parts.failures.of('saving')
+    const failure = this.#deps.failures.of('saving')
     if (failure !== undefined) throw failure
   }
 
@@ -147,7 +147,7 @@ export class Saver {
   }
 
   #stored(put: Put, result: PutResult): PutResult {
-    const { peer, key, failures } = this.#parts
+    const { peer, key, failures } = this.#deps
     put.context = result.context
     put.storedAs = result.requestId
     // This value has all edits of the item's earlier ones, so the user sees one refused write.
@@ -166,7 +166,7 @@ export class Saver {
   }
 
   #notStored(put: Put, cause: unknown): undefined {
-    const { failures, surroundings, signal } = this.#parts
+    const { failures, surroundings, signal } = this.#deps
     if (isStoreError(cause) && cause.outcome !== 'none')
       put.requestId ??= cause.details['requestId'] as string | undefined
     this.#underWay.delete(put)

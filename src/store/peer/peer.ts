@@ -63,7 +63,7 @@ import type {
 } from '../api/members.ts'
 import { planChange } from '../engine/cluster/change-plan.ts'
 import { placement, ringInfo } from '../engine/cluster/ring-view.ts'
-import { writeBatch, type BatchParts } from './collections/batch.ts'
+import { writeBatch, type BatchDeps } from './collections/batch.ts'
 import { Clearings } from './collections/clearing.ts'
 import { Collections } from './collections/collection.ts'
 import { Editor } from './collections/editor.ts'
@@ -116,7 +116,7 @@ export class PublicPeer extends EventTarget implements Peer {
   readonly #mirrors: Mirrors
   readonly #clearings: Clearings
   readonly #collections: Collections
-  readonly #batchParts: BatchParts
+  readonly #batchDeps: BatchDeps
   readonly #parts = new TabParts(caller => this.#link.call('offerParts', caller))
   #refused: Live<RefusedWrites> | undefined
   #group: Live<GroupState> | undefined
@@ -139,7 +139,7 @@ export class PublicPeer extends EventTarget implements Peer {
       notices,
       mustRun: () => link.mustRun()
     })
-    this.#batchParts = {
+    this.#batchDeps = {
       link,
       collections: this.#collections,
       editor,
@@ -218,7 +218,7 @@ export class PublicPeer extends EventTarget implements Peer {
   }
 
   batch(fill: (batch: Batch) => void, options?: BatchOptions): Promise<BatchResult> {
-    return writeBatch(this.#batchParts, fill, options)
+    return writeBatch(this.#batchDeps, fill, options)
   }
 
   deleteList(list: KeyPart, options?: ClearOptions): Promise<ClearResult> {

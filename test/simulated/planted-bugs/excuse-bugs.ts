@@ -64,7 +64,7 @@ const ofRing: readonly PlantedBug[] = [
     file: 'store/sync/watch/watched-items.ts',
     find: 'const order = compareRecords(item.record, record)',
     replace:
-      "const { protocol } = this.#parts.peer.run; const order = protocol.orderingCoordinators(key).length === protocol.owners(key).length ? compareRecords(item.record, record) : 'older'",
+      "const { protocol } = this.#deps.peer.run; const order = protocol.orderingCoordinators(key).length === protocol.owners(key).length ? compareRecords(item.record, record) : 'older'",
     faults: cuts,
     check: takenBack
   }
@@ -145,7 +145,7 @@ const ofTabs: readonly PlantedBug[] = [
     breaks: 'the value that any put has hidden comes back beside it',
     file: 'store/peer/collections/entry-write.ts',
     find: 'leavingOut(plan.seen, stale)',
-    replace: 'leavingOut(plan.seen, this.#parts.change.isPut ? siblings : stale)',
+    replace: 'leavingOut(plan.seen, this.#deps.change.isPut ? siblings : stale)',
     check: 'UNDELETED'
   },
   {

@@ -10,7 +10,7 @@ export const textBugs: readonly PlantedBug[] = [
     file: 'integrations/yjs/saver.ts',
     find: 'if (this.#edits.length === 0) return',
     replace:
-      "if (this.#edits.length === 0 || this.#parts.peer.sync().snapshot() === 'saved here') return",
+      "if (this.#edits.length === 0 || this.#deps.peer.sync().snapshot() === 'saved here') return",
     foundBy
   },
   {

@@ -17,7 +17,7 @@ const demandDialMs = 10_000
 /** Connections that are left free for newcomers. */
 export const spareConnections = 8
 
-export interface DistantPeersParts {
+export interface DistantPeersDeps {
   readonly clock: Clock
   readonly table: SessionTable
   readonly dialler: Dialler
@@ -30,22 +30,22 @@ export interface DistantPeersParts {
 }
 
 export class DistantPeers {
-  readonly #parts: DistantPeersParts
+  readonly #deps: DistantPeersDeps
   readonly #demand: DialOnDemand
   readonly #idle = new IdleConnections()
 
-  constructor(parts: DistantPeersParts) {
-    this.#parts = parts
+  constructor(deps: DistantPeersDeps) {
+    this.#deps = deps
     this.#demand = new DialOnDemand({
       dial: peer => this.#dial(peer),
-      send: (peer, lane, encode) => parts.table.send(peer, lane, encode),
-      failed: peer => parts.unreachable(peer)
+      send: (peer, lane, encode) => deps.table.send(peer, lane, encode),
+      failed: peer => deps.unreachable(peer)
     })
   }
 
   /** Dials a distant peer for a message; false for any other, and when too many messages wait. */
   send(peer: PeerId, lane: Lane, encode: (out: Writer) => void): boolean {
-    return this.#parts.addresses(peer) !== undefined && this.#demand.send(peer, lane, encode)
+    return this.#deps.addresses(peer) !== undefined && this.#demand.send(peer, lane, encode)
   }
 
   /** Records traffic with a connected peer. */
@@ -59,7 +59,7 @@ export class DistantPeers {
 
   /** Ends connections that are idle, and further ones where room gets scarce. */
   letGo(connections: number): void {
-    const { clock, table, connectionsMax } = this.#parts
+    const { clock, table, connectionsMax } = this.#deps
     const surplus = connections - connectionsMax + spareConnections
     const closable = table
       .currents()
@@ -74,16 +74,14 @@ export class DistantPeers {
    */
   #mayClose({ peer, isOpener }: Session, isScarce: boolean): boolean {
     return (
-      (isOpener || isScarce) &&
-      this.#parts.addresses(peer) !== undefined &&
-      !this.#parts.isKept(peer)
+      (isOpener || isScarce) && this.#deps.addresses(peer) !== undefined && !this.#deps.isKept(peer)
     )
   }
 
   async #dial(peer: PeerId): Promise<void> {
-    await this.#parts.dialler.dial(
+    await this.#deps.dialler.dial(
       peer,
-      this.#parts.addresses(peer) ?? [],
+      this.#deps.addresses(peer) ?? [],
       'not',
       AbortSignal.timeout(demandDialMs)
     )

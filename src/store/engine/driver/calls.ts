@@ -78,7 +78,7 @@ class Waiting implements QueuedCall {
   }
 }
 
-export interface CallsParts {
+export interface CallsDeps {
   readonly clock: Clock
   readonly metrics: Metrics
   /** @default `requestsInFlightMax` */
@@ -94,7 +94,7 @@ export class Calls {
   steps = 0
   readonly #waiting = new InFlightMap<number, Waiting>()
   readonly #idle: (() => void)[] = []
-  readonly #parts: CallsParts
+  readonly #deps: CallsDeps
   readonly #queue: CallQueue
   readonly #inFlightMax: number
   #operations = 0
@@ -104,10 +104,10 @@ export class Calls {
     | { readonly reason: string; readonly atMs: number; readonly error: StoreError }
     | undefined
 
-  constructor(parts: CallsParts) {
-    this.#parts = parts
-    this.#inFlightMax = parts.inFlightMax ?? requestsInFlightMax
-    this.#queue = new CallQueue(parts.clock)
+  constructor(deps: CallsDeps) {
+    this.#deps = deps
+    this.#inFlightMax = deps.inFlightMax ?? requestsInFlightMax
+    this.#queue = new CallQueue(deps.clock)
   }
 
   /** Caller operations in progress. Each makes a sequence of calls and may wait between them. */
@@ -207,7 +207,7 @@ export class Calls {
   }
 
   #noteProgress(): void {
-    if (this.#idle.length > 0) this.progressMs = this.#parts.clock.monotonicMs()
+    if (this.#idle.length > 0) this.progressMs = this.#deps.clock.monotonicMs()
   }
 
   #listen(call: number, signal: AbortSignal | undefined): (() => void) | undefined {
@@ -222,7 +222,7 @@ export class Calls {
     if (waiting === undefined) return
     const error = aborted(writeOf(waiting), signal)
     this.#take(call)
-    this.#parts.abandon(call)
+    this.#deps.abandon(call)
     waiting.reject(error)
   }
 
@@ -240,8 +240,8 @@ export class Calls {
    * refusal.
    */
   #overloaded(reason: string): StoreError {
-    this.#parts.metrics.count('request.overloaded')
-    const nowMs = this.#parts.clock.monotonicMs()
+    this.#deps.metrics.count('request.overloaded')
+    const nowMs = this.#deps.clock.monotonicMs()
     if (this.#refusal?.reason === reason && nowMs - this.#refusal.atMs < sharedMs)
       return this.#refusal.error
     const error = new StoreError(

@@ -46,7 +46,7 @@ const wakeEvents = [
   'join:refused'
 ] as const
 
-interface ConnectivityParts {
+interface ConnectivityDeps {
   readonly ringPeer: RingPeer
   readonly network: JoiningNetwork
   readonly events: PeerEventEmitter
@@ -71,7 +71,7 @@ export class Connectivity {
   onRestore: ((restore: Restore) => void) | undefined
   /** The outbox sets this. */
   hasUnsentWork: () => boolean = () => false
-  readonly #parts: ConnectivityParts
+  readonly #deps: ConnectivityDeps
   /** Requests that wait while the peer is `connecting`. */
   readonly #waiting = new Set<() => void>()
   readonly #refusing = new Set<PeerId | undefined>()
@@ -91,15 +91,15 @@ export class Connectivity {
   #isStopped = false
 
   /** `added` has the addresses that `join()` gave to earlier runs of this peer. */
-  constructor(parts: ConnectivityParts, added: readonly string[]) {
-    this.#parts = parts
+  constructor(deps: ConnectivityDeps, added: readonly string[]) {
+    this.#deps = deps
     this.#added = added
     this.#bePatient()
   }
 
   get state(): ConnectivityState {
     if (this.isOnline) return 'online'
-    if (!this.#isCut && this.#parts.clock.monotonicMs() < this.#patientUntilMs) return 'connecting'
+    if (!this.#isCut && this.#deps.clock.monotonicMs() < this.#patientUntilMs) return 'connecting'
     return this.#refusal === undefined ? 'offline' : 'refused'
   }
 
@@ -118,7 +118,7 @@ export class Connectivity {
    * expects no other or is a full replica.
    */
   get isReaching(): boolean {
-    const { ringPeer } = this.#parts
+    const { ringPeer } = this.#deps
     const hasMetNobody = ringPeer.status === 'joining' && ringPeer.view.size <= 1
     const isAlone = (): boolean =>
       !ringPeer.gate.isClient &&
@@ -139,7 +139,7 @@ export class Connectivity {
    */
   get isOffline(): boolean {
     if (this.isReaching) return false
-    const { clock, network, ringPeer } = this.#parts
+    const { clock, network, ringPeer } = this.#deps
     if (this.#isCut || network.obstacle?.(ringPeer.self)?.reason === 'offline') return true
     const isDialling =
       clock.monotonicMs() < this.#diallingUntilMs && this.#refusal === undefined && this.#hasHope()
@@ -151,7 +151,7 @@ export class Connectivity {
    * one, does not change that.
    */
   get isIsolated(): boolean {
-    const { ringPeer } = this.#parts
+    const { ringPeer } = this.#deps
     const others = ringPeer.view
       .all()
       .filter(({ peerId, status }) => peerId !== ringPeer.self && !isGone(status))
@@ -163,7 +163,7 @@ export class Connectivity {
 
   /** `entry` is the id of a peer to join by, or its URL. */
   #isExpected(entry: string): boolean {
-    const { ringPeer } = this.#parts
+    const { ringPeer } = this.#deps
     // Servers often share one list of addresses, so a peer may find its own there.
     if (entry === ringPeer.self) return false
     if (!ringPeer.ring().isMember(ringPeer.self)) return true
@@ -183,7 +183,7 @@ export class Connectivity {
 
   /** The addresses to join by: those of the option `join`, and those given to `join()`. */
   get addresses(): readonly string[] {
-    return [...new Set([...this.#parts.options.join, ...this.#added])]
+    return [...new Set([...this.#deps.options.join, ...this.#added])]
   }
 
   /** The latest addresses given to `join()`. */
@@ -193,7 +193,7 @@ export class Connectivity {
 
   join(addresses: readonly string[]): void {
     this.#added = [...new Set([...this.#added, ...addresses])].slice(-joinAddressesMax)
-    this.#parts.network.join(addresses)
+    this.#deps.network.join(addresses)
     this.redialling()
   }
 
@@ -215,7 +215,7 @@ export class Connectivity {
 
   /** There are new addresses, or the network was cut or restored. */
   redialling(): void {
-    const { clock, options } = this.#parts
+    const { clock, options } = this.#deps
     if (!options.durable && !this.isReaching)
       this.#diallingUntilMs = clock.monotonicMs() + Math.min(diallingMs.longest, options.timeoutMs)
     this.changed()
@@ -259,7 +259,7 @@ export class Connectivity {
   }
 
   #bePatient(): void {
-    const { clock, options } = this.#parts
+    const { clock, options } = this.#deps
     if (!this.isOnline)
       this.#patientUntilMs =
         clock.monotonicMs() + firstWaitMs[options.durable ? 'server' : 'device']
@@ -270,7 +270,7 @@ export class Connectivity {
     if (this.isOnline && this.isReaching) this.#diallingUntilMs = 0
     this.#cancelLook?.()
     this.#cancelLook = undefined
-    const { clock, options } = this.#parts
+    const { clock, options } = this.#deps
     // The network does not report failed dials, so an undecided device looks at them.
     if (!this.#isStopped && !options.durable && !this.isReaching && !this.isOffline)
       this.#cancelLook = clock.schedule(diallingMs.look, () => this.#tell())
@@ -279,7 +279,7 @@ export class Connectivity {
 
   /** True if some address or durable member has not failed to answer yet. */
   #hasHope(): boolean {
-    const { network, ringPeer } = this.#parts
+    const { network, ringPeer } = this.#deps
     const servers = ringPeer.view
       .all()
       .filter(
@@ -300,14 +300,14 @@ export class Connectivity {
     this.#refusing.clear()
     this.#refusal = undefined
     // The connection may have closed again already.
-    if (this.#parts.network.connections().length === 0) return
+    if (this.#deps.network.connections().length === 0) return
     this.#patientUntilMs = Infinity
     for (const go of this.#waiting) go()
     this.changed()
   }
 
   disconnected(): void {
-    const { clock, network } = this.#parts
+    const { clock, network } = this.#deps
     if (network.connections().length === 0)
       this.#patientUntilMs = clock.monotonicMs() + waits.replyMs
     this.changed()
@@ -318,20 +318,20 @@ export class Connectivity {
    * will pass by itself.
    */
   refused(peer: PeerId | undefined, refusal: Refusal): boolean {
-    const { options, ringPeer } = this.#parts
+    const { options, ringPeer } = this.#deps
     const lasting = joinRefusalOf(options, peer, refusal, ringPeer.membership.record?.ticket)
     if (lasting === undefined) return false
     this.#refusal = lasting
     this.#refusing.add(peer)
     if (!this.#isStarting) this.#warn()
-    this.#parts.events.emit('join:refused', lasting)
+    this.#deps.events.emit('join:refused', lasting)
     return true
   }
 
   /** Resolves when the peer is no longer `connecting`. */
   async decided(): Promise<void> {
     if (this.state !== 'connecting') return
-    const { clock } = this.#parts
+    const { clock } = this.#deps
     let go = (): void => undefined
     await within(clock, this.#patientUntilMs - clock.monotonicMs(), done =>
       this.#waiting.add((go = done))
@@ -345,7 +345,7 @@ export class Connectivity {
    * for copies of its own.
    */
   async firstReadable(): Promise<void> {
-    const { ringPeer, options } = this.#parts
+    const { ringPeer, options } = this.#deps
     await this.#until(
       () =>
         (this.isOnline || (ringPeer.member?.index.keys ?? 0) > 0) && canRead(ringPeer, options.r),
@@ -358,7 +358,7 @@ export class Connectivity {
    * have given it their copies, or after its `timeoutMs`. Its first read would otherwise be empty.
    */
   async firstCaughtUp(): Promise<void> {
-    const { options, clock } = this.#parts
+    const { options, clock } = this.#deps
     const untilMs = clock.monotonicMs() + options.timeoutMs
     const isOver = (): boolean =>
       this.#isStopped || this.#isRefusedByAll() || clock.monotonicMs() >= untilMs
@@ -367,7 +367,7 @@ export class Connectivity {
   }
 
   #mayGetCopies(): boolean {
-    const { ringPeer, network } = this.#parts
+    const { ringPeer, network } = this.#deps
     const catchUp = ringPeer.member?.catchUp
     // The first member to answer may be a newcomer too, who has nothing yet.
     if (catchUp?.isUnderWay === true || network.mayBeIntroduced?.() === true) return true
@@ -384,13 +384,13 @@ export class Connectivity {
    */
   async firstMet(): Promise<void> {
     await this.#until(
-      () => this.isOnline && this.#parts.ringPeer.membership.knowsMembers,
+      () => this.isOnline && this.#deps.ringPeer.membership.knowsMembers,
       waits.replyMs
     )
   }
 
   async #until(isReady: () => boolean, timeoutMs: number): Promise<void> {
-    const { clock, events } = this.#parts
+    const { clock, events } = this.#deps
     const isDecided = (): boolean => this.#isRefusedByAll() || isReady()
     if (isDecided()) return
     const over = new AbortController()
@@ -407,7 +407,7 @@ export class Connectivity {
 
   #warn(): void {
     if (this.refusal !== undefined)
-      this.#parts.options.logger.warn('this peer is not let in', { ...this.refusal })
+      this.#deps.options.logger.warn('this peer is not let in', { ...this.refusal })
   }
 }
 

@@ -40,7 +40,7 @@ import { intactRows, valuesAfter } from '../disk/intact-rows.ts'
 import type { Inspection, JoiningNetwork } from '../runtime/platform.ts'
 import { reasonOf } from '../../support/text.ts'
 
-export interface DriverParts {
+export interface DriverDeps {
   readonly peer: RingPeer
   readonly storage: Storage
   readonly network: JoiningNetwork
@@ -77,7 +77,7 @@ export type Step<Answer> = () => Answer
 export class Driver {
   /** Counts of storage writes, by which a monitor finds a disk that hangs. */
   readonly writes = { begun: 0, ended: 0 }
-  readonly #parts: DriverParts
+  readonly #deps: DriverDeps
   /** Steps that follow from the last one, in order. */
   #queued: Step<unknown>[] = []
   readonly #idle: (() => void)[] = []
@@ -91,8 +91,8 @@ export class Driver {
   #wakeAtMs = Number.POSITIVE_INFINITY
   #cancelWake: () => void = () => undefined
 
-  constructor(parts: DriverParts) {
-    this.#parts = parts
+  constructor(deps: DriverDeps) {
+    this.#deps = deps
   }
 
   /** True once an invariant was found broken. */
@@ -139,15 +139,15 @@ export class Driver {
    * them. Throws if they are malformed.
    */
   frame(from: PeerId, frame: Uint8Array): void {
-    const read = this.#parts.inspection?.readMessage ?? readMessage
+    const read = this.#deps.inspection?.readMessage ?? readMessage
     const message = read(pooledCopy(frame))
-    this.step(() => this.#parts.peer.receive(from, message))
+    this.step(() => this.#deps.peer.receive(from, message))
   }
 
   /** Takes the error of any storage call, also of one that was made outside the protocol. */
   checkGone(error: unknown): void {
     if (!this.#stopped && isStoreError(error) && goneCodes.has(error.code))
-      this.#parts.storageGone(error)
+      this.#deps.storageGone(error)
   }
 
   /**
@@ -157,7 +157,7 @@ export class Driver {
     if (this.#isBroken) return
     this.#isBroken = true
     void this.stop()
-    this.#parts.broke(error)
+    this.#deps.broke(error)
     this.#report(error)
   }
 
@@ -169,12 +169,12 @@ export class Driver {
   }
 
   #now(): Instant {
-    return { ms: this.#parts.clock.monotonicMs(), wallMs: this.#parts.clock.wallMs() }
+    return { ms: this.#deps.clock.monotonicMs(), wallMs: this.#deps.clock.wallMs() }
   }
 
   #take<Answer>(step: Step<Answer>): Answer | undefined {
     if (this.#isBroken) return undefined
-    const effects = this.#parts.peer.io.begin(this.#now())
+    const effects = this.#deps.peer.io.begin(this.#now())
     let answer: Answer | undefined
     try {
       answer = step()
@@ -195,12 +195,12 @@ export class Driver {
   }
 
   #performOrThrow(effect: Effect): void {
-    if (this.#parts.inspection?.performs(effect) === false) return
+    if (this.#deps.inspection?.performs(effect) === false) return
     switch (effect.kind) {
       case 'send':
         return this.#send(effect)
       case 'broadcast':
-        return this.#parts.network.publish(effect.bytes)
+        return this.#deps.network.publish(effect.bytes)
       case 'read':
         return this.#read(effect)
       case 'scan':
@@ -210,18 +210,18 @@ export class Driver {
       case 'keep':
         return this.#keep(effect)
       case 'settle':
-        return this.#parts.settle(effect.call, effect.outcome)
+        return this.#deps.settle(effect.call, effect.outcome)
       case 'disconnect':
-        return this.#parts.network.disconnect(effect.peer)
+        return this.#deps.network.disconnect(effect.peer)
       case 'want':
-        return this.#parts.network.want(effect.peers)
+        return this.#deps.network.want(effect.peers)
       case 'report':
-        return this.#parts.report(effect.event)
+        return this.#deps.report(effect.event)
     }
   }
 
   #send({ to, lane, message }: Extract<Effect, { kind: 'send' }>): void {
-    const { peer, network, metrics } = this.#parts
+    const { peer, network, metrics } = this.#deps
     peer.member?.inspector?.traffic?.sent(message)
     if (to === peer.self) {
       this.#queued.push(() => peer.receive(to, message))
@@ -254,7 +254,7 @@ export class Driver {
     try {
       const values = await valuesAfter(
         failure,
-        this.#parts.storage,
+        this.#deps.storage,
         keys,
         key => void damaged.push(key)
       )
@@ -289,7 +289,7 @@ export class Driver {
       }
       let bytes = 0
       for await (const row of intactRows(
-        this.#parts.storage,
+        this.#deps.storage,
         range,
         key => void damaged.push(key)
       )) {
@@ -305,13 +305,13 @@ export class Driver {
 
   #write({ batch, then = none, done, fail }: Extract<Effect, { kind: 'write' }>): void {
     const written = (): void => {
-      for (const effect of then) this.#parts.peer.io.emit(effect)
+      for (const effect of then) this.#deps.peer.io.emit(effect)
       done?.()
-      this.#parts.peer.member?.written()
+      this.#deps.peer.member?.written()
     }
     this.writes.begun += 1
     this.#callStorage(
-      storage => storage.write(this.#parts.withReserve(batch)),
+      storage => storage.write(this.#deps.withReserve(batch)),
       () => this.#writeEnded(written),
       error => this.#writeEnded(this.#failure(error, fail))
     )
@@ -320,7 +320,7 @@ export class Driver {
   #keep(drop: Extract<Effect, { kind: 'keep' }>): void {
     const kept = (): void => this.#answered(none, drop.done)
     this.#callStorage(
-      () => this.#parts.keep(drop),
+      () => this.#deps.keep(drop),
       kept,
       error => {
         this.#threw(error)
@@ -343,7 +343,7 @@ export class Driver {
   ): void {
     this.#storageCalls += 1
     try {
-      call(this.#parts.storage).then(succeed, fail)
+      call(this.#deps.storage).then(succeed, fail)
     } catch (error) {
       fail(error)
     }
@@ -356,7 +356,7 @@ export class Driver {
       for (const resolve of this.#idle.splice(0)) resolve()
     if (damaged.length === 0) return this.step(step)
     this.step(() => {
-      this.#parts.peer.damaged.found(damaged)
+      this.#deps.peer.damaged.found(damaged)
       step()
     })
   }
@@ -364,10 +364,10 @@ export class Driver {
   /** Notes an error of the storage, and returns the step that tells the peer. */
   #failure(error: unknown, fail: Then<StorageFailure> | undefined): Step<void> {
     const code = isStoreError(error) ? error.code : 'ERR_IO'
-    this.#parts.metrics.count(`storage.failed.${code}`)
+    this.#deps.metrics.count(`storage.failed.${code}`)
     this.checkGone(error)
     return () => {
-      this.#parts.peer.io.report({
+      this.#deps.peer.io.report({
         type: 'storage-failed',
         code: code === 'ERR_QUOTA' ? code : 'ERR_IO'
       })
@@ -385,7 +385,7 @@ export class Driver {
   async #schedule(): Promise<void> {
     this.#isScheduling = true
     await Promise.resolve()
-    const { peer, clock } = this.#parts
+    const { peer, clock } = this.#deps
     if (this.#hasWritten && peer.io.deadline() <= peer.io.now.ms) this.step(() => peer.wake())
     this.#hasWritten = false
     this.#isScheduling = false
@@ -405,8 +405,8 @@ export class Driver {
   }
 
   #report(error: unknown): void {
-    this.#parts.metrics.count('internal.errors')
-    this.#parts.threw(internalError(error))
+    this.#deps.metrics.count('internal.errors')
+    this.#deps.threw(internalError(error))
   }
 }
 

@@ -31,13 +31,13 @@ const expiryMs = {
   jump: 60_000
 } as const
 
-type ExpiryParts = Pick<
+type ExpiryDeps = Pick<
   Run,
   'ringPeer' | 'protocol' | 'driver' | 'calls' | 'clock' | 'storage' | 'options' | 'random'
 >
 
 export class Expiry {
-  readonly #parts: ExpiryParts
+  readonly #deps: ExpiryDeps
   readonly #startedWallMs: number
   /** The trusted wall time less the monotonic time. */
   #offsetMs: number
@@ -48,15 +48,15 @@ export class Expiry {
   #state: 'idle' | 'sweeping' | 'stopped' = 'idle'
   #cancel: () => void = () => undefined
 
-  constructor(parts: ExpiryParts) {
-    this.#parts = parts
-    this.#startedWallMs = parts.clock.wallMs()
-    this.#offsetMs = parts.clock.wallMs() - parts.clock.monotonicMs()
+  constructor(deps: ExpiryDeps) {
+    this.#deps = deps
+    this.#startedWallMs = deps.clock.wallMs()
+    this.#offsetMs = deps.clock.wallMs() - deps.clock.monotonicMs()
   }
 
   /** Looks for the values of earlier runs, once the other owners have had time to connect. */
   resume(): void {
-    this.#wakeAt(this.#nowMs() + (this.#parts.ringPeer.view.size > 1 ? expiryMs.retry : 0))
+    this.#wakeAt(this.#nowMs() + (this.#deps.ringPeer.view.size > 1 ? expiryMs.retry : 0))
   }
 
   stored(record: StoredRecord): void {
@@ -71,7 +71,7 @@ export class Expiry {
 
   /** A delete cannot be undone, so a clock that jumps ahead gets some time to be corrected. */
   #nowMs(): number {
-    const { clock } = this.#parts
+    const { clock } = this.#deps
     const ms = clock.monotonicMs()
     const offsetMs = clock.wallMs() - ms
     this.#jumpedAtMs ??= ms
@@ -90,7 +90,7 @@ export class Expiry {
       Math.max(this.#dueMs - this.#nowMs(), expiryMs.sleepMin),
       expiryMs.sleepMax
     )
-    this.#cancel = this.#parts.clock.schedule(delayMs, () => void this.#run())
+    this.#cancel = this.#deps.clock.schedule(delayMs, () => void this.#run())
   }
 
   async #run(): Promise<void> {
@@ -106,7 +106,7 @@ export class Expiry {
    * retried.
    */
   async #sweep(): Promise<number> {
-    const { storage, protocol, driver, ringPeer } = this.#parts
+    const { storage, protocol, driver, ringPeer } = this.#deps
     const batch: Promise<void>[] = []
     let nextMs = Infinity
     for await (const row of intactRows(storage, { prefix: prefixes.expiry }, key =>
@@ -137,13 +137,13 @@ export class Expiry {
   }
 
   #agreedMs(): number {
-    const { clock, ringPeer } = this.#parts
+    const { clock, ringPeer } = this.#deps
     return ringPeer.clocks.agreedMs({ ms: clock.monotonicMs(), wallMs: clock.wallMs() })
   }
 
   /** A tab's clock decides only where no owner is durable. */
   #decides(key: Uint8Array): boolean {
-    const { ringPeer } = this.#parts
+    const { ringPeer } = this.#deps
     const owners = ownersOf(ringPeer, key)
     const servers = owners.filter(owner => ringPeer.isDurable(owner))
     const first = (servers.length > 0 ? servers : owners).find(
@@ -153,7 +153,7 @@ export class Expiry {
   }
 
   async #expire(key: Uint8Array, atMs: number, rowName: Uint8Array): Promise<void> {
-    const { storage, calls, protocol, random, options } = this.#parts
+    const { storage, calls, protocol, random, options } = this.#deps
     const [row] = await storage.read([rowKey(key)])
     const record = row && decodeRow(row).record
     if (record === undefined || recordExpiryMs(record) !== atMs)
@@ -186,7 +186,7 @@ export class Expiry {
 
   /** An index row outlives a record that was damaged. */
   #dropIfStale(key: Uint8Array, atMs: number, rowName: Uint8Array): void {
-    const { driver, ringPeer } = this.#parts
+    const { driver, ringPeer } = this.#deps
     driver.step(() =>
       ringPeer.member?.replica.change(key, {
         from: undefined,

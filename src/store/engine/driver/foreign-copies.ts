@@ -32,14 +32,14 @@ interface Copy {
 }
 
 export async function mergeAll(
-  parts: MemberRun,
+  deps: MemberRun,
   entries: readonly Copy[],
   signal: AbortSignal | undefined
 ): Promise<void> {
-  const { calls, driver, ringPeer } = parts
+  const { calls, driver, ringPeer } = deps
   let code: keyof typeof refusals | undefined
   function* run(call: number): Task {
-    code = (yield* all(entries, entry => merge(parts, entry))).find(found => found !== undefined)
+    code = (yield* all(entries, entry => merge(deps, entry))).find(found => found !== undefined)
     ringPeer.io.emit({ kind: 'settle', call, outcome: { kind: 'import' } })
   }
   await calls.run({ kind: 'other', signal, bytes: 0, timeoutMs: Infinity }, (call, failed) =>

@@ -49,7 +49,7 @@ interface Edit {
   readonly steps: Step[]
 }
 
-export interface BatchParts {
+export interface BatchDeps {
   readonly link: Link
   readonly collections: Collections
   readonly editor: Editor
@@ -59,12 +59,12 @@ export interface BatchParts {
 }
 
 export async function writeBatch(
-  parts: BatchParts,
+  deps: BatchDeps,
   fill: unknown,
   options: unknown
 ): Promise<BatchResult> {
-  const { link, edits, clearings } = parts
-  const batch = new CollectedBatch(parts)
+  const { link, edits, clearings } = deps
+  const batch = new CollectedBatch(deps)
   const request = preparing(link, undefined, () => {
     link.mustRun()
     const checked = checkRequestOptions(link.options, 'batch', options)
@@ -89,7 +89,7 @@ export async function writeBatch(
     return question.rounds.map((round, index) => batch.writeAt(question.from + index, round))
   }
   try {
-    const result = await parts.collections.amending.after(() =>
+    const result = await deps.collections.amending.after(() =>
       clearings.afterClears(keys, () =>
         link.call('batch', { signal: request.signal, back }, asked, request)
       )
@@ -103,7 +103,7 @@ export async function writeBatch(
 }
 
 class CollectedBatch {
-  readonly #parts: BatchParts
+  readonly #deps: BatchDeps
   readonly #edits: Edit[] = []
   readonly #byName = new Map<string, Edit>()
   readonly #writers: Writer[] = []
@@ -112,8 +112,8 @@ class CollectedBatch {
   /** Of the values that were copied while the application's function ran. */
   #copiedBytes = 0
 
-  constructor(parts: BatchParts) {
-    this.#parts = parts
+  constructor(deps: BatchDeps) {
+    this.#deps = deps
   }
 
   get keys(): readonly BatchKey[] {
@@ -134,7 +134,7 @@ class CollectedBatch {
         if (!isOpen) throw notSynchronous()
         this.#steps++
         this.#mustFit()
-        const writing = this.#parts.collections.writingOf(target)
+        const writing = this.#deps.collections.writingOf(target)
         const key =
           writing === undefined ? keyOf(target) : keyBytes(entryKey(writing.list, input[0]))
         naming(key, () =>
@@ -171,7 +171,7 @@ class CollectedBatch {
       const expiresAtMs = step.expiresAtMs ?? keptExpiryMs(now)
       write = { ...plan, value, expiresAtMs, isStep: steps.some(({ format }) => format?.isStep) }
       if (step === steps.at(-1)) break
-      const own = value && this.#parts.editor.sibling(value, now)
+      const own = value && this.#deps.editor.sibling(value, now)
       now = own === undefined ? [] : [{ ...own, expiresAt: expiresAtMs || undefined }]
     }
     const bytes = write?.value?.length ?? 0
@@ -199,14 +199,14 @@ class CollectedBatch {
     const entry = entryKey(list, id)
     const format = formats(id as string, (options as BatchEntryOptions | undefined)?.expiresAt)
     const bytesOf = (siblings: Siblings, value: unknown, isKept?: boolean): Uint8Array => {
-      const writer = this.#parts.editor.writer(entry, kind === 'put')
+      const writer = this.#deps.editor.writer(entry, kind === 'put')
       this.#writers.push(writer)
       return format.write(siblings, value, writer, isKept)
     }
     // The user has acted on what a screen shows, so such a write does not wait for the owners.
     // But an update of yesterday's copy would undo what others have done since.
     const waitPolicy = (): WaitPolicy => {
-      const shown = this.#parts.edits.shown(key)
+      const shown = this.#deps.edits.shown(key)
       const isFit = shown !== undefined && (shown.isEditable || kind === 'delete')
       return isFit && hasValue(shown.siblings) ? 'never' : 'always'
     }
@@ -224,7 +224,7 @@ class CollectedBatch {
         this.#copiedBytes += stored?.length ?? bytes.length / 2
         const asked: BatchKey =
           context === undefined
-            ? { key, waitPolicy: this.#parts.edits.isShown(key) ? 'never' : 'if-known' }
+            ? { key, waitPolicy: this.#deps.edits.isShown(key) ? 'never' : 'if-known' }
             : { key, context: contextInput(context) }
         return this.#add(asked, { valueAfter, expiresAtMs, format })
       }
@@ -233,7 +233,7 @@ class CollectedBatch {
         const expiresAtMs = this.#expiryOf(options)
         const valueAfter: Step['valueAfter'] = (siblings, isKept) => {
           const value = changedValue(format, given as (value: unknown) => unknown, siblings, () =>
-            this.#parts.notices.changeNotReturned(list)
+            this.#deps.notices.changeNotReturned(list)
           )
           if (value === undefined) return 'unchanged'
           const bytes = bytesOf(siblings, value, isKept)
@@ -310,7 +310,7 @@ class CollectedBatch {
     options: unknown,
     kind: 'batch write' | 'batch put' = 'batch write'
   ): number | undefined {
-    return checkRequestOptions(this.#parts.link.options, kind, options).expiresAtMs
+    return checkRequestOptions(this.#deps.link.options, kind, options).expiresAtMs
   }
 }
 

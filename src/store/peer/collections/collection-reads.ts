@@ -81,7 +81,7 @@ export function usableContext(context: ContextInput): ContextInput {
   )
 }
 
-export interface ReadParts {
+export interface ReadDeps {
   readonly peer: Peer
   readonly mirrors: Mirrors
   /** Throws while the peer does not run. */
@@ -89,7 +89,7 @@ export interface ReadParts {
 }
 
 export function collectionReads<Value>(
-  { peer, mirrors, mustRun }: ReadParts,
+  { peer, mirrors, mustRun }: ReadDeps,
   list: string,
   formats: Formats<Value>,
   isDataType = false

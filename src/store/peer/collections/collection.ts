@@ -42,7 +42,7 @@ import {
   entryKey,
   usableContext,
   withheldContext,
-  type ReadParts
+  type ReadDeps
 } from './collection-reads.ts'
 import type { Editor, Expected } from './editor.ts'
 import { AlreadyStored } from './entry-write.ts'
@@ -62,7 +62,7 @@ import type { Random } from '../../../dynamo/ports/random.ts'
 type Key = ReturnType<typeof entryKey>
 type Updater<Value> = (value: Value | undefined) => Value | undefined
 
-interface CollectionParts extends ReadParts {
+interface CollectionDeps extends ReadDeps {
   readonly random: Random
   readonly editor: Editor
   readonly clearings: Clearings
@@ -82,15 +82,15 @@ class Unchanged extends Error {}
 
 /** The collections of one peer. */
 export class Collections {
-  readonly #parts: CollectionParts
+  readonly #deps: CollectionDeps
   /** By the `update` of each collection, which a copy of its object has too. */
   readonly #writings = new WeakMap<object, EntryWriting>()
   readonly #counts = new KnownCounts()
   readonly #fields = new UnknownFields()
   readonly amending = new Amending()
 
-  constructor(parts: CollectionParts) {
-    this.#parts = parts
+  constructor(deps: CollectionDeps) {
+    this.#deps = deps
   }
 
   open<Value>(name: string, options: CollectionOptions<Value>): Collection<Value> {
@@ -113,7 +113,7 @@ export class Collections {
     return (id, expiresAt) => {
       const plainFormat = inner(id, expiresAt)
       const format = isEncrypted(codec)
-        ? codec.wrap(plainFormat, this.#parts, [list, checkedId(id)])
+        ? codec.wrap(plainFormat, this.#deps, [list, checkedId(id)])
         : plainFormat
       return check === undefined ? format : checkedFormat(format, check, { list, id, expiresAt })
     }
@@ -121,28 +121,28 @@ export class Collections {
 
   /** Asks the check about a write whose bytes do not depend on the entry. */
   #check(key: Key, { check }: Format<unknown>, value?: Uint8Array): void {
-    const { editor } = this.#parts
+    const { editor } = this.#deps
     if (check !== undefined) editor.preparing(key, () => check(editor.siblingsShown(key), value))
   }
 
   #clearOf(list: string, formats: Formats<unknown>): Collection<unknown>['clear'] {
     return async options => {
       formats('').check?.(undefined)
-      return this.#parts.clearings.clearCollection(list, group => groupOf(list, group), options)
+      return this.#deps.clearings.clearCollection(list, group => groupOf(list, group), options)
     }
   }
 
   #keyToWrite(list: string, id: string): Key {
-    return this.#parts.editor.preparing([list, id], () => entryKey(list, id))
+    return this.#deps.editor.preparing([list, id], () => entryKey(list, id))
   }
 
   #ofDataType<Value>(
     list: string,
     given: DataTypeCollectionOptions<Value>
   ): DataTypeCollection<Value> {
-    const { editor } = this.#parts
+    const { editor } = this.#deps
     const type = plain(given.of)
-    const metNewer = (newer: number): void => this.#parts.notices.newerVersion(list, newer)
+    const metNewer = (newer: number): void => this.#deps.notices.newerVersion(list, newer)
     const formats = this.#formats(list, given, id => {
       const site: Site = {
         list,
@@ -161,7 +161,7 @@ export class Collections {
       )
     })
     return {
-      ...collectionReads(this.#parts, list, formats, true),
+      ...collectionReads(this.#deps, list, formats, true),
       ...(isEncrypted(given.of) && { isEncrypted: true }),
       type,
       in: group => this.#ofDataType(groupOf(list, group), given),
@@ -226,7 +226,7 @@ export class Collections {
     const options = { of: given.of, check: given.check && check }
     const format = this.#formats<unknown>(list, options, () => ({ ...inner, write }))(id)
     const change = { isPut: false, isUrgent: true, valueAfter: () => undefined }
-    await this.#parts.editor
+    await this.#deps.editor
       .write(entryKey(list, id), format, change, {})
       .catch((error: unknown) => {
         if (!(error instanceof Unchanged)) throw error
@@ -234,13 +234,13 @@ export class Collections {
   }
 
   #ofCodec<Value>(list: string, given: CodecCollectionOptions<Value>): CodecCollection<Value> {
-    const { peer, random, editor } = this.#parts
+    const { peer, random, editor } = this.#deps
     const format = codecFormat(given)
     const formats = this.#formats(list, given, () => format)
     const encode = (value: unknown): Uint8Array =>
       plain(given.codec).encode(validated(given.schema, value as Value, 'ERR_VALUE_TYPE'))
     return {
-      ...collectionReads(this.#parts, list, formats),
+      ...collectionReads(this.#deps, list, formats),
       ...(isEncrypted(given.codec) && { isEncrypted: true }),
       in: group => this.#ofCodec(groupOf(list, group), given),
       clear: this.#clearOf(list, formats),
@@ -293,15 +293,11 @@ export class Collections {
       return undefined
     }
     try {
-      const { durable, context } = await this.#parts.peer.update(
-        key,
-        round,
-        marked(options, format)
-      )
+      const { durable, context } = await this.#deps.peer.update(key, round, marked(options, format))
       return { existed: true, durable, context }
     } catch (error) {
       if (!(error instanceof Unchanged)) throw error
-      const { values, context } = await this.#parts.peer.get(key, {
+      const { values, context } = await this.#deps.peer.get(key, {
         signal: options?.signal,
         timeoutMs: options?.timeoutMs
       })
@@ -342,17 +338,17 @@ export class Collections {
     change: Updater<Value>,
     options: UpdateOptions | undefined
   ): Promise<PutResult | undefined> {
-    this.#parts.editor.preparing(key, () => mustBeChange(change))
+    this.#deps.editor.preparing(key, () => mustBeChange(change))
     const valueAfter = (siblings: readonly SiblingInfo[]): Value => {
       const next = changedValue(format, change, siblings, () =>
-        this.#parts.notices.changeNotReturned(list)
+        this.#deps.notices.changeNotReturned(list)
       )
       if (next === undefined) throw new Unchanged()
       return next
     }
     try {
       return await this.amending.after(() =>
-        this.#parts.editor.write(key, format, { isPut: false, valueAfter }, options)
+        this.#deps.editor.write(key, format, { isPut: false, valueAfter }, options)
       )
     } catch (error) {
       if (error instanceof Unchanged) return undefined
@@ -370,7 +366,7 @@ export class Collections {
     { dot, requestId, writer }: SiblingInfo,
     options: UpdateOptions | undefined
   ): Promise<PutResult> {
-    const read = await this.#parts.peer.get(key, {
+    const read = await this.#deps.peer.get(key, {
       signal: options?.signal,
       timeoutMs: options?.timeoutMs
     })
@@ -395,7 +391,7 @@ export class Collections {
 
   /** For a key whose value the owners have. They may all be tabs, or peers without a disk. */
   #isOnServer(key: Key): boolean {
-    const { peer } = this.#parts
+    const { peer } = this.#deps
     const state = peer.sync({ key }).snapshot()
     if (state === 'saved here' || state === 'waiting for the network') return false
     return peer.members().some(({ durable }) => durable)

@@ -38,7 +38,7 @@ interface Made {
   readonly own: OwnSibling
 }
 
-interface WriteParts<Value> {
+interface WriteDeps<Value> {
   readonly link: Link
   readonly edits: PendingEdits
   readonly edit: PendingEdit
@@ -67,7 +67,7 @@ export class AlreadyStored extends Error {
 }
 
 export class EntryWrite<Value> {
-  readonly #parts: WriteParts<Value>
+  readonly #deps: WriteDeps<Value>
   /** The name of the caller's request id. */
   readonly #name: string | undefined
   /**
@@ -80,9 +80,9 @@ export class EntryWrite<Value> {
   #draftBase: Siblings | undefined
   #rounds = 0
 
-  constructor(parts: WriteParts<Value>) {
-    const { requestId } = parts.request
-    this.#parts = parts
+  constructor(deps: WriteDeps<Value>) {
+    const { requestId } = deps.request
+    this.#deps = deps
     this.#name = requestId && withoutValue(folded(requestId))
   }
 
@@ -93,7 +93,7 @@ export class EntryWrite<Value> {
 
   /** Returns the bytes that the screen shows within the call, if there are any. */
   makeToScreen(basis: Basis): Uint8Array | undefined {
-    const { link, edit, change, shown, sibling } = this.#parts
+    const { link, edit, change, shown, sibling } = this.#deps
     if (shown === undefined) return undefined
     if (basis !== 'read') {
       this.#made = preparing(link, edit.key, () => this.#make(shown.siblings, shown.isKept))
@@ -118,7 +118,7 @@ export class EntryWrite<Value> {
     // Made to nothing, the put would not replace a value that is about to be loaded.
     if (base === undefined) return
     this.#made = this.#make(base, true)
-    this.#parts.edit.previous = previous
+    this.#deps.edit.previous = previous
   }
 
   /**
@@ -126,7 +126,7 @@ export class EntryWrite<Value> {
    * is a *round*. A put may have one for its draft first, and later rounds only merge.
    */
   readonly answer = async (round: UpdateRound): Promise<PlannedWrite> => {
-    const { link, edit, format } = this.#parts
+    const { link, edit, format } = this.#deps
     const { siblings, plan, isDraft } = round
     const name = this.#name
     // The value has an earlier attempt, which may not have reached its quorum. So it is written
@@ -149,7 +149,7 @@ export class EntryWrite<Value> {
   }
 
   #firstWrite({ siblings, plan, isKept, standIn }: UpdateRound): PlannedWrite {
-    const { edits, edit, request, format, shown } = this.#parts
+    const { edits, edit, request, format, shown } = this.#deps
     // Ben has deleted "3 milk", which Ann's copy still has. She adds "1 milk" to rendered rows,
     // and a merge would make that 4. So her write neither contains that copy nor supersedes it.
     const stale = siblings.filter(
@@ -181,7 +181,7 @@ export class EntryWrite<Value> {
   }
 
   #draftAfter(siblings: Siblings): Uint8Array | undefined {
-    const { edits, edit, shown, sibling, isExpired } = this.#parts
+    const { edits, edit, shown, sibling, isExpired } = this.#deps
     if (this.#made !== undefined) return this.#withUnseen(this.#made, siblings)
     this.#draftBase = siblings
     const value = this.#bytesAfter(siblings)
@@ -196,7 +196,7 @@ export class EntryWrite<Value> {
 
   /** Runs the change, and gives the pending edit its final result. */
   #make(base: Siblings, isKept: boolean | undefined, beside: Siblings = []): Made {
-    const { edit, request, format, sibling, isExpired } = this.#parts
+    const { edit, request, format, sibling, isExpired } = this.#deps
     const bytes = this.#bytesAfter(base, isKept)
     const same = format.statesChanges && base.find(({ value }) => value === bytes)
     // A new expiry, or a `w` of its own, is a reason to write.
@@ -216,7 +216,7 @@ export class EntryWrite<Value> {
   }
 
   #bytesAfter(siblings: Siblings, isKept?: boolean): Uint8Array {
-    const { format, change, newWriter } = this.#parts
+    const { format, change, newWriter } = this.#deps
     const value = change.valueAfter(siblings)
     this.#writer ??= newWriter(this.#name)
     return format.write(siblings, value, this.#writer, isKept)
@@ -224,7 +224,7 @@ export class EntryWrite<Value> {
 
   /** The write supersedes all of `siblings`, so it must contain those that the change did not see. */
   #withUnseen({ base, own }: Made, siblings: Siblings): Uint8Array | undefined {
-    const { format, sibling } = this.#parts
+    const { format, sibling } = this.#deps
     const unseen = siblings === base ? [] : unseenIn(siblings, base)
     return unseen.length === 0 ? own.value : format.merge([...unseen, sibling(own.value, unseen)])
   }

@@ -35,7 +35,7 @@ interface Somebody extends VisitorState {
   readonly peerId: string
 }
 
-interface VisitParts {
+interface VisitDeps {
   readonly peer: Pick<Peer, 'peerId' | 'stopped'>
   readonly clock: Clock
   readonly random: { bytes(count: number): Uint8Array }
@@ -43,7 +43,7 @@ interface VisitParts {
   call(room: Uint8Array, back: (question: VisitQuestion) => Promise<VisitAnswer>): Promise<void>
 }
 
-export function presenceOf<State>(parts: VisitParts, room: string): Presence<State> {
+export function presenceOf<State>(deps: VisitDeps, room: string): Presence<State> {
   if (typeof room !== 'string')
     throw new StoreError(
       'ERR_KEY_TYPE',
@@ -54,12 +54,12 @@ export function presenceOf<State>(parts: VisitParts, room: string): Presence<Sta
   let own: VisitorState | undefined
   let visit: Visit | undefined
   const running = live<Visitors<State>>([], (set, signal) => {
-    visit = new Visit(parts, room, visitors => set(visitors as Visitors<State>))
+    visit = new Visit(deps, room, visitors => set(visitors as Visitors<State>))
     visit.set(own)
     void visit.run(signal)
   })
   return {
-    ...untilStopped(parts.peer.stopped(), running, reason => withReason([], reason)),
+    ...untilStopped(deps.peer.stopped(), running, reason => withReason([], reason)),
     set: given => {
       // A pointer's position is -0 after `Math.round(-0.25)`.
       const { name, state } = copyWithoutMinusZero(given ?? { name: '', state: undefined })
@@ -82,7 +82,7 @@ export function presenceOf<State>(parts: VisitParts, room: string): Presence<Sta
 
 /** One stay in a room, until its last subscriber has gone or the peer stops. */
 class Visit {
-  readonly #parts: VisitParts
+  readonly #deps: VisitDeps
   readonly #room: string
   readonly #tell: (visitors: Visitors<unknown>) => void
   readonly #stayId: string
@@ -99,11 +99,11 @@ class Visit {
   #shown: Visitors<unknown> | undefined
   #cancelTick: () => void = () => undefined
 
-  constructor(parts: VisitParts, room: string, tell: (visitors: Visitors<unknown>) => void) {
-    this.#parts = parts
+  constructor(deps: VisitDeps, room: string, tell: (visitors: Visitors<unknown>) => void) {
+    this.#deps = deps
     this.#room = room
     this.#tell = tell
-    this.#stayId = toHex(parts.random.bytes(8))
+    this.#stayId = toHex(deps.random.bytes(8))
   }
 
   set(own: VisitorState | undefined): void {
@@ -120,7 +120,7 @@ class Visit {
     signal.addEventListener('abort', () => this.#leave())
     this.#tick()
     try {
-      await this.#parts.call(utf8(this.#room), async question =>
+      await this.#deps.call(utf8(this.#room), async question =>
         'after' in question ? this.#stay(question.after) : this.#take(question)
       )
     } catch {
@@ -132,7 +132,7 @@ class Visit {
 
   /** The same as the visitor's name in the roster. */
   get #id(): string {
-    return `${this.#parts.peer.peerId}/${this.#stayId}`
+    return `${this.#deps.peer.peerId}/${this.#stayId}`
   }
 
   #leave(): void {
@@ -144,7 +144,7 @@ class Visit {
   }
 
   #tick(): void {
-    const { clock } = this.#parts
+    const { clock } = this.#deps
     this.#cancelTick = clock.schedule(visitMs.alive, () => this.#tick())
     this.#wake()
     if (this.#earlier.size === 0 || clock.monotonicMs() < this.#earlierUntilMs) return
@@ -171,7 +171,7 @@ class Visit {
     if (this.#hasLeft) return
     if (isFirst) {
       this.#earlier = new Map([...this.#earlier, ...this.#others])
-      this.#earlierUntilMs = this.#parts.clock.monotonicMs() + visitMs.takeover
+      this.#earlierUntilMs = this.#deps.clock.monotonicMs() + visitMs.takeover
       this.#others = new Map()
     }
     for (const id of gone) this.#others.delete(id)
@@ -191,7 +191,7 @@ class Visit {
     const self =
       this.#own === undefined
         ? []
-        : [{ id: this.#id, peerId: this.#parts.peer.peerId, ...this.#own }]
+        : [{ id: this.#id, peerId: this.#deps.peer.peerId, ...this.#own }]
     const all = [...this.#earlier.values(), ...this.#others.values(), ...self]
     const before = new Map(this.#shown?.map(visitor => [visitor.id, visitor]))
     const visitors = [...new Map(all.map(each => [each.id, each])).values()]

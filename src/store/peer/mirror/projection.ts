@@ -42,7 +42,7 @@ export interface ProjectionEvents {
 export class Projection<Row, Fault> implements MirrorReader {
   readonly limit: number
   readonly showsEdits: boolean
-  readonly #parts: { readonly mirror: Mirror; readonly edits: PendingEdits; readonly clock: Clock }
+  readonly #deps: { readonly mirror: Mirror; readonly edits: PendingEdits; readonly clock: Clock }
   readonly #decoder: RowDecoder<Row, Fault>
   readonly #events: ProjectionEvents
   readonly #rows: SortedRows<Row>
@@ -63,14 +63,14 @@ export class Projection<Row, Fault> implements MirrorReader {
   #cancelSlice: (() => void) | undefined
 
   constructor(
-    parts: { mirror: Mirror; edits: PendingEdits; clock: Clock },
+    deps: { mirror: Mirror; edits: PendingEdits; clock: Clock },
     decoder: RowDecoder<Row, Fault>,
     events: ProjectionEvents
   ) {
-    const { order } = parts.mirror.subject
+    const { order } = deps.mirror.subject
     this.limit = decoder.limit
     this.showsEdits = decoder.showsEdits
-    this.#parts = parts
+    this.#deps = deps
     this.#decoder = decoder
     this.#events = events
     this.#rows = new SortedRows(order)
@@ -80,7 +80,7 @@ export class Projection<Row, Fault> implements MirrorReader {
 
   /** The same object until something changes. */
   snapshot(): Projected<Row, Fault> {
-    const { order } = this.#parts.mirror.subject
+    const { order } = this.#deps.mirror.subject
     const { from = 'kept', isKnown = false } = this.#state ?? {}
     const isWhole = this.#state?.isWhole === true && this.#state.isOrphaned !== true
     const { names, all } = this.#rows
@@ -118,7 +118,7 @@ export class Projection<Row, Fault> implements MirrorReader {
 
   /** True while the mirror has a shorter range than this reader wants, and is loading the rest. */
   get isGrowing(): boolean {
-    const { state, items } = this.#parts.mirror
+    const { state, items } = this.#deps.mirror
     return (
       state?.from === 'owners' &&
       !(state.isWhole && (state.next === undefined || items.names.length >= this.limit))
@@ -140,7 +140,7 @@ export class Projection<Row, Fault> implements MirrorReader {
   }
 
   refresh(): void {
-    const { mirror, clock } = this.#parts
+    const { mirror, clock } = this.#deps
     this.#cancelSlice?.()
     this.#cancelSlice = undefined
     this.#moveEndCursor()
@@ -162,7 +162,7 @@ export class Projection<Row, Fault> implements MirrorReader {
   }
 
   caughtUp(): Promise<void> {
-    return this.#parts.mirror.caughtUp()
+    return this.#deps.mirror.caughtUp()
   }
 
   end(error: unknown): void {
@@ -172,11 +172,11 @@ export class Projection<Row, Fault> implements MirrorReader {
 
   close(): void {
     this.#cancelSlice?.()
-    this.#parts.mirror.remove(this)
+    this.#deps.mirror.remove(this)
   }
 
   #moveEndCursor(): void {
-    const { mirror, edits } = this.#parts
+    const { mirror, edits } = this.#deps
     const endCursor = mirror.endCursor(this.limit)
     if (endCursor === this.#endCursor) return
     this.#endCursor = endCursor
@@ -198,7 +198,7 @@ export class Projection<Row, Fault> implements MirrorReader {
 
   /** Decodes the items that have come within the limit. False if the slice ended first. */
   #decodeNewItems(slice: TimeSlice): boolean {
-    const { items, state, subject } = this.#parts.mirror
+    const { items, state, subject } = this.#deps.mirror
     if (state === undefined) return true
     const end = items.countBefore(this.#endCursor)
     for (let index = items.countBefore(this.#decodedCursor); index < end; index++) {
@@ -213,7 +213,7 @@ export class Projection<Row, Fault> implements MirrorReader {
 
   /** Returns the size of what the mirror has of the item. */
   #decode(name: string): number {
-    const { mirror, edits } = this.#parts
+    const { mirror, edits } = this.#deps
     if (!mirror.subject.order.isBefore(name, this.#endCursor)) return 0
     const mirrored = mirror.state && mirror.items.get(name)
     const item = (this.showsEdits ? edits.onTop(mirror, name) : undefined) ?? mirrored

@@ -20,12 +20,12 @@ type Question = Pick<MessageOf<'inspect'>, 'task'> &
  * `ERR_FORBIDDEN`.
  */
 export async function inspect(
-  parts: Run,
+  deps: Run,
   to: PeerId,
   question: Question,
   signal: AbortSignal
 ): Promise<MessageOf<'inspected'> | undefined> {
-  const { driver, ringPeer } = parts
+  const { driver, ringPeer } = deps
   // The members would drop the request without a reply.
   if (ringPeer.gate.isClient)
     throw new StoreError(
@@ -43,20 +43,20 @@ export async function inspect(
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     // The outer limit is for a peer that stops meanwhile: it takes no further step.
     const reply = await unlessAborted<MessageOf<'inspected'> | string>(
-      parts,
+      deps,
       4 * workMs,
       signal,
       done => driver.step(() => spawn(ringPeer.rpc.call(to, request, 'inspected', workMs), done))
     )
     if (typeof reply === 'object' && reply.status === 'ok') return reply
     if (reply === undefined || reply === 'silent') break
-    await pauseBeforeRetry(parts, signal)
+    await pauseBeforeRetry(deps, signal)
   }
   return undefined
 }
 
-export async function pauseBeforeRetry(parts: Run, signal: AbortSignal): Promise<void> {
-  await unlessAborted(parts, pauseMs, signal, () => undefined)
+export async function pauseBeforeRetry(deps: Run, signal: AbortSignal): Promise<void> {
+  await unlessAborted(deps, pauseMs, signal, () => undefined)
 }
 
 async function unlessAborted<Result>(

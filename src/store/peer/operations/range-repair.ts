@@ -43,8 +43,8 @@ export async function* repairRange(
   { first, last }: PartitionRange,
   signal: AbortSignal
 ): AsyncIterable<RepairProgress> {
-  const parts = runOf(peer)
-  const { partitions } = parts.ringPeer.ring()
+  const deps = runOf(peer)
+  const { partitions } = deps.ringPeer.ring()
   if (
     !Number.isInteger(first) ||
     !Number.isInteger(last) ||
@@ -56,7 +56,7 @@ export async function* repairRange(
       'ERR_OPTIONS',
       `The ring has the partitions 0..${partitions - 1}, and ${first}..${last} is no range of them.`
     )
-  const repair = new RangeRepair(parts, last - first + 1, signal)
+  const repair = new RangeRepair(deps, last - first + 1, signal)
   yield repair.progress()
   for (let from = first; from <= last; from += batchPartitions)
     yield* repair.batch(
@@ -65,14 +65,14 @@ export async function* repairRange(
 }
 
 class RangeRepair {
-  readonly #parts: Run
+  readonly #deps: Run
   readonly #signal: AbortSignal
   readonly #counts: Record<'partitions' | 'compared' | 'copies' | 'incomplete', number>
   /** They are not tried again, so each costs one wait. */
   readonly #unfinished = new Set<PeerId>()
 
-  constructor(parts: Run, partitions: number, signal: AbortSignal) {
-    this.#parts = parts
+  constructor(deps: Run, partitions: number, signal: AbortSignal) {
+    this.#deps = deps
     this.#signal = signal
     this.#counts = { partitions, compared: 0, copies: 0, incomplete: 0 }
   }
@@ -82,7 +82,7 @@ class RangeRepair {
   }
 
   async *batch(partitions: readonly number[]): AsyncIterable<RepairProgress> {
-    const { ringPeer } = this.#parts
+    const { ringPeer } = this.#deps
     const ring = ringPeer.ring()
     const givers = (partition: number): readonly PeerId[] =>
       ring.owners(partition).filter(owner => ringPeer.isDurable(owner))
@@ -116,9 +116,9 @@ class RangeRepair {
     ) {
       if (stalled >= repliesMax.stalled || replies >= repliesMax.all)
         return void this.#unfinished.add(taker)
-      if (stalled > 0) await pauseBeforeRetry(this.#parts, this.#signal)
+      if (stalled > 0) await pauseBeforeRetry(this.#deps, this.#signal)
       const reply = await inspect(
-        this.#parts,
+        this.#deps,
         giver,
         { task: 'repair', owners: [taker], partitions },
         this.#signal

@@ -106,7 +106,7 @@ async function startLifecycle(
     checked.secrets.map(secret => platform.clusterKey(secret, checked.cluster))
   )
   const ticketSources = shared ?? new TicketSources(checked.ticket, tabId)
-  const lasting: LastingParts = {
+  const lasting: LastingDeps = {
     metrics: counters(),
     events: new PeerEventEmitter(),
     watchers: new Map(),
@@ -195,7 +195,7 @@ async function startRun(
   platform: PeerPlatform,
   options: CheckedPeerOptions,
   storage: Storage,
-  lasting: LastingParts,
+  lasting: LastingDeps,
   remembered?: RememberedPeer
 ): Promise<Started> {
   await storage.open(options.logger)
@@ -212,7 +212,7 @@ async function startRun(
 }
 
 /** The parts of a peer that survive the loss of its storage. */
-interface LastingParts extends Pick<Run, 'metrics' | 'events'> {
+interface LastingDeps extends Pick<Run, 'metrics' | 'events'> {
   readonly watchers: Watchers
   /** The cluster's keys, the new one first; none without a secret. */
   readonly issuers: Promise<readonly Identity[]>
@@ -230,7 +230,7 @@ async function startOn(
   platform: PeerPlatform,
   given: CheckedPeerOptions,
   storage: Storage,
-  lasting: LastingParts,
+  lasting: LastingDeps,
   remembered: RememberedPeer | undefined
 ): Promise<Started> {
   const { metrics, events, watchers, added } = lasting
@@ -333,7 +333,7 @@ async function startOn(
   const { clock, random } = platform
   const connectivity = new Connectivity({ ringPeer, network, events, clock, options }, added)
   const protocol = new Protocol(ringPeer, driver, clock.wallMs())
-  const parts = {
+  const deps = {
     platform,
     clock,
     random,
@@ -349,13 +349,13 @@ async function startOn(
     connectivity,
     tickets
   }
-  const outbox: Outbox = new Outbox(parts, cache.makingRoom())
-  const view = new LocalView(parts, cache, outbox)
+  const outbox: Outbox = new Outbox(deps, cache.makingRoom())
+  const view = new LocalView(deps, cache, outbox)
   outbox.view = view
   const upkeep: ReplicaUpkeep | undefined =
-    memberCode && new memberCode.ReplicaUpkeep(parts, view, watchers)
-  const reads = new Reads(parts, view, upkeep?.restoreCopy)
-  const tell = reporter(parts, { watchers, ofReplica: upkeep?.report, describe: describer(parts) })
+    memberCode && new memberCode.ReplicaUpkeep(deps, view, watchers)
+  const reads = new Reads(deps, view, upkeep?.restoreCopy)
+  const tell = reporter(deps, { watchers, ofReplica: upkeep?.report, describe: describer(deps) })
   cache.onFailure = error => driver.checkGone(error)
   void cache.load()
   protocol.start()
@@ -375,7 +375,7 @@ async function startOn(
     }
   })
   try {
-    await network.start(handlers(parts, configuration, role.helloSeal(issuers, random)))
+    await network.start(handlers(deps, configuration, role.helloSeal(issuers, random)))
     await outbox.open(lasting.advanced)
   } catch (error) {
     hasIndexed()
@@ -392,7 +392,7 @@ async function startOn(
   protocol.announce(network.addresses())
   return {
     run: {
-      ...parts,
+      ...deps,
       seal:
         tickets === undefined
           ? sealOf(cluster, issuers)

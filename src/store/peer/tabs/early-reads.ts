@@ -33,7 +33,7 @@ import type { LastRun } from './last-run.ts'
  */
 const listedMax = 20_000
 
-export interface EarlyParts {
+export interface EarlyDeps {
   readonly rows: StoredRows
   readonly clock: Clock
   /** Fetches the code that reads the outbox. A page whose outbox is empty draws without it. */
@@ -54,13 +54,13 @@ export class EarlyReads {
   readonly run: LastRun
   readonly #rows: StoredRows
   readonly #clock: Clock
-  readonly #loadOutbox: EarlyParts['loadOutbox']
+  readonly #loadOutbox: EarlyDeps['loadOutbox']
   readonly #writers: Writers = {
     ofReplica: replica => this.run.mirror.members.find(({ replicaId }) => replicaId === replica)
   }
   #layers: Promise<readonly [own: OwnWrites, leadRow: Uint8Array | undefined]> | undefined
 
-  constructor({ rows, clock, loadOutbox }: EarlyParts, run: LastRun) {
+  constructor({ rows, clock, loadOutbox }: EarlyDeps, run: LastRun) {
     this.#loadOutbox = loadOutbox
     this.#rows = rows
     this.#clock = clock

@@ -24,7 +24,7 @@ import { utf8 } from '../../support/text.ts'
 import type { Requests } from '../requests/requests.ts'
 
 export async function importBackup(
-  parts: MemberRun,
+  deps: MemberRun,
   requests: Requests,
   policy: ReplicaPolicy,
   source: BackupSource,
@@ -32,28 +32,28 @@ export async function importBackup(
 ): Promise<ImportResult> {
   let [copies, skipped] = [0, 0]
   let hasBegun = false
-  const filter = policy.beginImport<BackupEntry>(environmentOf(parts, requests))
+  const filter = policy.beginImport<BackupEntry>(environmentOf(deps, requests))
   let isOld: boolean | undefined
   const reportProgress = (total: number): void =>
-    parts.events.emit('backup:progress', {
+    deps.events.emit('backup:progress', {
       direction: 'import',
       copiesDone: copies + skipped,
       copies: total
     })
   const merge = async (entries: readonly BackupEntry[]): Promise<void> =>
-    mergeAll(parts, stale === 'restore' ? await unburied(parts, entries, signal) : entries, signal)
+    mergeAll(deps, stale === 'restore' ? await unburied(deps, entries, signal) : entries, signal)
   try {
     for await (const { head, entries, revocations, graves } of readBackup(source)) {
-      isOld ??= checkHead(parts, head, stale)
-      await restoreRevocations(parts, revocations, signal)
-      await restoreGraves(parts, graves, signal)
+      isOld ??= checkHead(deps, head, stale)
+      await restoreRevocations(deps, revocations, signal)
+      await restoreGraves(deps, graves, signal)
       hasBegun ||= revocations.length + graves.length > 0
-      const taken = stale === 'restore' ? entries : withoutStale(parts, entries, isOld)
+      const taken = stale === 'restore' ? entries : withoutStale(deps, entries, isOld)
       copies += copiesIn(taken)
       skipped += copiesIn(entries) - copiesIn(taken)
       await merge(await filter.before(taken))
       reportProgress(Math.max(head.copies, copies + skipped + 1))
-      await delivered(parts, transferHintsMax, signal)
+      await delivered(deps, transferHintsMax, signal)
     }
   } catch (error) {
     if (!isStoreError(error) || (copies === 0 && !hasBegun)) throw error
@@ -65,13 +65,13 @@ export async function importBackup(
       cause: error
     })
   }
-  await delivered(parts, 0, signal)
+  await delivered(deps, 0, signal)
   const deferred = filter.takeDeferred()
   if (deferred.length > 0) {
     await merge(deferred)
-    await delivered(parts, 0, signal)
+    await delivered(deps, 0, signal)
   }
-  await gravesDelivered(parts, signal)
+  await gravesDelivered(deps, signal)
   await filter.end()
   reportProgress(copies + skipped)
   return { copies, skipped }
@@ -106,17 +106,17 @@ function isStale({ protocol }: Run, ageMs: number): boolean {
  * and restarts in a rebuilt cluster.
  */
 function checkHead(
-  parts: Run,
+  deps: Run,
   { cluster, wallMs, clusterMs }: BackupHead,
   stale: ImportOptions['stale']
 ): boolean {
-  if (cluster !== parts.options.cluster)
+  if (cluster !== deps.options.cluster)
     throw new StoreError(
       'ERR_STORE_CLUSTER',
       `The backup is of cluster ${JSON.stringify(cluster)}. Import it into a cluster of that name.`
     )
-  const ageMs = Math.max(parts.clock.wallMs() - wallMs, parts.protocol.clusterMs - clusterMs)
-  if (stale !== undefined || !isStale(parts, ageMs)) return isStale(parts, ageMs)
+  const ageMs = Math.max(deps.clock.wallMs() - wallMs, deps.protocol.clusterMs - clusterMs)
+  if (stale !== undefined || !isStale(deps, ageMs)) return isStale(deps, ageMs)
   const message =
     'The backup is so old that values which were deleted since could come back. ' +
     "Say stale: 'restore' to accept that, or stale: 'skip' to take only its unsent writes."
@@ -128,12 +128,12 @@ function checkHead(
  * has not been reaped.
  */
 function withoutStale(
-  parts: Run,
+  deps: Run,
   entries: readonly BackupEntry[],
   isOld: boolean
 ): readonly BackupEntry[] {
   const isYoung = ({ wallTime }: { readonly wallTime: number }): boolean =>
-    !isStale(parts, parts.clock.wallMs() - wallTimeMs(wallTime))
+    !isStale(deps, deps.clock.wallMs() - wallTimeMs(wallTime))
   return entries.filter(
     ({ kind, record }) =>
       kind === 'unsent' || (!isOld && (kind === 'replica' || record.siblings.every(isYoung)))

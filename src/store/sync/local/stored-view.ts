@@ -74,7 +74,7 @@ export interface StoredRange {
   readonly isWhole: boolean
 }
 
-export interface RangeParts {
+export interface LocalRangeOptions {
   /** The spans of the list that were once read from the owners. */
   readonly spans: readonly Span[]
   /** The items from a read that too few owners have answered. */
@@ -160,7 +160,7 @@ export class StoredView {
    */
   async range(
     range: CheckedRange,
-    { spans, partialAnswers = [], untilMs = Infinity }: RangeParts
+    { spans, partialAnswers = [], untilMs = Infinity }: LocalRangeOptions
   ): Promise<StoredRange | undefined> {
     const { own, clock } = this.#layers
     const partialRecords = new Map(partialAnswers.map(({ key, record }) => [toMapKey(key), record]))

@@ -23,20 +23,20 @@ interface OfflineKey {
 export class OfflineKeys implements Unsent {
   readonly byPartition = new Map<number, { readonly count: number; readonly bytes: number }>()
   newKeys = 0
-  readonly #parts: Pick<Run, 'protocol' | 'events'>
+  readonly #deps: Pick<Run, 'protocol' | 'events'>
   readonly #entries: Entries
   readonly #byName = new Map<string, OfflineKey>()
   /** Reused between the pages of a listing. */
   #sortedNames: readonly string[] | undefined
 
-  constructor(parts: Pick<Run, 'protocol' | 'events'>, entries: Entries) {
-    this.#parts = parts
+  constructor(deps: Pick<Run, 'protocol' | 'events'>, entries: Entries) {
+    this.#deps = deps
     this.#entries = entries
   }
 
   /** The entries of this key may have changed. */
   update({ key, name }: Pick<OutboxEntry, 'key' | 'name'>): void {
-    const { protocol } = this.#parts
+    const { protocol } = this.#deps
     const entries = this.#entries.of(name)
     const before = this.#byName.get(name)
     const latest = entries.findLast(entry => entry.isAcceptedAndWaiting)
@@ -83,7 +83,7 @@ export class OfflineKeys implements Unsent {
     name: Name,
     details: () => readonly PeerEvents[Name][]
   ): void {
-    const { events } = this.#parts
+    const { events } = this.#deps
     if (events.hears(name))
       for (const detail of details()) void Promise.resolve().then(() => events.emit(name, detail))
   }

@@ -42,7 +42,7 @@ import { outboxFull, tooManyUnsentSiblings } from './refusals.ts'
 import { RestoreCheck } from './restore-check.ts'
 import { forgetOldest, isRetainedForRestore, mayHaveBeenReaped } from './retention.ts'
 import { RetriedWrites } from './retried-writes.ts'
-import { Sender, streamWritesMin, type SenderParts, type SendingOutbox } from './sender.ts'
+import { Sender, streamWritesMin, type SenderDeps, type SendingOutbox } from './sender.ts'
 import { TakenCalls } from './taken-calls.ts'
 import { DependentWrites } from './dependent-writes.ts'
 
@@ -96,7 +96,7 @@ export class Outbox implements Overlay, SendingOutbox {
    * durable when an entry has changed and none is `waiting` any more.
    */
   onChange: (() => void) | undefined
-  readonly #parts: SenderParts
+  readonly #deps: SenderDeps
   readonly #rows: OutboxRows
   readonly #callers: Callers
   readonly #coalescing: Coalescing
@@ -104,24 +104,24 @@ export class Outbox implements Overlay, SendingOutbox {
   #stopReason: StoreError | undefined
 
   /** `storage` evicts cached copies when it is full. */
-  constructor(parts: SenderParts, storage: Storage) {
-    const { options, protocol } = parts
-    this.#parts = parts
+  constructor(deps: SenderDeps, storage: Storage) {
+    const { options, protocol } = deps
+    this.#deps = deps
     this.isDevice = !options.durable && (protocol.isClient || options.weight > 0)
-    this.offlineKeys = new OfflineKeys(parts, this.entries)
-    this.maker = new EntryMaker(parts, this.entries)
-    this.taken = new TakenCalls(storage, parts.clock)
+    this.offlineKeys = new OfflineKeys(deps, this.entries)
+    this.maker = new EntryMaker(deps, this.entries)
+    this.taken = new TakenCalls(storage, deps.clock)
     this.#rows = new OutboxRows({
       storage,
       taken: this.taken,
-      clock: parts.clock,
+      clock: deps.clock,
       invariants: this.invariants,
       needsRow: entry => this.#needsRow(entry),
       written: (entry, failure) => this.#rowWritten(entry, failure),
       freeSpace: () => this.#evictRetainedWrites()
     })
     this.#callers = new Callers(
-      parts,
+      deps,
       {
         accepted: entry => {
           entry.accept()
@@ -134,10 +134,8 @@ export class Outbox implements Overlay, SendingOutbox {
       },
       this.invariants
     )
-    this.#sender = new Sender(parts, this)
-    this.dependents = new DependentWrites(parts, this.entries, name =>
-      this.#sender.wake(name, true)
-    )
+    this.#sender = new Sender(deps, this)
+    this.dependents = new DependentWrites(deps, this.entries, name => this.#sender.wake(name, true))
     this.entries.onMove = entry => this.dependents.moved(entry)
     const steps: OutboxSteps = {
       isDevice: this.isDevice,
@@ -147,7 +145,7 @@ export class Outbox implements Overlay, SendingOutbox {
       callers: this.#callers,
       sender: this.#sender,
       dependents: this.dependents,
-      journal: openJournal(parts, storage),
+      journal: openJournal(deps, storage),
       mayBeLost: entry => this.restores.mayHaveTaken(entry),
       taken: this.taken,
       invariants: this.invariants,
@@ -163,14 +161,14 @@ export class Outbox implements Overlay, SendingOutbox {
       confirm: (key, record) => void this.view?.confirm(key, record),
       storedHere: caller => this.#storedHere(caller)
     }
-    this.failed = new FailedWrites(parts, steps)
+    this.failed = new FailedWrites(deps, steps)
     this.drafts = new Drafts(steps)
-    this.retried = new RetriedWrites(parts, steps, this.failed)
-    this.acknowledgements = new Acknowledgements(parts, steps)
-    this.delivered = new DeliveredWrites(parts, steps)
-    this.rebasing = new Rebasing(parts, steps, this.delivered)
-    this.#coalescing = new Coalescing(parts, steps)
-    this.restores = new RestoreCheck(parts, steps, this)
+    this.retried = new RetriedWrites(deps, steps, this.failed)
+    this.acknowledgements = new Acknowledgements(deps, steps)
+    this.delivered = new DeliveredWrites(deps, steps)
+    this.rebasing = new Rebasing(deps, steps, this.delivered)
+    this.#coalescing = new Coalescing(deps, steps)
+    this.restores = new RestoreCheck(deps, steps, this)
   }
 
   /**
@@ -178,7 +176,7 @@ export class Outbox implements Overlay, SendingOutbox {
    * before this has ended.
    */
   async open(advanced?: () => void): Promise<void> {
-    const { protocol, connectivity } = this.#parts
+    const { protocol, connectivity } = this.#deps
     for await (const entry of this.#rows.load(row => protocol.damaged(row))) {
       advanced?.()
       entry.isDependent = this.maker.isDependent(entry.name)
@@ -194,8 +192,8 @@ export class Outbox implements Overlay, SendingOutbox {
       this.failed.refuseDeletesOf(entry)
     for (const entry of [...this.entries.at.delivered.entries.values()]) {
       if (entry.standsInForCachedCopy) this.#sender.verifySoon(entry)
-      else if (isRetainedForRestore(this.#parts, entry)) continue
-      else if (mayHaveBeenReaped(this.#parts, entry)) this.#remove(entry)
+      else if (isRetainedForRestore(this.#deps, entry)) continue
+      else if (mayHaveBeenReaped(this.#deps, entry)) this.#remove(entry)
     }
     this.failed.ticketChanged()
     for (const entry of [...this.entries.at.waiting.entries.values()])
@@ -233,7 +231,7 @@ export class Outbox implements Overlay, SendingOutbox {
     this.dependents.stop()
     this.restores.stop()
     this.#callers.stop(error)
-    this.#parts.driver.halt(error)
+    this.#deps.driver.halt(error)
   }
 
   // 1. A write enters.
@@ -243,7 +241,7 @@ export class Outbox implements Overlay, SendingOutbox {
    * even for `w: 1`. A dependent write needs it on any peer.
    */
   takes(key: Uint8Array, { named, sloppy, w, until }: CheckedRequestOptions): boolean {
-    const { protocol, connectivity } = this.#parts
+    const { protocol, connectivity } = this.#deps
     // A departure hands over the replica and not the outbox, so a write in it would stay behind.
     if (!sloppy || protocol.isLeaving) return false
     if (until === 'saved here' && this.maker.isDependent(toMapKey(key))) return true
@@ -271,7 +269,7 @@ export class Outbox implements Overlay, SendingOutbox {
     const retry = this.retried.retryOfWrite(write, options)
     if (retry !== undefined) return retry
     if (this.#hasTooManySiblings(entry))
-      return Promise.resolve(unsentOutcome(this.#parts, entry, 'too-many-siblings'))
+      return Promise.resolve(unsentOutcome(this.#deps, entry, 'too-many-siblings'))
     const replaced = this.#coalescing.replacedBy(entry, write)
     this.mustHaveRoom(entry.bytes, replaced)
     if (replaced.length > 0 && entry.hasCallersRequestId)
@@ -279,7 +277,7 @@ export class Outbox implements Overlay, SendingOutbox {
     entry.rank = this.entries.at.waiting.order.rankFor([entry.key])
     if (options.call !== undefined)
       entry.marks = [this.taken.markOf(options.call, write.key, write.request)]
-    if (draft !== undefined) passOnChange(this.#parts.protocol.peerId, draft, entry)
+    if (draft !== undefined) passOnChange(this.#deps.protocol.peerId, draft, entry)
     this.#enter(entry, new Waiting(false), replaced)
     if (draft !== undefined) this.drafts.replace(draft, entry)
     const outcome = this.#callers.wait(entry, write.request, options, isEdit)
@@ -296,7 +294,7 @@ export class Outbox implements Overlay, SendingOutbox {
 
   /** True if a batch goes through the outbox. A whole cluster too needs it for its one commit. */
   get takesBatch(): boolean {
-    return this.isDevice && !this.#parts.protocol.isLeaving
+    return this.isDevice && !this.#deps.protocol.isLeaving
   }
 
   /**
@@ -340,7 +338,7 @@ export class Outbox implements Overlay, SendingOutbox {
   }
 
   #showAll(entries: readonly OutboxEntry[]): void {
-    const shown = inSteps(this.#parts.clock, entries, entry => this.#show(entry))
+    const shown = inSteps(this.#deps.clock, entries, entry => this.#show(entry))
     if (shown === undefined) return
     const showing = Promise.allSettled([this.showing, shown]).then(() => {
       if (this.showing === showing) this.showing = undefined
@@ -358,7 +356,7 @@ export class Outbox implements Overlay, SendingOutbox {
 
   #enter(entry: OutboxEntry, state: Waiting, replaced: readonly OutboxEntry[]): void {
     for (const mark of entry.marks) mark.isTaken = true
-    if (this.#parts.protocol.isClient) {
+    if (this.#deps.protocol.isClient) {
       const previous = this.entries.of(entry.name).findLast(other => entry.hasSeen(other))
       if (previous !== undefined) entry.nameOthersSeenBy(previous)
     }
@@ -440,7 +438,7 @@ export class Outbox implements Overlay, SendingOutbox {
   #isTooOldToShow(entry: OutboxEntry): boolean {
     const { state } = entry
     const isOnScreen = this.isDevice && state.stage === 'delivered' && state.isShownWithoutCopy
-    return mayHaveBeenReaped(this.#parts, entry) && !isOnScreen
+    return mayHaveBeenReaped(this.#deps, entry) && !isOnScreen
   }
 
   // 3. The write is sent: what the sender asks.
@@ -488,7 +486,7 @@ export class Outbox implements Overlay, SendingOutbox {
   async backedUp(names: readonly string[]): Promise<void> {
     if (this.#stopReason !== undefined) return
     const changed = names.flatMap(name =>
-      assignBackupDots(this.#parts.protocol.peerId, this.entries.of(name))
+      assignBackupDots(this.#deps.protocol.peerId, this.entries.of(name))
     )
     await Promise.all(changed.map(entry => this.#rows.save(entry)))
   }
@@ -511,7 +509,7 @@ export class Outbox implements Overlay, SendingOutbox {
   }
 
   #rowWritten(entry: OutboxEntry, failure: StoreError | undefined): void {
-    const { driver, events } = this.#parts
+    const { driver, events } = this.#deps
     if (failure !== undefined) driver.checkGone(failure)
     if (failure?.code === 'ERR_QUOTA' && (entry.stage === 'waiting' || entry.stage === 'draft'))
       events.emit('storage:full', {
@@ -545,7 +543,7 @@ export class Outbox implements Overlay, SendingOutbox {
     if (earlier.isAcceptedAndWaiting) later.accept()
     if (earlier.marks.length > 0)
       later.marks = [...earlier.marks.filter(mark => this.taken.has(mark)), ...later.marks]
-    passOnChange(this.#parts.protocol.peerId, earlier, later)
+    passOnChange(this.#deps.protocol.peerId, earlier, later)
     earlier.replacement = later
     this.entries.remove(earlier)
     this.#rows.replace(earlier, later)
@@ -573,7 +571,7 @@ export class Outbox implements Overlay, SendingOutbox {
     if (this.#sender.isStreaming && this.entries.contains(entry)) this.#rows.updateLater(entry)
     else this.#rows.update(entry)
     this.#show(entry)
-    if (!this.#parts.options.durable && this.entries.at.waiting.size === 0) this.onChange?.()
+    if (!this.#deps.options.durable && this.entries.at.waiting.size === 0) this.onChange?.()
   }
 
   #show(entry: OutboxEntry): void {
@@ -586,6 +584,6 @@ export class Outbox implements Overlay, SendingOutbox {
     request,
     options
   }: Pick<Caller, 'entry' | 'request' | 'options'>): PutOutcome {
-    return storedHereOutcome(this.#parts, this.entries, entry, request, options.w)
+    return storedHereOutcome(this.#deps, this.entries, entry, request, options.w)
   }
 }

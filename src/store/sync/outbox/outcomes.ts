@@ -11,11 +11,11 @@ import type { Entries } from './entries.ts'
 import type { OutboxEntry } from './entry.ts'
 import { provisionalDot } from './provisional.ts'
 
-type Parts = Omit<Run, 'seal'>
+type Deps = Omit<Run, 'seal'>
 
 /** The outcome of a write that no peer was asked to take. */
 export function unsentOutcome(
-  { protocol, options }: Parts,
+  { protocol, options }: Deps,
   { key, request }: OutboxEntry,
   status: PutOutcome['status']
 ): PutOutcome {
@@ -35,15 +35,15 @@ export function unsentOutcome(
  * The outcome of a write that a read has found at the owners. The view has that read, so the entry
  * needs no dot and leaves.
  */
-export function foundOutcome(parts: Parts, entry: OutboxEntry): PutOutcome {
+export function foundOutcome(deps: Deps, entry: OutboxEntry): PutOutcome {
   const found = {
     mayHaveHappened: true,
     dot: provisionalDot(entry.request),
     stamp: 1,
     siblings: 1,
-    durable: hasServers(parts)
+    durable: hasServers(deps)
   }
-  return { ...unsentOutcome(parts, entry, 'ok'), ...found }
+  return { ...unsentOutcome(deps, entry, 'ok'), ...found }
 }
 
 /**
@@ -51,18 +51,18 @@ export function foundOutcome(parts: Parts, entry: OutboxEntry): PutOutcome {
  * write that the entry stands for.
  */
 export function storedHereOutcome(
-  parts: Parts,
+  deps: Deps,
   entries: Entries,
   entry: OutboxEntry,
   request: RequestId,
   w: number
 ): PutOutcome {
-  const { protocol } = parts
+  const { protocol } = deps
   const { key, name, receipt } = entry
   const [self, owners] = [protocol.peerId, protocol.owners(key)]
   const others = entries.of(name).filter(other => other !== entry && other.stage === 'waiting')
   return {
-    ...unsentOutcome(parts, entry, 'ok'),
+    ...unsentOutcome(deps, entry, 'ok'),
     mayHaveHappened: true,
     request,
     dot: (request === entry.request ? receipt?.dot : undefined) ?? provisionalDot(request),
@@ -71,7 +71,7 @@ export function storedHereOutcome(
     coordinator: self,
     acknowledged: [self],
     hinted: owners.includes(self) ? [] : [self],
-    durable: entry.stage === 'delivered' && hasServers(parts),
+    durable: entry.stage === 'delivered' && hasServers(deps),
     siblings: 1 + others.filter(other => !entry.hasSeen(other) && !other.hasSeen(entry)).length,
     w: Math.min(protocol.writeQuorum(key, w), Math.max(owners.length, 1))
   }

@@ -24,7 +24,7 @@ import type { FailedWrites } from './failed-writes.ts'
 import type { OutboxSteps } from './outbox-steps.ts'
 import { buildsOnLost } from './rebasing.ts'
 import { isRetainedForRestore, isOutlived } from './retention.ts'
-import type { SenderParts } from './sender.ts'
+import type { SenderDeps } from './sender.ts'
 
 interface CheckingOutbox {
   readonly delivered: DeliveredWrites
@@ -43,7 +43,7 @@ const othersResendMs = 12_000
 const marginMs = 2000
 
 export class RestoreCheck {
-  readonly #parts: SenderParts
+  readonly #deps: SenderDeps
   readonly #steps: OutboxSteps
   readonly #outbox: CheckingOutbox
   /** Of each rejected write: what the owners had of its key when it was last tried. */
@@ -54,11 +54,11 @@ export class RestoreCheck {
   #state: 'loading' | 'idle' | 'running' | 'stopped' = 'loading'
   #wake: (() => void) | undefined
 
-  constructor(parts: SenderParts, steps: OutboxSteps, outbox: CheckingOutbox) {
-    this.#parts = parts
+  constructor(deps: SenderDeps, steps: OutboxSteps, outbox: CheckingOutbox) {
+    this.#deps = deps
     this.#steps = steps
     this.#outbox = outbox
-    if (steps.isDevice) parts.connectivity.onRestore = restore => this.#onRestore(restore)
+    if (steps.isDevice) deps.connectivity.onRestore = restore => this.#onRestore(restore)
   }
 
   get isUnderWay(): boolean {
@@ -70,14 +70,14 @@ export class RestoreCheck {
    * again. Rebased, Ben's closing of a job would overtake Cleo's report, which needs an open job.
    */
   get areOthersResending(): boolean {
-    return this.#parts.clock.monotonicMs() - this.#verifyingSinceMs < othersResendMs
+    return this.#deps.clock.monotonicMs() - this.#verifyingSinceMs < othersResendMs
   }
 
   /** The outbox has its entries. */
   start(): void {
     if (this.#state === 'stopped') return
     this.#state = 'idle'
-    this.#parts.connectivity.onChange(() => this.#forgetOutlived())
+    this.#deps.connectivity.onChange(() => this.#forgetOutlived())
     if (this.isUnderWay) void this.#run()
   }
 
@@ -113,7 +113,7 @@ export class RestoreCheck {
         await this.#retryRejected()
       } catch (error) {
         if (!this.#isRunning) return
-        this.#parts.options.logger.warn('the check after a restore has failed, and is repeated', {
+        this.#deps.options.logger.warn('the check after a restore has failed, and is repeated', {
           message: String(error)
         })
         this.#resumeDependents()
@@ -122,7 +122,7 @@ export class RestoreCheck {
   }
 
   async #check(restore: Restore): Promise<void> {
-    const { storage } = this.#parts
+    const { storage } = this.#deps
     const row = await firstIntact(storage, [checkedKey])
     if (restore.atMs === 0 || (row && textOf(row)) !== String(restore.atMs)) {
       if (!(await this.#verifyWrites(restore))) return
@@ -145,7 +145,7 @@ export class RestoreCheck {
     const retained = [...entries.at.delivered.entries.values()].map(
       entry => [entry, entry.receipt] as const
     )
-    this.#verifyingSinceMs = this.#parts.clock.monotonicMs()
+    this.#verifyingSinceMs = this.#deps.clock.monotonicMs()
     sender.verifyRetainedWrites()
     for (let heldMs = 0; ; heldMs += pollMs.first) {
       if (!(await this.#sleep(heldMs < holdMsMax ? pollMs.first : pollMs.later))) return false
@@ -173,7 +173,7 @@ export class RestoreCheck {
   async #resubmitLost(): Promise<boolean> {
     const { journal, sender, entries } = this.#steps
     if (journal === undefined) return true
-    const { protocol, random, clock } = this.#parts
+    const { protocol, random, clock } = this.#deps
     const writes = await journal.lost(async key => {
       const record = await sender.ownersRecord(key)
       // A watch shows a lost answer for some seconds more. The page would take it for the answer to
@@ -212,10 +212,10 @@ export class RestoreCheck {
 
   /** Only a server can tell that there has been no restore, however long the device was away. */
   #forgetOutlived(): void {
-    if (this.isUnderWay || this.#state === 'stopped' || !this.#parts.connectivity.isReaching) return
+    if (this.isUnderWay || this.#state === 'stopped' || !this.#deps.connectivity.isReaching) return
     for (const entry of [...this.#steps.entries.at.delivered.entries.values()]) {
       const isOnScreen = entry.state.stage === 'delivered' && entry.state.isShownWithoutCopy
-      if (isRetainedForRestore(this.#parts, entry) && isOutlived(this.#parts, entry) && !isOnScreen)
+      if (isRetainedForRestore(this.#deps, entry) && isOutlived(this.#deps, entry) && !isOnScreen)
         this.#steps.remove(entry)
     }
   }
@@ -232,12 +232,12 @@ export class RestoreCheck {
   }
 
   #mayRead({ key }: OutboxEntry): boolean {
-    return this.#parts.tickets?.grants('read', key) ?? true
+    return this.#deps.tickets?.grants('read', key) ?? true
   }
 
   /** Waits, and then until a server is reached. False if the peer has stopped. */
   async #sleep(delayMs: number): Promise<boolean> {
-    const { clock, connectivity } = this.#parts
+    const { clock, connectivity } = this.#deps
     if (this.#isRunning) await within(clock, delayMs, wake => void (this.#wake = wake))
     await connectivity.when(() => connectivity.isReaching || !this.#isRunning, undefined)
     return this.#isRunning

@@ -34,7 +34,7 @@ import {
   type PlannedWrite,
   type UpdateRound
 } from './update.ts'
-import type { WriteParts, Writes } from './write.ts'
+import type { WriteDeps, Writes } from './write.ts'
 
 /** One key of a batch. It is read with this wait policy, unless its write has a context. */
 export type BatchKey =
@@ -59,11 +59,11 @@ export interface BatchCall {
 const pageKeys = 256
 
 export class Batches {
-  readonly #parts: WriteParts
+  readonly #deps: WriteDeps
   readonly #writes: Writes
 
-  constructor(parts: WriteParts, writes: Writes) {
-    this.#parts = parts
+  constructor(deps: WriteDeps, writes: Writes) {
+    this.#deps = deps
     this.#writes = writes
   }
 
@@ -75,7 +75,7 @@ export class Batches {
     request: CheckedRequestOptions,
     releaseLocks: () => void
   ): Promise<BatchResult> {
-    const { run, outbox } = this.#parts
+    const { run, outbox } = this.#deps
     const { signal } = request
     const checking = inSteps(run.clock, call.keys, ({ key }) =>
       run.tickets?.mustGrant('write', key)
@@ -110,7 +110,7 @@ export class Batches {
     call.back('entered').catch(() => undefined)
     const all = await untilAborted([signal], () => durable)
     if (all === undefined) throw abortedLate(signal)
-    for (const { key } of writes) this.#parts.wrote(key)
+    for (const { key } of writes) this.#deps.wrote(key)
     outbox.taken.succeeded(request.call)
     return { durable: all.every(Boolean) }
   }
@@ -124,7 +124,7 @@ export class Batches {
     request: CheckedRequestOptions,
     later: readonly CallMark[]
   ): Promise<{ writes: Write[]; unsent: OutboxEntry[] }> {
-    const { run, outbox, basis } = this.#parts
+    const { run, outbox, basis } = this.#deps
     const made = { writes: [] as Write[], unsent: [] as OutboxEntry[] }
     const leftOut = new Set(later.map(({ overwritten }) => overwritten && toMapKey(overwritten)))
     const slice = new TimeSlice(run.clock)
@@ -160,7 +160,7 @@ export class Batches {
     reading: Reading | undefined,
     request: CheckedRequestOptions
   ): UpdateRound {
-    const { run } = this.#parts
+    const { run } = this.#deps
     const roundOf = (seen: Seen, siblings: readonly SiblingInfo[]): UpdateRound => ({
       siblings,
       plan: {
@@ -187,7 +187,7 @@ export class Batches {
       key,
       value === undefined
         ? planned
-        : { ...planned, seen: seenForPut(this.#parts.run, seen, expiresAtMs) },
+        : { ...planned, seen: seenForPut(this.#deps.run, seen, expiresAtMs) },
       false
     )
   }
@@ -212,7 +212,7 @@ export class Batches {
     } catch (error) {
       throw isStoreError(error) ? stoppedAfter(written, error) : error
     }
-    this.#parts.outbox.taken.succeeded(request.call)
+    this.#deps.outbox.taken.succeeded(request.call)
     return { durable }
   }
 }

@@ -37,7 +37,7 @@ import { Writes, type PutOrigin } from './write.ts'
 import { waitOf, type ContextToken } from '../../engine/input/call-input.ts'
 import { isFullyReplicated } from '../../../dynamo/core/ring/full-replication.ts'
 
-export interface RequestParts {
+export interface RequestDeps {
   readonly run: Run
   readonly view: LocalView
   readonly reads: Reads
@@ -63,8 +63,8 @@ export class Requests {
   readonly #batches: Batches
   #hasWarnedOfQuorumGap = false
 
-  constructor({ run, view, reads, outbox, sync, wrote, mustRun }: RequestParts) {
-    const parts = {
+  constructor({ run, view, reads, outbox, sync, wrote, mustRun }: RequestDeps) {
+    const deps = {
       run,
       view,
       reads,
@@ -77,12 +77,12 @@ export class Requests {
     this.#sync = sync
     this.#mustRun = mustRun
     this.#locks = new KeyLocks(run.clock)
-    this.#basis = parts.basis
+    this.#basis = deps.basis
     this.#reads = reads
     this.#ranges = new Ranges(run, view, reads)
-    this.#writes = new Writes(parts)
-    this.#updates = new Updates(parts, this.#writes)
-    this.#batches = new Batches(parts, this.#writes)
+    this.#writes = new Writes(deps)
+    this.#updates = new Updates(deps, this.#writes)
+    this.#batches = new Batches(deps, this.#writes)
     this.#warnOfQuorumGap(run.options)
   }
 

@@ -26,7 +26,7 @@ import { deleteRequest } from './retries.ts'
 import type { Run } from '../../engine/driver/run.ts'
 import { deleteResult, resultOf, seenIn } from './sealed-results.ts'
 
-export interface WriteParts {
+export interface WriteDeps {
   readonly run: Run
   readonly view: LocalView
   readonly reads: Reads
@@ -61,7 +61,7 @@ export class Writes {
   readonly #readsToMerge = new Map<string, Promise<Reading>>()
   #count: number
 
-  constructor({ run, view, reads, basis, outbox, wrote }: WriteParts) {
+  constructor({ run, view, reads, basis, outbox, wrote }: WriteDeps) {
     this.#run = run
     this.#view = view
     this.#reads = reads

@@ -35,7 +35,7 @@ export interface KeyReader {
   take(): KeyPatch | undefined
 }
 
-export interface KeyWatchParts {
+export interface KeyWatchDeps {
   readonly peer: WatchedPeer
   readonly key: Uint8Array
   /** The watch of the key's list, if there is one. */
@@ -47,7 +47,7 @@ export interface KeyWatchParts {
 }
 
 export class KeyWatch implements ViewWatch {
-  readonly #parts: KeyWatchParts
+  readonly #deps: KeyWatchDeps
   readonly #name: string
   readonly #leaseSubject: Watched
   readonly #items: WatchedItems
@@ -64,9 +64,9 @@ export class KeyWatch implements ViewWatch {
   #cancelWait: (() => void) | undefined
   #endLease: (() => void) | undefined
 
-  constructor(parts: KeyWatchParts) {
-    const { peer, key, signal, failed } = parts
-    this.#parts = parts
+  constructor(deps: KeyWatchDeps) {
+    const { peer, key, signal, failed } = deps
+    this.#deps = deps
     this.#name = toMapKey(key)
     this.#leaseSubject = { key, isList: false }
     this.#reads = new WatchReads(peer, signal)
@@ -90,7 +90,7 @@ export class KeyWatch implements ViewWatch {
       changeFlag: new ChangeFlag(),
       mark: 0,
       take: () => {
-        const { peer, key } = this.#parts
+        const { peer, key } = this.#deps
         const [from, isKnown, { isOffline }] = [this.#from, this.#isKnown, peer.run.connectivity]
         const isTooEarly =
           from === 'kept' && (!this.#isLoaded || (this.#cancelWait !== undefined && !isOffline))
@@ -112,13 +112,13 @@ export class KeyWatch implements ViewWatch {
   }
 
   connectionChanged(): void {
-    if (this.#from === 'kept' && this.#parts.peer.run.connectivity.isOnline) this.#invalidated.set()
+    if (this.#from === 'kept' && this.#deps.peer.run.connectivity.isOnline) this.#invalidated.set()
     this.#wakeReaders()
   }
 
   async reopened(): Promise<void> {
     this.#invalidated.set()
-    this.#items.refresh(this.#parts.key)
+    this.#items.refresh(this.#deps.key)
   }
 
   confirmed(): WholeRecord | undefined {
@@ -126,7 +126,7 @@ export class KeyWatch implements ViewWatch {
   }
 
   isCurrent(): boolean {
-    const { protocol, connectivity } = this.#parts.peer.run
+    const { protocol, connectivity } = this.#deps.peer.run
     const isQuiet = this.#from === 'owners' && !this.#isReading && !this.#invalidated.isSet
     return (
       this.#sourceList === undefined &&
@@ -169,7 +169,7 @@ export class KeyWatch implements ViewWatch {
   }
 
   async #load(): Promise<void> {
-    const { peer, key } = this.#parts
+    const { peer, key } = this.#deps
     const stored = await peer.view.stored.confirmed(key).catch(() => undefined)
     if (stored === undefined) this.#items.refresh(key)
     else this.#items.load(stored)
@@ -178,7 +178,7 @@ export class KeyWatch implements ViewWatch {
   }
 
   async #run(): Promise<void> {
-    const { signal } = this.#parts
+    const { signal } = this.#deps
     while (!signal.aborted) {
       const isNotified = this.#invalidated.isSet
       this.#invalidated.clear()
@@ -188,7 +188,7 @@ export class KeyWatch implements ViewWatch {
   }
 
   async #readAndWait(isNotified: boolean): Promise<void> {
-    const { peer, signal } = this.#parts
+    const { peer, signal } = this.#deps
     const { clock } = peer.run
     this.#listenForInvalidations()
     const { absences } = peer.run.protocol
@@ -201,7 +201,7 @@ export class KeyWatch implements ViewWatch {
     const isDue = (): boolean => {
       const { protocol } = peer.run
       if (this.#usableList() !== undefined) return true
-      if (isCutOff(peer, this.#parts.key)) return this.#from !== 'kept'
+      if (isCutOff(peer, this.#deps.key)) return this.#from !== 'kept'
       if (
         absences !== protocol.absences ||
         this.#from === 'kept' ||
@@ -220,7 +220,7 @@ export class KeyWatch implements ViewWatch {
 
   /** The answer of the owners comes back through the local view, as that of any read does. */
   async #read(notifier: string | undefined): Promise<void> {
-    const { key, peer } = this.#parts
+    const { key, peer } = this.#deps
     const cancel =
       notifier === undefined
         ? undefined
@@ -243,8 +243,8 @@ export class KeyWatch implements ViewWatch {
    * this watch has shown is not used yet, or the user would see the value go back.
    */
   #usableList(): ListWatch | undefined {
-    const { key } = this.#parts
-    const list = this.#parts.list()
+    const { key } = this.#deps
+    const list = this.#deps.list()
     if (list === undefined) return undefined
     if (list === this.#sourceList)
       return list.followsWholeList || list.isCurrent(key) ? list : undefined
@@ -269,7 +269,7 @@ export class KeyWatch implements ViewWatch {
    * has brought it. If the copy came later, this watch would show the old value in between.
    */
   #copyFrom(list: ListWatch): void {
-    const { key } = this.#parts
+    const { key } = this.#deps
     if (list !== this.#usableList()) return this.#invalidated.set()
     this.#items.replace(key, list.watched.items.all.get(this.#name)?.record ?? emptyRecord)
     this.#setFrom(list.isCurrent(key) ? 'owners' : 'kept')
@@ -279,7 +279,7 @@ export class KeyWatch implements ViewWatch {
    * A ticket with fewer grants is a notice too. A read that is under way may take seconds to fail.
    */
   readonly #onInvalidation = (): void => {
-    const { peer, key, failed } = this.#parts
+    const { peer, key, failed } = this.#deps
     try {
       peer.run.tickets?.mustGrant('read', key)
       this.#invalidated.set()
@@ -289,7 +289,7 @@ export class KeyWatch implements ViewWatch {
   }
 
   #listenForInvalidations(): void {
-    const { peer } = this.#parts
+    const { peer } = this.#deps
     const name = watchName(this.#leaseSubject)
     peer.watchers.set(name, new Set([this.#onInvalidation]))
     this.#endLease = () => {
@@ -300,7 +300,7 @@ export class KeyWatch implements ViewWatch {
   }
 
   #setFrom(from: Source): void {
-    const { peer, key } = this.#parts
+    const { peer, key } = this.#deps
     const hasCaughtUp = from === 'owners' && this.#from === 'kept'
     this.#from = from
     this.#wakeReaders()

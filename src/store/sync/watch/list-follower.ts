@@ -52,7 +52,7 @@ const retryMs = 1000
  */
 const reportEveryMs = 60_000
 
-export interface FollowerParts {
+export interface FollowerDeps {
   readonly peer: WatchedPeer
   readonly watched: WatchedList
   readonly mismatches: Mismatches
@@ -87,7 +87,7 @@ export class ListFollower implements WindowFeed {
   readonly watched: WatchedList
   isLive = false
   followsWholeList = false
-  readonly #parts: FollowerParts
+  readonly #deps: FollowerDeps
   readonly #all: Span
   readonly #changeFlag = new ChangeFlag()
   #session: FeedSession | undefined
@@ -120,13 +120,13 @@ export class ListFollower implements WindowFeed {
   #cancelReset: (() => void) | undefined
   #cancelReport: (() => void) | undefined
 
-  constructor(parts: FollowerParts) {
-    this.#parts = parts
-    this.watched = parts.watched
-    this.#all = spanOf({ list: parts.watched.list })
+  constructor(deps: FollowerDeps) {
+    this.#deps = deps
+    this.watched = deps.watched
+    this.#all = spanOf({ list: deps.watched.list })
     this.#isDiskIntact = this.#guardDisk()
-    parts.signal.addEventListener('abort', () => this.#endSession())
-    this.#run().catch(parts.failed)
+    deps.signal.addEventListener('abort', () => this.#endSession())
+    this.#run().catch(deps.failed)
   }
 
   get isFilling(): boolean {
@@ -140,7 +140,7 @@ export class ListFollower implements WindowFeed {
   get downloaded(): readonly Span[] {
     if (this.followsWholeList) return this.#hasPartOfDownload ? [this.#all] : []
     if (this.#interrupted.length > 0) return this.#interrupted
-    return this.#parts.missingSpan() === undefined ? [] : this.watched.followed
+    return this.#deps.missingSpan() === undefined ? [] : this.watched.followed
   }
 
   get hasLostCopies(): boolean {
@@ -163,8 +163,8 @@ export class ListFollower implements WindowFeed {
   /** The windows or their items have changed. */
   fillWindows(): void {
     if (this.followsWholeList || this.#session === undefined) return
-    if (this.#parts.wantsAll()) this.#endSession()
-    else if (!this.#isFilling) this.#fillAll().catch(this.#parts.failed)
+    if (this.#deps.wantsAll()) this.#endSession()
+    else if (!this.#isFilling) this.#fillAll().catch(this.#deps.failed)
   }
 
   /** Items outside the windows were dropped from memory. */
@@ -175,7 +175,7 @@ export class ListFollower implements WindowFeed {
     this.#ownersChecksum = undefined
     this.#compareChecksums()
     if (wasWhole && !this.isLive) this.#endSession()
-    this.#parts.changed()
+    this.#deps.changed()
   }
 
   connectionChanged(): void {
@@ -191,7 +191,7 @@ export class ListFollower implements WindowFeed {
   }
 
   async #run(): Promise<void> {
-    const { peer, watched, signal, loaded, wantsAll } = this.#parts
+    const { peer, watched, signal, loaded, wantsAll } = this.#deps
     await peer.view.cache.load()
     const cursor = peer.view.cache.cursor(watched.list)
     if (
@@ -207,13 +207,13 @@ export class ListFollower implements WindowFeed {
       if (!this.#isCutOff()) await this.#follow()
       else {
         await this.#changeFlag.waitAtMost(peer.run.clock, retryMs)
-        if (watched.hasFailedToLoad) await watched.loadAgain(signal).then(this.#parts.changed)
+        if (watched.hasFailedToLoad) await watched.loadAgain(signal).then(this.#deps.changed)
       }
     }
   }
 
   async #loadWholeList(): Promise<void> {
-    const { peer, watched, signal, loaded, changed } = this.#parts
+    const { peer, watched, signal, loaded, changed } = this.#deps
     this.#isDiskIntact = this.#guardDisk()
     await loaded()
     if (!isCovered(watched.loaded, this.#all))
@@ -226,7 +226,7 @@ export class ListFollower implements WindowFeed {
   }
 
   async #follow(): Promise<void> {
-    const { peer, watched, signal } = this.#parts
+    const { peer, watched, signal } = this.#deps
     if (signal.aborted) return
     const ended = new AbortController()
     const isFromNow = !this.followsWholeList && this.#interrupted.length === 0
@@ -267,7 +267,7 @@ export class ListFollower implements WindowFeed {
   }
 
   async #apply(session: FeedSession, page: FeedPage): Promise<void> {
-    const { peer, mismatches, changed } = this.#parts
+    const { peer, mismatches, changed } = this.#deps
     if (page.reset) {
       session.unlisted = this.#namesAfter('')
       this.#isDiskIntact = this.#guardDisk()
@@ -300,7 +300,7 @@ export class ListFollower implements WindowFeed {
   #setOrphaned(isOrphaned: boolean): void {
     if (isOrphaned === this.#isOrphaned) return
     this.#isOrphaned = isOrphaned
-    this.#parts.changed()
+    this.#deps.changed()
   }
 
   #followSpans(page: FeedPage, isWhole: boolean): void {
@@ -340,7 +340,7 @@ export class ListFollower implements WindowFeed {
     areInReplica: readonly boolean[],
     endsReset: boolean
   ): Generator<undefined> {
-    const { peer, watched, belongsInMemory } = this.#parts
+    const { peer, watched, belongsInMemory } = this.#deps
     const { view } = peer
     // A reset of several pages brings new items in the order of their keys, and not of their age.
     const isInOrder = session.unlisted === undefined || (page.reset && endsReset)
@@ -357,7 +357,7 @@ export class ListFollower implements WindowFeed {
       const confirmed = watched.items.applyAnswer(key, record, true)
       if (confirmed.siblings.length > 0 || view.cache.has(key))
         view.keep(key, confirmed, areInReplica[index] === true && hasAll(record, confirmed))
-      this.#parts.itemReceived(key, record, isUnproven)
+      this.#deps.itemReceived(key, record, isUnproven)
       if (page.isCurrent) view.overlay.confirmed(key, record)
     }
     if (session.unlisted !== undefined && isFromOwner(page)) {
@@ -394,7 +394,7 @@ export class ListFollower implements WindowFeed {
     names: readonly string[],
     isListed: (name: string) => boolean
   ): Generator<undefined> {
-    const { peer, watched } = this.#parts
+    const { peer, watched } = this.#deps
     for (const name of names) {
       const item = watched.items.all.get(name)
       if (item?.sourceRecord === undefined || isListed(name) || !hasValue(item.sourceRecord))
@@ -405,14 +405,14 @@ export class ListFollower implements WindowFeed {
   }
 
   #markComplete(spans: readonly Span[]): void {
-    if (this.#parts.peer.run.protocol.isOrphaned(this.watched.list)) return
+    if (this.#deps.peer.run.protocol.isOrphaned(this.watched.list)) return
     for (const span of spans)
-      if (this.#isDiskIntact()) this.#parts.peer.view.cache.markComplete(this.watched.list, span)
+      if (this.#isDiskIntact()) this.#deps.peer.view.cache.markComplete(this.watched.list, span)
   }
 
   #keepCursor(): void {
     const cursor = this.#isDiskIntact() && this.#cursor?.length !== 0 ? this.#cursor : undefined
-    this.#parts.peer.view.cache.keepCursor(this.watched.list, cursor)
+    this.#deps.peer.view.cache.keepCursor(this.watched.list, cursor)
   }
 
   #checksumsAgree(): boolean {
@@ -434,12 +434,12 @@ export class ListFollower implements WindowFeed {
       this.#cancelReset = undefined
       if (this.#ownersChecksum !== undefined) this.#failedChecks = 0
     } else
-      this.#cancelReset ??= this.#parts.peer.run.clock.schedule(
+      this.#cancelReset ??= this.#deps.peer.run.clock.schedule(
         backoffMs(this.#failedChecks + 1, checkBackoff),
         () => {
           this.#cancelReset = undefined
           this.#failedChecks++
-          this.#parts.peer.run.metrics.count('watch.check-failed')
+          this.#deps.peer.run.metrics.count('watch.check-failed')
           this.#session?.feed.reset()
         }
       )
@@ -449,13 +449,13 @@ export class ListFollower implements WindowFeed {
   #setLive(isLive: boolean): void {
     if (isLive === this.isLive) return
     this.isLive = isLive
-    this.#parts.changed()
+    this.#deps.changed()
     this.#reportToOutbox()
   }
 
   /** Gives the outbox the owners' record of each of its keys, also if the key is absent. */
   #reportToOutbox(): void {
-    const { view, run } = this.#parts.peer
+    const { view, run } = this.#deps.peer
     this.#cancelReport?.()
     if (!this.isLive) return
     this.#cancelReport = run.clock.schedule(reportEveryMs, () => this.#reportToOutbox())
@@ -468,7 +468,7 @@ export class ListFollower implements WindowFeed {
   }
 
   async #fillAll(): Promise<void> {
-    const { peer, signal } = this.#parts
+    const { peer, signal } = this.#deps
     const reads = new WatchReads(peer, signal)
     const ended = new ChangeFlag()
     this.#isFilling = true
@@ -478,14 +478,14 @@ export class ListFollower implements WindowFeed {
       const [outdated, ...others] = intersection(this.#outdated, this.watched.followed)
       const next =
         outdated === undefined
-          ? this.#parts.missingSpan()
+          ? this.#deps.missingSpan()
           : { span: outdated, count: Infinity, reverse: false }
       this.#outdated = others
       if (next === undefined) break
       const rest = await this.#fillOnce(this.#session, reads, next)
       if (outdated !== undefined && rest !== undefined)
         this.#outdated = withSpan(this.#outdated, rest)
-      this.#parts.changed()
+      this.#deps.changed()
       if (rest === next.span) await ended.waitAtMost(peer.run.clock, retryMs)
     }
     signal.removeEventListener('abort', ended.set)
@@ -500,7 +500,7 @@ export class ListFollower implements WindowFeed {
     reads: WatchReads,
     { span, count, reverse }: MissingSpan
   ): Promise<Span | undefined> {
-    const { peer, watched } = this.#parts
+    const { peer, watched } = this.#deps
     const range = {
       ...boundsOf(watched.list, span),
       limit: Math.min(count, rangeRowsMax - 1),
@@ -549,9 +549,9 @@ export class ListFollower implements WindowFeed {
   }
 
   #guardDisk(): () => boolean {
-    const { view } = this.#parts.peer
+    const { view } = this.#deps.peer
     const isIntact = view.cache.guard(this.watched.list)
-    return () => view === this.#parts.peer.view && isIntact()
+    return () => view === this.#deps.peer.view && isIntact()
   }
 
   #isFollowed(name: string): boolean {
@@ -559,7 +559,7 @@ export class ListFollower implements WindowFeed {
   }
 
   #isUnproven(owner: PeerId | undefined): boolean {
-    return owner !== undefined && this.#parts.peer.run.protocol.isUnproven(this.#anyItem(), [owner])
+    return owner !== undefined && this.#deps.peer.run.protocol.isUnproven(this.#anyItem(), [owner])
   }
 
   /** True if an item that a reset passes without listing it was deleted. */
@@ -568,7 +568,7 @@ export class ListFollower implements WindowFeed {
   }
 
   #isCutOff(): boolean {
-    return isCutOff(this.#parts.peer, this.#anyItem())
+    return isCutOff(this.#deps.peer, this.#anyItem())
   }
 
   #anyItem(): Uint8Array {

@@ -1,12 +1,12 @@
 /** A client chooses a gateway, and reaches the other members through it. */
 import { ForwardedMembers } from './forwarded-members.ts'
 import { GatewayChoice } from './gateway-choice.ts'
-import type { ForwardingParts, ForwardingRole } from './parts.ts'
+import type { ForwardingDeps, ForwardingRole } from './parts.ts'
 
-export function clientRole(parts: ForwardingParts): ForwardingRole {
-  const { handlers, network, ringPeer, direct } = parts
-  const choice = new GatewayChoice(parts)
-  const members = new ForwardedMembers(parts, () => choice.reachable[0])
+export function clientRole(deps: ForwardingDeps): ForwardingRole {
+  const { handlers, network, ringPeer, direct } = deps
+  const choice = new GatewayChoice(deps)
+  const members = new ForwardedMembers(deps, () => choice.reachable[0])
   ringPeer.neighbourhood.isForwardedTo = peer => members.takes(peer)
   return {
     handlers: {

@@ -10,7 +10,7 @@ import type { Writer } from '../../../../dynamo/core/bytes/codec.ts'
 import type { PeerId } from '../../../../dynamo/core/identifiers.ts'
 import type { Lane } from '../../../../dynamo/ports/network.ts'
 import type { Envelope } from '../../../../dynamo/protocol/wire/envelope.ts'
-import { encoded, noBytes, post, type ForwardingParts } from './parts.ts'
+import { encoded, noBytes, post, type ForwardingDeps } from './parts.ts'
 
 interface Way {
   readonly gateway: PeerId
@@ -18,11 +18,11 @@ interface Way {
 }
 
 export class ForwardedClients {
-  readonly #parts: ForwardingParts
+  readonly #deps: ForwardingDeps
   readonly #ways = new Map<PeerId, Way>()
 
-  constructor(parts: ForwardingParts) {
-    this.#parts = parts
+  constructor(deps: ForwardingDeps) {
+    this.#deps = deps
   }
 
   has(client: PeerId): boolean {
@@ -37,7 +37,7 @@ export class ForwardedClients {
     if (kind === 'hello') return this.#greeted(client, way, isOpen, bytes)
     if (!isOpen) return void this.#post(client, way, 'closed', noBytes)
     try {
-      this.#parts.handlers.frame(client, lane, bytes)
+      this.#deps.handlers.frame(client, lane, bytes)
     } catch {
       // The client is at fault, so the gateway's connection must stay.
       this.close(client)
@@ -57,8 +57,8 @@ export class ForwardedClients {
 
   ended(client: PeerId): void {
     if (!this.#ways.delete(client)) return
-    this.#parts.ringPeer.gate.forwarded.delete(client)
-    this.#parts.handlers.disconnected(client)
+    this.#deps.ringPeer.gate.forwarded.delete(client)
+    this.#deps.handlers.disconnected(client)
   }
 
   gatewayGone(gateway: PeerId): void {
@@ -67,7 +67,7 @@ export class ForwardedClients {
 
   /** A hello comes again if the answer was lost. */
   #greeted(client: PeerId, way: Way, isOpen: boolean, hello: Uint8Array): void {
-    const { handlers, ringPeer, network, direct } = this.#parts
+    const { handlers, ringPeer, network, direct } = this.#deps
     if (isOpen) return void this.#post(client, way, 'hello', handlers.helloForwarded(client))
     if (!ringPeer.isDurable(way.gateway) || !handlers.admitForwarded(client, hello.slice()).admit)
       return void this.#post(client, way, 'closed', noBytes)
@@ -90,6 +90,6 @@ export class ForwardedClients {
     bytes: Uint8Array,
     lane: Lane = 'request'
   ): boolean {
-    return post(this.#parts, gateway, lane, { kind, peer, session, isForClient: true, bytes })
+    return post(this.#deps, gateway, lane, { kind, peer, session, isForClient: true, bytes })
   }
 }

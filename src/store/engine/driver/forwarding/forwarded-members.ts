@@ -11,7 +11,7 @@ import { forwardedIdleMs, parcelsMax } from '../../../../dynamo/core/limits.ts'
 import type { Lane } from '../../../../dynamo/ports/network.ts'
 import { waits } from '../../../../dynamo/protocol/partition/routing.ts'
 import type { Envelope } from '../../../../dynamo/protocol/wire/envelope.ts'
-import { encoded, noBytes, post, type ForwardingParts } from './parts.ts'
+import { encoded, noBytes, post, type ForwardingDeps } from './parts.ts'
 
 /** How often a hello is sent before the member counts as out of reach. */
 const hellosMax = 2
@@ -28,14 +28,14 @@ interface Session {
 }
 
 export class ForwardedMembers {
-  readonly #parts: ForwardingParts
+  readonly #deps: ForwardingDeps
   readonly #gateway: () => PeerId | undefined
   readonly #sessions = new Map<PeerId, Session>()
   readonly #toDial = new Set<PeerId>()
 
   /** `gateway` gives the one to use for a new session. */
-  constructor(parts: ForwardingParts, gateway: () => PeerId | undefined) {
-    this.#parts = parts
+  constructor(deps: ForwardingDeps, gateway: () => PeerId | undefined) {
+    this.#deps = deps
     this.#gateway = gateway
   }
 
@@ -44,7 +44,7 @@ export class ForwardedMembers {
     if (this.#sessions.has(member)) return true
     return (
       !this.#toDial.has(member) &&
-      this.#parts.ringPeer.neighbourhood.isDistant(member) &&
+      this.#deps.ringPeer.neighbourhood.isDistant(member) &&
       this.#gateway() !== undefined
     )
   }
@@ -52,7 +52,7 @@ export class ForwardedMembers {
   send(member: PeerId, lane: Lane, encode: (out: Writer) => void): boolean {
     const session =
       this.#sessions.get(member) ?? (this.takes(member) ? this.#open(member) : undefined)
-    if (session === undefined) return this.#parts.network.send(member, lane, encode)
+    if (session === undefined) return this.#deps.network.send(member, lane, encode)
     session.isUsed = true
     if (session.isOpen) return this.#post(member, session, 'frame', encoded(encode))
     return session.waiting.length < parcelsMax && session.waiting.push(encoded(encode)) > 0
@@ -63,7 +63,7 @@ export class ForwardedMembers {
     lane: Lane,
     { kind, peer: member, session: number, bytes }: Envelope
   ): void {
-    const { handlers } = this.#parts
+    const { handlers } = this.#deps
     const session = this.#sessions.get(member)
     if (session?.gateway !== gateway || session.number !== number) return
     if (kind === 'closed') return this.#lost(member, session)
@@ -79,7 +79,7 @@ export class ForwardedMembers {
   /** A slow link to the gateway is one to every member behind it. */
   partMoved(gateway: PeerId): void {
     for (const [member, session] of this.#sessions)
-      if (session.gateway === gateway && session.isOpen) this.#parts.handlers.partMoved(member)
+      if (session.gateway === gateway && session.isOpen) this.#deps.handlers.partMoved(member)
   }
 
   /** The dial of a member has ended, so the next attempt goes through the gateway again. */
@@ -93,7 +93,7 @@ export class ForwardedMembers {
     this.#post(member, session, 'closed', noBytes)
     session.cancelTimer()
     this.#sessions.delete(member)
-    if (session.isOpen) this.#parts.handlers.disconnected(member)
+    if (session.isOpen) this.#deps.handlers.disconnected(member)
   }
 
   /** Without a `gateway`, all sessions end. */
@@ -106,7 +106,7 @@ export class ForwardedMembers {
   #open(member: PeerId): Session | undefined {
     const gateway = this.#gateway()
     if (gateway === undefined) return undefined
-    const number = this.#parts.random.bytes(4).reduce((sum, byte) => sum * 256 + byte, 0)
+    const number = this.#deps.random.bytes(4).reduce((sum, byte) => sum * 256 + byte, 0)
     const session: Session = {
       gateway,
       number,
@@ -121,7 +121,7 @@ export class ForwardedMembers {
   }
 
   #greet(member: PeerId, session: Session, hellos: number): void {
-    const { clock, handlers, ringPeer } = this.#parts
+    const { clock, handlers, ringPeer } = this.#deps
     const nowMs = clock.monotonicMs()
     this.#post(member, session, 'hello', handlers.hello())
     session.cancelTimer = clock.schedule(
@@ -137,7 +137,7 @@ export class ForwardedMembers {
   #closeWhenIdle(member: PeerId, session: Session): void {
     session.cancelTimer()
     session.isUsed = false
-    session.cancelTimer = this.#parts.clock.schedule(forwardedIdleMs, () =>
+    session.cancelTimer = this.#deps.clock.schedule(forwardedIdleMs, () =>
       session.isUsed ? this.#closeWhenIdle(member, session) : this.close(member)
     )
   }
@@ -146,7 +146,7 @@ export class ForwardedMembers {
   #lost(member: PeerId, { isOpen }: Session): void {
     this.close(member)
     if (!isOpen) this.#toDial.add(member)
-    this.#parts.handlers.unreachable(member)
+    this.#deps.handlers.unreachable(member)
   }
 
   #post(
@@ -155,7 +155,7 @@ export class ForwardedMembers {
     kind: Envelope['kind'],
     bytes: Uint8Array
   ): boolean {
-    return post(this.#parts, gateway, 'request', {
+    return post(this.#deps, gateway, 'request', {
       kind,
       peer,
       session: number,

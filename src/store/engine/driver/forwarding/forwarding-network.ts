@@ -19,10 +19,10 @@ import type {
 } from '../../../../dynamo/ports/network.ts'
 import { envelopeIn } from '../../../../dynamo/protocol/wire/envelope.ts'
 import type { JoiningNetwork } from '../../runtime/platform.ts'
-import type { ForwardingParts, ForwardingRole, PeerHandlers } from './parts.ts'
+import type { ForwardingDeps, ForwardingRole, PeerHandlers } from './parts.ts'
 
-interface Setting extends Omit<ForwardingParts, 'direct' | 'handlers'> {
-  readonly roleOf: (parts: ForwardingParts) => ForwardingRole
+interface Setting extends Omit<ForwardingDeps, 'direct' | 'handlers'> {
+  readonly roleOf: (deps: ForwardingDeps) => ForwardingRole
 }
 
 export class ForwardingNetwork implements JoiningNetwork {

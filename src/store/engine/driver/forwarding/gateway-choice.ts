@@ -5,7 +5,7 @@
  */
 import type { PeerId } from '../../../../dynamo/core/identifiers.ts'
 import type { WantedPeer } from '../../../../dynamo/ports/network.ts'
-import type { ForwardingParts } from './parts.ts'
+import type { ForwardingDeps } from './parts.ts'
 
 /**
  * The time after which the next member is tried, and the time for which a gateway may be a suspect
@@ -15,7 +15,7 @@ const choiceMs = { next: 3000, suspect: 5000 } as const
 const gatewaysMax = 2
 
 export class GatewayChoice {
-  readonly #parts: ForwardingParts
+  readonly #deps: ForwardingDeps
   /** What the protocol would be connected to. */
   #asked: readonly WantedPeer[] = []
   /** The members that are being tried, the latest last. */
@@ -27,14 +27,14 @@ export class GatewayChoice {
   readonly #suspects = new Map<PeerId, () => void>()
   #isStopped = false
 
-  constructor(parts: ForwardingParts) {
-    this.#parts = parts
-    this.#turn = parts.random.bytes(2).reduce((sum, byte) => sum * 256 + byte, 0)
+  constructor(deps: ForwardingDeps) {
+    this.#deps = deps
+    this.#turn = deps.random.bytes(2).reduce((sum, byte) => sum * 256 + byte, 0)
   }
 
   /** The gateways that answer. */
   get reachable(): readonly PeerId[] {
-    return this.#gateways().filter(peer => this.#parts.ringPeer.isReachable(peer))
+    return this.#gateways().filter(peer => this.#deps.ringPeer.isReachable(peer))
   }
 
   want(peers: readonly WantedPeer[]): void {
@@ -45,7 +45,7 @@ export class GatewayChoice {
   /** To be called when a connection, or who answers on it, has changed. */
   review(): void {
     if (this.#isStopped) return
-    const { network, direct, handlers, ringPeer, clock } = this.#parts
+    const { network, direct, handlers, ringPeer, clock } = this.#deps
     const [gateways, { reachable }] = [this.#gateways(), this]
     if (direct.size > 0) this.#stopTrying(gateways)
     else if (this.#cancelNext === undefined) this.#tryNext()
@@ -75,7 +75,7 @@ export class GatewayChoice {
 
   /** A member behind a gateway has not answered. The gateway may be the one that is silent. */
   doubt(): void {
-    const { handlers, ringPeer, clock } = this.#parts
+    const { handlers, ringPeer, clock } = this.#deps
     for (const gateway of this.reachable)
       handlers.step(() => ringPeer.detector.missed(gateway, clock.monotonicMs()))
   }
@@ -85,7 +85,7 @@ export class GatewayChoice {
    * their turn.
    */
   standIn(target: string): string {
-    const { ringPeer } = this.#parts
+    const { ringPeer } = this.#deps
     const isWaiting =
       ringPeer.isDurable(target as PeerId) && !this.#tried.some(({ peer }) => peer === target)
     return isWaiting ? (this.#tried.at(-1)?.peer ?? target) : target
@@ -98,16 +98,16 @@ export class GatewayChoice {
   }
 
   #gateways(): readonly PeerId[] {
-    const { direct, ringPeer } = this.#parts
+    const { direct, ringPeer } = this.#deps
     return [...direct].filter(peer => ringPeer.isDurable(peer))
   }
 
   #wanted(peer: PeerId): WantedPeer {
-    return { peer, addresses: this.#parts.ringPeer.view.get(peer)?.addresses ?? [] }
+    return { peer, addresses: this.#deps.ringPeer.view.get(peer)?.addresses ?? [] }
   }
 
   #tryNext(): void {
-    const { ringPeer, clock } = this.#parts
+    const { ringPeer, clock } = this.#deps
     const servers = ringPeer.view.present.filter(peer => ringPeer.isDurable(peer))
     const next = servers[this.#turn++ % servers.length]
     if (next === undefined) return
@@ -126,6 +126,6 @@ export class GatewayChoice {
     this.#cancelNext = undefined
     const surplus = this.#tried.filter(({ peer }) => gateways.indexOf(peer) >= gatewaysMax)
     this.#tried = []
-    for (const { peer } of surplus) this.#parts.network.disconnect(peer)
+    for (const { peer } of surplus) this.#deps.network.disconnect(peer)
   }
 }

@@ -12,20 +12,20 @@ import {
 import type { Envelope } from '../../../../dynamo/protocol/wire/envelope.ts'
 import { readMessage, writeMessage } from '../../../../dynamo/protocol/wire/messages.ts'
 import { refusalOf } from '../../../../dynamo/protocol/wire/refusals.ts'
-import { encoded, noBytes, post, type ForwardingParts } from './parts.ts'
+import { encoded, noBytes, post, type ForwardingDeps } from './parts.ts'
 
 export class Gateway {
-  readonly #parts: ForwardingParts
+  readonly #deps: ForwardingDeps
   /** For each client, its session with each member. */
   readonly #sessions = new Map<PeerId, Map<PeerId, number>>()
 
-  constructor(parts: ForwardingParts) {
-    this.#parts = parts
+  constructor(deps: ForwardingDeps) {
+    this.#deps = deps
   }
 
   /** The member checks the client's ticket and grants, as it does for a client of its own. */
   fromClient(client: PeerId, envelope: Envelope): void {
-    const { ringPeer, direct } = this.#parts
+    const { ringPeer, direct } = this.#deps
     const { peer: member, kind, session } = envelope
     const sessions = this.#sessions.get(client) ?? new Map<PeerId, number>()
     const isThere = direct.has(member) && ringPeer.gate.members.has(member)
@@ -33,13 +33,13 @@ export class Gateway {
       // In a large cluster it may only be distant. A ping has it dialled for the client's next
       // attempt.
       if (ringPeer.neighbourhood.isDistant(member) && kind === 'hello')
-        this.#parts.handlers.step(() => ringPeer.detector.ping(member))
+        this.#deps.handlers.step(() => ringPeer.detector.ping(member))
       return kind === 'closed' ? undefined : this.#close(client, member, session, true)
     }
     if (!this.#isWithinQuota(client, envelope)) return
     if (kind === 'hello') this.#sessions.set(client, sessions.set(member, session))
     else if (kind === 'closed' && sessions.get(member) === session) sessions.delete(member)
-    post(this.#parts, member, 'request', { ...envelope, peer: client, isForClient: false })
+    post(this.#deps, member, 'request', { ...envelope, peer: client, isForClient: false })
   }
 
   fromMember(member: PeerId, lane: Lane, envelope: Envelope): void {
@@ -51,7 +51,7 @@ export class Gateway {
       return
     }
     if (kind === 'closed') sessions.delete(member)
-    post(this.#parts, client, lane, { ...envelope, peer: member })
+    post(this.#deps, client, lane, { ...envelope, peer: member })
   }
 
   disconnected(peer: PeerId, wasClient: boolean): void {
@@ -71,22 +71,22 @@ export class Gateway {
    * between servers.
    */
   #isWithinQuota(client: PeerId, envelope: Envelope): boolean {
-    const { member } = this.#parts.ringPeer
+    const { member } = this.#deps.ringPeer
     if (member === undefined) return false
     const { quotas, wireVersions } = member
-    const [request, nowMs] = [requestIn(envelope), this.#parts.clock.monotonicMs()]
+    const [request, nowMs] = [requestIn(envelope), this.#deps.clock.monotonicMs()]
     if (request === undefined) return quotas.takesUpkeep(client, nowMs, envelope.bytes.length)
     if (quotas.takes(client, request, nowMs, envelope.bytes.length)) return true
     const bytes = encoded(out =>
       writeMessage(out, refusalOf(request, 'overloaded'), wireVersions.with(client))
     )
-    post(this.#parts, client, 'request', { ...envelope, isForClient: true, bytes })
+    post(this.#deps, client, 'request', { ...envelope, isForClient: true, bytes })
     return false
   }
 
   #close(to: PeerId, peer: PeerId, session: number, isForClient: boolean): void {
-    if (isForClient === this.#parts.ringPeer.gate.clients.has(to))
-      post(this.#parts, to, 'request', {
+    if (isForClient === this.#deps.ringPeer.gate.clients.has(to))
+      post(this.#deps, to, 'request', {
         kind: 'closed',
         peer,
         session,

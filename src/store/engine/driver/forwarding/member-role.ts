@@ -1,11 +1,11 @@
 /** A member forwards for its own clients, and serves those of other gateways. */
 import { ForwardedClients } from './forwarded-clients.ts'
 import { Gateway } from './gateway.ts'
-import type { ForwardingParts, ForwardingRole } from './parts.ts'
+import type { ForwardingDeps, ForwardingRole } from './parts.ts'
 
-export function memberRole(parts: ForwardingParts): ForwardingRole {
-  const { handlers, network, ringPeer } = parts
-  const [gateway, clients] = [new Gateway(parts), new ForwardedClients(parts)]
+export function memberRole(deps: ForwardingDeps): ForwardingRole {
+  const { handlers, network, ringPeer } = deps
+  const [gateway, clients] = [new Gateway(deps), new ForwardedClients(deps)]
   return {
     handlers: {
       ...handlers,

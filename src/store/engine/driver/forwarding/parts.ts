@@ -25,7 +25,7 @@ export interface PeerHandlers extends NetworkHandlers {
   step(step: () => void): void
 }
 
-export interface ForwardingParts {
+export interface ForwardingDeps {
   /** The real network. */
   readonly network: JoiningNetwork
   /** The peers that it is connected to. */
@@ -55,7 +55,7 @@ export const noBytes: Uint8Array = new Uint8Array(0)
 
 /** Sends only on an open connection: an envelope is never worth a dial. */
 export function post(
-  { network, direct }: ForwardingParts,
+  { network, direct }: ForwardingDeps,
   to: PeerId,
   lane: Lane,
   envelope: Envelope
