@@ -10,10 +10,8 @@ export function expectTrue(condition: boolean, what: string): asserts condition 
 
 /** Throws unless both values have the same text form. */
 export function expectSame(actual: unknown, expected: unknown, what: string): void {
-  const [actualText, expectedText] = [
-    JSON.stringify(actual) ?? 'undefined',
-    JSON.stringify(expected) ?? 'undefined'
-  ]
+  const actualText = JSON.stringify(actual) ?? 'undefined'
+  const expectedText = JSON.stringify(expected) ?? 'undefined'
   if (actualText !== expectedText)
     throw new Error(
       `Expected ${what} to be ${shortened(expectedText)}, but it is ${shortened(actualText)}.`

@@ -144,13 +144,15 @@ const contact: Record<string, (run: Run) => Promise<void>> = {
   },
 
   'wanting a peer connects to it': async run => {
-    const [a, b] = [await run('a'), await run('b')]
+    const a = await run('a')
+    const b = await run('b')
     b.network.want([{ peer: a.network.peerId, addresses: a.network.addresses() }])
     await Promise.all([a.seen.seen('connected'), b.seen.seen('connected')])
   },
 
   'two peers that want each other at the same time end up able to talk': async run => {
-    const [a, b] = [await run('a'), await run('b')]
+    const a = await run('a')
+    const b = await run('b')
     a.network.want([{ peer: b.network.peerId, addresses: b.network.addresses() }])
     b.network.want([{ peer: a.network.peerId, addresses: a.network.addresses() }])
     await Promise.all([a.seen.seen('connected'), b.seen.seen('connected')])
@@ -300,7 +302,8 @@ const messages: Record<string, (run: Run) => Promise<void>> = {
   },
 
   'sending to a peer that is not connected answers false and does not encode': async run => {
-    const [a, stranger] = [await run('a'), await run('stranger')]
+    const a = await run('a')
+    const stranger = await run('stranger')
     let encoded = false
     expectSame(
       a.network.send(stranger.network.peerId, 'request', () => (encoded = true)),
@@ -427,7 +430,8 @@ const endings: Record<string, (run: Run) => Promise<void>> = {
   },
 
   'a cut peer lets nobody in': async run => {
-    const [a, b] = [await run('a'), await run('b')]
+    const a = await run('a')
+    const b = await run('b')
     a.network.cut(true)
     b.network.want([{ peer: a.network.peerId, addresses: a.network.addresses() }])
     const c = await run('c', [b])

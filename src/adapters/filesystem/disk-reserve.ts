@@ -106,7 +106,8 @@ export class DiskReserve {
   }
 
   #noRoom(growth: number): StoreError {
-    const [folder, reserveBytes] = [this.#folder, this.#bytes]
+    const folder = this.#folder
+    const reserveBytes = this.#bytes
     const message = `The disk of the storage ${folder} has less than ${Math.max(reserveBytes, growth)} bytes left. Free some space on it, or delete something.`
     return new StoreError('ERR_QUOTA', message, { details: { folder, reserveBytes, growth } })
   }

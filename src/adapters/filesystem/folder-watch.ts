@@ -111,7 +111,8 @@ export class FolderWatch {
 
   /** False unless the log is the same file as before, and longer. */
   #noteGrowth(): boolean {
-    const [before, now] = [this.#files.get(this.#log), this.#look(this.#log)]
+    const before = this.#files.get(this.#log)
+    const now = this.#look(this.#log)
     if (now === undefined || now.identity !== before?.identity || now.bytes <= before.bytes)
       return false
     this.#files.set(this.#log, now)

@@ -127,7 +127,8 @@ export class LevelEngine {
 
   /** Counts the rows by reading them all. */
   async count(): Promise<RowCount> {
-    let [rows, bytes] = [0, 0]
+    let rows = 0
+    let bytes = 0
     const range = {
       gte: Uint8Array.of(Space.row),
       lt: Uint8Array.of(Space.row + 1),

@@ -37,13 +37,12 @@ export function unpack(bytes: unknown): Packed | undefined {
   )
     return undefined
   const rows: PackedRow[] = []
-  let [keyAt, rowAt] = [KEYS_AT, headEnd]
+  let keyAt = KEYS_AT
+  let rowAt = headEnd
   while (keyAt + LENGTHS_BYTES <= headEnd) {
     const lengths = view.getUint32(keyAt)
-    const [keyEnd, rowEnd] = [
-      keyAt + LENGTHS_BYTES + (lengths >>> ROW_BITS),
-      rowAt + (lengths % 2 ** ROW_BITS)
-    ]
+    const keyEnd = keyAt + LENGTHS_BYTES + (lengths >>> ROW_BITS)
+    const rowEnd = rowAt + (lengths % 2 ** ROW_BITS)
     rows.push([
       keyText(bytes.subarray(keyAt + LENGTHS_BYTES, keyEnd)),
       rowEnd > rowAt ? bytes.subarray(rowAt, rowEnd) : undefined

@@ -43,7 +43,8 @@ export class PageCache {
   filler(isEarly = false): (from: string, rows: readonly PackedRow[]) => void {
     const changes = this.#changes
     return (asked, rows) => {
-      const [first, last] = [rows[0]?.[0], rows.at(-1)?.[0]]
+      const first = rows[0]?.[0]
+      const last = rows.at(-1)?.[0]
       if (first === undefined || last === undefined || changes !== this.#changes) return
       const known = this.#pages.find(page => page.last === last)
       if (known !== undefined && known.from <= asked) return

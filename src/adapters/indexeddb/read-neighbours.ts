@@ -35,7 +35,8 @@ export async function readNeighbours(
   for (const kind of new Set(texts.map(text => text.slice(0, 1)))) {
     let run = texts.filter(text => text.slice(0, 1) === kind).sort()
     for (let poor = 0; run.length >= neighboursMin && poor < poorStretchesMax;) {
-      const [from, before] = [keyBytes(run[0] as string), keyBytes(after(run.at(-1) as string))]
+      const from = keyBytes(run[0] as string)
+      const before = keyBytes(after(run.at(-1) as string))
       const stretch = await rows.stretch({
         range: { prefix: keyBytes(kind), from, before },
         records

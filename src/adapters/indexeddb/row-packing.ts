@@ -23,7 +23,8 @@ export function pack({ rows, total }: Packed): Uint8Array {
   const headEnd = rows.reduce((sum, [text]) => sum + LENGTHS_BYTES + text.length, KEYS_AT)
   const bytes = new Uint8Array(rows.reduce((sum, row) => sum + packedBytes(row), KEYS_AT))
   const view = new DataView(bytes.buffer)
-  let [keyAt, rowAt] = [KEYS_AT, headEnd]
+  let keyAt = KEYS_AT
+  let rowAt = headEnd
   for (const [text, row] of rows) {
     view.setUint32(keyAt, (text.length << ROW_BITS) | (row?.length ?? 0))
     keyAt += LENGTHS_BYTES

@@ -50,7 +50,8 @@ export async function readRows(
   if (!known.includes(undefined)) return known
   const fill = cache.filler(isEarly)
   return reading(connection, ['pages', 'large'], transaction => {
-    const [pages, large] = [transaction.objectStore('pages'), transaction.objectStore('large')]
+    const pages = transaction.objectStore('pages')
+    const large = transaction.objectStore('large')
     const rowOf = async (text: string, isPageKnown: boolean): Promise<Uint8Array | undefined> => {
       const key = binaryKey(text)
       const [page, own] = await Promise.all([

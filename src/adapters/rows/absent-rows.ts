@@ -16,7 +16,8 @@ import { keyText } from './key-text.ts'
  * Fruitless lookups before the first scan, and stored bytes that a scan reads for the price of one
  * more.
  */
-const [missesMin, bytesPerMiss] = [64, 256]
+const missesMin = 64
+const bytesPerMiss = 256
 const filterBytesMin = 512 * 1024
 
 interface Scan {

@@ -51,7 +51,8 @@ export class CommitPlan {
    * fits.
    */
   admit(batch: readonly StorageOperation[]): StoreError | undefined {
-    const [texts, sizes] = [this.#texts, this.#sizes]
+    const texts = this.#texts
+    const sizes = this.#sizes
     let growth = 0
     let reserveShare = 0
     for (let index = 0; index < batch.length; index++) {

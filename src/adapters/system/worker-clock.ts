@@ -80,7 +80,8 @@ class WorkerClock implements Clock {
   }
 
   #countLater(ms: number): number {
-    let [low, high] = [0, this.#timers.length]
+    let low = 0
+    let high = this.#timers.length
     while (low < high) {
       const middle = (low + high) >> 1
       if ((this.#timers[middle] as Timer).dueMs > ms) low = middle + 1

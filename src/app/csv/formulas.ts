@@ -13,7 +13,8 @@ const bullet = String.raw`[+\-@][\p{L}\p{N} .]*[\p{L}\p{N}.](?:[\r\n]|$)`
 const inside = `(?='*"*(?!${bullet})${sign})`
 const afterSeparator = String.raw`(?<=[,;\t\r\n])`
 
-const [startPlace, startGuard] = [new RegExp(`^${atStart}`, 'u'), new RegExp(`^'${atStart}`, 'u')]
+const startPlace = new RegExp(`^${atStart}`, 'u')
+const startGuard = new RegExp(`^'${atStart}`, 'u')
 const innerPlaces = new RegExp(afterSeparator + inside, 'gu')
 const innerGuards = new RegExp(`${afterSeparator}'${inside}`, 'gu')
 

@@ -9,7 +9,8 @@ export function mediaTypeOf({ headers }: Pick<Response, 'headers'>): string {
 /** The start of the body. The rest is not read, so a text that was cut fails its form. */
 export async function shortText({ body }: Response, bytesMax = 16_384): Promise<string> {
   if (body === null) return ''
-  const [reader, decoder] = [body.getReader(), new TextDecoder()]
+  const reader = body.getReader()
+  const decoder = new TextDecoder()
   let text = ''
   for (let bytes = 0; bytes <= bytesMax;) {
     const { value } = await reader.read()
@@ -38,7 +39,8 @@ export function isOutage({ status, headers }: Response): boolean {
 export function isOtherPage(response: Response, target: string, url: string): boolean {
   const pathOf = (of: string): string =>
     new URL(of, globalThis.location?.href ?? response.url).pathname.replace(/\/$/, '')
-  const [asked, reached] = [pathOf(url), pathOf(target)]
+  const asked = pathOf(url)
+  const reached = pathOf(target)
   const isSame = asked === '' ? reached === '' : reached.endsWith(asked)
   return !isSame && !/maintenance/i.test(reached)
 }

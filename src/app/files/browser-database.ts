@@ -61,7 +61,8 @@ export class BrowserDatabase implements Pick<Device, 'rows' | 'read' | 'add' | '
 
   add(row: Row, blob: Blob): Promise<void> {
     return this.#writing(async (writing, end) => {
-      const [rows, blobs] = [writing.objectStore('rows'), writing.objectStore('blobs')]
+      const rows = writing.objectStore('rows')
+      const blobs = writing.objectStore('blobs')
       const [isThere, isCleared] = await Promise.all([
         rows.count(row.path),
         blobs.count(clearedKey)
@@ -73,7 +74,8 @@ export class BrowserDatabase implements Pick<Device, 'rows' | 'read' | 'add' | '
 
   change(path: string, change: (row: Row) => Row | undefined): Promise<void> {
     return this.#writing(async (writing, end) => {
-      const [rows, blobs] = [writing.objectStore('rows'), writing.objectStore('blobs')]
+      const rows = writing.objectStore('rows')
+      const blobs = writing.objectStore('blobs')
       const before = await rows.get(path)
       const after = before && change(before)
       await (after ? end(rows.put(after)) : end(rows.delete(path), blobs.delete(path)))
@@ -84,7 +86,8 @@ export class BrowserDatabase implements Pick<Device, 'rows' | 'read' | 'add' | '
   async clear(check: (rows: readonly Row[]) => void): Promise<void> {
     let deleted: Promise<void> | undefined
     await this.#writing(async (writing, end) => {
-      const [rows, blobs] = [writing.objectStore('rows'), writing.objectStore('blobs')]
+      const rows = writing.objectStore('rows')
+      const blobs = writing.objectStore('blobs')
       check(await rows.getAll())
       // Asked for at once, the deletion cannot come late and meet the files of the next login.
       deleted = deleteDatabase(writing.db)

@@ -131,7 +131,8 @@ export class Fetcher {
     ended: AbortSignal
   ): Promise<Blob> {
     await spool.resume()
-    const [bytes, isResumed] = [storedBytes(file), spool.offset > 0]
+    const bytes = storedBytes(file)
+    const isResumed = spool.offset > 0
     let hasher: Hasher | undefined
     do {
       const { offset } = spool

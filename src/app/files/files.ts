@@ -105,7 +105,8 @@ class DeviceFiles implements Files {
     this.#show()
     const rows = (this.#rows = new KnownRows(device, stored, (a, b) => this.#rowChanged(a, b)))
     const cache = (this.#cache = new Cache(rows, settings))
-    const [remote, closed] = [new Remote(settings, device.put), this.#closed.signal]
+    const remote = new Remote(settings, device.put)
+    const closed = this.#closed.signal
     const announce = (message: TabMessage): void => this.#announce(message)
     const lostGrants = (this.#lostGrants = new LostGrants({ rows, remote, closed, announce }))
     const deletions = (this.#deletions = new Deletions({ rows, lostGrants, closed, announce }))
@@ -164,7 +165,8 @@ class DeviceFiles implements Files {
   get(given: FileReference, options?: { readonly signal?: AbortSignal }): Promise<Blob> {
     return this.#whileOpen(async () => {
       const reader = new OptionReader('get options', options, ['signal'])
-      const [file, signal] = [checkedReference(given), reader.signal('signal')]
+      const file = checkedReference(given)
+      const signal = reader.signal('signal')
       reader.finish()
       const stored = await this.#fetcher.obtain(file, false, this.#untilClosed(signal))
       const blob = file.key === undefined ? stored : await decrypt(stored, file.key)
@@ -182,7 +184,8 @@ class DeviceFiles implements Files {
   keep(given: FileReference, options?: { readonly signal?: AbortSignal }): Promise<void> {
     return this.#whileOpen(async () => {
       const reader = new OptionReader('keep options', options, ['signal'])
-      const [file, signal] = [checkedReference(given), reader.signal('signal')]
+      const file = checkedReference(given)
+      const signal = reader.signal('signal')
       reader.finish()
       const ended = this.#untilClosed(signal)
       for (let failures = 0; ; failures++) {
@@ -329,7 +332,8 @@ class DeviceFiles implements Files {
     const attempt = this.#attempt
     const errorOf = ({ code, message }: Reason): StoreError => new StoreError(code, message)
     const unsent = this.#unsent.map((row): UnsentFile => {
-      const [{ path, bytes }, refusal] = [row, problemOf(row)]
+      const { path, bytes } = row
+      const refusal = problemOf(row)
       const kind = row.kind === 'delete' ? 'delete' : row.from === undefined ? 'upload' : 'copy'
       // A copy that waits becomes a problem with time, while its row stays the same.
       if (this.#shown.get(row)?.refusal?.code !== refusal?.code) this.#shown.delete(row)

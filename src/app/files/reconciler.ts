@@ -96,7 +96,9 @@ export class Reconciler {
 
   async #checkAll(recent: readonly Row[], concurrency: number, last?: Finding): Promise<void> {
     // The concurrent workers share one iterator.
-    const [rows, withoutGrant, lostDeletes] = [recent.values(), new Set<string>(), [] as Row[]]
+    const rows = recent.values()
+    const withoutGrant = new Set<string>()
+    const lostDeletes: Row[] = []
     const ask = async (): Promise<void> => {
       for (const row of rows) {
         const finding = await this.#ask(row, withoutGrant, () => this.#stateOf(row))
@@ -121,7 +123,8 @@ export class Reconciler {
   /** A refusal stays listed while the handler is asked, so that it does not flicker. */
   async #findGranted(): Promise<void> {
     const { rows, remote, closed } = this.#deps
-    const [all, withoutGrant] = [await rows.current(), new Set<string>()]
+    const all = await rows.current()
+    const withoutGrant = new Set<string>()
     for (const refused of all) {
       // A tab of release 0.3.0 takes a copy without bytes for a file whose bytes are lost.
       const isMistaken = refused.kind === 'copy' && refused.refusal?.code === 'ERR_IO'

@@ -112,7 +112,8 @@ export function isFileOf(
   file: { readonly path: string },
   { group, user }: { readonly group: string; readonly user?: string | undefined }
 ): boolean {
-  const [wanted, { path }] = [segmentOf(group, 'group'), Object(file) as { path?: unknown }]
+  const wanted = segmentOf(group, 'group')
+  const { path } = Object(file) as { path?: unknown }
   if (typeof path !== 'string' || !isPath(path) || groupOf(path) !== wanted) return false
   return user === undefined || userOf(path) === segmentOfUser(user)
 }

@@ -151,7 +151,8 @@ export class Remote {
     return this.#watched(ended, async (signal, moved) => {
       const { bytes, offset } = file
       const response = await this.#open(file.path, offset, signal)
-      const [type, { status, headers }] = [mediaTypeOf(response), response]
+      const type = mediaTypeOf(response)
+      const { status, headers } = response
       // A server may ignore the range, and send the whole file.
       let position = status === 206 ? offset : 0
       const stated = position + Number(headers.get('content-length') ?? Number.NaN)

@@ -215,7 +215,8 @@ export class Sender {
     const { remote, announce } = this.#deps
     const permit = await remote.announce(row, ended)
     if (permit.isStored) return { ...permit, wasStored: true }
-    const [{ path }, { offset = 0 }] = [row, permit]
+    const { path } = row
+    const { offset = 0 } = permit
     // On a link that keeps dropping, the pauses must not grow while the file gets further.
     if (offset > (this.#reached.path === path ? this.#reached.offset : 0)) this.#failures = 0
     this.#reached = { path, offset }

@@ -50,7 +50,8 @@ export class SendingLock {
   }
 
   async #request(ifHeld: 'wait' | 'steal', send: Send, closed: AbortSignal): Promise<Next> {
-    const [waited, stolen] = [new AbortController(), new AbortController()]
+    const waited = new AbortController()
+    const stolen = new AbortController()
     let sending: Promise<void> | undefined
     let isGivenUp = false
     const { ended, withdraw } = this.#origin.requestLock(this.#name, ifHeld, async () => {

@@ -97,7 +97,8 @@ export class Spool {
     const { blobs: from, bytes: offset } = this.#saved
     if (this.offset - offset < partBytesMin(this.#bytes)) return
     this.#seal()
-    const [path, unsaved] = [this.#nameAt(offset), this.#blobs.slice(from)]
+    const path = this.#nameAt(offset)
+    const unsaved = this.#blobs.slice(from)
     const blob = new Blob(unsaved)
     cache.inUse.add(path)
     this.#names.push(path)

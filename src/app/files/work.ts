@@ -77,8 +77,10 @@ export class Work {
   copy(given: unknown, group: unknown): Promise<FileReference> {
     return this.#mutex.run(async () => {
       const { rows, fetcher } = this.#deps
-      const [file, path] = [checkedReference(given), this.#newPath(group)]
-      const [source, blob] = [rows.get(file.path), await fetcher.onDevice(file)]
+      const file = checkedReference(given)
+      const path = this.#newPath(group)
+      const source = rows.get(file.path)
+      const blob = await fetcher.onDevice(file)
       const unsent = source?.isSent === false && !isDelete(source) ? source : undefined
       // The source may itself be a copy that is not made yet.
       const from = unsent?.from ?? file.path
@@ -102,7 +104,8 @@ export class Work {
 
   delete(file: unknown): Promise<void> {
     return this.#mutex.run(async () => {
-      const [{ rows }, path] = [this.#deps, checkedPath(file)]
+      const { rows } = this.#deps
+      const path = checkedPath(file)
       // Another tab may put the file into the cache between the two steps.
       do {
         await rows.change(path, row => (isDeleting(row) ? row : undefined))

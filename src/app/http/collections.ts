@@ -154,7 +154,8 @@ async function writableOf(
   call: Call,
   takesContext: boolean
 ): Promise<OpenedEntry & { readonly context: string | undefined }> {
-  const [entry, context] = [entryOf(call), contextOf(call)]
+  const entry = entryOf(call)
+  const context = contextOf(call)
   mustGrantKey(call.login, entry.key, 'write')
   if (entry.kind === 'untyped') {
     const message =

@@ -114,7 +114,8 @@ export class FeedEvents {
     if (isLast || page.reset) this.#cursor = isLast ? page.cursor : ''
     if (!isLast) this.#page = { ...page, reset: false }
     this.#isCurrent = isLast && page.isCurrent
-    const [cursor, isCurrent] = [this.#cursor, this.#isCurrent]
+    const cursor = this.#cursor
+    const isCurrent = this.#isCurrent
     const data = {
       changes: rows.shown,
       unreadable: rows.unreadable(this.#listing),

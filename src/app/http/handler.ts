@@ -92,10 +92,8 @@ class Exchange {
   }
 
   async #reply(): Promise<Reply> {
-    const [{ peer, settings, limiter, listQuota, heap, hidden }, request] = [
-      this.#server,
-      this.#request
-    ]
+    const { peer, settings, limiter, listQuota, heap, hidden } = this.#server
+    const request = this.#request
     mustBeOwnSite(request, settings.origins)
     if (request.url.length > urlLengthMax)
       throw new Refusal(
@@ -172,7 +170,8 @@ class Exchange {
   }
 
   #response(reply: Reply): Response {
-    const [{ origins, clientTimeoutMs }, request] = [this.#server.settings, this.#request]
+    const { origins, clientTimeoutMs } = this.#server.settings
+    const request = this.#request
     const headers = { ...reply.headers, ...sharingHeaders(request, origins) }
     return responseOf(
       { ...reply, headers },

@@ -9,7 +9,8 @@ import { utf8 } from '../../store/support/text.ts'
  */
 export function jsonObject(fields: object, before = '', after = ''): Uint8Array {
   const parts: Uint8Array[] = []
-  let [text, comma] = [`${before}{`, '']
+  let text = `${before}{`
+  let comma = ''
   const add = (bytes: Uint8Array): void => {
     parts.push(utf8(text), bytes)
     text = ''

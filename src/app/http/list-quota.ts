@@ -31,7 +31,8 @@ export class ListQuota {
     onRead: () => void,
     write: () => Promise<Result>
   ): Promise<Result> {
-    const [itemsMax, list] = [itemsMaxOf(grants, key), partsOf(key)?.[0]]
+    const itemsMax = itemsMaxOf(grants, key)
+    const list = partsOf(key)?.[0]
     if (itemsMax === undefined || list === undefined || (await this.#exists(key))) return write()
     return this.#mutex.run(toMapKey(list), async () => {
       // An earlier holder of the mutex may have added this very item.

@@ -71,7 +71,8 @@ export function mustGrantList({ grants }: Login, list: Uint8Array): void {
 /** @throws `ERR_OPTIONS` */
 export function checkedLogin(given: unknown): Login {
   const reader = new OptionReader('the result of login', given, ['user', 'grants', 'limits'])
-  const [user, grants] = [reader.get('user'), reader.get('grants')]
+  const user = reader.get('user')
+  const grants = reader.get('grants')
   if (typeof user !== 'string' || user === '')
     reader.problem('ERR_OPTIONS', 'user must be a text that names who asks')
   if (!Array.isArray(grants) || grants.length > grantsMax)

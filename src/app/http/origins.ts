@@ -29,7 +29,8 @@ export function sharingHeaders(
  * too.
  */
 export function mustBeOwnSite({ headers, url }: Request, origins: readonly string[]): void {
-  const [origin, site] = [headers.get('origin'), headers.get('sec-fetch-site')]
+  const origin = headers.get('origin')
+  const site = headers.get('sec-fetch-site')
   if (origin !== null && origins.includes(origin)) return
   if (site === 'same-origin' || site === 'none') return
   // Behind a proxy that ends TLS, the scheme of the URL is not that of the page.

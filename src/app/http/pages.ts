@@ -47,7 +47,9 @@ export async function pageReply(call: Call, listing: Listing): Promise<Reply> {
     return { next: rest, from, isWhole, items: entries.length, bytes, isPageFull: unfit >= 0 }
   }
   const steps: Step[] = []
-  let [left, readBytes, next] = [limit, 0, options[bound]]
+  let left = limit
+  let readBytes = 0
+  let next = options[bound]
   for (let goesOn = true; goesOn;) {
     if (steps.length > 0) call.charge(1, 0)
     const step = await stepFrom(next, Math.min(left, stepItems))

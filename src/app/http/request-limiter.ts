@@ -85,7 +85,8 @@ export class RequestLimiter {
       rates.requests.use(requests)
       rates.bytes.use(writtenBytes)
     }
-    let [heldBytes, hasEnded] = [0, false]
+    let heldBytes = 0
+    let hasEnded = false
     const hasRoom = (): boolean => !this.#isFull(user) && this.#bytesOfAll < heldBytesMax.ofAll
     const isSmall = (): boolean => heldBytes <= smallBytesMax
     const hold = (bytes: number): void => {

@@ -38,7 +38,8 @@ async function settleOnce(memberships: Memberships, signal: AbortSignal): Promis
   const strict = { ...memberships.strict, signal }
   const restored = String((await lastRestore(peer, strict)).rolledBackAtMs)
   if ((await peer.get(doneKey, strict)).texts.includes(restored)) return
-  let [from, teams] = [undefined as Uint8Array | undefined, 0]
+  let from = undefined as Uint8Array | undefined
+  let teams = 0
   do {
     const { entries, next } = await allTeamsOf(peer).entries({ ...strict, from, limit: 200 })
     await forEach(entries, async ({ id }) => {

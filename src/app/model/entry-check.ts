@@ -67,7 +67,8 @@ function verdictOn(
   // A device that uses `collectionsOf` alone does not know its user, so any edit may be a step.
   if (page === undefined) return hasCondition(collection) ? writeStep : undefined
   const role = collection.scope === 'team' ? page.roleIn(teamOfName(list) ?? '') : undefined
-  const [limits, who] = [collection.limits.get(role), { user: page.user, role }]
+  const limits = collection.limits.get(role)
+  const who = { user: page.user, role }
   if (limits === undefined) return undefined
   // A put of a codec names what it replaces by a context, so only the server can tell an edit.
   const breach =

@@ -101,7 +101,8 @@ function forbiddenFieldOf(
   defaults?: unknown
 ): string | undefined {
   if (fields === true || effect === undefined) return undefined
-  const [before, after] = [defaults ?? effect.before(), effect.after()]
+  const before = defaults ?? effect.before()
+  const after = effect.after()
   const closed = Object.keys(after as object).filter(name => !fields.has(name))
   const changed = closed.filter(name => differsIn(name, before, after))
   const originalAfter = changed.length === 0 ? undefined : effect.original('after')

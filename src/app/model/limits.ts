@@ -35,11 +35,9 @@ export function limitsOf(
     }
     return new Set(fields)
   }
-  const [add, edit, mayDelete] = [
-    fieldsOf('add'),
-    fieldsOf('edit'),
-    reader.boolean('delete', false)
-  ]
+  const add = fieldsOf('add')
+  const edit = fieldsOf('edit')
+  const mayDelete = reader.boolean('delete', false)
   const condition = reader.get('if') as Limits['if']
   if (options === undefined)
     problem("the server cannot read shared text, so give the role 'read', 'own' or 'write'")
@@ -68,10 +66,8 @@ export function limitsAllow(limits: Limits, who: Who, { verb, entry, field }: Qu
   if (limits.if === undefined) return true
   if (entry?.value === undefined) return verb === 'add'
   const { id, value } = entry
-  const [before, after] = [
-    verb === 'add' ? undefined : value,
-    verb === 'delete' ? undefined : value
-  ]
+  const before = verb === 'add' ? undefined : value
+  const after = verb === 'delete' ? undefined : value
   try {
     return objectionOf(limits, { ...who, id, before, after }) === undefined
   } catch {

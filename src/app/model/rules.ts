@@ -128,7 +128,8 @@ function check(rules: AppRules): CheckedRules {
   )
   const section = (name: string, allowed: readonly Access[]): Accesses =>
     accessesOf(entriesOf(reader.get(name) ?? {}, name, problem), name, allowed, problem)
-  const [ofUser, ofAll] = [section('private', ['read', 'write']), section('public', accesses)]
+  const ofUser = section('private', ['read', 'write'])
+  const ofAll = section('public', accesses)
   const teamCollections = new Set([...roles.values()].flatMap(rights => [...rights.keys()]))
   const names = [...teamCollections, ...ofUser.keys(), ...ofAll.keys()]
   for (const name of names.filter((each, at) => names.indexOf(each) !== at))

@@ -51,7 +51,8 @@ export function positionBetween(
   lowerRank: string | undefined,
   upperRank: string | undefined
 ): string {
-  const [lower, upper] = [lowerRank?.split(separator) ?? [], upperRank?.split(separator) ?? []]
+  const lower = lowerRank?.split(separator) ?? []
+  const upper = upperRank?.split(separator) ?? []
   return [...pathBetween(lower, upper), randomKey()].join(separator)
 }
 

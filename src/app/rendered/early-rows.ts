@@ -51,7 +51,8 @@ class EarlyRows<Value> {
   set(id: string, value: Value | undefined): void {
     if (!this.knows(id)) return
     const isReverse = 'reverse' in this.#rendered && this.#rendered.reverse
-    const [name, others] = [nameOf(id), this.#entries.filter(entry => entry.id !== id)]
+    const name = nameOf(id)
+    const others = this.#entries.filter(entry => entry.id !== id)
     const before = others.filter(other =>
       isReverse ? nameOf(other.id) > name : nameOf(other.id) < name
     )

@@ -102,7 +102,8 @@ function begin(
     )
   if (!login)
     throw new StoreError('ERR_NOT_ADMITTED', 'Nobody is logged in. Render the page without rows.')
-  const [peer, who] = [collection.peer as Peer, checkedLogin(login)]
+  const peer = collection.peer as Peer
+  const who = checkedLogin(login)
   return { peer, who, head: { cluster: peer.cluster, user: who.user, list, readAt: Date.now() } }
 }
 

@@ -51,11 +51,9 @@ class Scanner {
 
   /** Reads one bracket, comma, colon, text, number or word. */
   step(): JsonFault | undefined {
-    const [character, closer, expected] = [
-      this.#text[this.#offset] ?? '',
-      this.#closers.at(-1),
-      this.#expected
-    ]
+    const character = this.#text[this.#offset] ?? ''
+    const closer = this.#closers.at(-1)
+    const expected = this.#expected
     if (this.#mayClose && character === closer) {
       this.#closers.pop()
       return this.#expect('comma')
@@ -69,7 +67,8 @@ class Scanner {
   }
 
   #value(character: string): JsonFault | undefined {
-    const [text, offset] = [this.#text, this.#offset]
+    const text = this.#text
+    const offset = this.#offset
     if (character === '"') return this.#quoted('comma')
     if (character === '[' || character === '{') {
       if (this.#closers.push(character === '[' ? ']' : '}') > jsonDepthMax)
@@ -110,7 +109,8 @@ class Scanner {
 
 /** Like `line 21, column 16`. Both count from 1. */
 export function placeOf(text: string, offset: number): string {
-  let [line, lineStart] = [1, 0]
+  let line = 1
+  let lineStart = 0
   for (const { index, 0: lineBreak } of text.slice(0, offset).matchAll(/\r\n?|\n/g))
     [line, lineStart] = [line + 1, index + lineBreak.length]
   return `line ${line}, column ${offset - lineStart + 1}`
@@ -122,7 +122,8 @@ export function placeOf(text: string, offset: number): string {
  */
 function isKept(digits: string): boolean {
   if (digits.length <= 15 && !/e/i.test(digits)) return true
-  const [number, decimal] = [Number(digits), decimalOf(digits)]
+  const number = Number(digits)
+  const decimal = decimalOf(digits)
   if (!Number.isFinite(number)) return false
   // JavaScript writes such an integer as `1e+21`, which other languages read as a float.
   if (Math.abs(number) >= 1e21 && !/[.e]/i.test(digits)) return false

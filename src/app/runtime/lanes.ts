@@ -86,7 +86,8 @@ export class Lanes {
   add(name: string, item: string): void {
     const known = this.#lanes.get(name)
     if (known === undefined) {
-      const [items, group] = [new Set([item]), this.#groupOf(name)]
+      const items = new Set([item])
+      const group = this.#groupOf(name)
       const lane = { name, items, group, failures: 0, cancelRest: undefined, news: undefined }
       this.#lanes.set(name, lane)
       group.items += 1

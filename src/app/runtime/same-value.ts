@@ -7,10 +7,12 @@ export function isSameValue(a: unknown, b: unknown): boolean {
   if (a instanceof Date && b instanceof Date) return a.getTime() === b.getTime()
   if (Symbol.iterator in a || Symbol.iterator in b) {
     if (!(Symbol.iterator in a && Symbol.iterator in b)) return false
-    const [left, right] = [[...(a as Iterable<unknown>)], [...(b as Iterable<unknown>)]]
+    const left = [...(a as Iterable<unknown>)]
+    const right = [...(b as Iterable<unknown>)]
     return left.length === right.length && left.every((each, at) => isSameValue(each, right[at]))
   }
-  const [left, right] = [new Map(Object.entries(a)), new Map(Object.entries(b))]
+  const left = new Map(Object.entries(a))
+  const right = new Map(Object.entries(b))
   return [...left.keys(), ...right.keys()].every(name =>
     isSameValue(left.get(name), right.get(name))
   )

@@ -67,7 +67,8 @@ export class NodeServers {
   #takeWebSockets(server: Server): void {
     if (this.#servers.has(server)) return
     this.#servers.set(server, false)
-    const [emit, close] = [server.emit.bind(server), server.close.bind(server)]
+    const emit = server.emit.bind(server)
+    const close = server.close.bind(server)
     const sockets = new Set<Duplex>()
     server.emit = (event: string, ...rest: unknown[]): boolean => {
       if (event !== 'request' && event !== 'upgrade') return emit(event, ...rest)

@@ -72,7 +72,8 @@ export class AppServer {
     })
     if (answer !== undefined) this.#noteLostData(answer)
     if (answer === undefined || answer.response.status === 401) return undefined
-    const [{ status }, { fields }] = [answer.response, answer]
+    const { status } = answer.response
+    const { fields } = answer
     // The page of a hotel's network, or of a single-page app without the handler, is a 200 too.
     if (status === 200 && names.every(name => typeof fields[name] === 'string'))
       return fields as Record<Name, string>

@@ -106,7 +106,8 @@ export function sessionHandlerOn<Extra>(
         'ERR_READ_QUORUM',
         'This server has been cut off for too long to know who has access. Your work stays on this device.'
       )
-    const [who, shown] = [await options.login(request, extra), request.headers.get(userHeader)]
+    const who = await options.login(request, extra)
+    const shown = request.headers.get(userHeader)
     if (!who) return undefined
     // A user that is no text is left to the checks of the caller.
     if (typeof who.user !== 'string') return who

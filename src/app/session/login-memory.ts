@@ -68,7 +68,8 @@ export class LoginMemory {
 
   write(remembered: Remembered): void {
     const { login } = remembered
-    const [{ url }, known] = [this, this.known()]
+    const { url } = this
+    const known = this.known()
     const { cluster } = login === 'active' ? remembered : known
     const key = this.#key(login === 'active' ? remembered : undefined)
     const others = urlsIn(fieldsOf(readItem(key) ?? '')).filter(other => other !== url)
@@ -91,7 +92,8 @@ export class LoginMemory {
   #key(told?: Account): string {
     if (readItem(this.#ownKey) !== undefined) return this.#ownKey
     const plain = fieldsOf(readItem(this.#plainKey) ?? '')
-    const [urls, { cluster = told?.cluster, authority }] = [urlsIn(plain), plain]
+    const urls = urlsIn(plain)
+    const { cluster = told?.cluster, authority } = plain
     const isOfCluster = cluster === (told?.cluster ?? cluster)
     // One app may answer at several URLs, or move to another. Its key tells that.
     const isSameApp = told !== undefined && isOfCluster && authority === told.authority

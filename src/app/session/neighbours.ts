@@ -39,7 +39,8 @@ export async function storageOf(
   cluster: string,
   { user, authority }: Account
 ): Promise<string> {
-  const [plain, ownSuffix] = [`${cluster}-${user}`, `@${url}`]
+  const plain = `${cluster}-${user}`
+  const ownSuffix = `@${url}`
   // `localStorage.clear()` leaves the databases.
   const hasOwn = !appsOf(cluster).some(app => app.url === url) && (await exists(plain + ownSuffix))
   const apps = appsOf(cluster)

@@ -22,7 +22,8 @@ export function withServerProblem(
   })
   let last: { work: unknown; error: StoreError; all: readonly SessionProblem[] } | undefined
   return following([ofWork, lostData, dismissed], () => {
-    const [work, error] = [ofWork.snapshot(), lostData.snapshot()]
+    const work = ofWork.snapshot()
+    const error = lostData.snapshot()
     if (error === undefined || error === dismissed.snapshot()) return work
     if (last?.work !== work || last.error !== error)
       last = { work, error, all: [...work, problemOf(error)] }

@@ -68,7 +68,8 @@ export class TicketedDevices {
 
   async #add(user: string, peerId: string, added: Set<string>): Promise<number> {
     const period = Math.floor(Date.now() / this.#lifetimeMs)
-    const [list, item] = [devicesListOf(user), `${peerId}:${period}`]
+    const list = devicesListOf(user)
+    const item = `${peerId}:${period}`
     const items = await this.#itemsOf(list, {})
     if (items.includes(item)) return this.#lifetimeMs
     const known = new Set([...items.map(peerIdOf), ...this.#unlistedOf(user).keys(), ...added])

@@ -34,7 +34,8 @@ export function teamActions(memberships: Memberships): ActionDefinitions {
       // Only the roster can say whether a change is allowed, so it is made here. The roster knows a
       // repeated request by its id.
       async decide(asked, { user, peerId, id }) {
-        const [{ team }, change] = [asked, changeOf(asked, user)]
+        const { team } = asked
+        const change = changeOf(asked, user)
         if (typeof change === 'string') return refuse(reasonOf(change))
         const refusal =
           change.type === 'found' ? await takePlace(memberships, user, team) : undefined
@@ -48,7 +49,8 @@ export function teamActions(memberships: Memberships): ActionDefinitions {
       async apply({ team, users }, { user, update }) {
         await memberships.settle(team, users)
         // These write nothing. They make the sender's page read the rows before its call resolves.
-        const [ofTeam, unchanged] = [teamListOf(peer, team), (): undefined => undefined]
+        const ofTeam = teamListOf(peer, team)
+        const unchanged = (): undefined => undefined
         await Promise.all([
           update(userListOf(peer, user), team, unchanged),
           ...[aboutId, ...users.map(hashOf)].map(row => update(ofTeam, row, unchanged))

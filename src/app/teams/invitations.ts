@@ -52,7 +52,8 @@ const unescaped = (text: string): string =>
   )
 
 export function isProof({ team, id, signature }: Proof, user: string): boolean {
-  const [key, bytes] = [fromHex(id), fromHex(signature)]
+  const key = fromHex(id)
+  const bytes = fromHex(signature)
   if (key?.length !== 32 || bytes?.length !== 64) return false
   return ed25519.verify(bytes, signed(team, user), key, { zip215: false })
 }

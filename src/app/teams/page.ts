@@ -163,7 +163,8 @@ class PageTeams implements Teams, TeamParts {
   }
 
   #read(): TeamsState {
-    const [ticketed, { waiting }] = [this.#ticketed.snapshot(), this.#actions.live().snapshot()]
+    const ticketed = this.#ticketed.snapshot()
+    const { waiting } = this.#actions.live().snapshot()
     if (this.#sources[0] === ticketed && this.#sources[1] === waiting) return this.#state
     this.#sources = [ticketed, waiting]
     const { memberships, isKnown, error } = ticketed

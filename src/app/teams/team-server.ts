@@ -135,7 +135,8 @@ export function serveTeamsOn(
     invite: async (team, role, given) => {
       mustBe.team(team)
       mustBeRole(rules, role)
-      const [invitation, lifetimeMs] = [newInvitation(team), lifetimeOf(given)]
+      const invitation = newInvitation(team)
+      const lifetimeMs = lifetimeOf(given)
       await make(team, inviting({ id: invitation.id, role, lifetimeMs }))
       return invitation
     },

@@ -146,7 +146,8 @@ export async function testAppOn<Rules extends AppRules, Definitions extends Acti
           grantsOf: () => teams.grantsOf(user)
         })
         devices.set(user, [...(devices.get(user) ?? []), peer])
-        const [own, actions] = [teamsOf({ peer, user }, rules), actionsOf<Definitions>(peer, user)]
+        const own = teamsOf({ peer, user }, rules)
+        const actions = actionsOf<Definitions>(peer, user)
         await until(own.live(), ({ isKnown }) => isKnown, endingWith(peer).signal)
         return { user, peer, teams: own, actions }
       },

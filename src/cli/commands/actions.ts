@@ -41,7 +41,8 @@ export const actionsCommand: Command = {
     ['dynamesh actions resume', 'let them go on']
   ],
   run: async (invocation, terminal) => {
-    const [what, id] = [invocation.argument('WHAT'), invocation.argument('ID')]
+    const what = invocation.argument('WHAT')
+    const id = invocation.argument('ID')
     const isOrder = what === 'retry' || what === 'abandon'
     if (!isOrder && what !== undefined && what !== 'pause' && what !== 'resume')
       throw usageError('WHAT must be "retry", "abandon", "pause" or "resume".')
@@ -52,7 +53,8 @@ export const actionsCommand: Command = {
     const [result, text] = await withAccess(invocation, terminal, async access => {
       const operator = await operatorOf(access)
       if (what === undefined) {
-        const [stuck, paused] = [await operator.stuck(), await operator.isPaused()]
+        const stuck = await operator.stuck()
+        const paused = await operator.isPaused()
         return [{ stuck, paused }, listText(stuck, paused)] as const
       }
       await (isOrder ? operator[what](id ?? '', invocation.text('user')) : operator[what]())

@@ -66,7 +66,8 @@ export const browseCommand: Command = {
 
 /** The page gets neither a secret nor a ticket, so it can do only what the routes allow. */
 async function serveConsole(invocation: Invocation, terminal: Terminal): Promise<void> {
-  const [folder, model] = [await builtPage(), await modelOf(invocation, terminal)]
+  const folder = await builtPage()
+  const model = await modelOf(invocation, terminal)
   const mayEdit = invocation.switch('edit')
   if (mayEdit && model === undefined)
     terminal.note("Without the app's --model FILE, no entry can be edited.")
@@ -87,10 +88,8 @@ async function servePeerPage(invocation: Invocation, terminal: Terminal): Promis
   const cluster = await clusterOptions(invocation, terminal)
   if (cluster === undefined)
     throw usageError('Name the cluster to browse with --cluster NAME and --join ADDR.')
-  const [folder, entry] = [
-    await builtPage(),
-    await pageEntry(invocation, terminal, cluster.cluster)
-  ]
+  const folder = await builtPage()
+  const entry = await pageEntry(invocation, terminal, cluster.cluster)
   const peer = await joinedPeer(invocation, terminal, cluster)
   try {
     const browsed = { peer, join: invocation.list('join'), ...entry }

@@ -51,8 +51,10 @@ export const eraseCommand: Command = {
     ['dynamesh erase ben --entries --yes --json', 'with his entries in teams, for a script']
   ],
   run: async (invocation, terminal) => {
-    const [user, entries] = [invocation.argument('USER') ?? '', invocation.switch('entries')]
-    const [isDry, isJson] = [invocation.switch('dry-run'), invocation.switch('json')]
+    const user = invocation.argument('USER') ?? ''
+    const entries = invocation.switch('entries')
+    const isDry = invocation.switch('dry-run')
+    const isJson = invocation.switch('json')
     mustBeUser(user)
     if (invocation.switch('readmit') && (entries || isDry))
       throw usageError('--readmit takes neither --entries nor --dry-run.')
@@ -83,7 +85,8 @@ async function answerTo(
   signal: AbortSignal
 ): Promise<Erasure | undefined> {
   const id = utf8(randomDigits() + randomDigits())
-  const [orderKey, answerKey] = [itemKey(utf8(ordersList), id), itemKey(utf8(answersList), id)]
+  const orderKey = itemKey(utf8(ordersList), id)
+  const answerKey = itemKey(utf8(answersList), id)
   const w = Math.floor((await access.ring()).replicas / 2) + 1
   const isErasure = order.type === 'erase'
   const goesOn = isErasure ? ' A back end goes on with the erasure.' : ' Nothing was changed.'

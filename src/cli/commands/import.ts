@@ -63,7 +63,8 @@ export const importCommand: Command = {
   run: async (invocation, terminal) => {
     const typed = invocation.argument('FILE') ?? ''
     const name = typed === '-' ? 'Standard input' : typed
-    const [choices, isForAnyTeam] = [importChoicesOf(invocation), invocation.switch('any-team')]
+    const choices = importChoicesOf(invocation)
+    const isForAnyTeam = invocation.switch('any-team')
     const model = await modelOf(invocation, terminal)
     const selection = selectionOf(invocation, model)
     await withAccess(invocation, terminal, async access => {
@@ -82,7 +83,8 @@ export const importCommand: Command = {
         listAdvice: model?.groupAdviceFor(selection?.list ?? ''),
         formatOf: (key: Uint8Array) => formats.of(key)
       }
-      const [options, signal] = [bulkOptions(invocation, terminal), terminal.interrupted]
+      const options = bulkOptions(invocation, terminal)
+      const signal = terminal.interrupted
       const erased = new ErasedUsers(access, options)
       const teams = model && !isForAnyTeam ? new KnownTeams(access, model) : undefined
       const importing = { access, options, terminal, formats, selection, erased, teams, name }
@@ -101,7 +103,8 @@ export const importCommand: Command = {
 
 async function run(invocation: Invocation, importing: Importing): Promise<void> {
   const { terminal, selection, name } = importing
-  const [isDry, isJson] = [invocation.switch('dry-run'), invocation.switch('json')]
+  const isDry = invocation.switch('dry-run')
+  const isJson = invocation.switch('json')
   let pass = await checkFile(importing)
   const { added, changed, unchanged, leftOut, ofErasedUsers } = pass.counts
   if (selection !== undefined && leftOut > 0 && added + changed + unchanged + ofErasedUsers === 0)
@@ -125,7 +128,8 @@ async function report(
   { terminal, file: { warnings } }: Importing,
   { counts, durable }: Pass
 ): Promise<void> {
-  const [isDry, isJson] = [invocation.switch('dry-run'), invocation.switch('json')]
+  const isDry = invocation.switch('dry-run')
+  const isJson = invocation.switch('json')
   const { leftOut, ofErasedUsers } = counts
   const done = isDry
     ? `${counts.added} to add, ${counts.changed} to change`

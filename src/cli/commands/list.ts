@@ -47,7 +47,9 @@ export const listCommand: Command = {
       limit: invocation.number('limit'),
       reverse: invocation.switch('reverse')
     }
-    let [isEmpty, isKept, isWhole] = [true, false, true]
+    let isEmpty = true
+    let isKept = false
+    let isWhole = true
     await withAccess(invocation, terminal, async access => {
       for await (const page of access.range(list, options)) {
         for (const item of page.items)

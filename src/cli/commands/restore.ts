@@ -55,7 +55,8 @@ export const restoreCommand: Command = {
       throw usageError(
         'restore reads a backup twice, first to check it, so it takes a file and not standard input.'
       )
-    const [stale, isJson] = [invocation.text('stale'), invocation.switch('json')]
+    const stale = invocation.text('stale')
+    const isJson = invocation.switch('json')
     if (stale !== undefined && stale !== 'restore' && stale !== 'skip')
       throw usageError('--stale must be "restore" or "skip".')
     if (namesRestorePoint(invocation, name !== '', invocation.switch('check'))) {
@@ -65,7 +66,8 @@ export const restoreCommand: Command = {
     }
     const file = namedPath(terminal, name)
     if (await isOfApp(file)) return restoreApp(file, invocation, terminal)
-    let [bytes, bytesDone] = [0, 0]
+    let bytes = 0
+    let bytesDone = 0
     const checking = bytesOf(file, length => (bytes += length))
     const summary = await checkBackup(checking, terminal, 'checking')
     if (invocation.switch('check')) {

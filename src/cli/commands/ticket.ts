@@ -79,10 +79,12 @@ export const ticketCommand: Command = {
     ]
   ],
   run: async (invocation, terminal) => {
-    const [cluster, held] = [invocation.text('cluster'), await clusterKey(invocation, terminal)]
+    const cluster = invocation.text('cluster')
+    const held = await clusterKey(invocation, terminal)
     if (cluster === undefined || held === undefined)
       throw usageError('ticket needs --cluster NAME and --key-file FILE.')
-    const [read, write] = [invocation.list('read'), invocation.list('write')]
+    const read = invocation.list('read')
+    const write = invocation.list('write')
     const author = invocation.text('author')
     if (author !== undefined && write.length === 0) throw usageError('--author needs --write.')
     const grants = [...new Set([...read, ...write])].map(prefix => ({

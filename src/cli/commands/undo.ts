@@ -122,7 +122,8 @@ export const undoCommand: Command = {
 
 async function undo(invocation: Invocation, planning: Planning): Promise<void> {
   const { access, terminal, files, options } = planning
-  const [isJson, isDry] = [invocation.switch('json'), invocation.switch('dry-run')]
+  const isJson = invocation.switch('json')
+  const isDry = invocation.switch('dry-run')
   const plan = await planUndo(planning).finally(() => terminal.redraw(''))
   const isDue = !isDry && (plan.changes.length + files.coming.size > 0 || plan.team !== undefined)
   if (!isJson) await terminal.print(planText(plan, planning, isDry))

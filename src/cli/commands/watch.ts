@@ -73,7 +73,8 @@ function jsonPrinter(terminal: Terminal): Printer {
  * start.
  */
 function linePrinter(terminal: Terminal, goesOn: boolean): Printer {
-  let [hasBegun, wasCurrent] = [goesOn, false]
+  let hasBegun = goesOn
+  let wasCurrent = false
   return async ({ items, reset, isCurrent }) => {
     if (reset && hasBegun)
       terminal.note('(the whole list follows; an item that is not in it was deleted)')

@@ -42,7 +42,8 @@ export async function addEntry(
 ): Promise<Written> {
   if (id === '') throw new StoreError('ERR_USAGE', 'An entry needs an id.')
   const key = keyBytes([list, id])
-  const [format, read] = [typedFormatOf(store, key), await currentOf(store, key)]
+  const format = typedFormatOf(store, key)
+  const read = await currentOf(store, key)
   if (read.values.length > 0)
     throw new StoreError('ERR_USAGE', 'The list has an entry of this id. Choose another id.')
   return write(store, key, read, format.edit(read.siblings, format.completed(value, undefined)))
@@ -53,7 +54,8 @@ export async function editEntry(
   key: Uint8Array,
   { before, after: given }: Omit<Changes['edit'][0], 'key'>
 ): Promise<Written> {
-  const [format, read] = [typedFormatOf(store, key), await currentOf(store, key)]
+  const format = typedFormatOf(store, key)
+  const read = await currentOf(store, key)
   if (read.values.length === 0) throw goneError()
   const { values, isTyped, remark } = shown(format, read.siblings)
   if (!isTyped) throw new StoreError('ERR_CONFLICT', `${remark ?? ''} Nothing was written.`)

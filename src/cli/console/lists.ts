@@ -46,7 +46,8 @@ export async function find(
 ): Promise<Omit<Found, 'teams'>> {
   const { lists, internalLists, gap } = await listsOf(store, signal)
   const account = await accountAmong(store, internalLists, id)
-  const [item, rows] = [utf8(id), [] as Row[]]
+  const item = utf8(id)
+  const rows: Row[] = []
   const keys = [...lists, ...(showsInternal ? internalLists : [])]
     .filter(list => !hasSecrets(list))
     .map(list => itemKey(utf8(list), item))

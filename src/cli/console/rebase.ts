@@ -23,12 +23,15 @@ export function rebased(shape: Shape, versions: Versions, path: readonly string[
   if (existsInAll && shape.kind === 'counter')
     return Number(current) + Number(after) - Number(before)
   if (existsInAll && shape.kind === 'set') {
-    const [had, wanted] = [new Set(before as unknown[]), new Set(after as unknown[])]
+    const had = new Set(before as unknown[])
+    const wanted = new Set(after as unknown[])
     const kept = (current as unknown[]).filter(each => wanted.has(each) || !had.has(each))
     return [...new Set([...kept, ...[...wanted].filter(each => !had.has(each))])]
   }
   if (existsInAll && (shape.kind === 'record' || shape.kind === 'map')) {
-    const [had, wanted, has] = [partsOf(before), partsOf(after), partsOf(current)]
+    const had = partsOf(before)
+    const wanted = partsOf(after)
+    const has = partsOf(current)
     const shapes =
       shape.kind === 'record'
         ? shape.fields

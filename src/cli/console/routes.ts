@@ -34,7 +34,8 @@ type Routes<Table extends Record<keyof Table, [unknown, unknown]>> = {
 const questionBytesMax = 12 * valueBytesMax
 
 export function consoleAnswer(deps: ConsoleDeps): BrowseAnswer {
-  const [readings, changes] = [readingsOf(deps), changesOf(deps)]
+  const readings = readingsOf(deps)
+  const changes = changesOf(deps)
   return async (request, signal) => {
     const name = (request.url ?? '').slice('/browse/'.length)
     const isChange = Object.hasOwn(changes, name)
@@ -60,7 +61,8 @@ function readingsOf(deps: ConsoleDeps): Routes<Readings> {
     table: (question, signal) => tableOf(deps, question, signal),
     entry: question => openEntry(deps, question.bytes('key')),
     find: async (question, signal) => {
-      const [id, showsInternal] = [question.text('id'), question.flag('showsInternal')]
+      const id = question.text('id')
+      const showsInternal = question.flag('showsInternal')
       const found = await find(deps, { id, showsInternal }, signal)
       return { ...found, teams: await teamsOfUser(deps, found.account?.id ?? id, signal) }
     },
@@ -86,13 +88,16 @@ function changesOf(deps: ConsoleDeps): Routes<Changes> {
     return { event, list, id }
   }
   const order = (event: 'retry' | 'abandon') => async (question: Fields) => {
-    const [id, user] = [question.text('id'), question.text('user')]
+    const id = question.text('id')
+    const user = question.text('user')
     await told({ event, user, id }, async () => (await operatorOf(deps.access))[event](id, user))
     return { remark: undefined }
   }
   return {
     add: question => {
-      const [list, id, value] = [question.text('list'), question.text('id'), question.json('value')]
+      const list = question.text('list')
+      const id = question.text('id')
+      const value = question.json('value')
       return told({ event: 'add', list, id }, () => addEntry(deps, { list, id, value }))
     },
     edit: question => {

@@ -59,7 +59,8 @@ async function itemsOf(
   question: Fields,
   signal: AbortSignal
 ): Promise<Page> {
-  const [list, reverse] = [utf8(name), question.flag('isReversed')]
+  const list = utf8(name)
+  const reverse = question.flag('isReversed')
   const prefix = utf8(question.has('prefix') ? question.text('prefix') : '')
   // No text has this byte.
   const bounds = prefix.length > 0 && { from: prefix, to: concatBytes(prefix, Uint8Array.of(0xff)) }
@@ -78,7 +79,8 @@ async function itemsOf(
 
 async function plainKeys({ access }: Store, question: Fields, signal: AbortSignal): Promise<Page> {
   let next = question.has('cursor') ? question.text('cursor') : undefined
-  let [names, isCurrent] = [[] as readonly string[], true]
+  let names: readonly string[] = []
+  let isCurrent = true
   // An app with actions has thousands of internal keys, and they come before most others.
   do {
     const page = await access.lists(next, signal, 'keys')

@@ -32,7 +32,8 @@ export async function teamsAmong(
     .map(list => itemKey(utf8(list), utf8(aboutId)))
   const teams: Team[] = []
   for await (const { key, siblings } of currentKeys(access, keys, { signal })) {
-    const [[, id = ''], name] = [partsOfList(named(key).list ?? ''), rowOf(siblings)?.name]
+    const [, id = ''] = partsOfList(named(key).list ?? '')
+    const name = rowOf(siblings)?.name
     if (typeof name === 'string') teams.push({ id, name })
   }
   return teams.sort((a, b) => a.name.localeCompare(b.name))

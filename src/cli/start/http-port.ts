@@ -47,10 +47,8 @@ export async function httpPort(
   terminal: Terminal,
   { secret = [] }: PeerOptions
 ): Promise<HttpPort> {
-  const [host, port] = [
-    hostAddress(invocation.text('http-host') ?? '127.0.0.1', '--http-host'),
-    invocation.number('http-port') ?? 0
-  ]
+  const host = hostAddress(invocation.text('http-host') ?? '127.0.0.1', '--http-host')
+  const port = invocation.number('http-port') ?? 0
   await checkPort(host, port, '--http-port')
   const isToken = tokenCheck(
     await readTokens(terminal, invocation.text('http-token-file') ?? '', [secret].flat())

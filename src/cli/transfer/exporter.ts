@@ -54,7 +54,11 @@ export async function writeLines(
   write: Write,
   lineOf: (record: ExportedRecord) => string | undefined = printableJson
 ): Promise<ExportCounts> {
-  let [text, entries, asBytes, unread, leftOut] = ['', 0, 0, 0, 0]
+  let text = ''
+  let entries = 0
+  let asBytes = 0
+  let unread = 0
+  let leftOut = 0
   try {
     for await (const { key, siblings } of items) {
       if (valuesOf(siblings).length === 0 || !isSelected(selection, key)) continue

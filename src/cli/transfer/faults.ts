@@ -1,7 +1,8 @@
 /** Errors about a file's content, and how they quote it. */
 import { StoreError } from '../../dynamo/core/errors.ts'
 
-const [charactersMax, namesMax] = [60, 30]
+const charactersMax = 60
+const namesMax = 30
 
 /** `offset` is the place of the mistake in the record's text. Advice follows a semicolon. */
 export const bad = (why: string, details: { readonly offset?: number } = {}): StoreError =>

@@ -50,7 +50,8 @@ export class ImportFile {
   /** What was taken for granted, or left out, in the records that have been read. */
   get warnings(): readonly string[] {
     const { unknown, values } = this.#reader
-    const [sample, line] = [this.#encoding?.sample, this.#header?.line ?? 1]
+    const sample = this.#encoding?.sample
+    const line = this.#header?.line ?? 1
     return [
       sample !== undefined &&
         `the file is read as Windows-1252, as in ${listed([sample])}; --encoding names another`,

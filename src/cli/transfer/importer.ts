@@ -65,7 +65,8 @@ const suspectsMax = 1000
 
 /** Writes nothing. Throws `ERR_VALUE_TYPE` with the bad records. */
 export async function checkFile(importing: Importing): Promise<Pass> {
-  const [problems, numbers] = [new BadRecords(importing.name), new KeyNumbers()]
+  const problems = new BadRecords(importing.name)
+  const numbers = new KeyNumbers()
   const pass = await eachStep(
     importing,
     problems,
@@ -120,11 +121,13 @@ async function writeAsChecked(
 ): Promise<Pass> {
   const { access, options, erased, terminal } = importing
   const outdated = new Set<number>()
-  let [count, durable] = [0, true]
+  let count = 0
+  let durable = true
   await sideBySide(checked.steps(), terminal, async writes => {
     mustGoOn(terminal)
     const keys = writes.map(({ key }) => key)
-    const [isErased, valid] = [await erased.had(keys), [] as KeyWrite[]]
+    const isErased = await erased.had(keys)
+    const valid: KeyWrite[] = []
     let index = 0
     for await (const { siblings } of currentKeys(access, keys, options)) {
       const write = writes[index] as KeyWrite
@@ -221,7 +224,8 @@ async function* stepsOf(
   problems: BadRecords,
   counts: Pick<ImportCounts, 'leftOut'>
 ): AsyncIterable<readonly Placed[]> {
-  let [step, characters] = [[] as Placed[], 0]
+  let step: Placed[] = []
+  let characters = 0
   for await (const { record, place } of file.records(problems)) {
     mustGoOn(terminal)
     const hasExpired = (record.expiresAt ?? Infinity) <= Date.now()

@@ -14,8 +14,18 @@ export interface RecordText {
   readonly column: number
 }
 
-const [tab, lineFeed, carriageReturn, space, quote, comma, backslash] = [9, 10, 13, 32, 34, 44, 92]
-const [arrayStart, arrayEnd, objectStart, objectEnd, byteOrderMark] = [91, 93, 123, 125, 0xfeff]
+const tab = 9
+const lineFeed = 10
+const carriageReturn = 13
+const space = 32
+const quote = 34
+const comma = 44
+const backslash = 92
+const arrayStart = 91
+const arrayEnd = 93
+const objectStart = 123
+const objectEnd = 125
+const byteOrderMark = 0xfeff
 /** It begins each record of RFC 7464, which `jq --seq` writes. */
 const recordSeparator = 0x1e
 const separators = new Set([space, tab, comma, byteOrderMark, recordSeparator])

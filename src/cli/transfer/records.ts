@@ -115,7 +115,8 @@ export function wrappedRecord(given: unknown, rules: RecordRules): ImportedRecor
     return undefined
   }
   const [key, list = rules.list] = [fields.get('key'), fields.get('list')]
-  const [kind, value] = [fields.get('kind'), fields.get('value')]
+  const kind = fields.get('kind')
+  const value = fields.get('value')
   return {
     key:
       typeof key === 'string' && rules.idField !== 'key'
@@ -140,7 +141,8 @@ function isWrapped(fields: ReadonlyMap<string, unknown>, rules: RecordRules): bo
  * JSON takes both, so nobody can tell. An object under `value` is taken for the entry itself.
  */
 function isWrappedWithoutList(fields: ReadonlyMap<string, unknown>, rules: RecordRules): boolean {
-  const [value, kind] = [fields.get('value'), fields.get('kind')]
+  const value = fields.get('value')
+  const kind = fields.get('kind')
   // An export names a key that is not two texts in this way.
   if (!fields.has(rules.idField)) return true
   if (kindOf(value) === 'an object' && kind === undefined && !fields.has('key')) return true

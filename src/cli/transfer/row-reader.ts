@@ -76,7 +76,8 @@ export class RowReader {
       id === undefined ? newId(JSON.stringify([...cells.values()]), number) : cells.get(id),
       id
     )
-    const [field, expiresAt] = [this.#rules.fieldOf(list ?? ''), timeOf(take(ownColumns.expiresAt))]
+    const field = this.#rules.fieldOf(list ?? '')
+    const expiresAt = timeOf(take(ownColumns.expiresAt))
     if (field.type === undefined && this.#rules.formatOf(key) === undefined) throw unknownList(key)
     if (id !== undefined && !this.#isField(id, field, !/^_?id$/i.test(id))) cells.delete(id)
     const read = (cell: string, target: Target): unknown => this.values.fromCell(cell, target)
@@ -109,7 +110,8 @@ export class RowReader {
   }
 
   #plainRow(row: object, text: string, number: number): ImportedRecord {
-    const [list, { idField, fieldOf }] = [this.#usualList(), this.#rules]
+    const list = this.#usualList()
+    const { idField, fieldOf } = this.#rules
     const fields = new Map<string, unknown>(Object.entries(row))
     const column = this.columns.idAmong([...fields.keys()], ['id', '_id'])
     const given = this.#choices.makesIds ? newId(text, number) : fields.get(column ?? idField)
@@ -151,7 +153,8 @@ export class RowReader {
   ): object {
     const { skipsUnknown } = this.#choices
     const isClosed = entry.isRecord || (skipsUnknown && entry.names.length > 0)
-    const [known, unknown] = [new Map<string, readonly [string, Given]>(), [] as string[]]
+    const known = new Map<string, readonly [string, Given]>()
+    const unknown: string[] = []
     for (const [column, given] of row) {
       const name = this.columns.fieldOf(column, entry)
       if (name === undefined) continue

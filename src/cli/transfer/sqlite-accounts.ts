@@ -66,10 +66,8 @@ async function copyRow(
 ): Promise<Fate> {
   const byId = (name: string, value: unknown): Promise<Row | undefined> =>
     tables.first(name, [{ field: 'id', value }])
-  const [{ read, write }, mark] = [
-    majorityOf(store.peer),
-    [copiedList(store), `${table}/${row.id}`] as const
-  ]
+  const { read, write } = majorityOf(store.peer)
+  const mark = [copiedList(store), `${table}/${row.id}`] as const
   const wasCopied = (await store.peer.get(mark, read)).values.length > 0
   const held = await byId(table, row.id)
   if (held === undefined) {

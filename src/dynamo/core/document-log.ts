@@ -45,7 +45,8 @@ export function documentOf(key: Uint8Array): Uint8Array | undefined {
   // Every write of a device asks, and few lists have this character.
   const found = list?.includes(0x40) !== true ? null : /:@yjs(?:\.(\d+))?$/.exec(toMapKey(list))
   if (list === undefined || found === null) return undefined
-  const [path, length] = [list.subarray(0, found.index), Number(found[1])]
+  const path = list.subarray(0, found.index)
+  const length = Number(found[1])
   if (found[1] === undefined) return path
   // Otherwise `notes:x~ben:@yjs.7` would pass for the log of an entry whose id ends in `~ben`.
   const isAtSlash = path[length] === 0x2f && String(length) === found[1]

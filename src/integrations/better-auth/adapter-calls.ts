@@ -64,7 +64,8 @@ export function callsOf({
       query: (...all: Parameters<Queries['writeOne']>) => Promise<Result>,
       change?: (row: Row) => Row
     ): Promise<Result> {
-      const [table, where] = [tableOf(call), whereOf(call)]
+      const table = tableOf(call)
+      const where = whereOf(call)
       beforeWrite(table)
       const log: OnChange = step => queries.undoLog?.add({ ...step, increments: call.increment })
       const result = await tracked(

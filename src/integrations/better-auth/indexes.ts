@@ -149,13 +149,15 @@ export class Indexes {
   }
 
   async #addToCatalog(indexes: readonly Fields[], isBuilt: boolean): Promise<void> {
-    const [{ peer }, { catalog, context }] = [this.#store, await this.#readCatalog()]
+    const { peer } = this.#store
+    const { catalog, context } = await this.#readCatalog()
     const text = JSON.stringify([...catalog, ...indexes.map(fields => [fields.join(','), isBuilt])])
     await peer.put(this.#catalogKey, context, text, majorityOf(peer).write)
   }
 
   async #backfill(indexes: readonly Fields[]): Promise<void> {
-    const [list, ids] = [listOf(this.#store, this.#table), [] as string[]]
+    const list = listOf(this.#store, this.#table)
+    const ids: string[] = []
     const indexRow = async (id: string): Promise<void> => {
       const stored = await new Register(this.#store, [list, id]).fence()
       if (stored === undefined) return

@@ -69,7 +69,8 @@ export class Queries {
     where: Where,
     { sortBy, offset = 0, limit }: Page
   ): Promise<readonly Row[]> {
-    const [rows, end] = [[] as Row[], offset + limit]
+    const rows: Row[] = []
+    const end = offset + limit
     const sign = sortBy?.direction === 'desc' ? -1 : 1
     const sorted = (): Row[] =>
       sortBy ? rows.sort((a, b) => sign * compareValues(a[sortBy.field], b[sortBy.field])) : rows

@@ -256,10 +256,8 @@ export class Tables {
   ): Promise<{ readonly added: readonly Key[]; readonly intent: Intent }> {
     const indexes = this.#indexesOf(table)
     const inUse = await indexes.inUse()
-    const [old, next] = [
-      indexes.entriesOf(before?.row, inUse),
-      indexes.entriesOf(after?.row, inUse)
-    ]
+    const old = indexes.entriesOf(before?.row, inUse)
+    const next = indexes.entriesOf(after?.row, inUse)
     const added = next.filter(
       entry => !hasEntry(old, entry) || before?.expiresAtMs !== after?.expiresAtMs
     )

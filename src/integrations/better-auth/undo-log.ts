@@ -64,7 +64,8 @@ export class UndoLog {
 /** Concurrent writes and increments of other requests are preserved. */
 function reverted(row: Row, before: Row, after: Row, increments: Increments): Row {
   const fields = Object.keys(after).map(field => {
-    const [value, increment] = [row[field], increments[field]]
+    const value = row[field]
+    const increment = increments[field]
     if (isSameData(value, after[field])) return [field, before[field] ?? null] as const
     return [field, increment === undefined ? value : Number(value) - increment] as const
   })

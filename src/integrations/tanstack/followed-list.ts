@@ -80,9 +80,11 @@ export class FollowedList {
    * in both.
    */
   *#changesUpTo(shown: Shown): Generator<RowChange, undefined> {
-    const [before, now] = [this.#given.entries, shown.entries]
+    const before = this.#given.entries
+    const now = shown.entries
     for (let [at, to] = [0, 0]; at < before.length || to < now.length;) {
-      const [old, entry] = [before[at], now[to]]
+      const old = before[at]
+      const entry = now[to]
       if (old === entry) {
         const same = sameCount(before, at, now, to)
         at += same

@@ -180,7 +180,8 @@ function checkOptions(collection: unknown, options: unknown): RowOptions {
       `dynameshOptions needs a collection from peer.collection(), got ${kindOf(collection)}.`
     )
   const reader = new OptionReader('dynameshOptions', options, ['groups', 'field'])
-  const [groups, field] = [reader.get('groups'), reader.get('field')]
+  const groups = reader.get('groups')
+  const field = reader.get('field')
   if (field !== undefined && (typeof field !== 'string' || field === 'id' || field === 'group'))
     reader.problem('ERR_OPTIONS', "field must be a string other than 'id' and 'group'")
   reader.finish()

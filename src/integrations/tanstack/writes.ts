@@ -90,7 +90,8 @@ function addIfDue(batch: Batch, table: Table, mutation: Mutation): void {
 }
 
 function add(batch: Batch, { shape, listOf }: Table, { type, original, modified }: Mutation): void {
-  const [list, { id }] = [listOf(shape.groupOf(modified)), modified]
+  const list = listOf(shape.groupOf(modified))
+  const { id } = modified
   if (type === 'delete') return batch.delete(list, id)
   const after = shape.valueOf(modified)
   // With a codec, an insert replaces nothing, so it is merged with another one of the same id.

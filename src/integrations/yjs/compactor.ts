@@ -120,7 +120,9 @@ export class Compactor {
       .toSorted((a, b) => a.bytes - b.bytes)
     const leftovers = this.#leftovers().length
     if (this.#isLogFull) return records.length + leftovers > 1 ? records : []
-    let [count, smallerBytes, sum] = [0, 0, 0]
+    let count = 0
+    let smallerBytes = 0
+    let sum = 0
     for (const [index, { bytes }] of records.entries()) {
       if (bytes <= Math.max(sum, smallBytes)) [count, smallerBytes] = [index + 1, sum]
       sum += bytes

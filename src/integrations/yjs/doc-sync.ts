@@ -227,7 +227,8 @@ export class DocSync implements SyncedDoc {
   }
 
   #currentStatus(): DocStatus {
-    const [{ peer, failures, signal }, known] = [this.#deps, this.#status]
+    const { peer, failures, signal } = this.#deps
+    const known = this.#status
     const error = peer.stopped().snapshot() ?? failures.error
     const status: DocStatus = {
       isLoaded: this.#reader.isLoaded,

@@ -132,7 +132,8 @@ export class Edits {
 
   /** Looks for edits of this device that build on deleted text. */
   #mendOrTell(): void {
-    const [{ reader, listing }, { peer, doc, failures }] = [this.#others, this.#deps]
+    const { reader, listing } = this.#others
+    const { peer, doc, failures } = this.#deps
     const isOwn = ({ name, entries }: LogRecord): boolean =>
       name?.generation === 0 &&
       entries.some(({ siblings }) => siblings.some(it => it.writerReplica === peer.replicaId))

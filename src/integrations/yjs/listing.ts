@@ -124,7 +124,8 @@ export class Listing {
   }
 
   #putOver(shown: Shown, records: Reader['stored']): Put | undefined {
-    const [{ siblings, context }, value] = [shown, this.#valueOver(shown, records)]
+    const { siblings, context } = shown
+    const value = this.#valueOver(shown, records)
     return value && { key: this.#deps.key, context, value, expiresAt: expiryOf(siblings) }
   }
 

@@ -53,7 +53,8 @@ export class Progress {
   }
 
   async #isOnItsWay(): Promise<boolean> {
-    const [{ peer, isOwnKey }, { state }] = [this.#deps, this]
+    const { peer, isOwnKey } = this.#deps
+    const { state } = this
     const isOwn = ({ keys }: OutboxWrite): boolean => keys.some(isOwnKey)
     if (peer.stopped().snapshot() !== undefined) return false
     // The list of refused writes, which has the error, follows the state by a moment.

@@ -78,7 +78,8 @@ export class Reader {
 
   /** True while the key and the records are those that the owners have. */
   get isCurrent(): boolean {
-    const [{ key, log }, { failures }] = [this.#shown, this.#deps]
+    const { key, log } = this.#shown
+    const { failures } = this.#deps
     const failure = failures.of('reading the key') ?? failures.of('reading the log')
     return key?.from === 'owners' && log?.from === 'owners' && failure === undefined
   }
@@ -91,7 +92,8 @@ export class Reader {
   /** True if the `Doc` has edits that were stored once, and are no longer. */
   get hasLostEdits(): boolean {
     const verdicts = [...this.#keyVerdicts, ...this.#verdicts.values()]
-    const [clocks, { store }] = [clocksOf(verdicts.flatMap(({ spans }) => spans)), this.#deps.doc]
+    const clocks = clocksOf(verdicts.flatMap(({ spans }) => spans))
+    const { store } = this.#deps.doc
     return [...this.#applied].some(
       ([client, clock]) => (clocks.get(client) ?? 0) < Math.min(clock, getState(store, client))
     )
@@ -168,7 +170,8 @@ export class Reader {
     if (this.key === undefined && !this.isLoaded) return
     this.editions = this.key ? editionsOf(this.key.siblings, this.stored) : allEditions
     const records = this.stored.filter(record => counts(this.editions, record))
-    const [known, verdicts] = [this.#verdicts, new Map<string, Verdict>()]
+    const known = this.#verdicts
+    const verdicts = new Map<string, Verdict>()
     const fresh: LogRecord[] = []
     for (const record of records) {
       const verdict = known.get(record.version)

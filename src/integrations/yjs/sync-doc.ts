@@ -42,7 +42,8 @@ export function syncDoc(peer: Peer, key: KeyInput, doc: Doc, options: DocOptions
  */
 export async function deleteDoc(peer: Peer, key: KeyInput, options?: ClearOptions): Promise<void> {
   const bytes = keyBytes(key)
-  const [log, reading] = [logOf(bytes), { timeoutMs: options?.timeoutMs, signal: options?.signal }]
+  const log = logOf(bytes)
+  const reading = { timeoutMs: options?.timeoutMs, signal: options?.signal }
   const { values, context } = await fromOwners(peer.get(bytes, reading), 'none')
   await fromOwners(peer.range(log, { ...reading, limit: 1 }), 'none')
   await fromOwners(peer.deleteList(log, options), 'indeterminate')

@@ -44,7 +44,8 @@ export function spansOf(value: Uint8Array): readonly Span[] {
   const spans: { client: number; from: number; to: number }[] = []
   for (const struct of decodeUpdate(value).structs) {
     if (struct instanceof Skip) continue
-    const [{ client, clock }, last] = [struct.id, spans.at(-1)]
+    const { client, clock } = struct.id
+    const last = spans.at(-1)
     if (last?.client === client && last.to === clock) last.to += struct.length
     else spans.push({ client, from: clock, to: clock + struct.length })
   }
@@ -96,7 +97,8 @@ export function joined(update: Uint8Array): Uint8Array {
   }
   const deletes = diffUpdate(update, encodeStateVector(parseUpdateMeta(update).to))
   const insertions = runs.map(run => {
-    const [out, encoder] = [new Writer(), new UpdateEncoderV1()]
+    const out = new Writer()
+    const encoder = new UpdateEncoderV1()
     run.write(encoder, 0)
     // One client with one struct, and then no deletes.
     for (const number of [1, 1, run.id.client, run.id.clock]) out.varint(number)

@@ -40,10 +40,8 @@ function checkedUser(user: Fields): Fields {
 }
 
 function checkedRange(range: Fields, doc: Doc): Fields | null {
-  const [anchor, head] = [
-    checkedPosition(range['anchor'], doc),
-    checkedPosition(range['head'], doc)
-  ]
+  const anchor = checkedPosition(range['anchor'], doc)
+  const head = checkedPosition(range['head'], doc)
   return anchor === undefined || head === undefined ? null : { ...range, anchor, head }
 }
 

@@ -56,7 +56,8 @@ export async function startInBrowser(given: PeerOptions, scripts: Scripts): Prom
   // This page may be reloaded before its engine runs.
   checkedStorages()
   const name = `dynamesh:${checked.storage}`
-  const [clock, logReader] = [workerClock(), new LogReader()]
+  const clock = workerClock()
+  const logReader = new LogReader()
   const started = Promise.withResolvers<Peer>()
   const load: TabPlatform['load'] = async () => {
     const { prepareToLead, fetchWhatMayBeNeeded } = await engine()

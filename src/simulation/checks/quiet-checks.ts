@@ -93,7 +93,8 @@ async function watched(cluster: Cluster): Promise<readonly string[]> {
 
 function overfull(peer: PeerId, ringPeer: RingPeer): readonly string[] {
   if (ringPeer.member === undefined) return []
-  const [remembered, cached] = [ringPeer.coordinator.remembered.size, ringPeer.replica.cached]
+  const remembered = ringPeer.coordinator.remembered.size
+  const cached = ringPeer.replica.cached
   const found: string[] = []
   if (remembered > rememberedRequestsMax)
     found.push(`${peer} remembers more than ${rememberedRequestsMax} requests`)

@@ -146,7 +146,8 @@ export class MerkleRecorder implements ClusterObserver {
   }
 
   #trees(sender: PeerId, receiver: PeerId): MerkleNode | undefined {
-    const [ours, theirs] = [this.#trie(sender, receiver), this.#trie(receiver, sender)]
+    const ours = this.#trie(sender, receiver)
+    const theirs = this.#trie(receiver, sender)
     if (ours === undefined || theirs === undefined) return undefined
     const nodeAt = (prefix: Prefix): MerkleNode => ({
       partitions: ours.partitions(prefix),

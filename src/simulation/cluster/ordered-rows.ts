@@ -64,7 +64,8 @@ export class OrderedRows<Row> {
 
 /** Index of the first key that is at least `prefix` and greater than `after`. */
 function firstPlace(sorted: readonly string[], prefix: string, after: string | undefined): number {
-  let [low, high] = [0, sorted.length]
+  let low = 0
+  let high = sorted.length
   while (low < high) {
     const middle = (low + high) >> 1
     const key = sorted[middle] as string

@@ -417,7 +417,8 @@ export class SimulatedNetwork {
   }
 
   #dial(a: PeerId, b: PeerId): void {
-    const [left, right] = [this.#endpoint(a), this.#endpoint(b)]
+    const left = this.#endpoint(a)
+    const right = this.#endpoint(b)
     if (left === undefined || right === undefined) return
     if (!this.#hasRoom(a) || !this.#hasRoom(b)) return
     this.statistics.dials += 1

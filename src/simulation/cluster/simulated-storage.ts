@@ -128,7 +128,8 @@ export class SimulatedStorage implements Storage {
   }
 
   async *scan(range: ScanRange): AsyncGenerator<StorageRow, void, undefined> {
-    let [rest, left] = [range, range.limit ?? Number.POSITIVE_INFINITY]
+    let rest = range
+    let left = range.limit ?? Number.POSITIVE_INFINITY
     while (left > 0) {
       const wanted = Math.min(left, scanPageRows)
       const rows = await this.#scanPage(rest, wanted)

@@ -48,7 +48,8 @@ export class Uplinks {
   /** Time until the links of two peers have carried a message that is sent now. */
   carriedMs(nowMs: number, from: PeerId, to: PeerId, bytes: number): number {
     if (this.#lines.size === 0) return 0
-    const [up, down] = [this.#lines.get(from), this.#lines.get(to)]
+    const up = this.#lines.get(from)
+    const down = this.#lines.get(to)
     const size = bytes > smallBytes ? 'large' : 'small'
     let doneMs = nowMs
     if (up !== undefined) doneMs = this.#carry(`${from} up ${size}`, doneMs, bytes / up.bytesPerMs)

@@ -115,7 +115,8 @@ const zero = 0x30
 export function marksIn(bytes: Uint8Array): readonly string[] {
   const marks: string[] = []
   for (let start = bytes.indexOf(tilde); start >= 0; start = bytes.indexOf(tilde, start + 1)) {
-    let [end, edit] = [start + 1, 0]
+    let end = start + 1
+    let edit = 0
     for (; isDigit(bytes[end]); end++) edit = edit * 10 + (bytes[end] as number) - zero
     // A set stores its elements as JSON inside JSON. Demanding the escaped quote keeps random bytes
     // from passing for a mark.

@@ -126,10 +126,8 @@ function night(fault: FaultScene, stage: DeviceStage): string | undefined {
     random.below(3) > 0
   )
     return undefined
-  const [eveningMs, nightMs] = [
-    5000 + random.below(30_000),
-    reapedRememberedMs + 2 * profile.longAbsenceMs
-  ]
+  const eveningMs = 5000 + random.below(30_000)
+  const nightMs = reapedRememberedMs + 2 * profile.longAbsenceMs
   cluster.time.after(eveningMs, () => {
     if (isOver()) return
     stage.rest(nightMs)
@@ -160,11 +158,9 @@ function login(to: Login): DeviceAction {
  * lost, through no fault of the store.
  */
 function restore(fault: FaultScene, device: Device, scene: Scene): string {
-  const [backup, savedAtMs, unconfirmed] = [
-    device.host.storage.snapshot(),
-    scene.nowMs,
-    device.unconfirmed()
-  ]
+  const backup = device.host.storage.snapshot()
+  const savedAtMs = scene.nowMs
+  const unconfirmed = device.unconfirmed()
   const putBack = (): void => {
     if (device.host.isRunning) return
     device.host.storage.restore(backup)

@@ -73,7 +73,8 @@ const takingKinds: readonly FaultKind[] = [...damagingKinds, 'join', 'crash-at-j
 
 export function drawDeviceRun(random: Prng, input: RunInput): DeviceRunProfile {
   const shape = random.fork('shape')
-  const [drawnServers, drawnDevices] = [1 + shape.below(3), 2 + shape.below(2)]
+  const drawnServers = 1 + shape.below(3)
+  const drawnDevices = 2 + shape.below(2)
   const peers = Math.max(input.peers ?? drawnServers + drawnDevices, 2)
   const servers = Math.max(Math.min(drawnServers, peers - drawnDevices), 1)
   const roles = (['client', 'member', undefined] as const)[shape.below(3)]

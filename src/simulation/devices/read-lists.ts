@@ -71,7 +71,8 @@ export class ReadLists {
   }
 
   anyRange(): ChatRange {
-    const [limit, reverse] = [1 + this.#random.below(12), this.#random.below(2) === 0]
+    const limit = 1 + this.#random.below(12)
+    const reverse = this.#random.below(2) === 0
     const bound = this.#anyId()
     return oneOf(this.#random, [{}, {}, { from: bound }, { to: bound }, { limit, reverse }])
   }

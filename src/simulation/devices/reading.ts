@@ -214,7 +214,8 @@ export class Reading {
 
   #interrupt(device: Device): void {
     const { time } = this.#scene.cluster
-    const [forMs, isReload] = [this.#random.below(3000), this.#random.below(2) === 0]
+    const forMs = this.#random.below(3000)
+    const isReload = this.#random.below(2) === 0
     time.after(this.#random.below(100), () => {
       if (this.#isOver || !device.isOpen || device.outage !== undefined) return
       this.#scene.note(device.name, () => `its download breaks by a ${isReload ? 'crash' : 'cut'}`)

@@ -166,7 +166,8 @@ export class SyncStatus {
    * leave the device's screens with it. The owners must still have those that they have confirmed.
    */
   #withdrawConfirmed(write: RefusedWrite): void {
-    const [scene, device] = [this.#scene, this.#device]
+    const scene = this.#scene
+    const device = this.#device
     for (const edit of this.#allEditsIn(write)) {
       if (edit.wasWithdrawn) continue
       if (scene.hadFailingDisk(device.name)) edit.wasWithdrawn = true

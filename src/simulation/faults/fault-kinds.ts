@@ -194,7 +194,8 @@ export function shuffled<Item>(random: Prng, items: readonly Item[]): readonly I
   const result = [...items]
   for (let index = result.length - 1; index > 0; index--) {
     const other = random.below(index + 1)
-    const [a, b] = [result[index], result[other]]
+    const a = result[index]
+    const b = result[other]
     if (a !== undefined && b !== undefined) [result[index], result[other]] = [b, a]
   }
   return result

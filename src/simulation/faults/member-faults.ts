@@ -29,7 +29,9 @@ export const crashAtJoin: FaultAction = scene => {
   const joined = join(scene)
   const peer = drawRunning(scene)
   if (joined === undefined || peer === undefined) return undefined
-  const [afterMs, effects, forMs] = [random.below(400), random.below(12), 1 + random.below(3000)]
+  const afterMs = random.below(400)
+  const effects = random.below(12)
+  const forMs = 1 + random.below(3000)
   cluster.time.after(afterMs, () => {
     if (!scene.isOver())
       peer.crashBeforeEffect(effects, () =>

@@ -127,10 +127,8 @@ export async function equivocation(scene: LieScene): Promise<void> {
         ? { ...honest, counter: honest.counter + 1 }
         : liar.dot()
     const length = how === 'one request' ? 1 : 1 + random.below(2) * 70_000
-    const [one, other] = [
-      liar.sibling('a'.repeat(length), dot),
-      liar.sibling('b'.repeat(length), dot)
-    ]
+    const one = liar.sibling('a'.repeat(length), dot)
+    const other = liar.sibling('b'.repeat(length), dot)
     liar.replicate(second, key, siblingsAlone([one]))
     await cluster.run(100)
     if (how === 'an honest dot') await cluster.put(first, key, 'honest too')
@@ -151,7 +149,8 @@ export async function equivocation(scene: LieScene): Promise<void> {
 export async function withheldValue(scene: LieScene): Promise<void> {
   const { liar, random } = scene
   const { key, first, second, outsider } = await scene.target()
-  const [same, isAlwaysNew] = [liar.record(), random.below(2) === 0]
+  const same = liar.record()
+  const isAlwaysNew = random.below(2) === 0
   liar.alters = message =>
     message.type === 'fetched'
       ? { ...message, record: sizesOnly(isAlwaysNew ? liar.record() : same) }

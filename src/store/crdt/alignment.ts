@@ -60,11 +60,9 @@ export function aligned(
     isAligned: boolean
   ): DotNode => {
     const next = (name: string): DotNode => {
-      const [child, original, others] = [
-        childOf(current, name),
-        childOf(node, name),
-        siblingNodes.map(side => childOf(side, name))
-      ]
+      const child = childOf(current, name)
+      const original = childOf(node, name)
+      const others = siblingNodes.map(side => childOf(side, name))
       if (isAligned && name === '#') return counts(child, original, others)
       if (isAligned && name === '=')
         return leafOf(

@@ -150,7 +150,8 @@ export function counter(): DataType<number> {
  * the note's time, because every merge keeps the note with the highest time.
  */
 function noteOfTaken(node: DotNode, value: number, { kind, upgraders }: Edit): DotNode {
-  const [{ values }, note] = [childOf(node, '#'), childOf(node, '%')]
+  const { values } = childOf(node, '#')
+  const note = childOf(node, '%')
   const [base, second] = values.filter(([actor]) => upgraders.has(actor))
   // A counter that was converted in place has old counts beside that of the upgrade.
   if (

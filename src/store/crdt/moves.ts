@@ -62,7 +62,8 @@ export function topOf({ list, id }: Site): Place {
 
 export function below(place: Place, name: string, node: DotNode): Place {
   const step = `${name.length} ${name}`
-  const [path, names] = [place.path + step, [...place.names, name]]
+  const path = place.path + step
+  const names = [...place.names, name]
   return isEntry(name)
     ? { ...place, path, names, key: name.slice(1), field: '', keyEdits: node.values, home: path }
     : { ...place, path, names, field: name, home: place.home + step }

@@ -18,7 +18,8 @@ export function overwrites(base: DotNode, own: DotNode, theirs: DotNode): boolea
   if (isChangedByBoth && hasParts && their !== undefined && their[2] <= is[2]) return true
   return [...own.children].some(([name, child]) => {
     if (!isFieldOrKey(name)) return false
-    const [old, other] = [childOf(base, name), childOf(theirs, name)]
+    const old = childOf(base, name)
+    const other = childOf(theirs, name)
     if (!isEntry(name) || old === emptyNode) return overwrites(old, child, other)
     const isEdited = String(old.values) !== String(child.values)
     return isEdited && (other === emptyNode || overwrites(old, child, other))

@@ -69,7 +69,8 @@ export function changedLeaves(
   }
   const visit = (was: DotNode, is: DotNode, path: string): void => {
     for (const name of new Set([...was.children.keys(), ...is.children.keys()])) {
-      const [before, after] = [childOf(was, name), childOf(is, name)]
+      const before = childOf(was, name)
+      const after = childOf(is, name)
       if (isField(name)) visit(before, after, pathTo(path, name))
       const change = isLeaf(name) ? changeOf(name, before, after) : undefined
       if (change !== undefined) leaves.set(pathTo(path, name), change)
@@ -81,7 +82,8 @@ export function changedLeaves(
 
 /** Outside maps, a user's value of a register has no actor. That of an upgrade has one. */
 function changedRegister(was: DotNode, is: DotNode): readonly Dotted[] | undefined {
-  const [before, after] = [latest(was.values), latest(is.values)]
+  const before = latest(was.values)
+  const after = latest(is.values)
   if (after?.[0] !== '') return undefined
   return before === undefined || (after[2] > before[2] && after[3] !== before[3])
     ? [after]

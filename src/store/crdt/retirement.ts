@@ -106,11 +106,9 @@ function retiredUntil(store: DotStore, device: string, untilMs: number): DotStor
 function withFewIdleNames(store: DotStore, device: string, nowMs: number): DotStore {
   const untilMs = store.seen.get(device)
   if (untilMs === undefined) return store
-  const [seen, present, until] = [
-    new Map(store.seen),
-    actorsIn(store.root),
-    new Map([[device, untilMs]])
-  ]
+  const seen = new Map(store.seen)
+  const present = actorsIn(store.root)
+  const until = new Map([[device, untilMs]])
   // A retired actor makes no more edits, so its counter is free to say since when nothing of it is
   // left.
   const idleSince = (counter: number): number =>

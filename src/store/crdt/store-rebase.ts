@@ -75,7 +75,9 @@ function withChange(rebase: Rebase, onto: DotStore): DotStore | undefined {
   const visit = (theirs: DotNode, both: DotNode, parent: string): DotNode => {
     const names = [...new Set([...theirs.children.keys(), ...both.children.keys()])]
     const childAfter = (name: string): DotNode => {
-      const [was, is, path] = [childOf(theirs, name), childOf(both, name), pathTo(parent, name)]
+      const was = childOf(theirs, name)
+      const is = childOf(both, name)
+      const path = pathTo(parent, name)
       if (isField(name)) return visit(was, is, path)
       if (isLeaf(name)) return leafAfter(rebase, onto, { name, path, was, merged: is })
       // The note that an upgrade's element was removed goes with that removal.
@@ -93,7 +95,8 @@ function withChange(rebase: Rebase, onto: DotStore): DotStore | undefined {
   const root = visit(onto.root, merged.root, '')
   if (isOverdrawn(root, onto.root, merged.root)) return undefined
   // A key has brought along what another upgrade made of it, which would be converted twice.
-  const [known, actors] = [upgradersOf(onto), actorsIn(root)]
+  const known = upgradersOf(onto)
+  const actors = actorsIn(root)
   if ([...upgradersOf(written).keys()].some(actor => actors.has(actor) && !known.has(actor)))
     return undefined
   const own = [...merged.seen].filter(([actor]) => isActorOf(device, actor))

@@ -178,7 +178,8 @@ function eachLacking(
   found: (part: Part, node: DotNode) => void
 ): void {
   for (const [name, child] of node.children) {
-    const [type, rival] = [part.type.typeAt?.(name), childOf(other, name)]
+    const type = part.type.typeAt?.(name)
+    const rival = childOf(other, name)
     if (type?.shape === undefined || rival === child) continue
     const inner = { ...part, type, place: below(part.place, name, child) }
     if (isEntry(name) && rival === emptyNode) found(inner, child)
@@ -262,7 +263,8 @@ function completed(type: Type, node: DotNode, copying: Copying): DotNode {
     return isUnchanged ? withChildren(node, [['=', registerOf(old, edit, afterMs)]]) : node
   }
   const changed = [...old.children.keys()].filter(isFieldOrKey).flatMap(name => {
-    const [inner, child] = [type.typeAt?.(name), childOf(node, name)]
+    const inner = type.typeAt?.(name)
+    const child = childOf(node, name)
     if (child === emptyNode && (inner === undefined || !isEntry(name))) {
       const added =
         inner === undefined

@@ -57,7 +57,8 @@ export function writingAs<Result>(
   author: Author | undefined,
   work: () => Promise<Result>
 ): Promise<Result> {
-  const [scopes, scope] = [shared[scopesKey], { author }]
+  const scopes = shared[scopesKey]
+  const scope = { author }
   // A timer or a connection that `work` has opened lives on, and serves others.
   return scopes?.run(scope, work).finally(() => (scope.author = undefined)) ?? work()
 }

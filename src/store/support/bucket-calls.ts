@@ -92,7 +92,8 @@ export class BucketCalls {
     { sentBytes = 0, extraMs = 0 }: CallSize,
     number: number
   ): Promise<Result> {
-    const [surroundings, controller] = [this.#surroundings, new AbortController()]
+    const surroundings = this.#surroundings
+    const controller = new AbortController()
     const { signal } = controller
     const usualMs = firstDeadlineMs + sentBytes / bytesPerMs
     const factor = Math.max(deadlineFactors[number - 1] ?? factorMax, this.#factorMin)

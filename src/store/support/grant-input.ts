@@ -37,7 +37,8 @@ export function grantOf(given: unknown): Grant {
   const texts = parts
     .filter(part => typeof part === 'string')
     .filter(part => part.isWellFormed() && /[^:]$/.test(part))
-  const [exact, [list, item]] = [reader.boolean('exact', false), texts.map(text => utf8(text))]
+  const exact = reader.boolean('exact', false)
+  const [list, item] = texts.map(text => utf8(text))
   const prefix =
     exact && list !== undefined && item !== undefined ? itemKey(list, item) : utf8(texts.join('/'))
   const grant = {

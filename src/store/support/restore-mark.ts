@@ -38,7 +38,8 @@ export async function markRestored(
   peer: Marked,
   { backupAtMs = 0, isEndOfStream = false }: RestoredBackup = {}
 ): Promise<void> {
-  const [last, atMs] = [await lastRestore(peer), Date.now()]
+  const last = await lastRestore(peer)
+  const atMs = Date.now()
   // A device that has been away since before the last restore hears only of this one.
   const isSoonAfter = last.backupAtMs > 0 && atMs - last.atMs < spareCopyMsMin
   const earlier = isSoonAfter ? [...(last.lostSpansMs ?? [last.backupAtMs]), last.atMs] : []

@@ -14,7 +14,8 @@ export function isSameData(a: unknown, b: unknown): boolean {
     if (Object.is(left, right)) return true
     if (!isPlain(left) || !isPlain(right) || depth > jsonDepthMax || seen.has(left)) return false
     seen.add(left)
-    const [names, others] = [Reflect.ownKeys(left), Reflect.ownKeys(right)]
+    const names = Reflect.ownKeys(left)
+    const others = Reflect.ownKeys(right)
     return (
       Array.isArray(left) === Array.isArray(right) &&
       names.length === others.length &&

@@ -137,7 +137,8 @@ function lostFiles(
 ): readonly string[] {
   const lost: string[] = []
   for (const [number, bytes] of tables) {
-    const [name, olderName] = [fileName(number, 'ldb'), fileName(number, 'sst')]
+    const name = fileName(number, 'ldb')
+    const olderName = fileName(number, 'sst')
     const size = sizes.get(name) ?? sizes.get(olderName)
     if (size === undefined) lost.push(`${name} is missing`)
     else if (size !== bytes) lost.push(`${name} has ${size} bytes instead of ${bytes}`)

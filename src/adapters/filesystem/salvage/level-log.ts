@@ -28,7 +28,8 @@ interface Run {
 export function readRun(bytes: Buffer, from: number): Run {
   const bodies: Buffer[] = []
   const parts: Buffer[] = []
-  let [at, end] = [from, from]
+  let at = from
+  let end = from
   for (;;) {
     at += padding(at)
     const next = recordEnd(bytes, at)

@@ -90,7 +90,8 @@ export class LevelRepair {
     const names = await readdir(join(this.#folder, rowsFolder))
     const behind = Math.max(0, ...names.map(name => Number(/\d+/.exec(name)?.[0] ?? 0)))
     for (const name of this.files.names) {
-      const [file, number] = [join(this.#folder, rowsFolder, name), numberOf(name) + behind]
+      const file = join(this.#folder, rowsFolder, name)
+      const number = numberOf(name) + behind
       if (this.files.damaged.includes(name)) {
         const bytes = await readFile(file)
         await writeFile(

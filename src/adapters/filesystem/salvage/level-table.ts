@@ -80,7 +80,8 @@ function indexedBlocks(
       ? entries(index, 0).map(({ value }) => blockAt(new FieldReader(value)))
       : []
   const footer = new FieldReader(table.subarray(-FOOTER_BYTES))
-  const [filters, index] = [blockAt(footer), blockAt(footer)]
+  const filters = blockAt(footer)
+  const index = blockAt(footer)
   return isSound(index)
     ? { rows: named(index), others: isSound(filters) ? named(filters) : [filters] }
     : undefined
@@ -88,7 +89,9 @@ function indexedBlocks(
 
 /** Without an index, a block ends where its checksum follows. */
 function* searchedBlocks(table: Buffer): Generator<Buffer, void, undefined> {
-  let [start, at, crc] = [0, 0, ~0]
+  let start = 0
+  let at = 0
+  let crc = ~0
   for (
     let zero = table.indexOf(0);
     zero >= 0 && zero + TRAILER_BYTES <= table.length;
@@ -127,7 +130,8 @@ function isOneValueDamaged(block: Buffer): boolean {
   const checksum = Buffer.from(
     encodeRow(checkedKeyOf(entry.key), entry.value.subarray(4))
   ).readInt32BE()
-  const [otherChecksum, otherValue] = [Buffer.from(block), Buffer.from(block)]
+  const otherChecksum = Buffer.from(block)
+  const otherValue = Buffer.from(block)
   otherChecksum.writeInt32BE(checksum, start)
   otherValue.writeInt32LE(block.readInt32LE(end) ^ checksum ^ block.readInt32BE(start), end)
   return isSound(otherChecksum) || isSound(otherValue)

@@ -63,7 +63,8 @@ export class HandedSockets {
       destroy: end,
       socket: { remoteAddress, remotePort }
     }
-    const [firstBytes, early] = [headOf(url, rawHeaders, head), [head]]
+    const firstBytes = headOf(url, rawHeaders, head)
+    const early = [head]
     const hold = (part: Buffer): void => void early.push(part)
     const count = (part: Buffer): void => pending.sent(part.length)
     const listen = (): void => {

@@ -22,7 +22,8 @@ export class DialBudget {
       this.#sinceMs = nowMs
     }
     const door = `${host} ${port}${isRelayed ? ' relayed' : ''}`
-    const [ofPort, ofHost] = [this.#dials.get(door) ?? 0, this.#dials.get(host) ?? 0]
+    const ofPort = this.#dials.get(door) ?? 0
+    const ofHost = this.#dials.get(host) ?? 0
     if (ofPort >= dialsPerMinuteMax || ofHost >= dialsOfHostPerMinuteMax) return false
     this.#dials.set(door, ofPort + 1).set(host, ofHost + 1)
     return true

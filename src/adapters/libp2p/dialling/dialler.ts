@@ -236,7 +236,8 @@ export class Dialler {
   /** Lets others go first at a server that has just started. A click ends the wait. */
   async #awaitTurn(url: string, first: PeerList, signal: AbortSignal): Promise<PeerList> {
     const { clock } = this.#needs.options
-    let [list, toldMs] = [first, clock.monotonicMs()]
+    let list = first
+    let toldMs = clock.monotonicMs()
     const endMs = { idle: toldMs + turnMs.longest, unsent: toldMs + soonerMs(first.waitMs ?? 0) }
     while (list.waitMs !== undefined && this.#needs.isReturning?.() && !isUserActive()) {
       if (clock.monotonicMs() >= (this.#needs.canWait?.() ? endMs.idle : endMs.unsent)) break

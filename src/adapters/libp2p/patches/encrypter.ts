@@ -27,10 +27,8 @@ export function joiningNoise({ tune, ...init }: NoiseSettings = {}): EncrypterFa
   const create = noise(init)
   return components => {
     const encrypter = create(components)
-    const [inbound, outbound] = [
-      encrypter.secureInbound.bind(encrypter),
-      encrypter.secureOutbound.bind(encrypter)
-    ]
+    const inbound = encrypter.secureInbound.bind(encrypter)
+    const outbound = encrypter.secureOutbound.bind(encrypter)
     const tuned = <Result extends { readonly connection: object }>(secured: Result): Result => {
       avoidExceptions(secured.connection)
       tune?.(secured.connection)

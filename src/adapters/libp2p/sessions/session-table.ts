@@ -131,7 +131,8 @@ export class SessionTable {
    * order of arrival may differ.
    */
   #compare(a: Session, b: Session): number {
-    const [reachA, reachB] = [reachOf(a.info), reachOf(b.info)]
+    const reachA = reachOf(a.info)
+    const reachB = reachOf(b.info)
     if (reachA !== reachB) return isBetter(reachA, reachB) ? -1 : 1
     const dialler = Number(this.#isDialledBySmaller(b)) - Number(this.#isDialledBySmaller(a))
     return dialler !== 0 ? dialler : b.order - a.order

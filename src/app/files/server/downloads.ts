@@ -135,7 +135,8 @@ function watched(
   silenceMs: number,
   permit: DownloadPermit
 ): ReadableStream<Uint8Array> {
-  const [parts, ended] = [source.getReader(), new AbortController()]
+  const parts = source.getReader()
+  const ended = new AbortController()
   let timer: ReturnType<typeof setTimeout> | undefined
   const end = (): void => {
     if (ended.signal.aborted) return

@@ -85,7 +85,8 @@ export async function* checked(
   body: AsyncIterable<Uint8Array>
 ): AsyncGenerator<Uint8Array> {
   const whole = createHash('sha256')
-  let [piece, received] = [createHash('sha256'), 0]
+  let piece = createHash('sha256')
+  let received = 0
   for await (const part of atMost(bytes, body)) {
     for (let rest = part; rest.length > 0;) {
       const taken = rest.subarray(0, pieceBytes - (received % pieceBytes))

@@ -20,7 +20,8 @@ export function folderStorage(folder: string): FileStorage {
   if (typeof folder !== 'string' || folder === '')
     throw new StoreError('ERR_OPTIONS', 'folderStorage needs the path of a folder.')
   const root = resolve(folder)
-  const [marks, arrivals] = [join(root, marksFolder), join(root, arrivalsFolder)]
+  const marks = join(root, marksFolder)
+  const arrivals = join(root, arrivalsFolder)
   const sizeOf = async (path: string): Promise<number | undefined> =>
     (await fileAt(root, path))?.bytes
   const readRange = async (path: string, start: number, end: number) => {

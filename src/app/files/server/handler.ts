@@ -149,7 +149,8 @@ export function filesHandler<Extra = void>(
   const deletes = new RecentMap<string, { count: number; sinceMs: number }>(deletesMax.users)
 
   async function answer(request: Request, extra: Extra): Promise<Response> {
-    const [method, url] = [methodOf(request), new URL(request.url)]
+    const method = methodOf(request)
+    const url = new URL(request.url)
     const isRead = method === 'GET' || method === 'HEAD'
     const who = (): Promise<Login> => loggedIn(() => login(request, extra))
     if (isRead && url.searchParams.has('type'))
@@ -176,7 +177,8 @@ export function filesHandler<Extra = void>(
   /** A device names its user, and drops its copy if that very user may not have the file. */
   async function stateOf({ path, group, query }: Target, caller: Login): Promise<FileState> {
     const key = utf8(group)
-    const [mayWrite, isOwn] = [grantsAdding(caller.grants, key), isNamedBy(caller, userOf(path))]
+    const mayWrite = grantsAdding(caller.grants, key)
+    const isOwn = isNamedBy(caller, userOf(path))
     const mayHave =
       grantsKey(caller.grants, 'read', key) || (mayWrite && isOwn) || settings.isPublic(group)
     if (!mayHave && isNamedBy(caller, query.get('user'))) {
@@ -195,7 +197,8 @@ export function filesHandler<Extra = void>(
   ): Promise<Response> {
     if (method === 'DELETE')
       return uploads.abandon(path).then(() => new Response(null, { status: 204 }))
-    const [file, from] = [announced(path, query, settings.fileBytesMax), query.get('from')]
+    const file = announced(path, query, settings.fileBytesMax)
+    const from = query.get('from')
     if (method === 'PUT') return Response.json(await uploads.put(file, request))
     if (method !== 'POST') return uploads.resume(file, request, method)
     if (from === null) return Response.json(await uploads.announce(file, query.has('upload')))
@@ -209,7 +212,8 @@ export function filesHandler<Extra = void>(
   }
 
   async function remove({ path, group }: Target, caller: Login): Promise<Response> {
-    const [{ mayDelete }, isOwn] = [settings, isNamedBy(caller, userOf(path))]
+    const { mayDelete } = settings
+    const isOwn = isNamedBy(caller, userOf(path))
     // A grant for own entries reaches only the user's own files.
     const key = utf8(group)
     const mayAdd = grantsAdding(caller.grants, key)
@@ -230,7 +234,8 @@ export function filesHandler<Extra = void>(
   }
 
   function countDelete(user: string): void {
-    const [last, nowMs] = [deletes.get(user), performance.now()]
+    const last = deletes.get(user)
+    const nowMs = performance.now()
     const isOver = last === undefined || nowMs - last.sinceMs > deletesMax.everyMs
     const hour = isOver ? { count: 0, sinceMs: nowMs } : last
     deletes.set(user, hour)
@@ -350,7 +355,8 @@ function privateCaching({ headers }: Request): string {
 }
 
 function announced(path: string, query: URLSearchParams, bytesMax: number): Announced {
-  const [bytes, hash] = [query.get('bytes') ?? '', query.get('hash')]
+  const bytes = query.get('bytes') ?? ''
+  const hash = query.get('hash')
   if (!/^\d{1,15}$/.test(bytes) || !isHash(hash))
     throw new Refusal(400, 'ERR_USAGE', 'An upload needs bytes and hash in its query.')
   if (Number(bytes) > bytesMax)

@@ -54,7 +54,8 @@ export function s3Parts(
       elementsOf(listed, 'Part').map(part => [textOf(part, 'PartNumber'), part])
     )
     const all = Array.from({ length: Math.ceil(bytes / s3PartBytes) }, (_, index) => {
-      const [partNumber, offset] = [`${index + 1}`, index * s3PartBytes]
+      const partNumber = `${index + 1}`
+      const offset = index * s3PartBytes
       const [part = '', size] = [there.get(partNumber), Math.min(s3PartBytes, bytes - offset)]
       const etag = textOf(part, 'Size') === `${size}` ? elementsOf(part, 'ETag')[0] : undefined
       return { partNumber, offset, bytes: size, etag }

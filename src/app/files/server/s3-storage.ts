@@ -64,7 +64,8 @@ export function s3Storage(options: S3Options | S3RoleOptions): FileStorage {
 
   async function* filesBelow(prefix: string, after = ''): AsyncGenerator<StoredFile> {
     for await (const object of bucket.list(prefix, 'Contents', { after })) {
-      const [path, bytes] = [bucket.keyOf(object), Number(textOf(object, 'Size'))]
+      const path = bucket.keyOf(object)
+      const bytes = Number(textOf(object, 'Size'))
       if (isPath(path)) yield { path, bytes, storedAt: timeOf(object, 'LastModified') }
     }
   }
@@ -135,10 +136,8 @@ const needed = (reader: OptionReader, name: string): string =>
 function credentialsOf(reader: OptionReader): () => unknown {
   const given = reader.get('credentials')
   if (given === undefined) {
-    const [accessKeyId, secretAccessKey] = [
-      needed(reader, 'accessKeyId'),
-      needed(reader, 'secretAccessKey')
-    ]
+    const accessKeyId = needed(reader, 'accessKeyId')
+    const secretAccessKey = needed(reader, 'secretAccessKey')
     const sessionToken = reader.get('sessionToken')
     if (sessionToken && !fitsHeader(sessionToken))
       reader.problem('ERR_OPTIONS', 'sessionToken must be one line of at most 8192 characters')

@@ -175,10 +175,8 @@ export class StoredFiles {
 
   async list(group: unknown, options: unknown): Promise<FilePage> {
     const reader = new OptionReader('list options', options, ['subgroups', 'after', 'limit'])
-    const [limit, after] = [
-      reader.integer('limit', 1000, 1, 10_000),
-      reader.text('after', '', 4096)
-    ]
+    const limit = reader.integer('limit', 1000, 1, 10_000)
+    const after = reader.text('after', '', 4096)
     if (after !== '' && !isPath(after))
       reader.problem('ERR_OPTIONS', 'after must be the next of a page')
     const files: StoredFile[] = []
@@ -191,7 +189,8 @@ export class StoredFiles {
 
   /** The files of a user, with those that are half uploaded. */
   async pathsOf(user: string): Promise<readonly string[]> {
-    const [segment, paths] = [segmentOfUser(user), new Set<string>()]
+    const segment = segmentOfUser(user)
+    const paths = new Set<string>()
     for await (const { path } of this.storage.extended?.unfinished(segment) ?? []) paths.add(path)
     for (const path of (await this.storage.sizes(segment)).keys()) paths.add(path)
     return [...paths]

@@ -66,7 +66,8 @@ class Account {
   set(path: string, bytes: number | undefined): void {
     const before = this.sizes.get(path)
     const [less, more] = [before, bytes].map(each => (each === undefined ? 0 : countedBytes(each)))
-    const [added, group] = [(more ?? 0) - (less ?? 0), groupNameOf(path)]
+    const added = (more ?? 0) - (less ?? 0)
+    const group = groupNameOf(path)
     if (added !== 0) this.groups.set(group, (this.groups.get(group) ?? 0) + added)
     if (bytes === undefined) this.sizes.delete(path)
     else this.sizes.set(path, bytes)
@@ -91,9 +92,11 @@ export class Usage {
    * have that room for now. Without `holdMs` it only checks.
    */
   async reserve({ path, bytes }: Announced, holdMs?: number): Promise<void> {
-    const [user, group] = [userOf(path), groupNameOf(path)]
+    const user = userOf(path)
+    const group = groupNameOf(path)
     await this.spaces?.prepare(group)
-    const [account, shared] = [this.#open(user), this.spaces?.boundOf(group)]
+    const account = this.#open(user)
+    const shared = this.spaces?.boundOf(group)
     const bytesMax = shared?.bytesMax ?? this.#bytesMax
     const sharesBound = ([other]: readonly [string, Unfinished]): boolean =>
       this.spaces?.boundOf(groupNameOf(other))?.name === shared?.name
@@ -212,7 +215,8 @@ export class Usage {
   }
 
   async #list(user: string, account: Account): Promise<void> {
-    const [startedAt, { unfinished, changes }] = [performance.now(), account]
+    const startedAt = performance.now()
+    const { unfinished, changes } = account
     changes.clear()
     // These are of another server, or of this one before its start.
     const holdMs = 'sign' in this.#storage.upload ? permitMs : listingMs

@@ -9,7 +9,8 @@ export function differenceText(before: unknown, after: unknown): string {
   if (before === undefined || after === undefined) return shortJson(before ?? after ?? null)
   if (kindOf(before) !== 'an object' || kindOf(after) !== 'an object')
     return `${shortJson(before)} -> ${shortJson(after)}`
-  const [one, other] = [fieldsOf(before), fieldsOf(after)]
+  const one = fieldsOf(before)
+  const other = fieldsOf(after)
   return [...new Set([...one.keys(), ...other.keys()])]
     .filter(name => jsonOf(one.get(name)) !== jsonOf(other.get(name)))
     .map(name => `${printable(name)}: ${shortJson(one.get(name))} -> ${shortJson(other.get(name))}`)

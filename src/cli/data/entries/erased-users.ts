@@ -64,7 +64,8 @@ export class ErasedUsers {
     keys: readonly (string | undefined)[]
   ): Promise<ReadonlyMap<string | undefined, Lock>> {
     if (this.#locks.size > locksMax) this.#locks.clear()
-    const [found, unknown] = [new Map<string, Lock>(), [] as string[]]
+    const found = new Map<string, Lock>()
+    const unknown: string[] = []
     const take = (key: string, lock: Lock | undefined): void => {
       this.#locks.set(key, lock)
       if (lock !== undefined) found.set(key, lock)

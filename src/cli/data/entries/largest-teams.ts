@@ -33,7 +33,8 @@ export async function largestTeams(
       const row = merged(
         readableValues(valuesOf(siblings)).map(({ value }) => Object(value) as Row)
       )
-      const [id, fileBytes] = [textOf(item)?.slice(prefix.length) ?? '', fileBytesOf(row)]
+      const id = textOf(item)?.slice(prefix.length) ?? ''
+      const fileBytes = fileBytesOf(row)
       return { id, bytes: Math.max(entryBytesOf(row), 0) + fileBytes, fileBytes }
     })
     largest = [...largest, ...teams].toSorted((a, b) => b.bytes - a.bytes).slice(0, limit)

@@ -28,10 +28,8 @@ export async function mustNameTeamRightly(
   invocation: Invocation,
   wayOut = ''
 ): Promise<void> {
-  const [team, advice] = [
-    invocation.text('team'),
-    await adviceFor(access, invocation.text('list') ?? '')
-  ]
+  const team = invocation.text('team')
+  const advice = await adviceFor(access, invocation.text('list') ?? '')
   if (advice !== undefined) throw usageError(advice)
   if (team === undefined || (await teamExists(access, team))) return
   throw new StoreError(

@@ -92,7 +92,8 @@ const openParts = ({ parts }: Declaration): number =>
 
 function covers(declared: readonly string[], parts: readonly string[]): boolean {
   return declared.every((pattern, index) => {
-    const [part, [start = '', ...rest]] = [parts[index], pattern.split(anyText)]
+    const part = parts[index]
+    const [start = '', ...rest] = pattern.split(anyText)
     if (part === undefined || rest.length === 0) return part === pattern
     return part.startsWith(start) && part.slice(start.length).endsWith(rest.at(-1) ?? '')
   })

@@ -59,7 +59,8 @@ async function copyBetweenWrites(
   copy: string,
   app: Pick<LocalAccess, 'holdStill'>
 ): Promise<boolean> {
-  let [tookMs, heldUntilMs] = [0, 0]
+  let tookMs = 0
+  let heldUntilMs = 0
   for (let attempt = 0; attempt < attemptsMax && tookMs < holdStillMsMax; attempt++) {
     if (snapshot.hasReadableWal(file)) return false
     // A busy app leaves no gap that is long enough, so its writes are delayed for one copy.

@@ -30,7 +30,9 @@ const smallFileBytesMax = 4096
 export async function checkApp(file: string, terminal: Terminal): Promise<AppSummary> {
   let label: AppLabel | undefined
   let store: BackupSummary | undefined
-  let [takenAt, key, files] = ['', '', 0]
+  let takenAt = ''
+  let key = ''
+  let files = 0
   try {
     for await (const { header, body } of entriesOf(file, terminal)) {
       const isSmall = header.size <= smallFileBytesMax
@@ -117,7 +119,8 @@ export async function* entriesOf(file: string, terminal: Terminal): AsyncGenerat
   for await (const entry of archive.pipeThrough(createTarDecoder({ strict: true }))) {
     if (terminal.interrupted.aborted)
       throw new StoreError('ERR_ABORTED', 'Interrupted; nothing was changed.')
-    const [name, { type }] = [entry.header.name.replace(/^\.\//, ''), entry.header]
+    const name = entry.header.name.replace(/^\.\//, '')
+    const { type } = entry.header
     // The `tar` of macOS adds a file `._NAME` for the attributes of NAME.
     if (type === 'directory' || /(^|\/)\._[^/]*$/.test(name)) {
       await entry.body.pipeTo(new WritableStream())

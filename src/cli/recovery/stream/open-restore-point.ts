@@ -62,7 +62,8 @@ export async function openRestorePoint(
     gaps.push(message)
     warn(message)
   }
-  const [skipsDamage, signal] = [invocation.switch('skip-damaged'), terminal.interrupted]
+  const skipsDamage = invocation.switch('skip-damaged')
+  const signal = terminal.interrupted
   // `undo` has no such flag.
   const takesOldAccounts =
     'old-accounts' in invocation.command.flags && invocation.switch('old-accounts')

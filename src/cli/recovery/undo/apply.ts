@@ -20,13 +20,15 @@ export async function applyPlan(
   terminal: Terminal
 ): Promise<Durable> {
   // The concurrent values of one key are written in turn, and deletes come when all else is back.
-  const [puts, deletes] = [[] as KeyWrite[][], [] as KeyWrite[]]
+  const puts: KeyWrite[][] = []
+  const deletes: KeyWrite[] = []
   for (const { writes } of changes)
     for (const [index, write] of writes.entries())
       (write.value === undefined ? deletes : (puts[index] ??= [])).push(write)
   const rounds = [logWrites, ...puts, deletes, ...(team?.rounds ?? [])]
   const total = rounds.reduce((sum, { length }) => sum + length, 0)
-  let [done, durable] = [0, true]
+  let done = 0
+  let durable = true
   try {
     await files.bringBack(terminal)
     for (const round of rounds)

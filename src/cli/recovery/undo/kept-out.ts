@@ -20,7 +20,8 @@ export async function countKeptOut(
   onlyUnsent: boolean,
   terminal: Terminal
 ): Promise<number | undefined> {
-  let [keptOut, compared] = [0, 0]
+  let keptOut = 0
+  let compared = 0
   try {
     for await (const { head, entries } of readBackup(bytesOf(file))) {
       const saved = entries

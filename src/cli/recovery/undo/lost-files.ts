@@ -91,7 +91,8 @@ export class LostFiles {
         else await body.pipeTo(new WritableStream())
       }
     for (const path of paths.filter(one => !archived.has(one))) {
-      const [saved, file] = [streamed.get(path), join(savedUploads, path)]
+      const saved = streamed.get(path)
+      const file = join(savedUploads, path)
       if (saved !== undefined) await write(path, saved.bytes, saved.read())
       else await write(path, (await stat(file)).size, createReadStream(file))
     }
@@ -126,7 +127,8 @@ export class LostFiles {
   }
 
   async #write(from: string, bytes: number, body: AsyncIterable<Uint8Array>): Promise<void> {
-    const [file, upload] = [this.coming.get(from), this.#storage?.upload]
+    const file = this.coming.get(from)
+    const upload = this.#storage?.upload
     if (file === undefined || upload === undefined || !('write' in upload)) return
     try {
       await upload.write({ ...file, bytes }, body)

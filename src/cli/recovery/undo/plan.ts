@@ -155,7 +155,8 @@ async function changeOf(planning: Planning, now: Current): Promise<Change | unde
   const { key, context } = now
   const record = planning.saved.records.get(toMapKey(key))?.record
   const then = record === undefined ? [] : siblingsIn(record)
-  const [wanted, present] = [lastingValuesOf(then), valuesOf(now.siblings)]
+  const wanted = lastingValuesOf(then)
+  const present = valuesOf(now.siblings)
   if (wanted.length === 0 && (present.length === 0 || valuesOf(then).length > 0)) return undefined
   const format = formatOf(planning, key, then, now.siblings)
   const before = planning.formats.shown(key, now.siblings, format)

@@ -61,7 +61,8 @@ export class MoveLines {
 
   show(moves: MoveProgress): void {
     if (!hasMoves(moves)) return
-    const [now, total] = [this.#nowMs(), totalOf(moves)]
+    const now = this.#nowMs()
+    const total = totalOf(moves)
     this.#bytes.saw(now, total.bytesDone)
     this.#partitions.saw(now, total.partitionsDone)
     const rate = this.#rateText(total)

@@ -27,7 +27,8 @@ export class MoveRate {
 
   /** Recent rate per second; `undefined` while unknown. */
   get perSecond(): number | undefined {
-    const [first, last] = [this.#samples[0], this.#samples.at(-1)]
+    const first = this.#samples[0]
+    const last = this.#samples.at(-1)
     if (first === undefined || last === undefined || last.atMs - first.atMs < shortestMs)
       return undefined
     return ((last.done - first.done) * 1000) / (last.atMs - first.atMs)

@@ -26,7 +26,10 @@ export async function csvEncoding(
 ): Promise<CsvEncoding> {
   if (named !== undefined) return { name: named }
   const decoder = new TextDecoder('utf-8', { fatal: true })
-  let [isFirst, isUtf8, isWestern, word] = [true, true, true, '']
+  let isFirst = true
+  let isUtf8 = true
+  let isWestern = true
+  let word = ''
   for await (const chunk of chunks) {
     if (isFirst && encodingOf(chunk) !== 'utf-8') return { name: encodingOf(chunk) }
     isFirst = false
@@ -48,7 +51,8 @@ export async function* decodedChunks(
   encoding: string
 ): AsyncIterable<string> {
   const decoder = new TextDecoder(encoding, { fatal: true })
-  let [line, last] = [1, '']
+  let line = 1
+  let last = ''
   const textOf = (chunk: Uint8Array | undefined): string => {
     const text = decoded(decoder, chunk)
     const good = text ?? readableStart(chunk, encoding)

@@ -47,7 +47,8 @@ export async function findHeader(
       const options = optionsOf(delimiter, text)
       const names = firstRowOf(rest, options).map(cell => unguarded(cell).trim())
       const words = [...new Set(names)].filter(name => /^[\p{L}_]/u.test(name)).length
-      const [expected, isQuoted] = [new Set(names.filter(isExpected)).size, text.startsWith('"')]
+      const expected = new Set(names.filter(isExpected)).size
+      const isQuoted = text.startsWith('"')
       if (expected + words > 0)
         candidates.push({ names, line, offset, isQuoted, options, expected, words })
     }

@@ -20,7 +20,8 @@ const isFilled = (cell: string): boolean => cell.trim() !== ''
 
 /** Leaves empty rows out. Throws `ERR_VALUE_MALFORMED` where no further row can be found. */
 export async function* csvRows(chunks: AsyncIterable<string>, header: Header): AsyncIterable<Row> {
-  let [count, last] = [0, undefined as Row | undefined]
+  let count = 0
+  let last = undefined as Row | undefined
   for await (const rows of parsed(chunks, header))
     for (const row of rows) {
       if (row.line === header.line || !row.cells.some(isFilled)) continue
@@ -56,7 +57,9 @@ async function* parsed(
   header: Header
 ): AsyncIterable<readonly Row[]> {
   const rows: Row[] = []
-  let [line, above, openCharacters] = [header.line, header.offset, 0]
+  let line = header.line
+  let above = header.offset
+  let openCharacters = 0
   const parser = parse(
     // A stream would drop the rows before a fault. The parser counts CRLF in a cell as two lines.
     withBareQuotes(header.options, cells => {

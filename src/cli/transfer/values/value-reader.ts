@@ -131,7 +131,8 @@ export class ValueReader {
   /** The field does not take the text as it is. */
   #converted(cell: Cell): unknown {
     const { field, column } = cell
-    const [text, usual] = [cell.text.trim(), typeof field.fallback]
+    const text = cell.text.trim()
+    const usual = typeof field.fallback
     if (/^(null|\\N)$/i.test(text)) return field.expects(null) ? null : field.empty
     if (Array.isArray(field.fallback) && !text.startsWith('[')) return wordsOf(cell)
     if (usual !== 'string' && /^[[{]/.test(text)) return this.#json(cell)
@@ -153,7 +154,8 @@ export class ValueReader {
   /** `Billed ` stands for the `billed` of an enum. */
   #wordOrNumber(cell: Cell): unknown {
     const { field } = cell
-    const [text, usual] = [cell.text.trim(), typeof field.fallback]
+    const text = cell.text.trim()
+    const usual = typeof field.fallback
     const lower = text.toLowerCase()
     const word = [
       text,
@@ -193,7 +195,8 @@ export class ValueReader {
   #date(cell: Cell): string | number {
     const { text, column, field } = cell
     const { dates } = this.#choices
-    const [date, wantsNumber] = [writtenDate(text), typeof field.fallback === 'number']
+    const date = writtenDate(text)
+    const wantsNumber = typeof field.fallback === 'number'
     if (wantsNumber && (text === '0' || Math.abs(Number(text)) >= timeMsMin))
       return this.#number(cell)
     if (date === undefined)
@@ -211,7 +214,8 @@ export class ValueReader {
   }
 
   #moment(cell: Cell, day: string, date: WrittenDate): string | number {
-    const [{ field }, { timeZone }] = [cell, this.#choices]
+    const { field } = cell
+    const { timeZone } = this.#choices
     const local = `${day}T${date.time ?? '00:00'}`
     if (date.time !== undefined && (date.offset ?? timeZone) === undefined)
       throw misread(cell, 'is ambiguous without a time zone; name one, like --time-zone UTC')

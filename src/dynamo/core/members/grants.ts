@@ -136,10 +136,8 @@ export function grantsOver(grants: readonly Grant[], path: Uint8Array): readonly
   // A page that may read everything must still get no password hash and no token.
   const shortest = name.startsWith(accountsPrefix) ? 1 : 0
   for (let length = shortest; length <= path.length; length++) {
-    const [last, next] = [
-      length === 0 ? SLASH : path[length - 1],
-      length === path.length ? SLASH : path[length]
-    ]
+    const last = length === 0 ? SLASH : path[length - 1]
+    const next = length === path.length ? SLASH : path[length]
     if ((last === SLASH || next === SLASH || next === COLON) && lengths.has(length))
       found.push(...(byPrefix.get(name.slice(0, length)) ?? []))
   }
@@ -163,12 +161,11 @@ const indexes = new WeakMap<readonly Grant[], Index>()
 function indexOf(grants: readonly Grant[]): Index {
   const known = indexes.get(grants)
   if (known !== undefined) return known
-  const [byPrefix, byKey] = [
-    new Map<string, readonly Grant[]>(),
-    new Map<string, readonly Grant[]>()
-  ]
+  const byPrefix = new Map<string, readonly Grant[]>()
+  const byKey = new Map<string, readonly Grant[]>()
   for (const grant of grants) {
-    const [map, name] = [grant.exact ? byKey : byPrefix, toMapKey(grant.prefix)]
+    const map = grant.exact ? byKey : byPrefix
+    const name = toMapKey(grant.prefix)
     map.set(name, (map.get(name) ?? []).concat(grant))
   }
   const index = {

@@ -306,7 +306,8 @@ function placeOf(sorted: readonly { readonly peerId: PeerId }[], peer: PeerId): 
 
 /** Binary search for the first index at which `isBefore` is false. */
 function firstPlace(length: number, isBefore: (place: number) => boolean): number {
-  let [low, high] = [0, length]
+  let low = 0
+  let high = length
   while (low < high) {
     const middle = (low + high) >> 1
     if (isBefore(middle)) low = middle + 1

@@ -271,7 +271,10 @@ export function readTicket(bytes: Uint8Array): {
 function readGrant(reader: Reader, lastEnding: Uint8Array | undefined): Grant {
   let prefix: Uint8Array | undefined
   let ending: Uint8Array | undefined
-  let [read, write, itemsMax, exact] = [false, false, 0, false]
+  let read = false
+  let write = false
+  let itemsMax = 0
+  let exact = false
   for (let field = reader.field(); field !== 0; field = reader.field()) {
     if (field === 1) prefix = reader.bytes(keyBytesMax).slice()
     else if (field === 2) write = reader.bool()

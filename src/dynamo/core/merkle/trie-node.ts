@@ -49,7 +49,8 @@ export function change(
   position: Uint8Array,
   hash: Uint8Array | undefined
 ): number {
-  const [high, low] = [wordAt(position, 0), wordAt(position, 4)]
+  const high = wordAt(position, 0)
+  const low = wordAt(position, 4)
   if (hash === undefined) return remove(root, rootDepth, high, low) ? -1 : 0
   return put(root, rootDepth, high, low, wordAt(hash, 0), wordAt(hash, 4))
 }
@@ -63,7 +64,8 @@ export function holds(
   position: Uint8Array,
   hash: Uint8Array | undefined
 ): boolean {
-  const [high, low] = [wordAt(position, 0), wordAt(position, 4)]
+  const high = wordAt(position, 0)
+  const low = wordAt(position, 4)
   let node = root
   for (let depth = rootDepth; node?.children !== undefined; depth += 4)
     node = node.children[digitOf(high, low, depth)]
@@ -82,7 +84,8 @@ export function addDifference(
   before: Uint8Array | undefined,
   after: Uint8Array | undefined
 ): number {
-  const [high, low] = [wordAt(position, 0), wordAt(position, 4)]
+  const high = wordAt(position, 0)
+  const low = wordAt(position, 4)
   if (before !== undefined) subtractEntry(root, high, low, wordAt(before, 0), wordAt(before, 4))
   if (after !== undefined) addEntry(root, high, low, wordAt(after, 0), wordAt(after, 4))
   const grown = (after === undefined ? 0 : 1) - (before === undefined ? 0 : 1)
@@ -245,7 +248,8 @@ export function visitBelow(
 export function sumBelow({ entries, count }: TrieNode, depth: number, prefix: number): TrieSum {
   const sum = { high: 0, low: 0, count: 0 }
   for (let at = 0; at < count * wordsPerEntry; at += wordsPerEntry) {
-    const [high, low] = [entries[at] as number, entries[at + 1] as number]
+    const high = entries[at] as number
+    const low = entries[at + 1] as number
     if (prefixOf(high, low, depth) !== prefix) continue
     addEntry(sum, high, low, entries[at + 2] as number, entries[at + 3] as number)
     sum.count += 1

@@ -126,10 +126,8 @@ class Search {
     const { of, complete } = this.#placement.peers.zones
     const [from, to] = [of[giver], of[taker]] as [number, number]
     if (from === to) return true
-    const [left, there] = [
-      this.#placement.countInZone(partition, from) - 1,
-      this.#placement.countInZone(partition, to)
-    ]
+    const left = this.#placement.countInZone(partition, from) - 1
+    const there = this.#placement.countInZone(partition, to)
     return there <= left && (left > 0 || !complete.has(from) || complete.has(to))
   }
 

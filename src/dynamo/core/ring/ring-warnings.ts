@@ -55,7 +55,8 @@ function durableWarnings(members: readonly RingMember[], options: Required<RingO
 function zoneWarnings(members: readonly RingMember[], placement: Placement): string[] {
   const { owners, zones, partitions } = placement.peers
   if (members.every(member => member.zone === undefined)) return []
-  const [count, perZone] = [zones.complete.size, Math.ceil(owners / zones.complete.size)]
+  const count = zones.complete.size
+  const perZone = Math.ceil(owners / zones.complete.size)
   const few =
     `Only ${counted(count, 'zone', 'zones')} for ${owners} owners, ` +
     `so a partition may have ${perZone} owners in one zone.`
@@ -75,7 +76,8 @@ function zoneWarnings(members: readonly RingMember[], placement: Placement): str
 function lackingWarnings(members: readonly RingMember[], placement: Placement): string[] {
   const { zones, partitions } = placement.peers
   return [...zones.complete].flatMap(zone => {
-    const [name, lacking] = [members[zones.of.indexOf(zone)]?.zone, placement.lackingZone(zone)]
+    const name = members[zones.of.indexOf(zone)]?.zone
+    const lacking = placement.lackingZone(zone)
     if (name === undefined || lacking === 0) return []
     return [
       `${lacking} of ${partitions} partitions have no owner in zone ${JSON.stringify(name)}: its peers would own more than 1.67 times their share, ` +

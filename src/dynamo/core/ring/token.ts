@@ -28,7 +28,8 @@ export function tokenSeeds(cluster: string, peer: PeerId, weight: number): Token
   name.string(2, peer, true)
   const digest = sha256(name.view())
   const bytes = new DataView(digest.buffer, digest.byteOffset)
-  const [first, second] = [bytes.getUint32(0), bytes.getUint32(4)]
+  const first = bytes.getUint32(0)
+  const second = bytes.getUint32(4)
   return Uint32Array.from({ length: weight * 2 }, (_, index) =>
     mix((index % 2 === 0 ? first : second) + Math.imul(index, GOLDEN))
   )

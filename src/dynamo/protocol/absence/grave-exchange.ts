@@ -143,7 +143,8 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
       )
     )
     const given: ScannedRow[] = []
-    let [bytes, last] = [0, asked.length === graveBatchMax ? asked.at(-1)?.key : until]
+    let bytes = 0
+    let last = asked.length === graveBatchMax ? asked.at(-1)?.key : until
     for (const row of asked.filter(({ key }) => !theirs.has(toMapKey(markOf(key))))) {
       given.push(row)
       bytes += row.value.length
@@ -279,7 +280,8 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
       this.#canExchangeWith(owner);
       pauseMs = Math.min(2 * pauseMs, exchangeMs.look)
     ) {
-      const [confirmed, sums] = [this.#confirmedBy(owner), this.#owedTo(owner)]
+      const confirmed = this.#confirmedBy(owner)
+      const sums = this.#owedTo(owner)
       const reply = yield* this.#compare(owner, sums)
       for (const { partition, sum } of sums)
         if (reply?.lacking.has(partition) === false) confirmed.set(partition, sum)
@@ -293,7 +295,8 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
     owner: PeerId,
     told: readonly GraveSum[]
   ): Task<Pick<MessageOf<'compared-graves'>, 'lacking' | 'sums'> | undefined> {
-    const [lacking, different] = [new Set<number>(), [] as GraveSum[]]
+    const lacking = new Set<number>()
+    const different: GraveSum[] = []
     for (let at = 0; at < told.length; at += messageEntriesMax) {
       const sums = told.slice(at, at + messageEntriesMax)
       const reply = yield* this.parts.rpc.call(

@@ -281,7 +281,8 @@ export class FeedServer extends Machine<FeedServerParts> {
     const changes = rows.map(changeOf)
     const loaded = new Map<string, KeyCopy>()
     const items = new Set<KeyCopy>()
-    let [place, bytes] = [start, 0]
+    let place = start
+    let bytes = 0
     for (const [index, { item, number, atMs, added }] of changes.entries()) {
       if (bytes >= feedPageBytes)
         return { items: packItems(prefix, [...items], skippedWritesMax), place }
@@ -318,10 +319,8 @@ export class FeedServer extends Machine<FeedServerParts> {
   /** A crowd that comes at once is sent the same bytes, for as long as the list stays as it is. */
   *#resetPage(log: ListLog, after: Uint8Array | undefined, place: Place): Task<Found | 'failed'> {
     const { tally } = log
-    const [name, changes] = [
-      `${log.name}/${after === undefined ? '' : toMapKey(after)}`,
-      tally?.changes
-    ]
+    const name = `${log.name}/${after === undefined ? '' : toMapKey(after)}`
+    const changes = tally?.changes
     const known = this.#resetPages.get(name)
     if (known !== undefined && known.tally === tally && known.changes === changes)
       return { ...known.page, place }

@@ -182,7 +182,8 @@ export class Follower extends Machine<FollowerParts> {
     const newest = this.#cursor[0]?.sum
     const hasNewest = ({ state, from }: OwnersPage): boolean =>
       state !== undefined && from === (newest ?? from)
-    const [asked, dialled] = [new Set<PeerId>(), new Set<PeerId>()]
+    const asked = new Set<PeerId>()
+    const dialled = new Set<PeerId>()
     for (
       let owner = yield* this.#nextOwner(asked, dialled);
       owner !== undefined;

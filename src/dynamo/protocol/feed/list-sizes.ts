@@ -49,7 +49,8 @@ export class ListSizes extends Machine<ListSizesParts> {
     if (log === undefined || tally === undefined || log.tally !== tally || row === 'failed')
       return 'overloaded'
     if (row !== undefined && !isDeleted(row.record)) return { release: () => undefined }
-    const [item, coming] = [toMapKey(key), this.#coming.get(log.name) ?? new Counts<string>()]
+    const item = toMapKey(key)
+    const coming = this.#coming.get(log.name) ?? new Counts<string>()
     if (!coming.has(item) && tally.itemsWithValue + coming.size >= itemsMax) return 'list-full'
     coming.add(item, 1)
     this.#coming.set(log.name, coming)

@@ -92,7 +92,8 @@ export class LivePages extends Machine<LivePagesParts> {
   changed(log: ListLog, key: Uint8Array, record: StoredRecord): void {
     const live = this.#lists.get(log.name)
     if (live === undefined) return
-    const [item, earlier] = [{ key, record }, live.changed.get(toMapKey(key))]
+    const item = { key, record }
+    const earlier = live.changed.get(toMapKey(key))
     live.version = this.io.nextId()
     live.bytes += bytesOfItem(item) - (earlier === undefined ? 0 : bytesOfItem(earlier))
     live.changed.set(toMapKey(key), item)

@@ -23,12 +23,15 @@ export interface Repeat {
 /** @throws `ERR_WIRE_*` unless the bytes unpack to at most `bytesMax` */
 export function unpack(packed: Uint8Array, bytesMax: number): Uint8Array {
   const reader = new Reader(packed)
-  const [total, count] = [reader.varint(), reader.varint()]
+  const total = reader.varint()
+  const count = reader.varint()
   need(total <= bytesMax && count * repeatBytesMin <= total, 'packed items')
   const repeats: Repeat[] = []
   let end = 0
   while (repeats.length < count) {
-    const [at, length, distance] = [end + reader.varint(), reader.varint(), reader.varint()]
+    const at = end + reader.varint()
+    const length = reader.varint()
+    const distance = reader.varint()
     need(distance > 0 && distance <= at && at + length <= total, 'packed items')
     repeats.push({ at, length, distance })
     end = at + length
@@ -38,7 +41,8 @@ export function unpack(packed: Uint8Array, bytesMax: number): Uint8Array {
     'packed items'
   )
   const bytes = new Uint8Array(total)
-  let [read, written] = [packed.length - reader.remaining, 0]
+  let read = packed.length - reader.remaining
+  let written = 0
   for (const { at, length, distance } of repeats) {
     while (written < at) bytes[written++] = packed[read++] as number
     // Byte by byte, because a repeat may overlap itself.

@@ -63,7 +63,8 @@ function repeatsIn(bytes: Uint8Array): readonly Repeat[] {
 }
 
 function longestRepeat(bytes: Uint8Array, at: number, earlier: Int32Array): Repeat | undefined {
-  let [longest, distance] = [0, 0]
+  let longest = 0
+  let distance = 0
   for (
     let tried = 0, from = (earlier[at] as number) - 1;
     from >= 0 && tried < candidatesMax;

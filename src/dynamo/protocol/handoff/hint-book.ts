@@ -141,7 +141,8 @@ export class HintBook<Parts> extends Machine<Parts> {
 
   /** Moves a hint behind the others of its target, so that it does not block them. */
   protected defer(target: PeerId, key: Uint8Array): void {
-    const [hints, hint] = [this.targets.get(target)?.hints, this.find(target, key)]
+    const hints = this.targets.get(target)?.hints
+    const hint = this.find(target, key)
     if (hint !== undefined && hints?.delete(toMapKey(key)) === true) hints.set(toMapKey(key), hint)
   }
 

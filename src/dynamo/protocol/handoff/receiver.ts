@@ -141,7 +141,8 @@ function noteTaken(
   from: PeerId,
   offers: readonly Offer[]
 ): void {
-  const [records, bytes] = [new Counts<number>(), new Counts<number>()]
+  const records = new Counts<number>()
+  const bytes = new Counts<number>()
   for (const { key, record, partition } of offers) {
     records.add(partition, 1)
     bytes.add(partition, key.length + bytesAtHand(record))

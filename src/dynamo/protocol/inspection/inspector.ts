@@ -109,7 +109,9 @@ export class Inspector extends Machine<
   /** The keys that have a value, and of each list only the first. `last` is empty at the end. */
   *#names(after: Uint8Array): Task<Findings> {
     const keys: KeyStats[] = []
-    let [last, copies, bytes] = [after, 0, 0]
+    let last = after
+    let copies = 0
+    let bytes = 0
     while (keys.length < topKeysMax && copies < page.limit && bytes < page.bytesMax) {
       const rows = yield* this.io.scan({
         prefix: prefixes.row,

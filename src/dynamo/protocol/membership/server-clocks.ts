@@ -113,7 +113,8 @@ export class ServerClocks extends Machine<{
 
   told(from: PeerId, { wallMs, askedMs }: MessageOf<'clock'>): void {
     const ownMs = this.io.now.wallMs
-    const [leastMs, mostMs] = [(askedMs || this.#startedWallMs) - wallMs, ownMs - wallMs]
+    const leastMs = (askedMs || this.#startedWallMs) - wallMs
+    const mostMs = ownMs - wallMs
     const toldMs =
       mostMs - leastMs < toleranceMs ? mostMs : Math.min(Math.max(this.leadMs, leastMs), mostMs)
     const isVague = mostMs - toldMs >= toleranceMs

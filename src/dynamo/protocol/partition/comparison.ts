@@ -88,7 +88,8 @@ export class Comparisons extends Machine<ComparisonParts> {
       prefix,
       sum: trie.sum({ depth, prefix })
     }))
-    const [lacking, later] = [[] as Difference[], new Set<number>()]
+    const lacking: Difference[] = []
+    const later = new Set<number>()
     let status: Compared['status'] = 'ok'
     this.#open.add(peer, 1)
     try {
@@ -105,12 +106,10 @@ export class Comparisons extends Machine<ComparisonParts> {
   *#ask(peer: PeerId, comparison: Comparison): Task<Compared['status']> {
     const { rpc, routing, detector, index } = this.parts
     const { trie, later } = comparison
-    const [prefixes, ring, askedAtMs, ringChanges] = [
-      this.#nextPrefixes(comparison),
-      routing.ring().digest,
-      this.nowMs,
-      this.ringChanges
-    ]
+    const prefixes = this.#nextPrefixes(comparison)
+    const ring = routing.ring().digest
+    const askedAtMs = this.nowMs
+    const ringChanges = this.ringChanges
     const reply = yield* rpc.call(
       peer,
       id => ({ type: 'compare', id, ring, prefixes }),

@@ -97,7 +97,8 @@ function wordsOf(high: number, low: number): Uint8Array {
 
 /** Index of the first of ascending `numbers` that is not below `bound`. */
 function lowerBound(numbers: readonly number[], bound: number): number {
-  let [from, to] = [0, numbers.length]
+  let from = 0
+  let to = numbers.length
   while (from < to) {
     const middle = (from + to) >>> 1
     if ((numbers[middle] as number) < bound) from = middle + 1

@@ -20,7 +20,8 @@ export class LocalEcho {
   }
 
   tell(): void {
-    const [holder, peer] = [this.#holder, this.host]
+    const holder = this.#holder
+    const peer = this.host
     const stays = holder.stays()
     for (const stay of stays.slice(0, visitorsOfPeerMax))
       holder.roster.set(this.#source, nameOf(peer, stay.id), { ...stay, peer, isRelayed: false })

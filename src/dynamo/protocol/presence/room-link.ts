@@ -137,7 +137,8 @@ export class RoomLink extends Machine<LinkParts> {
   }
 
   #renewalDue(): void {
-    const [askedMs, unanswered] = [this.#askedMs, this.#unanswered]
+    const askedMs = this.#askedMs
+    const unanswered = this.#unanswered
     if (unanswered >= unansweredMax && this.#version > 0) this.#beginAgain()
     this.renew()
     // This comes last, because the holder ends the link when the host becomes a suspect.

@@ -70,7 +70,8 @@ export function tombstoneOperations(
   const was = before === undefined ? undefined : deletedAtMs(before.record)
   const is = after === undefined ? undefined : deletedAtMs(after.record)
   const operations: BatchOperation[] = []
-  const [wasDue, isDue] = [recordExpiryMs(before?.record), recordExpiryMs(after?.record)]
+  const wasDue = recordExpiryMs(before?.record)
+  const isDue = recordExpiryMs(after?.record)
   if (wasDue !== undefined && wasDue !== isDue)
     operations.push({ type: 'delete', key: tombstoneKey(wasDue, key, prefixes.expiry) })
   if (isDue !== undefined)

@@ -98,7 +98,8 @@ export class CheckedPuts extends Machine<CheckedPutsParts> {
           !isWhole(before) || (!isAlone && !descends(before.context, put.seen.context))
         isBehind = lacksSome && read === unread && asked.hasReadForNote !== true
         if (isBehind) return false
-        const [{ key, author, seen }, { wallMs }] = [put, this.io.now]
+        const { key, author, seen } = put
+        const { wallMs } = this.io.now
         taken = {
           key,
           client,
@@ -118,7 +119,8 @@ export class CheckedPuts extends Machine<CheckedPutsParts> {
       if (!isWhole(before)) verdict = noQuorum
       else {
         const ageMs = put.madeAtMs === 0 ? 0 : Math.max(this.io.now.wallMs - put.madeAtMs, 0)
-        const [key, after] = [put.key, mergeRecords(before, delta)]
+        const key = put.key
+        const after = mergeRecords(before, delta)
         verdict = judge({ key, client, grants, before, after, written, ageMs, mayLag })
       }
       if (mayLag || !isWhole(before)) needed = this.#quorumOf(owners)

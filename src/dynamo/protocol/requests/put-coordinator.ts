@@ -117,7 +117,8 @@ export class PutCoordinator extends Machine<PutCoordinatorParts> {
     const partition = partitionOfKey(ring, put.key)
     // Callers may use one request id for several keys.
     const name = put.request + toMapKey(put.key)
-    const [remembered, underway] = [this.remembered.get(name), this.#byName.get(name)]
+    const remembered = this.remembered.get(name)
+    const underway = this.#byName.get(name)
     const enoughOf = (n: number): number =>
       Math.max(quorumIn(ring, partition, put.w), Math.min(put.w, n))
     const repeated = (answer: PutAnswer): void => done({ ...answer, wallTime: 0 })

@@ -204,7 +204,8 @@ export class PutRequest extends Machine<PutRequestParts> {
    */
   #forward(to: PeerId): void {
     const { rpc, detector, affinity } = this.parts
-    const [sentAtMs, halfTimeMs] = [this.nowMs, (this.nowMs + this.#deadlineMs) / 2]
+    const sentAtMs = this.nowMs
+    const halfTimeMs = (this.nowMs + this.#deadlineMs) / 2
     const ended = (answer?: PutAnswer): void => {
       this.#close(forward)
       if (answer?.status === 'ok') affinity?.acknowledged(this.nowMs, this.put.key, to, sentAtMs)

@@ -47,7 +47,8 @@ export class PutSequencer extends Machine<{ readonly io: Io }> {
       reply(answer)
       this.#end(own, answer.status === 'ok' ? 'acknowledged' : 'failed')
     }
-    const [bytes, sinceMs] = [putBytes + put.key.length + (put.value?.length ?? 0), this.nowMs]
+    const bytes = putBytes + put.key.length + (put.value?.length ?? 0)
+    const sinceMs = this.nowMs
     const tryStart = (): void => {
       assert(own.state === 'open', 'a put that was answered does not begin')
       const name = before.find(each => this.#puts.get(each)?.state !== 'acknowledged')

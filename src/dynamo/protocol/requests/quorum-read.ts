@@ -329,10 +329,8 @@ export abstract class QuorumRead<
 
   #settle(status: QuorumOutcome['status']): void {
     const ring = this.parts.routing.ring()
-    const [r, n] = [
-      quorumIn(ring, this.partition, this.asked.r),
-      ring.owners(this.partition).length
-    ]
+    const r = quorumIn(ring, this.partition, this.asked.r)
+    const n = ring.owners(this.partition).length
     assert(
       status !== 'ok' || this.#standings.size >= r,
       'a read succeeded with fewer replies than R'

@@ -39,7 +39,8 @@ export class RangeServer extends Machine<
     const { routing, gaps, lineage, replica } = this.parts
     const { id, list, limit, isBackwards } = fetch
     const partition = partitionOfList(routing.ring(), list)
-    const [wasOwner, hadGaps] = [gaps.isOwner(partition), gaps.isIn(partition)]
+    const wasOwner = gaps.isOwner(partition)
+    const hadGaps = gaps.isIn(partition)
     const wasOrphaned = lineage.isOrphaned(partition)
     const [from, before] = [fetch.from, fetch.before].map(key => key && rowKey(key))
     const bytesMax = Math.min(replica.partBytesMax, rangeBytesMax)
@@ -65,7 +66,8 @@ export class RangeServer extends Machine<
       entries.length < rows.length ||
       rows.reduce((sum, { value }) => sum + value.length, 0) >= bytesMax
     const status = wasOwner && gaps.isOwner(partition) ? 'ok' : 'not-owner'
-    const [isEnd, hasGaps] = [rows.length < limit && !isCut, hadGaps || gaps.isIn(partition)]
+    const isEnd = rows.length < limit && !isCut
+    const hasGaps = hadGaps || gaps.isIn(partition)
     const isOrphaned = wasOrphaned || lineage.isOrphaned(partition)
     this.io.send(
       to,

@@ -31,7 +31,8 @@ export async function fillFolder(
     const rank = (name: string): number =>
       Number(name === appNames.restored) - Number(name === appNames.label)
     for (const name of (await readdir(draft)).sort((one, other) => rank(one) - rank(other))) {
-      const [from, to] = [join(draft, name), join(folder, name)]
+      const from = join(draft, name)
+      const to = join(folder, name)
       if ((await unlessMissing(stat(to))) === undefined) await rename(from, to)
       else
         await cp(from, to, {

@@ -143,7 +143,8 @@ async function keyOf(
   { label, hasKey, hasRun }: Contents
 ): Promise<Pick<AppFolder, 'key' | 'authority' | 'isKeyNew'>> {
   const { folder, startAnew } = settings
-  const [file, joins] = [join(folder, appNames.key), joinsOthers(settings)]
+  const file = join(folder, appNames.key)
+  const joins = joinsOthers(settings)
   const isKeyNew = settings.key === undefined && !hasKey
   if (isKeyNew && (joins || (hasRun && !startAnew))) throw noKeyError(file, joins)
   if (isKeyNew) {

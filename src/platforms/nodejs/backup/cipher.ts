@@ -8,7 +8,8 @@ import { deflateRaw, deflateRawSync, inflateRaw, inflateRawSync } from 'node:zli
 import { SealedBucket, type Cipher } from '../../../store/backup/sealed-bucket.ts'
 import type { BackupSettings } from '../../../store/support/bucket.ts'
 
-const [saltBytes, tagBytes] = [24, 16]
+const saltBytes = 24
+const tagBytes = 16
 /** A constant nonce is safe, because no key is used twice. */
 const nonce = new Uint8Array(12)
 /** Below this, handing the work to another thread costs more than doing it. */

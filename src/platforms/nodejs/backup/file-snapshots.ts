@@ -57,7 +57,8 @@ export async function* fileSnapshots(
   try {
     const pairs = others.map((name, at): Pair => [join(folder, name), join(scratch, String(at))])
     for (const [at, outcome] of (await copyInChildProcess(pairs)).entries()) {
-      const [name, [file, copy]] = [others[at] as string, pairs[at] as Pair]
+      const name = others[at] as string
+      const [file, copy] = pairs[at] as Pair
       const failure = `${file} cannot be copied: ${outcome}. Let this user read it, and give a database a write-ahead log.`
       const logs = logSuffixes.filter(suffix => existsSync(copy + suffix))
       if (outcome === 'copied') yield { name, copy, logs }

@@ -20,7 +20,8 @@ export async function* rangePages(
   options: RangeOptions
 ): AsyncIterable<RangePage> {
   const bound = options.reverse === true ? 'to' : 'from'
-  let [left, next] = [options.limit ?? Infinity, options[bound]]
+  let left = options.limit ?? Infinity
+  let next = options[bound]
   let isKept = false
   do {
     const page = await peer.range(list, {

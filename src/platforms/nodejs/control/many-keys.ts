@@ -122,7 +122,9 @@ function* slicesOf<Item>(
 export function* encodeWrites(
   writes: readonly KeyWrite[]
 ): Iterable<readonly [writes: readonly Plain[], values: Uint8Array]> {
-  let [heads, values, bytes] = [[] as Plain[], [] as Uint8Array[], 0]
+  let heads: Plain[] = []
+  let values: Uint8Array[] = []
+  let bytes = 0
   for (const { key, context, value, expiresAt } of writes) {
     const size = key.length + context.length + (value?.length ?? 0)
     if (bytes > 0 && bytes + size > valueBytesMax) {

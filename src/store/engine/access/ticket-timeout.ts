@@ -16,7 +16,8 @@ export async function fetchTicketWithTimeout(
   stopped: AbortSignal
 ): Promise<unknown> {
   if (stopped.aborted) throw new StoreError('ERR_ABORTED', 'the peer has stopped')
-  const [asking, over] = [new AbortController(), new AbortController()]
+  const asking = new AbortController()
+  const over = new AbortController()
   const timeout = Promise.withResolvers<never>()
   const giveUp = (): void => {
     timeout.reject(new StoreError('ERR_ABORTED', 'the ticket function did not answer in time'))

@@ -39,7 +39,8 @@ export function links(
   // The way to a server is then an address of `join`, or a gateway, and not its own addresses.
   const hasOtherWay = joinObstacle !== undefined || (ringPeer.gate.isClient && connections.size > 0)
   return others.map(({ peerId: peer, addresses, durable }) => {
-    const [connection, obstacle] = [connections.get(peer), network.obstacle?.(peer)]
+    const connection = connections.get(peer)
+    const obstacle = network.obstacle?.(peer)
     if (connection !== undefined)
       return {
         peer,

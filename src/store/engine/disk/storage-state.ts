@@ -253,7 +253,8 @@ export async function describeStorage(
   // releases.
   const fixed = (name: string): Promise<Uint8Array | undefined> =>
     firstIntact(storage, [spareKey(name), firstFormatSpareKey(name), metaKey(name)])
-  const [seed, cluster] = [await fixed('seed'), await fixed('cluster')]
+  const seed = await fixed('seed')
+  const cluster = await fixed('cluster')
   const [name] = cluster === undefined ? [] : parseDescription(cluster)
   return {
     peerId: seed === undefined ? undefined : peerIdOf(seed),

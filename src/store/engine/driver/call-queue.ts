@@ -176,7 +176,8 @@ export class CallQueue {
 
   /** True for a call that has too little time left to be likely to finish. */
   #isLate(place: Place, nowMs: number): boolean {
-    const [waitedMs, { timeoutMs }] = [this.#waitedMs(place, nowMs), place.call]
+    const waitedMs = this.#waitedMs(place, nowMs)
+    const { timeoutMs } = place.call
     return waitedMs > 0 && waitedMs + Math.min(this.#usualMs, timeoutMs / 2) >= timeoutMs
   }
 

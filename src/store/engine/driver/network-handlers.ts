@@ -88,7 +88,8 @@ export function handlers(
     }
   }
   const ownHello = (guest: PeerId | undefined, isForwarded: boolean): Uint8Array => {
-    const [member, time] = [ringPeer.membership.record, ringPeer.time]
+    const member = ringPeer.membership.record
+    const time = ringPeer.time
     if (member === undefined)
       throw new StoreError('ERR_INTERNAL', 'The peer was asked for its hello before it started.')
     const greeting = guest !== undefined && member.durable ? admitted.get(guest) : undefined

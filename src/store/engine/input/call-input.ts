@@ -71,7 +71,8 @@ export interface CheckedScope {
 export function checkScope(scope: unknown): CheckedScope {
   const reader = new OptionReader('sync scope', scope, ['key', 'list'])
   reader.finish()
-  const [key, list] = [reader.get('key'), reader.get('list')]
+  const key = reader.get('key')
+  const list = reader.get('list')
   return {
     ...(key !== undefined && { key: keyBytes(key) }),
     ...(list !== undefined && { list: partBytes(list) })
@@ -122,10 +123,8 @@ export function checkCutoff(
 
 export function checkImport(options: unknown): Abortable & Pick<ImportOptions, 'stale'> {
   const reader = new OptionReader('import options', options, ['stale', 'signal'])
-  const [stale, signal] = [
-    (['restore', 'skip'] as const).find(word => word === reader.get('stale')),
-    reader.signal('signal')
-  ]
+  const stale = (['restore', 'skip'] as const).find(word => word === reader.get('stale'))
+  const signal = reader.signal('signal')
   if (stale !== reader.get('stale'))
     reader.problem('ERR_OPTIONS', "stale must be 'restore' or 'skip'")
   reader.finish()

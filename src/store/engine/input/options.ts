@@ -254,7 +254,8 @@ function zoneOption(reader: OptionReader): string | undefined {
 function authorityOptions(
   reader: OptionReader
 ): Pick<CheckedPeerOptions, 'authorities' | 'ticket'> {
-  const [given, ticket] = [reader.get('authority'), reader.get('ticket')]
+  const given = reader.get('authority')
+  const ticket = reader.get('ticket')
   if (given === undefined && ticket === undefined) return { authorities: [], ticket }
   const authorities = (
     typeof given === 'string' ? [given] : reader.texts('authority', [], clusterKeysMax)

@@ -104,7 +104,8 @@ export class SortedRows<Row> {
    * name is tried first.
    */
   #count(holds: (name: string) => boolean): number {
-    let [low, high] = [0, this.#names.length]
+    let low = 0
+    let high = this.#names.length
     for (let middle = high - 1; low < high; middle = (low + high) >> 1) {
       if (holds(this.#names[middle] as string)) low = middle + 1
       else high = middle

@@ -264,7 +264,8 @@ class CollectedBatch {
   #addOfKey(kind: keyof Batch, key: Uint8Array, input: readonly unknown[]): void {
     switch (kind) {
       case 'put': {
-        const [context, value] = [contextInput(input[0]), valueBytes(input[1])]
+        const context = contextInput(input[0])
+        const value = valueBytes(input[1])
         const expiresAtMs = this.#expiryOf(input[2]) ?? 0
         this.#copiedBytes += value.length
         return this.#add({ key, context }, { valueAfter: constant(value), expiresAtMs })
@@ -281,7 +282,8 @@ class CollectedBatch {
       }
       case 'delete': {
         const reader = new OptionReader('batch.delete options', input[1], ['force'])
-        const [context, isForced] = [contextInput(input[0]), reader.boolean('force', false)]
+        const context = contextInput(input[0])
+        const isForced = reader.boolean('force', false)
         reader.finish()
         if (context === undefined && !isForced) throw contextRequired()
         const asked: BatchKey = isForced ? { key, waitPolicy: 'always' } : { key, context }

@@ -184,7 +184,8 @@ export class Collections {
       },
       update: this.#updateOf(list, formats),
       delete: async (id, options) => {
-        const [key, ofEntry] = [this.#keyToWrite(list, id), formats(id)]
+        const key = this.#keyToWrite(list, id)
+        const ofEntry = formats(id)
         // A check needs the entry. If that is not shown, the delete reads it first.
         const isChecked = given.check === undefined || editor.siblingsShown(key) !== undefined
         if (isChecked) this.#check(key, ofEntry)
@@ -245,7 +246,8 @@ export class Collections {
       in: group => this.#ofCodec(groupOf(list, group), given),
       clear: this.#clearOf(list, formats),
       put: async (id, context, value, options) => {
-        const [key, ofEntry] = [this.#keyToWrite(list, id), formats(id, options?.expiresAt)]
+        const key = this.#keyToWrite(list, id)
+        const ofEntry = formats(id, options?.expiresAt)
         const { sealed } = ofEntry
         const bytes = editor.preparing(key, () => encode(value))
         const put = (stored: Uint8Array, named: typeof options): Promise<PutResult> => {
@@ -265,7 +267,8 @@ export class Collections {
       },
       update: this.#updateOf(list, formats, encode),
       delete: async (id, context, options) => {
-        const [key, ofEntry] = [this.#keyToWrite(list, id), formats(id)]
+        const key = this.#keyToWrite(list, id)
+        const ofEntry = formats(id)
         editor.preparing(key, () => usableContext(context))
         this.#check(key, ofEntry)
         const staying = options?.force === true ? () => [] : stayingBeside(context)

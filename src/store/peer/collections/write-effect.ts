@@ -79,7 +79,8 @@ export function effectOf(options: CollectionOptions<unknown>, change: EntryChang
       bytesBeyond: () => bytes.length
     }
   }
-  const [type, mayUpgrade] = [plain(of), upgrade !== undefined]
+  const type = plain(of)
+  const mayUpgrade = upgrade !== undefined
   const was = once(() => {
     const merged = format.merge(readable(change.before))
     return merged && decodeStore(merged)

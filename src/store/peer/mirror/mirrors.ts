@@ -190,7 +190,8 @@ export class Mirrors {
    */
   #of(key: Uint8Array): readonly (readonly [Mirror, name: string])[] {
     if (this.#mirrors.size === 0) return []
-    const [whole, item] = [toMapKey(key), partsOf(key)?.[1]]
+    const whole = toMapKey(key)
+    const item = partsOf(key)?.[1]
     const prefixes = item === undefined ? [whole] : [whole.slice(0, -item.length), whole]
     // A batch asks for 10,000 keys in one step, and `flatMap` takes several times as long.
     const found: [Mirror, string][] = []

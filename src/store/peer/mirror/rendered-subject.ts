@@ -125,7 +125,8 @@ class HandOver implements FirstRows {
     signal: AbortSignal
   ): AsyncGenerator<ReceivedPatch> {
     const touched = new Set<string>()
-    let [mark, hasMore] = [-1, false]
+    let mark = -1
+    let hasMore = false
     try {
       for await (const patch of patches) {
         if (this.#isOver) {

@@ -90,7 +90,8 @@ class IslandLease {
     if (this.#peer.stopped().snapshot() !== undefined) return
     const { clock, ringPeer, options } = runOf(this.#peer)
     this.#cancelCheck = clock.schedule(waitsMs.check, () => this.keepChecking())
-    const [{ replicas }, others] = [ringPeer.ring(), otherMembers(ringPeer)]
+    const { replicas } = ringPeer.ring()
+    const others = otherMembers(ringPeer)
     const isPartial = others.length >= replicas
     if (isPartial && !this.#isPartial) options.logger.warn(warnings.partial)
     this.#isPartial = isPartial

@@ -196,7 +196,8 @@ function ringMetrics(ringPeer: RingPeer): readonly string[] {
 
 function hintMetrics({ member }: RingPeer, nowMs: number): readonly string[] {
   const counts = hintAges.map(() => 0)
-  let [oldestSeconds, bytes] = [0, 0]
+  let oldestSeconds = 0
+  let bytes = 0
   for (const target of member?.hints.targets.values() ?? []) {
     bytes += target.bytes
     for (const { sinceMs } of target.hints.values()) {

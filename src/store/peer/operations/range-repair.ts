@@ -108,7 +108,9 @@ class RangeRepair {
     taker: PeerId,
     shared: readonly number[]
   ): AsyncIterable<RepairProgress> {
-    let [partitions, hints, stalled] = [shared, 0, 0]
+    let partitions = shared
+    let hints = 0
+    let stalled = 0
     for (
       let replies = 0;
       partitions.length > 0 && !this.#unfinished.has(giver) && !this.#unfinished.has(taker);

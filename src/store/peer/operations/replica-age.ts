@@ -56,7 +56,8 @@ export class ReplicaAge {
   }
 
   #advance(): void {
-    const [monotonicMs, wallMs] = [this.#clock.monotonicMs(), this.#clock.wallMs()]
+    const monotonicMs = this.#clock.monotonicMs()
+    const wallMs = this.#clock.wallMs()
     const passedMs = Math.max(monotonicMs - this.#monotonicMs, wallMs - this.#wallMs)
     this.#monotonicMs = monotonicMs
     this.#wallMs += passedMs

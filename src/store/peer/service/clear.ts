@@ -33,7 +33,8 @@ export async function clearLists(
   ): Promise<RangeResult> =>
     peer.requests.range({ list, from, to: undefined, limit, reverse: false }, reading)
   const ended = peer.sync.clearing(lists)
-  let [deleted, isKept] = [0, false]
+  let deleted = 0
+  let isKept = false
   let list = lists[0] as Uint8Array
   try {
     // A list that cannot be cleared or read stops the call before anything is deleted.

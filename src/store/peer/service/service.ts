@@ -199,7 +199,8 @@ export function serviceOf(peer: Lifecycle) {
       caller: AskedCaller<void, Uint8Array | undefined>,
       stale: ImportOptions['stale']
     ) => {
-      const [run, { memberCode }] = [running(), peer]
+      const run = running()
+      const { memberCode } = peer
       if (memberCode === undefined || !isMemberRun(run))
         throw new StoreError(
           'ERR_FORBIDDEN',

@@ -67,7 +67,9 @@ export class FollowedSync {
    * has said anything.
    */
   state(scopes: readonly [string, ...string[]]): SyncState | undefined {
-    const [[name], { saving, refused }, told] = [scopes, this.#own, this.#told]
+    const [name] = scopes
+    const { saving, refused } = this.#own
+    const told = this.#told
     if (
       [name, ...scopes.map(clearOf)].some(
         each => saving.has(each) || told?.states.get(each) === 'saving'

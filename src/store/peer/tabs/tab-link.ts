@@ -178,7 +178,8 @@ export class TabLink implements Link {
     const { direct, mirror } = this.#tab
     if (direct !== undefined) return direct.planner()
     const { members, rings, status } = mirror
-    const [ring, serving] = [this.ring(), createRing(rings.serving, rings.options)]
+    const ring = this.ring()
+    const serving = createRing(rings.serving, rings.options)
     const self = this.peerId as PeerId
     const index = {
       keys: status.keys,

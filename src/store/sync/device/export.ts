@@ -49,7 +49,8 @@ export async function* exportBackup(
     copies
   })
   yield* stateBlocks(run.storage, writer)
-  let [copiesDone, bytes] = [0, 0]
+  let copiesDone = 0
+  let bytes = 0
   const block: BackupEntry[] = []
   for await (const entry of entriesOf(run, cache, outbox, ofReplica)) {
     copiesDone += copiesIn([entry])

@@ -30,7 +30,8 @@ export async function importBackup(
   source: BackupSource,
   { stale, signal }: ImportOptions
 ): Promise<ImportResult> {
-  let [copies, skipped] = [0, 0]
+  let copies = 0
+  let skipped = 0
   let hasBegun = false
   const filter = policy.beginImport<BackupEntry>(environmentOf(deps, requests))
   let isOld: boolean | undefined

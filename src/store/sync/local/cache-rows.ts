@@ -33,7 +33,8 @@ export function wasDeletedBy({ siblings }: WholeRecord, absentMs: number): boole
 function spanOfMark(list: string, mark: string): Span {
   const bounds = mark.slice(prefixName(spanMarksName(list)).length)
   const fromEnd = 3 + (bounds.charCodeAt(1) << 8) + bounds.charCodeAt(2)
-  const [prefix, to] = [prefixName(list), bounds.slice(fromEnd + 3)]
+  const prefix = prefixName(list)
+  const to = bounds.slice(fromEnd + 3)
   return {
     from: prefix + bounds.slice(3, fromEnd),
     before: prefix + (to === '' ? forwards.end : to)

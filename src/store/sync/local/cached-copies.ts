@@ -200,7 +200,8 @@ export class CachedCopies {
    * afterwards. The first items of a large page may be evicted to make room for the last ones.
    */
   guard(list: Uint8Array): () => boolean {
-    const [name, before] = [toMapKey(list), this.#losses]
+    const name = toMapKey(list)
+    const before = this.#losses
     return () => (this.#lastLosses.get(name)?.losses ?? this.#forgottenLosses) <= before
   }
 
@@ -233,7 +234,9 @@ export class CachedCopies {
    * deletes it.
    */
   keepCursor(list: Uint8Array, cursor: Uint8Array | undefined): void {
-    const [name, key, mark] = [toMapKey(list), cursorKey(list), cursorMarkKey(list)]
+    const name = toMapKey(list)
+    const key = cursorKey(list)
+    const mark = cursorMarkKey(list)
     const isIntact = this.guard(list)
     if (cursor !== undefined) this.keep(mark, emptyRecord)
     if (cursor === undefined || !isIntact() || !this.has(mark)) {
@@ -586,7 +589,8 @@ function indexedCopyOf(key: Uint8Array, row: Uint8Array): IndexedCopy | undefine
   const kept = decodeCached(row)
   if (kept === undefined) return undefined
   const { usedMs, record } = kept
-  const [name, bytes] = [toMapKey(key), chargedBytes(key, row)]
+  const name = toMapKey(key)
+  const bytes = chargedBytes(key, row)
   return { name, bytes, usedMs, hash: hashOf(record), content: contentOf(record) }
 }
 

@@ -35,10 +35,8 @@ export function splitAtHole(
   )
   const hole = reverse ? (first?.from ?? before) : (first?.before ?? from)
   if (reverse ? hole <= from : hole >= before) return { covered: wanted }
-  const [low, high] = [
-    { from, before: hole },
-    { from: hole, before }
-  ]
+  const low = { from, before: hole }
+  const high = { from: hole, before }
   return reverse ? { covered: high, rest: low } : { covered: low, rest: high }
 }
 

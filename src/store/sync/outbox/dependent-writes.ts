@@ -211,7 +211,8 @@ export class DependentWrites {
   /** Any one tab may have this work, and it ends with that tab. So each that runs must answer. */
   async #tabsSent(name: string, dependency: Dependency): Promise<void> {
     const { clock } = this.#deps
-    const [asked, busy] = [new Set<AskParts>(), new Set<AskParts>()]
+    const asked = new Set<AskParts>()
+    const busy = new Set<AskParts>()
     const askTab = async (ask: AskParts): Promise<void> => {
       asked.add(ask)
       await ask('count')

@@ -177,7 +177,8 @@ export class Entries implements OwnWrites {
   move(entry: OutboxEntry, state: EntryState): void {
     if (!nextStages[entry.stage].includes(state.stage))
       this.#invariants.assert(false, `no ${entry.stage} outbox entry becomes ${state.stage}`)
-    const [wasIn, isIn] = [this.contains(entry), isStoredStage(state.stage)]
+    const wasIn = this.contains(entry)
+    const isIn = isStoredStage(state.stage)
     if (wasIn && isIn) this.#atStageOf(entry)?.delete(entry)
     else if (wasIn) this.remove(entry)
     entry.state = state

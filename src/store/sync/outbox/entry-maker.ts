@@ -47,7 +47,8 @@ export class EntryMaker {
     entry.isDependent = this.isDependent(entry.name)
     entry.seen = withoutProvisional(write.seen)
     entry.change = ownChangeOf(this.#deps.protocol.peerId, write)
-    const [others, { context }] = [this.#entries.of(entry.name), write.seen]
+    const others = this.#entries.of(entry.name)
+    const { context } = write.seen
     // The writer may also have seen an entry under its real dot. That is enough, except in two
     // cases.
     // 1. A feed showed the earlier write, its acknowledgement is still missing, and the user edits

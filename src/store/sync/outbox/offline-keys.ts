@@ -62,7 +62,8 @@ export class OfflineKeys implements Unsent {
   }
 
   keysIn({ prefix, after }: CheckedListing): readonly Uint8Array[] {
-    const [start, last] = [toMapKey(prefix), after && toMapKey(after)]
+    const start = toMapKey(prefix)
+    const last = after && toMapKey(after)
     this.#sortedNames ??= [...this.#byName.keys()].sort()
     const names = this.#sortedNames.filter(
       name => name.startsWith(start) && (last === undefined || name > last)

@@ -230,7 +230,8 @@ export class OutboxRows {
   /** The changes of the next commit. Those of one group succeed or fail together. */
   #nextGroups(): readonly (readonly RowUpdate[])[] {
     const groups: (readonly RowUpdate[])[] = []
-    let [bytes, count] = [0, 0]
+    let bytes = 0
+    let count = 0
     for (const entry of this.#changed.values()) {
       if (bytes >= commitBytesMax || count >= changesMax) break
       if (this.#writing.has(entry.number)) continue
@@ -252,7 +253,8 @@ export class OutboxRows {
   #changeOf(entry: OutboxEntry): RowUpdate {
     this.#dropChange(entry)
     this.#writing.add(entry.number)
-    const [hasRow, replaced] = [this.#deps.needsRow(entry), this.#replaced.get(entry.number) ?? []]
+    const hasRow = this.#deps.needsRow(entry)
+    const replaced = this.#replaced.get(entry.number) ?? []
     this.#deps.invariants.assert(
       !hasRow || !hasProvisionalDots(entry.seen.context),
       'a stored write has seen real dots only'

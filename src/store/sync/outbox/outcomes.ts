@@ -59,7 +59,8 @@ export function storedHereOutcome(
 ): PutOutcome {
   const { protocol } = deps
   const { key, name, receipt } = entry
-  const [self, owners] = [protocol.peerId, protocol.owners(key)]
+  const self = protocol.peerId
+  const owners = protocol.owners(key)
   const others = entries.of(name).filter(other => other !== entry && other.stage === 'waiting')
   return {
     ...unsentOutcome(deps, entry, 'ok'),

@@ -198,7 +198,8 @@ export class RestoreCheck {
   async #retryRejected(): Promise<void> {
     const { entries, sender } = this.#steps
     for (const entry of [...entries.at.refused.entries.values()]) {
-      const [{ state }, before] = [entry, this.#triedAt.get(entry) ?? emptyContext]
+      const { state } = entry
+      const before = this.#triedAt.get(entry) ?? emptyContext
       if (state.stage !== 'refused' || state.reason !== 'rejected') continue
       if (before === 'final' || !this.#mayRead(entry) || !this.#isRunning) continue
       const record = await sender.ownersRecord(entry.key)

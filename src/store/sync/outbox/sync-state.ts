@@ -138,7 +138,8 @@ export class SyncStates {
 
   /** Returns a check that any of the calls that are under way now has not ended. */
   stillUnderWay(): () => boolean {
-    const [last, clears] = [this.#calls, [...this.#clears.keys()]]
+    const last = this.#calls
+    const clears = [...this.#clears.keys()]
     return () =>
       [...this.#saving].some(([call]) => call <= last) ||
       clears.some(clear => this.#clears.has(clear))

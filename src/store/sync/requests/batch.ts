@@ -91,7 +91,8 @@ export class Batches {
     if (!outbox.takesBatch) return this.#direct(writes, request)
     if (unsent.some(({ stage }) => stage === 'refused' || stage === 'withdrawn'))
       throw madeToFailedEdit()
-    const [first, options] = [writes[0], { ...request, signal: undefined }]
+    const first = writes[0]
+    const options = { ...request, signal: undefined }
     // A single write is an ordinary one. If it is refused while its call waits, nothing stays.
     const outcomes =
       first !== undefined && writes.length === 1
@@ -194,7 +195,8 @@ export class Batches {
 
   /** Without an outbox, the first failure ends the batch, and the writes before it stay. */
   async #direct(writes: readonly Write[], request: CheckedRequestOptions): Promise<BatchResult> {
-    let [written, durable] = [0, true]
+    let written = 0
+    let durable = true
     const put = async (write: Write): Promise<void> => {
       const { key, seen, value, expiresAtMs } = write
       const origin = { firstId: retryIdOf(write.request) }

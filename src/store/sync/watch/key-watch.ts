@@ -91,7 +91,9 @@ export class KeyWatch implements ViewWatch {
       mark: 0,
       take: () => {
         const { peer, key } = this.#deps
-        const [from, isKnown, { isOffline }] = [this.#from, this.#isKnown, peer.run.connectivity]
+        const from = this.#from
+        const isKnown = this.#isKnown
+        const { isOffline } = peer.run.connectivity
         const isTooEarly =
           from === 'kept' && (!this.#isLoaded || (this.#cancelWait !== undefined && !isOffline))
         if (sent === undefined && (isTooEarly || !(isKnown || isOffline))) return undefined

@@ -147,7 +147,8 @@ export class Watches {
   ): SharedWatch<Watch> {
     let shared = watches.get(name)
     if (shared === undefined) {
-      const [ended, failure] = [new AbortController(), {}]
+      const ended = new AbortController()
+      const failure = {}
       const failed = (error: unknown): void => {
         if (!ended.signal.aborted) Object.assign(failure, { error })
         ended.abort()

@@ -46,7 +46,8 @@ export class GatewayChoice {
   review(): void {
     if (this.#isStopped) return
     const { network, direct, handlers, ringPeer, clock } = this.#deps
-    const [gateways, { reachable }] = [this.#gateways(), this]
+    const gateways = this.#gateways()
+    const { reachable } = this
     if (direct.size > 0) this.#stopTrying(gateways)
     else if (this.#cancelNext === undefined) this.#tryNext()
     const kept = gateways.slice(0, gatewaysMax).map(peer => this.#wanted(peer))

@@ -74,7 +74,8 @@ export class Gateway {
     const { member } = this.#deps.ringPeer
     if (member === undefined) return false
     const { quotas, wireVersions } = member
-    const [request, nowMs] = [requestIn(envelope), this.#deps.clock.monotonicMs()]
+    const request = requestIn(envelope)
+    const nowMs = this.#deps.clock.monotonicMs()
     if (request === undefined) return quotas.takesUpkeep(client, nowMs, envelope.bytes.length)
     if (quotas.takes(client, request, nowMs, envelope.bytes.length)) return true
     const bytes = encoded(out =>

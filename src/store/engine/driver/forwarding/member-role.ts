@@ -5,7 +5,8 @@ import type { ForwardingDeps, ForwardingRole } from './parts.ts'
 
 export function memberRole(deps: ForwardingDeps): ForwardingRole {
   const { handlers, network, ringPeer } = deps
-  const [gateway, clients] = [new Gateway(deps), new ForwardedClients(deps)]
+  const gateway = new Gateway(deps)
+  const clients = new ForwardedClients(deps)
   return {
     handlers: {
       ...handlers,

@@ -51,7 +51,8 @@ export interface MigrationOptions {
  * rows.
  */
 const decidedKey = metaKey('draft-is-complete')
-const [clusterKey, spareClusterKey] = [metaKey('cluster'), spareKey('cluster')]
+const clusterKey = metaKey('cluster')
+const spareClusterKey = spareKey('cluster')
 /**
  * Every release reads its cluster before it writes, and prints the name when it is not the one that
  * it expects.
@@ -165,7 +166,8 @@ class Migration {
     const storage = this.#storage
     // The draft is about half of the storage.
     const draftBytes = storage.status().bytes / 2
-    let [movedBytes, isWhole] = [0, true]
+    let movedBytes = 0
+    let isWhole = true
     for await (const rows of pagesOf(
       storage,
       { prefix: prefixes.draft },
