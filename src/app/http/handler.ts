@@ -25,7 +25,7 @@ const urlLengthMax = 16 * 1024
 /**
  * The size of a read shows only when it is in memory. So only a few begin at a time, and a large
  * answer keeps its permit while its client takes the first parts. Every permit expires after
- * `turnMs`, so that a read which waits for a silent owner holds up no other.
+ * `permitMs`, so that a read which waits for a silent owner holds up no other.
  */
 const turnsMax = 8
 const permitMs = 5

@@ -25,10 +25,10 @@ import { discardKey } from '../machine/storage-layout.ts'
 import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 
 /**
- * How often the note is looked at, the most time in contact that a crash can lose, and the time for
- * a put's hints to become durable.
+ * How often the checkpoint is looked at, the most time in contact that a crash can lose, and the
+ * time for a put's hints to become durable.
  */
-const absenceMs = { look: 5000, note: 300_000, margin: 2000 } as const
+const absenceMs = { look: 5000, checkpoint: 300_000, margin: 2000 } as const
 
 export interface AbsenceParts extends Pick<
   RejoinParts,
@@ -60,15 +60,17 @@ export class Absence extends Machine<AbsenceParts> {
   #hasSettled = false
   #contactSinceMs = 0
   #heardFrom: PeerId | undefined
-  /** The absence that raises doubt. It is shorter than the grace period, because notes lag. */
+  /**
+   * The absence that raises doubt. It is shorter than the grace period, because checkpoints lag.
+   */
   readonly #limitMs = Math.floor((this.parts.time.graceMs * 7) / 8)
   /** Time in contact after which anti-entropy has brought what this peer had missed. */
   readonly #settleMs = Math.floor(this.parts.time.graceMs / 24)
 
-  /** `note` is from {@link contactKey}. */
-  constructor(parts: AbsenceParts, note: Uint8Array | undefined) {
+  /** `checkpoint` is from {@link contactKey}. */
+  constructor(parts: AbsenceParts, checkpoint: Uint8Array | undefined) {
     super(parts)
-    this.#checkpoint = decodeCheckpoint(note)
+    this.#checkpoint = decodeCheckpoint(checkpoint)
     this.#wasInDoubt = this.#checkpoint?.isInDoubt ?? false
     this.#knownMs = this.#checkpoint?.knownMs ?? 0
     this.confirmedMs = this.#checkpoint?.confirmedMs ?? 0
@@ -143,7 +145,7 @@ export class Absence extends Machine<AbsenceParts> {
     this.rewriteCheckpoint()
   }
 
-  /** The next look writes the note, whatever the disk was thought to hold. */
+  /** The next look writes the checkpoint, whatever the disk was thought to hold. */
   rewriteCheckpoint(): void {
     this.#checkpoint = undefined
   }
@@ -209,8 +211,8 @@ export class Absence extends Machine<AbsenceParts> {
   }
 
   /**
-   * Writes the note if it is stale, and compares the cluster time with the member that was heard
-   * last.
+   * Writes the checkpoint if it is stale, and compares the cluster time with the member that was
+   * heard last.
    */
   #look(): void {
     const { time, member } = this.parts
@@ -219,7 +221,8 @@ export class Absence extends Machine<AbsenceParts> {
     const before = this.#checkpoint
     const timeMs = time.at(this.io.now)
     const isStale =
-      before === undefined || timeMs - before.timeMs >= Math.min(this.#settleMs, absenceMs.note)
+      before === undefined ||
+      timeMs - before.timeMs >= Math.min(this.#settleMs, absenceMs.checkpoint)
     if ((isStale || !time.isShared) && this.#heardFrom !== undefined)
       this.io.send(this.#heardFrom, { type: 'ping', id: this.io.nextId(), timeMs, missed: [] })
     const { lastMs, openSinceMs } = member?.coordinator ?? { lastMs: 0, openSinceMs: timeMs }
@@ -242,7 +245,7 @@ export class Absence extends Machine<AbsenceParts> {
       isInDoubt: this.rejoin !== undefined,
       vouchers: this.vouchers.all
     }
-    const note: BatchOperation = {
+    const checkpoint: BatchOperation = {
       type: 'put',
       key: contactKey,
       value: encodeCheckpoint(this.#checkpoint)
@@ -250,7 +253,7 @@ export class Absence extends Machine<AbsenceParts> {
     // After a rollback, an earlier release must not take up a discard of long ago.
     this.io.emit({
       kind: 'write',
-      batch: [note, { type: 'delete', key: discardKey }],
+      batch: [checkpoint, { type: 'delete', key: discardKey }],
       fail: () => this.rewriteCheckpoint()
     })
   }

@@ -37,7 +37,7 @@ export interface CutoffsOptions extends SignedListOptions {
   readonly cutoffRows?: readonly ScannedRow[]
 }
 
-type Said = Pick<Cutoff, 'peer' | 'atMs' | 'untilMs'>
+type Payload = Pick<Cutoff, 'peer' | 'atMs' | 'untilMs'>
 
 type CutoffsParts = SignedListParts & {
   readonly clocks: ServerClocks
@@ -45,18 +45,18 @@ type CutoffsParts = SignedListParts & {
 }
 
 export class Cutoffs extends Machine<CutoffsParts> {
-  readonly list: SignedList<Said>
+  readonly list: SignedList<Payload>
   readonly #sweep = new Timer(this.io, () => this.#forgetOutlived())
   #allUntilMs = -1
 
   constructor(parts: CutoffsParts, options: CutoffsOptions) {
     super(parts)
-    this.list = new SignedList<Said>(parts, options, options.cutoffRows ?? [], {
+    this.list = new SignedList<Payload>(parts, options, options.cutoffRows ?? [], {
       statementsMax: cutoffsMax,
       row: rowCodec('a cutoff', wireParts.Cutoff),
       rowKey: cutoffKey,
-      signedBytes: said => cutoffBytes(options.configuration.cluster, said),
-      messageOf: news => ({ type: 'cutoffs', ...news }),
+      signedBytes: payload => cutoffBytes(options.configuration.cluster, payload),
+      messageOf: update => ({ type: 'cutoffs', ...update }),
       isForgottenBefore: (a, b) =>
         (a.atMs - b.atMs ||
           a.untilMs - b.untilMs ||
@@ -98,8 +98,8 @@ export class Cutoffs extends Machine<CutoffsParts> {
   }
 
   /** `from` is a member. */
-  receive(from: PeerId, news: MessageOf<'cutoffs'>): void {
-    this.list.receive(from, news)
+  receive(from: PeerId, update: MessageOf<'cutoffs'>): void {
+    this.list.receive(from, update)
   }
 
   #took(cutoff: Cutoff): void {
@@ -128,6 +128,6 @@ export class Cutoffs extends Machine<CutoffsParts> {
 }
 
 /** The bytes that the issuer signs. */
-export function cutoffBytes(cluster: string, { peer, atMs, untilMs }: Said): Uint8Array {
+export function cutoffBytes(cluster: string, { peer, atMs, untilMs }: Payload): Uint8Array {
   return encodeUtf8(JSON.stringify(['dynamesh cutoff 1', cluster, peer, atMs, untilMs]))
 }

@@ -21,7 +21,7 @@ export class Publisher<Payload extends { readonly peer: PeerId }> extends Machin
   publish(payload: Payload, timeoutMs: number, done: (isConfirmed: boolean) => void): void {
     const { self, membership } = this.parts
     const waiter = {
-      said: payload,
+      payload,
       end: (isConfirmed: boolean): void =>
         this.#waiting.delete(waiter) ? done(isConfirmed) : undefined
     }

@@ -34,25 +34,25 @@ export interface RevocationsOptions extends SignedListOptions {
   readonly revocationsMax?: number
 }
 
-type Said = Pick<Revocation, 'peer' | 'atMs' | 'wasMember'>
+type Payload = Pick<Revocation, 'peer' | 'atMs' | 'wasMember'>
 
 export class Revocations extends Machine<SignedListParts> {
-  readonly list: SignedList<Said>
+  readonly list: SignedList<Payload>
 
   constructor(parts: SignedListParts, options: RevocationsOptions) {
     super(parts)
-    this.list = new SignedList<Said>(parts, options, options.revocationRows ?? [], {
+    this.list = new SignedList<Payload>(parts, options, options.revocationRows ?? [], {
       statementsMax: options.revocationsMax ?? revocationsMax,
       row: revocationRow,
       rowKey: revocationKey,
-      signedBytes: said => revocationBytes(options.configuration.cluster, said),
-      messageOf: ({ statements, ...rest }) => ticketsOf({ revocations: statements, ...rest }),
+      signedBytes: payload => revocationBytes(options.configuration.cluster, payload),
+      messageOf: ({ notes, ...rest }) => ticketsOf({ revocations: notes, ...rest }),
       isForgottenBefore,
       took: ({ peer }) => {
         this.#lockOut(peer)
         this.io.report({ type: 'revoked', peer })
       },
-      passedOn: news => this.#tellClients(news)
+      passedOn: fresh => this.#tellClients(fresh)
     })
   }
 
@@ -76,14 +76,14 @@ export class Revocations extends Machine<SignedListParts> {
 
   /** `from` is a member. */
   receive(from: PeerId, { revocations, digests, isAnswer }: MessageOf<'tickets'>): void {
-    this.list.receive(from, { statements: revocations, digests, isAnswer })
+    this.list.receive(from, { notes: revocations, digests, isAnswer })
   }
 
   /** Clients compare no digests, so they are told more than once. */
-  #tellClients(news: readonly Revocation[]): void {
+  #tellClients(fresh: readonly Revocation[]): void {
     const { gate, membership } = this.parts
     // The issuer may not have known that the peer had become a member.
-    const ofMembers = news.filter(
+    const ofMembers = fresh.filter(
       ({ peer, wasMember }) => wasMember || membership.view.get(peer) !== undefined
     )
     const tell = (): void =>
@@ -101,11 +101,11 @@ export class Revocations extends Machine<SignedListParts> {
 }
 
 /** The bytes that the issuer signs. */
-export function revocationBytes(cluster: string, { peer, atMs, wasMember }: Said): Uint8Array {
+export function revocationBytes(cluster: string, { peer, atMs, wasMember }: Payload): Uint8Array {
   return encodeUtf8(JSON.stringify(['dynamesh revocation 1', cluster, peer, atMs, wasMember]))
 }
 
-function isForgottenBefore(a: Said, b: Said): boolean {
+function isForgottenBefore(a: Payload, b: Payload): boolean {
   if (a.wasMember !== b.wasMember) return b.wasMember
   return a.atMs === b.atMs ? a.peer < b.peer : a.atMs < b.atMs
 }

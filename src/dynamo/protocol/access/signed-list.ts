@@ -34,7 +34,8 @@ type Signed<Payload> = Payload & Signature
 
 /** What members tell each other of their lists. */
 export interface ListUpdate<Statement> {
-  readonly statements: readonly Statement[]
+  /** The statements, under the name that the message `cutoffs` has for them. */
+  readonly notes: readonly Statement[]
   readonly digests: Uint8Array
   /** The digests answer the receiver's. */
   readonly isAnswer: boolean
@@ -126,7 +127,10 @@ export class SignedList<
   }
 
   /** `from` is a member. */
-  receive(from: PeerId, { statements, digests, isAnswer }: ListUpdate<Signed<Payload>>): void {
+  receive(
+    from: PeerId,
+    { notes: statements, digests, isAnswer }: ListUpdate<Signed<Payload>>
+  ): void {
     if (this.parts.gate.isOpen) return
     this.onReceived?.(statements)
     // Those beyond the bound come again with a comparison.
@@ -226,10 +230,7 @@ export class SignedList<
   }
 
   #sendDigests(to: PeerId, isAnswer: boolean): void {
-    this.io.send(
-      to,
-      this.kind.messageOf({ statements: [], digests: this.#digests.slice(), isAnswer })
-    )
+    this.io.send(to, this.kind.messageOf({ notes: [], digests: this.#digests.slice(), isAnswer }))
   }
 
   *#check(statements: readonly Signed<Payload>[]): Task {

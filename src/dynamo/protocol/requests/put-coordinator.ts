@@ -419,15 +419,15 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
 
   #replicate(): void {
     this.#isReplicating = true
-    const spare: readonly PeerId[] = this.#isNote ? none : this.#spareOwners()
-    for (const peer of this.#plan.recipients.keys()) this.#sendTo(peer, spare.includes(peer))
+    const deferred: readonly PeerId[] = this.#isNote ? none : this.#deferredOwners()
+    for (const peer of this.#plan.recipients.keys()) this.#sendTo(peer, deferred.includes(peer))
   }
 
   /**
    * One other peer always gets the write at once. A large value gains nothing from a batch, and a
    * changing ring needs more owners. A teammate may be watching the list at any owner.
    */
-  #spareOwners(): readonly PeerId[] {
+  #deferredOwners(): readonly PeerId[] {
     const { routing, deferredCopies, coordinator, logs } = this.parts
     const { serving, next } = routing.rings()
     if (
@@ -441,7 +441,7 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
     return deferredCopies.among(reached, Math.max(this.#put.w - 1, 1))
   }
 
-  #sendTo(peer: PeerId, isSpare = false): void {
+  #sendTo(peer: PeerId, isDeferred = false): void {
     if (this.#write === undefined || !this.#isReplicating) return
     const { delta } = this.#write
     const hintFor = without(this.#plan.recipients.get(peer) ?? none, peer)
@@ -458,7 +458,7 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
         hintFor,
         isOwn
       })
-    if (isSpare) return this.parts.deferredCopies.send(peer, send)
+    if (isDeferred) return this.parts.deferredCopies.send(peer, send)
     this.parts.deferredCopies.release(peer)
     send()
   }

@@ -34,7 +34,7 @@ export interface ReadParts extends RequestParts {
   readonly neighbourhood: { isBehindGateway(peer: PeerId): boolean }
   readonly partBytesMax: number
   readonly member:
-    | { readonly spares: { release(peer: PeerId): void }; readonly readRepair: ReadRepair }
+    | { readonly deferredCopies: { release(peer: PeerId): void }; readonly readRepair: ReadRepair }
     | undefined
   readonly heldSiblingsMax: number
   readonly orphans: Orphans
@@ -323,7 +323,7 @@ export abstract class QuorumRead<
     const id = this.sentAtMs.has(peer) ? this.expect<ReadReply['type']>(this) : this.#id
     this.tally = askAgain(this.tally, peer)
     this.#open.set(peer, { id, isOwner: this.owners.includes(peer) })
-    this.parts.member?.spares.release(peer)
+    this.parts.member?.deferredCopies.release(peer)
     this.send(peer, this.request(id, peer))
   }
 

@@ -246,7 +246,7 @@ export class AppFiles implements StreamFiles {
 
   async #scanOwnFiles(isUrgent: boolean): Promise<void> {
     const names = await this.#names(false)
-    const changed: (readonly [name: string, stamp: string])[] = []
+    const changed: (readonly [name: string, fingerprint: string])[] = []
     const logs = new Set<string>()
     // A log is copied together with its database, whose name sorts before it.
     for (const name of [...names].sort()) {

@@ -11,11 +11,11 @@ import { Mutex } from '../../support/mutex.ts'
 import type { LocalView } from './local-view.ts'
 
 export class DroppedCopies {
-  readonly #view: Pick<LocalView, 'kept' | 'stored'>
+  readonly #view: Pick<LocalView, 'cache' | 'stored'>
   /** Large copies are read one at a time, so that only one of them is in memory. */
   readonly #large = new Mutex()
 
-  constructor(view: Pick<LocalView, 'kept' | 'stored'>) {
+  constructor(view: Pick<LocalView, 'cache' | 'stored'>) {
     this.#view = view
   }
 

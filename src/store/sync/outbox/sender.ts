@@ -83,8 +83,8 @@ export interface SendingOutbox {
   /** The options of a call that waits for the entry. */
   callersOptions(entry: OutboxEntry): CheckedRequestOptions | undefined
   /**
-   * Notes that the entry may be stored elsewhere from now on. If its row says otherwise, it returns
-   * a promise for the new row.
+   * Records that the entry may be stored elsewhere from now on. If its row says otherwise, it
+   * returns a promise for the new row.
    */
   markSent(entry: OutboxEntry): Promise<void> | undefined
   readonly acknowledgements: {
