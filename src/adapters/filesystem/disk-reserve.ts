@@ -2,8 +2,8 @@
  * The share of its disk that a storage leaves free, so that a full disk still takes deletes.
  *
  * Uploads and logs on the same disk heed no reserve. So once the disk runs low, half of the reserve
- * is held in a file. When they have taken the rest, that file is cut by as much as the storage
- * needs. Given up at once, its room would go to a log that keeps growing.
+ * is held in a ballast file. When they have taken the rest, that file is cut by as much as the
+ * storage needs. Given up at once, its room would go to a log that keeps growing.
  */
 import { randomBytes } from 'node:crypto'
 import { rm, stat, truncate, writeFile } from 'node:fs/promises'
@@ -106,7 +106,8 @@ export class DiskReserve {
   }
 
   #noRoom(growth: number): StoreError {
-    const [folder, reserveBytes] = [this.#folder, this.#bytes]
+    const folder = this.#folder
+    const reserveBytes = this.#bytes
     const message = `The disk of the storage ${folder} has less than ${Math.max(reserveBytes, growth)} bytes left. Free some space on it, or delete something.`
     return new StoreError('ERR_QUOTA', message, { details: { folder, reserveBytes, growth } })
   }

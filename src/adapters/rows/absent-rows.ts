@@ -1,6 +1,6 @@
 /**
- * Tells that a row is absent without asking the engine. A put of a new key would otherwise make two
- * lookups that find nothing.
+ * Negative lookups by a Bloom filter: tells that a row is absent without asking the engine. A put
+ * of a new key would otherwise make two lookups that find nothing.
  *
  * A filter of all keys is built by a scan in the background, once such lookups have cost about as
  * much as the scan will. The same rule replaces a filter that has filled up. A row that the filter
@@ -16,7 +16,8 @@ import { keyText } from './key-text.ts'
  * Fruitless lookups before the first scan, and stored bytes that a scan reads for the price of one
  * more.
  */
-const [missesMin, bytesPerMiss] = [64, 256]
+const missesMin = 64
+const bytesPerMiss = 256
 const filterBytesMin = 512 * 1024
 
 interface Scan {

@@ -1,9 +1,10 @@
 /**
- * What a device knows of deleted files. Nobody tells it of a delete, so it asks in the background
- * whenever it hands out a file from its own disk. The same answer tells of a lost grant.
+ * Cache revalidation, by which a device learns of deleted files. Nobody tells it of a delete, so it
+ * asks in the background whenever it hands out a file from its own disk. The same answer tells of a
+ * lost grant.
  */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
-import { isDelete, isDeleting, type News } from './device.ts'
+import { isDelete, isDeleting, type TabMessage } from './device.ts'
 import { DownloadQueue } from './download-queue.ts'
 import type { KnownRows } from './known-rows.ts'
 import type { LostGrants } from './lost-grants.ts'
@@ -13,33 +14,33 @@ const pathsMax = 4096
 /** A list that is drawn again and again asks for each file only this often. */
 const checkEveryMs = 5000
 
-export interface Learning {
+export interface DeletionsDeps {
   readonly rows: KnownRows
   readonly lostGrants: LostGrants
   readonly closed: AbortSignal
-  readonly announce: (news: News) => void
+  readonly announce: (message: TabMessage) => void
 }
 
 export class Deletions {
-  readonly #parts: Learning
+  readonly #deps: DeletionsDeps
   readonly #deleted = new RecentMap<string, true>(pathsMax)
   readonly #checkedAt = new RecentMap<string, number>(pathsMax)
   readonly #waiting = new Set<string>()
   readonly #checks = new DownloadQueue(1)
   readonly #watchers = new Map<string, Set<() => void>>()
 
-  constructor(parts: Learning) {
-    this.#parts = parts
+  constructor(deps: DeletionsDeps) {
+    this.#deps = deps
   }
 
   /** True also while this device's own delete waits to be sent. */
   has(path: string): boolean {
-    return this.#deleted.get(path) ?? isDeleting(this.#parts.rows.get(path))
+    return this.#deleted.get(path) ?? isDeleting(this.#deps.rows.get(path))
   }
 
   /** The handler has said that the file is deleted. */
   async learned(path: string): Promise<void> {
-    const { rows, announce } = this.#parts
+    const { rows, announce } = this.#deps
     announce({ kind: 'deleted', path })
     if (rows.get(path)) await rows.change(path, row => (isDelete(row) ? row : undefined))
     await dropParts(rows, path)
@@ -67,7 +68,7 @@ export class Deletions {
   }
 
   check(path: string): void {
-    const { rows, lostGrants, closed } = this.#parts
+    const { rows, lostGrants, closed } = this.#deps
     const isDue = performance.now() - (this.#checkedAt.get(path) ?? -Infinity) >= checkEveryMs
     if (!isDue || rows.get(path)?.isSent === false || this.#waiting.has(path)) return
     const ask = async (): Promise<void> => {

@@ -1,7 +1,8 @@
 /**
- * Lets one tab send at a time, so that no file travels twice. A frozen tab keeps its Web Lock. So a
- * tab that waits asks the holder for a sign of life, and steals the lock if none comes. Safety does
- * not depend on the lock: the storage takes each file once, whoever sends it.
+ * A mutex among tabs, which lets one tab send at a time, so that no file travels twice. A frozen
+ * tab keeps its Web Lock. So a tab that waits asks the holder for a sign of life, and steals the
+ * lock if none comes. Safety does not depend on the lock: the storage takes each file once, whoever
+ * sends it.
  */
 import type { Channel, Origin } from '../../dynamo/ports/origin.ts'
 import { pause } from '../../store/support/pause.ts'
@@ -49,7 +50,8 @@ export class SendingLock {
   }
 
   async #request(ifHeld: 'wait' | 'steal', send: Send, closed: AbortSignal): Promise<Next> {
-    const [waited, stolen] = [new AbortController(), new AbortController()]
+    const waited = new AbortController()
+    const stolen = new AbortController()
     let sending: Promise<void> | undefined
     let isGivenUp = false
     const { ended, withdraw } = this.#origin.requestLock(this.#name, ifHeld, async () => {

@@ -1,4 +1,6 @@
-/** What a back end does with a change event: it calls the hook, and writes a record that is owed. */
+/**
+ * What a back end does with a change event: it calls the hook, and writes a record that is owed.
+ */
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { hookDepthMax } from '../../dynamo/core/limits.ts'
 import { mergedValue } from '../../store/peer/collections/write-effect.ts'
@@ -38,7 +40,9 @@ export class Changes {
     this.#erased = new ErasedEntries(parts.peer, parts.signal)
   }
 
-  /** Writes the history record, if the commit has not. Resolves to true if a hook is to be called. */
+  /**
+   * Writes the history record, if the commit has not. Resolves to true if a hook is to be called.
+   */
   async record(item: string, bytes: Uint8Array): Promise<boolean> {
     const { keepMs, hasHook } = decodeNote([bytes])
     if (keepMs === undefined) return hasHook

@@ -93,7 +93,8 @@ export class ChangeNoter implements Noter {
 
   /**
    * A clock that another server has raised stands still until this server's own time has caught up.
-   * So the changes within one millisecond sort by the entry's Lamport stamp, which all owners share.
+   * So the changes within one millisecond sort by the entry's Lamport stamp, which all owners
+   * share.
    */
   #placeOf({ wallMs, before, after, written }: TakenWrite): string {
     const latest = Math.max(this.#clock.time, latestTimeOf(before))

@@ -1,6 +1,7 @@
 /**
  * In a rolling deploy, an old machine may meet a change of a field that only the new model has. If
- * it decoded that change, it would find nothing changed, and the history and the hook would miss it.
+ * it decoded that change, it would find nothing changed, and the history and the hook would miss
+ * it.
  */
 import { effectOf, infoOf } from '../../store/peer/collections/write-effect.ts'
 import type { CheckedCollection } from '../model/checked-model.ts'

@@ -23,7 +23,7 @@ import { modelFlags, modelOf } from '../data/model/load-model.ts'
 import { exitCode } from '../shell/outcome/exit-code.ts'
 import { notDurable } from '../shell/report/not-durable.ts'
 import { typedKey } from '../data/requests/request-options.ts'
-import { momentFlags, namesMoment } from '../recovery/stream/time.ts'
+import { restorePointFlags, namesRestorePoint } from '../recovery/stream/time.ts'
 import { confirm, confirmFlags } from '../shell/invocation/confirm.ts'
 import { namedPath } from '../shell/terminal/named-file.ts'
 import type { Terminal } from '../shell/terminal/terminal.ts'
@@ -38,13 +38,13 @@ export const undoCommand: Command = {
   summary: 'Bring an entry, a list or a team back to what a backup has.',
   description: [
     'Shows what would change, and asks. Then deleted entries come back, changed ones get their old values, and those that were added since are deleted. These are new writes, so they reach all devices, and merge with the edits of users who are offline. All other data stays as it is.',
-    'FILE is the archive of an app, or the backup of a server. Where there are more servers than owners of a key, give the backup of each. A list that none of them has is left alone. With --at in place of FILE, it reads that moment of the continuous backup.',
+    'FILE is the archive of an app, or the backup of a server. Where there are more servers than owners of a key, give the backup of each. A list that none of them has is left alone. With --at in place of FILE, it reads that restore point of the continuous backup.',
     'A team that was deleted comes back with its members. The members of a team that exists stay as they are.',
     'A file that such an entry names comes back too, from the backup or from --saved-uploads.'
   ],
   arguments: [{ name: 'FILE', required: false, repeated: true }],
   flags: {
-    ...momentFlags,
+    ...restorePointFlags,
     key: { kind: 'text', value: 'KEY', help: `One entry, as '["tasks","milk"]', or a plain key.` },
     ...selectionFlags,
     from: { kind: 'text', value: 'ID', help: 'Only ID and those after it.' },
@@ -83,15 +83,16 @@ export const undoCommand: Command = {
     ['dynamesh undo first.backup second.backup --collection orders --dry-run', 'in a ring']
   ],
   run: async (invocation, terminal) => {
-    const isMoment = namesMoment(invocation, invocation.words('FILE').length > 0)
+    const isMoment = namesRestorePoint(invocation, invocation.words('FILE').length > 0)
     const model = await modelOf(invocation, terminal)
     const target = targetOf(invocation, selectionOf(invocation, model))
     await withAccess(invocation, terminal, async access => {
       const { cluster } = await access.status()
       const saved = new SavedData({ ...target, cluster }, terminal)
       for (const name of invocation.words('FILE')) await saved.read(namedPath(terminal, name))
-      const { openMoment, runningBackup } = await import('../recovery/stream/open-moment.ts')
-      const moment = isMoment ? await openMoment(invocation, terminal) : undefined
+      const { openRestorePoint, runningBackup } =
+        await import('../recovery/stream/open-restore-point.ts')
+      const moment = isMoment ? await openRestorePoint(invocation, terminal) : undefined
       if (moment !== undefined) await saved.readMoment(moment.found)
       mustHave(saved, target)
       const options = bulkOptions(invocation, terminal)
@@ -121,7 +122,8 @@ export const undoCommand: Command = {
 
 async function undo(invocation: Invocation, planning: Planning): Promise<void> {
   const { access, terminal, files, options } = planning
-  const [isJson, isDry] = [invocation.switch('json'), invocation.switch('dry-run')]
+  const isJson = invocation.switch('json')
+  const isDry = invocation.switch('dry-run')
   const plan = await planUndo(planning).finally(() => terminal.redraw(''))
   const isDue = !isDry && (plan.changes.length + files.coming.size > 0 || plan.team !== undefined)
   if (!isJson) await terminal.print(planText(plan, planning, isDry))

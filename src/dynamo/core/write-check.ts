@@ -1,6 +1,6 @@
 /**
- * The port by which an application judges the writes of clients, at the peer that coordinates them.
- * The protocol gives it bytes and grants, and knows nothing of what they mean.
+ * The port for write validation and change capture, at the peer that coordinates a write. The
+ * protocol gives it bytes and grants, and knows nothing of what they mean.
  */
 import type { PeerId } from './identifiers.ts'
 import type { Grant } from './members/grants.ts'
@@ -31,7 +31,9 @@ export interface Verdict {
   readonly reason: string
 }
 
-/** Gives no verdict for a write that may be stored. It runs within a step, and must not throw. */
+/**
+ * A validator. It gives no verdict for a valid write. It runs within a step, and must not throw.
+ */
 export type Judge = (write: CheckedWrite) => Verdict | undefined
 
 /** A write that is about to be stored. That of a member has no grants. */
@@ -49,7 +51,7 @@ export interface TakenWrite extends Pick<CheckedWrite, 'key' | 'client' | 'writt
   readonly rewritable: (key: Uint8Array) => Uint8Array | undefined
 }
 
-/** A value under a key that has never been written, or that is `rewritable`. */
+/** A change event or a history record. Its key has never been written, or is `rewritable`. */
 export interface Note {
   readonly key: Uint8Array
   readonly value: Uint8Array
@@ -61,8 +63,8 @@ export interface Note {
 }
 
 /**
- * Makes records that are stored in the same commit as a write, so that no crash parts them. Its
- * functions run within a step, and must not throw.
+ * Change capture by a transactional outbox: makes records that are stored in the same commit
+ * as a write, so that no crash separates them. Its functions run within a step, and must not throw.
  */
 export interface Noter {
   covers(key: Uint8Array): boolean

@@ -1,4 +1,4 @@
-/** The tables of the store, behind the interface that Better Auth has for a database. */
+/** Better Auth's database adapter, on the tables of `tables.ts`. */
 import type { BetterAuthOptions } from 'better-auth'
 import { createAdapterFactory, type DBAdapter } from 'better-auth/adapters'
 import { StoreError } from '../../dynamo/core/errors.ts'
@@ -9,7 +9,7 @@ import { realSurroundings } from '../../store/support/surroundings.ts'
 import { mustHaveDurableOwners } from '../../app/agree/paxos.ts'
 import { callsOf } from './adapter-calls.ts'
 import { schemaOf } from './declared-schema.ts'
-import { abandonedAfterMs } from './notes.ts'
+import { abandonedAfterMs } from './intents.ts'
 import { Queries } from './queries.ts'
 import { checkedName, defaultName, listOf } from './store.ts'
 import { Tables } from './tables.ts'
@@ -66,23 +66,23 @@ export function dynameshAdapter(
       table === 'session' ? renew?.(String(row[userField])) : undefined
     )
     const local = new Queries(new Tables({ ...store, isLocal: true }, schema), schema, false)
-    let tidyAtMs = 0
+    let nextRecoveryMs = 0
     const beforeWrite = (table: string): void => {
-      // The version may not have been noted when the adapter was opened.
+      // Better Auth may not have published its version yet when the adapter was opened.
       mustBeSupported(runningVersion())
       mustHaveDurableOwners(peer, [listOf(store, table), 'any'])
-      if (Date.now() < tidyAtMs) return
-      tidyAtMs = Date.now() + abandonedAfterMs
-      // The notes stay until this has succeeded.
+      if (Date.now() < nextRecoveryMs) return
+      nextRecoveryMs = Date.now() + abandonedAfterMs
+      // After a failure the intent records stay, so the next recovery tries again.
       tables.finishAbandoned().catch(() => undefined)
     }
     const adapterOn = (queries: Queries): DBAdapter => {
       // A transaction waits for the backup once, at its end.
-      const saved = (): Promise<void> | undefined =>
+      const awaitBackup = (): Promise<void> | undefined =>
         queries.isTransaction ? undefined : backedUp(peer)
       const reader = (): Queries =>
         islandModeOf(peer).state === 'island' && !queries.isTransaction ? local : queries
-      const adapter = callsOf({ tables, queries, reader, beforeWrite, saved })
+      const adapter = callsOf({ tables, queries, reader, beforeWrite, awaitBackup })
       return createAdapterFactory({ config: { ...config, transaction }, adapter })(authOptions)
     }
     const transaction: DBAdapter['transaction'] = async work => {

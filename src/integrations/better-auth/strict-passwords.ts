@@ -1,4 +1,7 @@
-/** What a user expects when she takes her account back from a thief, and Better Auth leaves open. */
+/**
+ * A Better Auth plugin for recovery from an account takeover. It revokes the sessions, links and
+ * codes that Better Auth leaves valid after a password reset.
+ */
 import { APIError, BASE_ERROR_CODES, type AuthContext, type BetterAuthPlugin } from 'better-auth'
 import { createAuthMiddleware, getSessionFromCtx, isAPIError } from 'better-auth/api'
 
@@ -10,7 +13,7 @@ interface User {
   readonly phoneNumber?: string | null
 }
 
-/** Longer than a login takes, with room for clocks that differ. */
+/** Longer than a login takes, with a margin for clock skew. */
 const recentChangeMs = 600_000
 /** Whose password a request resets. Its token is gone when the request has succeeded. */
 const resetUsers = new WeakMap<object, string>()
@@ -27,7 +30,7 @@ const beforeReset = createAuthMiddleware(async ({ context, body, query }) => {
 const afterReset = createAuthMiddleware(async ({ context }) => {
   const user = resetUsers.get(context)
   if (user === undefined || isAPIError(context.returned)) return
-  await endEarlierAccess(context, 'id', user)
+  await revokeEarlierAccess(context, 'id', user)
   await context.internalAdapter.updateUser(user, { emailVerified: true })
 })
 
@@ -36,11 +39,11 @@ const afterResetOf = (field: keyof User, valueIn: (body: Fields) => string | und
   createAuthMiddleware(async ({ context, body }) => {
     const value = valueIn(fieldsOf(body))
     if (value !== undefined && !isAPIError(context.returned))
-      await endEarlierAccess(context, field, value)
+      await revokeEarlierAccess(context, field, value)
   })
 
 /** The links and codes go first, because each of them could make a new login. */
-async function endEarlierAccess(
+async function revokeEarlierAccess(
   { adapter, internalAdapter }: Pick<AuthContext, 'adapter' | 'internalAdapter'>,
   field: keyof User,
   value: string
@@ -75,8 +78,8 @@ const afterLogin = createAuthMiddleware(async ({ context, body }) => {
   throw APIError.from('UNAUTHORIZED', BASE_ERROR_CODES.INVALID_EMAIL_OR_PASSWORD)
 })
 
-/** Better Auth ends only the first hundred. */
-const afterEndingOthers = createAuthMiddleware(async request => {
+/** Better Auth revokes only the first hundred sessions. */
+const afterRevokingOthers = createAuthMiddleware(async request => {
   const own = isAPIError(request.context.returned) ? null : await getSessionFromCtx(request)
   if (own === null) return
   await request.context.adapter.deleteMany({
@@ -134,7 +137,7 @@ export function strictPasswords(): BetterAuthPlugin {
           matcher: at('/sign-in/email', '/sign-in/username', '/sign-in/phone-number'),
           handler: afterLogin
         },
-        { matcher: at('/revoke-other-sessions'), handler: afterEndingOthers }
+        { matcher: at('/revoke-other-sessions'), handler: afterRevokingOthers }
       ]
     }
   }

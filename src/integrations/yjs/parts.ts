@@ -1,11 +1,11 @@
-/** What the reader, the saver and the compactor of one document share. */
+/** The dependencies that the reader, the saver and the compactor of one document share. */
 import type { Doc } from 'yjs'
 import type { Peer } from '../../store/api/peer.ts'
 import type { Failures } from './failures.ts'
 import type { ItemMaker } from './log-items.ts'
-import type { Surroundings } from './surroundings.ts'
+import type { DocEnvironment } from './surroundings.ts'
 
-export interface DocParts {
+export interface DocDeps {
   readonly peer: Peer
   readonly key: Uint8Array
   /** The name of the list that has the edits. */
@@ -15,7 +15,7 @@ export interface DocParts {
   readonly doc: Doc
   readonly items: ItemMaker
   readonly failures: Failures
-  readonly surroundings: Surroundings
+  readonly surroundings: DocEnvironment
   /** Aborts when the sync or the peer has stopped. */
   readonly signal: AbortSignal
 }

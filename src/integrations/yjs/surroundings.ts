@@ -1,9 +1,9 @@
 /**
- * Time, chance and sizes, as the sync of a document uses them. Tests bring their own, so that a
- * seed decides a run and short runs compact.
+ * The injected environment of a document's sync: time, randomness and sizes. Tests bring their own,
+ * so that a seed decides a run and short runs compact.
  */
 
-export interface Surroundings {
+export interface DocEnvironment {
   /** Calls `act` after a delay. Returns a function that cancels it. */
   schedule(delayMs: number, act: () => void): () => void
   randomBytes(count: number): Uint8Array
@@ -15,7 +15,7 @@ export interface Surroundings {
   readonly recordsPerCompaction: number
 }
 
-export const realSurroundings: Surroundings = {
+export const realEnvironment: DocEnvironment = {
   schedule: (delayMs, act) => {
     const timer = setTimeout(act, delayMs)
     return () => clearTimeout(timer)

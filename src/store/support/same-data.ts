@@ -1,6 +1,6 @@
 /**
- * Compares two decoded values. An own edit is decoded again when it is stored and when it is
- * acknowledged, which must not redraw its row.
+ * Deep equality of two decoded values. An own edit is decoded again when it is stored and when it
+ * is acknowledged, which must not redraw its row.
  */
 import { jsonDepthMax } from '../../dynamo/core/limits.ts'
 
@@ -14,7 +14,8 @@ export function isSameData(a: unknown, b: unknown): boolean {
     if (Object.is(left, right)) return true
     if (!isPlain(left) || !isPlain(right) || depth > jsonDepthMax || seen.has(left)) return false
     seen.add(left)
-    const [names, others] = [Reflect.ownKeys(left), Reflect.ownKeys(right)]
+    const names = Reflect.ownKeys(left)
+    const others = Reflect.ownKeys(right)
     return (
       Array.isArray(left) === Array.isArray(right) &&
       names.length === others.length &&

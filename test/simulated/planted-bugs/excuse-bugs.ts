@@ -23,7 +23,7 @@ const oneIsMajority = {
 
 const feedIsNotKept = {
   file: 'store/sync/watch/list-follower.ts',
-  find: 'confirmed.siblings.length > 0 || view.kept.has(key)',
+  find: 'confirmed.siblings.length > 0 || view.cache.has(key)',
   replace: 'confirmed.siblings.length < 0'
 }
 
@@ -33,8 +33,8 @@ const ofRing: readonly PlantedBug[] = [
     name: 'read-delete-is-not-kept',
     breaks: 'a peer that is cut off does not know any deleted key that it has read',
     file: 'store/sync/local/local-view.ts',
-    find: 'else this.kept.keep(key, record)',
-    replace: 'else if (hasValue(record)) this.kept.keep(key, record)',
+    find: 'else this.cache.keep(key, record)',
+    replace: 'else if (hasValue(record)) this.cache.keep(key, record)',
     faults: cuts,
     check: 'shown, and not known offline'
   },
@@ -64,7 +64,7 @@ const ofRing: readonly PlantedBug[] = [
     file: 'store/sync/watch/watched-items.ts',
     find: 'const order = compareRecords(item.record, record)',
     replace:
-      "const { protocol } = this.#parts.peer.run; const order = protocol.orderingCoordinators(key).length === protocol.owners(key).length ? compareRecords(item.record, record) : 'older'",
+      "const { protocol } = this.#deps.peer.run; const order = protocol.orderingCoordinators(key).length === protocol.owners(key).length ? compareRecords(item.record, record) : 'older'",
     faults: cuts,
     check: takenBack
   }
@@ -145,7 +145,7 @@ const ofTabs: readonly PlantedBug[] = [
     breaks: 'the value that any put has hidden comes back beside it',
     file: 'store/peer/collections/entry-write.ts',
     find: 'leavingOut(plan.seen, stale)',
-    replace: 'leavingOut(plan.seen, this.#parts.change.isPut ? siblings : stale)',
+    replace: 'leavingOut(plan.seen, this.#deps.change.isPut ? siblings : stale)',
     check: 'UNDELETED'
   },
   {

@@ -16,7 +16,7 @@ import { StoreError } from '../../../dynamo/core/errors.ts'
 import { atomicWrite } from '../atomic-write.ts'
 import { unlessMissing } from '../filesystem-error.ts'
 import { LevelEngine, loadEngine, rowsFolder, type RowCount } from '../level-engine.ts'
-import { closingFile } from '../closing-note.ts'
+import { shutdownMarkerFile } from '../shutdown-marker.ts'
 import { readLog, writeLog } from './level-log.ts'
 import { rescueTable } from './level-table.ts'
 import {
@@ -90,7 +90,8 @@ export class LevelRepair {
     const names = await readdir(join(this.#folder, rowsFolder))
     const behind = Math.max(0, ...names.map(name => Number(/\d+/.exec(name)?.[0] ?? 0)))
     for (const name of this.files.names) {
-      const [file, number] = [join(this.#folder, rowsFolder, name), numberOf(name) + behind]
+      const file = join(this.#folder, rowsFolder, name)
+      const number = numberOf(name) + behind
       if (this.files.damaged.includes(name)) {
         const bytes = await readFile(file)
         await writeFile(
@@ -141,7 +142,7 @@ export class LevelRepair {
     )
     for (const name of names) await link(join(saved, name), join(rows, name))
     await this.name((await readFile(join(saved, currentFile), 'latin1')).trim())
-    await rm(join(rows, closingFile), { force: true })
+    await rm(join(rows, shutdownMarkerFile), { force: true })
   }
 
   /** Points `CURRENT` at a manifest. */
@@ -173,7 +174,7 @@ export class LevelRepair {
  *
  * @throws `ERR_RECORD_CORRUPT` when rows are missing; then nothing was changed
  */
-export async function mendRows(folder: string, isThorough: boolean): Promise<string | undefined> {
+export async function repairRows(folder: string, isThorough: boolean): Promise<string | undefined> {
   if ((await findLevelFiles(join(folder, rowsFolder), isThorough)).problems.length === 0)
     return undefined
   const repair = await LevelRepair.begin(folder)

@@ -1,6 +1,6 @@
 /**
- * Unfinished uploads in a folder. What has arrived of a file lies below `.parts`, and its length is
- * the offset at which the device goes on. It is flushed and checked only when it is whole, so a
+ * Resumable uploads into a folder. What has arrived of a file lies below `.parts`, and its length
+ * is the offset at which the device goes on. It is flushed and checked only when it is whole, so a
  * power failure can cost an upload its beginning, and cannot store a wrong file.
  */
 import { createHash } from 'node:crypto'
@@ -85,7 +85,8 @@ export async function* checked(
   body: AsyncIterable<Uint8Array>
 ): AsyncGenerator<Uint8Array> {
   const whole = createHash('sha256')
-  let [piece, received] = [createHash('sha256'), 0]
+  let piece = createHash('sha256')
+  let received = 0
   for await (const part of atMost(bytes, body)) {
     for (let rest = part; rest.length > 0;) {
       const taken = rest.subarray(0, pieceBytes - (received % pieceBytes))

@@ -16,7 +16,7 @@ import { differenceText } from './difference.ts'
 import { EntryFormat, entryNameOf, type Siblings } from './entry-format.ts'
 import { parseJson } from './json-value.ts'
 import { adviceFor } from './team-names.ts'
-import { appKindOf } from './wrecking.ts'
+import { appKindOf } from './overwrite-guard.ts'
 
 interface Putting {
   readonly invocation: Invocation
@@ -80,7 +80,7 @@ function jsonIn(bytes: Uint8Array): unknown {
   )
 }
 
-/** With --resolve, the edit also replaces what the app cannot read. That mends a wrecked entry. */
+/** With --resolve, the edit also replaces what the app cannot read. That fixes a corrupt entry. */
 function readableOf({ invocation, key }: Putting, format: EntryFormat, all: Siblings): Siblings {
   const { error } = format.read(all)
   if (error === undefined) return all

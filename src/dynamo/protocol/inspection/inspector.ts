@@ -74,7 +74,7 @@ export class Inspector extends Machine<
 
   *#inspect({ task, after, owners: [owner], partitions }: MessageOf<'inspect'>): Task<Findings> {
     if (this.#open > inspectionsMax) return { status: 'overloaded' }
-    yield* this.parts.admission.turn()
+    yield* this.parts.admission.acquire()
     if (task === 'scan') return yield* this.#scan(after)
     if (task === 'names') return yield* this.#names(after)
     if (task === 'repair')
@@ -109,7 +109,9 @@ export class Inspector extends Machine<
   /** The keys that have a value, and of each list only the first. `last` is empty at the end. */
   *#names(after: Uint8Array): Task<Findings> {
     const keys: KeyStats[] = []
-    let [last, copies, bytes] = [after, 0, 0]
+    let last = after
+    let copies = 0
+    let bytes = 0
     while (keys.length < topKeysMax && copies < page.limit && bytes < page.bytesMax) {
       const rows = yield* this.io.scan({
         prefix: prefixes.row,

@@ -2,7 +2,7 @@
  * Coordinates a put (the paper, sections 4.5 and 4.6): mint a dot, write it here and at the other
  * N-1 peers at the same time, and answer at W durable acknowledgements from distinct peers. This
  * peer and a durable one must be among them. In a stream of puts, copies that W does not need leave
- * in batches (`spare-copies.ts`).
+ * in batches (`deferred-copies.ts`).
  *
  * An owner that cannot take the write is replaced by the next reachable peer of the preference
  * list, which keeps a hint. If no peer is left, the coordinator keeps the hint itself. So an
@@ -40,7 +40,7 @@ import { type MessageOf, type PutCall, type PutStatus, nothingWritten } from '..
 import { quorumIn, QuorumRequest, type RequestParts } from './quorum-request.ts'
 import { sendingPlan, type SendingPlan } from './sending-plan.ts'
 import { lingerMsMax } from './affinity.ts'
-import type { SpareCopies } from './spare-copies.ts'
+import type { DeferredCopies } from './deferred-copies.ts'
 import type { UnsharedWrites } from '../serverless/unshared-writes.ts'
 
 /** Largest value that is sent back to the peer that forwarded it, or that waits for a batch. */
@@ -69,7 +69,7 @@ export interface PutCoordinatorParts extends RequestParts {
   readonly operations: ReplicaOperations
   readonly hints: HintedHandoff
   readonly coordinator: PutCoordinator
-  readonly spares: SpareCopies
+  readonly deferredCopies: DeferredCopies
   readonly unshared: UnsharedWrites
   readonly logs: { countAwaited(key: Uint8Array): boolean }
 }
@@ -117,7 +117,8 @@ export class PutCoordinator extends Machine<PutCoordinatorParts> {
     const partition = partitionOfKey(ring, put.key)
     // Callers may use one request id for several keys.
     const name = put.request + toMapKey(put.key)
-    const [remembered, underway] = [this.remembered.get(name), this.#byName.get(name)]
+    const remembered = this.remembered.get(name)
+    const underway = this.#byName.get(name)
     const enoughOf = (n: number): number =>
       Math.max(quorumIn(ring, partition, put.w), Math.min(put.w, n))
     const repeated = (answer: PutAnswer): void => done({ ...answer, wallTime: 0 })
@@ -267,12 +268,12 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
 
   /** A replica replied; this peer's own does so too. */
   replied(from: PeerId, { status }: MessageOf<'replicated'>): void {
-    const { routing, admission, coordinator, spares } = this.parts
+    const { routing, admission, coordinator, deferredCopies } = this.parts
     if (!wasAsked(this.tally, from)) return
     this.heard(from, status === 'ok')
-    // The caller has waited for this reply, so the peer's copies are not spare: a faster owner may
-    // hang or refuse.
-    if (!this.isSettled) spares.release(from)
+    // The caller has waited for this reply, so the peer's copies are not deferred: a faster owner
+    // may hang or refuse.
+    if (!this.isSettled) deferredCopies.release(from)
     if (status === 'failed' && from === this.#from && this.#hasOwnValue) {
       // Its caller has stopped waiting, so it has forgotten the value.
       this.#hasOwnValue = false
@@ -418,16 +419,16 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
 
   #replicate(): void {
     this.#isReplicating = true
-    const spare: readonly PeerId[] = this.#isNote ? none : this.#spareOwners()
-    for (const peer of this.#plan.recipients.keys()) this.#sendTo(peer, spare.includes(peer))
+    const deferred: readonly PeerId[] = this.#isNote ? none : this.#deferredOwners()
+    for (const peer of this.#plan.recipients.keys()) this.#sendTo(peer, deferred.includes(peer))
   }
 
   /**
    * One other peer always gets the write at once. A large value gains nothing from a batch, and a
    * changing ring needs more owners. A teammate may be watching the list at any owner.
    */
-  #spareOwners(): readonly PeerId[] {
-    const { routing, spares, coordinator, logs } = this.parts
+  #deferredOwners(): readonly PeerId[] {
+    const { routing, deferredCopies, coordinator, logs } = this.parts
     const { serving, next } = routing.rings()
     if (
       coordinator.open.size > lingeringPutsMax ||
@@ -437,10 +438,10 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
     if (serving !== next || this.deadlineMs - this.nowMs < lingeringTimeoutMsMin) return none
     if (logs.countAwaited(this.#put.key)) return none
     const reached = this.firstOwners.filter(owner => this.#plan.recipients.has(owner))
-    return spares.among(reached, Math.max(this.#put.w - 1, 1))
+    return deferredCopies.among(reached, Math.max(this.#put.w - 1, 1))
   }
 
-  #sendTo(peer: PeerId, isSpare = false): void {
+  #sendTo(peer: PeerId, isDeferred = false): void {
     if (this.#write === undefined || !this.#isReplicating) return
     const { delta } = this.#write
     const hintFor = without(this.#plan.recipients.get(peer) ?? none, peer)
@@ -457,8 +458,8 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
         hintFor,
         isOwn
       })
-    if (isSpare) return this.parts.spares.send(peer, send)
-    this.parts.spares.release(peer)
+    if (isDeferred) return this.parts.deferredCopies.send(peer, send)
+    this.parts.deferredCopies.release(peer)
     send()
   }
 

@@ -1,7 +1,7 @@
 /**
- * The quorum of a get and of a range (the paper, section 4.5): ask the first N reachable peers of
- * the preference list, and answer at R replies. While a member joins or leaves, R owners of each of
- * the two rings must reply. `#isAnswered` has the whole rule.
+ * The sloppy quorum of a get and of a range (the paper, section 4.5): ask the first N reachable
+ * peers of the preference list, and answer at R replies. While a member joins or leaves, R owners
+ * of each of the two rings must reply. `#isAnswered` has the whole rule.
  *
  * An owner that denies being one has another view, so the views are compared. It is asked again
  * soon, and so is an owner that still lacks copies.
@@ -34,7 +34,7 @@ export interface ReadParts extends RequestParts {
   readonly neighbourhood: { isBehindGateway(peer: PeerId): boolean }
   readonly partBytesMax: number
   readonly member:
-    | { readonly spares: { release(peer: PeerId): void }; readonly readRepair: ReadRepair }
+    | { readonly deferredCopies: { release(peer: PeerId): void }; readonly readRepair: ReadRepair }
     | undefined
   readonly heldSiblingsMax: number
   readonly orphans: Orphans
@@ -323,16 +323,14 @@ export abstract class QuorumRead<
     const id = this.sentAtMs.has(peer) ? this.expect<ReadReply['type']>(this) : this.#id
     this.tally = askAgain(this.tally, peer)
     this.#open.set(peer, { id, isOwner: this.owners.includes(peer) })
-    this.parts.member?.spares.release(peer)
+    this.parts.member?.deferredCopies.release(peer)
     this.send(peer, this.request(id, peer))
   }
 
   #settle(status: QuorumOutcome['status']): void {
     const ring = this.parts.routing.ring()
-    const [r, n] = [
-      quorumIn(ring, this.partition, this.asked.r),
-      ring.owners(this.partition).length
-    ]
+    const r = quorumIn(ring, this.partition, this.asked.r)
+    const n = ring.owners(this.partition).length
     assert(
       status !== 'ok' || this.#standings.size >= r,
       'a read succeeded with fewer replies than R'

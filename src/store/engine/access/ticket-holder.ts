@@ -30,7 +30,7 @@ import { reasonOf, textOf, utf8 } from '../../support/text.ts'
 import type { TicketInfo } from '../../api/access.ts'
 import { lastRunKey } from '../disk/last-run-key.ts'
 import { askTabs, type TicketSources } from './ticket-sources.ts'
-import { startWaitMs, askInTime } from './ask-in-time.ts'
+import { startWaitMs, fetchTicketWithTimeout } from './ticket-timeout.ts'
 import { nextBest, rightsLost, type Candidate } from './ticket-choice.ts'
 import { parseTicketText, ticketText, type TicketParts } from './ticket-text.ts'
 import { atMost } from '../runtime/wait.ts'
@@ -213,13 +213,15 @@ export class TicketHolder {
     return right === 'list' ? grantsList(terms.grants, key) : grantsKey(terms.grants, right, key)
   }
 
-  /** True if the servers judge each write of this client by the app's model. */
+  /** True if the servers validate each write of this client by the app's model. */
   get isChecked(): boolean {
     const terms = this.held?.terms
     return terms?.role === 'client' && hasLabels(terms.grants)
   }
 
-  /** True while a server may still judge a write by the role that an earlier ticket has named. */
+  /**
+   * True while a server may still validate a write by the role that an earlier ticket has named.
+   */
   get hasNewLabels(): boolean {
     return this.#platform.clock.monotonicMs() - this.#labelsChangedAtMs < ticketMs.spreading
   }
@@ -353,7 +355,7 @@ export class TicketHolder {
     const renewal = this.#renewals.taken
     try {
       const ticket = this.#checked(
-        await askInTime(
+        await fetchTicketWithTimeout(
           this.#sources.of(tab),
           this.#peerId,
           this.#platform.clock,

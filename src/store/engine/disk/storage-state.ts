@@ -21,7 +21,7 @@ import type { Storage, StorageOperation, StorageRow } from '../../../dynamo/port
 import { cutoffKey } from '../../../dynamo/protocol/access/cutoffs.ts'
 import { revocationKey } from '../../../dynamo/protocol/access/revocations.ts'
 import type { ClusterConfiguration } from '../../../dynamo/protocol/membership/hello.ts'
-import { contactKey } from '../../../dynamo/protocol/membership/contact-note.ts'
+import { contactKey } from '../../../dynamo/protocol/membership/contact-checkpoint.ts'
 import {
   decodeNumber,
   decodeRow,
@@ -253,7 +253,8 @@ export async function describeStorage(
   // releases.
   const fixed = (name: string): Promise<Uint8Array | undefined> =>
     firstIntact(storage, [spareKey(name), firstFormatSpareKey(name), metaKey(name)])
-  const [seed, cluster] = [await fixed('seed'), await fixed('cluster')]
+  const seed = await fixed('seed')
+  const cluster = await fixed('cluster')
   const [name] = cluster === undefined ? [] : parseDescription(cluster)
   return {
     peerId: seed === undefined ? undefined : peerIdOf(seed),

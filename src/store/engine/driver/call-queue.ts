@@ -21,7 +21,7 @@ export interface QueuedCall {
   /** Memory held by the call. */
   readonly bytes: number
   readonly timeoutMs: number
-  /** True if its time counts from the last call that was served before its turn came. */
+  /** True if its time counts from the last call that was served before it left the queue. */
   readonly isPatient?: boolean | undefined
   /** Starts the call, which has used `waitedMs` of its time in the queue. */
   begin(waitedMs: number): void
@@ -176,7 +176,8 @@ export class CallQueue {
 
   /** True for a call that has too little time left to be likely to finish. */
   #isLate(place: Place, nowMs: number): boolean {
-    const [waitedMs, { timeoutMs }] = [this.#waitedMs(place, nowMs), place.call]
+    const waitedMs = this.#waitedMs(place, nowMs)
+    const { timeoutMs } = place.call
     return waitedMs > 0 && waitedMs + Math.min(this.#usualMs, timeoutMs / 2) >= timeoutMs
   }
 

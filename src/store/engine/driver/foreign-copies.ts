@@ -1,6 +1,6 @@
 /**
- * Takes copies that come from no peer, as those of a backup or of the cache: each is merged here
- * with a hint for every other owner.
+ * Imports records that come from a backup or from the cache, and not from a peer. Each is merged
+ * here with a hint for every other owner, so hinted handoff delivers it.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { all, spawn, wait, type Task } from '../../../dynamo/protocol/machine/task.ts'
@@ -32,14 +32,14 @@ interface Copy {
 }
 
 export async function mergeAll(
-  parts: MemberRun,
+  deps: MemberRun,
   entries: readonly Copy[],
   signal: AbortSignal | undefined
 ): Promise<void> {
-  const { calls, driver, ringPeer } = parts
+  const { calls, driver, ringPeer } = deps
   let code: keyof typeof refusals | undefined
   function* run(call: number): Task {
-    code = (yield* all(entries, entry => merge(parts, entry))).find(found => found !== undefined)
+    code = (yield* all(entries, entry => merge(deps, entry))).find(found => found !== undefined)
     ringPeer.io.emit({ kind: 'settle', call, outcome: { kind: 'import' } })
   }
   await calls.run({ kind: 'other', signal, bytes: 0, timeoutMs: Infinity }, (call, failed) =>

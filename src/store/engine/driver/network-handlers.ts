@@ -7,7 +7,7 @@ import type { Admission } from '../../../dynamo/ports/network.ts'
 import { refusalWords } from '../../../dynamo/protocol/access/gate.ts'
 import {
   encodeHello,
-  judgeHello,
+  validateHello,
   membersFor,
   type ClusterConfiguration,
   type Greeting,
@@ -46,7 +46,7 @@ export function handlers(
     reasons.take(peer)
     // A visitor's clock may be far behind, so it checks only the expiry, in its gate.
     const nowMs = ringPeer.gate.isClient ? 0 : platform.clock.wallMs()
-    const judged = judgeHello(
+    const judged = validateHello(
       configuration,
       peer,
       () => seal.open(peer, hello),
@@ -88,7 +88,8 @@ export function handlers(
     }
   }
   const ownHello = (guest: PeerId | undefined, isForwarded: boolean): Uint8Array => {
-    const [member, time] = [ringPeer.membership.record, ringPeer.time]
+    const member = ringPeer.membership.record
+    const time = ringPeer.time
     if (member === undefined)
       throw new StoreError('ERR_INTERNAL', 'The peer was asked for its hello before it started.')
     const greeting = guest !== undefined && member.durable ? admitted.get(guest) : undefined

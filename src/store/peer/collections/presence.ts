@@ -16,8 +16,12 @@ import { untilStopped, withReason } from '../../engine/runtime/stop-reason.ts'
 import { kindOf, utf8, utf8Bytes } from '../../support/text.ts'
 import { compare } from '../../crdt/dot-store.ts'
 import { copyWithoutMinusZero } from './json-codec.ts'
-import { ownOf, saidBy, type Own } from '../service/said.ts'
-import type { RoomNews, VisitAnswer, VisitQuestion } from '../service/visit.ts'
+import {
+  decodeVisitorState,
+  encodeVisitorState,
+  type VisitorState
+} from '../service/visitor-state.ts'
+import type { RoomUpdate, VisitAnswer, VisitQuestion } from '../service/visit.ts'
 
 /**
  * - `alive`: the time between two signs of life to the running peer.
@@ -26,12 +30,12 @@ import type { RoomNews, VisitAnswer, VisitQuestion } from '../service/visit.ts'
  */
 const visitMs = { alive: 1000, takeover: 5000 } as const
 
-interface Somebody extends Own {
+interface Somebody extends VisitorState {
   readonly id: string
   readonly peerId: string
 }
 
-interface VisitParts {
+interface VisitDeps {
   readonly peer: Pick<Peer, 'peerId' | 'stopped'>
   readonly clock: Clock
   readonly random: { bytes(count: number): Uint8Array }
@@ -39,7 +43,7 @@ interface VisitParts {
   call(room: Uint8Array, back: (question: VisitQuestion) => Promise<VisitAnswer>): Promise<void>
 }
 
-export function presenceOf<State>(parts: VisitParts, room: string): Presence<State> {
+export function presenceOf<State>(deps: VisitDeps, room: string): Presence<State> {
   if (typeof room !== 'string')
     throw new StoreError(
       'ERR_KEY_TYPE',
@@ -47,15 +51,15 @@ export function presenceOf<State>(parts: VisitParts, room: string): Presence<Sta
     )
   // The name must fit into the room's key.
   keyBytes(presencePrefix + room)
-  let own: Own | undefined
+  let own: VisitorState | undefined
   let visit: Visit | undefined
   const running = live<Visitors<State>>([], (set, signal) => {
-    visit = new Visit(parts, room, visitors => set(visitors as Visitors<State>))
+    visit = new Visit(deps, room, visitors => set(visitors as Visitors<State>))
     visit.set(own)
     void visit.run(signal)
   })
   return {
-    ...untilStopped(parts.peer.stopped(), running, reason => withReason([], reason)),
+    ...untilStopped(deps.peer.stopped(), running, reason => withReason([], reason)),
     set: given => {
       // A pointer's position is -0 after `Math.round(-0.25)`.
       const { name, state } = copyWithoutMinusZero(given ?? { name: '', state: undefined })
@@ -78,11 +82,11 @@ export function presenceOf<State>(parts: VisitParts, room: string): Presence<Sta
 
 /** One stay in a room, until its last subscriber has gone or the peer stops. */
 class Visit {
-  readonly #parts: VisitParts
+  readonly #deps: VisitDeps
   readonly #room: string
   readonly #tell: (visitors: Visitors<unknown>) => void
   readonly #stayId: string
-  #own: Own | undefined
+  #own: VisitorState | undefined
   #version = 0
   #hasLeft = false
   /** Resolves when the running peer is to be answered. */
@@ -91,20 +95,20 @@ class Visit {
   /** What earlier leading tabs told, until the present one tells it too. */
   #earlier = new Map<string, Somebody>()
   #earlierUntilMs = 0
-  #status: RoomNews['status'] = 'ok'
+  #status: RoomUpdate['status'] = 'ok'
   #shown: Visitors<unknown> | undefined
   #cancelTick: () => void = () => undefined
 
-  constructor(parts: VisitParts, room: string, tell: (visitors: Visitors<unknown>) => void) {
-    this.#parts = parts
+  constructor(deps: VisitDeps, room: string, tell: (visitors: Visitors<unknown>) => void) {
+    this.#deps = deps
     this.#room = room
     this.#tell = tell
-    this.#stayId = toHex(parts.random.bytes(8))
+    this.#stayId = toHex(deps.random.bytes(8))
   }
 
-  set(own: Own | undefined): void {
+  set(own: VisitorState | undefined): void {
     if (this.#hasLeft) return
-    if (!equalBytes(saidBy(own), saidBy(this.#own))) {
+    if (!equalBytes(encodeVisitorState(own), encodeVisitorState(this.#own))) {
       this.#own = own
       this.#version += 1
       this.#wake()
@@ -116,7 +120,7 @@ class Visit {
     signal.addEventListener('abort', () => this.#leave())
     this.#tick()
     try {
-      await this.#parts.call(utf8(this.#room), async question =>
+      await this.#deps.call(utf8(this.#room), async question =>
         'after' in question ? this.#stay(question.after) : this.#take(question)
       )
     } catch {
@@ -128,7 +132,7 @@ class Visit {
 
   /** The same as the visitor's name in the roster. */
   get #id(): string {
-    return `${this.#parts.peer.peerId}/${this.#stayId}`
+    return `${this.#deps.peer.peerId}/${this.#stayId}`
   }
 
   #leave(): void {
@@ -140,7 +144,7 @@ class Visit {
   }
 
   #tick(): void {
-    const { clock } = this.#parts
+    const { clock } = this.#deps
     this.#cancelTick = clock.schedule(visitMs.alive, () => this.#tick())
     this.#wake()
     if (this.#earlier.size === 0 || clock.monotonicMs() < this.#earlierUntilMs) return
@@ -158,21 +162,21 @@ class Visit {
     return {
       id: this.#stayId,
       version: this.#version,
-      said: saidBy(this.#own),
+      said: encodeVisitorState(this.#own),
       hasLeft: this.#hasLeft
     }
   }
 
-  #take({ isFirst, changed, gone, status }: RoomNews): undefined {
+  #take({ isFirst, changed, gone, status }: RoomUpdate): undefined {
     if (this.#hasLeft) return
     if (isFirst) {
       this.#earlier = new Map([...this.#earlier, ...this.#others])
-      this.#earlierUntilMs = this.#parts.clock.monotonicMs() + visitMs.takeover
+      this.#earlierUntilMs = this.#deps.clock.monotonicMs() + visitMs.takeover
       this.#others = new Map()
     }
     for (const id of gone) this.#others.delete(id)
     for (const { id, peerId, said } of changed) {
-      const own = ownOf(said)
+      const own = decodeVisitorState(said)
       if (own === undefined) this.#others.delete(id)
       else this.#others.set(id, { id, peerId, ...own })
       this.#earlier.delete(id)
@@ -187,7 +191,7 @@ class Visit {
     const self =
       this.#own === undefined
         ? []
-        : [{ id: this.#id, peerId: this.#parts.peer.peerId, ...this.#own }]
+        : [{ id: this.#id, peerId: this.#deps.peer.peerId, ...this.#own }]
     const all = [...this.#earlier.values(), ...this.#others.values(), ...self]
     const before = new Map(this.#shown?.map(visitor => [visitor.id, visitor]))
     const visitors = [...new Map(all.map(each => [each.id, each])).values()]
@@ -222,7 +226,7 @@ function visitorOf(
 }
 
 function refusalOf(
-  status: RoomNews['status'],
+  status: RoomUpdate['status'],
   room: string,
   isShown: boolean
 ): readonly [code: 'ERR_FORBIDDEN' | 'ERR_OVERLOADED', message: string] | undefined {

@@ -1,7 +1,7 @@
 /**
- * A range or a key that begins with the rows that a server has rendered. Until the owners have
- * answered, they are merged with this device's copy, write by write, because either may be the
- * older one. They are never stored. `app/rendered/README.md` has the cases.
+ * Hydration: a range or a key that begins with the rows that a server has rendered. Until the
+ * owners have answered, they are merged with this device's copy, write by write, because either may
+ * be the older one. They are never stored. `app/rendered/README.md` has the cases.
  */
 import { fromMapKey, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { writerOf, type RequestId } from '../../../dynamo/core/identifiers.ts'
@@ -125,7 +125,8 @@ class HandOver implements FirstRows {
     signal: AbortSignal
   ): AsyncGenerator<ReceivedPatch> {
     const touched = new Set<string>()
-    let [mark, hasMore] = [-1, false]
+    let mark = -1
+    let hasMore = false
     try {
       for await (const patch of patches) {
         if (this.#isOver) {
@@ -242,15 +243,15 @@ class HandOver implements FirstRows {
     const kept = record ? siblingInfos(record, { ofReplica: () => undefined }) : item?.siblings
     for (const { dot, requestId } of kept ?? [])
       if (isProvisional(parseDot(dot))) this.#own.add(requestId)
-    const news = writes.filter(([dot]) => record && !covers(record.context, parseDot(dot)))
+    const unseen = writes.filter(([dot]) => record && !covers(record.context, parseDot(dot)))
     // An edit of the rendered writes covers them too, and leaves the older copy beside it.
     const isLater = ({ hybridTime }: SiblingInfo): boolean =>
-      news.length === 0 && writes.some(([, , time]) => hybridTime > time)
+      unseen.length === 0 && writes.some(([, , time]) => hybridTime > time)
     const staying = (kept ?? []).filter(
       sibling =>
         isLater(sibling) || !this.#isStale(sibling) || writes.some(([dot]) => dot === sibling.dot)
     )
-    const added = news.filter(
+    const added = unseen.filter(
       ([, requestId, , expiresAt]) =>
         (expiresAt ?? Infinity) > this.#nowMs && !staying.some(own => own.requestId === requestId)
     )

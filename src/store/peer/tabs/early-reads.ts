@@ -13,7 +13,7 @@ import { clockLeadKey, storedLeadMs } from '../../../dynamo/protocol/membership/
 import type { GetResult, RangeEntry, RangeResult } from '../../api/requests.ts'
 import { firstIntact, intactRows } from '../../engine/disk/intact-rows.ts'
 import type { CheckedRange } from '../../engine/input/options.ts'
-import { markedSpans, spanMarksOf } from '../../sync/local/kept-rows.ts'
+import { markedSpans, spanMarksOf } from '../../sync/local/cache-rows.ts'
 import type { OwnWrites } from '../../sync/local/overlay.ts'
 import {
   itemOf,
@@ -24,7 +24,7 @@ import {
 import type * as Outbox from '../../sync/outbox/stored-overlay.ts'
 import { getResult, seenEarly, type Writers } from '../../sync/requests/read-results.ts'
 import { textOf } from '../../support/text.ts'
-import { pieceMax, readerOf, type KeyPatch, type RangePatch } from '../../sync/watch/patches.ts'
+import { patchMax, readerOf, type KeyPatch, type RangePatch } from '../../sync/watch/patches.ts'
 import type { LastRun } from './last-run.ts'
 
 /**
@@ -33,7 +33,7 @@ import type { LastRun } from './last-run.ts'
  */
 const listedMax = 20_000
 
-export interface EarlyParts {
+export interface EarlyDeps {
   readonly rows: StoredRows
   readonly clock: Clock
   /** Fetches the code that reads the outbox. A page whose outbox is empty draws without it. */
@@ -54,13 +54,13 @@ export class EarlyReads {
   readonly run: LastRun
   readonly #rows: StoredRows
   readonly #clock: Clock
-  readonly #loadOutbox: EarlyParts['loadOutbox']
+  readonly #loadOutbox: EarlyDeps['loadOutbox']
   readonly #writers: Writers = {
     ofReplica: replica => this.run.mirror.members.find(({ replicaId }) => replicaId === replica)
   }
   #layers: Promise<readonly [own: OwnWrites, leadRow: Uint8Array | undefined]> | undefined
 
-  constructor({ rows, clock, loadOutbox }: EarlyParts, run: LastRun) {
+  constructor({ rows, clock, loadOutbox }: EarlyDeps, run: LastRun) {
     this.#loadOutbox = loadOutbox
     this.#rows = rows
     this.#clock = clock
@@ -114,9 +114,9 @@ export class EarlyReads {
   }
 
   *#pieces({ items, next, isWhole }: StoredRange): Generator<RangePatch> {
-    for (let start = 0; start === 0 || start < items.length; start += pieceMax.items) {
+    for (let start = 0; start === 0 || start < items.length; start += patchMax.items) {
       const changed = items
-        .slice(start, start + pieceMax.items)
+        .slice(start, start + patchMax.items)
         .map(({ key, record }) => ({ name: toMapKey(itemOf(key)), record }))
       const reader = readerOf(changed, this.#writers, this.run.seal, true)
       const view =

@@ -1,6 +1,7 @@
 /**
- * The bytes of a backup: a line that names the format, a head, blocks, and an empty block as the
- * end. In format 1 the blocks have only copies. Format 2 adds blocks of revocations and of graves.
+ * The file format of a backup: a line that names the format, a head, blocks, and an empty block as
+ * the end. In format 1 the blocks have only copies. Format 2 adds blocks of revocations and of
+ * graves.
  *
  * Head and blocks are frames: a length (4 bytes, big-endian), a protobuf message, and a SHA-256
  * that also covers all frames before. So damage, and frames that are missing or out of order, are
@@ -77,12 +78,12 @@ export function copiesIn(entries: readonly BackupEntry[]): number {
   return entries.filter(({ isContinued }) => !isContinued).length
 }
 
-export function nextSum(sum: Uint8Array, body: Uint8Array): Uint8Array {
-  return sha256(concatBytes(sum, body)).slice()
+export function nextChecksum(checksum: Uint8Array, body: Uint8Array): Uint8Array {
+  return sha256(concatBytes(checksum, body)).slice()
 }
 
 export class BackupWriter {
-  #sum = firstLine
+  #checksum = firstLine
 
   head(head: BackupHead): Uint8Array<ArrayBuffer> {
     return new Uint8Array(concatBytes(firstLine, this.#frame(headCodec.encode(head))))
@@ -97,11 +98,11 @@ export class BackupWriter {
   }
 
   #frame(body: Uint8Array): Uint8Array<ArrayBuffer> {
-    this.#sum = nextSum(this.#sum, body)
-    const frame = new Uint8Array(4 + body.length + this.#sum.length)
+    this.#checksum = nextChecksum(this.#checksum, body)
+    const frame = new Uint8Array(4 + body.length + this.#checksum.length)
     new DataView(frame.buffer).setUint32(0, body.length)
     frame.set(body, 4)
-    frame.set(this.#sum, 4 + body.length)
+    frame.set(this.#checksum, 4 + body.length)
     return frame
   }
 }

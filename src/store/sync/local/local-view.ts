@@ -1,8 +1,8 @@
 /**
- * The one answer to "what does this device know of this key or range": the confirmed state, with
- * the device's own writes on top. `README.md` has the design.
+ * The local view of a key or a range: the confirmed state, with the device's own writes on top.
+ * `README.md` has the design.
  *
- * The confirmed state is what owners have answered or acknowledged. It is on the disk, as kept
+ * The confirmed state is what owners have answered or acknowledged. It is on the disk, as cached
  * copies or in the replica, and for what is watched also in memory. Every answer to a read passes
  * through here, so reads, watches and the outbox all see the same. The pages of a feed go to their
  * watch first, which stores their records with `keep`.
@@ -26,11 +26,11 @@ import { hasAll } from '../../../dynamo/protocol/requests/quorum-read.ts'
 import type { Run } from '../../engine/driver/run.ts'
 import type { CheckedRange } from '../../engine/input/options.ts'
 import { withHiddenWritesNamed } from './hidden-writes.ts'
-import type { KeptCopies } from './kept-copies.ts'
+import type { CachedCopies } from './cached-copies.ts'
 import type { Overlay } from './overlay.ts'
 import { ReadPages } from './read-pages.ts'
 import { isCovered, isIn, readSpan, spanOf, type Span } from './spans.ts'
-import { hasValue, StoredView, type RangeParts, type StoredRange } from './stored-view.ts'
+import { hasValue, StoredView, type LocalRangeOptions, type StoredRange } from './stored-view.ts'
 
 /** A watch as the view sees it. It has the confirmed state of its key or list in memory. */
 export interface ViewWatch {
@@ -51,8 +51,8 @@ export interface ViewWatch {
   replicaStored(key: Uint8Array): void
   /** The spans of a list in which it hears of every new item, and has missed none. */
   readonly currentSpans?: readonly Span[]
-  /** See {@link LocalView.noteArrival}. */
-  noteArrival?(name: string, current: readonly Span[]): void
+  /** See {@link LocalView.recordArrival}. */
+  recordArrival?(name: string, current: readonly Span[]): void
 }
 
 export interface KnownKey {
@@ -80,7 +80,7 @@ interface ReplicaChange {
 const noWatches: readonly ViewWatch[] = []
 
 export class LocalView {
-  readonly kept: KeptCopies
+  readonly cache: CachedCopies
   readonly stored: StoredView
   readonly overlay: Overlay
   readonly pages: ReadPages
@@ -91,7 +91,7 @@ export class LocalView {
    * the watch of a key has.
    */
   readonly onCurrent = new Set<(key?: Uint8Array) => void>()
-  readonly #parts: Pick<Run, 'protocol' | 'storage' | 'options'>
+  readonly #deps: Pick<Run, 'protocol' | 'storage' | 'options'>
   /**
    * The keys that are being read from the disk. If owners answer for such a key meanwhile, the disk
    * is read again. Otherwise the caller could get an older value than another caller has just got.
@@ -99,24 +99,24 @@ export class LocalView {
   readonly #diskReads = new Map<string, { readers: number; answers: number }>()
 
   constructor(
-    parts: Pick<Run, 'protocol' | 'storage' | 'clock' | 'options'>,
-    kept: KeptCopies,
+    deps: Pick<Run, 'protocol' | 'storage' | 'clock' | 'options'>,
+    cache: CachedCopies,
     overlay: Overlay
   ) {
-    const { storage, clock, protocol } = parts
+    const { storage, clock, protocol } = deps
     const damaged = (row: Uint8Array): void => {
-      if (row[0] === prefixes.kept[0]) kept.forgetDamaged(keyOfRow(row))
+      if (row[0] === prefixes.kept[0]) cache.forgetDamaged(keyOfRow(row))
       else protocol.damaged(row)
-      if (row[0] === prefixes.row[0]) kept.invalidateListOf(keyOfRow(row))
+      if (row[0] === prefixes.row[0]) cache.invalidateListOf(keyOfRow(row))
     }
-    this.#parts = parts
-    this.kept = kept
-    this.pages = new ReadPages(kept, clock)
+    this.#deps = deps
+    this.cache = cache
+    this.pages = new ReadPages(cache, clock)
     this.overlay = overlay
     this.stored = new StoredView({
       rows: storage,
-      unwritten: kept.unwritten,
-      firstScan: kept.firstScan,
+      unwritten: cache.unwritten,
+      firstScan: cache.firstScan,
       clock,
       leadMs: () => protocol.clockLeadMs,
       own: overlay,
@@ -130,7 +130,7 @@ export class LocalView {
     const stored =
       this.#inMemory(key) === undefined
         ? await this.#fromDisk(key).then(
-            found => found ?? (this.kept.isInCompleteSpan(key) ? emptyRecord : undefined),
+            found => found ?? (this.cache.isInCompleteSpan(key) ? emptyRecord : undefined),
             () => undefined
           )
         : undefined
@@ -156,26 +156,24 @@ export class LocalView {
    */
   isLeftToReplica(key: Uint8Array): boolean {
     return (
-      this.#parts.protocol.isLoneServer &&
-      !this.overlay.has(key) &&
-      this.watchesOf(key).length === 0
+      this.#deps.protocol.isLoneServer && !this.overlay.has(key) && this.watchesOf(key).length === 0
     )
   }
 
   /** What is known of a range, without the network. `undefined` if that is nothing. */
   async range(
     range: CheckedRange,
-    more: Omit<RangeParts, 'spans'>
+    more: Omit<LocalRangeOptions, 'spans'>
   ): Promise<StoredRange | undefined> {
-    await this.kept.load()
-    const found = await this.stored.range(range, { ...more, spans: this.kept.spans(range.list) })
+    await this.cache.load()
+    const found = await this.stored.range(range, { ...more, spans: this.cache.spans(range.list) })
     // The spans are looked at again, because the scan may have met a damaged row or a new item.
     return (
       found && {
         ...found,
         isWhole:
           this.isReplicaWhole(range.list) ||
-          (found.isWhole && isCovered(this.kept.spans(range.list), readSpan(range, found.next)))
+          (found.isWhole && isCovered(this.cache.spans(range.list), readSpan(range, found.next)))
       }
     )
   }
@@ -185,10 +183,10 @@ export class LocalView {
    * them, or not yet.
    */
   async keysIn(range: CheckedRange): Promise<ReadonlyMap<string, Uint8Array>> {
-    await this.kept.load()
+    await this.cache.load()
     const span = spanOf(range)
     const keys = new Map<string, Uint8Array>()
-    for (const name of this.kept.items(range.list))
+    for (const name of this.cache.items(range.list))
       if (isIn(span, name)) keys.set(name, fromMapKey(name))
     for (const key of this.overlay.keys(range.list, span)) keys.set(toMapKey(key), key)
     return keys
@@ -200,8 +198,8 @@ export class LocalView {
    */
   isReplicaWhole(list: Uint8Array): boolean {
     const anyItem = itemKey(list, Uint8Array.of(0))
-    if (!this.#parts.protocol.hasReceived(anyItem)) return false
-    return this.#parts.protocol.holds(anyItem) && !this.#mayMissWrites(anyItem)
+    if (!this.#deps.protocol.hasReceived(anyItem)) return false
+    return this.#deps.protocol.holds(anyItem) && !this.#mayMissWrites(anyItem)
   }
 
   /**
@@ -210,7 +208,7 @@ export class LocalView {
    */
   applyAnswer(key: Uint8Array, { record, hintedCopy, isHere }: Answer): WholeRecord {
     const answer = hintedCopy === undefined ? record : mergeRecords(record, hintedCopy)
-    this.noteArrival(key, record, isHere === true)
+    this.recordArrival(key, record, isHere === true)
     let inMemory: WholeRecord | undefined
     for (const watch of this.watchesOf(key)) {
       const result = watch.applyAnswer(key, answer)
@@ -227,7 +225,7 @@ export class LocalView {
    * around it are outdated, except those within the `current` spans. This device's own writes are
    * always shown on top, and show nothing of the kind.
    */
-  noteArrival(
+  recordArrival(
     key: Uint8Array,
     record: StoredRecord,
     isInReplica: boolean,
@@ -236,20 +234,20 @@ export class LocalView {
     if (!hasValue(record) || this.overlay.has(key)) return
     const watches = this.watchesOf(key)
     const spans = current ?? watches.flatMap(({ currentSpans = [] }) => currentSpans)
-    for (const watch of watches) watch.noteArrival?.(toMapKey(key), spans)
-    if (!isInReplica) this.kept.noteArrival(key, spans)
+    for (const watch of watches) watch.recordArrival?.(toMapKey(key), spans)
+    if (!isInReplica) this.cache.recordArrival(key, spans)
   }
 
   /**
-   * Stores the confirmed state of a key as a kept copy, unless the replica has it. That a key is
+   * Stores the confirmed state of a key as a cached copy, unless the replica has it. That a key is
    * absent is stored too, because the replica has no row to say so.
    */
   keep(key: Uint8Array, record: WholeRecord, isInReplica: boolean): void {
     this.#outdateDiskReads(key)
-    if (this.isLeftToReplica(key)) return this.kept.forget(key)
-    if (isInReplica && record.siblings.length > 0 && this.#parts.protocol.holds(key))
-      this.kept.forget(key)
-    else this.kept.keep(key, record)
+    if (this.isLeftToReplica(key)) return this.cache.forget(key)
+    if (isInReplica && record.siblings.length > 0 && this.#deps.protocol.holds(key))
+      this.cache.forget(key)
+    else this.cache.keep(key, record)
   }
 
   /** Adds a write that owners have acknowledged. Resolves when {@link find} has it. */
@@ -258,7 +256,7 @@ export class LocalView {
     this.#outdateDiskReads(key)
     for (const watch of this.watchesOf(key)) watch.mergeWrites(key, record)
     // The replica here gets the write from its coordinator.
-    return this.#parts.protocol.holds(key) ? undefined : this.kept.add(key, record, true)
+    return this.#deps.protocol.holds(key) ? undefined : this.cache.add(key, record, true)
   }
 
   /**
@@ -267,19 +265,19 @@ export class LocalView {
    */
   async applyPartialAnswer(key: Uint8Array, record: WholeRecord): Promise<void> {
     if (record.siblings.length === 0 || hasAll((await this.find(key))?.confirmed, record)) return
-    this.noteArrival(key, record, false)
+    this.recordArrival(key, record, false)
     this.#outdateDiskReads(key)
     for (const watch of this.watchesOf(key)) watch.mergeWrites(key, record)
-    await this.kept.add(key, record)
+    await this.cache.add(key, record)
   }
 
   /**
-   * Removes the kept copy of a delete that the owners have reaped. If the replica here has missed
-   * the delete and still has the value, the kept copy stays. Without it, the user would see the
+   * Removes the cached copy of a delete that the owners have reaped. If the replica here has missed
+   * the delete and still has the value, the cached copy stays. Without it, the user would see the
    * deleted item again.
    */
   forgetDelete(key: Uint8Array): void {
-    void this.kept.forgetIf(
+    void this.cache.forgetIf(
       key,
       async copy => !hasValue(copy) && !hasValue((await this.stored.replica(key)) ?? emptyRecord)
     )
@@ -292,14 +290,14 @@ export class LocalView {
 
   /** The replica has stored a change of the key. */
   replicaStored({ key, record, before = emptyRecord }: ReplicaChange): void {
-    if (!hasValue(before) && this.#mayMissWrites(key)) this.noteArrival(key, record, false)
-    // The replica takes the place of the kept copy only once it has all of its writes. One that
+    if (!hasValue(before) && this.#mayMissWrites(key)) this.recordArrival(key, record, false)
+    // The replica takes the place of the cached copy only once it has all of its writes. One that
     // lags may get one write and still lack another, which the user has seen and would then lose.
-    if (this.kept.mayHave(key) && this.#parts.protocol.holds(key))
-      void this.kept.forgetIf(key, async copy => hasAll(await this.stored.replica(key), copy))
-    // The kept copy says that the key was absent, but this write has arrived since. Left there, the
-    // copy could hide the write (`wasDeletedBy`).
-    else if (this.kept.isAbsent(key)) this.kept.forget(key)
+    if (this.cache.mayHave(key) && this.#deps.protocol.holds(key))
+      void this.cache.forgetIf(key, async copy => hasAll(await this.stored.replica(key), copy))
+    // The cached copy says that the key was absent, but this write has arrived since. Left there,
+    // the copy could hide the write (`wasDeletedBy`).
+    else if (this.cache.isAbsent(key)) this.cache.forget(key)
     for (const watch of this.watchesOf(key)) watch.replicaStored(key)
   }
 
@@ -308,10 +306,9 @@ export class LocalView {
     items: readonly { readonly key: Uint8Array; readonly record: StoredRecord }[]
   ): Promise<readonly boolean[]> {
     const list = items[0] && partsOf(items[0].key)?.[0]
-    if (list === undefined || !this.#parts.protocol.holds(itemKey(list, Uint8Array.of(0))))
-      return []
+    if (list === undefined || !this.#deps.protocol.holds(itemKey(list, Uint8Array.of(0)))) return []
     try {
-      const rows = await this.#parts.storage.read(items.map(({ key }) => rowKey(key)))
+      const rows = await this.#deps.storage.read(items.map(({ key }) => rowKey(key)))
       return items.map(({ record }, index) =>
         hasAll(rows[index] && decodeRow(rows[index]).record, record)
       )
@@ -322,7 +319,7 @@ export class LocalView {
   }
 
   #mayMissWrites(key: Uint8Array): boolean {
-    const { options, protocol } = this.#parts
+    const { options, protocol } = this.#deps
     if (protocol.isFullReplica) return false
     return !options.durable && protocol.owners(key).some(owner => owner !== protocol.peerId)
   }

@@ -1,7 +1,7 @@
 /**
- * Do the owners still have what they have acknowledged? Each record that they send is compared with
- * the entries of its key, and a write that they have lost is sent again (`README.md`, "After the
- * acknowledgement").
+ * Detects acknowledged writes that the owners have lost. Each record that they send is compared
+ * with the entries of its key, and a write that they have lost is sent again (`README.md`, "After
+ * the acknowledgement").
  */
 import { writeOf } from '../../../dynamo/core/versions/order.ts'
 import { afterPut } from '../../../dynamo/core/versions/puts.ts'
@@ -11,20 +11,20 @@ import type { OutboxEntry } from './entry.ts'
 import { Waiting, type Receipt } from './entry-state.ts'
 import type { OutboxSteps } from './outbox-steps.ts'
 import {
-  isKeptForRestore,
+  isRetainedForRestore,
   isTooYoungToBeReaped,
   mayHaveBeenReaped,
   mayNotBeBackedUp
 } from './retention.ts'
-import type { SenderParts } from './sender.ts'
+import type { SenderDeps } from './sender.ts'
 
 export class DeliveredWrites {
-  readonly #parts: SenderParts
+  readonly #deps: SenderDeps
   readonly #steps: OutboxSteps
   readonly #entries: Entries
 
-  constructor(parts: SenderParts, steps: OutboxSteps) {
-    this.#parts = parts
+  constructor(deps: SenderDeps, steps: OutboxSteps) {
+    this.#deps = deps
     this.#steps = steps
     this.#entries = steps.entries
   }
@@ -35,11 +35,11 @@ export class DeliveredWrites {
    */
   compareWith(key: Uint8Array, record: WholeRecord): void {
     for (const entry of this.#entries.ofKey(key)) {
-      if (entry.stage === 'waiting') this.#noteEcho(entry, record)
+      if (entry.stage === 'waiting') this.#recordEcho(entry, record)
       if (entry.state.stage !== 'delivered') continue
-      const { isSpareCopy, isUnreadRepetition } = entry.state.receipt
-      if (mayHaveBeenReaped(this.#parts, entry)) this.#compareOld(entry, record)
-      else if (!isSpareCopy && !isUnreadRepetition) continue
+      const { isRetained, isUnreadRepetition } = entry.state.receipt
+      if (mayHaveBeenReaped(this.#deps, entry)) this.#compareOld(entry, record)
+      else if (!isRetained && !isUnreadRepetition) continue
       else if (!entry.isIn(record)) this.#steps.sender.verifySoon(entry)
       else this.foundAtOwners(entry, record)
     }
@@ -48,7 +48,7 @@ export class DeliveredWrites {
   #compareOld(entry: OutboxEntry, record: WholeRecord): void {
     if (this.#steps.mayBeLost(entry)) return
     const isCurrent = record.siblings.some(({ request }) => request === entry.request)
-    if (!isKeptForRestore(this.#parts, entry) || !isCurrent) this.#steps.remove(entry)
+    if (!isRetainedForRestore(this.#deps, entry) || !isCurrent) this.#steps.remove(entry)
   }
 
   /**
@@ -56,8 +56,8 @@ export class DeliveredWrites {
    * supersedes it. That record no longer names the first write, so only the echo tells that it is
    * superseded. The row gets the echo now, or the write would be shown again after a reload.
    */
-  #noteEcho(entry: OutboxEntry, record: WholeRecord): void {
-    entry.noteEcho(record)
+  #recordEcho(entry: OutboxEntry, record: WholeRecord): void {
+    entry.recordEcho(record)
     if (entry.isEchoedIn(record.context) && writeOf(record, entry.request) === undefined)
       this.#steps.rows.update(entry)
   }
@@ -77,15 +77,15 @@ export class DeliveredWrites {
     // The write replaced a value, and has expired since. No device keeps the delete of an expiry.
     // If a server is now restored from an old backup, only this write can take that value away
     // again.
-    if (receipt.isSpareCopy && entry.hasExpiredIn(record)) return
-    // Ben's edit contains Ada's. But after a restore, a server with a check takes her change only
-    // from her.
-    const isChecked = this.#parts.tickets?.isChecked === true && !entry.isDependent
-    if (receipt.isSpareCopy && isChecked && !isDeleted(record)) return
+    if (receipt.isRetained && entry.hasExpiredIn(record)) return
+    // Ben's edit contains Ada's. But after a restore, a server that validates writes takes her
+    // change only from her.
+    const isChecked = this.#deps.tickets?.isChecked === true && !entry.isDependent
+    if (receipt.isRetained && isChecked && !isDeleted(record)) return
     // The later edit may be the back end's, of which no device has a copy.
-    if (mayNotBeBackedUp(this.#parts, entry) && !isDeleted(record)) return
-    // The write is superseded, so a spare copy of it saves nothing.
-    receipt.isSpareCopy = false
+    if (mayNotBeBackedUp(this.#deps, entry) && !isDeleted(record)) return
+    // The write is superseded, so there is no need to retain it.
+    receipt.isRetained = false
     // A repeated write may be of any age, so its tombstone may be reaped at any time. The entry
     // would then show the deleted value again.
     if (wasRepetition && isDeleted(record)) this.#steps.remove(entry)
@@ -96,10 +96,11 @@ export class DeliveredWrites {
   missingAtOwners(entry: OutboxEntry, receipt: Receipt): void {
     if (entry.stage === 'delivered') {
       if (this.#wasDeletedAndReaped(entry, receipt)) return this.#steps.remove(entry)
-      // This is no spare copy, so it is not sent again. It leaves the view by itself in a moment.
-      if (!receipt.isSpareCopy && receipt.isUnreadRepetition) return
+      // This write is not retained, so it is not sent again. It leaves the view by itself in a
+      // moment.
+      if (!receipt.isRetained && receipt.isUnreadRepetition) return
     }
-    this.#parts.metrics.count('outbox.resent')
+    this.#deps.metrics.count('outbox.resent')
     const state = new Waiting(true)
     state.isResend = true
     state.echo = receipt.earlierEcho
@@ -110,9 +111,10 @@ export class DeliveredWrites {
       entry.seen = { ...entry.seen, context }
       entry.nameFormerDot(receipt.dot)
     }
-    // A loaded spare copy has no place. It must not hold up an earlier entry of its key, which it waits for.
-    for (const { number, place } of this.#entries.of(entry.name))
-      if (number < entry.number) entry.place = Math.max(entry.place, place)
+    // A retained write that was loaded from disk has no rank. It must not block an earlier entry of
+    // its key, which it waits for.
+    for (const { number, rank } of this.#entries.of(entry.name))
+      if (number < entry.number) entry.rank = Math.max(entry.rank, rank)
     this.#entries.move(entry, state)
     this.#steps.storeAndShow(entry)
   }
@@ -127,10 +129,8 @@ export class DeliveredWrites {
    */
   #wasDeletedAndReaped(entry: OutboxEntry, receipt: Receipt): boolean {
     if (this.#steps.mayBeLost(entry) && !receipt.isUnreadResend) return false
-    if (mayHaveBeenReaped(this.#parts, entry)) return true
-    const willNotBeResent = receipt.isUnreadResend || !receipt.isSpareCopy
-    return (
-      receipt.isUnreadRepetition && willNotBeResent && !isTooYoungToBeReaped(this.#parts, entry)
-    )
+    if (mayHaveBeenReaped(this.#deps, entry)) return true
+    const willNotBeResent = receipt.isUnreadResend || !receipt.isRetained
+    return receipt.isUnreadRepetition && willNotBeResent && !isTooYoungToBeReaped(this.#deps, entry)
   }
 }

@@ -1,8 +1,9 @@
 /**
- * Keeps a dependent write behind the work before it. Offline, Ada adds the photo of a receipt, saves
- * a report, and presses "submit". That last write stays in the outbox until the photo and the report
- * are on the server. So every sync state counts it as unsent, and once it is sent, nothing is left
- * for her device to do. No other write waits for a dependent one, so no cycle can form.
+ * A write barrier: a *dependent write* is sent only after all work before it. Offline, Ada adds the
+ * photo of a receipt, saves a report, and presses "submit". That last write stays in the outbox
+ * until the photo and the report are on the server. So every sync state counts it as unsent, and
+ * once it is sent, nothing is left for her device to do. No other write waits for a dependent one,
+ * so no cycle can form.
  *
  * The policy says which writes are dependent, and on what (`store/extension/policy.ts`).
  */
@@ -38,56 +39,57 @@ export class DependentWrites {
   tabs: ReadonlySet<AskParts> = new Set()
   /** True while the device gives restored servers the writes that dependent ones may need. */
   isPaused = false
-  readonly #parts: Pick<Run, 'clock' | 'connectivity' | 'platform'>
+  readonly #deps: Pick<Run, 'clock' | 'connectivity' | 'platform'>
   readonly #entries: Entries
   readonly #send: (name: string) => void
-  /** The writes whose earlier work is through. */
-  readonly #free = new WeakSet<OutboxEntry>()
-  /** The keys that wait, each with the function that makes it look again. */
+  /** The writes whose earlier work has reached the server. */
+  readonly #released = new WeakSet<OutboxEntry>()
+  /** The keys that wait, each with the function that wakes it. */
   readonly #waits = new Map<string, () => void>()
   /** The dependencies that each tab has yet to answer for. It gets no second question meanwhile. */
   readonly #asked = new WeakMap<AskParts, Set<string>>()
-  /** The last write for which the servers had no room. */
-  #unfit: OutboxEntry | undefined
+  /** The last write that the servers refused for lack of space. */
+  #refusedAsFull: OutboxEntry | undefined
   #isStopped = false
 
   constructor(
-    parts: Pick<Run, 'clock' | 'connectivity' | 'platform'>,
+    deps: Pick<Run, 'clock' | 'connectivity' | 'platform'>,
     entries: Entries,
     send: (name: string) => void
   ) {
-    this.#parts = parts
+    this.#deps = deps
     this.#entries = entries
     this.#send = send
   }
 
   /** True if this dependent write must not be sent yet. Its key is woken when it may. */
   holdsBack(entry: OutboxEntry): boolean {
-    this.#noteScopes(entry)
+    this.#recordScopes(entry)
     if (this.isPaused) return true
-    if (this.#isFree(entry) || this.#mayOvertake(entry)) return false
+    if (this.#isReleased(entry) || this.#mayOvertake(entry)) return false
     if (this.#waits.has(entry.name)) return true
     if (this.#dependenciesOf(entry).length === 0 && this.#earlierWrites()()) {
-      this.#free.add(entry)
+      this.#released.add(entry)
       return false
     }
-    void this.#freeInTurn(entry.name)
+    void this.#releaseInOrder(entry.name)
     return true
   }
 
   /**
-   * A like must not wait for the video of the write behind it. And online, a key whose first
-   * write were replaced again and again might never have one that is free.
+   * Whether two dependent writes may be coalesced. A user's "like" must not wait for the video of
+   * the write behind it. And online, a key whose first write were replaced again and again would
+   * starve.
    */
   mayReplace(earlier: OutboxEntry, later: OutboxEntry): boolean {
     const isFirst = this.#waitingOf(earlier.name)[0] === earlier
-    if (isFirst && this.#parts.connectivity.isReaching) return false
+    if (isFirst && this.#deps.connectivity.isReaching) return false
     return this.#dependsOnlyOn(later, this.#dependenciesOf(earlier))
   }
 
   /** True if the write waits for a part that may be the caller of `peer.sent()` (`sent.ts`). */
   mayAwaitCaller(entry: OutboxEntry): boolean {
-    if (!entry.isDependent || this.#isFree(entry)) return false
+    if (!entry.isDependent || this.#isReleased(entry)) return false
     return this.#dependenciesOf(entry).some(({ mayAwaitWrites }) => mayAwaitWrites === true)
   }
 
@@ -95,22 +97,22 @@ export class DependentWrites {
   moved(entry: OutboxEntry): void {
     if (entry.isDependent) this.#passOnScopes(entry)
     // After a new login, the work that was refused with it goes first again.
-    if (entry.stage === 'refused') this.#free.delete(entry)
-    if (this.#waits.size > 0) this.#lookAgain()
+    if (entry.stage === 'refused') this.#released.delete(entry)
+    if (this.#waits.size > 0) this.#wakeWaiters()
   }
 
   metFullServer(entry: OutboxEntry): void {
     if (entry.isDependent) return
-    this.#unfit = entry
+    this.#refusedAsFull = entry
     for (const name of this.#waits.keys()) this.#send(name)
   }
 
   stop(): void {
     this.#isStopped = true
-    this.#lookAgain()
+    this.#wakeWaiters()
   }
 
-  #noteScopes(entry: OutboxEntry): void {
+  #recordScopes(entry: OutboxEntry): void {
     const scopes = this.earlierScopes.get(entry) ?? { names: new Set<string>(), upTo: 0 }
     if (scopes.upTo === entry.number || this.#dependenciesOf(entry).length > 0) return
     for (const { key, number, isDependent } of unsentOf(this.#entries))
@@ -128,23 +130,23 @@ export class DependentWrites {
     if (replacement !== undefined) this.earlierScopes.set(replacement, scopes)
   }
 
-  #lookAgain(): void {
-    for (const look of this.#waits.values()) look()
+  #wakeWaiters(): void {
+    for (const wake of this.#waits.values()) wake()
   }
 
-  /** A write that has been sent before was free then, perhaps in an earlier run. */
-  #isFree(entry: OutboxEntry): boolean {
-    return entry.mayBeStoredElsewhere || this.#free.has(entry)
+  /** A write that has been sent before was released then, perhaps in an earlier run. */
+  #isReleased(entry: OutboxEntry): boolean {
+    return entry.mayBeStoredElsewhere || this.#released.has(entry)
   }
 
   /** Ada's edit waits for space, and her removal of the member who fills the server must not. */
   #mayOvertake(entry: OutboxEntry): boolean {
-    const isFull = this.#unfit !== undefined && isUnsent(this.#entries, this.#unfit)
-    return isFull && this.#parts.platform.outboxPolicy?.mayOvertake(entry) === true
+    const isFull = this.#refusedAsFull !== undefined && isUnsent(this.#entries, this.#refusedAsFull)
+    return isFull && this.#deps.platform.outboxPolicy?.mayOvertake(entry) === true
   }
 
   #dependenciesOf(entry: OutboxEntry): readonly Dependency[] {
-    return this.#parts.platform.outboxPolicy?.dependenciesOf(entry) ?? []
+    return this.#deps.platform.outboxPolicy?.dependenciesOf(entry) ?? []
   }
 
   #dependsOnlyOn(entry: OutboxEntry, dependencies: readonly Dependency[]): boolean {
@@ -159,10 +161,10 @@ export class DependentWrites {
     return checkOfSent(this.#entries, ({ isDependent }) => !isDependent)
   }
 
-  async #freeInTurn(name: string): Promise<void> {
+  async #releaseInOrder(name: string): Promise<void> {
     this.#waits.set(name, () => undefined)
     while (!this.#isStopped) {
-      const waiting = this.#waitingOf(name).filter(entry => !this.#isFree(entry))
+      const waiting = this.#waitingOf(name).filter(entry => !this.#isReleased(entry))
       if (waiting[0] === undefined) break
       const dependencies = this.#dependenciesOf(waiting[0])
       for (const dependency of dependencies)
@@ -171,10 +173,10 @@ export class DependentWrites {
           : this.#partSent(name, dependency))
       const areSent = this.#earlierWrites()
       while (!areSent() && !this.#isStopped)
-        await new Promise<void>(look => this.#waits.set(name, look))
+        await new Promise<void>(wake => this.#waits.set(name, wake))
       if (this.#isStopped) break
       for (const entry of waiting)
-        if (this.#dependsOnlyOn(entry, dependencies)) this.#free.add(entry)
+        if (this.#dependsOnlyOn(entry, dependencies)) this.#released.add(entry)
       this.#send(name)
     }
     this.#waits.delete(name)
@@ -182,7 +184,7 @@ export class DependentWrites {
 
   /** All tabs share the work of a part, so the first answer counts, and a frozen tab does no harm. */
   async #partSent(name: string, dependency: Dependency): Promise<void> {
-    const { clock, connectivity } = this.#parts
+    const { clock, connectivity } = this.#deps
     const answer = { isSent: false }
     const { id, waitMsMax = Infinity } = dependency
     let sinceMs = clock.monotonicMs()
@@ -197,30 +199,31 @@ export class DependentWrites {
           () => {
             asked.delete(id)
             answer.isSent = true
-            this.#lookAgain()
+            this.#wakeWaiters()
           },
           () => asked.delete(id)
         )
       }
-      await within(clock, askAgainMs, look => this.#waits.set(name, look))
+      await within(clock, askAgainMs, wake => this.#waits.set(name, wake))
     }
   }
 
   /** Any one tab may have this work, and it ends with that tab. So each that runs must answer. */
   async #tabsSent(name: string, dependency: Dependency): Promise<void> {
-    const { clock } = this.#parts
-    const [asked, busy] = [new Set<AskParts>(), new Set<AskParts>()]
+    const { clock } = this.#deps
+    const asked = new Set<AskParts>()
+    const busy = new Set<AskParts>()
     const askTab = async (ask: AskParts): Promise<void> => {
       asked.add(ask)
       await ask('count')
       busy.add(ask)
       await ask({ sent: dependency }).finally(() => busy.delete(ask))
-      this.#lookAgain()
+      this.#wakeWaiters()
     }
     const untilMs = clock.monotonicMs() + silentTabMs
     while (!this.#isStopped) {
       for (const ask of this.tabs) if (!asked.has(ask)) askTab(ask).catch(() => undefined)
-      await within(clock, askAgainMs, look => this.#waits.set(name, look))
+      await within(clock, askAgainMs, wake => this.#waits.set(name, wake))
       if (clock.monotonicMs() >= untilMs && ![...busy].some(ask => this.tabs.has(ask))) return
     }
   }

@@ -1,4 +1,4 @@
-/** The row of an entry: `o` and the entry's number. */
+/** The stored form of an outbox entry. The row's key is `o` and the entry's sequence number. */
 import { pooledCopy, pooledBytes } from '../../../dynamo/core/bytes/pooled-bytes.ts'
 import { Writer } from '../../../dynamo/core/bytes/codec.ts'
 import { identifierBytes, type RequestId } from '../../../dynamo/core/identifiers.ts'
@@ -48,12 +48,12 @@ const fields = {
   follows: list(hex<RequestId>(8, identifierBytes.request)),
   stage: word(9, storedStages),
   mayBeStoredElsewhere: bool(10),
-  /** The place in `refusalReasons`, counted from 1. */
+  /** The index in `refusalReasons`, counted from 1. */
   reason: uint(11, refusalReasons.length),
   dot: nested(12, 'Dot', writeDot, readDot),
-  // An entry has either a receipt, or a place and a batch, so they share two fields. Release 0.2.0
-  // takes a row with an unknown field for damaged, and ignores these two in a row without a dot.
-  stampOrPlace: uint(13),
+  // An entry has either a receipt, or a rank and a batch, so they share two fields. Release 0.2.0
+  // treats a row with an unknown field as damaged, and ignores these two in a row without a dot.
+  stampOrRank: uint(13),
   wallTimeOrBatch: uint(14),
   wallMs: uint(15),
   clusterMs: uint(16),
@@ -96,7 +96,7 @@ export function encodeEntry(entry: OutboxEntry): Uint8Array {
     echo
   } = entry
   const {
-    stamp: stampOrPlace = entry.place,
+    stamp: stampOrRank = entry.rank,
     wallTime: wallTimeOrBatch = entry.batch,
     wallMs = 0,
     clusterMs = 0,
@@ -119,7 +119,7 @@ export function encodeEntry(entry: OutboxEntry): Uint8Array {
     reason,
     words: state.stage === 'refused' ? state.words : undefined,
     dot: receipt,
-    stampOrPlace,
+    stampOrRank,
     wallTimeOrBatch,
     wallMs,
     clusterMs,
@@ -144,7 +144,10 @@ export function decodeEntry({ key, value }: StorageRow): OutboxEntry | undefined
   entry.mayBeStoredElsewhere = row.mayBeStoredElsewhere
   entry.follows = row.follows
   entry.series = row.series
-  if (row.dot === undefined) [entry.place, entry.batch] = [row.stampOrPlace, row.wallTimeOrBatch]
+  if (row.dot === undefined) {
+    entry.rank = row.stampOrRank
+    entry.batch = row.wallTimeOrBatch
+  }
   return entry
 }
 
@@ -161,7 +164,7 @@ function stateOf(row: ValuesOf<typeof fields>): EntryState | undefined {
     return reason === undefined ? waiting : new Refused(reason, waiting, row.words)
   }
   if (dot === undefined || isProvisional(dot)) return undefined
-  const receipt = new Receipt(dot, row.stampOrPlace, row.wallTimeOrBatch)
+  const receipt = new Receipt(dot, row.stampOrRank, row.wallTimeOrBatch)
   receipt.wallMs = row.wallMs
   receipt.clusterMs = row.clusterMs
   receipt.isUnreadRepetition = row.isUnreadRepetition

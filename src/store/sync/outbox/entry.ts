@@ -28,9 +28,9 @@ import type { SiblingInfo } from '../../api/requests.ts'
 import type { OwnChange } from '../../crdt/own-change.ts'
 import { asNew, type EntryState, type Receipt, type Stage, type Version } from './entry-state.ts'
 import { isProvisional, provisionalDot } from './provisional.ts'
-import type { Mark } from './taken-calls.ts'
+import type { CallMark } from './taken-calls.ts'
 
-/** What the outbox needs to know of a write that the servers judge (`README.md`, "Under a model"). */
+/** What the outbox needs of a write that the servers validate (`README.md`, "Under a model"). */
 export interface Provenance {
   /** The values that it was made to. */
   readonly base?: readonly Pick<SiblingInfo, 'value' | 'expiresAt'>[] | undefined
@@ -51,7 +51,7 @@ export interface Write extends Provenance {
 
 const namedOthersMax = 3
 const noRequests: readonly RequestId[] = []
-const noMarks: readonly Mark[] = []
+const noMarks: readonly CallMark[] = []
 
 export class OutboxEntry implements Write {
   /** The entries of one key are sent in the order of their numbers. */
@@ -77,16 +77,18 @@ export class OutboxEntry implements Write {
    * needs the entry's dot to supersede it.
    */
   mayBeStoredElsewhere = false
-  /** Of the calls of tabs that it stands for. They are stored with its row. */
+  /**
+   * The deduplication records of the tabs' calls that it stands for. They are stored with its row.
+   */
   marks = noMarks
 
   /** True if it waits for all work before it (`dependent-writes.ts`). */
   isDependent = false
-  /** It is sent when no entry of an earlier place waits (`send-order.ts`). */
-  place = 0
+  /** It is sent when no entry of a lower rank waits (`send-order.ts`). */
+  rank = 0
   /**
-   * Names its batch, if that has both deletes and other writes, and is 0 otherwise. It is the place
-   * of the batch's deletes.
+   * Identifies its batch, if that has both deletes and other writes, and is 0 otherwise. It is the
+   * rank of the batch's deletes.
    */
   batch = 0
 
@@ -97,7 +99,9 @@ export class OutboxEntry implements Write {
 
   /** What its user has changed in a data type, also in the entries that it has replaced. */
   change: OwnChange | undefined
-  /** True if the servers must judge it before the next write of its key, which cannot replace it. */
+  /**
+   * True if the servers must validate it before the next write of its key, which cannot replace it.
+   */
   endsStep = false
   /** True if a rebase has taken writes out of its context which the owners had lost. */
   wasBuiltOnLost = false
@@ -160,13 +164,13 @@ export class OutboxEntry implements Write {
   }
 
   /**
-   * True if only this entry can show the write. An acknowledgement usually makes a kept copy of the
-   * key. But if the owners knew the write already (a repetition), their acknowledgement does not
-   * say what the key has now, and no kept copy is made.
+   * True if only this entry can show the write. An acknowledgement usually makes a cached copy of
+   * the key. But if the owners knew the write already (a repetition), their acknowledgement does
+   * not say what the key has now, and no cached copy is made.
    */
-  get standsInForKeptCopy(): boolean {
+  get standsInForCachedCopy(): boolean {
     const { receipt } = this
-    return receipt !== undefined && receipt.isSpareCopy && receipt.isUnreadRepetition
+    return receipt !== undefined && receipt.isRetained && receipt.isUnreadRepetition
   }
 
   /**
@@ -244,8 +248,10 @@ export class OutboxEntry implements Write {
   nameOthersSeenBy(earlier: OutboxEntry): void {
     const all = [this, earlier].flatMap(({ seen }) => writesOfOthers(seen, this.request))
     const writers = new Set<string>()
-    const lasts = all.filter(({ request }) => writers.size < writers.add(writerOf(request)).size)
-    if (lasts.length > 0) this.#name(lasts.slice(0, namedOthersMax))
+    const latestPerWriter = all.filter(
+      ({ request }) => writers.size < writers.add(writerOf(request)).size
+    )
+    if (latestPerWriter.length > 0) this.#name(latestPerWriter.slice(0, namedOthersMax))
   }
 
   /** The dot that the write had before the owners lost it (`dynamo/core/versions/lost-dots.ts`). */
@@ -286,7 +292,7 @@ export class OutboxEntry implements Write {
   }
 
   /** Remembers the dot under which the owners' record has this write, if it is still waiting. */
-  noteEcho(record: StoredRecord): void {
+  recordEcho(record: StoredRecord): void {
     if (this.state.stage !== 'waiting') return
     const dot = writeOf(record, this.request)?.dot
     if (dot !== undefined && !isProvisional(dot)) this.state.echo = dot

@@ -1,8 +1,9 @@
 /**
- * Sends the writes of later places without waiting for the answers to earlier ones. They all go to
- * one coordinator, which begins each when those before it are acknowledged
- * (`dynamo/protocol/requests/put-turns.ts`). So a backlog keeps its order without a round trip for each
- * place. Where no such coordinator is found, entries wait for their places.
+ * Request pipelining: sends the writes of higher ranks (`send-order.ts`) without waiting for the
+ * answers to lower ones. They all go to one coordinator, which begins each write when those before
+ * it are acknowledged (`dynamo/protocol/requests/put-sequencer.ts`). So a backlog keeps its order
+ * without a round trip for each rank. Where no such coordinator is found, each rank waits for the
+ * one before it.
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
@@ -15,52 +16,60 @@ import type { SendOrder } from './send-order.ts'
 export interface Flight {
   readonly entry: OutboxEntry
   readonly via: PeerId
+  /** The sequence number of its put, under the name that it has on the wire. */
   readonly turn: string
-  /** The flights that must be acknowledged first. Empty for an entry whose place has come. */
+  /** The flights that must be acknowledged first. Empty for an entry of the lowest waiting rank. */
   after: readonly Flight[]
   /** Resolves when its put has left, or never will. The flights behind it must not leave before. */
   readonly left: PromiseWithResolvers<void>
-  /** The first place in which a flight comes after it. Later places need not name it. */
+  /** The lowest rank in which a flight comes after it. Higher ranks need not name it. */
   followedFrom: number
 }
 
 export class Pipeline {
-  readonly #parts: Pick<Run, 'protocol' | 'random'>
+  readonly #deps: Pick<Run, 'protocol' | 'random'>
   readonly #order: SendOrder
   readonly #flights = new Set<Flight>()
   /** Halves with each failure, since all that is behind the failed write was sent in vain. */
-  #flightsMax = outboxInFlightMax
+  #windowSize = outboxInFlightMax
   /** True from a failure until all flights have ended. */
   #isBroken = false
-  #lastTurn: number | undefined
+  #lastSequenceNumber: number | undefined
 
-  constructor(parts: Pick<Run, 'protocol' | 'random'>, order: SendOrder) {
-    this.#parts = parts
+  constructor(deps: Pick<Run, 'protocol' | 'random'>, order: SendOrder) {
+    this.#deps = deps
     this.#order = order
   }
 
-  /** The entries up to this place may be sent, or offered to {@link join}. */
-  get lastPlace(): number {
-    const isOpen = !this.#isBroken && this.#flights.size < this.#flightsMax
-    return isOpen ? this.#order.firstUnsentPlace : this.#order.firstPlace
+  /** The entries up to this rank may be sent, or offered to {@link join}. */
+  get lastRank(): number {
+    const isOpen = !this.#isBroken && this.#flights.size < this.#windowSize
+    return isOpen ? this.#order.firstUnsentRank : this.#order.firstRank
   }
 
   /** `undefined` if the entry cannot go this way, or no other would gain by it. */
   join(entry: OutboxEntry): Flight | undefined {
-    if (this.#isBroken || !this.#order.hasSeveralPlaces) return undefined
-    const { key, place } = entry
-    const coordinators = this.#parts.protocol.orderingCoordinators(key)
+    if (this.#isBroken || !this.#order.hasSeveralRanks) return undefined
+    const { key, rank } = entry
+    const coordinators = this.#deps.protocol.orderingCoordinators(key)
     const [first] = this.#flights
-    const via = first?.via ?? this.#best(coordinators)
+    const via = first?.via ?? this.#bestCoordinator(coordinators)
     if (via === undefined || !coordinators.includes(via)) return undefined
-    const isEarly = place > this.#order.firstPlace
+    const isEarly = rank > this.#order.firstRank
     const after = isEarly
-      ? [...this.#flights].filter(each => each.entry.place < place && each.followedFrom >= place)
+      ? [...this.#flights].filter(each => each.entry.rank < rank && each.followedFrom >= rank)
       : []
     if (after.length > turnsBeforeMax || (isEarly && after.length === 0)) return undefined
-    for (const each of after) each.followedFrom = place
+    for (const each of after) each.followedFrom = rank
     const left = Promise.withResolvers<void>()
-    const flight = { entry, via, turn: this.#nextTurn(), after, left, followedFrom: Infinity }
+    const flight = {
+      entry,
+      via,
+      turn: this.#nextSequenceNumber(),
+      after,
+      left,
+      followedFrom: Infinity
+    }
     this.#flights.add(flight)
     this.#order.sent(entry)
     return flight
@@ -72,9 +81,9 @@ export class Pipeline {
     flight.left.resolve()
     // Otherwise each flight would keep all those before it in memory.
     flight.after = []
-    if (isAcknowledged) this.#flightsMax = Math.min(this.#flightsMax + 1, outboxInFlightMax)
+    if (isAcknowledged) this.#windowSize = Math.min(this.#windowSize + 1, outboxInFlightMax)
     else {
-      if (!this.#isBroken) this.#flightsMax = Math.ceil(this.#flightsMax / 2)
+      if (!this.#isBroken) this.#windowSize = Math.ceil(this.#windowSize / 2)
       this.#isBroken = true
       this.#order.unsent(flight.entry)
     }
@@ -82,17 +91,19 @@ export class Pipeline {
   }
 
   /** The one that can coordinate the most of the waiting lists. */
-  #best(coordinators: readonly PeerId[]): PeerId | undefined {
+  #bestCoordinator(coordinators: readonly PeerId[]): PeerId | undefined {
     const others = this.#order
       .someKeys()
-      .flatMap(key => this.#parts.protocol.orderingCoordinators(key))
+      .flatMap(key => this.#deps.protocol.orderingCoordinators(key))
     const listsOf = (peer: PeerId): number => others.filter(other => other === peer).length
     return coordinators.toSorted((a, b) => listsOf(b) - listsOf(a))[0]
   }
 
-  /** They begin at random, because a coordinator may still remember those of the last run. */
-  #nextTurn(): string {
-    this.#lastTurn ??= Number.parseInt(toHex(this.#parts.random.bytes(6)), 16)
-    return (++this.#lastTurn).toString(16).padStart(16, '0')
+  /**
+   * The numbers begin at random, because a coordinator may still remember those of the last run.
+   */
+  #nextSequenceNumber(): string {
+    this.#lastSequenceNumber ??= Number.parseInt(toHex(this.#deps.random.bytes(6)), 16)
+    return (++this.#lastSequenceNumber).toString(16).padStart(16, '0')
   }
 }

@@ -1,7 +1,7 @@
 /**
- * What a device does when it learns that the servers were put back to a backup. It verifies all its
- * spare copies, whether or not a screen shows them, and then asks the journal what is lost. `README.md` has
- * the steps, under "After a restore".
+ * A device's recovery after the servers were restored from a backup. It verifies all its retained
+ * writes, whether or not a screen shows them, and then asks the journal what is lost. `README.md`
+ * has the steps, under "After a restore".
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { requestOf, type RequestId } from '../../../dynamo/core/identifiers.ts'
@@ -23,8 +23,8 @@ import type { OutboxEntry, Write } from './entry.ts'
 import type { FailedWrites } from './failed-writes.ts'
 import type { OutboxSteps } from './outbox-steps.ts'
 import { buildsOnLost } from './rebasing.ts'
-import { isKeptForRestore, isOutlived } from './retention.ts'
-import type { SenderParts } from './sender.ts'
+import { isRetainedForRestore, isOutlived } from './retention.ts'
+import type { SenderDeps } from './sender.ts'
 
 interface CheckingOutbox {
   readonly delivered: DeliveredWrites
@@ -35,7 +35,7 @@ interface CheckingOutbox {
 
 /** The time of the last restore that this device has checked to the end. */
 const checkedKey = metaKey('checked-restore/1')
-const lookMs = { first: 100, later: 2000, atRejected: 20_000 } as const
+const pollMs = { first: 100, later: 2000, atRejected: 20_000 } as const
 /** A write that keeps failing, as on a full server, holds the dependent writes back this long. */
 const holdMsMax = 30_000
 const othersResendMs = 12_000
@@ -43,22 +43,22 @@ const othersResendMs = 12_000
 const marginMs = 2000
 
 export class RestoreCheck {
-  readonly #parts: SenderParts
+  readonly #deps: SenderDeps
   readonly #steps: OutboxSteps
   readonly #outbox: CheckingOutbox
   /** Of each rejected write: what the owners had of its key when it was last tried. */
   readonly #triedAt = new WeakMap<OutboxEntry, CausalContext | 'final'>()
-  #heardAtMs = 0
+  #latestRestoreMs = 0
   #verifyingSinceMs = -Infinity
   #unchecked: Restore | undefined
   #state: 'loading' | 'idle' | 'running' | 'stopped' = 'loading'
   #wake: (() => void) | undefined
 
-  constructor(parts: SenderParts, steps: OutboxSteps, outbox: CheckingOutbox) {
-    this.#parts = parts
+  constructor(deps: SenderDeps, steps: OutboxSteps, outbox: CheckingOutbox) {
+    this.#deps = deps
     this.#steps = steps
     this.#outbox = outbox
-    if (steps.isDevice) parts.connectivity.onRestore = restore => this.#heard(restore)
+    if (steps.isDevice) deps.connectivity.onRestore = restore => this.#onRestore(restore)
   }
 
   get isUnderWay(): boolean {
@@ -70,14 +70,14 @@ export class RestoreCheck {
    * again. Rebased, Ben's closing of a job would overtake Cleo's report, which needs an open job.
    */
   get areOthersResending(): boolean {
-    return this.#parts.clock.monotonicMs() - this.#verifyingSinceMs < othersResendMs
+    return this.#deps.clock.monotonicMs() - this.#verifyingSinceMs < othersResendMs
   }
 
   /** The outbox has its entries. */
   start(): void {
     if (this.#state === 'stopped') return
     this.#state = 'idle'
-    this.#parts.connectivity.onChange(() => this.#forgetOutlived())
+    this.#deps.connectivity.onChange(() => this.#forgetOutlived())
     if (this.isUnderWay) void this.#run()
   }
 
@@ -86,17 +86,19 @@ export class RestoreCheck {
     this.#wake?.()
   }
 
-  /** True for a spare copy that was acknowledged between the backup and the unchecked restore. */
+  /**
+   * True for a retained write that was acknowledged between the backup and the unchecked restore.
+   */
   mayHaveTaken({ receipt }: OutboxEntry): boolean {
     const { atMs = 0, backupAtMs = 0 } = this.#unchecked ?? {}
-    if (backupAtMs === 0 || receipt?.isSpareCopy !== true) return false
+    if (backupAtMs === 0 || receipt?.isRetained !== true) return false
     return receipt.wallMs >= backupAtMs - marginMs && wallTimeMs(receipt.wallTime) <= atMs
   }
 
-  #heard(restore: Restore): void {
+  #onRestore(restore: Restore): void {
     // A restored app also looks like a rebuilt cluster, after its hello.
-    if (this.#heardAtMs > 0 && restore.atMs <= this.#heardAtMs) return
-    this.#heardAtMs = restore.atMs
+    if (this.#latestRestoreMs > 0 && restore.atMs <= this.#latestRestoreMs) return
+    this.#latestRestoreMs = restore.atMs
     this.#unchecked = restore
     this.#steps.dependents.isPaused = true
     if (this.#state === 'idle') void this.#run()
@@ -111,21 +113,21 @@ export class RestoreCheck {
         await this.#retryRejected()
       } catch (error) {
         if (!this.#isRunning) return
-        this.#parts.options.logger.warn('the check after a restore has failed, and is repeated', {
+        this.#deps.options.logger.warn('the check after a restore has failed, and is repeated', {
           message: String(error)
         })
         this.#resumeDependents()
       }
-    } while (await this.#rest(this.isUnderWay ? lookMs.later : lookMs.atRejected))
+    } while (await this.#sleep(this.isUnderWay ? pollMs.later : pollMs.atRejected))
   }
 
   async #check(restore: Restore): Promise<void> {
-    const { storage } = this.#parts
+    const { storage } = this.#deps
     const row = await firstIntact(storage, [checkedKey])
     if (restore.atMs === 0 || (row && textOf(row)) !== String(restore.atMs)) {
       if (!(await this.#verifyWrites(restore))) return
       while (!(await this.#resubmitLost()))
-        if (!(await this.#rest(lookMs.later)) || this.#unchecked !== restore) return
+        if (!(await this.#sleep(pollMs.later)) || this.#unchecked !== restore) return
       // A reload must find the lost writes waiting, or check them again.
       await this.#steps.rows.flushed()
       const value = utf8(String(restore.atMs))
@@ -140,16 +142,16 @@ export class RestoreCheck {
   /** False if the peer has stopped, or has heard of a later restore. */
   async #verifyWrites(restore: Restore): Promise<boolean> {
     const { sender, entries } = this.#steps
-    const copies = [...entries.at.delivered.entries.values()].map(
+    const retained = [...entries.at.delivered.entries.values()].map(
       entry => [entry, entry.receipt] as const
     )
-    this.#verifyingSinceMs = this.#parts.clock.monotonicMs()
-    sender.verifySpareCopies()
-    for (let heldMs = 0; ; heldMs += lookMs.first) {
-      if (!(await this.#rest(heldMs < holdMsMax ? lookMs.first : lookMs.later))) return false
+    this.#verifyingSinceMs = this.#deps.clock.monotonicMs()
+    sender.verifyRetainedWrites()
+    for (let heldMs = 0; ; heldMs += pollMs.first) {
+      if (!(await this.#sleep(heldMs < holdMsMax ? pollMs.first : pollMs.later))) return false
       if (this.#unchecked !== restore) return false
       // No read can tell of a write in a vanished team. Sent again, it is refused, and so listed.
-      for (const [entry, receipt] of copies) {
+      for (const [entry, receipt] of retained) {
         if (receipt === undefined || receipt !== entry.receipt || !entries.contains(entry)) continue
         if (!this.mayHaveTaken(entry) || !isLostIn(restore, receipt.wallMs) || this.#mayRead(entry))
           continue
@@ -157,7 +159,7 @@ export class RestoreCheck {
         sender.wake(entry.name, false)
       }
       const unverified = sender.unverifiedEntries()
-      const resent = copies
+      const resent = retained
         .map(([entry]) => entry)
         .filter(entry => entry.stage === 'waiting' && entries.contains(entry))
       if (heldMs < holdMsMax && [...unverified, ...resent].some(entry => !entry.isDependent))
@@ -171,7 +173,7 @@ export class RestoreCheck {
   async #resubmitLost(): Promise<boolean> {
     const { journal, sender, entries } = this.#steps
     if (journal === undefined) return true
-    const { protocol, random, clock } = this.#parts
+    const { protocol, random, clock } = this.#deps
     const writes = await journal.lost(async key => {
       const record = await sender.ownersRecord(key)
       // A watch shows a lost answer for some seconds more. The page would take it for the answer to
@@ -196,7 +198,8 @@ export class RestoreCheck {
   async #retryRejected(): Promise<void> {
     const { entries, sender } = this.#steps
     for (const entry of [...entries.at.refused.entries.values()]) {
-      const [{ state }, before] = [entry, this.#triedAt.get(entry) ?? emptyContext]
+      const { state } = entry
+      const before = this.#triedAt.get(entry) ?? emptyContext
       if (state.stage !== 'refused' || state.reason !== 'rejected') continue
       if (before === 'final' || !this.#mayRead(entry) || !this.#isRunning) continue
       const record = await sender.ownersRecord(entry.key)
@@ -210,10 +213,10 @@ export class RestoreCheck {
 
   /** Only a server can tell that there has been no restore, however long the device was away. */
   #forgetOutlived(): void {
-    if (this.isUnderWay || this.#state === 'stopped' || !this.#parts.connectivity.isReaching) return
+    if (this.isUnderWay || this.#state === 'stopped' || !this.#deps.connectivity.isReaching) return
     for (const entry of [...this.#steps.entries.at.delivered.entries.values()]) {
       const isOnScreen = entry.state.stage === 'delivered' && entry.state.isShownWithoutCopy
-      if (isKeptForRestore(this.#parts, entry) && isOutlived(this.#parts, entry) && !isOnScreen)
+      if (isRetainedForRestore(this.#deps, entry) && isOutlived(this.#deps, entry) && !isOnScreen)
         this.#steps.remove(entry)
     }
   }
@@ -230,12 +233,12 @@ export class RestoreCheck {
   }
 
   #mayRead({ key }: OutboxEntry): boolean {
-    return this.#parts.tickets?.grants('read', key) ?? true
+    return this.#deps.tickets?.grants('read', key) ?? true
   }
 
   /** Waits, and then until a server is reached. False if the peer has stopped. */
-  async #rest(delayMs: number): Promise<boolean> {
-    const { clock, connectivity } = this.#parts
+  async #sleep(delayMs: number): Promise<boolean> {
+    const { clock, connectivity } = this.#deps
     if (this.#isRunning) await within(clock, delayMs, wake => void (this.#wake = wake))
     await connectivity.when(() => connectivity.isReaching || !this.#isRunning, undefined)
     return this.#isRunning

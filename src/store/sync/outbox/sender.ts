@@ -1,9 +1,11 @@
 /**
- * Sends the entries of the outbox as ordinary puts, and *verifies* those that may not be safe: it
- * reads their keys, to see whether the owners have them.
+ * Sends the entries of the outbox as ordinary puts, with retries and exponential backoff. It also
+ * *verifies* entries that may not be safe: it reads their keys, to see whether the owners have
+ * them.
  *
- * Each key has one request under way, so its entries arrive in order. Different keys go side by
- * side as far as their places allow (`send-order.ts`), and a key that fails waits by itself.
+ * Each key has one request in flight, so its entries arrive in order. Different keys are sent
+ * concurrently as far as their ranks allow (`send-order.ts`), and a key that fails backs off by
+ * itself.
  */
 import { backoffMs } from '../../../dynamo/core/backoff.ts'
 import { isStoreError } from '../../../dynamo/core/errors.ts'
@@ -13,7 +15,7 @@ import { none } from '../../../dynamo/core/containers/short-list.ts'
 import { emptyRecord, type WholeRecord } from '../../../dynamo/core/versions/record.ts'
 import type { PutCall } from '../../../dynamo/protocol/wire/messages.ts'
 import type { GetOutcome, PutOutcome } from '../../../dynamo/protocol/machine/effect.ts'
-import { WritePace } from '../../engine/access/write-pace.ts'
+import { WriteRateLimiter } from '../../engine/access/write-rate-limiter.ts'
 import type { Run } from '../../engine/driver/run.ts'
 import { hasServers, reachableServers, serverCopies } from '../../engine/driver/servers.ts'
 import type { CheckedRequestOptions } from '../../engine/input/options.ts'
@@ -33,8 +35,8 @@ import { UploadWindow } from './upload-window.ts'
  * full.
  */
 const backoff = { firstMs: 250, longestMs: 15_000 } as const
-/** The longest time between two looks at the rates of the ticket. */
-const slowingMsMax = 2000
+/** The longest time between two checks of the ticket's rate limits. */
+const throttleMsMax = 2000
 /** The slowest link that a large value is given time for, at its first attempt and at any. */
 const bytesPerMsMin = { first: 16, ever: 2 } as const
 /**
@@ -81,8 +83,8 @@ export interface SendingOutbox {
   /** The options of a call that waits for the entry. */
   callersOptions(entry: OutboxEntry): CheckedRequestOptions | undefined
   /**
-   * Notes that the entry may be stored elsewhere from now on. If its row says otherwise, it returns
-   * a promise for the new row.
+   * Records that the entry may be stored elsewhere from now on. If its row says otherwise, it
+   * returns a promise for the new row.
    */
   markSent(entry: OutboxEntry): Promise<void> | undefined
   readonly acknowledgements: {
@@ -98,10 +100,10 @@ export interface SendingOutbox {
   ownersAnswered(key: Uint8Array, outcome: GetOutcome): void
 }
 
-export type SenderParts = Omit<Run, 'seal'>
+export type SenderDeps = Omit<Run, 'seal'>
 
 export class Sender {
-  readonly #parts: SenderParts
+  readonly #deps: SenderDeps
   readonly #outbox: SendingOutbox
   /**
    * Keys that may have something to do. Those whose callers wait do not queue behind a week of
@@ -111,41 +113,44 @@ export class Sender {
   readonly #backlog = new Queue()
   /** Urgent keys whose large writes wait for room in the window. */
   readonly #bulky = new Queue()
-  /** Keys whose entries wait for earlier places, by their own place. */
+  /** Keys whose entries wait for lower ranks, by their own rank. */
   #early = new DeadlineQueue<string>()
-  /** Those of them that the pipeline has not taken. They wait for the earlier places' answers. */
+  /**
+   * Those of them that the pipeline has not taken. They wait for the answers to the lower ranks.
+   */
   #passedOver = new DeadlineQueue<string>()
   readonly #order: SendOrder
   readonly #pipeline: Pipeline
   readonly #window = new UploadWindow()
-  readonly #busy = new Set<string>()
+  readonly #inFlight = new Set<string>()
   readonly #paused = new Set<string>()
   /** Failed attempts in a row, by key. */
   readonly #failures = new Map<string, number>()
   /** Delivered entries that the owners may have lost, and whose keys are yet to be read. */
   readonly #unverified = new WeakSet<OutboxEntry>()
-  readonly #pace = new WritePace()
-  #cancelSlowing: (() => void) | undefined
+  readonly #rateLimiter = new WriteRateLimiter()
+  #cancelThrottle: (() => void) | undefined
   #retries = 0
   #cancel: (() => void) | undefined
   #isStopped = false
 
-  constructor(parts: SenderParts, outbox: SendingOutbox) {
-    this.#parts = parts
+  constructor(deps: SenderDeps, outbox: SendingOutbox) {
+    this.#deps = deps
     this.#outbox = outbox
     this.#order = outbox.entries.at.waiting.order
-    this.#pipeline = new Pipeline(parts, this.#order)
+    this.#pipeline = new Pipeline(deps, this.#order)
   }
 
   get isStreaming(): boolean {
-    return this.#busy.size >= streamWritesMin
+    return this.#inFlight.size >= streamWritesMin
   }
 
   /** The key has something new to do. */
   wake(name: string, isUrgent: boolean): void {
     // While nobody is reached, the queues stay empty. `restart` finds all that there is to do.
-    if (!this.#parts.connectivity.isReaching) return
-    ;(isUrgent ? this.#urgent : this.#backlog).push(name)
+    if (!this.#deps.connectivity.isReaching) return
+    const queue = isUrgent ? this.#urgent : this.#backlog
+    queue.push(name)
     this.#startRequests()
   }
 
@@ -160,12 +165,12 @@ export class Sender {
   }
 
   /**
-   * Asks the owners now whether they still have the writes of the spare copies. The latest go
-   * first, because a rollback loses those.
+   * Asks the owners now whether they still have the retained writes. The latest go first, because a
+   * rollback loses those.
    */
-  verifySpareCopies(): void {
+  verifyRetainedWrites(): void {
     for (const entry of this.#outbox.entries.at.delivered.entries.values())
-      if (entry.receipt?.isSpareCopy === true) this.#unverified.add(entry)
+      if (entry.receipt?.isRetained === true) this.#unverified.add(entry)
     this.restart()
   }
 
@@ -182,7 +187,7 @@ export class Sender {
 
   /** Another peer has become reachable, so everything is tried at once. */
   restart(): void {
-    if (this.#isStopped || !this.#parts.connectivity.isReaching) return this.#order.disconnected()
+    if (this.#isStopped || !this.#deps.connectivity.isReaching) return this.#order.disconnected()
     const { waiting, held } = this.#outbox.entries.at
     this.#urgent.clear()
     this.#backlog.clear()
@@ -201,24 +206,25 @@ export class Sender {
 
   stop(): void {
     this.#isStopped = true
-    this.#cancelSlowing?.()
+    this.#cancelThrottle?.()
     this.#cancel?.()
   }
 
   /** `next` is the entry of the key that is to be sent or verified. */
   #enqueue(name: string, next: OutboxEntry | undefined): void {
     const isUrgent = next !== undefined && this.#outbox.callersOptions(next) !== undefined
-    ;(isUrgent ? this.#urgent : this.#backlog).push(name)
+    const queue = isUrgent ? this.#urgent : this.#backlog
+    queue.push(name)
   }
 
-  /** Takes up the keys whose place has come. */
+  /** Enqueues the keys whose rank is due. */
   #enqueueDue(): void {
-    this.#enqueueUpTo(this.#passedOver, this.#order.firstPlace)
-    this.#enqueueUpTo(this.#early, this.#pipeline.lastPlace)
+    this.#enqueueUpTo(this.#passedOver, this.#order.firstRank)
+    this.#enqueueUpTo(this.#early, this.#pipeline.lastRank)
   }
 
-  #enqueueUpTo(keys: DeadlineQueue<string>, place: number): void {
-    while (keys.first !== undefined && keys.next() <= place) {
+  #enqueueUpTo(keys: DeadlineQueue<string>, rank: number): void {
+    while (keys.first !== undefined && keys.next() <= rank) {
       const due = keys.takeDue(Infinity) as string
       this.#enqueue(due, this.#nextEntry(due))
     }
@@ -226,65 +232,65 @@ export class Sender {
 
   /** True if a waiting entry must not be sent yet. Its key comes up again when that may change. */
   #holdsBack(entry: OutboxEntry): boolean {
-    const { state, place, name } = entry
+    const { state, rank, name } = entry
     const { entries } = this.#outbox
     if (state.stage !== 'waiting') return false
     if (state.awaitsCommit) return true
     if (entry.isDependent && this.#outbox.dependents.holdsBack(entry)) return true
-    if (place > this.#pipeline.lastPlace) {
-      this.#early.add(place, name)
+    if (rank > this.#pipeline.lastRank) {
+      this.#early.add(rank, name)
       return true
     }
-    if (place > this.#order.firstPlace) return false
+    if (rank > this.#order.firstRank) return false
     if (!entries.awaitsPuts(entry)) return false
-    // Its place has come before its puts are acknowledged, so their owners keep failing. Like those
-    // puts, this key then holds no other back.
+    // Its rank is due before its puts are acknowledged, so their owners keep failing. Like those
+    // puts, this key then blocks no other.
     for (const each of entries.of(name)) this.#order.delete(each)
     this.#pause(name)
     return true
   }
 
   #startRequests(): void {
-    while (!this.#isStopped && this.#parts.connectivity.isReaching) {
-      if (this.#busy.size >= outboxInFlightMax) return
-      const waitMs = this.#pace.waitMs(
-        this.#parts.tickets?.held?.terms,
-        this.#parts.clock.monotonicMs()
+    while (!this.#isStopped && this.#deps.connectivity.isReaching) {
+      if (this.#inFlight.size >= outboxInFlightMax) return
+      const waitMs = this.#rateLimiter.waitMs(
+        this.#deps.tickets?.held?.terms,
+        this.#deps.clock.monotonicMs()
       )
-      if (waitMs > 0) return this.#slowDown(waitMs)
+      if (waitMs > 0) return this.#throttle(waitMs)
       this.#enqueueDue()
       const { hasRoom } = this.#window
       const name = hasRoom
         ? (this.#bulky.shift() ?? this.#urgent.shift() ?? this.#backlog.shift())
         : this.#urgent.shift()
       if (name === undefined) return
-      const entry = this.#busy.has(name) ? undefined : this.#nextEntry(name)
+      const entry = this.#inFlight.has(name) ? undefined : this.#nextEntry(name)
       if (entry !== undefined && this.#holdsBack(entry)) continue
       if (entry !== undefined && !hasRoom && entry.bytes > smallBytesMax) this.#bulky.push(name)
       else if (entry !== undefined) this.#begin(entry)
-      else if (!this.#busy.has(name)) this.#failures.delete(name)
+      else if (!this.#inFlight.has(name)) this.#failures.delete(name)
     }
   }
 
-  /** An entry whose place has not come yet goes through the pipeline, or waits on. */
+  /** An entry whose rank is not due yet goes through the pipeline, or waits on. */
   #begin(entry: OutboxEntry): void {
     const isWaiting = entry.stage === 'waiting'
     const mayJoin =
       isWaiting && this.#isGranted('write', entry) && !this.#outbox.entries.awaitsPuts(entry)
     const flight = mayJoin ? this.#pipeline.join(entry) : undefined
-    if (flight === undefined && isWaiting && entry.place > this.#order.firstPlace)
-      this.#passedOver.add(entry.place, entry.name)
+    if (flight === undefined && isWaiting && entry.rank > this.#order.firstRank)
+      this.#passedOver.add(entry.rank, entry.name)
     else void this.#attempt(entry, flight)
   }
 
   /**
-   * The rates of the ticket are used up. Callers do not wait for that: their writes are safe on
-   * this device.
+   * The ticket's rate limit is reached. Callers do not wait for that: their writes are safe on this
+   * device.
    */
-  #slowDown(waitMs: number): void {
+  #throttle(waitMs: number): void {
     // A new ticket may allow more, so a long wait is looked at again.
-    this.#cancelSlowing ??= this.#parts.clock.schedule(Math.min(waitMs, slowingMsMax), () => {
-      this.#cancelSlowing = undefined
+    this.#cancelThrottle ??= this.#deps.clock.schedule(Math.min(waitMs, throttleMsMax), () => {
+      this.#cancelThrottle = undefined
       this.#startRequests()
     })
     for (let name = this.#urgent.shift(); name !== undefined; name = this.#urgent.shift()) {
@@ -297,7 +303,7 @@ export class Sender {
   #nextEntry(name: string): OutboxEntry | undefined {
     const entries = this.#outbox.entries.of(name)
     const mayAsk = ({ key }: OutboxEntry): boolean =>
-      !hasServers(this.#parts) || reachableServers(this.#parts, key).length > 0
+      !hasServers(this.#deps) || reachableServers(this.#deps, key).length > 0
     return (
       entries.find(({ stage }) => stage === 'waiting') ??
       entries.find(entry =>
@@ -310,10 +316,10 @@ export class Sender {
 
   async #attempt(entry: OutboxEntry, flight: Flight | undefined): Promise<void> {
     const { name, bytes, state, receipt } = entry
-    this.#busy.add(name)
-    const sinceMs = this.#parts.clock.monotonicMs()
+    this.#inFlight.add(name)
+    const sinceMs = this.#deps.clock.monotonicMs()
     this.#window.begun(bytes)
-    this.#pace.sent(entry.stage === 'waiting' ? bytes : 0)
+    this.#rateLimiter.sent(entry.stage === 'waiting' ? bytes : 0)
     let isDone = false
     try {
       if (state.stage === 'waiting') isDone = await this.#send(entry, state, flight)
@@ -325,16 +331,16 @@ export class Sender {
         this.#outbox.failed.postponed(entry, undefined)
     }
     if (flight !== undefined) this.#pipeline.ended(flight, false)
-    this.#busy.delete(name)
-    this.#window.ended(bytes, this.#parts.clock.monotonicMs() - sinceMs, isDone)
+    this.#inFlight.delete(name)
+    this.#window.ended(bytes, this.#deps.clock.monotonicMs() - sinceMs, isDone)
     if (isDone) {
       this.#failures.delete(name)
       const next = this.#nextEntry(name)
       if (next !== undefined) this.#enqueue(name, next)
       if (state.stage === 'waiting' && entry.stage !== 'waiting') this.#order.answered(entry)
     } else {
-      if (entry.stage === 'waiting' && this.#parts.connectivity.isReaching)
-        this.#order.failed(entry, this.#parts.clock.monotonicMs())
+      if (entry.stage === 'waiting' && this.#deps.connectivity.isReaching)
+        this.#order.failed(entry, this.#deps.clock.monotonicMs())
       this.#failures.set(name, (this.#failures.get(name) ?? 0) + 1)
       this.#pause(name)
     }
@@ -348,7 +354,7 @@ export class Sender {
     if (!this.#isGranted('write', entry)) {
       const isDone = await this.#refuse(entry, 'forbidden', undefined)
       // This may take no request, so a week of refused work would otherwise be one long step.
-      await pause(this.#parts.clock, 0)
+      await pause(this.#deps.clock, 0)
       return isDone
     }
     const marked = wasSent ? undefined : this.#outbox.markSent(entry)
@@ -376,7 +382,8 @@ export class Sender {
       return true
     }
     entry.mayBeStoredElsewhere = wasSent || mayHaveHappened
-    // The fault may be that of a write before it. It is judged when it is sent in its own place.
+    // An earlier write of the pipeline may have caused the failure. This one is sent again when its
+    // own rank is due, and only that answer counts.
     if (before.length > 0) return true
     return status === 'rejected' ? this.#rejected(entry, outcome) : this.#failed(entry, outcome)
   }
@@ -394,7 +401,7 @@ export class Sender {
         (this.#failures.get(entry.name) ?? 0) >= refusalTriesMax && this.#failed(entry, outcome)
       )
     const next = entry.isIn(record) ? 'arrived' : await rebasing.afterRejection(entry, record)
-    if (next === 'arrived') acknowledgements.take(entry, foundOutcome(this.#parts, entry), true)
+    if (next === 'arrived') acknowledgements.take(entry, foundOutcome(this.#deps, entry), true)
     return next !== 'rejected' || this.#failed(entry, outcome)
   }
 
@@ -402,7 +409,7 @@ export class Sender {
   #failed(entry: OutboxEntry, outcome: PutOutcome): boolean | Promise<boolean> {
     const { status } = outcome
     const reason = refusalReasons.find(each => each === status)
-    if (reason !== undefined && !this.#mayRefusalPass(entry, reason))
+    if (reason !== undefined && !this.#isRefusalTransient(entry, reason))
       return this.#refuse(entry, reason, outcome)
     this.#outbox.failed.postponed(entry, outcome)
     return false
@@ -427,7 +434,7 @@ export class Sender {
     if (this.#isStopped || entry.stage !== 'waiting' || !this.#outbox.entries.contains(entry))
       return true
     if (record !== undefined && entry.isIn(record))
-      this.#outbox.acknowledgements.take(entry, foundOutcome(this.#parts, entry), true)
+      this.#outbox.acknowledgements.take(entry, foundOutcome(this.#deps, entry), true)
     else if (wasGranted || !this.#isGranted('write', entry))
       this.#outbox.failed.refused(entry, reason, outcome)
     return true
@@ -451,12 +458,12 @@ export class Sender {
   }
 
   /** True if the owners' refusal is probably out of date soon, so that the write is sent again. */
-  #mayRefusalPass(entry: OutboxEntry, reason: RefusalReason): boolean {
+  #isRefusalTransient(entry: OutboxEntry, reason: RefusalReason): boolean {
     const failures = this.#failures.get(entry.name) ?? 0
-    // The ticket here has the grant, so the owners have probably judged by an earlier one. They
+    // The ticket here has the grant, so the owners have probably checked an earlier ticket. They
     // learn of a new one within seconds.
     if (reason === 'forbidden') return failures < forbiddenTriesMax
-    if (reason === 'rejected') return this.#parts.tickets?.hasNewLabels === true
+    if (reason === 'rejected') return this.#deps.tickets?.hasNewLabels === true
     if (reason !== 'list-full' || this.#outbox.callersOptions(entry) !== undefined) return false
     // Offline, a user deleted an item of a full list and added another. Different keys are sent
     // side by side, so the addition may have overtaken the delete that makes room for it.
@@ -476,7 +483,7 @@ export class Sender {
    * that risk only while no server can be reached, so that the other devices get the write.
    */
   #notHere({ key }: OutboxEntry, wasSent: boolean): PutCall['notHere'] {
-    if (reachableServers(this.#parts, key).length === 0) return undefined
+    if (reachableServers(this.#deps, key).length === 0) return undefined
     return wasSent ? 'ever' : 'once-forwarded'
   }
 
@@ -486,7 +493,7 @@ export class Sender {
     wasSent: boolean,
     flight: Flight | undefined
   ): Promise<PutOutcome> {
-    const { calls, protocol, options, metrics } = this.#parts
+    const { calls, protocol, options, metrics } = this.#deps
     const { key, value, request, isUpdate, expiresAtMs, bytes } = entry
     const asked = this.#outbox.callersOptions(entry) ?? options
     // A value that is too large for the link's speed gets more time at each attempt, or it would
@@ -541,8 +548,8 @@ export class Sender {
     const mayRead = this.#isGranted('read', entry)
     if (stage === 'held' && mayRead) {
       const isSafe =
-        !hasServers(this.#parts) ||
-        (await serverCopies(this.#parts, key)).some(copy => entry.isIn(copy))
+        !hasServers(this.#deps) ||
+        (await serverCopies(this.#deps, key)).some(copy => entry.isIn(copy))
       if (!isUnchanged()) return true
       if (isSafe) this.#outbox.acknowledgements.reachedServer(entry, receipt)
       // The devices that have the write hand it to a server as soon as they reach one. So they get
@@ -573,7 +580,7 @@ export class Sender {
   }
 
   #read(key: Uint8Array): Promise<GetOutcome> {
-    const { calls, protocol, options } = this.#parts
+    const { calls, protocol, options } = this.#deps
     const r = Math.max(Math.min(options.r, protocol.countedOwners(key).length), 1)
     const outcome = calls.run(
       { kind: 'read', signal: undefined, bytes: 0, timeoutMs: options.timeoutMs },
@@ -592,21 +599,21 @@ export class Sender {
   }
 
   #isGranted(right: 'read' | 'write', { key }: OutboxEntry): boolean {
-    return this.#parts.tickets?.grants(right, key) ?? true
+    return this.#deps.tickets?.grants(right, key) ?? true
   }
 
   #pause(name: string): void {
     if (this.#isStopped) return
     this.#paused.add(name)
-    if (this.#cancel !== undefined || !this.#parts.connectivity.isReaching) return
+    if (this.#cancel !== undefined || !this.#deps.connectivity.isReaching) return
     const delayMs = backoffMs(++this.#retries, backoff)
-    this.#cancel = this.#parts.clock.schedule(delayMs, () => this.#resume())
+    this.#cancel = this.#deps.clock.schedule(delayMs, () => this.#resume())
   }
 
   #resume(): void {
     this.#cancel?.()
     this.#cancel = undefined
-    if (!this.#parts.connectivity.isReaching) return
+    if (!this.#deps.connectivity.isReaching) return
     for (const name of this.#paused) this.#backlog.push(name)
     this.#paused.clear()
     this.#startRequests()
@@ -616,7 +623,7 @@ export class Sender {
     const message =
       'A write of the outbox could not be sent, and is tried again: ' +
       (error instanceof Error ? error.message : 'unknown')
-    this.#parts.events.emit('error', { code: 'ERR_INTERNAL', message, outcome: 'indeterminate' })
+    this.#deps.events.emit('error', { code: 'ERR_INTERNAL', message, outcome: 'indeterminate' })
   }
 }
 

@@ -51,24 +51,24 @@ interface Page<Entry> {
   readonly isEnd: boolean
 }
 
-type RangeParts = Pick<Run, 'protocol' | 'calls' | 'clock' | 'tickets' | 'options'>
+type RangeDeps = Pick<Run, 'protocol' | 'calls' | 'clock' | 'tickets' | 'options'>
 
 export class Ranges {
-  readonly #parts: RangeParts
+  readonly #deps: RangeDeps
   readonly #view: LocalView
   readonly #reads: Reads
 
-  constructor(parts: RangeParts, view: LocalView, reads: Reads) {
+  constructor(deps: RangeDeps, view: LocalView, reads: Reads) {
     this.#view = view
-    this.#parts = parts
+    this.#deps = deps
     this.#reads = reads
   }
 
   async read(range: AskedRange, asked: CheckedRequestOptions): Promise<RangeReading> {
-    this.#parts.tickets?.mustGrant('list', listPrefix(range.list))
+    this.#deps.tickets?.mustGrant('list', listPrefix(range.list))
     const markComplete = this.#view.pages.begin(range)
     const reading = await this.#read(range, asked)
-    if (this.#parts.protocol.isOrphaned(range.list)) return { ...reading, isWhole: false }
+    if (this.#deps.protocol.isOrphaned(range.list)) return { ...reading, isWhole: false }
     if (reading.status === 'ok' && reading.from === 'owners') markComplete(reading.next)
     return reading
   }
@@ -81,13 +81,13 @@ export class Ranges {
     const isQuorumExplicit = mustBeMet(asked, 'r')
     const anyItem = itemKey(range.list, ZERO)
     const request = isQuorumExplicit ? asked : { ...asked, r: this.#reads.quorum(anyItem, asked.r) }
-    const endsAtMs = this.#parts.clock.monotonicMs() + request.timeoutMs
+    const endsAtMs = this.#deps.clock.monotonicMs() + request.timeoutMs
     const items: RangeReading['items'][number][] = []
     let replied: RangeReading['replied'] | undefined
     let from: Reading['from'] = 'owners'
-    const inTime = (): CheckedRequestOptions => ({
+    const withTimeLeft = (): CheckedRequestOptions => ({
       ...request,
-      timeoutMs: Math.max(Math.ceil(endsAtMs - this.#parts.clock.monotonicMs()), 1)
+      timeoutMs: Math.max(Math.ceil(endsAtMs - this.#deps.clock.monotonicMs()), 1)
     })
     const first = boundsOf(range)
     let bounds = first
@@ -106,17 +106,17 @@ export class Ranges {
       quorum: Pick<Reading, 'replied' | 'r' | 'n'> & Partial<Page<Item>>
     ): Promise<RangeReading> => {
       if (bounds !== first) return page(quorum, startOf(range, bounds))
-      const untilMs = Math.max(endsAtMs, this.#parts.clock.monotonicMs() + localReadMs)
-      const heard = (quorum.entries ?? []).flatMap(({ key, record }) =>
+      const untilMs = Math.max(endsAtMs, this.#deps.clock.monotonicMs() + localReadMs)
+      const partialAnswers = (quorum.entries ?? []).flatMap(({ key, record }) =>
         isWhole(record) ? [{ key, record }] : []
       )
       if (!isQuorumExplicit)
         await Promise.all(
-          heard.map(({ key, record }) => this.#view.applyPartialAnswer(key, record))
+          partialAnswers.map(({ key, record }) => this.#view.applyPartialAnswer(key, record))
         )
       const kept = isQuorumExplicit
         ? undefined
-        : await this.#view.range(range, { partialAnswers: heard, untilMs })
+        : await this.#view.range(range, { partialAnswers, untilMs })
       const { replied, r, n } = quorum
       return {
         status: kept === undefined ? 'quorum' : 'ok',
@@ -130,24 +130,24 @@ export class Ranges {
         ...kept
       }
     }
-    for (let passed = 0, bytes = 0; ;) {
+    for (let scanned = 0, bytes = 0; ;) {
       // One extra item shows whether there is another page.
-      const limit = Math.min(Math.max(range.limit + 1, passed), rangeRowsMax)
+      const limit = Math.min(Math.max(range.limit + 1, scanned), rangeRowsMax)
       const canAsk = await this.#reads.canAsk(anyItem, request.r, isQuorumExplicit)
       const ownLeft = canAsk ? ownNames.filter(isWithin(bounds)) : []
       const ownItems = await Promise.all(
         ownLeft.slice(0, limit).map(name => this.#withHintedCopy(own.get(name) as Uint8Array))
       )
       const outcome = canAsk
-        ? this.#reads.judged(
+        ? this.#reads.withQuorumChecked(
             anyItem,
             asked,
-            await this.#pageWithValues(range, { ...bounds, limit }, inTime)
+            await this.#pageWithValues(range, { ...bounds, limit }, withTimeLeft)
           )
         : undefined
       if (outcome?.status !== 'ok')
         return withoutQuorum(
-          outcome ?? { replied: [], r: request.r, n: this.#parts.protocol.owners(anyItem).length }
+          outcome ?? { replied: [], r: request.r, n: this.#deps.protocol.owners(anyItem).length }
         )
       const { entries, isEnd } = joined(range, outcome, {
         entries: ownItems,
@@ -155,11 +155,11 @@ export class Ranges {
       })
       replied = inBoth(replied, outcome.replied)
       if (this.#reads.sourceOf(anyItem) === 'kept') from = 'kept'
-      const slice = new TimeSlice(this.#parts.clock)
+      const slice = new TimeSlice(this.#deps.clock)
       for (const [index, entry] of entries.entries()) {
         await slice.pauseIfOver()
         const { key } = entry
-        const reading = await this.#reading(entry, outcome, inTime())
+        const reading = await this.#reading(entry, outcome, withTimeLeft())
         if (isUnknown(reading)) return withoutQuorum(reading)
         bounds = beyond(range, bounds, key)
         replied = inBoth(replied, reading.replied)
@@ -178,7 +178,7 @@ export class Ranges {
       if (isEnd) return page(outcome, undefined)
       if (endsWithReply(range, items.length, entries.length < limit))
         return page(outcome, startOf(range, bounds))
-      passed += entries.length
+      scanned += entries.length
     }
   }
 
@@ -196,12 +196,12 @@ export class Ranges {
   async #pageWithValues(
     range: CheckedRange,
     page: Bounds & Pick<RangeCall, 'limit'>,
-    inTime: () => CheckedRequestOptions
+    withTimeLeft: () => CheckedRequestOptions
   ): Promise<RangeOutcome> {
-    const outcome = await this.#page(range, { ...page, takesDigests: true }, inTime())
+    const outcome = await this.#page(range, { ...page, takesDigests: true }, withTimeLeft())
     const lacking = outcome.entries.filter(({ record }) => !isWhole(record))
     return outcome.status === 'ok' && outcome.hadDigests && lacking.length > singleGetsMax
-      ? this.#page(range, { ...page, takesDigests: false }, inTime())
+      ? this.#page(range, { ...page, takesDigests: false }, withTimeLeft())
       : outcome
   }
 
@@ -210,7 +210,7 @@ export class Ranges {
     page: Bounds & Pick<RangeCall, 'limit' | 'takesDigests'>,
     request: CheckedRequestOptions
   ): Promise<RangeOutcome> {
-    const { calls, protocol, options } = this.#parts
+    const { calls, protocol, options } = this.#deps
     const { r, sloppy, timeoutMs, signal } = request
     const call: RangeCall = {
       list: listPrefix(range.list),

@@ -35,7 +35,7 @@ export interface KeyReader {
   take(): KeyPatch | undefined
 }
 
-export interface KeyWatchParts {
+export interface KeyWatchDeps {
   readonly peer: WatchedPeer
   readonly key: Uint8Array
   /** The watch of the key's list, if there is one. */
@@ -47,14 +47,14 @@ export interface KeyWatchParts {
 }
 
 export class KeyWatch implements ViewWatch {
-  readonly #parts: KeyWatchParts
+  readonly #deps: KeyWatchDeps
   readonly #name: string
   readonly #leaseSubject: Watched
   readonly #items: WatchedItems
   readonly #reads: WatchReads
   readonly #readers = new Set<KeyReader>()
   /** The key may have changed at its owners. */
-  readonly #notices = new ChangeFlag()
+  readonly #invalidated = new ChangeFlag()
   #from: Source = 'kept'
   #isReading = false
   #isLoaded = false
@@ -64,9 +64,9 @@ export class KeyWatch implements ViewWatch {
   #cancelWait: (() => void) | undefined
   #endLease: (() => void) | undefined
 
-  constructor(parts: KeyWatchParts) {
-    const { peer, key, signal, failed } = parts
-    this.#parts = parts
+  constructor(deps: KeyWatchDeps) {
+    const { peer, key, signal, failed } = deps
+    this.#deps = deps
     this.#name = toMapKey(key)
     this.#leaseSubject = { key, isList: false }
     this.#reads = new WatchReads(peer, signal)
@@ -75,7 +75,7 @@ export class KeyWatch implements ViewWatch {
     this.#items = new WatchedItems({
       peer,
       dropsAbsentKeys: false,
-      mismatchChanged: mismatches.note,
+      mismatchChanged: mismatches.track,
       changed: () => this.#wakeReaders()
     })
     if (firstWaitOf(peer) > 0)
@@ -90,8 +90,10 @@ export class KeyWatch implements ViewWatch {
       changeFlag: new ChangeFlag(),
       mark: 0,
       take: () => {
-        const { peer, key } = this.#parts
-        const [from, isKnown, { isOffline }] = [this.#from, this.#isKnown, peer.run.connectivity]
+        const { peer, key } = this.#deps
+        const from = this.#from
+        const isKnown = this.#isKnown
+        const { isOffline } = peer.run.connectivity
         const isTooEarly =
           from === 'kept' && (!this.#isLoaded || (this.#cancelWait !== undefined && !isOffline))
         if (sent === undefined && (isTooEarly || !(isKnown || isOffline))) return undefined
@@ -112,13 +114,13 @@ export class KeyWatch implements ViewWatch {
   }
 
   connectionChanged(): void {
-    if (this.#from === 'kept' && this.#parts.peer.run.connectivity.isOnline) this.#notices.set()
+    if (this.#from === 'kept' && this.#deps.peer.run.connectivity.isOnline) this.#invalidated.set()
     this.#wakeReaders()
   }
 
   async reopened(): Promise<void> {
-    this.#notices.set()
-    this.#items.refresh(this.#parts.key)
+    this.#invalidated.set()
+    this.#items.refresh(this.#deps.key)
   }
 
   confirmed(): WholeRecord | undefined {
@@ -126,8 +128,8 @@ export class KeyWatch implements ViewWatch {
   }
 
   isCurrent(): boolean {
-    const { protocol, connectivity } = this.#parts.peer.run
-    const isQuiet = this.#from === 'owners' && !this.#isReading && !this.#notices.isSet
+    const { protocol, connectivity } = this.#deps.peer.run
+    const isQuiet = this.#from === 'owners' && !this.#isReading && !this.#invalidated.isSet
     return (
       this.#sourceList === undefined &&
       isQuiet &&
@@ -169,7 +171,7 @@ export class KeyWatch implements ViewWatch {
   }
 
   async #load(): Promise<void> {
-    const { peer, key } = this.#parts
+    const { peer, key } = this.#deps
     const stored = await peer.view.stored.confirmed(key).catch(() => undefined)
     if (stored === undefined) this.#items.refresh(key)
     else this.#items.load(stored)
@@ -178,19 +180,19 @@ export class KeyWatch implements ViewWatch {
   }
 
   async #run(): Promise<void> {
-    const { signal } = this.#parts
+    const { signal } = this.#deps
     while (!signal.aborted) {
-      const isNotified = this.#notices.isSet
-      this.#notices.clear()
-      if (this.#switchToList()) await this.#notices.wait()
+      const isNotified = this.#invalidated.isSet
+      this.#invalidated.clear()
+      if (this.#switchToList()) await this.#invalidated.wait()
       else await this.#readAndWait(isNotified)
     }
   }
 
   async #readAndWait(isNotified: boolean): Promise<void> {
-    const { peer, signal } = this.#parts
+    const { peer, signal } = this.#deps
     const { clock } = peer.run
-    this.#listenForNotices()
+    this.#listenForInvalidations()
     const { absences } = peer.run.protocol
     const startMs = clock.monotonicMs()
     await this.#read(isNotified ? peer.run.protocol.leaseOwner(this.#leaseSubject) : undefined)
@@ -201,7 +203,7 @@ export class KeyWatch implements ViewWatch {
     const isDue = (): boolean => {
       const { protocol } = peer.run
       if (this.#usableList() !== undefined) return true
-      if (isCutOff(peer, this.#parts.key)) return this.#from !== 'kept'
+      if (isCutOff(peer, this.#deps.key)) return this.#from !== 'kept'
       if (
         absences !== protocol.absences ||
         this.#from === 'kept' ||
@@ -212,15 +214,15 @@ export class KeyWatch implements ViewWatch {
         clock.monotonicMs() - startMs >= Math.min(readEveryMs.leased, protocol.tombstoneGraceMs / 4)
       )
     }
-    do await this.#notices.waitAtMost(clock, readEveryMs.unleased)
-    while (!this.#notices.isSet && !isDue())
+    do await this.#invalidated.waitAtMost(clock, readEveryMs.unleased)
+    while (!this.#invalidated.isSet && !isDue())
     const earlyMs = startMs + readEveryMs.least - clock.monotonicMs()
     if (earlyMs > 0 && !signal.aborted) await pause(clock, earlyMs)
   }
 
   /** The answer of the owners comes back through the local view, as that of any read does. */
   async #read(notifier: string | undefined): Promise<void> {
-    const { key, peer } = this.#parts
+    const { key, peer } = this.#deps
     const cancel =
       notifier === undefined
         ? undefined
@@ -243,8 +245,8 @@ export class KeyWatch implements ViewWatch {
    * this watch has shown is not used yet, or the user would see the value go back.
    */
   #usableList(): ListWatch | undefined {
-    const { key } = this.#parts
-    const list = this.#parts.list()
+    const { key } = this.#deps
+    const list = this.#deps.list()
     if (list === undefined) return undefined
     if (list === this.#sourceList)
       return list.followsWholeList || list.isCurrent(key) ? list : undefined
@@ -269,8 +271,8 @@ export class KeyWatch implements ViewWatch {
    * has brought it. If the copy came later, this watch would show the old value in between.
    */
   #copyFrom(list: ListWatch): void {
-    const { key } = this.#parts
-    if (list !== this.#usableList()) return this.#notices.set()
+    const { key } = this.#deps
+    if (list !== this.#usableList()) return this.#invalidated.set()
     this.#items.replace(key, list.watched.items.all.get(this.#name)?.record ?? emptyRecord)
     this.#setFrom(list.isCurrent(key) ? 'owners' : 'kept')
   }
@@ -278,20 +280,20 @@ export class KeyWatch implements ViewWatch {
   /**
    * A ticket with fewer grants is a notice too. A read that is under way may take seconds to fail.
    */
-  readonly #noticed = (): void => {
-    const { peer, key, failed } = this.#parts
+  readonly #onInvalidation = (): void => {
+    const { peer, key, failed } = this.#deps
     try {
       peer.run.tickets?.mustGrant('read', key)
-      this.#notices.set()
+      this.#invalidated.set()
     } catch (error) {
       failed(error)
     }
   }
 
-  #listenForNotices(): void {
-    const { peer } = this.#parts
+  #listenForInvalidations(): void {
+    const { peer } = this.#deps
     const name = watchName(this.#leaseSubject)
-    peer.watchers.set(name, new Set([this.#noticed]))
+    peer.watchers.set(name, new Set([this.#onInvalidation]))
     this.#endLease = () => {
       this.#endLease = undefined
       peer.watchers.delete(name)
@@ -300,7 +302,7 @@ export class KeyWatch implements ViewWatch {
   }
 
   #setFrom(from: Source): void {
-    const { peer, key } = this.#parts
+    const { peer, key } = this.#deps
     const hasCaughtUp = from === 'owners' && this.#from === 'kept'
     this.#from = from
     this.#wakeReaders()
@@ -322,6 +324,6 @@ export class KeyWatch implements ViewWatch {
     this.#sourceList?.itemListeners.delete(this.#name)
     this.#endLease?.()
     this.#endWait()
-    this.#notices.set()
+    this.#invalidated.set()
   }
 }

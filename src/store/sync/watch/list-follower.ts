@@ -3,13 +3,13 @@
  *
  * A list that is wanted whole, or is small, is followed from its cursor. Its items and the cursor
  * are stored with each page, so a download goes on where it stopped, and after a reload only the
- * changes travel. The owner's check shows whether the copy here is right.
+ * changes travel. The owner's checksum shows whether the copy here is right.
  *
  * Of any other list only the windows are in memory. The feed then begins now, ranges are read to
- * fill the windows, and changes of other items are passed over. No check covers a part of a list,
- * so the windows are read again whenever the feed has lost its owner. The exception is a window
- * that was not full yet, which on a bad link would never be: the feed goes on from its cursor, and
- * only the rest is read.
+ * fill the windows, and changes of other items are passed over. No checksum covers a part of a
+ * list, so the windows are read again whenever the feed has lost its owner. The exception is a
+ * window that was not full yet, which on a bad link would never be: the feed goes on from its
+ * cursor, and only the rest is read.
  */
 import { backoffMs } from '../../../dynamo/core/backoff.ts'
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
@@ -38,8 +38,8 @@ import { isCutOff, type WatchedPeer } from './watched-peer.ts'
  */
 export const smallListMax = 1024
 /**
- * How long the checks may differ before the list is read again. It doubles for as long as that does
- * not help.
+ * How long the checksums may differ before the list is read again. It doubles for as long as that
+ * does not help.
  */
 const checkBackoff = { firstMs: 3000, longestMs: 600_000 } as const
 /**
@@ -52,7 +52,7 @@ const retryMs = 1000
  */
 const reportEveryMs = 60_000
 
-export interface FollowerParts {
+export interface FollowerDeps {
   readonly peer: WatchedPeer
   readonly watched: WatchedList
   readonly mismatches: Mismatches
@@ -87,7 +87,7 @@ export class ListFollower implements WindowFeed {
   readonly watched: WatchedList
   isLive = false
   followsWholeList = false
-  readonly #parts: FollowerParts
+  readonly #deps: FollowerDeps
   readonly #all: Span
   readonly #changeFlag = new ChangeFlag()
   #session: FeedSession | undefined
@@ -115,18 +115,18 @@ export class ListFollower implements WindowFeed {
    * something has changed.
    */
   #outdated: readonly Span[] = []
-  #ownersCheck: number | undefined
+  #ownersChecksum: number | undefined
   #failedChecks = 0
   #cancelReset: (() => void) | undefined
   #cancelReport: (() => void) | undefined
 
-  constructor(parts: FollowerParts) {
-    this.#parts = parts
-    this.watched = parts.watched
-    this.#all = spanOf({ list: parts.watched.list })
+  constructor(deps: FollowerDeps) {
+    this.#deps = deps
+    this.watched = deps.watched
+    this.#all = spanOf({ list: deps.watched.list })
     this.#isDiskIntact = this.#guardDisk()
-    parts.signal.addEventListener('abort', () => this.#endSession())
-    this.#run().catch(parts.failed)
+    deps.signal.addEventListener('abort', () => this.#endSession())
+    this.#run().catch(deps.failed)
   }
 
   get isFilling(): boolean {
@@ -140,7 +140,7 @@ export class ListFollower implements WindowFeed {
   get downloaded(): readonly Span[] {
     if (this.followsWholeList) return this.#hasPartOfDownload ? [this.#all] : []
     if (this.#interrupted.length > 0) return this.#interrupted
-    return this.#parts.missingSpan() === undefined ? [] : this.watched.followed
+    return this.#deps.missingSpan() === undefined ? [] : this.watched.followed
   }
 
   get hasLostCopies(): boolean {
@@ -163,8 +163,8 @@ export class ListFollower implements WindowFeed {
   /** The windows or their items have changed. */
   fillWindows(): void {
     if (this.followsWholeList || this.#session === undefined) return
-    if (this.#parts.wantsAll()) this.#endSession()
-    else if (!this.#isFilling) this.#fillAll().catch(this.#parts.failed)
+    if (this.#deps.wantsAll()) this.#endSession()
+    else if (!this.#isFilling) this.#fillAll().catch(this.#deps.failed)
   }
 
   /** Items outside the windows were dropped from memory. */
@@ -172,10 +172,10 @@ export class ListFollower implements WindowFeed {
     const wasWhole = this.followsWholeList
     this.followsWholeList = false
     this.#interrupted = []
-    this.#ownersCheck = undefined
-    this.#compareChecks()
+    this.#ownersChecksum = undefined
+    this.#compareChecksums()
     if (wasWhole && !this.isLive) this.#endSession()
-    this.#parts.changed()
+    this.#deps.changed()
   }
 
   connectionChanged(): void {
@@ -191,13 +191,13 @@ export class ListFollower implements WindowFeed {
   }
 
   async #run(): Promise<void> {
-    const { peer, watched, signal, loaded, wantsAll } = this.#parts
-    await peer.view.kept.load()
-    const cursor = peer.view.kept.cursor(watched.list)
+    const { peer, watched, signal, loaded, wantsAll } = this.#deps
+    await peer.view.cache.load()
+    const cursor = peer.view.cache.cursor(watched.list)
     if (
       cursor !== undefined &&
       this.#lastItemOf(cursor) === undefined &&
-      peer.view.kept.items(watched.list).size <= smallListMax
+      peer.view.cache.items(watched.list).size <= smallListMax
     )
       await this.#loadWholeList()
     while (!signal.aborted) {
@@ -207,26 +207,26 @@ export class ListFollower implements WindowFeed {
       if (!this.#isCutOff()) await this.#follow()
       else {
         await this.#changeFlag.waitAtMost(peer.run.clock, retryMs)
-        if (watched.hasFailedToLoad) await watched.loadAgain(signal).then(this.#parts.changed)
+        if (watched.hasFailedToLoad) await watched.loadAgain(signal).then(this.#deps.changed)
       }
     }
   }
 
   async #loadWholeList(): Promise<void> {
-    const { peer, watched, signal, loaded, changed } = this.#parts
+    const { peer, watched, signal, loaded, changed } = this.#deps
     this.#isDiskIntact = this.#guardDisk()
     await loaded()
     if (!isCovered(watched.loaded, this.#all))
       await watched.load({ span: this.#all, count: Infinity, reverse: false }, signal)
     // A damaged row has taken the cursor with it by now.
-    this.#cursor = watched.hasFailedToLoad ? undefined : peer.view.kept.cursor(watched.list)
+    this.#cursor = watched.hasFailedToLoad ? undefined : peer.view.cache.cursor(watched.list)
     this.followsWholeList = true
     this.#interrupted = []
     changed()
   }
 
   async #follow(): Promise<void> {
-    const { peer, watched, signal } = this.#parts
+    const { peer, watched, signal } = this.#deps
     if (signal.aborted) return
     const ended = new AbortController()
     const isFromNow = !this.followsWholeList && this.#interrupted.length === 0
@@ -257,17 +257,17 @@ export class ListFollower implements WindowFeed {
     this.#session?.ended.abort()
     this.#session = undefined
     this.#fill = undefined
-    this.#ownersCheck = undefined
+    this.#ownersChecksum = undefined
     this.#interrupted = this.followsWholeList || !this.#cursor?.length ? [] : this.downloaded
     this.watched.followed = []
     this.#outdated = []
-    this.#compareChecks()
+    this.#compareChecksums()
     this.#setLive(false)
     this.#changeFlag.set()
   }
 
   async #apply(session: FeedSession, page: FeedPage): Promise<void> {
-    const { peer, mismatches, changed } = this.#parts
+    const { peer, mismatches, changed } = this.#deps
     if (page.reset) {
       session.unlisted = this.#namesAfter('')
       this.#isDiskIntact = this.#guardDisk()
@@ -285,12 +285,12 @@ export class ListFollower implements WindowFeed {
     )
     if (isInReset && session === this.#session) await mismatches.readFromQuorum()
     // A download must not outrun the disk, or its cursor would never get there.
-    if (page.last !== undefined) await peer.view.kept.written()
+    if (page.last !== undefined) await peer.view.cache.written()
     if (session !== this.#session) return
     const isWhole = this.#bringsWholeList(page, endsReset)
     this.#followSpans(page, isWhole)
     if (isInReset || isWhole) this.#hasPartOfDownload = !isWhole
-    const agrees = this.#compareChecks()
+    const agrees = this.#compareChecksums()
     this.#setLive(page.isCurrent && (this.isLive || agrees || endsReset) && !this.#isCutOff())
     if (isInReset || (isWhole && !this.isLive)) changed()
     this.#setOrphaned(page.isOrphaned === true)
@@ -300,7 +300,7 @@ export class ListFollower implements WindowFeed {
   #setOrphaned(isOrphaned: boolean): void {
     if (isOrphaned === this.#isOrphaned) return
     this.#isOrphaned = isOrphaned
-    this.#parts.changed()
+    this.#deps.changed()
   }
 
   #followSpans(page: FeedPage, isWhole: boolean): void {
@@ -326,7 +326,7 @@ export class ListFollower implements WindowFeed {
     return (
       this.followsWholeList &&
       (isCurrent || check !== undefined) &&
-      (this.isLive || endsReset || this.#agrees())
+      (this.isLive || endsReset || this.#checksumsAgree())
     )
   }
 
@@ -340,11 +340,12 @@ export class ListFollower implements WindowFeed {
     areInReplica: readonly boolean[],
     endsReset: boolean
   ): Generator<undefined> {
-    const { peer, watched, belongsInMemory } = this.#parts
+    const { peer, watched, belongsInMemory } = this.#deps
     const { view } = peer
     // A reset of several pages brings new items in the order of their keys, and not of their age.
     const isInOrder = session.unlisted === undefined || (page.reset && endsReset)
-    const spans = this.followsWholeList ? (isInOrder ? [this.#all] : []) : watched.followed
+    const spansOfWholeList = isInOrder ? [this.#all] : []
+    const spans = this.followsWholeList ? spansOfWholeList : watched.followed
     const isUnproven = this.#isUnproven(page.owner)
     const current = isUnproven ? [] : spans
     for (const [index, { key, record }] of page.items.entries()) {
@@ -352,11 +353,11 @@ export class ListFollower implements WindowFeed {
       const name = toMapKey(key)
       if (!this.followsWholeList && !belongsInMemory(name) && !view.overlay.has(key)) continue
       this.#fill?.paged.add(name)
-      view.noteArrival(key, record, areInReplica[index] === true, current)
+      view.recordArrival(key, record, areInReplica[index] === true, current)
       const confirmed = watched.items.applyAnswer(key, record, true)
-      if (confirmed.siblings.length > 0 || view.kept.has(key))
+      if (confirmed.siblings.length > 0 || view.cache.has(key))
         view.keep(key, confirmed, areInReplica[index] === true && hasAll(record, confirmed))
-      this.#parts.itemReceived(key, record, isUnproven)
+      this.#deps.itemReceived(key, record, isUnproven)
       if (page.isCurrent) view.overlay.confirmed(key, record)
     }
     if (session.unlisted !== undefined && isFromOwner(page)) {
@@ -364,13 +365,13 @@ export class ListFollower implements WindowFeed {
       if (page.last === undefined) session.unlisted = undefined
     }
     if (isFromOwner(page)) session.lastAnswer = { owner: page.owner }
-    this.#reach(page, endsReset)
+    this.#storeProgress(page, endsReset)
   }
 
   /** Stores how far a page has brought the list. */
-  #reach(page: FeedPage, endsReset: boolean): void {
+  #storeProgress(page: FeedPage, endsReset: boolean): void {
     this.#cursor = page.cursor
-    this.#ownersCheck = page.check
+    this.#ownersChecksum = page.check
     if (this.#bringsWholeList(page, endsReset)) this.#markComplete([this.#all])
     if (this.followsWholeList) this.#keepCursor()
     else if (page.items.length > 0 && !this.#isUnproven(page.owner))
@@ -393,7 +394,7 @@ export class ListFollower implements WindowFeed {
     names: readonly string[],
     isListed: (name: string) => boolean
   ): Generator<undefined> {
-    const { peer, watched } = this.#parts
+    const { peer, watched } = this.#deps
     for (const name of names) {
       const item = watched.items.all.get(name)
       if (item?.sourceRecord === undefined || isListed(name) || !hasValue(item.sourceRecord))
@@ -404,41 +405,41 @@ export class ListFollower implements WindowFeed {
   }
 
   #markComplete(spans: readonly Span[]): void {
-    if (this.#parts.peer.run.protocol.isOrphaned(this.watched.list)) return
+    if (this.#deps.peer.run.protocol.isOrphaned(this.watched.list)) return
     for (const span of spans)
-      if (this.#isDiskIntact()) this.#parts.peer.view.kept.markComplete(this.watched.list, span)
+      if (this.#isDiskIntact()) this.#deps.peer.view.cache.markComplete(this.watched.list, span)
   }
 
   #keepCursor(): void {
     const cursor = this.#isDiskIntact() && this.#cursor?.length !== 0 ? this.#cursor : undefined
-    this.#parts.peer.view.kept.keepCursor(this.watched.list, cursor)
+    this.#deps.peer.view.cache.keepCursor(this.watched.list, cursor)
   }
 
-  #agrees(): boolean {
+  #checksumsAgree(): boolean {
     return (
       !this.followsWholeList ||
-      this.#ownersCheck === undefined ||
-      this.#ownersCheck === this.watched.items.check
+      this.#ownersChecksum === undefined ||
+      this.#ownersChecksum === this.watched.items.checksum
     )
   }
 
   /**
-   * False while the owner's check differs from that of the copy here. If it keeps differing, the
+   * False while the owner's checksum differs from that of the copy here. If it keeps differing, the
    * list is read again.
    */
-  #compareChecks(): boolean {
-    const agrees = this.#agrees()
+  #compareChecksums(): boolean {
+    const agrees = this.#checksumsAgree()
     if (agrees) {
       this.#cancelReset?.()
       this.#cancelReset = undefined
-      if (this.#ownersCheck !== undefined) this.#failedChecks = 0
+      if (this.#ownersChecksum !== undefined) this.#failedChecks = 0
     } else
-      this.#cancelReset ??= this.#parts.peer.run.clock.schedule(
+      this.#cancelReset ??= this.#deps.peer.run.clock.schedule(
         backoffMs(this.#failedChecks + 1, checkBackoff),
         () => {
           this.#cancelReset = undefined
           this.#failedChecks++
-          this.#parts.peer.run.metrics.count('watch.check-failed')
+          this.#deps.peer.run.metrics.count('watch.check-failed')
           this.#session?.feed.reset()
         }
       )
@@ -448,13 +449,13 @@ export class ListFollower implements WindowFeed {
   #setLive(isLive: boolean): void {
     if (isLive === this.isLive) return
     this.isLive = isLive
-    this.#parts.changed()
+    this.#deps.changed()
     this.#reportToOutbox()
   }
 
   /** Gives the outbox the owners' record of each of its keys, also if the key is absent. */
   #reportToOutbox(): void {
-    const { view, run } = this.#parts.peer
+    const { view, run } = this.#deps.peer
     this.#cancelReport?.()
     if (!this.isLive) return
     this.#cancelReport = run.clock.schedule(reportEveryMs, () => this.#reportToOutbox())
@@ -467,7 +468,7 @@ export class ListFollower implements WindowFeed {
   }
 
   async #fillAll(): Promise<void> {
-    const { peer, signal } = this.#parts
+    const { peer, signal } = this.#deps
     const reads = new WatchReads(peer, signal)
     const ended = new ChangeFlag()
     this.#isFilling = true
@@ -477,14 +478,14 @@ export class ListFollower implements WindowFeed {
       const [outdated, ...others] = intersection(this.#outdated, this.watched.followed)
       const next =
         outdated === undefined
-          ? this.#parts.missingSpan()
+          ? this.#deps.missingSpan()
           : { span: outdated, count: Infinity, reverse: false }
       this.#outdated = others
       if (next === undefined) break
       const rest = await this.#fillOnce(this.#session, reads, next)
       if (outdated !== undefined && rest !== undefined)
         this.#outdated = withSpan(this.#outdated, rest)
-      this.#parts.changed()
+      this.#deps.changed()
       if (rest === next.span) await ended.waitAtMost(peer.run.clock, retryMs)
     }
     signal.removeEventListener('abort', ended.set)
@@ -499,7 +500,7 @@ export class ListFollower implements WindowFeed {
     reads: WatchReads,
     { span, count, reverse }: MissingSpan
   ): Promise<Span | undefined> {
-    const { peer, watched } = this.#parts
+    const { peer, watched } = this.#deps
     const range = {
       ...boundsOf(watched.list, span),
       limit: Math.min(count, rangeRowsMax - 1),
@@ -525,7 +526,7 @@ export class ListFollower implements WindowFeed {
     if (session.lastAnswer?.owner !== undefined && isCovered(watched.followed, this.#all)) {
       this.followsWholeList = true
       this.#keepCursor()
-      this.#compareChecks()
+      this.#compareChecksums()
     }
     return splitAtHole([read], span, reverse).rest
   }
@@ -548,9 +549,9 @@ export class ListFollower implements WindowFeed {
   }
 
   #guardDisk(): () => boolean {
-    const { view } = this.#parts.peer
-    const isIntact = view.kept.guard(this.watched.list)
-    return () => view === this.#parts.peer.view && isIntact()
+    const { view } = this.#deps.peer
+    const isIntact = view.cache.guard(this.watched.list)
+    return () => view === this.#deps.peer.view && isIntact()
   }
 
   #isFollowed(name: string): boolean {
@@ -558,7 +559,7 @@ export class ListFollower implements WindowFeed {
   }
 
   #isUnproven(owner: PeerId | undefined): boolean {
-    return owner !== undefined && this.#parts.peer.run.protocol.isUnproven(this.#anyItem(), [owner])
+    return owner !== undefined && this.#deps.peer.run.protocol.isUnproven(this.#anyItem(), [owner])
   }
 
   /** True if an item that a reset passes without listing it was deleted. */
@@ -567,7 +568,7 @@ export class ListFollower implements WindowFeed {
   }
 
   #isCutOff(): boolean {
-    return isCutOff(this.#parts.peer, this.#anyItem())
+    return isCutOff(this.#deps.peer, this.#anyItem())
   }
 
   #anyItem(): Uint8Array {

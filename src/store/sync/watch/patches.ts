@@ -1,6 +1,6 @@
 /**
- * What the watch of a range sends to the tab that asked for it: changes, and never the whole list
- * again.
+ * The incremental updates that the watch of a range sends to its tab. A patch has only the changes,
+ * and never the whole list again.
  */
 import type { ErrorCode } from '../../../dynamo/core/errors.ts'
 import type { ContextSeal } from '../../../dynamo/core/versions/context-seal.ts'
@@ -11,7 +11,7 @@ import type { OfflineList, OfflineState } from '../../api/offline.ts'
 import type { RangeChange, WatchChange } from '../../api/requests.ts'
 
 /** Bounds of one patch. The tab that takes it must be able to draw before the next. */
-export const pieceMax = { items: 256, bytes: 256 * 1024 } as const
+export const patchMax = { items: 256, bytes: 256 * 1024 } as const
 
 /** An item as it is shown. A tab makes siblings and a context of it only when it needs them. */
 export interface ShownItem {
@@ -73,7 +73,7 @@ export interface RangePatch {
   /** The names of the items that were deleted, or have left the window. */
   readonly removed: readonly string[]
   /**
-   * `undefined` while more pieces of the same change follow. Nothing of it is to be shown before
+   * `undefined` while more patches of the same change follow. Nothing of it is to be shown before
    * the last one.
    */
   readonly view: RangeState | undefined
@@ -96,10 +96,10 @@ export function readerOf(
 }
 
 /** How far an offline list has got. An error does not cross to another tab as it is. */
-export interface ListNews extends Omit<OfflineList, 'error'> {
+export interface OfflineListStatus extends Omit<OfflineList, 'error'> {
   readonly error: { readonly code: ErrorCode; readonly message: string } | undefined
 }
 
-export interface OfflineNews extends Pick<OfflineState, 'bytes' | 'bytesMax'> {
-  readonly lists: readonly ListNews[]
+export interface OfflineUpdate extends Pick<OfflineState, 'bytes' | 'bytesMax'> {
+  readonly lists: readonly OfflineListStatus[]
 }

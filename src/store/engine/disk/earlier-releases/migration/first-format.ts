@@ -52,7 +52,7 @@ import {
   withValueRows
 } from '../../../../../dynamo/protocol/replica/value-row-writes.ts'
 import { hintKey, parseHintKey } from '../../../../../dynamo/protocol/handoff/hint-keys.ts'
-import { contactKey } from '../../../../../dynamo/protocol/membership/contact-note.ts'
+import { contactKey } from '../../../../../dynamo/protocol/membership/contact-checkpoint.ts'
 import { mintingIdKey } from '../../../../../dynamo/protocol/membership/minting-id.ts'
 import { firstIntact, intactValues } from '../../intact-rows.ts'
 import { bytesOf, pagesOf, type ConvertedPage, type MigrationStep } from './migration-step.ts'
@@ -69,7 +69,7 @@ const dropped: readonly Uint8Array[] = [
   // The new key of an entry lies in another partition. Without this row the next run hands on what
   // it does not own.
   settledRingKey,
-  // These judged an absence by the wall clock. Read as cluster time they could make the peer
+  // These measured an absence by the wall clock. Read as cluster time they could make the peer
   // discard copies that nobody else has.
   contactKey,
   discardKey

@@ -1,0 +1,251 @@
+/**
+ * Limits *pending connections*, whose peers are not authenticated yet: silent sockets,
+ * half-finished handshakes, hellos that never come. The names of the limits call them strangers.
+ *
+ * They are limited in total and per address, separately from members. At the limit, the oldest
+ * connection of the busiest address is closed. An honest newcomer needs only a moment, so hoarding
+ * slots locks nobody out. Addresses that members came from, and connections whose handshake has
+ * begun, are spared while they hold at most half of the slots. Each connection may send only a
+ * little, because libp2p buffers unread data.
+ *
+ * Behind a proxy all come from one address. If the operator trusts the proxy, the address that it
+ * names counts instead. Otherwise that name only decides whose handshake is next and who loses a
+ * slot among those of the proxy, so a lie gains nothing. Queued connections never evict one whose
+ * handshake has begun: somebody who reopens each socket that was closed would otherwise turn over
+ * all slots in a moment.
+ */
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
+import {
+  familiarHostsMax,
+  strangerBytesMax,
+  strangersMax,
+  strangersOfHostMax
+} from '../../../dynamo/core/limits.ts'
+import { byClient, HandshakeLimiter } from './handshake-limiter.ts'
+
+/** Longest handshake of a socket: some round trips of a slow link. */
+export const handshakeMs = 20_000
+/** Longest silence within it: one such round trip. */
+const silenceMs = 8_000
+/**
+ * Up to this many slots count as one when ranking addresses: a few tabs, or a redial next to an
+ * abandoned dial.
+ */
+const fewSlots = 4
+
+/** A socket, from its first moment until its peer is admitted. */
+export interface PendingConnection {
+  /** Starts the silence and handshake timeouts, which run until the connection is secured. */
+  startTimeouts(): void
+  /** Counts bytes received on the connection. */
+  sent(bytes: number): void
+  /** Calls `listen` when the connection's handshake may start. */
+  queueHandshake(listen: () => void, forwarded?: Forwarded): void
+  /** The socket was closed. */
+  left(): void
+}
+
+/** The client that a proxy names. */
+export interface Forwarded {
+  readonly address: string
+  readonly isTrusted: boolean
+  /** Whom that client names in turn. It may be a proxy that is not trusted, before an app's port. */
+  readonly claim?: string
+}
+
+interface Slot {
+  /** The network that it counts for. */
+  host: string
+  /** The network of its client, as a proxy names it that is not trusted. */
+  client: string
+  /** Its remote address and port. */
+  readonly socket: string
+  readonly end: () => void
+  bytes: number
+  /** Its handshake has begun. */
+  isHandshaking: boolean
+  /** When it last sent something, or its handshake began. */
+  activeMs: number
+  cancelWait: () => void
+  cancelTimeout: () => void
+}
+
+export class PendingConnections {
+  /**
+   * The slots of each address, oldest first. One remote address and port may have one for each
+   * local port.
+   */
+  readonly #hosts = new Map<string, Set<Slot>>()
+  readonly #clock: Clock
+  readonly #handshakes: HandshakeLimiter
+  /** Addresses that members came from. */
+  readonly #familiar = new RecentMap<string, true>(familiarHostsMax)
+  #count = 0
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+    this.#handshakes = new HandshakeLimiter(clock, host => this.#familiar.get(host) === true)
+  }
+
+  get count(): number {
+    return this.#count
+  }
+
+  /** Those that have sent something in the last two seconds. A silent socket costs no CPU time. */
+  get activeCount(): number {
+    const sinceMs = this.#clock.monotonicMs() - 2000
+    return [...this.#hosts.values()].flatMap(slots =>
+      [...slots].filter(({ activeMs }) => activeMs > sinceMs)
+    ).length
+  }
+
+  came(address: string, port: number, end: () => void): PendingConnection {
+    const nowMs = this.#clock.monotonicMs()
+    const slot: Slot = {
+      host: networkOf(address),
+      client: '',
+      socket: socketOf(address, port),
+      end,
+      bytes: 0,
+      isHandshaking: false,
+      activeMs: nowMs,
+      cancelWait: () => {},
+      cancelTimeout: () => {}
+    }
+    this.#add(slot)
+    return {
+      startTimeouts: () => this.#endOnTimeout(slot, nowMs + handshakeMs),
+      sent: bytes => this.#sent(slot, bytes),
+      queueHandshake: (listen, forwarded) => this.#queueHandshake(slot, listen, forwarded),
+      left: () => this.#free(slot)
+    }
+  }
+
+  /** The handshake at this address and port is over; the hello has its own timeout. */
+  secured(address: string, port: number): void {
+    for (const slot of this.#at(address, port)) slot.cancelTimeout()
+  }
+
+  /**
+   * Frees the slot of an admitted peer. Its handshake is refunded, so a crowd that comes back after
+   * a restart is not rate-limited.
+   */
+  admitted(address: string, port: number, peer?: string): void {
+    const slots = this.#at(address, port)
+    this.#familiar.set(slots[0]?.host ?? networkOf(address), true)
+    for (const slot of slots) this.#free(slot)
+    if (peer !== undefined && slots.length > 0) this.#handshakes.refund(peer)
+  }
+
+  #at(address: string, port: number): readonly Slot[] {
+    const socket = socketOf(address, port)
+    return [...this.#hosts.values()].flatMap(slots =>
+      [...slots].filter(slot => slot.socket === socket)
+    )
+  }
+
+  #add(slot: Slot): void {
+    this.#hosts.set(slot.host, (this.#hosts.get(slot.host) ?? new Set<Slot>()).add(slot))
+    this.#count += 1
+    this.#limitHost(slot)
+    if (this.#count > strangersMax) this.#end(oldest(this.#busiest()))
+  }
+
+  /** Queued connections and those in their handshake have a limit each. */
+  #limitHost({ host, isHandshaking }: Slot): void {
+    const alike = [...(this.#hosts.get(host) ?? [])].filter(
+      slot => slot.isHandshaking === isHandshaking
+    )
+    if (alike.length > strangersOfHostMax) this.#end(oldest(alike))
+  }
+
+  #queueHandshake(slot: Slot, listen: () => void, forwarded: Forwarded | undefined): void {
+    const isTrusted = forwarded?.isTrusted === true
+    slot.client = networkOf((isTrusted ? forwarded.claim : forwarded?.address) ?? '')
+    if (isTrusted && this.#remove(slot))
+      this.#add(Object.assign(slot, { host: networkOf(forwarded.address) }))
+    const begin = (): void => {
+      slot.isHandshaking = true
+      slot.activeMs = this.#clock.monotonicMs()
+      this.#limitHost(slot)
+      listen()
+    }
+    slot.cancelWait = this.#handshakes.wait(slot.host, begin, slot.client)
+  }
+
+  #endOnTimeout(slot: Slot, latestMs: number): void {
+    if (this.#hosts.get(slot.host)?.has(slot) !== true) return
+    const leftMs = Math.min(slot.activeMs + silenceMs, latestMs) - this.#clock.monotonicMs()
+    if (leftMs <= 0) this.#end(slot)
+    else slot.cancelTimeout = this.#clock.schedule(leftMs, () => this.#endOnTimeout(slot, latestMs))
+  }
+
+  #sent(slot: Slot, bytes: number): void {
+    if (this.#hosts.get(slot.host)?.has(slot) !== true) return
+    slot.activeMs = this.#clock.monotonicMs()
+    slot.bytes += bytes
+    if (slot.bytes > strangerBytesMax) this.#end(slot)
+  }
+
+  #free(slot: Slot): void {
+    if (!this.#remove(slot)) return
+    slot.cancelWait()
+    slot.cancelTimeout()
+  }
+
+  /** False if it had no slot. */
+  #remove(slot: Slot): boolean {
+    const ofHost = this.#hosts.get(slot.host)
+    if (ofHost?.delete(slot) !== true) return false
+    this.#count -= 1
+    if (ofHost.size === 0) this.#hosts.delete(slot.host)
+    return true
+  }
+
+  #end(slot: Slot | undefined): void {
+    if (slot === undefined) return
+    this.#free(slot)
+    slot.end()
+  }
+
+  #busiest(): Set<Slot> {
+    const all = [...this.#hosts]
+    const unknown = all.filter(([host]) => this.#familiar.get(host) !== true)
+    const queued = unknown.filter(([, slots]) =>
+      [...slots].some(({ isHandshaking }) => !isHandshaking)
+    )
+    // If nearly all were spared, each newcomer would be evicted at once.
+    const among =
+      [queued, unknown].find(
+        hosts => hosts.reduce((sum, [, { size }]) => sum + size, 0) > strangersMax / 2
+      ) ?? all
+    return among
+      .map(([, slots]) => slots)
+      .reduce((busiest, slots) => (slots.size > Math.max(busiest.size, fewSlots) ? slots : busiest))
+  }
+}
+
+/**
+ * The slot to give up: the oldest of the client that has the most, and one that still waits if
+ * there is any.
+ */
+function oldest(slots: Iterable<Slot>): Slot | undefined {
+  const [busiest = []] = byClient(slots).sort((a, b) => b.length - a.length)
+  return busiest.find(({ isHandshaking }) => !isHandshaking) ?? busiest[0]
+}
+
+function socketOf(address: string, port: number): string {
+  return `${networkOf(address)} ${port}`
+}
+
+/**
+ * Groups IPv6 addresses by their /64 prefix, because one user has the whole network. IPv4
+ * addresses, also IPv4-mapped ones, count individually.
+ */
+export function networkOf(address: string): string {
+  if (!address.includes(':') || address.startsWith('::')) return address
+  const [start = [], end] = address.split('::').map(part => part.split(':'))
+  const gap = end === undefined ? 0 : 8 - start.length - end.length
+  return [...start, ...Array<string>(gap).fill('0'), ...(end ?? [])].slice(0, 4).join(':')
+}

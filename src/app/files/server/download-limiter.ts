@@ -1,0 +1,92 @@
+/**
+ * A semaphore for the open downloads of each reader. A download beyond the limit waits for a
+ * permit, because a page asks for all its pictures at once, and an `<img>` never tries again.
+ *
+ * A program that packs an album may ask for all files before it reads the first. It would wait for
+ * itself, so it is refused once all its open downloads stand still.
+ */
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { Semaphore, type Release } from '../../../store/support/semaphore.ts'
+import { Refusal } from '../../http/failures.ts'
+
+/** Who downloads. All who fetch public files without a login are `undefined`. */
+export type Reader = string | undefined
+
+export interface DownloadPermit {
+  /** Call it when the client has read a part. */
+  readonly moved: () => void
+  /** Call it once. */
+  readonly end: () => void
+}
+
+interface ReaderDownloads {
+  readonly semaphore: Semaphore
+  movedAtMs: number
+}
+
+const limits = {
+  ofUser: { open: 128, waiting: 2048 },
+  ofPublic: { open: 1024, waiting: 16_384 }
+} as const
+
+const stallMsMax = 5000
+/** A browser reads what these elements have asked for, however slow its link is. */
+const elements = ['image', 'audio', 'video']
+
+export class DownloadLimiter {
+  readonly #readers = new Map<Reader, ReaderDownloads>()
+  readonly #stallMs: number
+
+  /** After `silenceMs`, a download that stands still is broken off. */
+  constructor(silenceMs: number) {
+    this.#stallMs = Math.min(stallMsMax, silenceMs / 2)
+  }
+
+  async take(reader: Reader, request: Request): Promise<DownloadPermit> {
+    const limit = reader === undefined ? limits.ofPublic : limits.ofUser
+    const downloads = this.#readers.get(reader) ?? {
+      semaphore: new Semaphore(limit.open),
+      movedAtMs: 0
+    }
+    this.#readers.set(reader, downloads)
+    const { semaphore } = downloads
+    if (semaphore.waiting >= limit.waiting)
+      throw overloaded(`${limit.open} downloads are open, and ${limit.waiting} wait.`)
+    const release = semaphore.tryAcquire() ?? (await this.#wait(downloads, request))
+    const moved = (): void => void (downloads.movedAtMs = performance.now())
+    const end = (): void => {
+      release()
+      if (semaphore.held === 0) this.#readers.delete(reader)
+    }
+    moved()
+    return { moved, end }
+  }
+
+  async #wait(downloads: ReaderDownloads, { signal, headers }: Request): Promise<Release> {
+    const { semaphore } = downloads
+    const waiting = new AbortController()
+    let timer: ReturnType<typeof setTimeout> | undefined
+    const leave = (): void => waiting.abort(new StoreError('ERR_ABORTED', 'The client has left.'))
+    const watch = (): void => {
+      const leftMs = downloads.movedAtMs + this.#stallMs - performance.now()
+      if (leftMs > 0) timer = setTimeout(watch, leftMs)
+      else
+        waiting.abort(
+          overloaded(`${semaphore.held} downloads are open, and none of them is being read.`)
+        )
+    }
+    if (signal.aborted) leave()
+    signal.addEventListener('abort', leave)
+    if (!elements.includes(headers.get('sec-fetch-dest') ?? ''))
+      timer = setTimeout(watch, this.#stallMs)
+    try {
+      return await semaphore.acquire({ signal: waiting.signal })
+    } finally {
+      signal.removeEventListener('abort', leave)
+      clearTimeout(timer)
+    }
+  }
+}
+
+const overloaded = (why: string): Refusal =>
+  new Refusal(429, 'ERR_OVERLOADED', `${why} Try again later.`, { 'retry-after': '1' })

@@ -1,0 +1,98 @@
+/**
+ * A reorder buffer, which keeps the order of a device's pipelined puts at their coordinator. The
+ * device sends later writes without waiting for the answers to earlier ones. Each has a sequence
+ * number (`turn` on the wire), and names the numbers that it comes `after`. It begins when those
+ * are acknowledged here, and is not tried otherwise.
+ */
+import { RecentMap } from '../../core/containers/recent-map.ts'
+import { assert } from '../../core/errors.ts'
+import type { PeerId } from '../../core/identifiers.ts'
+import { rememberedRequestsMax, waitingPutBytesMax } from '../../core/limits.ts'
+import { Machine, Timer, type Io } from '../machine/io.ts'
+import { waits } from '../partition/routing.ts'
+import { type MessageOf, nothingWritten } from '../wire/messages.ts'
+import type { PutAnswer } from './put-coordinator.ts'
+
+type Put = MessageOf<'forward-put'>
+
+/** What a waiting put costs beside its key and value. */
+const putBytes = 4096
+/** Nothing was done, and the device may try again: that is what this status says. */
+const notTried: PutAnswer = { ...nothingWritten, status: 'overloaded' }
+
+interface SequencedPut {
+  /** `expected`: a later put has overtaken it on the way, as a small one may a large one. */
+  state: 'expected' | 'open' | 'acknowledged' | 'failed'
+  /** Each wakes a put that comes after it. */
+  readonly waiting: Set<Timer>
+}
+
+export class PutSequencer extends Machine<{ readonly io: Io }> {
+  /** By sender and sequence number. */
+  readonly #puts = new RecentMap<string, SequencedPut>(rememberedRequestsMax)
+  #waitingBytes = 0
+
+  /**
+   * Calls `start` once the puts before this one are acknowledged, with the time that is left then.
+   */
+  inOrder(
+    from: PeerId,
+    put: Put,
+    reply: (answer: PutAnswer) => void,
+    start: (put: Put, reply: (answer: PutAnswer) => void) => void
+  ): void {
+    const before = put.after.map(number => `${from}/${number}`)
+    const own = this.#arrived(`${from}/${put.turn}`)
+    const answered = (answer: PutAnswer): void => {
+      reply(answer)
+      this.#end(own, answer.status === 'ok' ? 'acknowledged' : 'failed')
+    }
+    const bytes = putBytes + put.key.length + (put.value?.length ?? 0)
+    const sinceMs = this.nowMs
+    const tryStart = (): void => {
+      assert(own.state === 'open', 'a put that was answered does not begin')
+      const name = before.find(each => this.#puts.get(each)?.state !== 'acknowledged')
+      const timeoutMs = Math.floor(put.timeoutMs - (this.nowMs - sinceMs))
+      if (timeoutMs < 1) return answered(notTried)
+      if (name === undefined) return start({ ...put, timeoutMs }, answered)
+      const sequenced = this.#puts.get(name) ?? this.#expect(name)
+      if (sequenced.state === 'failed' || this.#waitingBytes + bytes > waitingPutBytesMax)
+        return answered(notTried)
+      this.#waitingBytes += bytes
+      // The timer also ends puts that wait for each other.
+      const timer = new Timer(this.io, () => {
+        sequenced.waiting.delete(timer)
+        this.#waitingBytes -= bytes
+        assert(this.#waitingBytes >= 0, 'a waiting put gives its room back once')
+        tryStart()
+      })
+      sequenced.waiting.add(timer)
+      timer.after(timeoutMs)
+    }
+    tryStart()
+  }
+
+  #arrived(name: string): SequencedPut {
+    const known = this.#puts.get(name)
+    const sequenced: SequencedPut =
+      known?.state === 'expected' ? known : { state: 'open', waiting: new Set() }
+    sequenced.state = 'open'
+    this.#puts.set(name, sequenced)
+    return sequenced
+  }
+
+  #expect(name: string): SequencedPut {
+    const sequenced: SequencedPut = { state: 'expected', waiting: new Set() }
+    this.#puts.set(name, sequenced)
+    this.io.at(this.nowMs + waits.replyMs, () => {
+      if (sequenced.state === 'expected') this.#end(sequenced, 'failed')
+    })
+    return sequenced
+  }
+
+  /** The puts behind it go on in steps of their own, or a long chain would end within one call. */
+  #end(sequenced: SequencedPut, state: 'acknowledged' | 'failed'): void {
+    sequenced.state = state
+    for (const timer of sequenced.waiting) timer.at(this.nowMs)
+  }
+}

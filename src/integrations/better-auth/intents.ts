@@ -1,0 +1,56 @@
+/**
+ * Intent records, for crash recovery. Before a change, a record says what must be cleaned up after
+ * it. No read depends on these records. They only keep a crash from leaving stale index entries, or
+ * the passkeys of a deleted user, for ever.
+ */
+import { toHex } from '../../dynamo/core/bytes/bytes.ts'
+import { accountRemovalMark, signUpMark } from '../../app/keys/removal-keys.ts'
+import { majorityOf } from '../../app/agree/paxos.ts'
+import { itemsOf, listOf, type Key, type Store } from './store.ts'
+
+export interface Intent {
+  readonly table: string
+  readonly id: string
+  /** The index entries that the row may not need. */
+  readonly entries: readonly Key[]
+  /**
+   * The row's values that foreign keys refer to. If the row is gone, its delete cascades by them.
+   */
+  readonly referred: Readonly<Record<string, unknown>>
+}
+
+/** A full server refuses a sign-up first, and a removal last. */
+export type Purpose = 'sign-up' | 'change' | 'removal'
+
+/** An intent record of this age belongs to a change that was interrupted. */
+export const abandonedAfterMs = 3_600_000
+
+/** Returns a function that deletes the intent record. */
+export async function writeIntent(
+  store: Store,
+  intent: Intent,
+  purpose: Purpose
+): Promise<() => Promise<unknown>> {
+  const { peer, surroundings } = store
+  const { write } = majorityOf(peer)
+  const id = (purpose === 'sign-up' ? signUpMark : '') + toHex(surroundings.randomBytes(12))
+  const key = [intentsList(store), id] as const
+  const text = JSON.stringify(intent) + (purpose === 'removal' ? accountRemovalMark : '')
+  const { context } = await peer.put(key, null, text, write)
+  return () => peer.delete(key, context, write)
+}
+
+export async function finishAbandoned(
+  store: Store,
+  cleanUp: (intent: Intent) => Promise<void>
+): Promise<void> {
+  const { peer, surroundings } = store
+  for await (const { itemText = '', siblings, context } of itemsOf(store, intentsList(store))) {
+    const { text, wallTimeMs = 0 } = siblings.find(({ value }) => value) ?? {}
+    if (text === undefined || wallTimeMs + abandonedAfterMs > surroundings.wallMs()) continue
+    await cleanUp(JSON.parse(text) as Intent)
+    await peer.delete([intentsList(store), itemText], context, majorityOf(peer).write)
+  }
+}
+
+const intentsList = (store: Store): string => listOf(store, '@notes')

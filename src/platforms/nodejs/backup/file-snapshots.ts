@@ -1,0 +1,102 @@
+/**
+ * Consistent snapshots of an app's own files.
+ *
+ * Another process does that. If the app's process closed a file that SQLite has open, it would lose
+ * SQLite's locks on it, and a second process could then damage the database.
+ */
+import { execFile, execFileSync } from 'node:child_process'
+import { existsSync } from 'node:fs'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import process from 'node:process'
+import { promisify } from 'node:util'
+import { appNames } from '../app-folder/layout.ts'
+import { logSuffixes, sqliteSnapshotSource } from './sqlite-snapshot.ts'
+
+const script = `
+const snapshot = ${sqliteSnapshotSource}
+async function copy(link, to) {
+  const file = require('node:fs').realpathSync(link)
+  if (snapshot.hasReadableWal(file)) await snapshot.copyAsReader(file, to, 5000)
+  else if (snapshot.isMidCommit(file) || !(await snapshot.copyUnlocked(file, to, 0)))
+    return 'it is being written all the time'
+  return 'copied'
+}
+;(async () => {
+  const outcomes = []
+  for (const pair of JSON.parse(process.argv[1]))
+    outcomes.push(await copy(...pair).catch(error => error.message))
+  console.log(JSON.stringify(outcomes))
+})()`
+
+type Pair = readonly [file: string, copy: string]
+
+const blockingCopyMsMax = 2000
+
+export interface FileSnapshot {
+  readonly name: string
+  /** The path of the copy, which lasts until the iteration ends. */
+  readonly copy: string
+  /** The suffixes of the logs that lie beside the copy, and belong to it. */
+  readonly logs: readonly string[]
+  readonly failure?: string
+}
+
+/** A file that has gone meanwhile is left out. */
+export async function* fileSnapshots(
+  folder: string,
+  names: readonly string[]
+): AsyncGenerator<FileSnapshot> {
+  // Only a start writes these two, so most apps need no other process.
+  const isStatic = (name: string): boolean => name === appNames.key || name === appNames.label
+  yield* names.filter(isStatic).map(name => ({ name, copy: join(folder, name), logs: [] }))
+  const others = names.filter(name => !isStatic(name))
+  if (others.length === 0) return
+  const scratch = await mkdtemp(join(tmpdir(), 'dynamesh-backup-'))
+  try {
+    const pairs = others.map((name, at): Pair => [join(folder, name), join(scratch, String(at))])
+    for (const [at, outcome] of (await copyInChildProcess(pairs)).entries()) {
+      const name = others[at] as string
+      const [file, copy] = pairs[at] as Pair
+      const failure = `${file} cannot be copied: ${outcome}. Let this user read it, and give a database a write-ahead log.`
+      const logs = logSuffixes.filter(suffix => existsSync(copy + suffix))
+      if (outcome === 'copied') yield { name, copy, logs }
+      else if (!outcome.startsWith('ENOENT')) yield { name, copy, logs, failure }
+    }
+  } finally {
+    await rm(scratch, { recursive: true, force: true })
+  }
+}
+
+/** For each pair, `'copied'` or what went wrong. */
+async function copyInChildProcess(pairs: readonly Pair[]): Promise<readonly string[]> {
+  const flags = (some: readonly Pair[]): string[] => [
+    '--no-warnings',
+    '-e',
+    script,
+    JSON.stringify(some)
+  ]
+  const options = { encoding: 'utf8', env: { ...process.env, NODE_OPTIONS: '' } } as const
+  // The message of such a failure would quote the script.
+  const { stdout } = await promisify(execFile)(process.execPath, flags(pairs), options).catch(
+    (error: unknown) => ({
+      stdout: JSON.stringify(
+        pairs.map(
+          () => `the process that copies it has failed (${(error as NodeJS.ErrnoException).code})`
+        )
+      )
+    })
+  )
+  return (JSON.parse(stdout) as string[]).map((outcome, at) => {
+    if (!outcome.endsWith('all the time')) return outcome
+    try {
+      // While this thread waits, the app writes nothing.
+      const waiting = { ...options, timeout: blockingCopyMsMax }
+      const again = execFileSync(process.execPath, flags(pairs.slice(at, at + 1)), waiting)
+      return (JSON.parse(again) as string[]).join()
+    } catch {
+      return outcome
+    }
+  })
+}
