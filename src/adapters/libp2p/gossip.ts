@@ -98,11 +98,11 @@ function withMuteClients(service: GossipSub, isClient: (peer: PeerId) => boolean
   return service
 }
 
-/** Subscribes to the topic, with `judge` deciding what is passed on. */
-export function joinGossip(service: GossipSub, topic: string, judge: GossipValidator): void {
+/** Subscribes to the topic, with `validator` deciding what is passed on. */
+export function joinGossip(service: GossipSub, topic: string, validator: GossipValidator): void {
   service.topicValidators.set(
     topic,
-    (from, message) => results[judge(from.toString() as PeerId, message.data)]
+    (from, message) => results[validator(from.toString() as PeerId, message.data)]
   )
   service.subscribe(topic)
 }

@@ -20,7 +20,7 @@ import {
   unknown,
   type Attempt,
   type History,
-  type RunParts,
+  type RunDeps,
   type Sender
 } from './attempt.ts'
 import { Claims } from './claims.ts'
@@ -70,14 +70,14 @@ const abandoned = refused(
 )
 
 /** The time for which this back end still leaves the action to the runner that it has met. */
-export function runnerLeftMs({ room, surroundings }: RunParts, { other }: History): number {
+export function runnerLeftMs({ room, surroundings }: RunDeps, { other }: History): number {
   if (other === undefined) return 0
   const leftMs = other.sinceMs + runnerMsMax - surroundings.monotonicMs()
   return Math.max(Math.min(room.goneInMs(other.runner?.id), leftMs), 0)
 }
 
 export class ActionRun implements Attempt {
-  readonly parts: RunParts
+  readonly deps: RunDeps
   readonly sender: Sender
   readonly action: StoredAction
   readonly name: string
@@ -93,9 +93,9 @@ export class ActionRun implements Attempt {
   #runner: Runner | undefined
 
   /** Begins the requests that can be made while the action before this one runs. */
-  constructor(parts: RunParts, { sender, action, inbox, history, isNew }: RunOptions) {
-    const { surroundings } = parts
-    this.parts = parts
+  constructor(deps: RunDeps, { sender, action, inbox, history, isNew }: RunOptions) {
+    const { surroundings } = deps
+    this.deps = deps
     this.sender = sender
     this.action = action
     this.name = `${sender.name}:${action.id}`
@@ -103,8 +103,8 @@ export class ActionRun implements Attempt {
     this.expiresAt = recordExpiry(surroundings, inbox?.writtenMs ?? 0)
     this.mayBeForgotten =
       inbox?.isOfOldPage === true && surroundings.wallMs() - inbox.writtenMs > actionRecordMsMax
-    this.claims = new Claims(parts, this.expiresAt)
-    this.#proposer = new Proposer(parts, decisionKey(this.name), this.expiresAt)
+    this.claims = new Claims(deps, this.expiresAt)
+    this.#proposer = new Proposer(deps, decisionKey(this.name), this.expiresAt)
     this.#proposer.prepareEarly(isNew)
   }
 
@@ -115,7 +115,7 @@ export class ActionRun implements Attempt {
 
   /** Whether its failure makes the action stuck. A few attempts that time out would take minutes. */
   get makesStuck(): boolean {
-    const tookMs = this.parts.surroundings.monotonicMs() - this.#beganMs
+    const tookMs = this.deps.surroundings.monotonicMs() - this.#beganMs
     return this.attempts >= stuckAfterAttempts || tookMs >= actionStepMsMax
   }
 
@@ -146,27 +146,27 @@ export class ActionRun implements Attempt {
   }
 
   async #agree(): Promise<Agreement | LeftToAnother> {
-    const { history, parts } = this
-    this.#beganMs = parts.surroundings.monotonicMs()
+    const { history, deps } = this
+    this.#beganMs = deps.surroundings.monotonicMs()
     let own: Decision | undefined
     let wasAgreed = false as boolean
     const decision = await this.#proposer.propose(async (agreed, { ballot: [rounds] }) => {
       wasAgreed ||= agreed !== undefined
       if (agreed !== undefined) return this.#mayRun(agreed) ? this.#asRunner(agreed) : agreed
-      if (parts.stuck.isAbandoned(this.name)) return abandoned
+      if (deps.stuck.isAbandoned(this.name)) return abandoned
       return this.#asRunner((own ??= await decide(this, rounds)))
     })
     // Its runner may have ended it just now, and a changed page can send it again.
     if (wasAgreed && (await this.#hasAnswer())) return 'answered by another'
     if (decision.refusal !== undefined || decision.isDone === true) return { decision }
-    if (decision.runner?.id !== parts.room.id) {
-      if (runnerLeftMs(parts, history) > 0 || this.#knows(decision)) return 'run by another'
+    if (decision.runner?.id !== deps.room.id) {
+      if (runnerLeftMs(deps, history) > 0 || this.#knows(decision)) return 'run by another'
       this.stage = 'apply'
       throw unknown(nameOf(decision))
     }
     history.other = undefined
     if (decision.claims.length > 0) await this.claims.keep(this.name, decision.claims)
-    return { decision, inBackup: backedUp(parts.peer) }
+    return { decision, inBackup: backedUp(deps.peer) }
   }
 
   async #carryOut({ decision, inBackup }: Agreement): Promise<StoredAnswer> {
@@ -192,7 +192,7 @@ export class ActionRun implements Attempt {
     if (this.#runner === undefined || this.history.unrecorded.size > 0) return
     const runner = { ...this.#runner, id: 'nobody' }
     await this.#proposer.propose(agreed =>
-      agreed?.refusal === undefined && agreed?.runner?.id === this.parts.room.id
+      agreed?.refusal === undefined && agreed?.runner?.id === this.deps.room.id
         ? { ...agreed, runner }
         : agreed
     )
@@ -200,18 +200,18 @@ export class ActionRun implements Attempt {
 
   #mayRun(agreed: Decision): boolean {
     if (agreed.refusal !== undefined) return false
-    const { history, parts } = this
+    const { history, deps } = this
     const { runner } = agreed
-    if (runner?.id === parts.room.id) return true
+    if (runner?.id === deps.room.id) return true
     const met = history.other?.runner
     if (history.other === undefined || met?.id !== runner?.id || met?.attempt !== runner?.attempt)
-      history.other = { runner, sinceMs: parts.surroundings.monotonicMs() }
-    return runnerLeftMs(parts, history) === 0 && this.#knows(agreed)
+      history.other = { runner, sinceMs: deps.surroundings.monotonicMs() }
+    return runnerLeftMs(deps, history) === 0 && this.#knows(agreed)
   }
 
   /** Any back end can end an abandoned action. */
   #knows(decision: Accepted): boolean {
-    const { definitions, stuck } = this.parts
+    const { definitions, stuck } = this.deps
     return (
       definitions.has(nameOf(decision)) ||
       decision.isAbandoned === true ||
@@ -221,7 +221,7 @@ export class ActionRun implements Attempt {
 
   #asRunner(decision: Decision): Decision {
     if (decision.refusal !== undefined) return decision
-    const { room, stuck } = this.parts
+    const { room, stuck } = this.deps
     const { id, attempt = 0 } = decision.runner ?? {}
     const isOwnRound = id === room.id && attempt === this.#runner?.attempt
     this.#runner = { id: room.id, attempt: isOwnRound ? attempt : attempt + 1 }
@@ -230,21 +230,21 @@ export class ActionRun implements Attempt {
   }
 
   async #apply(decision: Accepted): Promise<StoredAnswer['changed']> {
-    const { definitions, stuck, room } = this.parts
+    const { definitions, stuck, room } = this.deps
     const { history, attempts } = this
     assert(decision.runner?.id === room.id, 'only the agreed runner applies an action')
     assert(history.applied === undefined, 'an apply that has ended does not run again')
     // An `apply` that ends its process reports nothing.
     if (attempts > stuckAfterAttempts && !stuck.has(this.name))
       await stuck.report(this, 'apply', unended())
-    const steps = new Steps(this.parts, {
+    const steps = new Steps(this.deps, {
       action: this.name + (decision.salted?.salt ?? ''),
       isRepeated: attempts > 1,
       expiresAt: this.expiresAt,
       unrecorded: history.unrecorded,
       results: history.results,
       largeRecords: history.largeRecords,
-      report: error => this.parts.failed({ stage: 'apply', action: this.subject, error })
+      report: error => this.deps.failed({ stage: 'apply', action: this.subject, error })
     })
     const { begun, once, update, step, startJob } = steps
     this.stage = 'apply'
@@ -252,7 +252,7 @@ export class ActionRun implements Attempt {
     if (definition === undefined) throw unknown(nameOf(decision))
     const applying = { ...factsOf(this), once, update, step, startJob }
     await writingAs({ via: 'action', name: nameOf(decision), user: this.sender.user }, () =>
-      runSteps(this.parts, begun, () => definition.apply(decision.plan, applying))
+      runSteps(this.deps, begun, () => definition.apply(decision.plan, applying))
     )
     this.stage = 'store'
     return steps.changed
@@ -260,14 +260,14 @@ export class ActionRun implements Attempt {
 
   /** The end is agreed first, so that no other back end applies an action that was answered as refused. */
   async #endRejected(error: StoreError): Promise<StoredAnswer> {
-    const { id } = this.parts.room
+    const { id } = this.deps.room
     const ended = await this.#proposer.propose(agreed =>
       agreed?.refusal === undefined && agreed?.runner?.id === id
         ? { ...agreed, isAbandoned: true }
         : agreed
     )
     if (ended?.refusal !== undefined || ended?.isAbandoned !== true) throw error
-    this.parts.failed({ stage: 'apply', action: this.subject, error })
+    this.deps.failed({ stage: 'apply', action: this.subject, error })
     this.stage = 'store'
     const reason = `${String(error.details['reason'])} This was given up, and may be partly done.`
     return this.#giveUp(ended, refused('abandoned', reason))
@@ -284,14 +284,14 @@ export class ActionRun implements Attempt {
   }
 
   async #hasAnswer(): Promise<boolean> {
-    const { peer, signal } = this.parts
+    const { peer, signal } = this.deps
     const key = [answersList(this.sender.name), this.action.id] as const
     return (await peer.get(key, { ...majorityOf(peer).read, signal })).values.length > 0
   }
 
   /** It gets its expiry when its device has seen it (`tidying.ts`). */
   async #answer(answer: StoredAnswer): Promise<WrittenAnswer> {
-    const { peer, signal } = this.parts
+    const { peer, signal } = this.deps
     const key = [answersList(this.sender.name), this.action.id] as const
     const options = { ...majorityOf(peer).write, signal }
     // If the answer itself is lost, a restored back end finds all steps done, and gives it again.

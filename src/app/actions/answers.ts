@@ -10,7 +10,7 @@ import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import type { Codec, CodecCollection, LiveEntries } from '../../store/api/collections.ts'
 import { pause } from '../../store/support/pause.ts'
 import { actionsName, answersGroup } from '../keys/action-keys.ts'
-import { majorityOf, type ProposerParts } from '../agree/paxos.ts'
+import { majorityOf, type ProposerDeps } from '../agree/paxos.ts'
 import { anyJson, type StoredAction, type StoredAnswer } from './stored.ts'
 import type { ActionAnswer } from './types.ts'
 
@@ -22,7 +22,7 @@ const backoff = { firstMs: 200, longestMs: 5000 }
 export class Answers {
   /** Why the answers cannot be watched. */
   error: StoreError | undefined
-  readonly #parts: ProposerParts
+  readonly #deps: ProposerDeps
   readonly #entries: CodecCollection<StoredAnswer>
   readonly #onChange: () => void
   /** The answers that have arrived, of the actions that somebody wants. */
@@ -35,16 +35,16 @@ export class Answers {
   #watch: { readonly from: string; stop(): void } | undefined
   #isReading = false
 
-  constructor(parts: ProposerParts, sender: string, onChange: () => void) {
+  constructor(deps: ProposerDeps, sender: string, onChange: () => void) {
     const [user = '', peerId = ''] = sender.split(':')
     // Two back ends may both write the answer. It is the same, because it follows from the decision.
     const codec = anyJson as Codec<StoredAnswer>
-    this.#entries = parts.peer
+    this.#entries = deps.peer
       .collection(actionsName, { codec, merge: 'last-write-wins' })
       .in(answersGroup)
       .in(user)
       .in(peerId)
-    this.#parts = parts
+    this.#deps = deps
     this.#onChange = onChange
   }
 
@@ -74,7 +74,7 @@ export class Answers {
     }
     const [from] = missing.toSorted()
     const old = this.#watch
-    if (from === old?.from || this.#parts.signal.aborted) return
+    if (from === old?.from || this.#deps.signal.aborted) return
     this.#watch = undefined
     if (from === undefined) this.error = undefined
     else {
@@ -87,7 +87,7 @@ export class Answers {
   }
 
   async waitFor(id: string, signal: AbortSignal | undefined): Promise<ActionAnswer> {
-    const { peer } = this.#parts
+    const { peer } = this.#deps
     const known = this.shown(id)
     if (known !== undefined) return { refusal: known.refusal }
     const { promise, resolve, reject } = Promise.withResolvers<ActionAnswer>()
@@ -130,7 +130,7 @@ export class Answers {
   }
 
   async #readChanges(): Promise<void> {
-    const { peer, surroundings, signal } = this.#parts
+    const { peer, surroundings, signal } = this.#deps
     this.#isReading = true
     while (this.#unread.length > 0 && !signal.aborted) {
       const ids = this.#unread.splice(0)
@@ -141,7 +141,7 @@ export class Answers {
         for (const key of keys) await this.#read(key)
       }
       await Promise.all(Array.from({ length: readsAtOnce }, read))
-      if (this.#parts.signal.aborted) break
+      if (this.#deps.signal.aborted) break
       await pause(surroundings, peer.status().tab === 'follower' ? patchMs : 0, signal)
       for (const id of ids) this.#show(id)
       this.#onChange()
@@ -151,7 +151,7 @@ export class Answers {
 
   /** An entry that this device may not read is on none of its screens. */
   async #read(key: readonly [string, string]): Promise<void> {
-    const { peer, surroundings, signal } = this.#parts
+    const { peer, surroundings, signal } = this.#deps
     for (let failures = 1; !signal.aborted; failures++) {
       try {
         return void (await peer.get(key, majorityOf(peer).read))

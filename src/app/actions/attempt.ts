@@ -2,7 +2,7 @@
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { actionRecordMsMax, actionStepMsMax } from '../../dynamo/core/limits.ts'
 import type { Surroundings } from '../../store/support/surroundings.ts'
-import { majorityOf, type ProposerParts } from '../agree/paxos.ts'
+import { majorityOf, type ProposerDeps } from '../agree/paxos.ts'
 import type { BegunCalls } from './begun-calls.ts'
 import type { Claims } from './claims.ts'
 import type { ActionDefinition, Deciding } from './definition.ts'
@@ -12,7 +12,7 @@ import type { Accepted, Runner, StoredAction, StoredAnswer } from './stored.ts'
 import type { StuckActions } from './stuck-actions.ts'
 import type { ActionFailure } from './types.ts'
 
-export interface RunParts extends ProposerParts {
+export interface RunDeps extends ProposerDeps {
   readonly definitions: ReadonlyMap<string, ActionDefinition>
   readonly room: Room
   readonly stuck: StuckActions
@@ -46,7 +46,7 @@ export interface History {
 }
 
 export interface Attempt {
-  readonly parts: RunParts
+  readonly deps: RunDeps
   readonly sender: Sender
   readonly action: StoredAction
   /** `sender:id`, which is unique in the cluster. */
@@ -69,10 +69,10 @@ export function recordExpiry(surroundings: Surroundings, writtenMs: number): num
 export function factsOf({
   sender,
   action,
-  parts
+  deps
 }: Attempt): Pick<Deciding, 'user' | 'peerId' | 'id' | 'strict'> {
   const { user, peerId } = sender
-  return { user, peerId, id: action.id, strict: majorityOf(parts.peer).read }
+  return { user, peerId, id: action.id, strict: majorityOf(deps.peer).read }
 }
 
 /**
@@ -80,7 +80,7 @@ export function factsOf({
  * stopped, nothing that it returns can be stored, and no timer may keep the process alive for it.
  */
 export async function inTime<Result>(
-  { surroundings, signal }: Pick<RunParts, 'surroundings' | 'signal'>,
+  { surroundings, signal }: Pick<RunDeps, 'surroundings' | 'signal'>,
   work: Result | Promise<Result>,
   timeoutMs: number = actionStepMsMax
 ): Promise<Result> {
@@ -101,17 +101,17 @@ const lastStepMsMax = actionStepMsMax / 3
 
 /** Runs a function of the app in its time, and waits for the steps that it has begun. */
 export async function runSteps(
-  parts: ProposerParts,
+  deps: ProposerDeps,
   begun: BegunCalls,
   run: () => unknown,
   timeoutMs?: number
 ): Promise<void> {
   try {
-    await inTime(parts, begun.around(run), timeoutMs)
+    await inTime(deps, begun.around(run), timeoutMs)
   } catch (error) {
     begun.close(error)
     // The minute may be over in the middle of a step, which the next run would begin again.
-    await inTime(parts, begun.settled(), lastStepMsMax).catch(() => undefined)
+    await inTime(deps, begun.settled(), lastStepMsMax).catch(() => undefined)
     throw error
   }
 }

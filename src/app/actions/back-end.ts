@@ -23,7 +23,7 @@ import type { ActionDefinition } from './definition.ts'
 import { followList } from './follow-list.ts'
 import { inboxIn } from './inbox-value.ts'
 import { Room } from './room.ts'
-import { SenderQueue, type QueueParts } from './sender-queue.ts'
+import { SenderQueue, type QueueDeps } from './sender-queue.ts'
 import { StuckActions } from './stuck-actions.ts'
 import { Tidying } from './tidying.ts'
 import { Turns } from './turns.ts'
@@ -32,7 +32,7 @@ import type { ActionFailure, ActionServer, RefusalCode } from './types.ts'
 type Gauge = 'waiting' | 'failing' | 'stuck' | 'paused' | 'stalledMs' | 'current'
 
 export class BackEnd implements ActionServer {
-  readonly #parts: QueueParts
+  readonly #deps: QueueDeps
   readonly #ending: AbortController
   readonly #stopping = new AbortController()
   readonly #tidying: Tidying
@@ -65,7 +65,7 @@ export class BackEnd implements ActionServer {
     const { signal } = this.#ending
     const basics = { peer, surroundings, signal }
     const lookAgain = (): void => this.#queues.forEach(queue => queue.lookAgain())
-    this.#parts = {
+    this.#deps = {
       ...basics,
       stopping: this.#stopping.signal,
       definitions,
@@ -87,7 +87,7 @@ export class BackEnd implements ActionServer {
       }
     }
     this.#tidying = new Tidying({
-      ...this.#parts,
+      ...this.#deps,
       isBusy: sender => (sender === undefined ? this.#queues.size > 0 : this.#queues.has(sender))
     })
     this.#stopping.signal.addEventListener('abort', lookAgain)
@@ -106,7 +106,7 @@ export class BackEnd implements ActionServer {
       ),
       this.#follow(begunList, (item, entry) => this.#tookCopy(item, entry)),
       this.#follow(stuckList, (item, entry) => {
-        const news = this.#parts.stuck.took(item, entry)
+        const news = this.#deps.stuck.took(item, entry)
         if (news !== undefined) this.#queues.get(news.sender)?.tookStuck(news.isOrder)
       })
     ]
@@ -157,7 +157,7 @@ export class BackEnd implements ActionServer {
 
   /** It leaves the room last, so that nobody takes over what it still runs. */
   async #stop(): Promise<void> {
-    this.#parts.room.announceStop()
+    this.#deps.room.announceStop()
     this.#stopping.abort()
     await Promise.all(this.#drains)
     await this.#tidying.stop()
@@ -166,10 +166,10 @@ export class BackEnd implements ActionServer {
   }
 
   #gauges(): Record<Gauge, number> {
-    const nowMs = this.#parts.surroundings.monotonicMs()
+    const nowMs = this.#deps.surroundings.monotonicMs()
     const current = Number(this.#currentLists.size === this.#feeds.length)
     const paused = Number(this.#isPaused && this.#queues.size > 0)
-    const stuck = this.#parts.stuck.count
+    const stuck = this.#deps.stuck.count
     const gauges = { waiting: 0, failing: 0, stuck, paused, stalledMs: 0, current }
     for (const queue of this.#queues.values()) {
       gauges.waiting += queue.waiting().length
@@ -184,8 +184,8 @@ export class BackEnd implements ActionServer {
     list: string,
     took: (item: string, entry: RangeEntry, isLive: boolean) => void
   ): Promise<void> {
-    return followList(this.#parts, list, ({ changes, reset, isCurrent }) => {
-      if (reset && list === stuckList) this.#parts.stuck.reset()
+    return followList(this.#deps, list, ({ changes, reset, isCurrent }) => {
+      if (reset && list === stuckList) this.#deps.stuck.reset()
       for (const entry of changes) took(entry.itemText ?? '', entry, this.#currentLists.has(list))
       if (isCurrent) this.#currentLists.add(list)
       else this.#currentLists.delete(list)
@@ -208,7 +208,7 @@ export class BackEnd implements ActionServer {
   #change(sender: Sender, change: (queue: SenderQueue) => void): void {
     const known = this.#queues.get(sender.name)
     if (known !== undefined) return change(known)
-    const queue = new SenderQueue(this.#parts, sender, this.#tidying.answeredOf(sender.name))
+    const queue = new SenderQueue(this.#deps, sender, this.#tidying.answeredOf(sender.name))
     change(queue)
     if (queue.isIdle || this.#stopping.signal.aborted) return
     this.#queues.set(sender.name, queue)
@@ -226,6 +226,6 @@ export class BackEnd implements ActionServer {
 }
 
 function senderNamed(name: string): Sender | undefined {
-  const parts = partsOfSender(name)
-  return parts && { name, ...parts }
+  const parsed = partsOfSender(name)
+  return parsed && { name, ...parsed }
 }

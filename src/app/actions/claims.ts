@@ -28,7 +28,7 @@ import {
 } from '../keys/action-keys.ts'
 import { utf8, utf8Bytes } from '../../store/support/text.ts'
 import { agreeIn } from '../agree/agree.ts'
-import { majorityOf, Proposer, type ProposerParts } from '../agree/paxos.ts'
+import { majorityOf, Proposer, type ProposerDeps } from '../agree/paxos.ts'
 import { anyJson, refused, type Decision } from './stored.ts'
 
 /** How long an action waits for an undecided holder. Two that wait for each other end by this. */
@@ -37,18 +37,18 @@ const polling = { firstMs: 10, longestMs: 1000 }
 const rightPrefix = `${reservedKeys.actions}:release:`
 
 export class Claims {
-  readonly #parts: ProposerParts
+  readonly #deps: ProposerDeps
   readonly #expiresAt: number
 
   /** `expiresAt` is for the decisions that it writes. */
-  constructor(parts: ProposerParts, expiresAt: number) {
-    this.#parts = parts
+  constructor(deps: ProposerDeps, expiresAt: number) {
+    this.#deps = deps
     this.#expiresAt = expiresAt
   }
 
   /** True if `action` holds the claim now. Nobody takes it away before `action` is decided. */
   async take(claim: string, action: string): Promise<boolean> {
-    const { peer, signal } = this.#parts
+    const { peer, signal } = this.#deps
     // A changed page can send an id again when its decision has expired, and the claim has not.
     const kept = peer.get(keptClaimsKey(action), { ...majorityOf(peer).read, signal })
     const [{ values }, isHeld] = await Promise.all([kept, this.#take(claim, action)])
@@ -74,14 +74,14 @@ export class Claims {
 
   /** Called once the decision is agreed. */
   async keep(action: string, claims: readonly string[]): Promise<void> {
-    const { peer, signal } = this.#parts
+    const { peer, signal } = this.#deps
     const [key, { read, write }] = [keptClaimsKey(action), majorityOf(peer)]
     await peer.update(key, () => anyJson.encode(claims), { ...read, ...write, signal })
   }
 
   /** It names the holder, so that a repetition does not free the claim of a later action. */
   async release(claim: string, holder: string): Promise<void> {
-    const { peer, signal } = this.#parts
+    const { peer, signal } = this.#deps
     const { read, write } = majorityOf(peer)
     await peer.update(releaseOf(claim, holder), () => '', { ...read, ...write, signal })
   }
@@ -92,7 +92,7 @@ export class Claims {
   }
 
   async #keeps(holder: string, claim: string): Promise<boolean> {
-    const { peer, surroundings, signal } = this.#parts
+    const { peer, surroundings, signal } = this.#deps
     const options = { ...majorityOf(peer).read, signal }
     if ((await peer.get(releaseOf(claim, holder), options)).values.length > 0) return false
     const at = holder.lastIndexOf(':')
@@ -108,7 +108,7 @@ export class Claims {
     // A holder that is still undecided is refused, or it could be accepted with a claim it has
     // lost.
     const decision = await new Proposer<Decision>(
-      this.#parts,
+      this.#deps,
       decisionKey(holder),
       this.#expiresAt
     ).propose(old => old ?? refused('conflict', 'Somebody else asked for it at the same time.'))
@@ -119,7 +119,7 @@ export class Claims {
     claim: string,
     change: (holder: string | undefined) => Next
   ): Promise<Next> {
-    const { peer, surroundings, signal } = this.#parts
+    const { peer, surroundings, signal } = this.#deps
     return agreeIn<Next>(surroundings, peer, claimKey(claim), change, { signal })
   }
 }

@@ -6,32 +6,32 @@
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { crashNotesKey } from '../keys/action-keys.ts'
-import { majorityOf, type ProposerParts } from '../agree/paxos.ts'
+import { majorityOf, type ProposerDeps } from '../agree/paxos.ts'
 
 /** Notes cost three requests, so they begin only when an action has needed that many rounds. */
 export const roundsWithoutNotes = 3
 const notesMax = 5
 
 export class CrashNotes {
-  readonly #parts: ProposerParts
+  readonly #deps: ProposerDeps
   readonly #key: string
   readonly #expiresAt: number
 
-  constructor(parts: ProposerParts, action: string, expiresAt: number) {
-    this.#parts = parts
+  constructor(deps: ProposerDeps, action: string, expiresAt: number) {
+    this.#deps = deps
     this.#key = crashNotesKey(action)
     this.#expiresAt = expiresAt
   }
 
   /** True if so many calls have not ended that no further one may begin. Each note is a sibling. */
   async areTooMany(): Promise<boolean> {
-    const { peer, signal } = this.#parts
+    const { peer, signal } = this.#deps
     const { values } = await peer.get(this.#key, { ...majorityOf(peer).read, signal })
     return values.length >= notesMax
   }
 
   async around<Result>(call: () => Promise<Result>): Promise<Result> {
-    const { peer } = this.#parts
+    const { peer } = this.#deps
     const { write } = majorityOf(peer)
     // Without a signal, because a back end that is being stopped must delete its note too.
     const { context } = await peer.put(this.#key, null, '', {

@@ -30,8 +30,8 @@ const failed = refused('failed', 'The server has failed at this. Nothing was cha
 
 /** `rounds` counts those of all back ends for this action. */
 export async function decide(attempt: Attempt, rounds: number): Promise<Decision> {
-  const { parts, action, history } = attempt
-  const { definitions, surroundings } = parts
+  const { deps, action, history } = attempt
+  const { definitions, surroundings } = deps
   if (attempt.mayBeForgotten)
     return refused('old', 'This was sent over 60 days ago, and may have been done then.')
   if (action.lost !== undefined) return refused('abandoned', lostReason)
@@ -50,7 +50,7 @@ export async function decide(attempt: Attempt, rounds: number): Promise<Decision
   }
   const ask = (): Promise<Decision> => tryApp(attempt, definition)
   if (rounds <= roundsWithoutNotes) return ask()
-  const notes = new CrashNotes(parts, attempt.name, attempt.expiresAt)
+  const notes = new CrashNotes(deps, attempt.name, attempt.expiresAt)
   if (!(await notes.areTooMany())) {
     history.unendedSinceMs = undefined
     return notes.around(ask)
@@ -68,13 +68,13 @@ export async function decide(attempt: Attempt, rounds: number): Promise<Decision
  * refused once more, unless it has been accepted meanwhile.
  */
 async function isEarlierTryAccepted({
-  parts,
+  deps,
   sender,
   action,
   expiresAt
 }: Attempt): Promise<boolean> {
   for (const id of action.retries ?? []) {
-    const proposer = new Proposer<Decision>(parts, decisionKey(`${sender.name}:${id}`), expiresAt)
+    const proposer = new Proposer<Decision>(deps, decisionKey(`${sender.name}:${id}`), expiresAt)
     const decision = await proposer.propose(
       agreed => agreed ?? refused('conflict', 'This has been tried again, as a later action.')
     )
@@ -84,8 +84,8 @@ async function isEarlierTryAccepted({
 }
 
 /** Without this note, a developer who has mistyped a name would see nothing for minutes. */
-async function noteUnknown({ parts, sender, action }: Attempt): Promise<void> {
-  const { peer, surroundings, signal } = parts
+async function noteUnknown({ deps, sender, action }: Attempt): Promise<void> {
+  const { peer, surroundings, signal } = deps
   const key = [answersList(sender.name), unknownNoteId(action.id)] as const
   const note: StoredAnswer = { changed: [] }
   const expiresAt = Math.ceil(surroundings.wallMs()) + unknownWaitMs
@@ -95,7 +95,7 @@ async function noteUnknown({ parts, sender, action }: Attempt): Promise<void> {
 async function tryApp(attempt: Attempt, definition: ActionDefinition): Promise<Decision> {
   attempt.stage = 'decide'
   try {
-    const decision = await inTime(attempt.parts, askApp(attempt, definition))
+    const decision = await inTime(attempt.deps, askApp(attempt, definition))
     attempt.stage = 'store'
     return decision
   } catch (error) {
@@ -160,8 +160,8 @@ async function askApp(attempt: Attempt, definition: ActionDefinition): Promise<D
 }
 
 /** Of two runs of one id that the records' lifetime lies between, at least one gets a salt. */
-function nameOf({ action: { id, name }, parts }: Attempt): Pick<Accepted, 'name' | 'salted'> {
-  const { surroundings } = parts
+function nameOf({ action: { id, name }, deps }: Attempt): Pick<Accepted, 'name' | 'salted'> {
+  const { surroundings } = deps
   return Math.abs(surroundings.wallMs() - sentAtMs(id)) < actionRecordMsMax / 2
     ? { name }
     : { name: '', salted: { name, salt: toHex(surroundings.randomBytes(8)) } }

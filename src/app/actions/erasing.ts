@@ -20,7 +20,7 @@ import { utf8 } from '../../store/support/text.ts'
 import { userInKey } from '../../store/support/user-name.ts'
 import { majorityOf } from '../agree/paxos.ts'
 
-interface Parts {
+interface Deps {
   readonly peer: Peer
   readonly signal: AbortSignal
   readonly namesUnder: (
@@ -34,20 +34,20 @@ interface Parts {
 /** How long an action that has begun may take to end, and how often that is looked at. */
 const endingMs = { most: 90_000, every: 200 }
 
-export async function stuckActionsOf(parts: Parts, user: string): Promise<number> {
-  return (await itemsOf(parts, stuckList, user)).filter(item => !item.includes('/')).length
+export async function stuckActionsOf(deps: Deps, user: string): Promise<number> {
+  return (await itemsOf(deps, stuckList, user)).filter(item => !item.includes('/')).length
 }
 
-export async function eraseActionsOf(parts: Parts, user: string): Promise<void> {
-  const { peer, namesUnder, signal } = parts
+export async function eraseActionsOf(deps: Deps, user: string): Promise<void> {
+  const { peer, namesUnder, signal } = deps
   const [name, options] = [userInKey(user), { w: majorityOf(peer).write.w, signal }]
   const forced = { ...options, force: true }
   const eraseItems = async (list: string): Promise<void> => {
-    for (const item of await itemsOf(parts, list, user))
+    for (const item of await itemsOf(deps, list, user))
       await peer.delete([list, item], null, forced)
   }
   for (const group of inboxGroups) await eraseItems(inboxList(group))
-  await begunOnesEnded(parts, user)
+  await begunOnesEnded(deps, user)
   for (const list of [begunList, stuckList]) await eraseItems(list)
   for await (const list of namesUnder(peer, 'lists', utf8(answersList(name)), signal))
     await peer.deleteList(list, options)
@@ -57,19 +57,19 @@ export async function eraseActionsOf(parts: Parts, user: string): Promise<void> 
 }
 
 /** An order that is half paid should be completed. One that is stuck may never be. */
-async function begunOnesEnded(parts: Parts, user: string): Promise<void> {
+async function begunOnesEnded(deps: Deps, user: string): Promise<void> {
   const untilMs = realSurroundings.monotonicMs() + endingMs.most
   const sendersIn = async (list: string): Promise<readonly string[]> =>
-    (await itemsOf(parts, list, user)).map(item => item.slice(0, item.lastIndexOf(':')))
+    (await itemsOf(deps, list, user)).map(item => item.slice(0, item.lastIndexOf(':')))
   while (realSurroundings.monotonicMs() < untilMs) {
     const [begun, stuck] = [await sendersIn(begunList), await sendersIn(stuckList)]
     if (begun.every(sender => stuck.includes(sender))) return
-    await pause(realSurroundings, endingMs.every, parts.signal)
+    await pause(realSurroundings, endingMs.every, deps.signal)
   }
 }
 
 /** These items begin with their sender, which is `USER:PEER_ID`. */
-async function itemsOf({ peer, signal }: Parts, list: string, user: string): Promise<string[]> {
+async function itemsOf({ peer, signal }: Deps, list: string, user: string): Promise<string[]> {
   const name = userInKey(user)
   const options = { ...majorityOf(peer).read, to: `${name};`, limit: rangeLimitMax, signal }
   const items: string[] = []

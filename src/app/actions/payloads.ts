@@ -12,11 +12,11 @@ import { anyJson, keptPayloadBytesMax, type Decision } from './stored.ts'
 
 /** Call it only when a majority has the answer. */
 export async function dropPayloads(attempt: Attempt, decision: Decision): Promise<void> {
-  const { parts, name, history, expiresAt } = attempt
-  const { peer, signal } = parts
+  const { deps, name, history, expiresAt } = attempt
+  const { peer, signal } = deps
   if (decision.refusal !== undefined) return
   if (anyJson.encode(decision.plan ?? null).length > keptPayloadBytesMax)
-    await new Proposer<Decision>(parts, decisionKey(name), expiresAt).propose(withoutPlan)
+    await new Proposer<Decision>(deps, decisionKey(name), expiresAt).propose(withoutPlan)
   const { read, write } = majorityOf(peer)
   for (const key of history.largeRecords)
     await peer.update(key, () => recordWithoutResult, { ...read, ...write, expiresAt, signal })

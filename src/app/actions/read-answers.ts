@@ -3,11 +3,11 @@ import { rangeLimitMax } from '../../dynamo/core/limits.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
 import { answersList } from '../keys/action-keys.ts'
 import { textOf } from '../../store/support/text.ts'
-import { majorityOf, type ProposerParts } from '../agree/paxos.ts'
+import { majorityOf, type ProposerDeps } from '../agree/paxos.ts'
 
 /** Ids sort by time, so one range has them all, unless the device's clock was set in between. */
 export async function readAnswers(
-  { peer, signal }: ProposerParts,
+  { peer, signal }: ProposerDeps,
   sender: string,
   ids: readonly string[]
 ): Promise<ReadonlyMap<string, RangeEntry>> {

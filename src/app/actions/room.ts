@@ -10,7 +10,7 @@ import { visitorsMax } from '../../dynamo/core/limits.ts'
 import type { Presence, Visitors } from '../../store/api/presence.ts'
 import { actionsName } from '../keys/action-keys.ts'
 import { utf8 } from '../../store/support/text.ts'
-import type { ProposerParts } from '../agree/paxos.ts'
+import type { ProposerDeps } from '../agree/paxos.ts'
 
 /** A back end of 0.3.0 shows no state. */
 interface Shown {
@@ -30,7 +30,7 @@ const ofOldRelease = ''
 export class Room<More extends object = object> {
   /** New at each start. */
   readonly id: string
-  readonly #parts: ProposerParts
+  readonly #deps: ProposerDeps
   readonly #own: Presence<Shown>
   readonly #absentSinceMs = new RecentMap<string, number>(visitorsMax)
   #shown: Shown
@@ -38,9 +38,9 @@ export class Room<More extends object = object> {
   #present: ReadonlySet<string> = new Set()
   #heardSinceMs: number | undefined
 
-  constructor(parts: ProposerParts, onChange: () => void, room: string = actionsName) {
-    const { peer, surroundings, signal } = parts
-    this.#parts = parts
+  constructor(deps: ProposerDeps, onChange: () => void, room: string = actionsName) {
+    const { peer, surroundings, signal } = deps
+    this.#deps = deps
     this.id = toHex(surroundings.randomBytes(8))
     this.#own = peer.presence(room)
     this.#shown = { id: this.id, isStopping: false }
@@ -74,7 +74,7 @@ export class Room<More extends object = object> {
   /** Rendezvous hashing, so a back end that comes or goes moves only its own share. */
   isFirstFor(sender: string): boolean {
     const scoreOf = (peerId: string): string => toHex(md5(utf8(`${peerId} ${sender}`)))
-    const own = scoreOf(this.#parts.peer.peerId)
+    const own = scoreOf(this.#deps.peer.peerId)
     return this.#visitors.every(
       ({ peerId, state }) => state?.isStopping === true || scoreOf(peerId) <= own
     )
@@ -86,7 +86,7 @@ export class Room<More extends object = object> {
    */
   goneInMs(id = ofOldRelease): number {
     if (this.#present.has(id)) return Infinity
-    const nowMs = this.#parts.surroundings.monotonicMs()
+    const nowMs = this.#deps.surroundings.monotonicMs()
     const sinceMs = this.#absentSinceMs.get(id) ?? nowMs
     this.#absentSinceMs.set(id, sinceMs)
     const goneMs =
@@ -97,7 +97,7 @@ export class Room<More extends object = object> {
   }
 
   #take(visitors: Visitors<Shown>): void {
-    const nowMs = this.#parts.surroundings.monotonicMs()
+    const nowMs = this.#deps.surroundings.monotonicMs()
     const present = new Set(visitors.map(({ state }) => state?.id ?? ofOldRelease))
     for (const id of this.#present) if (!present.has(id)) this.#absentSinceMs.set(id, nowMs)
     this.#heardSinceMs = present.has(this.id) ? (this.#heardSinceMs ?? nowMs) : undefined

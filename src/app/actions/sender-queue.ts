@@ -15,13 +15,13 @@ import { pause } from '../../store/support/pause.ts'
 import { begunList } from '../keys/action-keys.ts'
 import { majorityOf } from '../agree/paxos.ts'
 import { ActionRun, runnerLeftMs, type WrittenAnswer } from './action-run.ts'
-import type { History, RunParts, Sender } from './attempt.ts'
+import type { History, RunDeps, Sender } from './attempt.ts'
 import type { InboxValue } from './inbox-value.ts'
 import { readAnswers } from './read-answers.ts'
 import { actionsIn, anyJson, beforeHeld, bytesOf, inOrder, type StoredAction } from './stored.ts'
 import type { Turn, Turns } from './turns.ts'
 
-export interface QueueParts extends RunParts {
+export interface QueueDeps extends RunDeps {
   /** Aborts when the back end is to begin nothing new. */
   readonly stopping: AbortSignal
   readonly turns: Turns
@@ -50,7 +50,7 @@ export class SenderQueue {
   failures = 0
   /** Since when actions have waited without any being answered, by the monotonic clock. */
   stalledSinceMs: number
-  readonly #parts: QueueParts
+  readonly #deps: QueueDeps
   readonly #sender: Sender
   readonly #copies = new Map<string, Copy>()
   readonly #histories = new Map<string, History>()
@@ -66,11 +66,11 @@ export class SenderQueue {
   /** A hundred actions of a name that nobody knows wait five minutes together, and not each. */
   readonly #unknown: History['unknown'] = { sinceMs: undefined }
 
-  constructor(parts: QueueParts, sender: Sender, answered: Iterable<string>) {
-    this.#parts = parts
+  constructor(deps: QueueDeps, sender: Sender, answered: Iterable<string>) {
+    this.#deps = deps
     this.#sender = sender
     this.#answered = new Set(answered)
-    this.stalledSinceMs = parts.surroundings.monotonicMs()
+    this.stalledSinceMs = deps.surroundings.monotonicMs()
   }
 
   get isIdle(): boolean {
@@ -100,7 +100,7 @@ export class SenderQueue {
 
   /** The back ends have changed, so it may be this one's turn. A failing action keeps its pause. */
   lookAgain(): void {
-    if (this.failures === 0 || this.#parts.stopping.aborted) this.#resting?.abort()
+    if (this.failures === 0 || this.#deps.stopping.aborted) this.#resting?.abort()
   }
 
   /** The runner of a stuck action has given it back, or an operator wants an attempt now. */
@@ -113,13 +113,13 @@ export class SenderQueue {
 
   /** Resolves when nothing waits, or the back end has stopped. It never rejects. */
   async drain(): Promise<void> {
-    const { surroundings, signal, stopping } = this.#parts
+    const { surroundings, signal, stopping } = this.#deps
     while (!this.isIdle && !stopping.aborted) {
       const waitMs = this.#isPaused || !this.#isMine() ? lookMs : this.#runnerLeftMs()
       if (waitMs > 0) await this.#rest(Math.min(Math.ceil(waitMs), lookMs))
       try {
         const name = this.#nameOf(this.waiting()[0])
-        await this.#parts.turns.run(this.#sender.user, name, turn => this.#turn(turn))
+        await this.#deps.turns.run(this.#sender.user, name, turn => this.#turn(turn))
       } catch (error) {
         if (signal.aborted) return
         await this.#report(error)
@@ -131,7 +131,7 @@ export class SenderQueue {
   }
 
   async #rest(delayMs: number): Promise<void> {
-    const { surroundings, stopping } = this.#parts
+    const { surroundings, stopping } = this.#deps
     if (this.#hasOrder || stopping.aborted) return void (this.#hasOrder = false)
     this.#resting = new AbortController()
     await pause(surroundings, delayMs, this.#resting.signal)
@@ -139,21 +139,21 @@ export class SenderQueue {
   }
 
   #isMine(): boolean {
-    return this.#hasTakenOver || this.#parts.room.isFirstFor(this.#sender.name)
+    return this.#hasTakenOver || this.#deps.room.isFirstFor(this.#sender.name)
   }
 
   #runnerLeftMs(): number {
     const history = this.#histories.get(this.waiting()[0]?.id ?? '')
-    return history === undefined || history.applied ? 0 : runnerLeftMs(this.#parts, history)
+    return history === undefined || history.applied ? 0 : runnerLeftMs(this.#deps, history)
   }
 
   /** All names that this back end does not know share their turns, since a page can make up any. */
   #nameOf(action: StoredAction | undefined): string {
-    return action !== undefined && this.#parts.definitions.has(action.name) ? action.name : ''
+    return action !== undefined && this.#deps.definitions.has(action.name) ? action.name : ''
   }
 
   async #turn(turn: Turn): Promise<void> {
-    const { peer, surroundings, stopping } = this.#parts
+    const { peer, surroundings, stopping } = this.#deps
     if (stopping.aborted) return
     this.#running = undefined
     const waiting = this.waiting()
@@ -165,8 +165,8 @@ export class SenderQueue {
     this.#isFresh = false
     const ids = waiting.map(({ id }) => id)
     const [answers, isPaused] = await Promise.all([
-      readAnswers(this.#parts, this.#sender.name, ids),
-      first !== undefined && this.#parts.isPaused()
+      readAnswers(this.#deps, this.#sender.name, ids),
+      first !== undefined && this.#deps.isPaused()
     ])
     this.#isPaused = isPaused
     for (const id of answers.keys()) await this.#noteAnswer(id)
@@ -199,7 +199,7 @@ export class SenderQueue {
       const outcome = await this.#complete(turn, run, isNew ? next : undefined)
       this.#running = undefined
       if (outcome === 'run by another') return void (this.failures = 0)
-      if (typeof outcome === 'object') this.#parts.answered(this.#sender, run.action.id, outcome)
+      if (typeof outcome === 'object') this.#deps.answered(this.#sender, run.action.id, outcome)
       await this.#noteAnswer(run.action.id)
       // The back end whose turn it is runs after all.
       if (outcome === 'answered by another' && this.#hasTakenOver)
@@ -208,7 +208,7 @@ export class SenderQueue {
   }
 
   #mayBegin(turn: Turn, { action }: ActionRun): boolean {
-    return !this.#parts.stopping.aborted && turn.takes(this.#nameOf(action))
+    return !this.#deps.stopping.aborted && turn.takes(this.#nameOf(action))
   }
 
   /**
@@ -221,7 +221,7 @@ export class SenderQueue {
     run: ActionRun,
     next: ActionRun | undefined
   ): ReturnType<ActionRun['complete']> {
-    const { peer, surroundings } = this.#parts
+    const { peer, surroundings } = this.#deps
     let deciding: Promise<void> | undefined
     try {
       return await run.complete(async () => {
@@ -249,7 +249,7 @@ export class SenderQueue {
     }
     this.#histories.set(action.id, history)
     const options = { sender: this.#sender, action, inbox: this.#inbox, history, isNew }
-    return new ActionRun(this.#parts, options)
+    return new ActionRun(this.#deps, options)
   }
 
   /**
@@ -257,7 +257,7 @@ export class SenderQueue {
    * copy keeps the order too.
    */
   async #copiedBatch(unanswered: ReadonlySet<string>): Promise<readonly StoredAction[]> {
-    const { peer, surroundings, signal } = this.#parts
+    const { peer, surroundings, signal } = this.#deps
     for (const { actions, isOwn } of this.#copies.values())
       if (isOwn && this.#open(actions).length > 0) return this.#open(actions)
     const actions: StoredAction[] = []
@@ -278,7 +278,7 @@ export class SenderQueue {
   }
 
   async #deleteCopies(): Promise<void> {
-    const { peer, signal } = this.#parts
+    const { peer, signal } = this.#deps
     for (const [item, { actions, context }] of this.#copies) {
       if (this.#open(actions).length > 0) continue
       await peer.delete([begunList, item], context, { ...majorityOf(peer).write, signal })
@@ -296,21 +296,21 @@ export class SenderQueue {
     if (history?.other !== undefined) this.#hasTakenOver = false
     this.#histories.delete(id)
     this.failures = 0
-    this.stalledSinceMs = this.#parts.surroundings.monotonicMs()
-    await this.#parts.stuck.clear(`${this.#sender.name}:${id}`)
+    this.stalledSinceMs = this.#deps.surroundings.monotonicMs()
+    await this.#deps.stuck.clear(`${this.#sender.name}:${id}`)
     this.#answered.add(id)
   }
 
   async #report(error: unknown): Promise<void> {
     const run = this.#running
     this.failures += 1
-    this.#parts.failed({ stage: run?.stage ?? 'store', action: run?.subject, error })
+    this.#deps.failed({ stage: run?.stage ?? 'store', action: run?.subject, error })
     if (run === undefined || run.stage === 'store') return
     run.history.failures += 1
     if (!run.makesStuck) return
     try {
       await run.release()
-      await this.#parts.stuck.report(run, run.stage, error)
+      await this.#deps.stuck.report(run, run.stage, error)
     } catch {
       // The next failure brings another attempt to tell of it.
     }

@@ -6,7 +6,7 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 import { actionRecordMsMax, stepBytesMax } from '../../dynamo/core/limits.ts'
 import { stepKey } from '../keys/action-keys.ts'
 import { textOf, utf8, utf8Bytes } from '../../store/support/text.ts'
-import { majorityOf, type ProposerParts } from '../agree/paxos.ts'
+import { majorityOf, type ProposerDeps } from '../agree/paxos.ts'
 import { BegunCalls } from './begun-calls.ts'
 import type { Applying } from './definition.ts'
 import { jobHooksOf, type StartingJobs } from './job-starts.ts'
@@ -37,15 +37,15 @@ const changedEntriesMax = 64
 
 export class Steps {
   readonly begun = new BegunCalls()
-  readonly #parts: ProposerParts
+  readonly #deps: ProposerDeps
   readonly #options: StepsOptions
   /** How often this run has updated each entry. */
   readonly #updates = new Map<string, number>()
   readonly #names = new Set<string>()
   readonly #starts = new Counts<string>()
 
-  constructor(parts: ProposerParts, options: StepsOptions) {
-    this.#parts = parts
+  constructor(deps: ProposerDeps, options: StepsOptions) {
+    this.#deps = deps
     this.#options = options
   }
 
@@ -68,7 +68,7 @@ export class Steps {
     const count = (this.#updates.get(entry) ?? 0) + 1
     this.#updates.set(entry, count)
     const step = this.#optionsOf(entry, count)
-    const options = { ...majorityOf(this.#parts.peer).read, ...step }
+    const options = { ...majorityOf(this.#deps.peer).read, ...step }
     const write = (): Promise<unknown> => collection.update(id, change, options)
     const recorded = (work: () => unknown): Promise<unknown> =>
       this.#recorded(entry, step.requestId, async () => void (await work()))
@@ -97,7 +97,7 @@ export class Steps {
   /** The input tells two starts apart, and not their order, which may differ in the next run. */
   readonly startJob: StartingJobs['startJob'] = (name, input, options) =>
     this.begun.add(async () => {
-      const start = jobHooksOf(this.#parts.peer).startJob
+      const start = jobHooksOf(this.#deps.peer).startJob
       if (start === undefined)
         throw new StoreError(
           'ERR_USAGE',
@@ -112,11 +112,11 @@ export class Steps {
   #optionsOf(...step: readonly unknown[]): ReturnType<Applying['once']> {
     const text = JSON.stringify([this.#options.action, ...step])
     const requestId = toHex(sha256(utf8(text))).slice(0, 32)
-    return { ...majorityOf(this.#parts.peer).write, requestId }
+    return { ...majorityOf(this.#deps.peer).write, requestId }
   }
 
   async #recorded(name: string, requestId: string, work: () => unknown): Promise<unknown> {
-    const { peer, signal } = this.#parts
+    const { peer, signal } = this.#deps
     const { action, expiresAt, unrecorded, results } = this.#options
     const [key, { read, write }] = [stepKey(action, requestId), majorityOf(peer)]
     const { values, siblings, context } = await peer.get(key, { ...read, signal })

@@ -4,7 +4,7 @@
  */
 import type { RangeEntry } from '../../store/api/requests.ts'
 import { answersList, jobSenderPrefix, stuckList } from '../keys/action-keys.ts'
-import { majorityOf, type ProposerParts } from '../agree/paxos.ts'
+import { majorityOf, type ProposerDeps } from '../agree/paxos.ts'
 import { orderItem, orders, type StuckNote } from './operator.ts'
 import { readAnswers } from './read-answers.ts'
 import { anyJson, stuckNoteId, type StoredAnswer } from './stored.ts'
@@ -23,16 +23,16 @@ export const stuckAfterAttempts = 6
 const errorLengthMax = 1000
 
 export class StuckActions {
-  readonly #parts: ProposerParts
+  readonly #deps: ProposerDeps
   /** The items of the list: the notes on actions, and the orders. */
   readonly #items = new Set<string>()
 
   readonly #isJobOver: ((name: string) => Promise<boolean>) | undefined
 
   /** Background jobs and hooks are in the same list. They have no page, and get no answer. */
-  constructor(parts: ProposerParts, isJobOver?: (name: string) => Promise<boolean>) {
+  constructor(deps: ProposerDeps, isJobOver?: (name: string) => Promise<boolean>) {
     this.#isJobOver = isJobOver
-    this.#parts = parts
+    this.#deps = deps
   }
 
   get count(): number {
@@ -66,7 +66,7 @@ export class StuckActions {
 
   /** The page gets no word of the error, which may have an address or a key in it. */
   async report(run: FailedRun, stage: StuckNote['stage'], error: unknown): Promise<void> {
-    const { peer, surroundings, signal } = this.#parts
+    const { peer, surroundings, signal } = this.#deps
     const note: StuckNote = {
       ...run.subject,
       peerId: run.sender.peerId,
@@ -90,7 +90,7 @@ export class StuckActions {
   async clear(action: string): Promise<void> {
     const items = [...orders.map(order => orderItem(action, order)), action]
     if (!items.some(item => this.#items.has(item))) return
-    const { peer, signal } = this.#parts
+    const { peer, signal } = this.#deps
     const { sender, id } = split(action)
     const options = { ...majorityOf(peer).write, force: true, signal }
     if (!isJob(action)) await peer.delete([answersList(sender), stuckNoteId(id)], null, options)
@@ -104,7 +104,7 @@ export class StuckActions {
     const { sender, id } = split(action)
     const isOver = isJob(action)
       ? await this.#isJobOver?.(action)
-      : (await readAnswers(this.#parts, sender, [id])).has(id)
+      : (await readAnswers(this.#deps, sender, [id])).has(id)
     if (isOver === true) await this.clear(action)
   }
 }

@@ -12,13 +12,13 @@ import type { RangeEntry } from '../../store/api/requests.ts'
 import { answersList, inboxGroupOf, inboxList } from '../keys/action-keys.ts'
 import { majorityOf } from '../agree/paxos.ts'
 import type { WrittenAnswer } from './action-run.ts'
-import { recordExpiry, type RunParts, type Sender } from './attempt.ts'
+import { recordExpiry, type RunDeps, type Sender } from './attempt.ts'
 import { stubsOf, type InboxValue } from './inbox-value.ts'
 import { readAnswers } from './read-answers.ts'
 import { anyJson, type StoredAnswer } from './stored.ts'
 import type { Turns } from './turns.ts'
 
-export interface TidyingParts extends RunParts {
+export interface TidyingDeps extends RunDeps {
   readonly turns: Turns
   /** True while this sender, or any, has actions without an answer. */
   isBusy(sender?: string): boolean
@@ -55,15 +55,15 @@ const writesAtOnce = 8
 const spareCopyMs = tombstoneGraceMsDefault / 2
 
 export class Tidying {
-  readonly #parts: TidyingParts
+  readonly #deps: TidyingDeps
   /** The ids in each inbox that has any. */
   readonly #listed = new Map<string, ReadonlySet<string>>()
   readonly #chores = new Map<string, Chores>()
   #isStopping = false
 
-  constructor(parts: TidyingParts) {
-    this.#parts = parts
-    parts.signal.addEventListener('abort', () => {
+  constructor(deps: TidyingDeps) {
+    this.#deps = deps
+    deps.signal.addEventListener('abort', () => {
       for (const { cancel } of this.#chores.values()) cancel?.()
     })
   }
@@ -81,7 +81,7 @@ export class Tidying {
     if (removed.length === 0 && !hasInputs(inbox) && !this.#chores.has(sender.name)) return
     const chores = this.#touch(sender)
     chores.inbox = inbox
-    if (this.#parts.room.isFirstFor(sender.name)) for (const id of removed) chores.removed.add(id)
+    if (this.#deps.room.isFirstFor(sender.name)) for (const id of removed) chores.removed.add(id)
   }
 
   wrote(sender: Sender, id: string, written: WrittenAnswer): void {
@@ -100,7 +100,7 @@ export class Tidying {
     const ending = [...this.#chores.values()].map(async chores => {
       chores.cancel?.()
       await chores.work
-      await this.#parts.turns.run(chores.sender.user, '', () => this.#expireSeen(chores))
+      await this.#deps.turns.run(chores.sender.user, '', () => this.#expireSeen(chores))
     })
     await Promise.allSettled(ending)
   }
@@ -117,17 +117,17 @@ export class Tidying {
       work: undefined
     }
     this.#chores.set(sender.name, chores)
-    chores.changedMs = this.#parts.surroundings.monotonicMs()
+    chores.changedMs = this.#deps.surroundings.monotonicMs()
     if (chores.cancel === undefined && chores.work === undefined) this.#later(chores, waitMs.first)
     return chores
   }
 
   #later(chores: Chores, delayMs: number): void {
-    const { surroundings, signal } = this.#parts
+    const { surroundings, signal } = this.#deps
     if (this.#isStopping || signal.aborted) return
     chores.cancel = surroundings.schedule(delayMs, () => {
       chores.cancel = undefined
-      if (this.#parts.isBusy() && chores.delays++ < delaysMax)
+      if (this.#deps.isBusy() && chores.delays++ < delaysMax)
         return this.#later(chores, waitMs.first)
       chores.delays = 0
       chores.work = this.#work(chores)
@@ -138,29 +138,28 @@ export class Tidying {
     const { sender, changedMs } = chores
     let againMs: number | undefined
     try {
-      await this.#parts.turns.run(
+      await this.#deps.turns.run(
         sender.user,
         '',
         async () => void (againMs = await this.#tidy(chores))
       )
     } catch (error) {
       againMs = waitMs.again
-      const isOutage = this.#parts.signal.aborted || (isStoreError(error) && error.retryable)
-      if (!isOutage) this.#parts.failed({ stage: 'store', action: undefined, error })
+      const isOutage = this.#deps.signal.aborted || (isStoreError(error) && error.retryable)
+      if (!isOutage) this.#deps.failed({ stage: 'store', action: undefined, error })
     }
     chores.work = undefined
     if (againMs !== undefined || chores.changedMs !== changedMs)
       this.#later(chores, againMs ?? waitMs.first)
-    else if (!this.#parts.isBusy(sender.name)) this.#chores.delete(sender.name)
+    else if (!this.#deps.isBusy(sender.name)) this.#chores.delete(sender.name)
   }
 
   /** Returns when to look again, if it is too early for the stubs. */
   async #tidy(chores: Chores): Promise<number | undefined> {
-    const { room, surroundings } = this.#parts
+    const { room, surroundings } = this.#deps
     await this.#expireSeen(chores)
     const { sender, inbox, changedMs } = chores
-    if (inbox === undefined || !hasInputs(inbox) || this.#parts.isBusy(sender.name))
-      return undefined
+    if (inbox === undefined || !hasInputs(inbox) || this.#deps.isBusy(sender.name)) return undefined
     const quietMs = room.isFirstFor(sender.name) ? waitMs.first : waitMs.other
     const leftMs = changedMs + quietMs - surroundings.monotonicMs()
     if (leftMs > 0) return Math.min(Math.ceil(leftMs), waitMs.first)
@@ -175,8 +174,8 @@ export class Tidying {
       id => listed?.has(id) !== true
     )
     const unread = seen.filter(id => !written.has(id))
-    const read = await readAnswers(this.#parts, sender.name, unread)
-    const expiresAt = recordExpiry(this.#parts.surroundings, inbox?.writtenMs ?? 0)
+    const read = await readAnswers(this.#deps, sender.name, unread)
+    const expiresAt = recordExpiry(this.#deps.surroundings, inbox?.writtenMs ?? 0)
     await inGroups(seen, async id => {
       const entry = read.get(id)
       const known = written.get(id) ?? (entry && !expires(entry) ? answerIn(entry) : undefined)
@@ -189,9 +188,9 @@ export class Tidying {
 
   /** A refusal is shown with its input, which therefore moves to its answer. */
   async #replaceByStubs({ sender, written }: Chores, inbox: InboxValue): Promise<void> {
-    const { peer, signal, surroundings } = this.#parts
+    const { peer, signal, surroundings } = this.#deps
     const ids = inbox.actions.map(({ id }) => id)
-    const read = await readAnswers(this.#parts, sender.name, ids)
+    const read = await readAnswers(this.#deps, sender.name, ids)
     const answered = inbox.actions.flatMap(action => {
       const entry = read.get(action.id)
       if (entry === undefined) return []
@@ -228,7 +227,7 @@ export class Tidying {
     answer: StoredAnswer,
     expiresAt: number
   ): Promise<void> {
-    const { peer, signal } = this.#parts
+    const { peer, signal } = this.#deps
     const options = { ...majorityOf(peer).write, expiresAt, signal }
     await peer.put([answersList(sender.name), id], context, anyJson.encode(answer), options)
   }

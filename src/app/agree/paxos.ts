@@ -53,7 +53,7 @@ export interface StateStore {
   newTieBreaker(): string
 }
 
-export interface ProposerParts {
+export interface ProposerDeps {
   readonly peer: Peer
   readonly surroundings: Surroundings
   readonly signal: AbortSignal
@@ -81,11 +81,11 @@ export function majorityOf(peer: Pick<Peer, 'ring'>): Majority {
 export class Paxos<Value> {
   /** True once a value has been proposed. It may take effect, even if the attempt fails. */
   hasProposed = false
-  readonly #parts: Omit<ProposerParts, 'peer'>
+  readonly #parts: Omit<ProposerDeps, 'peer'>
   readonly #store: StateStore
   #prepared: Promise<Reading | undefined> | undefined
 
-  constructor(parts: Omit<ProposerParts, 'peer'>, store: StateStore) {
+  constructor(parts: Omit<ProposerDeps, 'peer'>, store: StateStore) {
     this.#parts = parts
     this.#store = store
   }
@@ -144,7 +144,7 @@ export class Paxos<Value> {
 /** Paxos on a key whose value is the state, as JSON. */
 export class Proposer<Value> extends Paxos<Value> {
   /** An expiry forgets the ballots too, so it suits only a key that is not used after that time. */
-  constructor(parts: ProposerParts, key: KeyInput, expiresAt = Infinity) {
+  constructor(parts: ProposerDeps, key: KeyInput, expiresAt = Infinity) {
     const { peer, surroundings, signal } = parts
     super(parts, {
       read: async () => {

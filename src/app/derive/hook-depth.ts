@@ -4,7 +4,7 @@
  * write that a hook has caused gets a short-lived record, under the write's dot.
  */
 import { formatDot } from '../../dynamo/core/versions/dot.ts'
-import type { Note, TakenWrite } from '../../dynamo/core/write-check.ts'
+import type { CompanionWrite, TakenWrite } from '../../dynamo/core/write-check.ts'
 import { utf8 } from '../../store/support/text.ts'
 import { reservedKeys } from '../keys/reserved-keys.ts'
 import { digestOf } from './digest.ts'
@@ -32,7 +32,7 @@ export function tracedNames(
   return [...traced].map(tracedName)
 }
 
-export function depthRecord(entry: EntryKey, write: TakenWrite, depth: number): Note {
+export function depthRecord(entry: EntryKey, write: TakenWrite, depth: number): CompanionWrite {
   return {
     key: utf8(recordKey(entry, formatDot(write.written.dot))),
     value: utf8(String(depth)),

@@ -10,8 +10,8 @@ import { keyBytes } from '../../store/support/key-input.ts'
 import { pause } from '../../store/support/pause.ts'
 import { realSurroundings } from '../../store/support/surroundings.ts'
 import { majorityOf } from '../agree/paxos.ts'
-import { boundsOf, linesOf } from '../history/stored.ts'
-import { furtherKeysOf } from '../jobs/note.ts'
+import { boundsOf, historyRecordsOf } from '../history/stored.ts'
+import { furtherKeysOf } from '../jobs/change-event.ts'
 import { digestOf, laneNamed, queueOf } from '../jobs/stored.ts'
 import { lastWritesMs } from '../members/erasing.ts'
 import { forEach } from '../members/memberships.ts'
@@ -64,7 +64,7 @@ async function eraseOnce(peer: Peer, list: string, id: string): Promise<{ hadEve
     await peer.delete(event.key, event.context, write)
   })
 
-  await forEachIn(peer, linesOf(peer, list).list, boundsOf(list, id), async record => {
+  await forEachIn(peer, historyRecordsOf(peer, list).list, boundsOf(list, id), async record => {
     await peer.delete(record.key, record.context, write)
   })
   return { hadEvents }

@@ -20,7 +20,7 @@ import { userListOf } from '../members/stored.ts'
 import { hasOtherMembers, leaveAllTeams, teamsLosing } from '../members/user-leaving.ts'
 import type { Erasure } from '../members/erasure-types.ts'
 
-export interface UserDataParts {
+export interface UserDataDeps {
   readonly peer: Peer
   readonly namesUnder: NamesUnder
   readonly files: InnerFilesHandler | undefined
@@ -41,26 +41,26 @@ const stays = {
 }
 
 export class UserData {
-  readonly #parts: UserDataParts
+  readonly #deps: UserDataDeps
   readonly #user: string
   readonly #takesEntries: boolean
 
-  constructor(parts: UserDataParts, user: string, takesEntries: boolean) {
-    this.#parts = parts
+  constructor(deps: UserDataDeps, user: string, takesEntries: boolean) {
+    this.#deps = deps
     this.#user = user
     this.#takesEntries = takesEntries
   }
 
   /** Without the rules, her memberships would stay, and her files in teams would go. */
   async mustBeReachable(): Promise<void> {
-    const { peer, memberships } = this.#parts
+    const { peer, memberships } = this.#deps
     if (memberships === undefined && (await userListOf(peer, this.#user).keys()).length > 0)
       throw new StoreError('ERR_OPTIONS', 'This user has teams, so erasing needs the option teams.')
   }
 
   /** Says what `erase` would do now. */
   async survey(): Promise<Erasure> {
-    const [user, { memberships }] = [this.#user, this.#parts]
+    const [user, { memberships }] = [this.#user, this.#deps]
     await this.mustBeReachable()
     let [privateEntries, ownEntries] = [0, 0]
     for await (const list of this.#listsUnder(this.#privateGroups()))
@@ -77,7 +77,7 @@ export class UserData {
       ownEntries,
       files: erased.length,
       keptFiles,
-      stuckActions: await stuckActionsOf(this.#parts, user),
+      stuckActions: await stuckActionsOf(this.#deps, user),
       teams: memberships === undefined ? [] : await teamsLosing(memberships, user),
       stays: [...(this.#takesEntries || !memberships ? [] : [entries]), ...Object.values(always)]
     }
@@ -89,11 +89,11 @@ export class UserData {
 
   /** Her actions end first, because they may still write, and join or found a team. */
   async #erase(): Promise<void> {
-    const [user, { peer, memberships, files, signal }] = [this.#user, this.#parts]
+    const [user, { peer, memberships, files, signal }] = [this.#user, this.#deps]
     const options = { w: majorityOf(peer).write.w, signal }
-    await eraseActionsOf(this.#parts, user)
-    if (memberships !== undefined) await leaveAllTeams({ ...this.#parts, memberships }, user)
-    for (const group of this.#privateGroups()) await eraseGroup(peer, group, this.#parts)
+    await eraseActionsOf(this.#deps, user)
+    if (memberships !== undefined) await leaveAllTeams({ ...this.#deps, memberships }, user)
+    for (const group of this.#privateGroups()) await eraseGroup(peer, group, this.#deps)
     for await (const list of this.#sharedLists())
       if (!isLog(list))
         for await (const items of this.#ownItemsOf(list))
@@ -105,27 +105,27 @@ export class UserData {
     await files?.eraseDeleted(user)
     await peer.deleteList(devicesListOf(user), options)
     // The count of her space has her name, and goes when it is 0.
-    await this.#parts.counts?.recount(`user:${userGroup(user)}`)
+    await this.#deps.counts?.recount(`user:${userGroup(user)}`)
   }
 
   #privateGroups(): readonly string[] {
-    const names = this.#parts.memberships?.rules.private.keys() ?? []
+    const names = this.#deps.memberships?.rules.private.keys() ?? []
     return [...names].map(name => `${name}:${userGroup(this.#user)}`)
   }
 
   /** Nothing says in which teams she has once been, so all are read. */
   #sharedLists(): AsyncIterable<Uint8Array> {
-    const rules = this.#takesEntries ? this.#parts.memberships?.rules : undefined
+    const rules = this.#takesEntries ? this.#deps.memberships?.rules : undefined
     return this.#listsUnder(rules ? [...rules.teamCollections, ...rules.public.keys()] : [])
   }
 
   async *#listsUnder(prefixes: readonly string[]): AsyncGenerator<Uint8Array> {
-    const { peer, namesUnder, signal } = this.#parts
+    const { peer, namesUnder, signal } = this.#deps
     for (const prefix of prefixes) yield* namesUnder(peer, 'lists', utf8(prefix), signal)
   }
 
   async *#itemsOf(list: Uint8Array): AsyncGenerator<readonly Uint8Array[]> {
-    const { peer, signal } = this.#parts
+    const { peer, signal } = this.#deps
     let from: Uint8Array | undefined
     do {
       const read = await peer.range(list, { ...majorityOf(peer).read, ...page, from, signal })
@@ -144,7 +144,7 @@ export class UserData {
 
   /** A receipt stays with its expense, so a file stays wherever entries do. */
   async #files(): Promise<{ readonly erased: readonly string[]; readonly keptFiles: number }> {
-    const paths = (await this.#parts.files?.filesOf(this.#user)) ?? []
+    const paths = (await this.#deps.files?.filesOf(this.#user)) ?? []
     const kept = new Set<string>()
     for (const group of this.#takesEntries ? [] : new Set(paths.map(groupOf)))
       if (await this.#isShared(nameOf(group) ?? '')) kept.add(group)
@@ -153,7 +153,7 @@ export class UserData {
   }
 
   async #isShared(group: string): Promise<boolean> {
-    const { memberships } = this.#parts
+    const { memberships } = this.#deps
     const [[collection = ''], team] = [group.split(/[:/]/), teamOfName(group)]
     if (memberships?.rules.teamCollections.has(collection) === true && team !== undefined)
       return hasOtherMembers(memberships, team, this.#user)

@@ -16,7 +16,7 @@ import { eraseGroup, lastWritesMs, type NamesUnder } from '../members/erasing.ts
 import { hashOf } from '../model/ids.ts'
 import type { InnerTeamServer } from '../teams/team-server.ts'
 import { prepareToLeave } from '../members/user-leaving.ts'
-import { OrderDesk } from './order-desk.ts'
+import { OrderWorker } from './order-worker.ts'
 import { erasedKey, lockIn, type Lock, type Order } from '../members/erasure-orders.ts'
 import type { Erasure, ServeUsersOptions, UserServer } from '../members/erasure-types.ts'
 import { UserData } from './user-data.ts'
@@ -36,7 +36,7 @@ export function serveUsersOn(
   const { memberships, enforcement } = (options.teams ?? {}) as Partial<InnerTeamServer>
   const ending = endingWith(peer)
   const { signal } = ending
-  const parts = { peer, namesUnder, files, memberships, counts: enforcement?.counts, signal }
+  const deps = { peer, namesUnder, files, memberships, counts: enforcement?.counts, signal }
   const isErased = async (user: string, quorum = {}): Promise<boolean> =>
     (await peer.get(erasedKey(user), quorum)).values.length > 0
   // A login does not insist on a majority, so that an outage locks out no user who is known here.
@@ -47,13 +47,13 @@ export function serveUsersOn(
     if (typeof prefix !== 'string' || !/[^:/]$/.test(prefix))
       throw new StoreError('ERR_OPTIONS', 'eraseGroup needs a text that ends in neither : nor /.')
     const mayHaveFiles = utf8Bytes(prefix) <= groupBytesMax
-    await eraseGroup(peer, prefix, { ...parts, files: mayHaveFiles ? files : undefined })
+    await eraseGroup(peer, prefix, { ...deps, files: mayHaveFiles ? files : undefined })
   }
 
   async function erase(order: Order): Promise<Erasure> {
     const { user, entries } = order
     const { read, write } = majorityOf(peer)
-    const data = new UserData(parts, user, entries)
+    const data = new UserData(deps, user, entries)
     await data.mustBeReachable()
     const lock: Lock = { entries, private: [...(memberships?.rules.private.keys() ?? [])] }
     const added = (old: readonly Uint8Array[]): string =>
@@ -90,12 +90,12 @@ export function serveUsersOn(
     const { type, user, entries } = order
     switch (type) {
       case 'preview':
-        return new UserData(parts, user, entries).survey()
+        return new UserData(deps, user, entries).survey()
       case 'erase':
         return erase(order)
       case 'sweep':
         if (await isErased(user, majorityOf(peer).read))
-          await new UserData(parts, user, entries).erase()
+          await new UserData(deps, user, entries).erase()
         return undefined
       case 'readmit':
         return readmit(user)
@@ -103,7 +103,7 @@ export function serveUsersOn(
   }
 
   const report = (failure: unknown): void => void (async () => onError(failure))().catch(print)
-  const desk = new OrderDesk({ peer, signal, carryOut, onError: report })
+  const desk = new OrderWorker({ peer, signal, carryOut, onError: report })
   return {
     erase: async (user, given) => {
       mustBeUser(user)
@@ -111,7 +111,7 @@ export function serveUsersOn(
       const [entries, isDry] = [reader.boolean('entries', false), reader.boolean('dryRun', false)]
       const isForced = reader.boolean('force', false)
       reader.finish()
-      const data = new UserData(parts, user, entries)
+      const data = new UserData(deps, user, entries)
       if (isDry) return data.survey()
       await data.mustBeReachable()
       // An erasure that has begun may be repeated.

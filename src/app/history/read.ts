@@ -5,7 +5,13 @@ import type { Peer } from '../../store/api/peer.ts'
 import type { Live } from '../../store/support/live.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
 import { following } from '../runtime/work.ts'
-import { boundsOf, isDuplicate, linesOf, nearbyRecords, type StoredLine } from './stored.ts'
+import {
+  boundsOf,
+  isDuplicate,
+  historyRecordsOf,
+  nearbyRecords,
+  type HistoryRecord
+} from './stored.ts'
 import type { HistoryLine, HistoryState, ReadHistoryOptions } from '../model/history-types.ts'
 
 /** What `historyOf` returns. */
@@ -40,9 +46,9 @@ export function historyOf<Value>(
   const reader = new OptionReader('history options', options, ['limit'])
   const limit = reader.integer('limit', 100, 1, 10_000)
   reader.finish()
-  const stored = linesOf(collection.peer as Peer, collection.list)
+  const stored = historyRecordsOf(collection.peer as Peer, collection.list)
   const range = { ...boundsOf(collection.list, id), reverse: true, limit: limit + nearbyRecords }
-  const linesIn = (records: readonly Entry<StoredLine>[]): readonly HistoryLine<Value>[] =>
+  const linesIn = (records: readonly Entry<HistoryRecord>[]): readonly HistoryLine<Value>[] =>
     withoutDuplicates(records)
       .slice(0, limit)
       .map(lineOf<Value>)
@@ -63,14 +69,16 @@ export function historyOf<Value>(
 }
 
 /** The newest record comes first, and the older one of two duplicates stays. */
-function withoutDuplicates(records: readonly Entry<StoredLine>[]): readonly Entry<StoredLine>[] {
+function withoutDuplicates(
+  records: readonly Entry<HistoryRecord>[]
+): readonly Entry<HistoryRecord>[] {
   return records.filter(({ value }, index) => {
     const older = records.slice(index + 1, index + 1 + nearbyRecords)
     return !older.some(other => isDuplicate(value, other.value))
   })
 }
 
-function lineOf<Value>({ id, value }: Entry<StoredLine>): HistoryLine<Value> {
+function lineOf<Value>({ id, value }: Entry<HistoryRecord>): HistoryLine<Value> {
   const { entry: _entry, last: _last, source: _source, ...line } = value
   return { id, ...line } as HistoryLine<Value>
 }

@@ -4,7 +4,7 @@ import { endingOf, userOfId } from '../../store/support/own-id.ts'
 import { anyJson } from '../actions/stored.ts'
 import type { ChangeOrigin } from '../model/history-types.ts'
 import { isSameValue } from '../runtime/same-value.ts'
-import { boundsOf, type StoredLine } from './stored.ts'
+import { boundsOf, type HistoryRecord } from './stored.ts'
 
 export interface RecordedChange extends ChangeOrigin {
   readonly list: string
@@ -18,7 +18,7 @@ export interface RecordedChange extends ChangeOrigin {
 }
 
 export interface EncodedRecord {
-  readonly record: StoredLine
+  readonly record: HistoryRecord
   readonly bytes: Uint8Array
 }
 
@@ -43,14 +43,14 @@ export function recordOf(change: RecordedChange, keepsValues: boolean): EncodedR
 }
 
 /** `undefined` for a record that is too large or too deep, or that JSON cannot hold. */
-export function encoded(record: StoredLine): EncodedRecord | undefined {
+export function encoded(record: HistoryRecord): EncodedRecord | undefined {
   // A codec's value may have a `Date`, for example, which the second attempt turns into text.
   const result =
-    attempt(() => record) ?? attempt(() => JSON.parse(JSON.stringify(record)) as StoredLine)
+    attempt(() => record) ?? attempt(() => JSON.parse(JSON.stringify(record)) as HistoryRecord)
   return result !== undefined && result.bytes.length <= historyLineBytesMax ? result : undefined
 }
 
-function attempt(make: () => StoredLine): EncodedRecord | undefined {
+function attempt(make: () => HistoryRecord): EncodedRecord | undefined {
   try {
     const record = make()
     return { record, bytes: anyJson.encode(record) }
@@ -59,7 +59,7 @@ function attempt(make: () => StoredLine): EncodedRecord | undefined {
   }
 }
 
-function typeOf({ before, after }: RecordedChange): StoredLine['type'] {
+function typeOf({ before, after }: RecordedChange): HistoryRecord['type'] {
   if (before === undefined) return 'added'
   return after === undefined ? 'deleted' : 'edited'
 }
@@ -68,7 +68,7 @@ function typeOf({ before, after }: RecordedChange): StoredLine['type'] {
 function differenceOf({
   before,
   after
-}: RecordedChange): Pick<StoredLine, 'fields' | 'before' | 'after'> {
+}: RecordedChange): Pick<HistoryRecord, 'fields' | 'before' | 'after'> {
   const oldFields = fieldsOf(before)
   const newFields = fieldsOf(after)
   if (oldFields === undefined || newFields === undefined) return { fields: [], before, after }

@@ -6,7 +6,7 @@ import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import { formatDot } from '../../dynamo/core/versions/dot.ts'
 import type { StoredRecord } from '../../dynamo/core/versions/record.ts'
-import type { Note, TakenWrite } from '../../dynamo/core/write-check.ts'
+import type { CompanionWrite, TakenWrite } from '../../dynamo/core/write-check.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { hooksOf } from '../../store/extension/hooks.ts'
 import { keyBytes } from '../../store/support/key-input.ts'
@@ -16,7 +16,7 @@ import type { Counts } from '../quota/counts.ts'
 import { isSameValue } from '../runtime/same-value.ts'
 import { ErasedEntries } from './erased.ts'
 import { encoded, recordIdOf, recordOf, type RecordedChange } from './record.ts'
-import { linesOf, type StoredLine } from './stored.ts'
+import { historyRecordsOf, type HistoryRecord } from './stored.ts'
 import { extended, isTyped, typingPauseMsMax } from './typing.ts'
 
 /** A burst of typing in one entry, as of its last keystroke. */
@@ -52,7 +52,7 @@ export class HistoryRecorder {
     { history, scope }: CheckedCollection,
     change: RecordedChange,
     write: TakenWrite
-  ): readonly Note[] | 'queue' {
+  ): readonly CompanionWrite[] | 'queue' {
     const burst = this.#takeBurst(change, write)
     if (isSameValue(change.before, change.after)) {
       if (burst !== undefined) this.#keepBurst(burst.recordKey, burst, write)
@@ -68,7 +68,7 @@ export class HistoryRecorder {
     if (isTyping && burst !== undefined) {
       this.#keepBurst(burst.recordKey, change, write)
       const cached = write.rewritable(burst.recordKey)
-      const previous = cached && (anyJson.decode(cached) as StoredLine)
+      const previous = cached && (anyJson.decode(cached) as HistoryRecord)
       if (previous?.last[0] !== burst.place) return 'queue'
       const longer = extended(previous, record)
       const value = longer && encoded(longer)?.bytes
@@ -102,7 +102,7 @@ export class HistoryRecorder {
   #historyListOf(list: string): string {
     const known = this.#historyLists.get(list)
     if (known !== undefined) return known
-    const { list: name } = linesOf(this.#peer, list)
+    const { list: name } = historyRecordsOf(this.#peer, list)
     this.#historyLists.set(list, name)
     return name
   }

@@ -1,4 +1,4 @@
-/** Where the lines of an entry are stored, and in which form. */
+/** Where the records of an entry are stored, and in which form. */
 import type { Codec, CodecCollection } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { json } from '../../store/peer/collections/json-codec.ts'
@@ -6,7 +6,7 @@ import { hashOf } from '../model/ids.ts'
 import { historyOfName } from '../keys/history-names.ts'
 import type { HistoryLine } from '../model/history-types.ts'
 
-export interface StoredLine extends Omit<HistoryLine, 'id' | 'before' | 'after'> {
+export interface HistoryRecord extends Omit<HistoryLine, 'id' | 'before' | 'after'> {
   /** The id of the entry, for an operator who looks at the list. */
   readonly entry: string
   readonly before?: unknown
@@ -17,18 +17,21 @@ export interface StoredLine extends Omit<HistoryLine, 'id' | 'before' | 'after'>
   readonly source: string
 }
 
-/** Subgroups share the list of their team or user. So the key of a line fits, whatever a page names. */
-export function linesOf(peer: Peer, list: string): CodecCollection<StoredLine> {
+/**
+ * Subgroups share the list of their team or user. So the key of a record fits, whatever a page
+ * names.
+ */
+export function historyRecordsOf(peer: Peer, list: string): CodecCollection<HistoryRecord> {
   const [, name = '', group] = /^([^:/]*)(?::((?:\\:|[^:/\\]){1,64})(?=[:/]|$))?/u.exec(list) ?? []
-  const all = peer.collection<StoredLine>(historyOfName(name), {
-    codec: json<unknown>() as Codec<StoredLine>,
-    merge: lines => lines.reduce((one, other) => (other.last[0] > one.last[0] ? other : one)),
+  const all = peer.collection<HistoryRecord>(historyOfName(name), {
+    codec: json<unknown>() as Codec<HistoryRecord>,
+    merge: records => records.reduce((one, other) => (other.last[0] > one.last[0] ? other : one)),
     checkMerge: false
   })
   return group === undefined ? all : all.in(group.replaceAll('\\:', ':'))
 }
 
-/** The id of a line is `from`, and then the place of its first change. */
+/** The id of a record is `from`, and then the place of its first change. */
 export function boundsOf(list: string, id: string): { readonly from: string; readonly to: string } {
   const hash = hashOf(JSON.stringify([list, id]))
   return { from: `${hash}:`, to: `${hash};` }
@@ -38,6 +41,6 @@ export function boundsOf(list: string, id: string): { readonly from: string; rea
 export const nearbyRecords = 4
 
 /** Two servers each record one write, if its device got no answer from the first. */
-export function isDuplicate(one: StoredLine, other: StoredLine): boolean {
+export function isDuplicate(one: HistoryRecord, other: HistoryRecord): boolean {
   return one.source !== other.source && one.last[1] === other.last[1]
 }

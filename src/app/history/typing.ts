@@ -1,16 +1,16 @@
 /** Which edits are typing, and so share one history record. */
 import { isSameValue } from '../runtime/same-value.ts'
-import type { StoredLine } from './stored.ts'
+import type { HistoryRecord } from './stored.ts'
 
 /** A longer pause ends a burst of typing. */
 export const typingPauseMsMax = 5000
 
 /** The record of the whole burst, or `undefined` if `next` does not continue `previous`. */
-export function extended(previous: StoredLine, next: StoredLine): StoredLine | undefined {
+export function extended(previous: HistoryRecord, next: HistoryRecord): HistoryRecord | undefined {
   return continues(previous, next) ? { ...next, before: previous.before } : undefined
 }
 
-function continues(previous: StoredLine, next: StoredLine): boolean {
+function continues(previous: HistoryRecord, next: HistoryRecord): boolean {
   if (previous.source !== next.source || previous.user !== next.user) return false
   if (previous.type !== 'edited' || next.at - previous.at > typingPauseMsMax) return false
   // "unpaid", "paid" and "unpaid" again looks like typing, and must not hide the payment.
@@ -19,7 +19,7 @@ function continues(previous: StoredLine, next: StoredLine): boolean {
 }
 
 /** "Gas" to "Gas s" is typing. "open" to "done" is not, however fast it follows. */
-export function isTyped(next: StoredLine): boolean {
+export function isTyped(next: HistoryRecord): boolean {
   if (next.via !== 'page' || next.fields.length > 1) return false
   const [before, after] = [next.before, next.after].map((value): unknown =>
     next.fields[0] === undefined ? value : Reflect.get(Object(value), next.fields[0])

@@ -2,18 +2,24 @@
  * Writes the history record of a queued change, which `recorder.ts` could not put into the write's
  * commit, or which 0.6.0 has queued. It is idempotent.
  */
-import { majorityOf, type ProposerParts } from '../agree/paxos.ts'
+import { majorityOf, type ProposerDeps } from '../agree/paxos.ts'
 import { recordIdOf, recordOf, type RecordedChange } from './record.ts'
-import { boundsOf, isDuplicate, linesOf, nearbyRecords, type StoredLine } from './stored.ts'
+import {
+  boundsOf,
+  isDuplicate,
+  historyRecordsOf,
+  nearbyRecords,
+  type HistoryRecord
+} from './stored.ts'
 import { extended } from './typing.ts'
 
 /** `keepMs` is 0 for ever. */
 export async function writeRecord(
-  { peer, surroundings, signal }: ProposerParts,
+  { peer, surroundings, signal }: ProposerDeps,
   change: RecordedChange,
   { keepMs, keepsValues }: { readonly keepMs: number; readonly keepsValues: boolean }
 ): Promise<void> {
-  const records = linesOf(peer, change.list)
+  const records = historyRecordsOf(peer, change.list)
   const { read, write } = majorityOf(peer)
   const id = recordIdOf(change)
   const { record } = recordOf(change, keepsValues)
@@ -34,6 +40,6 @@ export async function writeRecord(
 }
 
 /** A burst includes all changes of its source up to its last one. */
-function includes(stored: StoredLine, next: StoredLine): boolean {
+function includes(stored: HistoryRecord, next: HistoryRecord): boolean {
   return stored.source === next.source ? stored.last[0] >= next.last[0] : isDuplicate(stored, next)
 }

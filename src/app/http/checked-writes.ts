@@ -15,9 +15,9 @@ export type Check = (write: Partial<EntryWrite>) => void
 /** An app without a model has no check, and its writes need no further read. */
 export async function checkOf(call: Call, key: Uint8Array): Promise<Check | undefined> {
   const { peer, login, target } = call
-  const judge = validatorOf(peer)
-  if (judge === undefined && !hasLabels(login.grants)) return undefined
-  if (judge === undefined)
+  const validator = validatorOf(peer)
+  if (validator === undefined && !hasLabels(login.grants)) return undefined
+  if (validator === undefined)
     throw new StoreError(
       'ERR_DEFERRED',
       "The peer of this handler lacks the app's model, so it cannot check this write."
@@ -26,7 +26,7 @@ export async function checkOf(call: Call, key: Uint8Array): Promise<Check | unde
   const r = peer.members().filter(({ durable }) => durable).length > 1 ? 2 : undefined
   const read = await call.inTurn(() => peer.get(key, { r, timeoutMs: target.options.timeoutMs }))
   return ({ siblings = read.siblings, value, expiresAt }) => {
-    const verdict = judge(login.grants, key, { siblings, value, expiresAt })
+    const verdict = validator(login.grants, key, { siblings, value, expiresAt })
     if (verdict === undefined) return
     const code = verdict.status === 'rejected' ? 'ERR_REJECTED' : 'ERR_DEFERRED'
     throw new StoreError(code, verdict.reason, { details: { reason: verdict.reason } })

@@ -1,7 +1,7 @@
 /** Starts the background work that a back end declares. One that declares none pays nothing. */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { noteWrites } from '../runtime/write-check.ts'
+import { captureWrites } from '../runtime/write-check.ts'
 import { backedUp } from '../../store/extension/hooks.ts'
 import { endingWith } from '../runtime/stopping.ts'
 import { realSurroundings, type Surroundings } from '../../store/support/surroundings.ts'
@@ -14,15 +14,15 @@ import { tracedNames } from '../derive/hook-depth.ts'
 import type { NamesUnder } from '../members/erasing.ts'
 import type { InnerTeamServer } from '../teams/team-server.ts'
 import { declaredIn, type Declared } from './declarations.ts'
-import { noteForBackEnds, publishHooked } from './hooked.ts'
+import { captureForBackEnds, publishHooked } from './hooked.ts'
 import { jobStartOf } from './job-run.ts'
-import { ChangeNoter, keepsHistory } from './noter.ts'
+import { ChangeCapture, keepsHistory } from './change-capture.ts'
 import { publishSchedules } from './schedule-names.ts'
 import { TakenIds } from './taken-ids.ts'
 import type { Jobs } from './types.ts'
-import { Worker, type WorkerParts } from './worker.ts'
+import { Worker, type WorkerDeps } from './worker.ts'
 
-export interface BackgroundParts {
+export interface BackgroundDeps {
   readonly peer: Peer
   readonly teams: InnerTeamServer | undefined
   readonly namesUnder: NamesUnder
@@ -35,31 +35,32 @@ export interface Background {
   readonly jobs: Jobs
   readonly derivations: readonly DeclaredDerivation[]
   readonly worker: Worker | undefined
-  readonly noter: ChangeNoter | undefined
+  readonly capture: ChangeCapture | undefined
   /** Resolves when the calls under way have ended. */
   stop(): Promise<void>
 }
 
-export function startBackground(given: BackgroundParts, declared: Declared): Background {
-  const parts = workerParts(given, declared)
-  const { peer, surroundings, model, hooks } = parts
+export function startBackground(given: BackgroundDeps, declared: Declared): Background {
+  const deps = workerDeps(given, declared)
+  const { peer, surroundings, model, hooks } = deps
   const ending = endingWith(peer)
   const basics = { ...given, surroundings, signal: ending.signal }
-  const start = jobStartOf(parts, new TakenIds(parts))
+  const start = jobStartOf(deps, new TakenIds(deps))
   jobHooksOf(peer).startJob = start
   const traced = tracedNames(declared.derived, hooks.keys())
-  const isNoting = hooks.size > 0 || keepsHistory(model)
+  const isCapturing = hooks.size > 0 || keepsHistory(model)
   const hooked = new Set([...hooks.keys(), ...traced])
-  const noter = model && isNoting ? new ChangeNoter(peer, model, hooked, parts.counts) : undefined
-  noteWrites(peer, noter)
+  const capture =
+    model && isCapturing ? new ChangeCapture(peer, model, hooked, deps.counts) : undefined
+  captureWrites(peer, capture)
   if (model !== undefined) void publishHooked(basics, [...hooked])
   const published = publishSchedules(
     basics,
     [...declared.schedules.values()],
-    Math.floor(parts.nowMs())
+    Math.floor(deps.nowMs())
   )
   const worker =
-    isNoting || declared.jobs.size > 0 ? new Worker({ ...parts, published }) : undefined
+    isCapturing || declared.jobs.size > 0 ? new Worker({ ...deps, published }) : undefined
   if (worker !== undefined) trackAuthors()
   const { onError = printDeriveError } = given
   const derivations = [...declared.derived].flatMap(([into, list]) =>
@@ -67,7 +68,7 @@ export function startBackground(given: BackgroundParts, declared: Declared): Bac
   )
   return {
     worker,
-    noter,
+    capture,
     derivations,
     jobs: {
       start: async (name, input, options) => {
@@ -85,17 +86,17 @@ export function startBackground(given: BackgroundParts, declared: Declared): Bac
 }
 
 /** For a back end that mounts its own handlers. It has a model, and no jobs or hooks. */
-export function keepHistories(given: BackgroundParts): Worker | undefined {
-  const parts = workerParts(given, declaredIn({}, undefined))
-  if (parts.model === undefined || !keepsHistory(parts.model)) return undefined
-  noteForBackEnds(parts.peer, parts.model, parts.counts)
-  return new Worker(parts)
+export function keepHistories(given: BackgroundDeps): Worker | undefined {
+  const deps = workerDeps(given, declaredIn({}, undefined))
+  if (deps.model === undefined || !keepsHistory(deps.model)) return undefined
+  captureForBackEnds(deps.peer, deps.model, deps.counts)
+  return new Worker(deps)
 }
 
-function workerParts(given: BackgroundParts, declared: Declared): WorkerParts {
+function workerDeps(given: BackgroundDeps, declared: Declared): WorkerDeps {
   const { peer, teams, surroundings = realSurroundings, onError = printFailure } = given
   const { nowMs = () => surroundings.wallMs() } = given
   const [model, counts] = [teams?.memberships.rules.model, teams?.enforcement.counts]
-  const app = { teams, collections: model?.open(peer) } as unknown as WorkerParts['app']
+  const app = { teams, collections: model?.open(peer) } as unknown as WorkerDeps['app']
   return { ...declared, peer, surroundings, nowMs, onError, app, model, counts }
 }

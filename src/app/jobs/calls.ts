@@ -7,10 +7,10 @@ import { recordExpiry, runSteps, type History } from '../actions/attempt.ts'
 import { Steps } from '../actions/steps.ts'
 import { stuckAfterAttempts, type StuckActions } from '../actions/stuck-actions.ts'
 import type { ActionFailure } from '../actions/types.ts'
-import { majorityOf, type ProposerParts } from '../agree/paxos.ts'
+import { majorityOf, type ProposerDeps } from '../agree/paxos.ts'
 import type { JobTools } from './types.ts'
 
-export interface CallParts extends ProposerParts {
+export interface CallDeps extends ProposerDeps {
   readonly stuck: StuckActions
   readonly app: Pick<JobTools, 'collections' | 'teams'>
   failed(failure: ActionFailure): void
@@ -48,44 +48,44 @@ const memories = new WeakMap<Lane, Memory>()
 export const stuckNameOf = (item: string): string => jobSenderPrefix + item
 
 export async function callApp(
-  parts: CallParts,
+  deps: CallDeps,
   call: Call,
   work: (tools: JobTools) => unknown
 ): Promise<void> {
-  const { peer, surroundings } = parts
+  const { peer, surroundings } = deps
   const { lane, id, author } = call
   const known = memories.get(lane)
   const memory: Memory =
     known?.id === id ? known : { id, failures: 0, unrecorded: new Map(), results: new Map() }
   const report = (error: unknown): void =>
-    parts.failed({ stage: 'apply', action: subjectOf(call), error })
-  const { begun, once, update, step, startJob } = new Steps(parts, {
+    deps.failed({ stage: 'apply', action: subjectOf(call), error })
+  const { begun, once, update, step, startJob } = new Steps(deps, {
     ...memory,
     action: stuckNameOf(id),
     isRepeated: call.attempts !== 1,
     expiresAt: recordExpiry(surroundings, 0),
     report
   })
-  const tools = { ...parts.app, peer, strict: majorityOf(peer).read, once, update, step, startJob }
+  const tools = { ...deps.app, peer, strict: majorityOf(peer).read, once, update, step, startJob }
   const beganMs = surroundings.monotonicMs()
   try {
-    await writingAs(author, () => runSteps(parts, begun, () => work(tools), call.timeoutMs))
+    await writingAs(author, () => runSteps(deps, begun, () => work(tools), call.timeoutMs))
   } catch (error) {
-    if (parts.signal.aborted) throw error
+    if (deps.signal.aborted) throw error
     memories.set(lane, memory)
     report(error)
     const attempts = Math.max((memory.failures += 1), call.attempts ?? 0)
     const failure = new FailedCall(error)
     const delayMs = surroundings.monotonicMs() - beganMs + failure.retryAfterMs
     if (attempts >= stuckAfterAttempts || delayMs >= actionStepMsMax)
-      await listAsStuck(parts, { ...call, attempts }, error)
+      await listAsStuck(deps, { ...call, attempts }, error)
     throw failure
   }
 }
 
 /** The operator sees the name and the error. The input may have a secret. */
 export async function listAsStuck(
-  { peer, stuck }: CallParts,
+  { peer, stuck }: CallDeps,
   call: Call,
   error: unknown
 ): Promise<void> {

@@ -13,64 +13,66 @@ import { writeRecord } from '../history/write.ts'
 import type { CheckedModel } from '../model/checked-model.ts'
 import type { Counts } from '../quota/counts.ts'
 import { teamOfName } from '../model/ids.ts'
-import { callApp, stuckNameOf, type CallParts } from './calls.ts'
+import { callApp, stuckNameOf, type CallDeps } from './calls.ts'
 import { hookedNames } from './hooked.ts'
-import { decodeNote, furtherKeysOf, type NoteHead } from './note.ts'
+import { decodeEvent, furtherKeysOf, type EventHeader } from './change-event.ts'
 import { nameOf, placeOf } from './stored.ts'
 import type { ChangedEntry } from './types.ts'
 import { exceedsModel } from './unknown-fields.ts'
 
-export interface ChangeParts extends CallParts {
+export interface ChangeDeps extends CallDeps {
   readonly model: CheckedModel | undefined
   readonly counts: Counts | undefined
   readonly hooks: ReadonlyMap<string, (change: ChangedEntry) => unknown>
 }
 
-type Change = NoteHead & Pick<ChangedEntry, 'before' | 'after' | 'team'>
+type Change = EventHeader & Pick<ChangedEntry, 'before' | 'after' | 'team'>
 
-/** What a note lacks may come with a deploy or from another server. After this time it will not. */
+/**
+ * What an event lacks may come with a deploy or from another server. After this time it will not.
+ */
 const waitMsMax = 3_600_000
 
 export class Changes {
-  readonly #parts: ChangeParts
+  readonly #deps: ChangeDeps
   readonly #erased: ErasedEntries
 
-  constructor(parts: ChangeParts) {
-    this.#parts = parts
-    this.#erased = new ErasedEntries(parts.peer, parts.signal)
+  constructor(deps: ChangeDeps) {
+    this.#deps = deps
+    this.#erased = new ErasedEntries(deps.peer, deps.signal)
   }
 
   /**
    * Writes the history record, if the commit has not. Resolves to true if a hook is to be called.
    */
   async record(item: string, bytes: Uint8Array): Promise<boolean> {
-    const { keepMs, hasHook } = decodeNote([bytes])
+    const { keepMs, hasHook } = decodeEvent([bytes])
     if (keepMs === undefined) return hasHook
     const found = await this.#changeIn(item, bytes)
     if (found === undefined) return false
     const change = { ...found, place: placeOf(item) }
     try {
-      const keepsValues = this.#parts.counts?.hasHistorySpace(change.list) ?? true
-      await writeRecord(this.#parts, change, { keepMs, keepsValues })
+      const keepsValues = this.#deps.counts?.hasHistorySpace(change.list) ?? true
+      await writeRecord(this.#deps, change, { keepMs, keepsValues })
     } catch (error) {
       // A delete must free space on a full server.
       if (change.after !== undefined || !isStoreError(error) || error.code !== 'ERR_QUOTA')
         throw error
-      await writeRecord(this.#parts, change, { keepMs, keepsValues: false })
+      await writeRecord(this.#deps, change, { keepMs, keepsValues: false })
     }
     return hasHook
   }
 
   async callHook(lane: Lane, item: string, bytes: Uint8Array): Promise<void> {
-    const { stuck, hooks } = this.#parts
+    const { stuck, hooks } = this.#deps
     const [collection, change] = [nameOf(item), await this.#changeIn(item, bytes)]
     const hook = hooks.get(collection)
     if (change === undefined || stuck.isAbandoned(stuckNameOf(item))) return
-    if (hook === undefined && !(await hookedNames(this.#parts)).includes(collection)) return
+    if (hook === undefined && !(await hookedNames(this.#deps)).includes(collection)) return
     const { id, list, team, before, after, user, sentBy, via, name, at, changeId } = change
     const depth = stuck.has(orderItem(stuckNameOf(item), 'retry')) ? 0 : (change.depth ?? 0)
     const author = { via: 'hook', name: collection, user, depth: depth + 1 } as const
-    await callApp(this.#parts, { lane, item, id: changeId, author }, tools => {
+    await callApp(this.#deps, { lane, item, id: changeId, author }, tools => {
       if (hook === undefined) throw lacking(`a hook for ${collection}`)
       if (depth >= hookDepthMax) throw runaway(list, id)
       const origin = { user, ...(sentBy && { sentBy }), via, name, at }
@@ -80,31 +82,32 @@ export class Changes {
 
   /** `undefined` for a write that has changed nothing, and for an entry that is being erased. */
   async #changeIn(item: string, first: Uint8Array): Promise<Change | undefined> {
-    const { peer, surroundings, signal, model } = this.#parts
-    const [keys, parts] = [furtherKeysOf(item, first), [first]]
+    const { peer, surroundings, signal, model } = this.#deps
+    const keys = furtherKeysOf(item, first)
+    const chunks = [first]
     for (const key of keys) {
       const { values, siblings } = await peer.get(key, { ...majorityOf(peer).read, signal })
-      // A back end has crashed while it deleted the note.
+      // A back end has crashed while it deleted the event.
       if (values.length === 0 && siblings.length > 0) return undefined
-      parts.push(...values.slice(0, 1))
+      chunks.push(...values.slice(0, 1))
     }
-    const note = decodeNote(parts)
+    const event = decodeEvent(chunks)
     const collection = model?.collections.get(nameOf(item))
-    const mayWait = surroundings.wallMs() - note.at <= waitMsMax
-    if (collection?.options === undefined || parts.length <= keys.length) {
+    const mayWait = surroundings.wallMs() - event.at <= waitMsMax
+    if (collection?.options === undefined || chunks.length <= keys.length) {
       if (!mayWait) return undefined
       throw lacking(
         collection?.options ? 'a part of a large change' : `the collection ${nameOf(item)}`
       )
     }
-    if (mayWait && note.isUndeclared !== true && exceedsModel(collection, note))
+    if (mayWait && event.isUndeclared !== true && exceedsModel(collection, event))
       throw lacking(`a field or a version of ${collection.name} that a change has`)
     const { options, scope } = collection
-    const before = mergedValue(options, note.before)
-    const after = mergedValue(options, note.after)
+    const before = mergedValue(options, event.before)
+    const after = mergedValue(options, event.after)
     if (isSameValue(before, after)) return undefined
-    if (await this.#erased.has({ ...note, scope }, surroundings.monotonicMs())) return undefined
-    return { ...note, before, after, team: scope === 'team' ? teamOfName(note.list) : undefined }
+    if (await this.#erased.has({ ...event, scope }, surroundings.monotonicMs())) return undefined
+    return { ...event, before, after, team: scope === 'team' ? teamOfName(event.list) : undefined }
   }
 }
 

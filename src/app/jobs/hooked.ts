@@ -1,17 +1,18 @@
 /**
- * Which collections have a hook. A server of `dynamesh start --model` must note their changes, and
- * the model does not tell. So the back end that has started last leaves their names in the cluster.
+ * Which collections have a hook. A server of `dynamesh start --model` must capture their changes,
+ * and the model does not tell. So the back end that has started last leaves their names in the
+ * cluster.
  */
 import { reservedKeys } from '../keys/reserved-keys.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { json } from '../../store/peer/collections/json-codec.ts'
 import { pause } from '../../store/support/pause.ts'
-import { noteWrites } from '../runtime/write-check.ts'
+import { captureWrites } from '../runtime/write-check.ts'
 import { trackAuthors } from '../../store/extension/write-author.ts'
-import { majorityOf, type ProposerParts } from '../agree/paxos.ts'
+import { majorityOf, type ProposerDeps } from '../agree/paxos.ts'
 import type { CheckedModel } from '../model/checked-model.ts'
 import type { Counts } from '../quota/counts.ts'
-import { ChangeNoter } from './noter.ts'
+import { ChangeCapture } from './change-capture.ts'
 
 const id = 'collections'
 const againMs = 2000
@@ -22,17 +23,17 @@ const hookedOf = (peer: Peer) =>
     merge: all => [...new Set(all.flat())].sort()
   })
 
-export async function hookedNames({ peer, signal }: ProposerParts): Promise<readonly string[]> {
+export async function hookedNames({ peer, signal }: ProposerDeps): Promise<readonly string[]> {
   return (await hookedOf(peer).get(id, { ...majorityOf(peer).read, signal })).value ?? []
 }
 
 /** Tries until it is stored or the signal aborts, and never rejects. */
-export async function publishHooked(parts: ProposerParts, names: readonly string[]): Promise<void> {
-  const { peer, surroundings, signal } = parts
+export async function publishHooked(deps: ProposerDeps, names: readonly string[]): Promise<void> {
+  const { peer, surroundings, signal } = deps
   const sorted = names.toSorted()
   while (!signal.aborted)
     try {
-      if ((await hookedNames(parts)).join('/') !== sorted.join('/'))
+      if ((await hookedNames(deps)).join('/') !== sorted.join('/'))
         await hookedOf(peer).update(id, () => sorted, { signal })
       return
     } catch {
@@ -42,13 +43,17 @@ export async function publishHooked(parts: ProposerParts, names: readonly string
 }
 
 /** For a server that has the model, and not the hooks. It lasts as long as the peer. */
-export function noteForBackEnds(peer: Peer, model: CheckedModel, counts: Counts | undefined): void {
-  const noter = new ChangeNoter(peer, model, undefined, counts)
-  noteWrites(peer, noter)
+export function captureForBackEnds(
+  peer: Peer,
+  model: CheckedModel,
+  counts: Counts | undefined
+): void {
+  const capture = new ChangeCapture(peer, model, undefined, counts)
+  captureWrites(peer, capture)
   trackAuthors()
   hookedOf(peer)
     .liveEntry(id)
     .subscribe(({ isKnown, value }) => {
-      if (isKnown) noter.hooked = new Set(value)
+      if (isKnown) capture.hooked = new Set(value)
     })
 }

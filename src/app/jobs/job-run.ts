@@ -13,8 +13,8 @@ import type { JobStart } from '../actions/job-starts.ts'
 import type { Room } from '../actions/room.ts'
 import { anyJson } from '../actions/stored.ts'
 import { stuckAfterAttempts } from '../actions/stuck-actions.ts'
-import { majorityOf, Proposer, type ProposerParts } from '../agree/paxos.ts'
-import { callApp, listAsStuck, stuckNameOf, type Call, type CallParts } from './calls.ts'
+import { majorityOf, Proposer, type ProposerDeps } from '../agree/paxos.ts'
+import { callApp, listAsStuck, stuckNameOf, type Call, type CallDeps } from './calls.ts'
 import {
   digestOf,
   keyOf,
@@ -28,7 +28,7 @@ import {
 import type { TakenIds } from './taken-ids.ts'
 import type { JobDefinition } from './types.ts'
 
-export interface JobParts extends CallParts {
+export interface JobDeps extends CallDeps {
   readonly jobs: ReadonlyMap<string, JobDefinition<unknown>>
   readonly room: Pick<Room, 'id' | 'goneInMs'>
   /** The time by which jobs are due. A test moves it. */
@@ -49,14 +49,14 @@ const ended = new WeakMap<Lane, string>()
 const awaited = new WeakMap<Lane, { readonly attempts: number; readonly sinceMs: number }>()
 
 export function jobStartOf(
-  parts: Pick<JobParts, 'peer' | 'jobs' | 'nowMs'>,
+  deps: Pick<JobDeps, 'peer' | 'jobs' | 'nowMs'>,
   takenIds: TakenIds
 ): JobStart {
   return async (name, input, options, idOf) => {
-    if (!parts.jobs.has(name)) throw unknownJob(name)
+    if (!deps.jobs.has(name)) throw unknownJob(name)
     const reader = new OptionReader('job options', options, ['at', 'id'])
     const [at, chosen] = [reader.get('at'), reader.text('id', '', 1024)]
-    const dueAt = at instanceof Date ? at.getTime() : (at ?? parts.nowMs())
+    const dueAt = at instanceof Date ? at.getTime() : (at ?? deps.nowMs())
     if (typeof dueAt !== 'number' || !(dueAt >= atMsMin && dueAt <= atMsMax))
       reader.problem('ERR_OPTIONS', 'at must be a Date, or milliseconds since 1970')
     reader.finish()
@@ -67,16 +67,16 @@ export function jobStartOf(
       )
     const id = digestOf(name, chosen || idOf(digestOf(name, [input, at === undefined])))
     const { user, depth } = currentAuthor() ?? {}
-    const isDue = (dueAt as number) <= parts.nowMs()
+    const isDue = (dueAt as number) <= deps.nowMs()
     // A reminder for tomorrow is no link of a chain that runs away.
     const job = { id, input, user, isDue, ...(isDue && { depth }) }
     if (chosen !== '' && !isDue) await takenIds.check(name, dueAt as number, job)
-    await enqueue(parts, laneNamed('job', name, id), dueAt as number, job)
+    await enqueue(deps, laneNamed('job', name, id), dueAt as number, job)
   }
 }
 
 export async function enqueue(
-  { peer }: Pick<ProposerParts, 'peer'>,
+  { peer }: Pick<ProposerDeps, 'peer'>,
   lane: string,
   dueAt: number,
   job: StoredJob
@@ -88,20 +88,20 @@ export async function enqueue(
 
 /** Resolves to the time to wait, or to `undefined` if the job is over. */
 export async function runJob(
-  parts: JobParts,
+  deps: JobDeps,
   lane: Lane,
   item: string,
   bytes: Uint8Array
 ): Promise<number | undefined> {
-  const { room, stuck, surroundings } = parts
+  const { room, stuck, surroundings } = deps
   const job = anyJson.decode(bytes) as StoredJob
-  const leftMs = timeOf(item) - parts.nowMs()
+  const leftMs = timeOf(item) - deps.nowMs()
   if (job.isDue !== true && leftMs > 0) return leftMs
-  const { timeoutMs = actionStepMsMax } = parts.jobs.get(nameOf(item)) ?? {}
-  const proposer = new Proposer<Agreed>(parts, runKey(job.id), recordExpiry(surroundings, 0))
+  const { timeoutMs = actionStepMsMax } = deps.jobs.get(nameOf(item)) ?? {}
+  const proposer = new Proposer<Agreed>(deps, runKey(job.id), recordExpiry(surroundings, 0))
   if (ended.get(lane) !== job.id && !stuck.isAbandoned(stuckNameOf(item))) {
     const agreed = await proposer.propose((old = { attempts: 0 }) =>
-      old === 'done' || isRunByAnother(parts, lane, old, timeoutMs)
+      old === 'done' || isRunByAnother(deps, lane, old, timeoutMs)
         ? old
         : { runner: room.id, attempts: old.attempts + 1 }
     )
@@ -110,7 +110,7 @@ export async function runJob(
     const { attempts } = agreed
     const author = { via: 'job', name: nameOf(item), user: job.user, depth: job.depth } as const
     try {
-      await attempt(parts, { lane, item, id: job.id, author, attempts, timeoutMs }, job)
+      await attempt(deps, { lane, item, id: job.id, author, attempts, timeoutMs }, job)
     } catch (error) {
       await proposer.propose(old =>
         old !== 'done' && old?.runner === room.id ? { attempts } : old
@@ -123,26 +123,26 @@ export async function runJob(
   return undefined
 }
 
-async function attempt(parts: JobParts, call: Required<Call>, job: StoredJob): Promise<void> {
+async function attempt(deps: JobDeps, call: Required<Call>, job: StoredJob): Promise<void> {
   const { item, attempts, author } = call
   // A job that ends its process reports nothing.
-  if (attempts > stuckAfterAttempts && !parts.stuck.has(stuckNameOf(item)))
+  if (attempts > stuckAfterAttempts && !deps.stuck.has(stuckNameOf(item)))
     await listAsStuck(
-      parts,
+      deps,
       call,
       'No attempt has ended. This job may be what crashes the back ends.'
     )
   // A mail must not tell of something that a restored back end would not have.
-  await backedUp(parts.peer, 'background')
-  await callApp(parts, call, tools => {
-    const definition = parts.jobs.get(author.name)
+  await backedUp(deps.peer, 'background')
+  await callApp(deps, call, tools => {
+    const definition = deps.jobs.get(author.name)
     if (definition === undefined) throw unknownJob(author.name)
     return definition.run(job.input, { ...tools, jobId: job.id, dueAt: timeOf(item) })
   })
 }
 
 function isRunByAnother(
-  { room, surroundings }: JobParts,
+  { room, surroundings }: JobDeps,
   lane: Lane,
   { runner, attempts }: Exclude<Agreed, 'done'>,
   timeoutMs: number

@@ -1,13 +1,14 @@
 /**
- * Bounds the changes that a back end keeps in memory. An import makes notes faster than they are
- * worked off, so those that do not fit stay on the disk, and a scan finds them when there is room.
+ * Backpressure: limits the change events that a back end keeps in memory. An import makes events
+ * faster than they are worked off, so those that do not fit stay on the disk, and a scan finds them
+ * when they fit.
  */
 import type { KeyPart } from '../../store/api/keys.ts'
 import type { RangeOptions, RangeResult } from '../../store/api/requests.ts'
-import type { Lane, Lanes, LanesParts } from '../runtime/lanes.ts'
+import type { Lane, Lanes, LanesDeps } from '../runtime/lanes.ts'
 import { groupOf, isChange, queueOf } from './stored.ts'
 
-interface OverflowParts {
+interface OverflowDeps {
   /** For each collection. */
   readonly changesMax: number
   changesIn(group: string): number
@@ -17,7 +18,7 @@ interface OverflowParts {
   /** Takes a lane out of memory. False while it runs. */
   release(lane: Lane): boolean
   range(list: string, options: RangeOptions): Promise<RangeResult>
-  lanes(run: LanesParts['run']): Lanes
+  lanes(run: LanesDeps['run']): Lanes
 }
 
 const lookMs = 250
@@ -27,7 +28,7 @@ const pageItemsMax = 256
 const scanOf = (item: string): string => `${groupOf(item)}:${queueOf(item)}`
 
 export class Overflow {
-  readonly #parts: OverflowParts
+  readonly #deps: OverflowDeps
   readonly #scans: Lanes
   readonly #cursors = new Map<string, KeyPart>()
   /** Scans that must begin again, because a change was left out since they began. */
@@ -36,17 +37,17 @@ export class Overflow {
   readonly #ofOthers = new Set<string>()
   #mayHaveLostShards = false
 
-  constructor(parts: OverflowParts) {
-    this.#parts = parts
-    this.#scans = parts.lanes(lane => this.#readPage(lane))
+  constructor(deps: OverflowDeps) {
+    this.#deps = deps
+    this.#scans = deps.lanes(lane => this.#readPage(lane))
   }
 
-  /** Adds the change, now or later. Those of other back ends get at most half of the room. */
+  /** Adds the change, now or later. Those of other back ends get at most half of the limit. */
   offer(item: string): void {
-    const [count, { changesMax }] = [this.#parts.changesIn(groupOf(item)), this.#parts]
-    if (count < changesMax / 2) this.#parts.add(item)
-    else if (!this.#parts.isMine(item)) this.#ofOthers.add(scanOf(item))
-    else if (count < changesMax) this.#parts.add(item)
+    const [count, { changesMax }] = [this.#deps.changesIn(groupOf(item)), this.#deps]
+    if (count < changesMax / 2) this.#deps.add(item)
+    else if (!this.#deps.isMine(item)) this.#ofOthers.add(scanOf(item))
+    else if (count < changesMax) this.#deps.add(item)
     else this.#need(scanOf(item))
   }
 
@@ -64,9 +65,9 @@ export class Overflow {
   /** Two back ends that are each full of the other's changes would wait for each other for ever. */
   #releaseLostLanes(): void {
     this.#mayHaveLostShards = false
-    for (const lane of this.#parts.lanesOfOthers()) {
+    for (const lane of this.#deps.lanesOfOthers()) {
       if (!isChange(lane.name)) continue
-      if (this.#parts.release(lane)) this.#ofOthers.add(scanOf(lane.name))
+      if (this.#deps.release(lane)) this.#ofOthers.add(scanOf(lane.name))
       else this.#mayHaveLostShards = true
     }
   }
@@ -80,17 +81,17 @@ export class Overflow {
     const group = groupOf(scan)
     const list = scan.slice(group.length + 1)
     // The last tenth is left to users' edits, so that they need not wait for the whole import.
-    const room = Math.ceil(0.9 * this.#parts.changesMax) - this.#parts.changesIn(group)
-    if (room <= 0 && this.#mayHaveLostShards) this.#releaseLostLanes()
-    if (room <= 0) return lookMs
+    const capacity = Math.ceil(0.9 * this.#deps.changesMax) - this.#deps.changesIn(group)
+    if (capacity <= 0 && this.#mayHaveLostShards) this.#releaseLostLanes()
+    if (capacity <= 0) return lookMs
     if (!this.#cursors.has(scan)) this.#outdated.delete(scan)
-    const { entries, next } = await this.#parts.range(list, {
+    const { entries, next } = await this.#deps.range(list, {
       from: this.#cursors.get(scan) ?? `${group}:`,
       to: `${group};`,
-      limit: Math.min(room, pageItemsMax)
+      limit: Math.min(capacity, pageItemsMax)
     })
     for (const { itemText: item = '' } of entries)
-      if (this.#parts.isMine(item)) this.#parts.add(item)
+      if (this.#deps.isMine(item)) this.#deps.add(item)
       else this.#ofOthers.add(scan)
     if (next !== undefined) return void this.#cursors.set(scan, next)
     this.#cursors.delete(scan)

@@ -1,5 +1,5 @@
 /**
- * Divides the lanes among the back ends that are in the room, without any write.
+ * Shards the lanes by rendezvous hashing, among the back ends in one presence channel.
  *
  * Suppose that a new back end comes while the old one calls a hook for the boiler. The new one must
  * not overtake that call. So each back end shows which others it sees, and the shards that it has
@@ -7,7 +7,7 @@
  */
 import { reservedKeys } from '../keys/reserved-keys.ts'
 import { Room } from '../actions/room.ts'
-import type { ProposerParts } from '../agree/paxos.ts'
+import type { ProposerDeps } from '../agree/paxos.ts'
 import { digestOf, shardOf } from './stored.ts'
 
 interface Shown {
@@ -22,7 +22,7 @@ const lookMs = 250
 
 export class Shards {
   readonly room: Room<Shown>
-  readonly #parts: ProposerParts
+  readonly #deps: ProposerDeps
   readonly #running: () => readonly string[]
   readonly #onChange: () => void
   readonly #owners = new Map<string, string | undefined>()
@@ -35,12 +35,12 @@ export class Shards {
   #cancelLook: (() => void) | undefined
 
   /** `running` gives the lanes that run here. */
-  constructor(parts: ProposerParts, running: () => readonly string[], onChange: () => void) {
-    this.#parts = parts
+  constructor(deps: ProposerDeps, running: () => readonly string[], onChange: () => void) {
+    this.#deps = deps
     this.#running = running
     this.#onChange = onChange
-    this.room = new Room(parts, () => queueMicrotask(() => this.#look()), reservedKeys.jobs)
-    parts.signal.addEventListener('abort', () => this.#cancelLook?.())
+    this.room = new Room(deps, () => queueMicrotask(() => this.#look()), reservedKeys.jobs)
+    deps.signal.addEventListener('abort', () => this.#cancelLook?.())
     queueMicrotask(() => this.#look())
   }
 
@@ -55,7 +55,7 @@ export class Shards {
   }
 
   #look(): void {
-    const { surroundings, signal } = this.#parts
+    const { surroundings, signal } = this.#deps
     if (signal.aborted) return
     const { room } = this
     const present = new Map(room.backEnds.map(shown => [shown.id, shown]))

@@ -1,4 +1,4 @@
-/** Where jobs and noted changes wait (`README.md`). */
+/** Where jobs and change events wait (`README.md`). */
 import { reservedKeys } from '../keys/reserved-keys.ts'
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../dynamo/core/bytes/hash.ts'

@@ -9,17 +9,17 @@ import type { ActionFailure } from '../actions/types.ts'
 import { majorityOf } from '../agree/paxos.ts'
 import { laneNamed, queueOf, runKey, timeOf, type StoredJob } from './stored.ts'
 
-interface Parts {
+interface Deps {
   readonly peer: Peer
   readonly onError: (failure: ActionFailure) => unknown
 }
 
 export class TakenIds {
-  readonly #parts: Parts
+  readonly #deps: Deps
   readonly #told = new Set<string>()
 
-  constructor(parts: Parts) {
-    this.#parts = parts
+  constructor(deps: Deps) {
+    this.#deps = deps
   }
 
   /** Never rejects: a server that refuses the reads may still take the job. */
@@ -33,13 +33,13 @@ export class TakenIds {
       `The job ${JSON.stringify(name)} was started twice with one id, for another time or input. Only the start that is due first runs. To move or repeat a job, put its time into its id, and let it check whether it is still needed.`
     )
     const action = { kind: 'job', name, user: job.user ?? '', id: job.id } as const
-    void (async () => this.#parts.onError({ stage: 'store', action, error }))().catch(
+    void (async () => this.#deps.onError({ stage: 'store', action, error }))().catch(
       () => undefined
     )
   }
 
   async #isTaken(name: string, dueAt: number, { id, input }: StoredJob): Promise<boolean> {
-    const { peer } = this.#parts
+    const { peer } = this.#deps
     const [lane, { read }] = [laneNamed('job', name, id), majorityOf(peer)]
     // The semicolon follows the colon.
     const ofLane = { ...read, from: `${lane}:`, to: `${lane};`, limit: 1 }

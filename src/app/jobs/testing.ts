@@ -3,7 +3,7 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 import { pause } from '../../store/support/pause.ts'
 import { endingWith } from '../runtime/stopping.ts'
 import { realSurroundings } from '../../store/support/surroundings.ts'
-import { startBackground, type BackgroundParts } from './background.ts'
+import { startBackground, type BackgroundDeps } from './background.ts'
 import type { Declared } from './declarations.ts'
 import type { Jobs } from './types.ts'
 
@@ -17,7 +17,7 @@ const lookMs = 2
 
 /** `sent` waits for the devices. */
 export function testBackground(
-  parts: BackgroundParts,
+  deps: BackgroundDeps,
   declared: Declared,
   sent: () => Promise<unknown>
 ): TestBackground {
@@ -27,11 +27,11 @@ export function testBackground(
   const hooks = new Map(declared.hooks)
   for (const [name, hook] of declared.hooks)
     hooks.set(name, change => hook({ ...change, at: change.at + aheadMs }))
-  const { jobs, worker, noter, derivations } = startBackground(
-    { ...parts, nowMs },
+  const { jobs, worker, capture, derivations } = startBackground(
+    { ...deps, nowMs },
     { ...declared, hooks }
   )
-  const { signal } = endingWith(parts.peer)
+  const { signal } = endingWith(deps.peer)
 
   const rowsWritten = (): number =>
     derivations.reduce((sum, each) => sum + (each.metrics()['derive.writes'] ?? 0), 0)
@@ -45,7 +45,7 @@ export function testBackground(
       while ((await worker?.isSettled()) === false) await pause(realSurroundings, lookMs, signal)
       for (const derivation of derivations) await derivation.caughtUp()
     }
-    while ((noter?.recorder.pendingChecks ?? 0) > 0) await pause(realSurroundings, lookMs, signal)
+    while ((capture?.recorder.pendingChecks ?? 0) > 0) await pause(realSurroundings, lookMs, signal)
   }
 
   async function advanceClock(to: number | Date): Promise<void> {

@@ -5,8 +5,8 @@
  */
 import { effectOf, infoOf } from '../../store/peer/collections/write-effect.ts'
 import type { CheckedCollection } from '../model/checked-model.ts'
-import { noveltyOf } from '../model/judge.ts'
-import type { Siblings } from './note.ts'
+import { unknownSchemaOf } from '../model/validate.ts'
+import type { Siblings } from './change-event.ts'
 
 /** True if the change sets a field or a version that this model neither has nor has dropped. */
 export function exceedsModel(collection: CheckedCollection, siblings: Siblings): boolean {
@@ -19,7 +19,7 @@ export function exceedsModel(collection: CheckedCollection, siblings: Siblings):
   if (written === undefined) return false
   try {
     const effect = effectOf(options, { before, after, written })
-    return noveltyOf({ collection, written, effect }) !== undefined
+    return unknownSchemaOf({ collection, written, effect }) !== undefined
   } catch {
     // A deploy does not repair a malformed value, and a coordinator's step must not throw.
     return false

@@ -9,24 +9,24 @@ import { jobSenderPrefix, pauseKey, stuckList } from '../keys/action-keys.ts'
 import { pause } from '../../store/support/pause.ts'
 import { backedUp, holdUpStop, hooksOf } from '../../store/extension/hooks.ts'
 import { keyBytes } from '../../store/support/key-input.ts'
-import { Lanes, type Lane, type LanesParts } from '../runtime/lanes.ts'
+import { Lanes, type Lane, type LanesDeps } from '../runtime/lanes.ts'
 import { endingWith } from '../runtime/stopping.ts'
 import { followList } from '../actions/follow-list.ts'
 import { StuckActions } from '../actions/stuck-actions.ts'
 import type { ActionFailure } from '../actions/types.ts'
 import { majorityOf } from '../agree/paxos.ts'
 import { FailedCall, stuckNameOf } from './calls.ts'
-import { Changes, type ChangeParts } from './changes.ts'
+import { Changes, type ChangeDeps } from './changes.ts'
 import type { Declared } from './declarations.ts'
-import { runJob, type JobParts } from './job-run.ts'
-import { decodeNote, furtherKeysOf } from './note.ts'
+import { runJob, type JobDeps } from './job-run.ts'
+import { decodeEvent, furtherKeysOf } from './change-event.ts'
 import { Overflow } from './overflow.ts'
 import { Shards } from './shards.ts'
 import { firstOf, groupOf, isChange, keyOf, laneOf, queueLists, queueOf, timeOf } from './stored.ts'
 
-export type WorkerParts = Declared &
-  Pick<JobParts, 'peer' | 'surroundings' | 'app' | 'nowMs'> &
-  Pick<ChangeParts, 'model' | 'counts'> & {
+export type WorkerDeps = Declared &
+  Pick<JobDeps, 'peer' | 'surroundings' | 'app' | 'nowMs'> &
+  Pick<ChangeDeps, 'model' | 'counts'> & {
     readonly onError: (failure: ActionFailure) => unknown
     /** The result of `publishSchedules`. */
     readonly published?: Promise<boolean>
@@ -37,21 +37,23 @@ type Found = Pick<GetResult, 'values' | 'context'>
 
 const lookMs = 1000
 const reportEveryMs = 5000
-/** Lines at a time in one collection. A user's read of a list waits behind their scans. */
-const linesAtOnce = 16
+/** Lanes at a time in one collection. A user's read of a list waits behind their scans. */
+const intakeAtOnce = 16
 const page = { limit: 32, bytesMax: 1_000_000 }
 
 export class Worker {
-  readonly #parts: JobParts & WorkerParts
+  readonly #deps: JobDeps & WorkerDeps
   readonly #ending: AbortController
   readonly #stopping = new AbortController()
   readonly #shards: Shards
   readonly #changes: Changes
-  /** A change comes here first, so that a hook which fails or hangs holds up no history. */
-  readonly #lines: Lanes
+  /**
+   * Puts events in order, and writes the history records that are owed, ahead of a failing hook.
+   */
+  readonly #intake: Lanes
   /**
    * The last item of a lane that has passed there, so that the next read meets few tombstones. It
-   * counts only for the owners that were read: one that is back may bring earlier notes.
+   * counts only for the owners that were read: one that is back may bring earlier events.
    */
   readonly #recorded = new RecentMap<string, { item: string; owners: string }>(16_384)
   /** A hook must not tell anybody of a change that a restore would lose. */
@@ -67,20 +69,20 @@ export class Worker {
   #reportedMs = -Infinity
   #stopped: Promise<void> | undefined
 
-  constructor(given: WorkerParts) {
+  constructor(given: WorkerDeps) {
     const { peer, surroundings, schedules } = given
     this.#ending = endingWith(peer)
     const { signal } = this.#ending
     const basics = { peer, surroundings, signal }
-    this.#lines = this.#lanes(given, linesAtOnce, lane => this.#record(lane))
+    this.#intake = this.#lanes(given, intakeAtOnce, lane => this.#record(lane))
     this.#calls = this.#lanes(given, actionTurnsMax, lane => this.#call(lane))
     this.#schedules = this.#lanes(given, 1, async ({ name }) =>
-      this.#calls.all.has(name) ? lookMs : schedules.get(name)?.catchUp(this.#parts)
+      this.#calls.all.has(name) ? lookMs : schedules.get(name)?.catchUp(this.#deps)
     )
-    this.#stages = [this.#lines, this.#calls, this.#schedules]
+    this.#stages = [this.#intake, this.#calls, this.#schedules]
     this.#overflow = new Overflow({
       changesMax: given.changesMax ?? waitingChangesMax,
-      changesIn: group => this.#lines.itemsIn(group) + this.#calls.itemsIn(group),
+      changesIn: group => this.#intake.itemsIn(group) + this.#calls.itemsIn(group),
       isMine: item => this.#shards.isMine(item),
       add: item => this.#addChange(item),
       lanesOfOthers: () => this.#waiting().filter(({ name }) => !this.#shards.isMine(name)),
@@ -93,7 +95,7 @@ export class Worker {
       this.#overflow.shardsChanged()
       this.#lookAgain()
     })
-    this.#parts = {
+    this.#deps = {
       ...given,
       signal,
       room: this.#shards.room,
@@ -107,7 +109,7 @@ export class Worker {
         void (async () => given.onError(failure))().catch(() => undefined)
       }
     }
-    this.#changes = new Changes(this.#parts)
+    this.#changes = new Changes(this.#deps)
     const letGo = holdUpStop(peer, ({ timeoutMs }) => {
       void this.stop()
       return pause(surroundings, timeoutMs, signal)
@@ -118,15 +120,15 @@ export class Worker {
     })
     for (const lane of schedules.keys()) this.#schedules.add(lane, lane)
     for (const list of [stuckList, ...queueLists])
-      void followList(this.#parts, list, news => this.#took(list, news))
+      void followList(this.#deps, list, batch => this.#took(list, batch))
   }
 
   metrics(): Readonly<Record<string, number>> {
     const lanes = this.#waiting()
     return {
       'jobs.waiting': lanes.reduce((sum, { items }) => sum + items.size, 0),
-      'jobs.failing': this.#lines.failing + this.#calls.failing,
-      'jobs.stuck': this.#parts.stuck.count,
+      'jobs.failing': this.#intake.failing + this.#calls.failing,
+      'jobs.stuck': this.#deps.stuck.count,
       'jobs.done': this.#counts.done,
       'jobs.errors': this.#counts.errors
     }
@@ -134,23 +136,23 @@ export class Worker {
 
   /** For tests: starts the scheduled runs that are due, and ends every wait. */
   async hurry(): Promise<void> {
-    for (const [lane, schedule] of this.#parts.schedules)
-      if (!this.#calls.all.has(lane)) await schedule.catchUp(this.#parts)
+    for (const [lane, schedule] of this.#deps.schedules)
+      if (!this.#calls.all.has(lane)) await schedule.catchUp(this.#deps)
     for (const lanes of this.#stages) for (const lane of lanes.all.keys()) lanes.hurry(lane)
   }
 
   /** For tests: the next time at which a job or a schedule is due. */
   nextDueAt(): number {
-    const nowMs = this.#parts.nowMs()
+    const nowMs = this.#deps.nowMs()
     return [
       ...[...this.#calls.all.values()].flatMap(({ items }) => [...items].map(timeOf)),
-      ...[...this.#parts.schedules.values()].map(schedule => schedule.after(nowMs))
+      ...[...this.#deps.schedules.values()].map(schedule => schedule.after(nowMs))
     ].reduce((first, atMs) => (atMs > nowMs && atMs < first ? atMs : first), Infinity)
   }
 
   /** For tests: true if all that the queue has is due later, or rests after a failure. */
   async isSettled(): Promise<boolean> {
-    const { peer, nowMs } = this.#parts
+    const { peer, nowMs } = this.#deps
     const { done } = this.#counts
     for (const list of queueLists) {
       let from: Uint8Array | undefined
@@ -177,9 +179,9 @@ export class Worker {
   }
 
   #lanes(
-    { surroundings }: WorkerParts,
+    { surroundings }: WorkerDeps,
     atOnce: number,
-    run: LanesParts['run'],
+    run: LanesDeps['run'],
     mayRun = (lane: string): boolean =>
       this.#loaded.has(stuckList) && this.#loaded.has(queueOf(lane)) && this.#shards.isMine(lane)
   ): Lanes {
@@ -200,7 +202,7 @@ export class Worker {
         const nowMs = surroundings.monotonicMs()
         if (error instanceof FailedCall || nowMs - this.#reportedMs < reportEveryMs) return
         this.#reportedMs = nowMs
-        this.#parts.failed({ stage: 'store', action: undefined, error })
+        this.#deps.failed({ stage: 'store', action: undefined, error })
       },
       onRunEnd: () => this.#shards.runEnded()
     })
@@ -219,8 +221,8 @@ export class Worker {
         else if (isChange(item)) this.#tookChange(item)
         else this.#calls.add(laneOf(item), item)
       } else if (item.startsWith(jobSenderPrefix)) {
-        const news = this.#parts.stuck.took(item, entry)
-        if (news?.isOrder === true) this.#calls.hurry(news.sender.slice(jobSenderPrefix.length))
+        const update = this.#deps.stuck.took(item, entry)
+        if (update?.isOrder === true) this.#calls.hurry(update.sender.slice(jobSenderPrefix.length))
       }
     }
     if (!isCurrent || this.#loaded.has(list)) return
@@ -229,21 +231,22 @@ export class Worker {
   }
 
   #tookChange(item: string): void {
-    // After a restart with a clock that is behind, new notes must still sort after the queued ones.
+    // After a restart with a clock that is behind, new events must still sort after the queued
+    // ones.
     if (!this.#loaded.has(queueOf(laneOf(item))))
-      hooksOf(this.#parts.peer).noter?.saw(keyBytes(keyOf(item)))
+      hooksOf(this.#deps.peer).capture?.saw(keyBytes(keyOf(item)))
     this.#overflow.offer(item)
   }
 
   #reset(list: string): void {
     this.#loaded.delete(list)
-    if (list === stuckList) return this.#parts.stuck.reset()
+    if (list === stuckList) return this.#deps.stuck.reset()
     for (const { name, items } of this.#waiting())
       if (queueOf(name) === list) for (const item of items) this.#remove(item)
   }
 
   #waiting(): readonly Lane[] {
-    return [...this.#lines.all.values(), ...this.#calls.all.values()]
+    return [...this.#intake.all.values(), ...this.#calls.all.values()]
   }
 
   #release({ name, items }: Lane): boolean {
@@ -258,20 +261,20 @@ export class Worker {
   }
 
   #addChange(item: string): void {
-    if (!this.#awaitsCall(item)) this.#lines.add(laneOf(item), item)
+    if (!this.#awaitsCall(item)) this.#intake.add(laneOf(item), item)
   }
 
   #remove(item: string): void {
-    for (const lanes of [this.#lines, this.#calls]) lanes.remove(laneOf(item), item)
+    for (const lanes of [this.#intake, this.#calls]) lanes.remove(laneOf(item), item)
     this.#backedUp.delete(item)
   }
 
   async #record({ items }: Lane): Promise<number | void> {
     const first = firstOf(items)
-    const { owners } = this.#parts.peer.place(keyOf(first))
+    const { owners } = this.#deps.peer.place(keyOf(first))
     let away: readonly string[] = []
     if (owners.length > 1 || this.#overflow.mayPrecede(first)) {
-      const up = ownersThatAreUp(this.#parts.peer, queueOf(laneOf(first)))
+      const up = ownersThatAreUp(this.#deps.peer, queueOf(laneOf(first)))
       away = owners.filter(owner => !up.includes(owner))
       if (!(await this.#recordUpTo(first, up.join(), away))) return lookMs
     }
@@ -281,7 +284,9 @@ export class Worker {
     return read.values.length === 0 ? this.#missing(first, read) : this.#recordOne(first, read)
   }
 
-  /** The feed comes from one server, which may have missed an earlier note. False if one must wait. */
+  /**
+   * The feed comes from one server, which may have missed an earlier event. False if one must wait.
+   */
   async #recordUpTo(first: string, owners: string, away: readonly string[]): Promise<boolean> {
     const name = laneOf(first)
     const last = this.#recorded.get(name)
@@ -304,9 +309,9 @@ export class Worker {
     if (bytes === undefined || this.#awaitsCall(item)) return
     const hasHook = await this.#changes.record(item, bytes)
     if (!hasHook) return this.#finish(item, found)
-    const saved = backedUp(this.#parts.peer, 'background')
+    const saved = backedUp(this.#deps.peer, 'background')
     if (saved !== undefined) this.#backedUp.set(item, saved)
-    this.#lines.remove(laneOf(item), item)
+    this.#intake.remove(laneOf(item), item)
     this.#calls.add(laneOf(item), item)
   }
 
@@ -317,7 +322,7 @@ export class Worker {
     const [bytes] = read.values
     if (bytes === undefined) return this.#missing(item, read)
     if (!isChange(item))
-      return (await runJob(this.#parts, lane, item, bytes)) ?? this.#finish(item, read)
+      return (await runJob(this.#deps, lane, item, bytes)) ?? this.#finish(item, read)
     await this.#changes.callHook(lane, item, bytes)
     return this.#finish(item, read)
   }
@@ -328,7 +333,7 @@ export class Worker {
   }
 
   async #finish(item: string, { values: [bytes], context }: Found): Promise<void> {
-    const { peer, stuck, signal } = this.#parts
+    const { peer, stuck, signal } = this.#deps
     const options = { ...majorityOf(peer).write, force: true, signal }
     for (const key of bytes && isChange(item) ? furtherKeysOf(item, bytes) : [])
       await peer.delete(key, null, options)
@@ -339,12 +344,12 @@ export class Worker {
   }
 
   #read(item: string): Promise<GetResult> {
-    const { peer, signal } = this.#parts
+    const { peer, signal } = this.#deps
     return peer.get(keyOf(item), { ...majorityOf(peer).read, signal })
   }
 
   #range(list: string, options: RangeOptions): Promise<RangeResult> {
-    const { peer, signal } = this.#parts
+    const { peer, signal } = this.#deps
     const { read } = majorityOf(peer)
     const r = Math.max(read.r, ownersThatAreUp(peer, list).length)
     return peer.range(list, { ...read, r, ...page, ...options, signal })
@@ -352,7 +357,7 @@ export class Worker {
 
   /** The runs of one second share a read. */
   #isPaused(): Promise<boolean> {
-    const { peer, surroundings, signal } = this.#parts
+    const { peer, surroundings, signal } = this.#deps
     const askedMs = surroundings.monotonicMs()
     if (this.#pause === undefined || askedMs - this.#pause.askedMs > lookMs) {
       const read = peer.get(pauseKey, { ...majorityOf(peer).read, signal })
@@ -363,14 +368,14 @@ export class Worker {
 }
 
 /**
- * A returning island hands its notes over in any order, so a majority may lack an earlier one. Only
- * a read that includes the island finds them all.
+ * A returning island hands its events over in any order, so a majority may lack an earlier one.
+ * Only a read that includes the island finds them all.
  */
 function awaitsIsland({ values: [bytes] }: Found, away: readonly string[]): boolean {
-  return bytes !== undefined && away.some(owner => owner === decodeNote([bytes]).island)
+  return bytes !== undefined && away.some(owner => owner === decodeEvent([bytes]).island)
 }
 
-/** A coordinator that has crashed just after its commit is the only one that has the note. */
+/** A coordinator that has crashed just after its commit is the only one that has the event. */
 function ownersThatAreUp(peer: Peer, list: string): readonly string[] {
   const { owners } = peer.place([list, 'any'])
   return peer

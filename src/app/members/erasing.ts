@@ -22,7 +22,7 @@ export type NamesUnder = (
   rest?: RegExp
 ) => AsyncIterable<Uint8Array>
 
-export interface EraserParts extends Pick<ServeTeamsOptions, 'files'>, Worker {
+export interface EraserDeps extends Pick<ServeTeamsOptions, 'files'>, Worker {
   readonly memberships: Memberships
   readonly namesUnder: NamesUnder
 }
@@ -31,7 +31,7 @@ export interface EraserParts extends Pick<ServeTeamsOptions, 'files'>, Worker {
 export const lastWritesMs: number = cutoffGraceMs + 1000
 
 /** Runs until the signal aborts. */
-export function eraseDeletedTeams(parts: EraserParts): void {
+export function eraseDeletedTeams(parts: EraserDeps): void {
   const { memberships } = parts
   finishLeftWork(
     {
@@ -50,7 +50,7 @@ async function close(memberships: Memberships, team: string): Promise<void> {
   if (refusal === undefined) await memberships.settle(team, [])
 }
 
-async function erase(parts: EraserParts, team: string): Promise<void> {
+async function erase(parts: EraserDeps, team: string): Promise<void> {
   const { peer, rules } = parts.memberships
   for (const name of rules.teamCollections) await eraseGroup(peer, listOf(name, team), parts)
   await parts.memberships.forget(team)
@@ -60,7 +60,7 @@ async function erase(parts: EraserParts, team: string): Promise<void> {
 export async function eraseGroup(
   peer: Peer,
   group: string,
-  { namesUnder, files, signal }: Pick<EraserParts, 'namesUnder' | 'files' | 'signal'>
+  { namesUnder, files, signal }: Pick<EraserDeps, 'namesUnder' | 'files' | 'signal'>
 ): Promise<void> {
   const options = { w: majorityOf(peer).write.w, signal }
   await writingAs({ via: 'erasure' }, async () => {

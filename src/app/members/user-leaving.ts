@@ -4,13 +4,13 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Entry } from '../../store/api/collections.ts'
 import { utf8 } from '../../store/support/text.ts'
 import { majorityOf } from '../agree/paxos.ts'
-import { eraseGroup, type EraserParts } from './erasing.ts'
+import { eraseGroup, type EraserDeps } from './erasing.ts'
 import { hashOf, isTeamId, listOf, randomDigits, teamOfName } from '../model/ids.ts'
 import type { Memberships } from './memberships.ts'
 import { heirOf } from './roster.ts'
 import { allTeamsOf, membershipsIn, userListOf, type SummaryRow } from './stored.ts'
 
-type Parts = Omit<EraserParts, 'onError'>
+type Parts = Omit<EraserDeps, 'onError'>
 
 /** What follows the hash of a founder in each name that a grant for founding covers. */
 const anyGeneration = /^[\da-z]{1,7}\\([:/]|$)/

@@ -6,7 +6,12 @@ import type { SiblingInfo } from '../../store/api/requests.ts'
 import { writeStep } from '../../store/support/write-step.ts'
 import { teamOfName } from './ids.ts'
 import type { CheckedCollection, Limits, PageUser } from './checked-model.ts'
-import { breachOf, judgedWrite, misfitOf, type JudgedWrite } from './judge.ts'
+import {
+  permissionErrorOf,
+  writeToValidate,
+  schemaErrorOf,
+  type WriteToValidate
+} from './validate.ts'
 import { objectionOf, type Who } from './limits.ts'
 import { Steps, type StepEdit } from './steps.ts'
 import { isAsynchronyError } from './ask-schema.ts'
@@ -53,7 +58,7 @@ function verdictOn(
   steps: Steps
 ): Verdict {
   const written = unsent(value)
-  const write = judgedWrite({
+  const write = writeToValidate({
     before: siblings ?? [],
     after: [written],
     written,
@@ -62,7 +67,7 @@ function verdictOn(
     peerId: page?.peerId ?? '',
     setsExpiry: (expiresAt ?? Infinity) < (keptExpiryMs(siblings ?? []) || Infinity)
   })
-  const misfit = misfitOf(write)
+  const misfit = schemaErrorOf(write)
   if (misfit !== undefined) return misfit
   // A device that uses `collectionsOf` alone does not know its user, so any edit may be a step.
   if (page === undefined) return hasCondition(collection) ? writeStep : undefined
@@ -72,7 +77,9 @@ function verdictOn(
   if (limits === undefined) return undefined
   // A put of a codec names what it replaces by a context, so only the server can tell an edit.
   const breach =
-    siblings === undefined && value !== undefined ? undefined : breachOf(write, limits, who)
+    siblings === undefined && value !== undefined
+      ? undefined
+      : permissionErrorOf(write, limits, who)
   if (breach !== undefined || limits.if === undefined) return breach
   const known = siblings && { before: write.effect?.before() }
   const edit = { ...stepEditOf(write, limits, who), known }
@@ -80,7 +87,7 @@ function verdictOn(
 }
 
 function stepEditOf(
-  { id, effect, written }: JudgedWrite,
+  { id, effect, written }: WriteToValidate,
   limits: Limits,
   who: Who
 ): Omit<StepEdit, 'known'> {

@@ -5,7 +5,7 @@
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import { grantsOver, type Grant } from '../../dynamo/core/members/grants.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
-import type { CheckedWrite, Judge, Verdict } from '../../dynamo/core/write-check.ts'
+import type { CheckedWrite, Validator, Verdict } from '../../dynamo/core/write-check.ts'
 import { realSurroundings } from '../../store/support/surroundings.ts'
 import { utf8 } from '../../store/support/text.ts'
 import { listOf } from '../model/ids.ts'
@@ -39,7 +39,7 @@ const tooManyDeleted: Verdict = {
   reason: 'Too many entries were added and deleted here today. Try again tomorrow.'
 }
 
-export function spaceJudge(counts: Counts): Judge {
+export function spaceJudge(counts: Counts): Validator {
   const recent = new RecentMap<AccountName, DailyUsage>(accountsMax)
 
   function dailyUsageOf(name: AccountName): DailyUsage {

@@ -12,7 +12,7 @@ export interface Lane {
   readonly failures: number
 }
 
-export interface LanesParts {
+export interface LanesDeps {
   readonly surroundings: Surroundings
   /** No run begins after it has aborted. */
   readonly signal: AbortSignal
@@ -54,14 +54,14 @@ const repeatEveryMs = 20
 const restMsMax = 600_000
 
 export class Lanes {
-  readonly #parts: LanesParts
+  readonly #parts: LanesDeps
   readonly #lanes = new Map<string, OwnLane>()
   readonly #groups = new Map<string, Group>()
   readonly #parked = new Set<OwnLane>()
   readonly #failing = new Set<OwnLane>()
   readonly #running = new Map<string, Promise<void>>()
 
-  constructor(parts: LanesParts) {
+  constructor(parts: LanesDeps) {
     this.#parts = parts
     parts.signal.addEventListener('abort', () => this.#lanes.forEach(lane => lane.cancelRest?.()))
   }

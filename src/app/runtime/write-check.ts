@@ -8,23 +8,23 @@ import type { PeerId, RequestId } from '../../dynamo/core/identifiers.ts'
 import type { Grant } from '../../dynamo/core/members/grants.ts'
 import { unknownDot } from '../../dynamo/core/versions/dot.ts'
 import { emptyRecord, expiring, type Sibling } from '../../dynamo/core/versions/record.ts'
-import type { Judge, Noter, Verdict } from '../../dynamo/core/write-check.ts'
+import type { Validator, WriteCapture, Verdict } from '../../dynamo/core/write-check.ts'
 import type { EntryWrite } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { SiblingInfo } from '../../store/api/requests.ts'
 
 /** From now on, the peer calls this validator before it coordinates the put of a client. */
-export function checkWrites(peer: Peer, judge: Judge | undefined): void {
+export function checkWrites(peer: Peer, validator: Validator | undefined): void {
   requireEngine(peer)
-  hooksOf(peer).judge = judge
+  hooksOf(peer).validator = validator
 }
 
 /**
- * From now on, the peer stores the change events of `noter` with each write that it coordinates.
+ * From now on, the peer stores the change events of `capture` with each write that it coordinates.
  */
-export function noteWrites(peer: Peer, noter: Noter | undefined): void {
+export function captureWrites(peer: Peer, capture: WriteCapture | undefined): void {
   requireEngine(peer)
-  hooksOf(peer).noter = noter
+  hooksOf(peer).capture = capture
 }
 
 /** True if this server has ever been put back to a backup. */
@@ -45,8 +45,8 @@ export function validatorOf(
 ):
   | ((grants: readonly Grant[], key: Uint8Array, write: OwnWrite) => Verdict | undefined)
   | undefined {
-  const { judge } = hooksOf(peer)
-  if (judge === undefined) return undefined
+  const { validator } = hooksOf(peer)
+  if (validator === undefined) return undefined
   const siblingOf = (info: Partial<SiblingInfo>, counter: number): Sibling<Uint8Array> => ({
     dot: { actor: unknownDot.actor, counter },
     request: (info.requestId ?? '') as RequestId,
@@ -61,7 +61,7 @@ export function validatorOf(
     const before = { ...emptyRecord, siblings: siblings.map(siblingOf) }
     const after = { ...emptyRecord, siblings: [written] }
     const client = peer.peerId as PeerId
-    return judge({ key, client, grants, before, after, written, ageMs: 0, mayLag: false })
+    return validator({ key, client, grants, before, after, written, ageMs: 0, mayLag: false })
   }
 }
 

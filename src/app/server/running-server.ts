@@ -138,7 +138,7 @@ export class RunningServer {
     try {
       this.#rules = startRules(this.#host, this.#store, options)
     } finally {
-      checkWrites(this.#store.peer, this.#rules.teams?.enforcement.judge)
+      checkWrites(this.#store.peer, this.#rules.teams?.enforcement.validator)
     }
     teams?.stop()
     users.stop()

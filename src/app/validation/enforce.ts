@@ -1,6 +1,6 @@
 /** All that a server does to hold clients to an app's rules, whether or not it serves the teams. */
 import { isStoreError } from '../../dynamo/core/errors.ts'
-import type { Judge } from '../../dynamo/core/write-check.ts'
+import type { Validator } from '../../dynamo/core/write-check.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { checkWrites } from '../runtime/write-check.ts'
 import { endingWith } from '../runtime/stopping.ts'
@@ -8,11 +8,11 @@ import { spaceJudge } from '../quota/check.ts'
 import { Counts } from '../quota/counts.ts'
 import type { NamesUnder } from '../members/erasing.ts'
 import type { CheckedRules } from '../model/rules.ts'
-import { judgeOf } from './server-check.ts'
+import { modelValidatorOf } from './server-check.ts'
 
 export interface Enforcement {
   /** `undefined` for rules that need no check. */
-  readonly judge: Judge | undefined
+  readonly validator: Validator | undefined
   /** Only with the option `space`. */
   readonly counts: Counts | undefined
   /**
@@ -35,13 +35,13 @@ export function enforceRules(
     if (!signal.aborted && !isPassing(error)) (onError ?? print)(error)
   }
   const counts = rules.space && new Counts({ peer, rules, namesUnder, signal, onError: report })
-  // The judge of space counts each write that it lets pass, so it comes last.
-  const [ofModel, ofSpace] = [judgeOf(rules, onError), counts && spaceJudge(counts)]
-  const judge: Judge | undefined =
+  // The quota check counts each write that it lets pass, so it comes last.
+  const [ofModel, ofSpace] = [modelValidatorOf(rules, onError), counts && spaceJudge(counts)]
+  const validator: Validator | undefined =
     ofModel && ofSpace ? write => ofModel(write) ?? ofSpace(write) : (ofModel ?? ofSpace)
-  if (judge !== undefined) checkWrites(peer, judge)
+  if (validator !== undefined) checkWrites(peer, validator)
   return {
-    judge,
+    validator,
     counts,
     stop: async () => {
       ending.abort()
@@ -57,6 +57,6 @@ const isPassing = (error: unknown): boolean =>
     ['ERR_QUOTA', 'ERR_MAX_KEYS'].includes(error.code))
 
 function print(error: unknown): void {
-  // oxlint-disable-next-line no-console -- Nobody else would learn that a bound may not hold.
+  // oxlint-disable-next-line no-console -- Nobody else would learn that a quota may not hold.
   console.error('dynamesh: counting the space of a team has failed, and is tried again:', error)
 }

@@ -5,7 +5,7 @@ import { documentOf, entryOfWrite } from '../../dynamo/core/document-log.ts'
 import { reasonLengthMax } from '../../dynamo/core/limits.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
 import { recordExpiryMs } from '../../dynamo/core/versions/record.ts'
-import type { CheckedWrite, Judge, Verdict } from '../../dynamo/core/write-check.ts'
+import type { CheckedWrite, Validator, Verdict } from '../../dynamo/core/write-check.ts'
 import { changeOf } from '../../store/peer/collections/write-effect.ts'
 import { endingOf } from '../../store/support/own-id.ts'
 import { textOf, utf8 } from '../../store/support/text.ts'
@@ -14,7 +14,12 @@ import type { Access } from '../model/access.ts'
 import type { CheckedRules } from '../model/rules.ts'
 import type { CheckedCollection, CheckedModel } from '../model/checked-model.ts'
 import { warnOfInvalidEntry } from '../model/invalid-entries.ts'
-import { breachOf, judgedWrite, misfitOf, noveltyOf } from '../model/judge.ts'
+import {
+  permissionErrorOf,
+  writeToValidate,
+  schemaErrorOf,
+  unknownSchemaOf
+} from '../model/validate.ts'
 import { holderOf, isGrantedByApp, rolesFor, type Holder } from './labels.ts'
 
 /** No deploy takes longer. A write that is still too new then is listed, and holds no other up. */
@@ -32,10 +37,10 @@ const mustRead = deferred('The server has yet to ask the other servers.')
  * The rules of `defineTeams` have no check. `onError` gets what the app's functions throw, once a
  * minute at most. It must not throw.
  */
-export function judgeOf(
+export function modelValidatorOf(
   rules: CheckedRules,
   onError: (error: unknown) => void = printFailedRule
-): Judge | undefined {
+): Validator | undefined {
   const { model } = rules
   if (model === undefined) return undefined
   let reportedMs = -Infinity
@@ -116,23 +121,25 @@ function verdictOnEntry(
   })
   // A changed page could pick a coordinator that has missed the entry, and add it anew.
   if (limited.length > 0 && checked.mayLag) return mustRead
-  const write = judgedWrite({
+  const write = writeToValidate({
     ...changeOf(checked),
     collection,
     id: textOf(partsOf(key)?.[1] ?? key) ?? '',
     peerId: checked.client,
     setsExpiry: (recordExpiryMs(after) ?? Infinity) < (recordExpiryMs(before) ?? Infinity)
   })
-  const novelty = noveltyOf(write)
-  if (novelty !== undefined) return tooNew(checked, novelty)
+  const unknownSchema = unknownSchemaOf(write)
+  if (unknownSchema !== undefined) return tooNew(checked, unknownSchema)
   const { user = '' } = holderOf(grants)
-  const misfit = misfitOf(write, () => warnOfInvalidEntry(collection, key))
-  if (misfit !== undefined) return rejected(misfit)
-  const breaches = limited.flatMap(
-    ({ role, limits }) => breachOf(write, limits, { user, role }) ?? []
+  const schemaError = schemaErrorOf(write, () => warnOfInvalidEntry(collection, key))
+  if (schemaError !== undefined) return rejected(schemaError)
+  const violations = limited.flatMap(
+    ({ role, limits }) => permissionErrorOf(write, limits, { user, role }) ?? []
   )
   // Her role is changing, and only one of the two allows this. Her next ticket says which she has.
-  return breaches.length > 0 && breaches.length < roles.length ? roleChanges : rejected(breaches[0])
+  return violations.length > 0 && violations.length < roles.length
+    ? roleChanges
+    : rejected(violations[0])
 }
 
 /**

@@ -1,5 +1,5 @@
 /** `dynamesh start --model`: the server checks each write of a client by the app's model. */
-import { noteForBackEnds } from '../../app/jobs/hooked.ts'
+import { captureForBackEnds } from '../../app/jobs/hooked.ts'
 import { enforceRules } from '../../app/validation/enforce.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { namesUnder } from '../../store/peer/operations/stored-names.ts'
@@ -17,6 +17,6 @@ export async function enforcing(terminal: Terminal, file: string): Promise<(peer
     )
   return peer => {
     const { counts } = enforceRules(namesUnder, peer, rules, onError)
-    if (rules.model !== undefined) noteForBackEnds(peer, rules.model, counts)
+    if (rules.model !== undefined) captureForBackEnds(peer, rules.model, counts)
   }
 }

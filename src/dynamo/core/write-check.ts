@@ -34,7 +34,7 @@ export interface Verdict {
 /**
  * A validator. It gives no verdict for a valid write. It runs within a step, and must not throw.
  */
-export type Judge = (write: CheckedWrite) => Verdict | undefined
+export type Validator = (write: CheckedWrite) => Verdict | undefined
 
 /** A write that is about to be stored. That of a member has no grants. */
 export interface TakenWrite extends Pick<CheckedWrite, 'key' | 'client' | 'written'> {
@@ -47,18 +47,21 @@ export interface TakenWrite extends Pick<CheckedWrite, 'key' | 'client' | 'writt
   readonly wallMs: number
   /** What its writer had seen. */
   readonly seen: Seen
-  /** The value of an earlier note, if it is cached and this commit can replace it. */
+  /** The value of an earlier companion, if it is cached and this commit can replace it. */
   readonly rewritable: (key: Uint8Array) => Uint8Array | undefined
 }
 
-/** A change event or a history record. Its key has never been written, or is `rewritable`. */
-export interface Note {
+/**
+ * A record that shares the commit of a write: its change event, or its history record. The key has
+ * never been written, or is `rewritable`.
+ */
+export interface CompanionWrite {
   readonly key: Uint8Array
   readonly value: Uint8Array
   readonly expiresAtMs: number
   /** Asks the row cache to keep it, so that the next write finds it `rewritable`. */
   readonly staysCached?: boolean
-  /** Is called within a step, once the note is durable here. */
+  /** Is called within a step, once the companion is durable here. */
   readonly onStored?: (() => void) | undefined
 }
 
@@ -66,15 +69,15 @@ export interface Note {
  * Change capture by a transactional outbox: makes records that are stored in the same commit
  * as a write, so that no crash separates them. Its functions run within a step, and must not throw.
  */
-export interface Noter {
+export interface WriteCapture {
   covers(key: Uint8Array): boolean
-  notesOf(write: TakenWrite): readonly Note[]
-  /** Another coordinator has sent a write of this key, which may be a note. */
+  companionsOf(write: TakenWrite): readonly CompanionWrite[]
+  /** Another coordinator has sent a write of this key, which may be a companion. */
   saw(key: Uint8Array, record?: StoredRecord): void
 }
 
 /** An application may bring or replace these while the peer runs. */
 export interface WriteCheck {
-  judge: Judge | undefined
-  noter?: Noter | undefined
+  validator: Validator | undefined
+  capture?: WriteCapture | undefined
 }

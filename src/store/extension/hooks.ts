@@ -58,7 +58,7 @@ export interface EngineView {
 /** A registered symbol, because an app's bundles may each have a copy of this file. */
 export const hooksKey: unique symbol = Symbol.for('dynamesh.hooks.1')
 
-export const newHooks = (): PeerHooks => ({ judge: undefined, beforeStop: new Set() })
+export const newHooks = (): PeerHooks => ({ validator: undefined, beforeStop: new Set() })
 
 /** An app's test double of a peer has no hooks, so it gets some that nobody calls. */
 export function hooksOf(peer: object): PeerHooks {

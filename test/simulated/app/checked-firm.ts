@@ -1,5 +1,5 @@
 /** One simulated server under a model, and the devices of a team. */
-import { judgeOf } from '../../../src/app/validation/server-check.ts'
+import { modelValidatorOf } from '../../../src/app/validation/server-check.ts'
 import { optionsOf } from '../../../src/app/model/entry-check.ts'
 import { checkedRules, type AppRules } from '../../../src/app/model/rules.ts'
 import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
@@ -13,7 +13,7 @@ import { backUp } from '../store/restored-server.ts'
 export async function checkedFirm<Job>(model: AppRules, onStart?: (server: Peer) => void) {
   const cluster = await guardedCluster(1)
   const check = (peer: Peer) => {
-    checkWrites(peer, judgeOf(checkedRules(model)))
+    checkWrites(peer, modelValidatorOf(checkedRules(model)))
     onStart?.(peer)
   }
   await cluster.ask(server, async peer => check(peer))

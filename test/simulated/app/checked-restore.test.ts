@@ -1,6 +1,6 @@
 /** A restore takes the edits of two users, of whom the second may not make those of the first. */
 import { expect, test } from 'vitest'
-import { judgeOf } from '../../../src/app/validation/server-check.ts'
+import { modelValidatorOf } from '../../../src/app/validation/server-check.ts'
 import { checkedRules } from '../../../src/app/model/rules.ts'
 import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import { record, text, type Peer } from '../../../src/entry/public.ts'
@@ -22,8 +22,8 @@ const jobs = (peer: Peer) => peer.collection('jobs', { of: job }).in('firm')
 
 async function firm() {
   const cluster = await guardedCluster(1)
-  const judge = judgeOf(checkedRules(model))
-  const check = () => cluster.ask(server, async peer => checkWrites(peer, judge))
+  const validator = modelValidatorOf(checkedRules(model))
+  const check = () => cluster.ask(server, async peer => checkWrites(peer, validator))
   const deviceOf = (user: string, role: string) =>
     cluster.client({
       grants: [
@@ -35,7 +35,7 @@ async function firm() {
   const read = async (at: PeerId) => (await cluster.ask(at, peer => jobs(peer).get('1'))).value
   await check()
   const [ada, ben] = [await deviceOf('ada', 'boss'), await deviceOf('ben', 'technician')]
-  return { cluster, judge, check, read, ada, ben }
+  return { cluster, validator, check, read, ada, ben }
 }
 
 test("a device keeps the spare copy of an edit that a limited role's edit has superseded", async () => {
@@ -65,7 +65,7 @@ test("a device keeps the spare copy of an edit that a limited role's edit has su
 test.each([1, 12])(
   "a limited role's %i edits are listed until the edit below them is back, and then go by themselves",
   async edits => {
-    const { cluster, judge, read, ada, ben } = await firm()
+    const { cluster, validator, read, ada, ben } = await firm()
     const listed = async () =>
       (await cluster.ask(ben, peer => peer.outbox())).map(({ state }) => state)
     const restore = backUp(cluster, server)
@@ -74,7 +74,7 @@ test.each([1, 12])(
       await cluster.ask(ben, peer =>
         jobs(peer).update('1', old => old && { ...old, notes: `tap ${at}` })
       )
-    await restore([ada, ben], peer => checkWrites(peer, judge))
+    await restore([ada, ben], peer => checkWrites(peer, validator))
 
     await cluster.restart(ben)
     await cluster.run(120_000)
@@ -91,7 +91,7 @@ test.each([1, 12])(
 test.each([1, 12])(
   'a device that has missed its acknowledgement keeps its spare copy under %i later edits',
   async edits => {
-    const { cluster, judge, read, ada, ben } = await firm()
+    const { cluster, validator, read, ada, ben } = await firm()
     const restore = backUp(cluster, server)
     cluster.withholds = ({ message }) => message.type === 'put-result'
     await cluster.ask(ada, peer => jobs(peer).put('1', { address: 'Elm 1', notes: '' }))
@@ -106,7 +106,7 @@ test.each([1, 12])(
     await cluster.run(60_000)
     expect(await read(ada)).toEqual(whole)
 
-    await restore([ada, ben], peer => checkWrites(peer, judge))
+    await restore([ada, ben], peer => checkWrites(peer, validator))
     for (const device of [ada, ben]) await cluster.restart(device)
     await cluster.run(60_000)
     expect(await read(server)).toEqual(whole)

@@ -1,12 +1,12 @@
 /** Writes that a restore has lost keep their order and their authors, whoever is back first. */
 import { expect, test } from 'vitest'
-import type { StoredLine } from '../../../src/app/history/stored.ts'
-import { ChangeNoter } from '../../../src/app/jobs/noter.ts'
+import type { HistoryRecord } from '../../../src/app/history/stored.ts'
+import { ChangeCapture } from '../../../src/app/jobs/change-capture.ts'
 import { checkedRules } from '../../../src/app/model/rules.ts'
 import type { TakenWrite } from '../../../src/dynamo/core/write-check.ts'
 import { json, number, record, text } from '../../../src/entry/public.ts'
 import { defineModel } from '../../../src/entry/teams.ts'
-import { noteWrites } from '../../../src/app/runtime/write-check.ts'
+import { captureWrites } from '../../../src/app/runtime/write-check.ts'
 import { checkedFirm } from './checked-firm.ts'
 
 const roles = { boss: { jobs: 'write', members: 'manage' } } as const
@@ -54,19 +54,19 @@ test.each([
 ])('a change is credited only to its own author, if %s is back first', async (first, origins) => {
   const of = record({ euros: number(), notes: text() })
   const model = defineModel({ collections: { jobs: { of, history: true } }, roles })
-  const noted: Partial<StoredLine>[] = []
-  class Watched extends ChangeNoter {
-    override notesOf(write: TakenWrite) {
-      const notes = super.notesOf(write)
+  const noted: Partial<HistoryRecord>[] = []
+  class Watched extends ChangeCapture {
+    override companionsOf(write: TakenWrite) {
+      const notes = super.companionsOf(write)
       for (const { value } of notes) {
-        const { user, sentBy } = json<unknown>().decode(value) as StoredLine
+        const { user, sentBy } = json<unknown>().decode(value) as HistoryRecord
         noted.push({ user, sentBy })
       }
       return notes
     }
   }
   const firm = await checkedFirm<{ euros: number; notes: string }>(model, peer =>
-    noteWrites(
+    captureWrites(
       peer,
       new Watched(peer, checkedRules(model).model ?? expect.unreachable(), new Set())
     )

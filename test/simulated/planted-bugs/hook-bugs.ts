@@ -33,7 +33,7 @@ const historyBugs: readonly PlantedBug[] = [
     name: 'duplicate-record-is-shown',
     breaks: 'a write that two servers have taken is in the history twice',
     file: 'app/history/read.ts',
-    find: 'withoutDuplicates(records).slice',
+    find: 'withoutDuplicates(records)\n      .slice',
     replace: 'records.slice'
   },
   {

@@ -5,7 +5,7 @@ const bugs: readonly PlantedBug[] = [
   {
     name: 'restated-field-is-no-change',
     breaks: "a limited role dates a closed field later, and undoes another's offline edit of it",
-    file: 'app/model/judge.ts',
+    file: 'app/model/validate.ts',
     find: 'statedFields(write.peerId).find(isClosed)',
     replace: 'statedFields(write.peerId).slice(0, 0).find(isClosed)',
     check: 'LET-IN'
@@ -21,7 +21,7 @@ const bugs: readonly PlantedBug[] = [
   {
     name: 'upgrade-counts-against-the-role',
     breaks: "an old tab's edit is refused for the field that upgrade fills in",
-    file: 'app/model/judge.ts',
+    file: 'app/model/validate.ts',
     find: "changed.length === 0 ? undefined : effect.original('after')",
     replace: "changed.length >= 0 ? undefined : effect.original('after')",
     check: 'TURNED-AWAY'

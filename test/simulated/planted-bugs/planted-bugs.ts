@@ -993,8 +993,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'deletes-aged-by-the-wall-clock',
     breaks: 'a tombstone is dated by the wall clock of its coordinator',
     file: 'dynamo/protocol/replica/replica-operation.ts',
-    find: 'this.parts.time.ofWrite(this.io.now)',
-    replace: 'Math.max(this.io.now.wallMs - 1_700_000_000_000, 1)'
+    find: 'this.parts.time.ofWrite(this.io.now)\n    const { request',
+    replace: 'Math.max(this.io.now.wallMs - 1_700_000_000_000, 1)\n    const { request'
   },
   {
     name: 'reaped-and-not-remembered',

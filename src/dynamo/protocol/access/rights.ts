@@ -75,7 +75,7 @@ export class Rights extends Machine<RightsParts> {
   mayHandOff(peer: PeerId, entry: KeyCopy): boolean {
     if (this.parts.gate.isMember(peer)) return true
     const grants = this.#grantsOf(peer)
-    if (this.parts.writeCheck.judge !== undefined || hasLabels(grants)) return false
+    if (this.parts.writeCheck.validator !== undefined || hasLabels(grants)) return false
     return isOwnWrite(peer, grants, entry)
   }
 

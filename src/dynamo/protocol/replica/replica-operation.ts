@@ -166,7 +166,9 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
     })
   }
 
-  /** The key's only value, if `mintNote` can replace it without a read and without a new epoch. */
+  /**
+   * The key's only value, if `mintCompanion` can replace it without a read and without a new epoch.
+   */
   rewritable(key: Uint8Array): Uint8Array | undefined {
     const row = this.parts.replica.idleRow(key)
     if (row === undefined || row.record.siblings.length !== 1 || !isWhole(row.record))
@@ -176,24 +178,32 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
   }
 
   /**
-   * Mints the dot of a note on the write `beside`. No limit refuses it, and it waits for nothing.
-   * Its key is `rewritable`, or it is new: then it has no grave, and may use that write's epoch.
+   * Mints the dot of a companion on the write `beside`. No limit refuses it, and it waits for
+   * nothing. Its key is `rewritable`, or it is new: then it has no grave, and may use that write's
+   * epoch.
    */
-  mintNote(
-    note: PutCall,
+  mintCompanion(
+    companion: PutCall,
     beside: Dot,
     staysCached: boolean,
     listener: MintListener
   ): RowWrite | undefined {
-    const { key, request, value } = note
+    const { key, request, value } = companion
     const apply = (row: LocalRow | undefined): RowChange => {
       const held = row?.record ?? emptyRecord
       const dot = row === undefined ? { actor: beside.actor, counter: 1 } : this.#dotAfter(row)
-      const wallTime = timeOf(note, [], this.io.now.wallMs)
+      const wallTime = timeOf(companion, [], this.io.now.wallMs)
       const clusterMs = this.parts.time.ofWrite(this.io.now)
-      const written = { dot, request, wallTime, clusterMs, value, ...expiring(note.expiresAtMs) }
+      const written = {
+        dot,
+        request,
+        wallTime,
+        clusterMs,
+        value,
+        ...expiring(companion.expiresAtMs)
+      }
       const delta = deltaOf(held, { context: held.context, writes: [] }, written)
-      // The note supersedes all that the row had, so the delta is the whole record.
+      // The companion supersedes all that the row had, so the delta is the whole record.
       const next = { epoch: epochOf(dot.actor), minted: dot.counter, record: delta }
       return storing(next, dot, delta, wallTime, listener)
     }

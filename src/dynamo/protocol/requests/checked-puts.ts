@@ -16,7 +16,14 @@ import { descends, writeOf } from '../../core/versions/order.ts'
 import { mergeWithValues } from '../../core/versions/record-excerpts.ts'
 import { isWhole } from '../../core/versions/record-values.ts'
 import { emptyRecord, mergeRecords, type WholeRecord } from '../../core/versions/record.ts'
-import type { Judge, Note, Noter, TakenWrite, Verdict, WriteCheck } from '../../core/write-check.ts'
+import type {
+  Validator,
+  CompanionWrite,
+  WriteCapture,
+  TakenWrite,
+  Verdict,
+  WriteCheck
+} from '../../core/write-check.ts'
 import type { Islands } from '../access/islands.ts'
 import { Machine } from '../machine/io.ts'
 import { ownersOf } from '../partition/routing.ts'
@@ -37,9 +44,9 @@ interface ClientPut {
   readonly client: PeerId
   readonly grants: readonly Grant[] | undefined
   readonly put: PutCall
-  readonly judge: Judge | undefined
-  readonly noter: Noter | undefined
-  readonly hasReadForNote?: true
+  readonly validator: Validator | undefined
+  readonly capture: WriteCapture | undefined
+  readonly hasReadForCapture?: true
   readonly deadlineMs: number
   readonly reply: (answer: PutAnswer) => void
 }
@@ -50,7 +57,7 @@ interface Read {
   readonly owners: number
 }
 
-const noteReadMsMax = 500
+const captureReadMsMax = 500
 const unread: Read = { record: emptyRecord, owners: 0 }
 const deferred = (reason: string): Verdict => ({ status: 'deferred', reason })
 const noCheck = deferred(
@@ -69,18 +76,18 @@ export class CheckedPuts extends Machine<CheckedPutsParts> {
     reply: ClientPut['reply']
   ): void {
     const { writeCheck } = this.parts
-    const judge = grants && writeCheck.judge
-    const noter = writeCheck.noter?.covers(put.key) === true ? writeCheck.noter : undefined
-    if (judge === undefined && grants !== undefined && hasLabels(grants))
+    const validator = grants && writeCheck.validator
+    const capture = writeCheck.capture?.covers(put.key) === true ? writeCheck.capture : undefined
+    if (validator === undefined && grants !== undefined && hasLabels(grants))
       reply(this.#answerOf(client, noCheck))
-    else if (judge !== undefined || noter !== undefined) {
+    else if (validator !== undefined || capture !== undefined) {
       const deadlineMs = this.nowMs + put.timeoutMs
-      this.#coordinate({ client, grants, put, judge, noter, deadlineMs, reply }, unread)
+      this.#coordinate({ client, grants, put, validator, capture, deadlineMs, reply }, unread)
     } else this.parts.coordinator.start(client, put, reply)
   }
 
   #coordinate(asked: ClientPut, read: Read): void {
-    const { client, grants, put, judge, noter, reply } = asked
+    const { client, grants, put, validator, capture, reply } = asked
     const { routing, coordinator } = this.parts
     const owners = ownersOf(routing, put.key)
     const { serving, next } = routing.rings()
@@ -92,11 +99,11 @@ export class CheckedPuts extends Machine<CheckedPutsParts> {
     let taken: TakenWrite | undefined
     const admits: Admits = (copy, delta, written) => {
       const before = read === unread ? copy : mergeWithValues(copy, read.record)
-      // A write that the owners have already has its note.
-      if (noter !== undefined && writeOf(read.record, put.request) === undefined) {
+      // A write that the owners have already has its companion.
+      if (capture !== undefined && writeOf(read.record, put.request) === undefined) {
         const lacksSome =
           !isWhole(before) || (!isAlone && !descends(before.context, put.seen.context))
-        isBehind = lacksSome && read === unread && asked.hasReadForNote !== true
+        isBehind = lacksSome && read === unread && asked.hasReadForCapture !== true
         if (isBehind) return false
         const { key, author, seen } = put
         const { wallMs } = this.io.now
@@ -110,10 +117,10 @@ export class CheckedPuts extends Machine<CheckedPutsParts> {
           written,
           wallMs,
           seen,
-          rewritable: noteKey => this.parts.operations.rewritable(noteKey)
+          rewritable: companionKey => this.parts.operations.rewritable(companionKey)
         }
       }
-      if (judge === undefined || grants === undefined) return true
+      if (validator === undefined || grants === undefined) return true
       const mayLag = read === unread && !isAlone
       // Large values have rows of their own, and only a read brings them.
       if (!isWhole(before)) verdict = noQuorum
@@ -121,7 +128,7 @@ export class CheckedPuts extends Machine<CheckedPutsParts> {
         const ageMs = put.madeAtMs === 0 ? 0 : Math.max(this.io.now.wallMs - put.madeAtMs, 0)
         const key = put.key
         const after = mergeRecords(before, delta)
-        verdict = judge({ key, client, grants, before, after, written, ageMs, mayLag })
+        verdict = validator({ key, client, grants, before, after, written, ageMs, mayLag })
       }
       if (mayLag || !isWhole(before)) needed = this.#quorumOf(owners)
       else if (!isAlone && !descends(before.context, put.seen.context)) needed = owners.length
@@ -129,7 +136,7 @@ export class CheckedPuts extends Machine<CheckedPutsParts> {
     }
     const answered = (answer: PutAnswer): void => {
       if (answer.status !== 'rejected') reply(answer)
-      else if (isBehind) this.#readForNote(asked, this.#quorumOf(owners))
+      else if (isBehind) this.#readForCapture(asked, this.#quorumOf(owners))
       // This is a retry. Its first attempt goes on here with its read, or other owners have stored
       // that attempt. It must not be validated as a change of its own result.
       else if (verdict === undefined || writeOf(read.record, put.request) !== undefined)
@@ -137,10 +144,11 @@ export class CheckedPuts extends Machine<CheckedPutsParts> {
       else if (needed > read.owners) this.#readAndCoordinate(asked, needed)
       else reply(this.#answerOf(client, verdict))
     }
-    const notes = (): readonly Note[] => (taken && noter?.notesOf(taken)) ?? []
+    const companions = (): readonly CompanionWrite[] =>
+      (taken && capture?.companionsOf(taken)) ?? []
     coordinator.start(client, { ...put, timeoutMs: this.#leftMs(asked) }, answered, {
       admits,
-      notes
+      companions
     })
   }
 
@@ -152,13 +160,13 @@ export class CheckedPuts extends Machine<CheckedPutsParts> {
     return this.parts.islands.mode.state === 'island' ? 1 : Math.floor(owners.length / 2) + 1
   }
 
-  #readForNote(asked: ClientPut, owners: number): void {
-    const timeoutMs = Math.min(Math.ceil(this.#leftMs(asked) / 4), noteReadMsMax)
+  #readForCapture(asked: ClientPut, owners: number): void {
+    const timeoutMs = Math.min(Math.ceil(this.#leftMs(asked) / 4), captureReadMsMax)
     this.parts.reads.get({ key: asked.put.key, r: owners, sloppy: false, timeoutMs }, outcome => {
       if (this.parts.routing.isClosed())
         return asked.reply({ ...nothingWritten, status: 'not-owner' })
       const read = outcome.status === 'ok' ? { record: outcome.record, owners } : unread
-      this.#coordinate({ ...asked, hasReadForNote: true }, read)
+      this.#coordinate({ ...asked, hasReadForCapture: true }, read)
     })
   }
 

@@ -20,7 +20,7 @@ import { filtered, none, without } from '../../core/containers/short-list.ts'
 import { sizesOnly } from '../../core/versions/record-excerpts.ts'
 import type { Dot } from '../../core/versions/dot.ts'
 import { nothingSeen } from '../../core/versions/record.ts'
-import type { Note } from '../../core/write-check.ts'
+import type { CompanionWrite } from '../../core/write-check.ts'
 import { hintsStored } from '../handoff/hint-book.ts'
 import type { HintedHandoff } from '../handoff/hinted-handoff.ts'
 import type { AdmissionControl } from '../machine/admission-control.ts'
@@ -50,15 +50,15 @@ const lingeringPutsMax = 64
 /** With less time left, a put could not wait for a batch if the needed owner hangs. */
 const lingeringTimeoutMsMin = 10 * lingerMsMax
 
-const noteTimeoutMs = 10_000
+const companionTimeoutMs = 10_000
 
 export interface PutCheck {
   readonly admits: Admits
   /** Those of the write that was admitted last (`dynamo/core/write-check.ts`). */
-  readonly notes: () => readonly Note[]
+  readonly companions: () => readonly CompanionWrite[]
 }
 
-const unchecked: PutCheck = { admits: () => true, notes: () => none }
+const unchecked: PutCheck = { admits: () => true, companions: () => none }
 
 export type PutAnswer = Omit<MessageOf<'put-result'>, 'type' | 'id'>
 
@@ -137,26 +137,28 @@ export class PutCoordinator extends Machine<PutCoordinatorParts> {
     coordination.start(check)
   }
 
-  /** A note is a put that nobody waits for. Its rows go into the commit of the write `beside`. */
-  note(note: Note, beside: Dot, request: RequestId): RowWrite | undefined {
+  /**
+   * A companion is a put that nobody waits for. Its rows go into the commit of the write `beside`.
+   */
+  startCompanion(companion: CompanionWrite, beside: Dot, request: RequestId): RowWrite | undefined {
     const { routing } = this.parts
     const put = {
-      key: note.key,
-      value: note.value,
-      expiresAtMs: note.expiresAtMs,
+      key: companion.key,
+      value: companion.value,
+      expiresAtMs: companion.expiresAtMs,
       seen: nothingSeen,
-      request: requestOf(request, note.value),
+      request: requestOf(request, companion.value),
       w: 1,
       sloppy: true,
-      timeoutMs: noteTimeoutMs,
+      timeoutMs: companionTimeoutMs,
       isUpdate: false,
       madeAtMs: 0,
       series: none
     }
-    const partition = partitionOfKey(routing.ring(), note.key)
+    const partition = partitionOfKey(routing.ring(), companion.key)
     const coordination = new Coordination(this.parts, routing.self, put, '', partition)
     this.open.set(coordination.id, coordination)
-    const { onStored, staysCached = false } = note
+    const { onStored, staysCached = false } = companion
     if (onStored !== undefined)
       coordination.callers.push(({ status }) => (status === 'ok' ? onStored() : undefined))
     return coordination.startBeside(beside, staysCached)
@@ -188,7 +190,7 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
   readonly #unaware: PeerId[] = []
   #write: MintedWrite | undefined
   #isReplicating = false
-  #isNote = false
+  #isCompanion = false
   /** True while the peer that forwarded a large value is taken to have it still. */
   #hasOwnValue: boolean
 
@@ -220,14 +222,19 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
   }
 
   startBeside(write: Dot, staysCached: boolean): RowWrite | undefined {
-    this.#isNote = true
-    return this.parts.operations.mintNote(this.#put, write, staysCached, this.#begin(unchecked))
+    this.#isCompanion = true
+    return this.parts.operations.mintCompanion(
+      this.#put,
+      write,
+      staysCached,
+      this.#begin(unchecked)
+    )
   }
 
-  #begin({ admits, notes }: PutCheck): MintListener {
+  #begin({ admits, companions }: PutCheck): MintListener {
     const { routing, hints, coordinator, unshared } = this.parts
     const { key, request } = this.#put
-    let noted: readonly RowWrite[] = none
+    let companionRows: readonly RowWrite[] = none
     const { ownHints } = this.#plan
     this.tally = ask(this.tally, routing.self)
     this.reviewBy(this.waitUntilMs)
@@ -239,25 +246,29 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
       hints: record => {
         const own = hints.store(ownHints, key, record)
         const marks = this.#from === routing.self ? unshared.began(this.id) : none
-        if (noted === none && marks === none) return own
-        return [...own, ...marks, ...noted.flatMap(({ batch }) => batch)]
+        if (companionRows === none && marks === none) return own
+        return [...own, ...marks, ...companionRows.flatMap(({ batch }) => batch)]
       },
       minted: write => {
         this.#write = write
         this.parts.inspector?.wrote(key, write.siblings)
-        for (const note of notes())
-          noted = noted.concat(coordinator.note(note, write.dot, request) ?? [])
-        // Only the disk here takes a write and its notes as one, so they leave after it has. Notes
-        // leave first, so an owner that gets the write has them if this peer is lost.
-        const isNoted = this.#isNote || noted !== none
-        if (!isNoted && !coordinator.hasDiskFailed) this.#replicate()
+        for (const companion of companions())
+          companionRows = companionRows.concat(
+            coordinator.startCompanion(companion, write.dot, request) ?? []
+          )
+        // Only the disk here takes a write and its companions as one, so they leave after it has.
+        // Companions leave first, so an owner that gets the write has them if this peer is lost.
+        const sharesCommit = this.#isCompanion || companionRows !== none
+        if (!sharesCommit && !coordinator.hasDiskFailed) this.#replicate()
         const own = acknowledgement(routing.self, this.id, key, ownHints)
-        return noted === none ? own : [...noted.flatMap(({ then = none }) => then), ...own]
+        return companionRows === none
+          ? own
+          : [...companionRows.flatMap(({ then = none }) => then), ...own]
       },
-      settled: () => noted.forEach(({ done }) => done?.()),
+      settled: () => companionRows.forEach(({ done }) => done?.()),
       refused: reason => this.#refuse(reason),
       fail: failure => {
-        for (const { fail } of noted) fail?.(failure === 'full' ? failure : 'failed')
+        for (const { fail } of companionRows) fail?.(failure === 'full' ? failure : 'failed')
         coordinator.hasDiskFailed = true
         // A dot in the answer says that other peers may have the write.
         if (this.sentAtMs.size === 0) this.#write = undefined
@@ -419,7 +430,7 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
 
   #replicate(): void {
     this.#isReplicating = true
-    const deferred: readonly PeerId[] = this.#isNote ? none : this.#deferredOwners()
+    const deferred: readonly PeerId[] = this.#isCompanion ? none : this.#deferredOwners()
     for (const peer of this.#plan.recipients.keys()) this.#sendTo(peer, deferred.includes(peer))
   }
 

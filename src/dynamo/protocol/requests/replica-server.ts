@@ -98,7 +98,7 @@ export class ReplicaServer extends Machine<ReplicaServerParts> {
     const record = this.#withOwnValues(message.record)
     const refusal = isWhole(record) ? this.#refusal(message) : 'failed'
     if (refusal !== undefined) return fail(refusal)
-    this.parts.writeCheck.noter?.saw(key, record)
+    this.parts.writeCheck.capture?.saw(key, record)
     const askedMs = this.nowMs
     const source = { peer: from, as: message.isOwn ? 'own' : 'relayed' } as const
     operations.merge(source, key, record, {

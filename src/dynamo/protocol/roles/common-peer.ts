@@ -183,7 +183,7 @@ export abstract class CommonPeer implements Routing {
     this.io = new Io(options.random.fork('tokens').uint32())
     this.fixedRows = options.fixedRows ?? []
     this.partBytesMax = options.partBytesMax ?? partBytesMaxDefault
-    this.writeCheck = options.writeCheck ?? { judge: undefined }
+    this.writeCheck = options.writeCheck ?? { validator: undefined }
     this.meetsAtRelays = options.meetsAtRelays === true
     this.witness = new Witness(this)
     this.equivocations = new Equivocations(this)

@@ -1,7 +1,7 @@
 /** Histories, hooks and declared derived lists in `testApp`. */
 import { expect, onTestFinished, test } from 'vitest'
 import { z } from 'zod'
-import { linesOf } from '../../../../src/app/history/stored.ts'
+import { historyRecordsOf } from '../../../../src/app/history/stored.ts'
 import type { InnerTeamServer } from '../../../../src/app/teams/team-server.ts'
 import {
   defineAction,
@@ -57,7 +57,7 @@ test('a user cannot write, skip or rename a line of a history, or read one witho
   expect(all).toMatchObject([{ user: 'ada', via: 'page' }])
   const forbidden = { code: 'ERR_FORBIDDEN' }
   await expect(historyOf(jobsOf(ben), 'boiler').lines()).rejects.toMatchObject(forbidden)
-  const stored = linesOf(ada.peer, jobsOf(ada).list)
+  const stored = historyRecordsOf(ada.peer, jobsOf(ada).list)
   await expect(stored.delete(all[0]?.id ?? '', null, { force: true })).rejects.toMatchObject(
     forbidden
   )
@@ -154,7 +154,7 @@ test('without a hook, a history is whole when its write is acknowledged, and nee
   app.peer.addEventListener('key:changed', ({ detail }) => {
     queued.push(...(/@jobs:1:queue/.exec(Buffer.from(detail.key).toString()) ?? []))
   })
-  const records = async () => (await linesOf(app.peer, 'jobs:firm').entries()).entries
+  const records = async () => (await historyRecordsOf(app.peer, 'jobs:firm').entries()).entries
   await edit(ada, {})
   const ids = new Set<unknown>()
   for (const notes of ['G', 'Ga', 'Ga', 'Gas']) {
@@ -188,7 +188,8 @@ test('a history expires, has a quota, and goes with its team', async () => {
   await app.teams.setSpace('firm', 40_000)
   await edit(ada, { status: 'done' })
   expect((await lines())[2]).toMatchObject({ user: 'ada', fields: ['status'], lacksValues: true })
-  const stored = async () => (await app.peer.range(linesOf(app.peer, 'jobs:firm').list)).entries
+  const stored = async () =>
+    (await app.peer.range(historyRecordsOf(app.peer, 'jobs:firm').list)).entries
   const { expiresAt = 0, wallTimeMs = 0 } = (await stored())[0]?.siblings[0] ?? {}
   expect(Math.round((expiresAt - wallTimeMs) / 86_400_000)).toBe(365)
   await app.teams.delete('firm')

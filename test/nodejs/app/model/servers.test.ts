@@ -1,6 +1,6 @@
 /** A model on several servers, and beside peers of 0.5.0, whose own sources run in this process. */
 import { expect, onTestFinished, test } from 'vitest'
-import { judgeOf } from '../../../../src/app/validation/server-check.ts'
+import { modelValidatorOf } from '../../../../src/app/validation/server-check.ts'
 import { grantsFor } from '../../../../src/app/members/grants.ts'
 import { checkedRules } from '../../../../src/app/model/rules.ts'
 import * as today from '../../../../src/entry/nodejs.ts'
@@ -54,7 +54,7 @@ async function serversOf(count: number) {
 
 test('with four servers, each limit holds and no allowed edit is refused', async () => {
   const servers = await serversOf(4)
-  for (const server of servers) checkWrites(server, judgeOf(checkedRules(model)))
+  for (const server of servers) checkWrites(server, modelValidatorOf(checkedRules(model)))
   const ada = await deviceOf('ada', 'boss', servers[0])
   for (const [at, server] of servers.entries()) {
     const [ben, id] = [await deviceOf('ben', 'technician', server), `${at}`]
@@ -76,17 +76,17 @@ test('a server without the model, or with an earlier revision, lets a write wait
   })
   await edit(ada, '1', {})
   expect(await jobsOf(server).keys()).toEqual([])
-  checkWrites(server, judgeOf(checkedRules(model)))
+  checkWrites(server, modelValidatorOf(checkedRules(model)))
   await until(async () => (await jobsOf(server).keys()).length === 1)
   const unknownStatus = () => outcomeOf(edit(ada, '1', { status: 'paused' }, { w: 2 }))
   expect(await unknownStatus()).toBe("The server's model is older than the app's.")
-  checkWrites(server, judgeOf(checkedRules(modelOf(2))))
+  checkWrites(server, modelValidatorOf(checkedRules(modelOf(2))))
   expect(await unknownStatus()).toMatch(/^The field status/)
 })
 
 test('while a role is being changed, a write that only one of the two allows waits', async () => {
   const [server] = await serversOf(1)
-  checkWrites(server, judgeOf(checkedRules(model)))
+  checkWrites(server, modelValidatorOf(checkedRules(model)))
   await jobsOf(server).put('1', boiler)
   const ben = await deviceOf('ben', 'technician', server, model, 'dispatcher')
   expect(await errorOf(() => edit(ben, '1', { notes: 'tap' }, { w: 2 }))).toMatchObject({

@@ -1,11 +1,11 @@
 /** History records in their writes' commits, with several machines, crashes and a rolling deploy. */
 import { expect, test } from 'vitest'
-import { linesOf } from '../../../../src/app/history/stored.ts'
+import { historyRecordsOf } from '../../../../src/app/history/stored.ts'
 import { declaredIn } from '../../../../src/app/jobs/declarations.ts'
-import { ChangeNoter } from '../../../../src/app/jobs/noter.ts'
+import { ChangeCapture } from '../../../../src/app/jobs/change-capture.ts'
 import { Worker } from '../../../../src/app/jobs/worker.ts'
 import { checkedRules } from '../../../../src/app/model/rules.ts'
-import { noteWrites } from '../../../../src/app/runtime/write-check.ts'
+import { captureWrites } from '../../../../src/app/runtime/write-check.ts'
 import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
 import { record, text, type Peer } from '../../../../src/entry/server.ts'
 import { collectionsOf, defineModel, historyOf } from '../../../../src/entry/teams.ts'
@@ -34,7 +34,7 @@ async function machinesOf(count: number, onChange = {}, first: object = newer) {
     const declared = deployed.has(process.name) ? newer : (first as typeof newer)
     const model = checkedRules(declared).model ?? expect.unreachable()
     const work = declaredIn({ onChange }, declared)
-    noteWrites(process.peer, new ChangeNoter(process.peer, model, new Set(work.hooks.keys())))
+    captureWrites(process.peer, new ChangeCapture(process.peer, model, new Set(work.hooks.keys())))
     const nowMs = (): number => process.surroundings.wallMs()
     const unused = { counts: undefined, app: {} as never, onError() {} }
     return new Worker({ ...process, ...work, ...unused, model, nowMs })
@@ -117,21 +117,21 @@ test('a write that two servers have each taken is shown once', async () => {
   let first: PeerId | undefined
   const servers = [0, 1, 2].map(machine)
   for (const server of servers) {
-    const noter = await cluster.ask(
+    const capture = await cluster.ask(
       server,
-      async peer => hooksOf(peer).noter ?? expect.unreachable()
+      async peer => hooksOf(peer).capture ?? expect.unreachable()
     )
-    const notesOf = noter.notesOf.bind(noter)
-    noter.notesOf = write => {
+    const companionsOf = capture.companionsOf.bind(capture)
+    capture.companionsOf = write => {
       if (first === undefined) cluster.network.isolate((first = server), true)
-      return notesOf(write)
+      return companionsOf(write)
     }
   }
   await put('paid')
   await cluster.run(10_000)
   cluster.network.reconnect(first ?? expect.unreachable())
   await cluster.run(30_000)
-  const stored = await cluster.ask(writer, peer => linesOf(peer, 'orders:a').keys())
+  const stored = await cluster.ask(writer, peer => historyRecordsOf(peer, 'orders:a').keys())
   const lines = await cluster.ask(writer, peer => historyOf(ordersOf(peer, 'a'), 'boiler').lines())
   expect([stored.length, lines.map(({ after }) => after?.notes)]).toEqual([3, ['paid', 'open']])
 })

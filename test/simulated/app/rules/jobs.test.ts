@@ -1,14 +1,14 @@
 /** Machines that each store and each run the back end share hooks and schedules, and lose one. */
 import { expect, test } from 'vitest'
 import { declaredIn } from '../../../../src/app/jobs/declarations.ts'
-import { ChangeNoter } from '../../../../src/app/jobs/noter.ts'
+import { ChangeCapture } from '../../../../src/app/jobs/change-capture.ts'
 import { Worker } from '../../../../src/app/jobs/worker.ts'
 import { checkedRules } from '../../../../src/app/model/rules.ts'
 import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
 import { number, type BackgroundOptions, type Peer } from '../../../../src/entry/server.ts'
 import { collectionsOf, defineModel, historyOf } from '../../../../src/entry/teams.ts'
 import { pause } from '../../../../src/store/support/pause.ts'
-import { noteWrites } from '../../../../src/app/runtime/write-check.ts'
+import { captureWrites } from '../../../../src/app/runtime/write-check.ts'
 import { Stage, type Process } from './stage.ts'
 import { limitOf } from './storage-limit.ts'
 
@@ -30,7 +30,7 @@ async function machinesWith(
   const workers: Worker[] = []
   const serve = (process: Process): Worker => {
     const work = declaredIn(optionsOf(process), declared)
-    noteWrites(process.peer, new ChangeNoter(process.peer, model, new Set(work.hooks.keys())))
+    captureWrites(process.peer, new ChangeCapture(process.peer, model, new Set(work.hooks.keys())))
     const nowMs = (): number => process.surroundings.wallMs()
     const worker = new Worker({
       changesMax,

@@ -3,7 +3,7 @@
  * It knows a change by the token that it adds, and asks nothing of the notes.
  */
 import { declaredIn } from '../../../../../src/app/jobs/declarations.ts'
-import { ChangeNoter } from '../../../../../src/app/jobs/noter.ts'
+import { ChangeCapture } from '../../../../../src/app/jobs/change-capture.ts'
 import { queueLists } from '../../../../../src/app/jobs/stored.ts'
 import { Worker } from '../../../../../src/app/jobs/worker.ts'
 import type { CheckedModel } from '../../../../../src/app/model/checked-model.ts'
@@ -21,7 +21,7 @@ import {
 } from '../../../../../src/dynamo/protocol/machine/storage-layout.ts'
 import { mergedValue } from '../../../../../src/store/peer/collections/write-effect.ts'
 import { pause } from '../../../../../src/store/support/pause.ts'
-import { noteWrites } from '../../../../../src/app/runtime/write-check.ts'
+import { captureWrites } from '../../../../../src/app/runtime/write-check.ts'
 import type { Process } from '../../rules/stage.ts'
 import type { Ledger } from '../ledger.ts'
 import { models, orderIdOf, team, type Order } from '../orders/model.ts'
@@ -42,8 +42,8 @@ const tokensOf = (order: Told['before']): readonly string[] => Object.keys(order
 const adds = ({ before, after }: Told, token: string): boolean =>
   tokensOf(after).includes(token) && !tokensOf(before).includes(token)
 
-export const noteOrders = (peer: Peer): void =>
-  noteWrites(peer, new ChangeNoter(peer, model, new Set(['orders'])))
+export const captureOrders = (peer: Peer): void =>
+  captureWrites(peer, new ChangeCapture(peer, model, new Set(['orders'])))
 
 export class AfterWrites {
   /** Until then each call fails. */
@@ -129,7 +129,7 @@ export class AfterWrites {
   #serve(process: Process): void {
     const [scene, { peer, surroundings, isOver }] = [this.#scene, process]
     const onChange = { orders: (change: ChangedEntry<Order>) => this.#hook(process, change) }
-    noteOrders(peer)
+    captureOrders(peer)
     void new Worker({
       ...declaredIn({ onChange }, declared),
       peer,

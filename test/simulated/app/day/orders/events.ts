@@ -1,5 +1,5 @@
 /** What happens in a day with rules, beside the errands of its users. */
-import { judgeOf } from '../../../../../src/app/validation/server-check.ts'
+import { modelValidatorOf } from '../../../../../src/app/validation/server-check.ts'
 import { checkedRules } from '../../../../../src/app/model/rules.ts'
 import { isStoreError } from '../../../../../src/dynamo/core/errors.ts'
 import type { PeerId } from '../../../../../src/dynamo/core/identifiers.ts'
@@ -8,7 +8,7 @@ import { collectionsOf } from '../../../../../src/entry/teams.ts'
 import { checkWrites } from '../../../../../src/app/runtime/write-check.ts'
 import type { World } from '../device.ts'
 import { faults, type Fault } from '../faults.ts'
-import { noteOrders } from '../hooks/after-writes.ts'
+import { captureOrders } from '../hooks/after-writes.ts'
 import { roles } from '../teams/model.ts'
 import { blankOrder, firstOrders, fixedId, isScrap, models, team, type Version } from './model.ts'
 
@@ -17,14 +17,14 @@ const limitedRoles = ['member', 'member', 'viewer'] as const
 /** What `dynamesh start --model` does, now and at each later start. */
 function giveModel({ scene }: World, server: PeerId, version: Version): void {
   const host = scene.stage.cluster.peer(server)
-  const judge = judgeOf(checkedRules(models[version]), error =>
+  const validator = modelValidatorOf(checkedRules(models[version]), error =>
     scene.found('BROKE', `the check of a write: ${String(error)}`)
   )
   const give = (): void =>
     void host.run
       ?.call(async peer => {
-        checkWrites(peer, judge)
-        if (scene.hasHooks) noteOrders(peer)
+        checkWrites(peer, validator)
+        if (scene.hasHooks) captureOrders(peer)
       })
       .catch(() => {})
   // A machine gets the model at each start with its teams.

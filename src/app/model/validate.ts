@@ -12,7 +12,7 @@ import type { CheckedCollection, FieldSet, Limits } from './checked-model.ts'
 import { defaultsOf, hasField, objectionOf, type Who } from './limits.ts'
 import { newIssueOf } from './schema-issues.ts'
 
-export interface JudgedWrite extends EntryChange {
+export interface WriteToValidate extends EntryChange {
   readonly collection: CheckedCollection
   readonly id: string
   readonly peerId: string
@@ -22,7 +22,7 @@ export interface JudgedWrite extends EntryChange {
   readonly effect: WriteEffect | undefined
 }
 
-export function judgedWrite(write: Omit<JudgedWrite, 'effect'>): JudgedWrite {
+export function writeToValidate(write: Omit<WriteToValidate, 'effect'>): WriteToValidate {
   const { options, encrypted } = write.collection
   return { ...write, effect: options && !encrypted ? effectOf(options, write) : undefined }
 }
@@ -31,11 +31,11 @@ const named = (path: readonly string[]): string =>
   path.length === 0 ? 'The value' : `The field ${path.join('.').slice(0, 80)}`
 
 /** Why only a later model can validate the write. A page of the next deploy may have made it. */
-export function noveltyOf({
+export function unknownSchemaOf({
   collection,
   written,
   effect
-}: Pick<JudgedWrite, 'collection' | 'written' | 'effect'>): string | undefined {
+}: Pick<WriteToValidate, 'collection' | 'written' | 'effect'>): string | undefined {
   if (written.value === undefined || effect?.isReadable() !== true) return undefined
   const version = collection.options?.version ?? 1
   if (effect.version() > version)
@@ -52,8 +52,8 @@ export function noveltyOf({
  * The validation error of a write that breaks its collection's type, schema or size limit. An entry
  * that is malformed already may stay so in the fields that a write leaves alone.
  */
-export function misfitOf(
-  { collection, before, written, effect }: JudgedWrite,
+export function schemaErrorOf(
+  { collection, before, written, effect }: WriteToValidate,
   onOldIssue?: () => void
 ): string | undefined {
   const { bytesMax } = collection
@@ -89,7 +89,7 @@ function issueOf(
 }
 
 /** Ben edits a job offline, and meanwhile Ada deletes it. To him, his write is no add. */
-const addForbiddenError = ({ before }: JudgedWrite): string =>
+const addForbiddenError = ({ before }: WriteToValidate): string =>
   before.length === 0
     ? 'You may not add an entry here.'
     : 'This entry has been deleted, and you may not add it again.'
@@ -125,10 +125,14 @@ function forbiddenFieldOf(
 }
 
 /**
- * The permission error of a write that its role does not allow. Call {@link misfitOf} first, since
- * this needs a value that can be read.
+ * The permission error of a write that its role does not allow. Call {@link schemaErrorOf} first,
+ * since this needs a value that can be read.
  */
-export function breachOf(write: JudgedWrite, limits: Limits, who: Who): string | undefined {
+export function permissionErrorOf(
+  write: WriteToValidate,
+  limits: Limits,
+  who: Who
+): string | undefined {
   const { collection, id, written, effect } = write
   const type = collection.options?.of as DataType<unknown> | undefined
   const exists = write.before.some(({ value }) => value !== undefined)

@@ -20,7 +20,7 @@ import {
 } from '../members/erasure-orders.ts'
 import type { Erasure } from '../members/erasure-types.ts'
 
-export interface DeskParts {
+export interface OrderWorkerDeps {
   readonly peer: Peer
   readonly signal: AbortSignal
   readonly carryOut: (order: Order) => Promise<Erasure | undefined>
@@ -30,25 +30,25 @@ export interface DeskParts {
 /** An answer names teams, so it does not outlast a command that has been killed. */
 const answerMs = 600_000
 
-export class OrderDesk {
-  readonly #parts: DeskParts
+export class OrderWorker {
+  readonly #deps: OrderWorkerDeps
   readonly #orders: CodecCollection<Order>
   readonly #answers: CodecCollection<Answer>
   /** The orders that `run` is carrying out. */
   readonly #running = new Set<string>()
 
-  constructor(parts: DeskParts) {
-    const { peer } = parts
+  constructor(deps: OrderWorkerDeps) {
+    const { peer } = deps
     const open = <Row>(name: string, merge: (rows: readonly Row[]) => Row | undefined) =>
       peer.collection<Row>(name, {
         codec: json<unknown>() as Codec<Row>,
         merge: rows => merge(rows) as Row,
         checkMerge: false
       })
-    this.#parts = parts
+    this.#deps = deps
     this.#orders = open<Order>(ordersList, orders => orders.at(-1))
     this.#answers = open(answersList, bestOf)
-    finishLeftWork({ list: this.#orders, finish: (id, order) => this.#takeUp(id, order) }, parts)
+    finishLeftWork({ list: this.#orders, finish: (id, order) => this.#takeUp(id, order) }, deps)
   }
 
   /** Stores the order, and carries it out here. */
@@ -64,30 +64,30 @@ export class OrderDesk {
   }
 
   async store(id: string, order: Order): Promise<void> {
-    const { read, write } = majorityOf(this.#parts.peer)
+    const { read, write } = majorityOf(this.#deps.peer)
     await this.#orders.update(id, () => order, { ...read, ...write })
   }
 
   async ordersFor(user: string): Promise<readonly (readonly [id: string, order: Order])[]> {
-    const { entries } = await this.#orders.entries(majorityOf(this.#parts.peer).read)
+    const { entries } = await this.#orders.entries(majorityOf(this.#deps.peer).read)
     return entries.flatMap(({ id, value }) => (value.user === user ? [[id, value] as const] : []))
   }
 
   async remove(id: string): Promise<void> {
-    await this.#orders.delete(id, null, { ...majorityOf(this.#parts.peer).write, force: true })
+    await this.#orders.delete(id, null, { ...majorityOf(this.#deps.peer).write, force: true })
   }
 
   /** Another back end may have completed it, or its command may have withdrawn it. */
   async #takeUp(id: string, listed: Order): Promise<number> {
     const leftMs = ({ dueAt = 0 }: Order): number => dueAt - realSurroundings.wallMs()
     if (this.#running.has(id) || leftMs(listed) > 0) return Math.max(leftMs(listed), shownMs)
-    const { value: order } = await this.#orders.get(id, majorityOf(this.#parts.peer).read)
+    const { value: order } = await this.#orders.get(id, majorityOf(this.#deps.peer).read)
     if (order !== undefined && leftMs(order) <= 0) await this.#complete(id, order)
     return shownMs
   }
 
   async #complete(id: string, order: Order): Promise<Erasure | undefined> {
-    const { carryOut, signal } = this.#parts
+    const { carryOut, signal } = this.#deps
     const answer = async (next: Answer): Promise<void> => {
       if (order.isAwaited !== true) return
       const expiresAt = Math.ceil(realSurroundings.wallMs()) + answerMs

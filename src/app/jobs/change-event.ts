@@ -1,13 +1,13 @@
-/** The note on one change: a line of JSON, and then the bytes of the entry's values. */
+/** The stored form of a change event: a line of JSON, and then the bytes of the entry's values. */
 import { reservedKeys } from '../keys/reserved-keys.ts'
 import { concatBytes } from '../../dynamo/core/bytes/bytes.ts'
 import type { NewWrite } from '../../dynamo/core/versions/record.ts'
 import { textOf, utf8 } from '../../store/support/text.ts'
 import type { ChangeOrigin } from '../model/history-types.ts'
 
-export type NotedSibling = NewWrite<Uint8Array>
+export type CapturedSibling = NewWrite<Uint8Array>
 
-export interface NoteHead extends ChangeOrigin {
+export interface EventHeader extends ChangeOrigin {
   readonly list: string
   readonly id: string
   readonly changeId: string
@@ -22,30 +22,30 @@ export interface NoteHead extends ChangeOrigin {
   readonly island?: string | undefined
 }
 
-interface StoredHead extends NoteHead {
-  readonly siblings: readonly (Omit<NotedSibling, 'value'> & {
+interface StoredHeader extends EventHeader {
+  readonly siblings: readonly (Omit<CapturedSibling, 'value'> & {
     readonly bytes: number | undefined
     readonly isIn: readonly [before: boolean, after: boolean]
   })[]
 }
 
 export interface Siblings {
-  readonly before: readonly NotedSibling[]
-  readonly after: readonly NotedSibling[]
+  readonly before: readonly CapturedSibling[]
+  readonly after: readonly CapturedSibling[]
 }
 
-/** An entry may be as large as any value, and its note has it twice. */
+/** An entry may be as large as any value, and its event has it twice. */
 const partBytes = 512 * 1024
 
 /** The first part goes into the queue. Its first byte says how many further ones there are. */
-export function encodeNote(head: NoteHead, { before, after }: Siblings): readonly Uint8Array[] {
+export function encodeEvent(head: EventHeader, { before, after }: Siblings): readonly Uint8Array[] {
   const all = [...new Set([...before, ...after])]
   const siblings = all.map(each => {
     const { dot, request, wallTime, clusterMs, value } = each
     const isIn = [before.includes(each), after.includes(each)] as const
     return { dot, request, wallTime, clusterMs, bytes: value?.length, isIn }
   })
-  const line = utf8(`_${JSON.stringify({ ...head, siblings } satisfies StoredHead)}\n`)
+  const line = utf8(`_${JSON.stringify({ ...head, siblings } satisfies StoredHeader)}\n`)
   const bytes = concatBytes(line, ...all.flatMap(({ value }) => (value ? [value] : [])))
   const count = Math.ceil(bytes.length / partBytes)
   bytes[0] = count - 1
@@ -61,10 +61,10 @@ export function furtherKeysOf(item: string, first: Uint8Array): readonly string[
   )
 }
 
-export function decodeNote(parts: readonly Uint8Array[]): NoteHead & Siblings {
+export function decodeEvent(parts: readonly Uint8Array[]): EventHeader & Siblings {
   const bytes = concatBytes(...parts)
   let at = bytes.indexOf(0x0a, 1) + 1
-  const { siblings, ...head } = JSON.parse(textOf(bytes.subarray(1, at)) ?? '') as StoredHead
+  const { siblings, ...head } = JSON.parse(textOf(bytes.subarray(1, at)) ?? '') as StoredHeader
   const all = siblings.map(({ bytes: length, ...sibling }) => ({
     ...sibling,
     value: length === undefined ? undefined : bytes.subarray(at, (at += length))

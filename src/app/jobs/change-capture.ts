@@ -11,7 +11,7 @@ import { hybridTime, wallTimeMs } from '../../dynamo/core/versions/hybrid-clock.
 import { isAtHand } from '../../dynamo/core/versions/record-values.ts'
 import { maximalSiblings, type StoredRecord } from '../../dynamo/core/versions/record.ts'
 import { isUnderWatermark, writesOfOthers } from '../../dynamo/core/versions/lost-dots.ts'
-import type { Note, Noter, TakenWrite } from '../../dynamo/core/write-check.ts'
+import type { CompanionWrite, WriteCapture, TakenWrite } from '../../dynamo/core/write-check.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { wasRestored } from '../runtime/write-check.ts'
 import { keyBytes } from '../../store/support/key-input.ts'
@@ -26,12 +26,12 @@ import { isHistory } from '../keys/history-names.ts'
 import type { CheckedCollection, CheckedModel } from '../model/checked-model.ts'
 import type { Counts } from '../quota/counts.ts'
 import { holderOf } from '../validation/labels.ts'
-import { encodeNote, furtherKeysOf, type NoteHead, type Siblings } from './note.ts'
+import { encodeEvent, furtherKeysOf, type EventHeader, type Siblings } from './change-event.ts'
 import { digestOf, isChange, keyOf, laneNamed, placeAt, queuePrefix, timeOf } from './stored.ts'
 import { exceedsModel } from './unknown-fields.ts'
 
 /** Its values are not decoded yet. */
-type CapturedChange = RecordedChange & Siblings & Pick<NoteHead, 'depth'>
+type CapturedChange = RecordedChange & Siblings & Pick<EventHeader, 'depth'>
 
 const collectionOf = (list: string): string => list.slice(0, list.search(/[:/]|$/))
 
@@ -44,7 +44,7 @@ export const keepsHistory = (model: CheckedModel | undefined): boolean =>
 /** By peer, so that a clock outlasts a reload of the app's module. */
 const clocks = new WeakMap<object, { time: number }>()
 
-export class ChangeNoter implements Noter {
+export class ChangeCapture implements WriteCapture {
   /** The collections that have a hook. While that is unknown, any may have one. */
   hooked: ReadonlySet<string> | undefined
   readonly recorder: HistoryRecorder
@@ -104,7 +104,7 @@ export class ChangeNoter implements Noter {
     return placeAt(this.#clock.time) + placeAt(stamp) + digestOf(written.dot).slice(0, 12)
   }
 
-  notesOf(write: TakenWrite): readonly Note[] {
+  companionsOf(write: TakenWrite): readonly CompanionWrite[] {
     const { written, wallMs } = write
     const [list, id] = partsOf(write.key)?.map(part => textOf(part)) ?? []
     const { via, user, name, depth } = authorOf(write)
@@ -130,16 +130,16 @@ export class ChangeNoter implements Noter {
       before,
       after
     }
-    const notes = this.#recordsAndEvent(collection, change, write)
-    if (depth === undefined || !this.#isTraced(collection.name)) return notes
-    return [...notes, depthRecord([list, id], write, depth)]
+    const events = this.#recordsAndEvent(collection, change, write)
+    if (depth === undefined || !this.#isTraced(collection.name)) return events
+    return [...events, depthRecord([list, id], write, depth)]
   }
 
   #recordsAndEvent(
     collection: CheckedCollection,
     change: CapturedChange,
     write: TakenWrite
-  ): readonly Note[] {
+  ): readonly CompanionWrite[] {
     const records = this.#historyRecords(collection, change, write)
     if (records === 'queue')
       return this.#event(collection, change, write, collection.history?.keepMs)
@@ -160,7 +160,7 @@ export class ChangeNoter implements Noter {
     collection: CheckedCollection,
     change: CapturedChange,
     write: TakenWrite
-  ): readonly Note[] | 'queue' {
+  ): readonly CompanionWrite[] | 'queue' {
     const { history, options } = collection
     if (history === undefined || options === undefined) return []
     try {
@@ -182,7 +182,7 @@ export class ChangeNoter implements Noter {
     change: CapturedChange,
     write: TakenWrite,
     keepMs: number | undefined
-  ): readonly Note[] {
+  ): readonly CompanionWrite[] {
     const { place, before, after, ...facts } = change
     const isOwn = write.client === this.#peer.peerId
     const head = {
@@ -192,7 +192,7 @@ export class ChangeNoter implements Noter {
       isUndeclared: (isOwn && exceedsModel(collection, change)) || undefined,
       island: islandModeOf(this.#peer).state === 'island' ? this.#peer.peerId : undefined
     }
-    const parts = encodeNote(head, { before, after })
+    const parts = encodeEvent(head, { before, after })
     const item = `${laneNamed('change', collection.name, digestOf(head.list, head.id))}:${place}`
     const keys = [keyOf(item), ...furtherKeysOf(item, parts[0] as Uint8Array)]
     // An app without any hook has nobody who would delete an event that was made just in case.
@@ -205,7 +205,8 @@ export class ChangeNoter implements Noter {
 
   /**
    * Ben's value contains Ada's edit, which a restore has lost. The change is then not his alone. A
-   * page can claim such an edit, so it is believed only after a restore, and its user is still noted.
+   * page can claim such an edit, so it is believed only after a restore, and its user is still
+   * recorded.
    */
   #bringsLostWrites({ grants, seen, written, before }: TakenWrite): boolean {
     if (grants === undefined) return false
