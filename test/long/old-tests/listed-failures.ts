@@ -15,6 +15,20 @@ export interface ListedFailure {
 export const listedFailures: Readonly<Record<string, readonly ListedFailure[]>> = {
   '5009066': [
     {
+      file: 'test/unit/bindings/gathering.test.ts',
+      titles: [''],
+      kind: 'inside',
+      reason: 'It imports the private batching of history records, which no longer exists.'
+    },
+    {
+      file: 'test/nodejs/jobs/changes.test.ts',
+      titles: [
+        'an edit writes a note, a line and a delete, and one of another collection nothing more'
+      ],
+      kind: 'inside',
+      reason: 'It expects the reserved keys to be written in the order of the queue.'
+    },
+    {
       file: 'test/nodejs/jobs/changes.test.ts',
       titles: ['a history expires, counts for its team, and goes with it'],
       kind: 'corrected',
