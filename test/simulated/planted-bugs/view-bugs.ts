@@ -46,7 +46,8 @@ export const viewBugs: readonly PlantedBug[] = [
     breaks: 'parts of a list from two contacts are called one whole',
     file: 'store/sync/local/cache-rows.ts',
     find: '.filter(({ from, before }) => from < before)',
-    replace: '.map((span, _, all) => (all.length > 1 ? spanOf({ list }) : span))',
+    replace:
+      '.map((span, _, all) => (all.length > 1 ? { from: prefixName(list), before: prefixName(list) + forwards.end } : span))',
     foundBy: wholeLists
   },
   {
