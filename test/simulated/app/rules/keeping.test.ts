@@ -103,6 +103,23 @@ test.each([
   }
 )
 
+test('an answer that its device has not seen gets no expiry, not even until the next step', async () => {
+  const { cluster, device, start, send, answers, sentAt } = await paying()
+  await send('pay')
+  cluster.crash(device, 'kept')
+  start()
+  await cluster.runUntil(() => sentAt.length > 0)
+  await cluster.run(1000)
+  const versions = async () =>
+    (await answers()).flatMap(({ siblings }) =>
+      siblings.map(({ dot, expiresAt }) => ({ dot, expiresAt }))
+    )
+  const first = await versions()
+  expect(first).toMatchObject([{ expiresAt: undefined }])
+  await cluster.run(10_000)
+  expect(await versions()).toEqual(first)
+})
+
 test('the inputs of a device that has left go from its inbox, and its refusal keeps its input', async () => {
   const { cluster, device, start, send, state, actions, inboxText, answers, cutOff, passDays } =
     await paying()
