@@ -1,5 +1,5 @@
 /**
- * Gossipsub on one topic per cluster, for news that may get lost.
+ * Gossipsub on one topic per cluster, for updates that may get lost.
  *
  * The settings matter in small clusters. By default gossipsub scores down peers that share an IP
  * address (a laptop with 14 tabs delivers nothing) and throws when nobody listens. Messages travel
@@ -17,7 +17,7 @@ import { requiredMemberParts } from './patches/member-parts.ts'
 type GossipFactory = ReturnType<typeof gossipsub>
 
 /** Validates a message that `from` forwarded. */
-export type GossipJudge = (from: PeerId, bytes: Uint8Array) => 'accept' | 'ignore' | 'reject'
+export type GossipValidator = (from: PeerId, bytes: Uint8Array) => 'accept' | 'ignore' | 'reject'
 
 const results = {
   accept: TopicValidatorResult.Accept,
@@ -98,11 +98,11 @@ function withMuteClients(service: GossipSub, isClient: (peer: PeerId) => boolean
   return service
 }
 
-/** Subscribes to the topic, with `judge` deciding what is passed on. */
-export function joinGossip(service: GossipSub, topic: string, judge: GossipJudge): void {
+/** Subscribes to the topic, with `validator` deciding what is passed on. */
+export function joinGossip(service: GossipSub, topic: string, validator: GossipValidator): void {
   service.topicValidators.set(
     topic,
-    (from, message) => results[judge(from.toString() as PeerId, message.data)]
+    (from, message) => results[validator(from.toString() as PeerId, message.data)]
   )
   service.subscribe(topic)
 }

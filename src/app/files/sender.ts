@@ -6,15 +6,22 @@ import { realSurroundings } from '../../store/support/surroundings.ts'
 import { until } from '../../store/support/live.ts'
 import type { Cache } from './cache.ts'
 import type { Deletions } from './deletions.ts'
-import { diskError, isDelete, isUnsentCopyOf, type Device, type News, type Row } from './device.ts'
+import {
+  diskError,
+  isDelete,
+  isUnsentCopyOf,
+  type Device,
+  type TabMessage,
+  type Row
+} from './device.ts'
 import type { KnownRows } from './known-rows.ts'
 import { hashOf } from './pieces.ts'
 import { isDeletedError } from './reference.ts'
 import type { FileState, Remote } from './remote.ts'
-import { backoff, type Review } from './review.ts'
+import { backoff, type Reconciler } from './reconciler.ts'
 import type { FilesOptions } from './types.ts'
 
-/** Trying again does not mend these. A login that has expired is not among them. */
+/** Trying again does not fix these. A login that has expired is not among them. */
 const REFUSALS: readonly ErrorCode[] = [
   'ERR_FORBIDDEN',
   'ERR_VALUE_TOO_LARGE',
@@ -26,16 +33,16 @@ const REFUSALS: readonly ErrorCode[] = [
 const writesWaitMs = 30_000
 const attemptsInARow = 3
 
-export interface Sending {
+export interface SenderDeps {
   readonly device: Pick<Device, 'alone'>
   readonly rows: KnownRows
   readonly cache: Cache
   readonly remote: Remote
-  readonly review: Review
+  readonly reconciler: Reconciler
   readonly deletions: Deletions
   readonly peer: FilesOptions['peer']
   readonly closed: AbortSignal
-  readonly announce: (news: News) => void
+  readonly announce: (message: TabMessage) => void
 }
 
 /** `wasStored` is set if the storage had the file before this attempt. */
@@ -43,27 +50,27 @@ type Sent = FileState & { readonly wasStored?: true }
 
 export class Sender {
   readonly ended: Promise<void>
-  readonly #parts: Sending
+  readonly #deps: SenderDeps
   #woken = new AbortController()
   #failures = 0
   #sending: { readonly row: Row; readonly discarded: AbortController } | undefined
   /** How far the last upload had come. */
   #reached = { path: '', offset: 0 }
 
-  constructor(parts: Sending) {
-    this.#parts = parts
-    parts.closed.addEventListener('abort', () => this.wake())
+  constructor(deps: SenderDeps) {
+    this.#deps = deps
+    deps.closed.addEventListener('abort', () => this.wake())
     this.ended = this.#run()
   }
 
   wake(): void {
     this.#woken.abort()
     const { row, discarded } = this.#sending ?? {}
-    if (row !== undefined && !isSameWork(row, this.#parts.rows.get(row.path))) discarded?.abort()
+    if (row !== undefined && !isSameWork(row, this.#deps.rows.get(row.path))) discarded?.abort()
   }
 
   async #run(): Promise<void> {
-    const { device, closed, announce } = this.#parts
+    const { device, closed, announce } = this.#deps
     while (!closed.aborted) {
       const { signal } = (this.#woken = new AbortController())
       try {
@@ -78,7 +85,7 @@ export class Sender {
   }
 
   async #sendAll(over: AbortSignal): Promise<void> {
-    const { rows } = this.#parts
+    const { rows } = this.#deps
     const waiting = unsentOf(await rows.current()).filter(row => row.refusal === undefined)
     const turn = Math.floor(this.#failures / attemptsInARow)
     try {
@@ -111,7 +118,7 @@ export class Sender {
 
   /** A delete waits for the copies of its file, and a copy for this device's upload of its source. */
   #isHeld(row: Row): boolean {
-    const { rows } = this.#parts
+    const { rows } = this.#deps
     if (isDelete(row)) return rows.all().some(other => isUnsentCopyOf(row, other))
     const source = rows.get(row.from ?? '')
     return source?.isSent === false && source.kind === undefined && source.refusal === undefined
@@ -133,7 +140,7 @@ export class Sender {
 
   /** Without a state, the work was discarded, or another tab has sent it. */
   async #sent(row: Row, state: Sent | undefined): Promise<void> {
-    const { rows, cache, review, deletions } = this.#parts
+    const { rows, cache, reconciler, deletions } = this.#deps
     if (state === undefined) return rows.reread(row.path)
     if (state.isDeleted && !isDelete(row)) return deletions.learned(row.path)
     // A restore has taken the file and its mark, and another device may send the file again. Only a
@@ -150,19 +157,19 @@ export class Sender {
         if (refusal?.code === 'ERR_QUOTA')
           await rows.change(path, now => ({ ...now, refusal: undefined }))
     const isUndated = state.wasStored === true || this.#failures > 0 || undefined
-    const sentAt = await review.findLost()
+    const sentAt = await reconciler.findLost()
     await this.#change(row, { isSent: true, sentAt, isUndated, isWaiting: undefined })
     await cache.trim()
   }
 
   #change(row: Row, fields: Partial<Row>): Promise<void> {
-    return this.#parts.rows.change(row.path, now =>
+    return this.#deps.rows.change(row.path, now =>
       isSameWork(row, now) ? { ...now, ...fields } : now
     )
   }
 
   async #send(listed: Row, over: AbortSignal): Promise<Sent | undefined> {
-    const { rows, remote } = this.#parts
+    const { rows, remote } = this.#deps
     const discarded = new AbortController()
     const ended = AbortSignal.any([over, discarded.signal])
     this.#sending = { row: listed, discarded }
@@ -191,7 +198,7 @@ export class Sender {
   async #copy(row: Row, ended: AbortSignal): Promise<FileState | undefined> {
     const hasBytes = row.kind === undefined
     try {
-      const state = await this.#parts.remote.copy(row, ended)
+      const state = await this.#deps.remote.copy(row, ended)
       if (state.isStored) return state
     } catch (thrown) {
       const error = diskError(thrown)
@@ -205,10 +212,11 @@ export class Sender {
   }
 
   async #upload(row: Row, blob: Blob, ended: AbortSignal): Promise<Sent> {
-    const { remote, announce } = this.#parts
+    const { remote, announce } = this.#deps
     const permit = await remote.announce(row, ended)
     if (permit.isStored) return { ...permit, wasStored: true }
-    const [{ path }, { offset = 0 }] = [row, permit]
+    const { path } = row
+    const { offset = 0 } = permit
     // On a link that keeps dropping, the pauses must not grow while the file gets further.
     if (offset > (this.#reached.path === path ? this.#reached.offset : 0)) this.#failures = 0
     this.#reached = { path, offset }
@@ -229,7 +237,7 @@ export class Sender {
 
   /** On a thin link, one photo would hold up all edits. */
   async #afterWrites(ended: AbortSignal): Promise<void> {
-    const { peer } = this.#parts
+    const { peer } = this.#deps
     if (peer === undefined) return
     const over = new AbortController()
     const signal = AbortSignal.any([over.signal, ended])

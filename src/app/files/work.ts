@@ -1,4 +1,7 @@
-/** The calls that give a device work to send, and those that decide on it. Each changes rows. */
+/**
+ * The calls that queue uploads, copies and deletes on a device, and those that retry or discard
+ * them. Each changes rows.
+ */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { Mutex } from '../../store/support/mutex.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
@@ -27,7 +30,7 @@ import {
 import type { Remote } from './remote.ts'
 import { dropParts } from './spool.ts'
 
-export interface Working {
+export interface WorkDeps {
   readonly user: string
   readonly fileBytesMax: number
   readonly rows: KnownRows
@@ -45,14 +48,14 @@ type NewRow = Pick<
 const earlierSourcesMax = 8
 
 export class Work {
-  readonly #parts: Working
+  readonly #deps: WorkDeps
   /** A copy and the delete of its source are taken in the order of their calls, awaited or not. */
   readonly #mutex = new Mutex()
   #lastMs: number
 
-  constructor(parts: Working) {
-    this.#parts = parts
-    const unsent = parts.rows.all().filter(({ isSent }) => !isSent)
+  constructor(deps: WorkDeps) {
+    this.#deps = deps
+    const unsent = deps.rows.all().filter(({ isSent }) => !isSent)
     this.#lastMs = unsent.reduce((latest, { usedAt }) => Math.max(latest, usedAt), 0)
   }
 
@@ -62,7 +65,7 @@ export class Work {
     reader.finish()
     if (typeof blob?.arrayBuffer !== 'function' || typeof blob.size !== 'number')
       throw new StoreError('ERR_VALUE_TYPE', 'A file must be a Blob or a File.')
-    mustFit(blob.size, this.#parts.fileBytesMax)
+    mustFit(blob.size, this.#deps.fileBytesMax)
     const path = this.#newPath(group)
     const stored = key === undefined ? blob : await encrypt(blob, key)
     const hash = await hashOf(stored)
@@ -73,9 +76,11 @@ export class Work {
   /** The copy gets the bytes if they are here, so that it is shown offline and outlasts a restore. */
   copy(given: unknown, group: unknown): Promise<FileReference> {
     return this.#mutex.run(async () => {
-      const { rows, fetcher } = this.#parts
-      const [file, path] = [checkedReference(given), this.#newPath(group)]
-      const [source, blob] = [rows.get(file.path), await fetcher.onDevice(file)]
+      const { rows, fetcher } = this.#deps
+      const file = checkedReference(given)
+      const path = this.#newPath(group)
+      const source = rows.get(file.path)
+      const blob = await fetcher.onDevice(file)
       const unsent = source?.isSent === false && !isDelete(source) ? source : undefined
       // The source may itself be a copy that is not made yet.
       const from = unsent?.from ?? file.path
@@ -99,7 +104,8 @@ export class Work {
 
   delete(file: unknown): Promise<void> {
     return this.#mutex.run(async () => {
-      const [{ rows }, path] = [this.#parts, checkedPath(file)]
+      const { rows } = this.#deps
+      const path = checkedPath(file)
       // Another tab may put the file into the cache between the two steps.
       do {
         await rows.change(path, row => (isDeleting(row) ? row : undefined))
@@ -110,7 +116,7 @@ export class Work {
   }
 
   retry({ path }: { readonly path: string }): Promise<void> {
-    return this.#parts.rows.change(path, row => {
+    return this.#deps.rows.change(path, row => {
       // The source of the copy is deleted, and the user wants this device's bytes to be sent.
       const isUpload = row.refusal?.code === 'ERR_NOT_FOUND' && row.kind === undefined
       return { ...row, refusal: undefined, ...(isUpload && { from: undefined }) }
@@ -119,7 +125,7 @@ export class Work {
 
   discard(file: { readonly path: string }): Promise<void> {
     return this.#mutex.run(async () => {
-      const { rows, remote, closed } = this.#parts
+      const { rows, remote, closed } = this.#deps
       const { path } = file
       await rows.current()
       const row = rows.get(path)
@@ -136,7 +142,7 @@ export class Work {
    * there, it is sent now, with the bytes of the copy.
    */
   async #keepSourceOf(copy: Row): Promise<void> {
-    const { rows } = this.#parts
+    const { rows } = this.#deps
     const { bytes, hash, kind, unsentSources = [] } = copy
     const path = unsentSources.at(-1) ?? copy.from
     const isHeld = (row: Row | undefined): boolean => isDelete(row) && row?.isSent === false
@@ -151,14 +157,14 @@ export class Work {
   }
 
   #newPath(group: unknown): string {
-    return `${segmentOfUser(this.#parts.user)}/${segmentOf(group, 'group')}/${randomHex(16)}`
+    return `${segmentOfUser(this.#deps.user)}/${segmentOf(group, 'group')}/${randomHex(16)}`
   }
 
   /** Work keeps its order when the clock is put back. */
   async #store(row: NewRow, blob: Blob): Promise<void> {
-    if (this.#parts.closed.aborted) throw closedError()
+    if (this.#deps.closed.aborted) throw closedError()
     const usedAt = (this.#lastMs = Math.max(Date.now(), this.#lastMs + 1))
-    await this.#parts.cache.store({ ...row, usedAt, isSent: false, isKept: false }, blob)
+    await this.#deps.cache.store({ ...row, usedAt, isSent: false, isKept: false }, blob)
   }
 }
 

@@ -1,4 +1,6 @@
-/** Whether an entry's team is deleted or its user is erased. Such an entry gets no history or hook. */
+/**
+ * Whether an entry's team is deleted or its user is erased. Such an entry gets no history or hook.
+ */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { userOfId } from '../../store/support/own-id.ts'

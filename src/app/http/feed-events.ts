@@ -9,7 +9,7 @@ import type { ListChanges } from '../../store/api/changes.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
 import { pause } from '../../store/support/pause.ts'
 import { realSurroundings } from '../../store/support/surroundings.ts'
-import { smallBytesMax } from './accounts.ts'
+import { smallBytesMax } from './request-limiter.ts'
 import type { Call } from './call.ts'
 import { bytesIn, jsonObject } from './json-bytes.ts'
 import { Rows, type Listing } from './rows.ts'
@@ -83,7 +83,7 @@ export class FeedEvents {
     if (!this.#isCurrent) return call.inTurn(async () => this.#eventOf(await this.#read()))
     const page = await this.#read()
     if (page === undefined || page.bytes <= smallBytesMax) return this.#eventOf(page)
-    // One write wakes all streams of its list at once, so a large page waits for its turn.
+    // One write wakes all streams of its list at once, so a large page waits for a permit.
     return this.#holds(page.bytes) ? call.inTurn(async () => this.#eventOf(page)) : 'no room'
   }
 
@@ -114,7 +114,8 @@ export class FeedEvents {
     if (isLast || page.reset) this.#cursor = isLast ? page.cursor : ''
     if (!isLast) this.#page = { ...page, reset: false }
     this.#isCurrent = isLast && page.isCurrent
-    const [cursor, isCurrent] = [this.#cursor, this.#isCurrent]
+    const cursor = this.#cursor
+    const isCurrent = this.#isCurrent
     const data = {
       changes: rows.shown,
       unreadable: rows.unreadable(this.#listing),

@@ -1,16 +1,16 @@
 /**
- * The way of a request: is it from our own site, which route is it for, who sends it, and are they
- * within their limits? Then the route checks the grants and answers by the peer's public calls.
+ * The request pipeline: the origin check, routing, authentication and rate limits, in this order.
+ * Then the route checks the grants and answers by the peer's public calls.
  */
 import type { Peer } from '../../store/api/peer.ts'
 import { writingAs } from '../../store/extension/write-author.ts'
-import { Accounts, type Admission } from './accounts.ts'
+import { RequestLimiter, type Admission } from './request-limiter.ts'
 import { readBody } from './body.ts'
 import type { Call } from './call.ts'
 import { failureOf, Refusal, type Failure } from './failures.ts'
 import { Gate } from './gate.ts'
 import { HiddenValues } from './hidden-values.ts'
-import { ListRoom } from './list-room.ts'
+import { ListQuota } from './list-quota.ts'
 import { loggedIn } from './login.ts'
 import { settingsOf, type HttpHandler, type HttpOptions, type Settings } from './options.ts'
 import { mustBeOwnSite, sharingHeaders } from './origins.ts'
@@ -24,12 +24,12 @@ import { acceptPatch, mustBePlainWrite } from './write-headers.ts'
 const urlLengthMax = 16 * 1024
 /**
  * The size of a read shows only when it is in memory. So only a few begin at a time, and a large
- * answer keeps its turn while its client takes the first parts. Every turn is over after `turnMs`,
- * so that a read which waits for a silent owner holds up no other.
+ * answer keeps its permit while its client takes the first parts. Every permit expires after
+ * `permitMs`, so that a read which waits for a silent owner holds up no other.
  */
 const turnsMax = 8
-const turnMs = 5
-/** The longest wait for a turn, or for room on the heap. */
+const permitMs = 5
+/** The longest wait for a permit, or for space on the heap. */
 const gateWaitMs = 120_000
 
 /**
@@ -49,8 +49,8 @@ export function httpHandler<Extra = void, Values = Readonly<Record<string, unkno
   const server: Server = {
     peer,
     settings,
-    accounts: new Accounts(settings.streamsMax),
-    room: new ListRoom(peer),
+    limiter: new RequestLimiter(settings.streamsMax),
+    listQuota: new ListQuota(peer),
     turns: new Gate(turnsMax, gateWaitMs),
     heap: new Gate(weightAtOnceMax, gateWaitMs),
     hidden: new HiddenValues(error => tell(settings, error))
@@ -61,8 +61,8 @@ export function httpHandler<Extra = void, Values = Readonly<Record<string, unkno
 interface Server {
   readonly peer: Peer
   readonly settings: Settings
-  readonly accounts: Accounts
-  readonly room: ListRoom
+  readonly limiter: RequestLimiter
+  readonly listQuota: ListQuota
   readonly turns: Gate
   readonly heap: Gate
   readonly hidden: HiddenValues
@@ -92,10 +92,8 @@ class Exchange {
   }
 
   async #reply(): Promise<Reply> {
-    const [{ peer, settings, accounts, room, heap, hidden }, request] = [
-      this.#server,
-      this.#request
-    ]
+    const { peer, settings, limiter, listQuota, heap, hidden } = this.#server
+    const request = this.#request
     mustBeOwnSite(request, settings.origins)
     if (request.url.length > urlLengthMax)
       throw new Refusal(
@@ -113,7 +111,7 @@ class Exchange {
         allow: methodsOf(operations)
       })
     const login = await loggedIn(this.#askLogin)
-    const { charge, hold, isSmall, hasRoom } = (this.#admission = accounts.admit(
+    const { charge, hold, isSmall, hasRoom } = (this.#admission = limiter.admit(
       login,
       operation.kind
     ))
@@ -139,7 +137,7 @@ class Exchange {
         )
         return body
       },
-      adding: (key, write) => room.adding(login.grants, key, () => charge(1, 0), write),
+      adding: (key, write) => listQuota.adding(login.grants, key, () => charge(1, 0), write),
       inTurn: read => this.#inTurn(read),
       decoding: async (weight, write) => {
         const leave = await heap.enter(weight)
@@ -160,7 +158,7 @@ class Exchange {
 
   async #inTurn<Result>(read: () => Promise<Result>): Promise<Result> {
     const leave = await this.#server.turns.enter(1)
-    const timer = setTimeout(leave, turnMs)
+    const timer = setTimeout(leave, permitMs)
     try {
       return await read()
     } finally {
@@ -172,7 +170,8 @@ class Exchange {
   }
 
   #response(reply: Reply): Response {
-    const [{ origins, clientTimeoutMs }, request] = [this.#server.settings, this.#request]
+    const { origins, clientTimeoutMs } = this.#server.settings
+    const request = this.#request
     const headers = { ...reply.headers, ...sharingHeaders(request, origins) }
     return responseOf(
       { ...reply, headers },

@@ -1,6 +1,6 @@
 /**
- * Asks the application who sent a request, and checks its grants with the code that checks those of
- * a ticket.
+ * Authentication and authorisation. The application says who sent a request, and its grants are
+ * checked by the code that checks those of a ticket.
  */
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { grantsMax } from '../../dynamo/core/limits.ts'
@@ -9,7 +9,7 @@ import { listPrefix } from '../../dynamo/core/ring/two-part-key.ts'
 import { grantOf, limitsIn } from '../../store/support/grant-input.ts'
 import { namedKey, namedList } from '../../store/support/key-names.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
-import type { User } from './accounts.ts'
+import type { User } from './request-limiter.ts'
 import { Refusal } from './failures.ts'
 
 export interface Login extends User {
@@ -71,7 +71,8 @@ export function mustGrantList({ grants }: Login, list: Uint8Array): void {
 /** @throws `ERR_OPTIONS` */
 export function checkedLogin(given: unknown): Login {
   const reader = new OptionReader('the result of login', given, ['user', 'grants', 'limits'])
-  const [user, grants] = [reader.get('user'), reader.get('grants')]
+  const user = reader.get('user')
+  const grants = reader.get('grants')
   if (typeof user !== 'string' || user === '')
     reader.problem('ERR_OPTIONS', 'user must be a text that names who asks')
   if (!Array.isArray(grants) || grants.length > grantsMax)

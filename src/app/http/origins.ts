@@ -1,6 +1,6 @@
 /**
- * Keeps the pages of other sites out. A browser adds the visitor's cookies to their requests too,
- * so a login alone would let them in.
+ * CSRF protection and CORS, which keep the pages of other sites out. A browser adds the visitor's
+ * cookies to their requests too, so a login alone would let them in.
  *
  * Browsers say where a request comes from, by `Sec-Fetch-Site`, or else by `Origin`. A request with
  * neither is from no browser, or is a plain GET whose answer the other site cannot read. Nothing is
@@ -29,7 +29,8 @@ export function sharingHeaders(
  * too.
  */
 export function mustBeOwnSite({ headers, url }: Request, origins: readonly string[]): void {
-  const [origin, site] = [headers.get('origin'), headers.get('sec-fetch-site')]
+  const origin = headers.get('origin')
+  const site = headers.get('sec-fetch-site')
   if (origin !== null && origins.includes(origin)) return
   if (site === 'same-origin' || site === 'none') return
   // Behind a proxy that ends TLS, the scheme of the URL is not that of the page.

@@ -1,4 +1,7 @@
-/** An app's declaration of who may do what, its checks, and the answers that follow from it. */
+/**
+ * Role-based access control: an app's declaration of who may do what, its checks, and the answers
+ * that follow from it.
+ */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
 import { userOfId } from '../../store/support/own-id.ts'
@@ -125,7 +128,8 @@ function check(rules: AppRules): CheckedRules {
   )
   const section = (name: string, allowed: readonly Access[]): Accesses =>
     accessesOf(entriesOf(reader.get(name) ?? {}, name, problem), name, allowed, problem)
-  const [ofUser, ofAll] = [section('private', ['read', 'write']), section('public', accesses)]
+  const ofUser = section('private', ['read', 'write'])
+  const ofAll = section('public', accesses)
   const teamCollections = new Set([...roles.values()].flatMap(rights => [...rights.keys()]))
   const names = [...teamCollections, ...ofUser.keys(), ...ofAll.keys()]
   for (const name of names.filter((each, at) => names.indexOf(each) !== at))

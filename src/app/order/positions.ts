@@ -1,6 +1,6 @@
 /**
- * Positions: texts that sort, and between any two of which there is another. A position is a path
- * of keys of `fractional-indexing`.
+ * Fractional indexing: a position is a text that sorts, and between any two there is another. A
+ * position is a path of keys of `fractional-indexing`.
  *
  * - A key alone grows with every few inserts at one place. A path goes one level down instead,
  *   where it counts in whole numbers.
@@ -51,7 +51,8 @@ export function positionBetween(
   lowerRank: string | undefined,
   upperRank: string | undefined
 ): string {
-  const [lower, upper] = [lowerRank?.split(separator) ?? [], upperRank?.split(separator) ?? []]
+  const lower = lowerRank?.split(separator) ?? []
+  const upper = upperRank?.split(separator) ?? []
   return [...pathBetween(lower, upper), randomKey()].join(separator)
 }
 

@@ -102,11 +102,12 @@ function begin(
     )
   if (!login)
     throw new StoreError('ERR_NOT_ADMITTED', 'Nobody is logged in. Render the page without rows.')
-  const [peer, who] = [collection.peer as Peer, checkedLogin(login)]
+  const peer = collection.peer as Peer
+  const who = checkedLogin(login)
   return { peer, who, head: { cluster: peer.cluster, user: who.user, list, readAt: Date.now() } }
 }
 
-/** A device would take the back end's old copy for news, and hide the entries that it lacks. */
+/** A device would take the back end's old copy for newer, and hide the entries that it lacks. */
 async function fromOwners<Result extends { readonly from: Source }>(
   reading: Promise<Result>
 ): Promise<Result> {

@@ -1,6 +1,6 @@
 /**
- * The loop that works off stored work. The items of one *lane* run one after the other, and lanes
- * run side by side, so a lane that keeps failing holds up no other.
+ * A work queue that is partitioned into *lanes*. The items of one lane run in order, and lanes run
+ * concurrently, so a lane that keeps failing blocks no other.
  */
 import { jitteredBackoffMs, type Backoff } from '../../dynamo/core/backoff.ts'
 import type { Surroundings } from '../../store/support/surroundings.ts'
@@ -12,11 +12,11 @@ export interface Lane {
   readonly failures: number
 }
 
-export interface LanesParts {
+export interface LanesDeps {
   readonly surroundings: Surroundings
   /** No run begins after it has aborted. */
   readonly signal: AbortSignal
-  /** Runs at a time in each group. So a silent mail server takes no turn from a webhook. */
+  /** The concurrency of each group. So a silent mail server delays no webhook. */
   readonly atOnce: number
   readonly groupOf?: (lane: string) => string
   readonly backoff: Backoff
@@ -54,14 +54,14 @@ const repeatEveryMs = 20
 const restMsMax = 600_000
 
 export class Lanes {
-  readonly #parts: LanesParts
+  readonly #parts: LanesDeps
   readonly #lanes = new Map<string, OwnLane>()
   readonly #groups = new Map<string, Group>()
   readonly #parked = new Set<OwnLane>()
   readonly #failing = new Set<OwnLane>()
   readonly #running = new Map<string, Promise<void>>()
 
-  constructor(parts: LanesParts) {
+  constructor(parts: LanesDeps) {
     this.#parts = parts
     parts.signal.addEventListener('abort', () => this.#lanes.forEach(lane => lane.cancelRest?.()))
   }
@@ -86,7 +86,8 @@ export class Lanes {
   add(name: string, item: string): void {
     const known = this.#lanes.get(name)
     if (known === undefined) {
-      const [items, group] = [new Set([item]), this.#groupOf(name)]
+      const items = new Set([item])
+      const group = this.#groupOf(name)
       const lane = { name, items, group, failures: 0, cancelRest: undefined, news: undefined }
       this.#lanes.set(name, lane)
       group.items += 1

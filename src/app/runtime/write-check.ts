@@ -1,25 +1,30 @@
-/** What a back end needs of its peer to check the writes of clients (`dynamo/core/write-check.ts`). */
+/**
+ * Installs a back end's write validator and change capture on its peer
+ * (`dynamo/core/write-check.ts`).
+ */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { hooksOf, type EngineView } from '../../store/extension/hooks.ts'
 import type { PeerId, RequestId } from '../../dynamo/core/identifiers.ts'
 import type { Grant } from '../../dynamo/core/members/grants.ts'
 import { unknownDot } from '../../dynamo/core/versions/dot.ts'
 import { emptyRecord, expiring, type Sibling } from '../../dynamo/core/versions/record.ts'
-import type { Judge, Noter, Verdict } from '../../dynamo/core/write-check.ts'
+import type { Validator, WriteCapture, Verdict } from '../../dynamo/core/write-check.ts'
 import type { EntryWrite } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { SiblingInfo } from '../../store/api/requests.ts'
 
-/** From now on, the peer asks `judge` before it coordinates the put of a client. */
-export function checkWrites(peer: Peer, judge: Judge | undefined): void {
+/** From now on, the peer calls this validator before it coordinates the put of a client. */
+export function checkWrites(peer: Peer, validator: Validator | undefined): void {
   requireEngine(peer)
-  hooksOf(peer).judge = judge
+  hooksOf(peer).validator = validator
 }
 
-/** From now on, the peer stores the notes of `noter` with each write that it coordinates. */
-export function noteWrites(peer: Peer, noter: Noter | undefined): void {
+/**
+ * From now on, the peer stores the change events of `capture` with each write that it coordinates.
+ */
+export function captureWrites(peer: Peer, capture: WriteCapture | undefined): void {
   requireEngine(peer)
-  hooksOf(peer).noter = noter
+  hooksOf(peer).capture = capture
 }
 
 /** True if this server has ever been put back to a backup. */
@@ -32,16 +37,16 @@ type OwnWrite = Pick<EntryWrite, 'value' | 'expiresAt'> & {
 }
 
 /**
- * The peer's check, if it has one, for a write that it makes on behalf of somebody with these
+ * The peer's validator, if it has one, for a write that it makes on behalf of somebody with these
  * grants. The write replaces all `siblings`.
  */
-export function judgeOn(
+export function validatorOf(
   peer: Peer
 ):
   | ((grants: readonly Grant[], key: Uint8Array, write: OwnWrite) => Verdict | undefined)
   | undefined {
-  const { judge } = hooksOf(peer)
-  if (judge === undefined) return undefined
+  const { validator } = hooksOf(peer)
+  if (validator === undefined) return undefined
   const siblingOf = (info: Partial<SiblingInfo>, counter: number): Sibling<Uint8Array> => ({
     dot: { actor: unknownDot.actor, counter },
     request: (info.requestId ?? '') as RequestId,
@@ -56,7 +61,7 @@ export function judgeOn(
     const before = { ...emptyRecord, siblings: siblings.map(siblingOf) }
     const after = { ...emptyRecord, siblings: [written] }
     const client = peer.peerId as PeerId
-    return judge({ key, client, grants, before, after, written, ageMs: 0, mayLag: false })
+    return validator({ key, client, grants, before, after, written, ageMs: 0, mayLag: false })
   }
 }
 

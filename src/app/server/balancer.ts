@@ -1,4 +1,4 @@
-/** What a load balancer needs of a machine, so that no visitor gets a 502. */
+/** Connection draining and keep-alive behind a load balancer, so that no visitor gets a 502. */
 import type { Server } from 'node:http'
 
 /** A machine that stops serves at least so long, also behind a balancer without health checks. */
@@ -18,7 +18,7 @@ export const drainMsOf = (sinceLastCheckMs: number): number =>
  * If the server closed an idle connection first, the balancer might just have sent a request into
  * it. A time that the app has chosen stays. Returns a function that takes the change back.
  */
-export function outwaitBalancer(server: Server): () => void {
+export function extendKeepAlive(server: Server): () => void {
   if (server.keepAliveTimeout !== keepAliveMsOfNode) return () => {}
   server.keepAliveTimeout = keepAliveMs
   return () => void (server.keepAliveTimeout = keepAliveMsOfNode)

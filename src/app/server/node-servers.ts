@@ -4,7 +4,7 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import { meshPath } from '../session/mesh-paths.ts'
-import { outwaitBalancer } from './balancer.ts'
+import { extendKeepAlive } from './balancer.ts'
 
 export interface Takers {
   readonly isBehindBalancer: boolean
@@ -67,7 +67,8 @@ export class NodeServers {
   #takeWebSockets(server: Server): void {
     if (this.#servers.has(server)) return
     this.#servers.set(server, false)
-    const [emit, close] = [server.emit.bind(server), server.close.bind(server)]
+    const emit = server.emit.bind(server)
+    const close = server.close.bind(server)
     const sockets = new Set<Duplex>()
     server.emit = (event: string, ...rest: unknown[]): boolean => {
       if (event !== 'request' && event !== 'upgrade') return emit(event, ...rest)
@@ -81,7 +82,7 @@ export class NodeServers {
       return true
     }
     listenForWebSockets(server)
-    const endOutwaiting = this.#takers.isBehindBalancer ? outwaitBalancer(server) : undefined
+    const endOutwaiting = this.#takers.isBehindBalancer ? extendKeepAlive(server) : undefined
     server.close = callback => {
       // A connection that is busy now would keep the server open for all that time.
       endOutwaiting?.()

@@ -1,6 +1,6 @@
 /**
- * One origin may have several apps, such as `/shop/` and `/club/`. A page knows its own by the URL
- * of its sessions.
+ * Namespaces the browser's storage by app. One origin may have several apps, such as `/shop/` and
+ * `/club/`. A page knows its own by the URL of its sessions.
  *
  * Both may call their cluster `app`. The one that this browser has met first keeps the plain names
  * for its databases, and a later one gets a suffix. An app that moves to another URL still has its
@@ -39,7 +39,8 @@ export async function storageOf(
   cluster: string,
   { user, authority }: Account
 ): Promise<string> {
-  const [plain, ownSuffix] = [`${cluster}-${user}`, `@${url}`]
+  const plain = `${cluster}-${user}`
+  const ownSuffix = `@${url}`
   // `localStorage.clear()` leaves the databases.
   const hasOwn = !appsOf(cluster).some(app => app.url === url) && (await exists(plain + ownSuffix))
   const apps = appsOf(cluster)

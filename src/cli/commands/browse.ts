@@ -9,7 +9,7 @@ import { consoleAnswer, type Change } from '../console/routes.ts'
 import { pageAddresses, peerPageAnswer, type Browsed } from '../console/browse-routes.ts'
 import { pageFolder } from '../dev/demo/page-folder.ts'
 import { openPageServer } from '../dev/demo/page-port.ts'
-import { behindPass, createPass, type BrowseAnswer } from '../console/pass.ts'
+import { requireToken, createToken, type BrowseAnswer } from '../console/bearer-token.ts'
 import { usageError } from '../shell/invocation/arguments.ts'
 import type { Command, Invocation } from '../shell/invocation/command.ts'
 import { accessFlags, commonFlags } from '../shell/invocation/shared-flags.ts'
@@ -66,7 +66,8 @@ export const browseCommand: Command = {
 
 /** The page gets neither a secret nor a ticket, so it can do only what the routes allow. */
 async function serveConsole(invocation: Invocation, terminal: Terminal): Promise<void> {
-  const [folder, model] = [await builtPage(), await modelOf(invocation, terminal)]
+  const folder = await builtPage()
+  const model = await modelOf(invocation, terminal)
   const mayEdit = invocation.switch('edit')
   if (mayEdit && model === undefined)
     terminal.note("Without the app's --model FILE, no entry can be edited.")
@@ -87,10 +88,8 @@ async function servePeerPage(invocation: Invocation, terminal: Terminal): Promis
   const cluster = await clusterOptions(invocation, terminal)
   if (cluster === undefined)
     throw usageError('Name the cluster to browse with --cluster NAME and --join ADDR.')
-  const [folder, entry] = [
-    await builtPage(),
-    await pageEntry(invocation, terminal, cluster.cluster)
-  ]
+  const folder = await builtPage()
+  const entry = await pageEntry(invocation, terminal, cluster.cluster)
   const peer = await joinedPeer(invocation, terminal, cluster)
   try {
     const browsed = { peer, join: invocation.list('join'), ...entry }
@@ -138,11 +137,11 @@ async function serve(
   invocation: Invocation,
   terminal: Terminal
 ): Promise<void> {
-  const pass = createPass()
+  const pass = createToken()
   // By default the port is new each time, so that no service worker of another app on localhost can
   // answer for the page.
   const server = await openPageServer(folder, invocation.number('port') ?? 0, 0, {
-    routes: behindPass(pass, answer)
+    routes: requireToken(pass, answer)
   })
   try {
     const url = `http://localhost:${server.port}/?${mode}#pass=${pass}`

@@ -10,7 +10,7 @@ import { exitCode } from '../shell/outcome/exit-code.ts'
 import { checkBackup, summaryText } from '../shell/report/backup-summary.ts'
 import { bytesText } from '../shell/report/bytes-text.ts'
 import { printableJson } from '../../store/support/escape.ts'
-import { momentFlags, namesMoment } from '../recovery/stream/time.ts'
+import { restorePointFlags, namesRestorePoint } from '../recovery/stream/time.ts'
 import { bytesOf, isOfApp } from '../shell/terminal/backup-file.ts'
 import { namedPath } from '../shell/terminal/named-file.ts'
 import type { Terminal } from '../shell/terminal/terminal.ts'
@@ -24,11 +24,11 @@ export const restoreCommand: Command = {
     'To rebuild a lost server, run `dynamesh start` on an empty folder and restore into it. It is a new peer with a new replica; evict the old one.',
     'A backup that is about a day old, by default, is refused without --stale. With --stale restore it brings back values that were deleted more than a day ago.',
     'The backup of an app is unpacked into the empty folder of --data, while the app does not run. Its next start takes the data in, whatever their age.',
-    'With --at in place of FILE, it reads that moment of the continuous backup, from the streams of all its servers, and says which moment it got. --check without a FILE reads the last moment with all files, also while the app runs.'
+    'With --at in place of FILE, it reads that restore point of the continuous backup, from all its servers, and says which point in time it got. --check without a FILE reads the latest restore point with all files, also while the app runs.'
   ],
   arguments: [{ name: 'FILE', required: false }],
   flags: {
-    ...momentFlags,
+    ...restorePointFlags,
     stale: {
       kind: 'text',
       value: 'WHAT',
@@ -55,17 +55,19 @@ export const restoreCommand: Command = {
       throw usageError(
         'restore reads a backup twice, first to check it, so it takes a file and not standard input.'
       )
-    const [stale, isJson] = [invocation.text('stale'), invocation.switch('json')]
+    const stale = invocation.text('stale')
+    const isJson = invocation.switch('json')
     if (stale !== undefined && stale !== 'restore' && stale !== 'skip')
       throw usageError('--stale must be "restore" or "skip".')
-    if (namesMoment(invocation, name !== '', invocation.switch('check'))) {
-      const { restoreMoment } = await import('../recovery/stream/restore-moment.ts')
-      await restoreMoment(invocation, terminal, stale).catch(inFlags)
+    if (namesRestorePoint(invocation, name !== '', invocation.switch('check'))) {
+      const { restorePointInTime } = await import('../recovery/stream/point-in-time-restore.ts')
+      await restorePointInTime(invocation, terminal, stale).catch(inFlags)
       return exitCode.ok
     }
     const file = namedPath(terminal, name)
     if (await isOfApp(file)) return restoreApp(file, invocation, terminal)
-    let [bytes, bytesDone] = [0, 0]
+    let bytes = 0
+    let bytesDone = 0
     const checking = bytesOf(file, length => (bytes += length))
     const summary = await checkBackup(checking, terminal, 'checking')
     if (invocation.switch('check')) {

@@ -1,6 +1,6 @@
 /**
- * The port by which an application judges the writes of clients, at the peer that coordinates them.
- * The protocol gives it bytes and grants, and knows nothing of what they mean.
+ * The port for write validation and change capture, at the peer that coordinates a write. The
+ * protocol gives it bytes and grants, and knows nothing of what they mean.
  */
 import type { PeerId } from './identifiers.ts'
 import type { Grant } from './members/grants.ts'
@@ -31,8 +31,10 @@ export interface Verdict {
   readonly reason: string
 }
 
-/** Gives no verdict for a write that may be stored. It runs within a step, and must not throw. */
-export type Judge = (write: CheckedWrite) => Verdict | undefined
+/**
+ * A validator. It gives no verdict for a valid write. It runs within a step, and must not throw.
+ */
+export type Validator = (write: CheckedWrite) => Verdict | undefined
 
 /** A write that is about to be stored. That of a member has no grants. */
 export interface TakenWrite extends Pick<CheckedWrite, 'key' | 'client' | 'written'> {
@@ -45,34 +47,37 @@ export interface TakenWrite extends Pick<CheckedWrite, 'key' | 'client' | 'writt
   readonly wallMs: number
   /** What its writer had seen. */
   readonly seen: Seen
-  /** The value of an earlier note, if it is cached and this commit can replace it. */
+  /** The value of an earlier companion, if it is cached and this commit can replace it. */
   readonly rewritable: (key: Uint8Array) => Uint8Array | undefined
 }
 
-/** A value under a key that has never been written, or that is `rewritable`. */
-export interface Note {
+/**
+ * A record that shares the commit of a write: its change event, or its history record. The key has
+ * never been written, or is `rewritable`.
+ */
+export interface CompanionWrite {
   readonly key: Uint8Array
   readonly value: Uint8Array
   readonly expiresAtMs: number
   /** Asks the row cache to keep it, so that the next write finds it `rewritable`. */
   readonly staysCached?: boolean
-  /** Is called within a step, once the note is durable here. */
+  /** Is called within a step, once the companion is durable here. */
   readonly onStored?: (() => void) | undefined
 }
 
 /**
- * Makes records that are stored in the same commit as a write, so that no crash parts them. Its
- * functions run within a step, and must not throw.
+ * Change capture by a transactional outbox: makes records that are stored in the same commit
+ * as a write, so that no crash separates them. Its functions run within a step, and must not throw.
  */
-export interface Noter {
+export interface WriteCapture {
   covers(key: Uint8Array): boolean
-  notesOf(write: TakenWrite): readonly Note[]
-  /** Another coordinator has sent a write of this key, which may be a note. */
+  companionsOf(write: TakenWrite): readonly CompanionWrite[]
+  /** Another coordinator has sent a write of this key, which may be a companion. */
   saw(key: Uint8Array, record?: StoredRecord): void
 }
 
 /** An application may bring or replace these while the peer runs. */
 export interface WriteCheck {
-  judge: Judge | undefined
-  noter?: Noter | undefined
+  validator: Validator | undefined
+  capture?: WriteCapture | undefined
 }

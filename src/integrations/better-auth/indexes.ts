@@ -1,6 +1,7 @@
 /**
- * The indexes of a table. An entry is written before its row and deleted after it, so an index may
- * name too many rows, but never too few. It has a hash of the value, and no address or token.
+ * The secondary indexes of a table. An index entry is written before its row and deleted after it,
+ * so an index may name too many rows, but never too few. An entry has only a hash of the indexed
+ * value, so it reveals no address or token.
  */
 import type { Context } from '../../store/api/keys.ts'
 import { majorityOf } from '../../app/agree/paxos.ts'
@@ -9,14 +10,14 @@ import { forEach } from '../../app/members/memberships.ts'
 import { Register, type Stored } from './register.ts'
 import type { Index, Row } from './schema.ts'
 import { itemsOf, listOf, readQuorumOf, type Key, type Store } from './store.ts'
-import { folded, isAlternative, valuesOf, type Where } from './where.ts'
+import { caseFolded, isAlternative, valuesOf, type Where } from './where.ts'
 
 type Fields = Index['fields']
 
-/** For the fields of each index that any server has asked for, whether it has all rows. */
+/** Each index that any server has declared, by its fields, and whether its backfill is complete. */
 type Catalog = ReadonlyMap<string, boolean>
 
-const rowsPerStep = 500
+const rowsPerBatch = 500
 
 export class Indexes {
   readonly #store: Store
@@ -33,7 +34,7 @@ export class Indexes {
     )
   }
 
-  /** Resolves when the declared indexes have all rows, also those that are older than an index. */
+  /** Resolves when the declared indexes are backfilled, and so cover rows older than themselves. */
   built(): Promise<void> {
     return (this.#building ??= this.#build().catch((error: unknown) => {
       this.#building = undefined
@@ -50,7 +51,7 @@ export class Indexes {
     return indexes.flatMap(fields => {
       const values = fields.map(field => row?.[field] ?? null)
       if (row === undefined || values.includes(null)) return []
-      return [[this.#listOf(fields), `${groupOf(values)}/${row.id}`] as const]
+      return [[this.#listOf(fields), `${hashOfValues(values)}/${row.id}`] as const]
     })
   }
 
@@ -64,10 +65,11 @@ export class Indexes {
   }
 
   /**
-   * Deletes those of a row's entries that it does not need. They are read before the fence, so a
-   * change that needs one after all writes it again, and the delete does not cover that write.
+   * Deletes those of these index entries that the row does not need. The entries are read before
+   * the row is fenced. So a concurrent change that needs one writes it again, and the delete does
+   * not supersede that write.
    */
-  async tidy(register: Register, entries: readonly Key[]): Promise<void> {
+  async deleteStaleEntries(register: Register, entries: readonly Key[]): Promise<void> {
     const { peer } = this.#store
     const { read, write } = majorityOf(peer)
     const found = await Promise.all(
@@ -80,7 +82,7 @@ export class Indexes {
     })
   }
 
-  /** The ids of all rows that can fit, or `undefined` if no index tells them. */
+  /** The ids of all rows that can match, or `undefined` if no index serves the query. */
   async idsFor(where: Where): Promise<readonly string[] | undefined> {
     const narrowed = await this.#idsForAll(where.filter(condition => !isAlternative(condition)))
     const alternatives = where.filter(isAlternative)
@@ -90,7 +92,7 @@ export class Indexes {
   }
 
   async idsWith(fields: Fields, values: readonly unknown[]): Promise<readonly string[]> {
-    const group = groupOf(values)
+    const group = hashOfValues(values)
     const ids: string[] = []
     for await (const { itemText = '' } of itemsOf(this.#store, this.#listOf(fields), group))
       ids.push(itemText.slice(group.length + 1))
@@ -134,7 +136,7 @@ export class Indexes {
     if (missing.length === 0) return
     // From this write on, all servers make the entries of the rows that they change.
     await this.#addToCatalog(missing, false)
-    await this.#fill(missing)
+    await this.#backfill(missing)
     await this.#addToCatalog(missing, true)
   }
 
@@ -147,21 +149,23 @@ export class Indexes {
   }
 
   async #addToCatalog(indexes: readonly Fields[], isBuilt: boolean): Promise<void> {
-    const [{ peer }, { catalog, context }] = [this.#store, await this.#readCatalog()]
+    const { peer } = this.#store
+    const { catalog, context } = await this.#readCatalog()
     const text = JSON.stringify([...catalog, ...indexes.map(fields => [fields.join(','), isBuilt])])
     await peer.put(this.#catalogKey, context, text, majorityOf(peer).write)
   }
 
-  async #fill(indexes: readonly Fields[]): Promise<void> {
-    const [list, ids] = [listOf(this.#store, this.#table), [] as string[]]
-    const enter = async (id: string): Promise<void> => {
+  async #backfill(indexes: readonly Fields[]): Promise<void> {
+    const list = listOf(this.#store, this.#table)
+    const ids: string[] = []
+    const indexRow = async (id: string): Promise<void> => {
       const stored = await new Register(this.#store, [list, id]).fence()
       if (stored === undefined) return
       for (const entry of this.entriesOf(stored.row, indexes)) await this.add(entry, stored)
     }
     for await (const { itemText = '' } of itemsOf(this.#store, list))
-      if (ids.push(itemText) === rowsPerStep) await forEach(ids.splice(0), enter)
-    await forEach(ids, enter)
+      if (ids.push(itemText) === rowsPerBatch) await forEach(ids.splice(0), indexRow)
+    await forEach(ids, indexRow)
   }
 
   get #catalogKey(): Key {
@@ -174,7 +178,8 @@ export class Indexes {
 }
 
 /** In lower case, so that the index also serves a search that ignores the case. */
-const groupOf = (values: readonly unknown[]): string => hashOf(JSON.stringify(folded(values)))
+const hashOfValues = (values: readonly unknown[]): string =>
+  hashOf(JSON.stringify(caseFolded(values)))
 
 export const hasEntry = (entries: readonly Key[], [list, item]: Key): boolean =>
   entries.some(entry => entry[0] === list && entry[1] === item)

@@ -19,7 +19,7 @@ import { withMutex } from './peer-mutex.ts'
 export type Key = readonly [list: string, item: string]
 export type Item = Pick<RangeEntry, 'itemText' | 'siblings' | 'context'>
 
-/** A `Peer` fits this, and so does a command's way to the cluster. */
+/** A `Peer` implements this, and so does a command's connection to the cluster. */
 export interface AccountsPeer extends Pick<Peer, 'ring'> {
   get(key: Key, options: GetOptions): Promise<GetResult>
   put(key: Key, context: Context | null, value: string, options: PutOptions): Promise<PutResult>
@@ -43,8 +43,10 @@ export const readQuorumOf = ({ peer, isLocal }: Store): Majority['read'] =>
   isLocal === true ? oneReplica : majorityOf(peer).read
 
 export const defaultName = 'main'
-/** After a deploy, all tabs show their logins at once. A server would refuse that many ranges. */
-const rangesAtOnce = 16
+/**
+ * After a deploy, all tabs present their sessions at once. A server would refuse so many ranges.
+ */
+const concurrentRangesMax = 16
 
 export function checkedName(name: string): string {
   if (/^[\w-]{1,40}$/.test(name)) return name
@@ -60,13 +62,13 @@ export const listOf = ({ name }: Store, ...parts: readonly string[]): string =>
 /** The items of a list, or those that begin with `group` and a slash. */
 export async function* itemsOf(store: Store, list: string, group?: string): AsyncIterable<Item> {
   const { peer, surroundings } = store
-  const [line = 0] = surroundings.randomBytes(1)
+  const [randomByte = 0] = surroundings.randomBytes(1)
   // The digit 0 follows the slash.
   const to = group && `${group}0`
   let from: string | Uint8Array | undefined = group && `${group}/`
   do {
     const options: RangeOptions = { ...readQuorumOf(store), from, to, limit: 500 }
-    const page = await withMutex(peer, `range ${line % rangesAtOnce}`, () =>
+    const page = await withMutex(peer, `range ${randomByte % concurrentRangesMax}`, () =>
       peer.range(list, options)
     )
     yield* page.entries

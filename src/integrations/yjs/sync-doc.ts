@@ -11,7 +11,7 @@ import type { Source } from '../../store/api/requests.ts'
 import { keyBytes } from '../../store/support/key-input.ts'
 import { DocSync } from './doc-sync.ts'
 import { hasCode } from './failures.ts'
-import { realSurroundings } from './surroundings.ts'
+import { realEnvironment } from './surroundings.ts'
 import type { DocOptions, SyncedDoc } from './synced-doc.ts'
 
 /**
@@ -30,7 +30,7 @@ export function syncDoc(peer: Peer, key: KeyInput, doc: Doc, options: DocOptions
       'ERR_OPTIONS',
       'awareness must be an Awareness of y-protocols: new Awareness(doc).'
     )
-  return new DocSync(peer, key, doc, options, realSurroundings)
+  return new DocSync(peer, key, doc, options, realEnvironment)
 }
 
 /**
@@ -42,7 +42,8 @@ export function syncDoc(peer: Peer, key: KeyInput, doc: Doc, options: DocOptions
  */
 export async function deleteDoc(peer: Peer, key: KeyInput, options?: ClearOptions): Promise<void> {
   const bytes = keyBytes(key)
-  const [log, reading] = [logOf(bytes), { timeoutMs: options?.timeoutMs, signal: options?.signal }]
+  const log = logOf(bytes)
+  const reading = { timeoutMs: options?.timeoutMs, signal: options?.signal }
   const { values, context } = await fromOwners(peer.get(bytes, reading), 'none')
   await fromOwners(peer.range(log, { ...reading, limit: 1 }), 'none')
   await fromOwners(peer.deleteList(log, options), 'indeterminate')

@@ -1,7 +1,7 @@
 /**
- * What a stored value has beside the value that its type reads. A reader passes over a field that
- * it does not know, shows the fallback for a number in a text, and sees no times and no dots. A
- * check of a write must look at all of these.
+ * Inspects the raw CRDT state of a value, for validation: what it has beside the value that its
+ * type reads. A reader passes over a field that it does not know, shows the fallback for a number
+ * in a text, and sees no times and no dots. A check of a write must look at all of these.
  */
 import type { DataType, DotNode, Dotted } from '../api/data-types.ts'
 import type { Misfit } from '../api/write-effect.ts'
@@ -46,7 +46,7 @@ function fieldsOf(type: DataType<unknown>): ReadonlyMap<string, string> {
 }
 
 /** The misfits of `node` that `before` does not have in the same way. */
-export function misfitsIn(
+export function typeErrorsIn(
   type: DataType<unknown>,
   node: DotNode,
   before: DotNode = emptyNode,
@@ -58,7 +58,7 @@ export function misfitsIn(
     const isInner = type.fallbackOf === undefined ? name[0] === '/' : fieldsOf(type).has(name)
     const inner = isInner ? type.typeOf?.(key) : undefined
     const earlier = childOf(before, name)
-    if (inner !== undefined) misfits.push(...misfitsIn(inner, child, earlier, [...path, key]))
+    if (inner !== undefined) misfits.push(...typeErrorsIn(inner, child, earlier, [...path, key]))
     else if (!isNote(name)) {
       const fits = leafFits(type, node, name)
       if (fits !== true && !isSameJson(contentOf(child), contentOf(earlier)))
@@ -149,6 +149,6 @@ export function speaksForOthers({ before, after, device, mayUpgrade }: Audited):
 }
 
 /** The bytes of the notes on upgrades and repeats, which a write takes over from earlier writes. */
-export function bytesOfNotes({ root }: DotStore): number {
+export function metadataBytes({ root }: DotStore): number {
   return JSON.stringify(['^', '<', '@', '~'].map(name => plainOf(childOf(root, name)))).length
 }

@@ -1,7 +1,7 @@
 /**
- * Values that merge by themselves, after Riak's data types (Brown et al. 2014). Callers see plain
- * values. A type turns the difference between the value read and the value written into dots
- * (`dot-store.ts`).
+ * State-based CRDTs, which are values that merge by themselves, after Riak's data types (Brown et
+ * al. 2014). Callers see plain values. A type turns the difference between the value read and the
+ * value written into dots (`dot-store.ts`).
  *
  * Each kind of type names its children with its own first character. So a field whose type changes
  * between versions is never misread.
@@ -150,7 +150,8 @@ export function counter(): DataType<number> {
  * the note's time, because every merge keeps the note with the highest time.
  */
 function noteOfTaken(node: DotNode, value: number, { kind, upgraders }: Edit): DotNode {
-  const [{ values }, note] = [childOf(node, '#'), childOf(node, '%')]
+  const { values } = childOf(node, '#')
+  const note = childOf(node, '%')
   const [base, second] = values.filter(([actor]) => upgraders.has(actor))
   // A counter that was converted in place has old counts beside that of the upgrade.
   if (

@@ -1,7 +1,7 @@
 /**
- * Keeps the number of actors in a value bounded. Each start of a device begins a new actor
- * (`actors.ts`), so a script that counts once a minute would fill its value in days. A device
- * therefore *retires* its old actors.
+ * Garbage collection of actors, which keeps their number in a value bounded. Each start of a device
+ * begins a new actor (`actors.ts`), so a script that counts once a minute would fill its value in
+ * days. A device therefore *retires* its old actors.
  *
  * Their counts become one sum under the device's own name. In `seen`, that name has the time at
  * which the last of them began, and it stands for all actors of the device that began until then.
@@ -99,18 +99,16 @@ function retiredUntil(store: DotStore, device: string, untilMs: number): DotStor
 }
 
 /**
- * A page of commit 817c4ac knows nothing of retirement. It drops what a stale sibling holds of an
+ * A page of release 0.1.0 knows nothing of retirement. It drops what a stale sibling holds of an
  * actor only if it finds that actor in `seen`. So the names that were last in use stay for a while,
  * and many more of them where such a page has edited the value.
  */
 function withFewIdleNames(store: DotStore, device: string, nowMs: number): DotStore {
   const untilMs = store.seen.get(device)
   if (untilMs === undefined) return store
-  const [seen, present, until] = [
-    new Map(store.seen),
-    actorsIn(store.root),
-    new Map([[device, untilMs]])
-  ]
+  const seen = new Map(store.seen)
+  const present = actorsIn(store.root)
+  const until = new Map([[device, untilMs]])
   // A retired actor makes no more edits, so its counter is free to say since when nothing of it is
   // left.
   const idleSince = (counter: number): number =>

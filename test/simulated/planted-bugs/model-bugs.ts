@@ -5,7 +5,7 @@ const bugs: readonly PlantedBug[] = [
   {
     name: 'restated-field-is-no-change',
     breaks: "a limited role dates a closed field later, and undoes another's offline edit of it",
-    file: 'app/model/judge.ts',
+    file: 'app/model/validate.ts',
     find: 'statedFields(write.peerId).find(isClosed)',
     replace: 'statedFields(write.peerId).slice(0, 0).find(isClosed)',
     check: 'LET-IN'
@@ -21,7 +21,7 @@ const bugs: readonly PlantedBug[] = [
   {
     name: 'upgrade-counts-against-the-role',
     breaks: "an old tab's edit is refused for the field that upgrade fills in",
-    file: 'app/model/judge.ts',
+    file: 'app/model/validate.ts',
     find: "changed.length === 0 ? undefined : effect.original('after')",
     replace: "changed.length >= 0 ? undefined : effect.original('after')",
     check: 'TURNED-AWAY'
@@ -30,7 +30,7 @@ const bugs: readonly PlantedBug[] = [
     name: 'limited-role-inherits-the-spare-copy',
     breaks: 'after a restore, an edit is only on a device whose role may not write it',
     file: 'store/sync/outbox/delivered-writes.ts',
-    find: 'receipt.isSpareCopy && isChecked &&',
+    find: 'receipt.isRetained && isChecked &&',
     replace: 'false && isChecked &&',
     foundBy: 'simulated/app/checked-restore.test.ts'
   },

@@ -16,6 +16,7 @@ import { editBugs } from './edit-bugs.ts'
 import { excuseBugs } from './excuse-bugs.ts'
 import { friendsBugs } from './friends-bugs.ts'
 import { boxBugs } from './box-bugs.ts'
+import { deriveBugs } from './derive-bugs.ts'
 import { hookBugs } from './hook-bugs.ts'
 import { modelBugs } from './model-bugs.ts'
 import { outboxBugs } from './outbox-bugs.ts'
@@ -36,6 +37,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...teamBugs,
   ...modelBugs,
   ...hookBugs,
+  ...deriveBugs,
   ...boxBugs,
   ...editBugs,
   ...excuseBugs,
@@ -301,8 +303,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'withheld-value-waited-for',
     breaks: 'one owner that withholds a value fails every read',
     file: 'dynamo/protocol/requests/get-coordinator.ts',
-    find: 'const patienceShare = 0.8',
-    replace: 'const patienceShare = 2',
+    find: 'const timeoutShare = 0.8',
+    replace: 'const timeoutShare = 2',
     foundBy: 'simulated/simulation/lies.test.ts'
   },
   {
@@ -991,8 +993,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'deletes-aged-by-the-wall-clock',
     breaks: 'a tombstone is dated by the wall clock of its coordinator',
     file: 'dynamo/protocol/replica/replica-operation.ts',
-    find: 'this.parts.time.ofWrite(this.io.now)',
-    replace: 'Math.max(this.io.now.wallMs - 1_700_000_000_000, 1)'
+    find: 'this.parts.time.ofWrite(this.io.now)\n    const { request',
+    replace: 'Math.max(this.io.now.wallMs - 1_700_000_000_000, 1)\n    const { request'
   },
   {
     name: 'reaped-and-not-remembered',
@@ -1021,8 +1023,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'damage-not-mended',
     breaks: 'a damaged row is not repaired',
     file: 'dynamo/protocol/anti-entropy/damaged-rows.ts',
-    find: 'if (this.#mending.has(name) || this.#mending.size >= mendsMax) continue',
-    replace: 'if (this.#mending.has(name) || this.#mending.size < mendsMax) continue',
+    find: 'if (this.#repairing.has(name) || this.#repairing.size >= mendsMax) continue',
+    replace: 'if (this.#repairing.has(name) || this.#repairing.size < mendsMax) continue',
     foundBy: 'simulated/dynamo/damaged-rows.test.ts'
   },
   {
@@ -1104,7 +1106,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'kept-only-in-memory',
     breaks: 'kept copies are never written to disk',
-    file: 'store/sync/local/kept-copies.ts',
+    file: 'store/sync/local/cached-copies.ts',
     find: 'this.#write(mapKey, { key, value })',
     replace: 'void value'
   },

@@ -14,7 +14,7 @@ export const viewBugs: readonly PlantedBug[] = [
     breaks: "a server's own write leaves its watch if the feed is late",
     file: 'store/sync/outbox/acknowledgements.ts',
     find: 'if (!isRepetition) this.#steps.confirm(',
-    replace: 'if (!isRepetition && !this.#parts.options.durable) this.#steps.confirm(',
+    replace: 'if (!isRepetition && !this.#deps.options.durable) this.#steps.confirm(',
     foundBy: 'simulated/store/watching.test.ts'
   },
   {
@@ -37,14 +37,14 @@ export const viewBugs: readonly PlantedBug[] = [
     name: 'new-item-outdates-nothing',
     breaks: 'offline, a list with a hole before its newest item is called whole',
     file: 'store/sync/local/local-view.ts',
-    find: 'if (!isInReplica) this.kept.noteArrival',
-    replace: 'if (isInReplica) this.kept.noteArrival',
+    find: 'if (!isInReplica) this.cache.recordArrival',
+    replace: 'if (isInReplica) this.cache.recordArrival',
     foundBy: wholeLists
   },
   {
     name: 'two-moments-are-one',
     breaks: 'parts of a list from two contacts are called one whole',
-    file: 'store/sync/local/kept-rows.ts',
+    file: 'store/sync/local/cache-rows.ts',
     find: '.filter(({ from, before }) => from < before)',
     replace: '.map((span, _, all) => (all.length > 1 ? spanOf({ list }) : span))',
     foundBy: wholeLists
@@ -109,8 +109,8 @@ export const viewBugs: readonly PlantedBug[] = [
     name: 'check-is-ignored',
     breaks: 'a kept list that differs from its cursor stays wrong',
     file: 'store/sync/watch/list-follower.ts',
-    find: 'this.#ownersCheck === this.watched.items.check',
-    replace: 'this.#ownersCheck >= 0',
+    find: 'this.#ownersChecksum === this.watched.items.checksum',
+    replace: 'this.#ownersChecksum >= 0',
     foundBy
   },
   {
@@ -157,8 +157,8 @@ export const viewBugs: readonly PlantedBug[] = [
     name: 'damaged-list-is-whole',
     breaks: 'a list with a damaged row keeps its mark and its cursor',
     file: 'store/sync/local/local-view.ts',
-    find: 'kept.forgetDamaged(keyOfRow(row))',
-    replace: 'kept.forget(keyOfRow(row))',
+    find: 'cache.forgetDamaged(keyOfRow(row))',
+    replace: 'cache.forget(keyOfRow(row))',
     foundBy
   },
   {
@@ -182,14 +182,14 @@ export const viewBugs: readonly PlantedBug[] = [
     breaks:
       'after a reload, an own write that is not acknowledged yet comes back beside its delete',
     file: 'store/sync/outbox/entries.ts',
-    find: 'entry.noteEcho(confirmed)',
+    find: 'entry.recordEcho(confirmed)',
     replace: 'void confirmed',
     foundBy
   },
   {
     name: 'cursor-before-its-page',
     breaks: 'a cursor is stored before all rows of its page are',
-    file: 'store/sync/local/kept-writes.ts',
+    file: 'store/sync/local/cache-writes.ts',
     find: 'rows.length === this.#rows.size',
     replace: 'rows.length <= this.#rows.size',
     foundBy: onDisk
@@ -197,7 +197,7 @@ export const viewBugs: readonly PlantedBug[] = [
   {
     name: 'list-evicted-in-part',
     breaks: 'the items of a list stay behind when its cursor is evicted',
-    file: 'store/sync/local/kept-copies.ts',
+    file: 'store/sync/local/cached-copies.ts',
     find: 'this.items(list)) this.forget(fromMapKey(item))',
     replace: 'this.items(list)) this.invalidateListOf(fromMapKey(item))',
     foundBy: onDisk
@@ -247,13 +247,13 @@ export const viewBugs: readonly PlantedBug[] = [
     breaks: 'a deleted item is back when its old delete is forgotten',
     file: 'store/sync/local/local-view.ts',
     find: '!hasValue((await this.stored.replica(key)) ?? emptyRecord)',
-    replace: '!hasValue((await this.kept.find(key)) ?? emptyRecord)',
+    replace: '!hasValue((await this.cache.find(key)) ?? emptyRecord)',
     foundBy
   },
   {
     name: 'dropped-copy-outranks-absence',
     breaks: 'a deleted item is back when the replica gives up its copy',
-    file: 'store/sync/local/kept-copies.ts',
+    file: 'store/sync/local/cached-copies.ts',
     find: 'wasDeletedBy(record, known.usedMs)',
     replace: 'wasDeletedBy(record, 0)',
     foundBy: onDisk

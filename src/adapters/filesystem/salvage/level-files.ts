@@ -9,7 +9,7 @@
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { unlessMissing } from '../filesystem-error.ts'
-import { readClosingNote } from '../closing-note.ts'
+import { readShutdownMarker } from '../shutdown-marker.ts'
 import { readLog } from './level-log.ts'
 import { readManifest, type Manifest } from './level-manifest.ts'
 import { isTableSound } from './level-table.ts'
@@ -42,7 +42,7 @@ export interface LevelFiles {
 export async function findLevelFiles(path: string, isThorough = false): Promise<LevelFiles> {
   const sizes = await fileSizes(path)
   const found = await compareWithManifest(path, sizes)
-  const lengths = await readClosingNote(path)
+  const lengths = await readShutdownMarker(path)
   const damaged: string[] = []
   for (const name of found.names.filter(file => isThorough || isLog(file))) {
     const bytes = await unlessMissing(readFile(join(path, name)))
@@ -137,7 +137,8 @@ function lostFiles(
 ): readonly string[] {
   const lost: string[] = []
   for (const [number, bytes] of tables) {
-    const [name, olderName] = [fileName(number, 'ldb'), fileName(number, 'sst')]
+    const name = fileName(number, 'ldb')
+    const olderName = fileName(number, 'sst')
     const size = sizes.get(name) ?? sizes.get(olderName)
     if (size === undefined) lost.push(`${name} is missing`)
     else if (size !== bytes) lost.push(`${name} has ${size} bytes instead of ${bytes}`)

@@ -16,8 +16,8 @@ import {
   type StoredRecord
 } from '../../../dynamo/core/versions/record.ts'
 import { appNames } from '../../../platforms/nodejs/app-folder/layout.ts'
-import type { SavedFile } from '../../../platforms/nodejs/backup/file-bytes.ts'
-import type { Found } from '../../../platforms/nodejs/backup/restoring.ts'
+import type { SavedFile } from '../../../platforms/nodejs/backup/file-chunks.ts'
+import type { FoundBackup } from '../../../platforms/nodejs/backup/restoring.ts'
 import { readBackup } from '../../../store/sync/device/backup-reader.ts'
 import { decodeUtf8 } from '../../../store/support/escape.ts'
 import { reasonOf } from '../../../store/support/text.ts'
@@ -78,7 +78,7 @@ export class SavedData {
     }
   }
 
-  async readMoment(found: Found): Promise<void> {
+  async readMoment(found: FoundBackup): Promise<void> {
     const { cluster, moment } = found
     await this.#readStore(moment.asBackup(cluster, moment.blocks())).finally(() =>
       this.#terminal.redraw('')
@@ -129,7 +129,7 @@ export class SavedData {
         const list = kind === 'replica' ? listOf(key) : undefined
         if (list !== undefined && hasList(list)) this.wholeLists.add(list)
         if (named !== undefined && list?.startsWith(`${named}:`) === true) this.group ??= list
-        // A kept copy may be much older than the backup.
+        // A cached copy may be much older than the backup.
         if (kind !== 'kept' && (hasKey(key) || this.#isOfMembers(key, record)))
           this.#add(key, record)
       }

@@ -40,7 +40,7 @@ export interface TicketTerms {
   readonly expiresMs: number
   /** Milliseconds since 1970; 0 for those that peers issue themselves. */
   readonly issuedMs: number
-  /** Those that the issuer has named. Release 817c4ac reads only tickets without any. */
+  /** Those that the issuer has named. Release 0.1.0 reads only tickets without any. */
   readonly limits?: Partial<Limits>
   /**
    * A server of 0.5.0 would pass over the labels of the grants, and take every write unchecked. It
@@ -271,7 +271,10 @@ export function readTicket(bytes: Uint8Array): {
 function readGrant(reader: Reader, lastEnding: Uint8Array | undefined): Grant {
   let prefix: Uint8Array | undefined
   let ending: Uint8Array | undefined
-  let [read, write, itemsMax, exact] = [false, false, 0, false]
+  let read = false
+  let write = false
+  let itemsMax = 0
+  let exact = false
   for (let field = reader.field(); field !== 0; field = reader.field()) {
     if (field === 1) prefix = reader.bytes(keyBytesMax).slice()
     else if (field === 2) write = reader.bool()

@@ -10,7 +10,12 @@ import type { PeerId } from '../../core/identifiers.ts'
 import type { BatchOperation } from '../machine/effect.ts'
 import { Machine } from '../machine/io.ts'
 import type { Task } from '../machine/task.ts'
-import { contactKey, decodeNote, encodeNote, type ContactNote } from '../membership/contact-note.ts'
+import {
+  contactKey,
+  decodeCheckpoint,
+  encodeCheckpoint,
+  type ContactCheckpoint
+} from '../membership/contact-checkpoint.ts'
 import type { PutCoordinator } from '../requests/put-coordinator.ts'
 import type { MessageOf } from '../wire/messages.ts'
 import type { Rejoin, RejoinParts } from './rejoin.ts'
@@ -20,10 +25,10 @@ import { discardKey } from '../machine/storage-layout.ts'
 import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 
 /**
- * How often the note is looked at, the most time in contact that a crash can lose, and the time for
- * a put's hints to become durable.
+ * How often the checkpoint is looked at, the most time in contact that a crash can lose, and the
+ * time for a put's hints to become durable.
  */
-const absenceMs = { look: 5000, note: 300_000, margin: 2000 } as const
+const absenceMs = { look: 5000, checkpoint: 300_000, margin: 2000 } as const
 
 export interface AbsenceParts extends Pick<
   RejoinParts,
@@ -46,35 +51,37 @@ export class Absence extends Machine<AbsenceParts> {
    * since.
    */
   count = 0
-  /** See {@link ContactNote}. */
+  /** See {@link ContactCheckpoint}. */
   confirmedMs: number
   #knownMs: number
-  #noted: ContactNote | undefined
+  #checkpoint: ContactCheckpoint | undefined
   #wasInDoubt: boolean
   /** True once anti-entropy has had time to deliver what the last run could not. */
   #hasSettled = false
   #contactSinceMs = 0
   #heardFrom: PeerId | undefined
-  /** The absence that raises doubt. It is shorter than the grace period, because notes lag. */
+  /**
+   * The absence that raises doubt. It is shorter than the grace period, because checkpoints lag.
+   */
   readonly #limitMs = Math.floor((this.parts.time.graceMs * 7) / 8)
   /** Time in contact after which anti-entropy has brought what this peer had missed. */
   readonly #settleMs = Math.floor(this.parts.time.graceMs / 24)
 
-  /** `note` is from {@link contactKey}. */
-  constructor(parts: AbsenceParts, note: Uint8Array | undefined) {
+  /** `checkpoint` is from {@link contactKey}. */
+  constructor(parts: AbsenceParts, checkpoint: Uint8Array | undefined) {
     super(parts)
-    this.#noted = decodeNote(note)
-    this.#wasInDoubt = this.#noted?.isInDoubt ?? false
-    this.#knownMs = this.#noted?.knownMs ?? 0
-    this.confirmedMs = this.#noted?.confirmedMs ?? 0
-    this.vouchers = new Vouchers(parts.routing, this.#noted?.vouchers ?? new Map())
+    this.#checkpoint = decodeCheckpoint(checkpoint)
+    this.#wasInDoubt = this.#checkpoint?.isInDoubt ?? false
+    this.#knownMs = this.#checkpoint?.knownMs ?? 0
+    this.confirmedMs = this.#checkpoint?.confirmedMs ?? 0
+    this.vouchers = new Vouchers(parts.routing, this.#checkpoint?.vouchers ?? new Map())
   }
 
   *run(): Task {
     this.#noteAlone()
     for (yield* this.io.sleep(0); ; yield* this.io.sleep(absenceMs.look)) {
       if (this.rejoin === undefined) this.#look()
-      else if (this.#noted === undefined) this.#writeNote()
+      else if (this.#checkpoint === undefined) this.#writeNote()
     }
   }
 
@@ -135,12 +142,12 @@ export class Absence extends Machine<AbsenceParts> {
     this.rejoin = undefined
     this.#wasInDoubt = false
     this.#knowAll()
-    this.noteAgain()
+    this.rewriteCheckpoint()
   }
 
-  /** The next look writes the note, whatever the disk was thought to hold. */
-  noteAgain(): void {
-    this.#noted = undefined
+  /** The next look writes the checkpoint, whatever the disk was thought to hold. */
+  rewriteCheckpoint(): void {
+    this.#checkpoint = undefined
   }
 
   get #isAlone(): boolean {
@@ -204,17 +211,18 @@ export class Absence extends Machine<AbsenceParts> {
   }
 
   /**
-   * Writes the note if it is stale, and compares the cluster time with the member that was heard
-   * last.
+   * Writes the checkpoint if it is stale, and compares the cluster time with the member that was
+   * heard last.
    */
   #look(): void {
     const { time, member } = this.parts
     this.#noteAlone()
     if (member?.transfer.isRunning !== true) this.vouchers.prune()
-    const before = this.#noted
+    const before = this.#checkpoint
     const timeMs = time.at(this.io.now)
     const isStale =
-      before === undefined || timeMs - before.timeMs >= Math.min(this.#settleMs, absenceMs.note)
+      before === undefined ||
+      timeMs - before.timeMs >= Math.min(this.#settleMs, absenceMs.checkpoint)
     if ((isStale || !time.isShared) && this.#heardFrom !== undefined)
       this.io.send(this.#heardFrom, { type: 'ping', id: this.io.nextId(), timeMs, missed: [] })
     const { lastMs, openSinceMs } = member?.coordinator ?? { lastMs: 0, openSinceMs: timeMs }
@@ -232,13 +240,21 @@ export class Absence extends Machine<AbsenceParts> {
       knownMs: this.#knownMs,
       confirmedMs: this.confirmedMs
     }
-    this.#noted = { ...times, isInDoubt: this.rejoin !== undefined, vouchers: this.vouchers.all }
-    const note: BatchOperation = { type: 'put', key: contactKey, value: encodeNote(this.#noted) }
+    this.#checkpoint = {
+      ...times,
+      isInDoubt: this.rejoin !== undefined,
+      vouchers: this.vouchers.all
+    }
+    const checkpoint: BatchOperation = {
+      type: 'put',
+      key: contactKey,
+      value: encodeCheckpoint(this.#checkpoint)
+    }
     // After a rollback, an earlier release must not take up a discard of long ago.
     this.io.emit({
       kind: 'write',
-      batch: [note, { type: 'delete', key: discardKey }],
-      fail: () => this.noteAgain()
+      batch: [checkpoint, { type: 'delete', key: discardKey }],
+      fail: () => this.rewriteCheckpoint()
     })
   }
 }

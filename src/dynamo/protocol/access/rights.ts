@@ -1,6 +1,7 @@
 /**
- * What a member lets the peers do that its gate has let in. Another member may do everything. A
- * client may send only what the table of messages opens to `anyone`, under its grants.
+ * Authorisation: what a member allows the peers that its gate has let in. Another member may do
+ * everything. A client may send only what the table of messages opens to `anyone`, under its
+ * grants.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import {
@@ -74,7 +75,7 @@ export class Rights extends Machine<RightsParts> {
   mayHandOff(peer: PeerId, entry: KeyCopy): boolean {
     if (this.parts.gate.isMember(peer)) return true
     const grants = this.#grantsOf(peer)
-    if (this.parts.writeCheck.judge !== undefined || hasLabels(grants)) return false
+    if (this.parts.writeCheck.validator !== undefined || hasLabels(grants)) return false
     return isOwnWrite(peer, grants, entry)
   }
 

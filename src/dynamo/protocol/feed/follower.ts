@@ -154,7 +154,7 @@ export class Follower extends Machine<FollowerParts> {
       if (answer === undefined) {
         this.owner = undefined
         yield* this.#hand({})
-        const hasNews = yield* this.#news(this.nowMs + retryMs)
+        const hasNews = yield* this.#untilNotified(this.nowMs + retryMs)
         retryMs = hasNews ? followMs.retryMin : Math.min(2 * retryMs, followMs.retryMax)
         continue
       }
@@ -182,7 +182,8 @@ export class Follower extends Machine<FollowerParts> {
     const newest = this.#cursor[0]?.sum
     const hasNewest = ({ state, from }: OwnersPage): boolean =>
       state !== undefined && from === (newest ?? from)
-    const [asked, dialled] = [new Set<PeerId>(), new Set<PeerId>()]
+    const asked = new Set<PeerId>()
+    const dialled = new Set<PeerId>()
     for (
       let owner = yield* this.#nextOwner(asked, dialled);
       owner !== undefined;
@@ -238,7 +239,7 @@ export class Follower extends Machine<FollowerParts> {
         this.#owners.isUnconnected(distant) &&
         connected() === undefined
       )
-        yield* this.#news(untilMs)
+        yield* this.#untilNotified(untilMs)
     }
     return connected()
   }
@@ -311,7 +312,7 @@ export class Follower extends Machine<FollowerParts> {
       if (!this.parts.routing.isDurable(owner) && this.#owners.connectedServers > servers) return
       const live = this.#live
       this.#live = undefined
-      if (live === undefined || live.version <= version) yield* this.#news(renewAtMs)
+      if (live === undefined || live.version <= version) yield* this.#untilNotified(renewAtMs)
       else {
         const items = live.items.flatMap(({ key, record }) =>
           isWhole(record) ? [{ key, record }] : []
@@ -358,8 +359,8 @@ export class Follower extends Machine<FollowerParts> {
     this.io.report({ type: 'watched-changed', name: this.following.name })
   }
 
-  /** False if the time has come without news. */
-  *#news(untilMs: number): Task<boolean> {
+  /** False if the time has come without a notification. */
+  *#untilNotified(untilMs: number): Task<boolean> {
     if (!this.#hasNews) {
       this.#timer.at(untilMs)
       yield* wait(run => (this.#resume = { at: 'news', run }))

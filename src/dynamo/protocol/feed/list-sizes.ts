@@ -1,8 +1,8 @@
 /**
- * Holds a client to the number of items that its grant allows a list. The feed's tally has counted
+ * Enforces the quota of items that a client's grant allows a list. The feed's tally has counted
  * them already.
  *
- * Each owner judges by its own copy. So writers who add items at different owners at the same time
+ * Each owner counts in its own copy. So writers who add items at different owners at the same time
  * may pass the bound together.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
@@ -49,7 +49,8 @@ export class ListSizes extends Machine<ListSizesParts> {
     if (log === undefined || tally === undefined || log.tally !== tally || row === 'failed')
       return 'overloaded'
     if (row !== undefined && !isDeleted(row.record)) return { release: () => undefined }
-    const [item, coming] = [toMapKey(key), this.#coming.get(log.name) ?? new Counts<string>()]
+    const item = toMapKey(key)
+    const coming = this.#coming.get(log.name) ?? new Counts<string>()
     if (!coming.has(item) && tally.itemsWithValue + coming.size >= itemsMax) return 'list-full'
     coming.add(item, 1)
     this.#coming.set(log.name, coming)

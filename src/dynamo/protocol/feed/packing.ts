@@ -1,7 +1,8 @@
 /**
- * Packed bytes have references to earlier bytes in place of repeats (Ziv and Lempel 1977). The
- * items of a list repeat each other's field names, actors and request ids, and nearly nothing else
- * of them can be saved. The platforms' own compression is asynchronous, which a step cannot be.
+ * LZ77 compression: packed bytes have references to earlier bytes in place of repeats (Ziv and
+ * Lempel 1977). The items of a list repeat each other's field names, actors and request ids, and
+ * nearly nothing else of them can be saved. The platforms' own compression is asynchronous, which a
+ * step cannot be.
  *
  * Packed bytes are: the unpacked length, the number of repeats, three varints for each repeat (the
  * literal bytes before it, its length, and how far back it begins), and then all literal bytes.
@@ -22,12 +23,15 @@ export interface Repeat {
 /** @throws `ERR_WIRE_*` unless the bytes unpack to at most `bytesMax` */
 export function unpack(packed: Uint8Array, bytesMax: number): Uint8Array {
   const reader = new Reader(packed)
-  const [total, count] = [reader.varint(), reader.varint()]
+  const total = reader.varint()
+  const count = reader.varint()
   need(total <= bytesMax && count * repeatBytesMin <= total, 'packed items')
   const repeats: Repeat[] = []
   let end = 0
   while (repeats.length < count) {
-    const [at, length, distance] = [end + reader.varint(), reader.varint(), reader.varint()]
+    const at = end + reader.varint()
+    const length = reader.varint()
+    const distance = reader.varint()
     need(distance > 0 && distance <= at && at + length <= total, 'packed items')
     repeats.push({ at, length, distance })
     end = at + length
@@ -37,7 +41,8 @@ export function unpack(packed: Uint8Array, bytesMax: number): Uint8Array {
     'packed items'
   )
   const bytes = new Uint8Array(total)
-  let [read, written] = [packed.length - reader.remaining, 0]
+  let read = packed.length - reader.remaining
+  let written = 0
   for (const { at, length, distance } of repeats) {
     while (written < at) bytes[written++] = packed[read++] as number
     // Byte by byte, because a repeat may overlap itself.

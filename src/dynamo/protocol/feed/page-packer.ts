@@ -1,4 +1,4 @@
-/** An owner packs the items of a page once, however many watchers get them. */
+/** An owner compresses the items of a page once (`packing.ts`), however many watchers get them. */
 import { Writer } from '../../core/bytes/codec.ts'
 import type { KeyCopy } from '../wire/messages.ts'
 import { repeatBytesMin, type Repeat } from './packing.ts'
@@ -63,7 +63,8 @@ function repeatsIn(bytes: Uint8Array): readonly Repeat[] {
 }
 
 function longestRepeat(bytes: Uint8Array, at: number, earlier: Int32Array): Repeat | undefined {
-  let [longest, distance] = [0, 0]
+  let longest = 0
+  let distance = 0
   for (
     let tried = 0, from = (earlier[at] as number) - 1;
     from >= 0 && tried < candidatesMax;

@@ -1,5 +1,5 @@
 /**
- * Changes many copies in the background: a page at a time, and each in turn with the other
+ * Changes many copies in the background: a page at a time, and each serialised with the other
  * operations on its key.
  */
 import { transferPageRows } from '../../core/limits.ts'
@@ -26,7 +26,7 @@ export function* updateAll(
   change: (key: Uint8Array, row: LocalRow | undefined) => RowChange
 ): Task {
   for (let { after } = range; ;) {
-    yield* admission.turn()
+    yield* admission.acquire()
     const rows = yield* io.scan({ ...range, after, limit: transferPageRows })
     admission.spend(rows?.length ?? 0)
     const results = yield* all(keysOf(rows ?? []), key =>

@@ -1,13 +1,13 @@
 /**
- * Coordinates the puts of clients under the application's check (`dynamo/core/write-check.ts`).
+ * Coordinates the puts of clients under the application's validator (`dynamo/core/write-check.ts`).
  *
- * The check runs in the step that mints the dot, so nothing else changes the copy in between. But a
- * client's value contains the edits that it has seen. A coordinator that lacks Ada's edit would take
- * it for Ben's, and refuse him. So before a verdict counts, the coordinator reads from a majority of
- * the owners. If Ben has seen more than those have, it reads from all.
+ * The validator runs in the step that mints the dot, so nothing else changes the copy in between.
+ * But a client's value contains the edits that it has seen. A coordinator that lacks Ada's edit
+ * would take it for Ben's, and refuse him. So before a verdict counts, the coordinator reads from a
+ * majority of the owners. If Ben has seen more than those have, it reads from all.
  *
- * A note on Ben's write must not give him Ada's edit either, so that read is also made for a note.
- * If it fails, the write goes on without it.
+ * The change event of Ben's write must not give him Ada's edit either, so that read is also made
+ * for a change event. If the read fails, the write goes on without it.
  */
 import { encodeUtf8 } from '../../core/bytes/codec.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -16,7 +16,14 @@ import { descends, writeOf } from '../../core/versions/order.ts'
 import { mergeWithValues } from '../../core/versions/record-excerpts.ts'
 import { isWhole } from '../../core/versions/record-values.ts'
 import { emptyRecord, mergeRecords, type WholeRecord } from '../../core/versions/record.ts'
-import type { Judge, Note, Noter, TakenWrite, Verdict, WriteCheck } from '../../core/write-check.ts'
+import type {
+  Validator,
+  CompanionWrite,
+  WriteCapture,
+  TakenWrite,
+  Verdict,
+  WriteCheck
+} from '../../core/write-check.ts'
 import type { Islands } from '../access/islands.ts'
 import { Machine } from '../machine/io.ts'
 import { ownersOf } from '../partition/routing.ts'
@@ -37,9 +44,9 @@ interface ClientPut {
   readonly client: PeerId
   readonly grants: readonly Grant[] | undefined
   readonly put: PutCall
-  readonly judge: Judge | undefined
-  readonly noter: Noter | undefined
-  readonly hasReadForNote?: true
+  readonly validator: Validator | undefined
+  readonly capture: WriteCapture | undefined
+  readonly hasReadForCapture?: true
   readonly deadlineMs: number
   readonly reply: (answer: PutAnswer) => void
 }
@@ -50,7 +57,7 @@ interface Read {
   readonly owners: number
 }
 
-const noteReadMsMax = 500
+const captureReadMsMax = 500
 const unread: Read = { record: emptyRecord, owners: 0 }
 const deferred = (reason: string): Verdict => ({ status: 'deferred', reason })
 const noCheck = deferred(
@@ -69,18 +76,18 @@ export class CheckedPuts extends Machine<CheckedPutsParts> {
     reply: ClientPut['reply']
   ): void {
     const { writeCheck } = this.parts
-    const judge = grants && writeCheck.judge
-    const noter = writeCheck.noter?.covers(put.key) === true ? writeCheck.noter : undefined
-    if (judge === undefined && grants !== undefined && hasLabels(grants))
+    const validator = grants && writeCheck.validator
+    const capture = writeCheck.capture?.covers(put.key) === true ? writeCheck.capture : undefined
+    if (validator === undefined && grants !== undefined && hasLabels(grants))
       reply(this.#answerOf(client, noCheck))
-    else if (judge !== undefined || noter !== undefined) {
+    else if (validator !== undefined || capture !== undefined) {
       const deadlineMs = this.nowMs + put.timeoutMs
-      this.#coordinate({ client, grants, put, judge, noter, deadlineMs, reply }, unread)
+      this.#coordinate({ client, grants, put, validator, capture, deadlineMs, reply }, unread)
     } else this.parts.coordinator.start(client, put, reply)
   }
 
   #coordinate(asked: ClientPut, read: Read): void {
-    const { client, grants, put, judge, noter, reply } = asked
+    const { client, grants, put, validator, capture, reply } = asked
     const { routing, coordinator } = this.parts
     const owners = ownersOf(routing, put.key)
     const { serving, next } = routing.rings()
@@ -92,13 +99,14 @@ export class CheckedPuts extends Machine<CheckedPutsParts> {
     let taken: TakenWrite | undefined
     const admits: Admits = (copy, delta, written) => {
       const before = read === unread ? copy : mergeWithValues(copy, read.record)
-      // A write that the owners have already has its note.
-      if (noter !== undefined && writeOf(read.record, put.request) === undefined) {
+      // A write that the owners have already has its companion.
+      if (capture !== undefined && writeOf(read.record, put.request) === undefined) {
         const lacksSome =
           !isWhole(before) || (!isAlone && !descends(before.context, put.seen.context))
-        isBehind = lacksSome && read === unread && asked.hasReadForNote !== true
+        isBehind = lacksSome && read === unread && asked.hasReadForCapture !== true
         if (isBehind) return false
-        const [{ key, author, seen }, { wallMs }] = [put, this.io.now]
+        const { key, author, seen } = put
+        const { wallMs } = this.io.now
         taken = {
           key,
           client,
@@ -109,17 +117,18 @@ export class CheckedPuts extends Machine<CheckedPutsParts> {
           written,
           wallMs,
           seen,
-          rewritable: noteKey => this.parts.operations.rewritable(noteKey)
+          rewritable: companionKey => this.parts.operations.rewritable(companionKey)
         }
       }
-      if (judge === undefined || grants === undefined) return true
+      if (validator === undefined || grants === undefined) return true
       const mayLag = read === unread && !isAlone
       // Large values have rows of their own, and only a read brings them.
       if (!isWhole(before)) verdict = noQuorum
       else {
         const ageMs = put.madeAtMs === 0 ? 0 : Math.max(this.io.now.wallMs - put.madeAtMs, 0)
-        const [key, after] = [put.key, mergeRecords(before, delta)]
-        verdict = judge({ key, client, grants, before, after, written, ageMs, mayLag })
+        const key = put.key
+        const after = mergeRecords(before, delta)
+        verdict = validator({ key, client, grants, before, after, written, ageMs, mayLag })
       }
       if (mayLag || !isWhole(before)) needed = this.#quorumOf(owners)
       else if (!isAlone && !descends(before.context, put.seen.context)) needed = owners.length
@@ -127,33 +136,37 @@ export class CheckedPuts extends Machine<CheckedPutsParts> {
     }
     const answered = (answer: PutAnswer): void => {
       if (answer.status !== 'rejected') reply(answer)
-      else if (isBehind) this.#readForNote(asked, this.#quorumOf(owners))
+      else if (isBehind) this.#readForCapture(asked, this.#quorumOf(owners))
       // This is a retry. Its first attempt goes on here with its read, or other owners have stored
-      // that attempt. It must not be judged as a change of its own result.
+      // that attempt. It must not be validated as a change of its own result.
       else if (verdict === undefined || writeOf(read.record, put.request) !== undefined)
         reply({ ...nothingWritten, status: 'overloaded' })
       else if (needed > read.owners) this.#readAndCoordinate(asked, needed)
       else reply(this.#answerOf(client, verdict))
     }
-    const notes = (): readonly Note[] => (taken && noter?.notesOf(taken)) ?? []
+    const companions = (): readonly CompanionWrite[] =>
+      (taken && capture?.companionsOf(taken)) ?? []
     coordinator.start(client, { ...put, timeoutMs: this.#leftMs(asked) }, answered, {
       admits,
-      notes
+      companions
     })
   }
 
-  /** An island judges by its own replica. It still refuses no write that has seen more than that. */
+  /**
+   * An island validates against its own replica. It still refuses no write that has seen more than
+   * that.
+   */
   #quorumOf(owners: readonly PeerId[]): number {
     return this.parts.islands.mode.state === 'island' ? 1 : Math.floor(owners.length / 2) + 1
   }
 
-  #readForNote(asked: ClientPut, owners: number): void {
-    const timeoutMs = Math.min(Math.ceil(this.#leftMs(asked) / 4), noteReadMsMax)
+  #readForCapture(asked: ClientPut, owners: number): void {
+    const timeoutMs = Math.min(Math.ceil(this.#leftMs(asked) / 4), captureReadMsMax)
     this.parts.reads.get({ key: asked.put.key, r: owners, sloppy: false, timeoutMs }, outcome => {
       if (this.parts.routing.isClosed())
         return asked.reply({ ...nothingWritten, status: 'not-owner' })
       const read = outcome.status === 'ok' ? { record: outcome.record, owners } : unread
-      this.#coordinate({ ...asked, hasReadForNote: true }, read)
+      this.#coordinate({ ...asked, hasReadForCapture: true }, read)
     })
   }
 

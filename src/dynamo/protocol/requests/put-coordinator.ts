@@ -2,7 +2,7 @@
  * Coordinates a put (the paper, sections 4.5 and 4.6): mint a dot, write it here and at the other
  * N-1 peers at the same time, and answer at W durable acknowledgements from distinct peers. This
  * peer and a durable one must be among them. In a stream of puts, copies that W does not need leave
- * in batches (`spare-copies.ts`).
+ * in batches (`deferred-copies.ts`).
  *
  * An owner that cannot take the write is replaced by the next reachable peer of the preference
  * list, which keeps a hint. If no peer is left, the coordinator keeps the hint itself. So an
@@ -20,7 +20,7 @@ import { filtered, none, without } from '../../core/containers/short-list.ts'
 import { sizesOnly } from '../../core/versions/record-excerpts.ts'
 import type { Dot } from '../../core/versions/dot.ts'
 import { nothingSeen } from '../../core/versions/record.ts'
-import type { Note } from '../../core/write-check.ts'
+import type { CompanionWrite } from '../../core/write-check.ts'
 import { hintsStored } from '../handoff/hint-book.ts'
 import type { HintedHandoff } from '../handoff/hinted-handoff.ts'
 import type { AdmissionControl } from '../machine/admission-control.ts'
@@ -40,7 +40,7 @@ import { type MessageOf, type PutCall, type PutStatus, nothingWritten } from '..
 import { quorumIn, QuorumRequest, type RequestParts } from './quorum-request.ts'
 import { sendingPlan, type SendingPlan } from './sending-plan.ts'
 import { lingerMsMax } from './affinity.ts'
-import type { SpareCopies } from './spare-copies.ts'
+import type { DeferredCopies } from './deferred-copies.ts'
 import type { UnsharedWrites } from '../serverless/unshared-writes.ts'
 
 /** Largest value that is sent back to the peer that forwarded it, or that waits for a batch. */
@@ -50,15 +50,15 @@ const lingeringPutsMax = 64
 /** With less time left, a put could not wait for a batch if the needed owner hangs. */
 const lingeringTimeoutMsMin = 10 * lingerMsMax
 
-const noteTimeoutMs = 10_000
+const companionTimeoutMs = 10_000
 
 export interface PutCheck {
   readonly admits: Admits
   /** Those of the write that was admitted last (`dynamo/core/write-check.ts`). */
-  readonly notes: () => readonly Note[]
+  readonly companions: () => readonly CompanionWrite[]
 }
 
-const unchecked: PutCheck = { admits: () => true, notes: () => none }
+const unchecked: PutCheck = { admits: () => true, companions: () => none }
 
 export type PutAnswer = Omit<MessageOf<'put-result'>, 'type' | 'id'>
 
@@ -69,7 +69,7 @@ export interface PutCoordinatorParts extends RequestParts {
   readonly operations: ReplicaOperations
   readonly hints: HintedHandoff
   readonly coordinator: PutCoordinator
-  readonly spares: SpareCopies
+  readonly deferredCopies: DeferredCopies
   readonly unshared: UnsharedWrites
   readonly logs: { countAwaited(key: Uint8Array): boolean }
 }
@@ -117,7 +117,8 @@ export class PutCoordinator extends Machine<PutCoordinatorParts> {
     const partition = partitionOfKey(ring, put.key)
     // Callers may use one request id for several keys.
     const name = put.request + toMapKey(put.key)
-    const [remembered, underway] = [this.remembered.get(name), this.#byName.get(name)]
+    const remembered = this.remembered.get(name)
+    const underway = this.#byName.get(name)
     const enoughOf = (n: number): number =>
       Math.max(quorumIn(ring, partition, put.w), Math.min(put.w, n))
     const repeated = (answer: PutAnswer): void => done({ ...answer, wallTime: 0 })
@@ -136,26 +137,28 @@ export class PutCoordinator extends Machine<PutCoordinatorParts> {
     coordination.start(check)
   }
 
-  /** A note is a put that nobody waits for. Its rows go into the commit of the write `beside`. */
-  note(note: Note, beside: Dot, request: RequestId): RowWrite | undefined {
+  /**
+   * A companion is a put that nobody waits for. Its rows go into the commit of the write `beside`.
+   */
+  startCompanion(companion: CompanionWrite, beside: Dot, request: RequestId): RowWrite | undefined {
     const { routing } = this.parts
     const put = {
-      key: note.key,
-      value: note.value,
-      expiresAtMs: note.expiresAtMs,
+      key: companion.key,
+      value: companion.value,
+      expiresAtMs: companion.expiresAtMs,
       seen: nothingSeen,
-      request: requestOf(request, note.value),
+      request: requestOf(request, companion.value),
       w: 1,
       sloppy: true,
-      timeoutMs: noteTimeoutMs,
+      timeoutMs: companionTimeoutMs,
       isUpdate: false,
       madeAtMs: 0,
       series: none
     }
-    const partition = partitionOfKey(routing.ring(), note.key)
+    const partition = partitionOfKey(routing.ring(), companion.key)
     const coordination = new Coordination(this.parts, routing.self, put, '', partition)
     this.open.set(coordination.id, coordination)
-    const { onStored, staysCached = false } = note
+    const { onStored, staysCached = false } = companion
     if (onStored !== undefined)
       coordination.callers.push(({ status }) => (status === 'ok' ? onStored() : undefined))
     return coordination.startBeside(beside, staysCached)
@@ -187,7 +190,7 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
   readonly #unaware: PeerId[] = []
   #write: MintedWrite | undefined
   #isReplicating = false
-  #isNote = false
+  #isCompanion = false
   /** True while the peer that forwarded a large value is taken to have it still. */
   #hasOwnValue: boolean
 
@@ -219,14 +222,19 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
   }
 
   startBeside(write: Dot, staysCached: boolean): RowWrite | undefined {
-    this.#isNote = true
-    return this.parts.operations.mintNote(this.#put, write, staysCached, this.#begin(unchecked))
+    this.#isCompanion = true
+    return this.parts.operations.mintCompanion(
+      this.#put,
+      write,
+      staysCached,
+      this.#begin(unchecked)
+    )
   }
 
-  #begin({ admits, notes }: PutCheck): MintListener {
+  #begin({ admits, companions }: PutCheck): MintListener {
     const { routing, hints, coordinator, unshared } = this.parts
     const { key, request } = this.#put
-    let noted: readonly RowWrite[] = none
+    let companionRows: readonly RowWrite[] = none
     const { ownHints } = this.#plan
     this.tally = ask(this.tally, routing.self)
     this.reviewBy(this.waitUntilMs)
@@ -238,25 +246,29 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
       hints: record => {
         const own = hints.store(ownHints, key, record)
         const marks = this.#from === routing.self ? unshared.began(this.id) : none
-        if (noted === none && marks === none) return own
-        return [...own, ...marks, ...noted.flatMap(({ batch }) => batch)]
+        if (companionRows === none && marks === none) return own
+        return [...own, ...marks, ...companionRows.flatMap(({ batch }) => batch)]
       },
       minted: write => {
         this.#write = write
         this.parts.inspector?.wrote(key, write.siblings)
-        for (const note of notes())
-          noted = noted.concat(coordinator.note(note, write.dot, request) ?? [])
-        // Only the disk here takes a write and its notes as one, so they leave after it has. Notes
-        // leave first, so an owner that gets the write has them if this peer is lost.
-        const isNoted = this.#isNote || noted !== none
-        if (!isNoted && !coordinator.hasDiskFailed) this.#replicate()
+        for (const companion of companions())
+          companionRows = companionRows.concat(
+            coordinator.startCompanion(companion, write.dot, request) ?? []
+          )
+        // Only the disk here takes a write and its companions as one, so they leave after it has.
+        // Companions leave first, so an owner that gets the write has them if this peer is lost.
+        const sharesCommit = this.#isCompanion || companionRows !== none
+        if (!sharesCommit && !coordinator.hasDiskFailed) this.#replicate()
         const own = acknowledgement(routing.self, this.id, key, ownHints)
-        return noted === none ? own : [...noted.flatMap(({ then = none }) => then), ...own]
+        return companionRows === none
+          ? own
+          : [...companionRows.flatMap(({ then = none }) => then), ...own]
       },
-      settled: () => noted.forEach(({ done }) => done?.()),
+      settled: () => companionRows.forEach(({ done }) => done?.()),
       refused: reason => this.#refuse(reason),
       fail: failure => {
-        for (const { fail } of noted) fail?.(failure === 'full' ? failure : 'failed')
+        for (const { fail } of companionRows) fail?.(failure === 'full' ? failure : 'failed')
         coordinator.hasDiskFailed = true
         // A dot in the answer says that other peers may have the write.
         if (this.sentAtMs.size === 0) this.#write = undefined
@@ -267,12 +279,12 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
 
   /** A replica replied; this peer's own does so too. */
   replied(from: PeerId, { status }: MessageOf<'replicated'>): void {
-    const { routing, admission, coordinator, spares } = this.parts
+    const { routing, admission, coordinator, deferredCopies } = this.parts
     if (!wasAsked(this.tally, from)) return
     this.heard(from, status === 'ok')
-    // The caller has waited for this reply, so the peer's copies are not spare: a faster owner may
-    // hang or refuse.
-    if (!this.isSettled) spares.release(from)
+    // The caller has waited for this reply, so the peer's copies are not deferred: a faster owner
+    // may hang or refuse.
+    if (!this.isSettled) deferredCopies.release(from)
     if (status === 'failed' && from === this.#from && this.#hasOwnValue) {
       // Its caller has stopped waiting, so it has forgotten the value.
       this.#hasOwnValue = false
@@ -418,16 +430,16 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
 
   #replicate(): void {
     this.#isReplicating = true
-    const spare: readonly PeerId[] = this.#isNote ? none : this.#spareOwners()
-    for (const peer of this.#plan.recipients.keys()) this.#sendTo(peer, spare.includes(peer))
+    const deferred: readonly PeerId[] = this.#isCompanion ? none : this.#deferredOwners()
+    for (const peer of this.#plan.recipients.keys()) this.#sendTo(peer, deferred.includes(peer))
   }
 
   /**
    * One other peer always gets the write at once. A large value gains nothing from a batch, and a
    * changing ring needs more owners. A teammate may be watching the list at any owner.
    */
-  #spareOwners(): readonly PeerId[] {
-    const { routing, spares, coordinator, logs } = this.parts
+  #deferredOwners(): readonly PeerId[] {
+    const { routing, deferredCopies, coordinator, logs } = this.parts
     const { serving, next } = routing.rings()
     if (
       coordinator.open.size > lingeringPutsMax ||
@@ -437,10 +449,10 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
     if (serving !== next || this.deadlineMs - this.nowMs < lingeringTimeoutMsMin) return none
     if (logs.countAwaited(this.#put.key)) return none
     const reached = this.firstOwners.filter(owner => this.#plan.recipients.has(owner))
-    return spares.among(reached, Math.max(this.#put.w - 1, 1))
+    return deferredCopies.among(reached, Math.max(this.#put.w - 1, 1))
   }
 
-  #sendTo(peer: PeerId, isSpare = false): void {
+  #sendTo(peer: PeerId, isDeferred = false): void {
     if (this.#write === undefined || !this.#isReplicating) return
     const { delta } = this.#write
     const hintFor = without(this.#plan.recipients.get(peer) ?? none, peer)
@@ -457,8 +469,8 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
         hintFor,
         isOwn
       })
-    if (isSpare) return this.parts.spares.send(peer, send)
-    this.parts.spares.release(peer)
+    if (isDeferred) return this.parts.deferredCopies.send(peer, send)
+    this.parts.deferredCopies.release(peer)
     send()
   }
 

@@ -29,7 +29,7 @@ import type { CheckedPuts, CheckedPutsParts } from './checked-puts.ts'
 import { firstReplyBytesMax } from './get-coordinator.ts'
 import { acknowledgement, type PutAnswer } from './put-coordinator.ts'
 import type { PutRequestParts } from './put-request.ts'
-import { PutTurns } from './put-turns.ts'
+import { PutSequencer } from './put-sequencer.ts'
 import type { Lineage } from '../serverless/lineage.ts'
 
 export interface ReplicaServerParts extends CheckedPutsParts, PutRequestParts {
@@ -46,7 +46,7 @@ export interface ReplicaServerParts extends CheckedPutsParts, PutRequestParts {
 export class ReplicaServer extends Machine<ReplicaServerParts> {
   /** Forwards that were taken up, by sender and id. */
   readonly #forwards = new RecentMap<string, true>(rememberedRequestsMax)
-  readonly #turns = new PutTurns(this.parts)
+  readonly #sequencer = new PutSequencer(this.parts)
 
   fetch(from: PeerId, fetch: MessageOf<'fetch'>, isRetry = false): void {
     const { routing, replica, gaps, admission, values } = this.parts
@@ -98,7 +98,7 @@ export class ReplicaServer extends Machine<ReplicaServerParts> {
     const record = this.#withOwnValues(message.record)
     const refusal = isWhole(record) ? this.#refusal(message) : 'failed'
     if (refusal !== undefined) return fail(refusal)
-    this.parts.writeCheck.noter?.saw(key, record)
+    this.parts.writeCheck.capture?.saw(key, record)
     const askedMs = this.nowMs
     const source = { peer: from, as: message.isOwn ? 'own' : 'relayed' } as const
     operations.merge(source, key, record, {
@@ -123,11 +123,11 @@ export class ReplicaServer extends Machine<ReplicaServerParts> {
     this.#forwards.set(name, true)
     const reply = (answer: PutAnswer): void =>
       this.io.send(from, { type: 'put-result', id: put.id, ...answer })
-    // A client may have disconnected by the time that its put has its turn.
+    // A client may have disconnected by the time that its put leaves the reorder buffer.
     const grants = this.parts.gate.clients.get(from)?.terms.grants
     if (put.turn === undefined && put.after.length === 0)
       return this.#start(from, grants, put, reply)
-    this.#turns.inTurn(from, put, reply, (due, answered) =>
+    this.#sequencer.inOrder(from, put, reply, (due, answered) =>
       // This peer may have begun to doubt its copies while the put waited.
       this.parts.routing.isClosed()
         ? answered({ ...nothingWritten, status: 'not-owner' })

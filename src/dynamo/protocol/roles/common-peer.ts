@@ -94,7 +94,7 @@ export interface RingPeerOptions
   readonly keysMax?: number
   /** True for a key that may exceed `keysMax` by `spareKeysMax`. @default none may */
   readonly isSpareKey?: (key: Uint8Array) => boolean
-  /** @default it has no judge */
+  /** @default it has no validator */
   readonly writeCheck?: WriteCheck
   /** Bytes of values in one part of a record. @default `partBytesMaxDefault` */
   readonly partBytesMax?: number
@@ -183,7 +183,7 @@ export abstract class CommonPeer implements Routing {
     this.io = new Io(options.random.fork('tokens').uint32())
     this.fixedRows = options.fixedRows ?? []
     this.partBytesMax = options.partBytesMax ?? partBytesMaxDefault
-    this.writeCheck = options.writeCheck ?? { judge: undefined }
+    this.writeCheck = options.writeCheck ?? { validator: undefined }
     this.meetsAtRelays = options.meetsAtRelays === true
     this.witness = new Witness(this)
     this.equivocations = new Equivocations(this)

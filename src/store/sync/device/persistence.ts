@@ -1,6 +1,6 @@
 /**
- * Asks the browser to keep the data. Firefox asks its user, so the moment is the first write: then
- * there is something to lose.
+ * Requests persistent storage, so that the browser does not evict the data. Firefox asks its user,
+ * so the moment is the first write: then there is something to lose.
  */
 import { isRoomKey } from '../../../dynamo/core/room-key.ts'
 import type { Run } from '../../engine/driver/run.ts'
@@ -27,7 +27,7 @@ export class Persistence {
     if (this.#hasWritten || isRoomKey(key)) return
     this.#hasWritten = true
     if (this.#run().storage.needsPageToPersist === true) this.#pageIsNeeded.resolve()
-    else void this.#tell()
+    else void this.#requestAndReport()
   }
 
   /** Each page offers to `ask` the browser in the place of a worker. One of them is taken. */
@@ -36,10 +36,10 @@ export class Persistence {
     if (this.#isAsked || signal?.aborted === true) return
     this.#isAsked = true
     await ask().catch(() => undefined)
-    await this.#tell()
+    await this.#requestAndReport()
   }
 
-  async #tell(): Promise<void> {
+  async #requestAndReport(): Promise<void> {
     const { storage, events } = this.#run()
     const persistent = await storage.persist?.().catch(() => false)
     if (persistent !== undefined) events.emit('storage:persistence', { persistent })

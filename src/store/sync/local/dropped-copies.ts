@@ -1,7 +1,7 @@
 /**
- * Turns the copies that the replica is about to drop into kept copies. Say that a device owns a
+ * Turns the copies that the replica is about to drop into cached copies. Say that a device owns a
  * list until a server joins and takes it over. The device must still show that list when it is
- * offline later. The replica waits until the kept copy is on the disk, so a crash between the two
+ * offline later. The replica waits until the cached copy is on the disk, so a crash between the two
  * loses nothing.
  */
 import { valueBytes, type StoredRecord } from '../../../dynamo/core/versions/record.ts'
@@ -11,33 +11,33 @@ import { Mutex } from '../../support/mutex.ts'
 import type { LocalView } from './local-view.ts'
 
 export class DroppedCopies {
-  readonly #view: Pick<LocalView, 'kept' | 'stored'>
-  /** Large copies take turns, so that only one of them is in memory. */
+  readonly #view: Pick<LocalView, 'cache' | 'stored'>
+  /** Large copies are read one at a time, so that only one of them is in memory. */
   readonly #large = new Mutex()
 
-  constructor(view: Pick<LocalView, 'kept' | 'stored'>) {
+  constructor(view: Pick<LocalView, 'cache' | 'stored'>) {
     this.#view = view
   }
 
   /**
-   * Resolves when the disk has the kept copy, or when the key's list is no longer marked as
+   * Resolves when the disk has the cached copy, or when the key's list is no longer marked as
    * complete there. It also resolves if that commit fails.
    */
   async keep({ key, record, cause }: Drop): Promise<void> {
-    const { kept } = this.#view
+    const { cache } = this.#view
     if (cause === 'deleted') return
-    await kept.load()
-    if (cause === 'maybe-deleted') kept.invalidateListOf(key)
-    else if (isWhole(record)) await kept.keepDropped(key, record)
+    await cache.load()
+    if (cause === 'maybe-deleted') cache.invalidateListOf(key)
+    else if (isWhole(record)) await cache.keepDropped(key, record)
     else await this.#large.run(() => this.#keepLarge(key, record))
-    await kept.committed(key)
+    await cache.committed(key)
   }
 
   /** Large values have rows of their own, so `record` lacks them, and they must be read first. */
   async #keepLarge(key: Uint8Array, record: StoredRecord): Promise<void> {
-    const { kept, stored } = this.#view
-    const whole = kept.hasRoom(key, valueBytes(record)) ? await stored.replica(key) : undefined
-    if (whole?.siblings.length === record.siblings.length) await kept.keepDropped(key, whole)
-    else kept.invalidateListOf(key)
+    const { cache, stored } = this.#view
+    const whole = cache.hasRoom(key, valueBytes(record)) ? await stored.replica(key) : undefined
+    if (whole?.siblings.length === record.siblings.length) await cache.keepDropped(key, whole)
+    else cache.invalidateListOf(key)
   }
 }

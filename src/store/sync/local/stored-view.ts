@@ -1,5 +1,5 @@
 /**
- * What this device knows of a key or a range without asking anybody: its replica and its kept
+ * What this device knows of a key or a range without asking anybody: its replica and its cached
  * copies, with its own writes on top.
  *
  * It only reads rows, so a page uses it before the engine has loaded. A damaged row is reported,
@@ -36,7 +36,7 @@ import { intactPages, intactValues } from '../../engine/disk/intact-rows.ts'
 import type { CheckedRange } from '../../engine/input/options.ts'
 import { TimeSlice } from '../../engine/runtime/time-slice.ts'
 import type { FirstScan, ScannedRow } from './first-scan.ts'
-import { decodeKept, wasDeletedBy, type KeptRow } from './kept-rows.ts'
+import { decodeCached, wasDeletedBy, type CacheRow } from './cache-rows.ts'
 import type { OwnWrites } from './overlay.ts'
 import { isCovered, isIn, nextAfter, pageSpan, readSpan, spanOf, type Span } from './spans.ts'
 import { zipped, type RowSource } from './zipped-rows.ts'
@@ -45,9 +45,9 @@ export type StoredRows = Pick<Storage, 'read' | 'scan' | 'scanPages'>
 
 export interface StoredLayers {
   readonly rows: StoredRows
-  /** Changes of kept copies that are on their way to the disk, by the name of their key. */
-  readonly unwritten: ReadonlyMap<string, KeptRow>
-  /** The kept copies of a list, where they have just been read. */
+  /** Changes of cached copies that are on their way to the disk, by the name of their key. */
+  readonly unwritten: ReadonlyMap<string, CacheRow>
+  /** The cached copies of a list, where they have just been read. */
   readonly firstScan?: Pick<FirstScan, 'rowsOf'>
   readonly clock: Clock
   /**
@@ -74,7 +74,7 @@ export interface StoredRange {
   readonly isWhole: boolean
 }
 
-export interface RangeParts {
+export interface LocalRangeOptions {
   /** The spans of the list that were once read from the owners. */
   readonly spans: readonly Span[]
   /** The items from a read that too few owners have answered. */
@@ -160,7 +160,7 @@ export class StoredView {
    */
   async range(
     range: CheckedRange,
-    { spans, partialAnswers = [], untilMs = Infinity }: RangeParts
+    { spans, partialAnswers = [], untilMs = Infinity }: LocalRangeOptions
   ): Promise<StoredRange | undefined> {
     const { own, clock } = this.#layers
     const partialRecords = new Map(partialAnswers.map(({ key, record }) => [toMapKey(key), record]))
@@ -218,7 +218,7 @@ export class StoredView {
     replicaRow: Uint8Array | undefined,
     keptRow: Uint8Array | undefined
   ): Confirmed | undefined | Promise<Confirmed | undefined> {
-    const kept = keptRow && decodeKept(keptRow)
+    const kept = keptRow && decodeCached(keptRow)
     if (keptRow !== undefined && kept === undefined) this.#layers.damaged(keptKey(key))
     const copy = replicaRow && this.#decoded(key, replicaRow)
     return copy === undefined || isWhole(copy)
@@ -253,7 +253,7 @@ export class StoredView {
 function confirmedOf(
   key: Uint8Array,
   replica: WholeRecord | undefined,
-  kept: ReturnType<typeof decodeKept>
+  kept: ReturnType<typeof decodeCached>
 ): Confirmed | undefined {
   if (
     replica === undefined ||

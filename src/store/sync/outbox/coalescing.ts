@@ -1,18 +1,19 @@
 /**
- * Which unsent writes a new write replaces. A user who types offline makes a thousand edits of one
- * key. Each contains the one before it, so only the last is stored and sent.
+ * Write coalescing: a new write replaces the unsent writes that it contains. A user who types
+ * offline makes a thousand edits of one key. Each contains the one before it, so only the last is
+ * stored and sent.
  */
 import { outboxBytesMax, outboxWritesMax, unsentStepsMax } from '../../../dynamo/core/limits.ts'
 import type { OutboxEntry, Write } from './entry.ts'
 import type { OutboxSteps } from './outbox-steps.ts'
-import type { SenderParts } from './sender.ts'
+import type { SenderDeps } from './sender.ts'
 
 export class Coalescing {
-  readonly #parts: SenderParts
+  readonly #deps: SenderDeps
   readonly #steps: OutboxSteps
 
-  constructor(parts: SenderParts, steps: OutboxSteps) {
-    this.#parts = parts
+  constructor(deps: SenderDeps, steps: OutboxSteps) {
+    this.#deps = deps
     this.#steps = steps
   }
 
@@ -31,9 +32,9 @@ export class Coalescing {
       .filter(other => !entry.isDependent || dependents.mayReplace(other, entry))
   }
 
-  /** True if the servers must judge `earlier` first, as the page did. */
+  /** True if the servers must validate `earlier` by itself first, as the page did. */
   #isStep(entry: OutboxEntry, { isStep }: Write, earlier: OutboxEntry): boolean {
-    if (this.#parts.tickets?.isChecked !== true || entry.isDependent) return false
+    if (this.#deps.tickets?.isChecked !== true || entry.isDependent) return false
     // As one write, a delete and an add would be an edit, which the role may lack.
     if (earlier.value === undefined) return entry.value !== undefined && earlier.stage === 'waiting'
     // The changes of two schema versions may have different units, and are rebased one by one.
@@ -41,7 +42,7 @@ export class Coalescing {
     return (isStep === true || new Set(versions).size > 1) && this.#hasRoomForStep(entry)
   }
 
-  /** Past these bounds a write is coalesced all the same, which is better than not to take it. */
+  /** Past these limits a write is coalesced all the same, which is better than refusing it. */
   #hasRoomForStep({ name }: OutboxEntry): boolean {
     const { entries } = this.#steps
     const { size, bytes } = entries.at.waiting

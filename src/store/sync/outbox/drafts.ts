@@ -1,4 +1,7 @@
-/** The writes that are stored while their final form waits for a read (`README.md`, "Drafts"). */
+/**
+ * Drafts: provisional writes that are stored while their final form waits for a read, so that a
+ * reload loses no edit (`README.md`, "Drafts").
+ */
 import type { TabCall } from '../../engine/input/options.ts'
 import type { OutboxEntry, Write } from './entry.ts'
 import { asDraft, Waiting } from './entry-state.ts'
@@ -23,7 +26,7 @@ export class Drafts {
     this.#steps.mustHaveRoom(draft.bytes)
     const stopReason = this.#steps.stopReason()
     if (stopReason !== undefined) throw stopReason
-    draft.place = this.#steps.entries.at.waiting.order.placeFor([draft.key])
+    draft.rank = this.#steps.entries.at.waiting.order.rankFor([draft.key])
     draft.marks = calls.map(call => this.#steps.taken.markOf(call, write.key, write.request))
     this.#steps.entries.move(draft, asDraft)
     this.#drafts.add(draft)

@@ -1,6 +1,6 @@
 /**
- * The entries of an outbox in memory, and what they make of a confirmed record. It needs no running
- * peer, so early reads use it too.
+ * The in-memory index of the outbox's entries, by key and by stage. It also overlays the entries on
+ * a confirmed record. It needs no running peer, so early reads use it too.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { assert } from '../../../dynamo/core/errors.ts'
@@ -177,7 +177,8 @@ export class Entries implements OwnWrites {
   move(entry: OutboxEntry, state: EntryState): void {
     if (!nextStages[entry.stage].includes(state.stage))
       this.#invariants.assert(false, `no ${entry.stage} outbox entry becomes ${state.stage}`)
-    const [wasIn, isIn] = [this.contains(entry), isStoredStage(state.stage)]
+    const wasIn = this.contains(entry)
+    const isIn = isStoredStage(state.stage)
     if (wasIn && isIn) this.#atStageOf(entry)?.delete(entry)
     else if (wasIn) this.remove(entry)
     entry.state = state
@@ -221,9 +222,9 @@ export class Entries implements OwnWrites {
   onTop(key: Uint8Array, confirmed: WholeRecord): WholeRecord {
     let record = confirmed
     for (const entry of this.ofKey(key)) {
-      // After a reload, a kept copy may be the only record that still names the write. If the next
-      // record has a delete of it, only the echo keeps the write from coming back beside that.
-      entry.noteEcho(confirmed)
+      // After a reload, a cached copy may be the only record that still names the write. If the
+      // next record has a delete of it, only the echo keeps the write from coming back beside that.
+      entry.recordEcho(confirmed)
       const isOnTop = this.#isShown(entry) && !entry.isIn(confirmed)
       if (entry.state.stage === 'delivered') entry.state.isShownWithoutCopy = isOnTop
       if (isOnTop) record = entry.onTopOf(record)
@@ -250,10 +251,10 @@ export class Entries implements OwnWrites {
     return keys
   }
 
-  /** A kept copy is shown at any age, and so is an entry that stands in for one. */
+  /** A cached copy is shown at any age, and so is an entry that stands in for one. */
   #isShown(entry: OutboxEntry): boolean {
     if (entry.stage !== 'delivered') return entry.stage !== 'refused'
-    return entry.standsInForKeptCopy || !this.#isTooOldToShow(entry)
+    return entry.standsInForCachedCopy || !this.#isTooOldToShow(entry)
   }
 
   #atStageOf({ stage }: OutboxEntry): StageEntries | undefined {

@@ -1,4 +1,7 @@
-/** Makes the entry of a write: gives it its number, and links it to the entries that it has seen. */
+/**
+ * The factory of outbox entries. It gives each entry a sequence number, and links it to the earlier
+ * entries that its writer has seen.
+ */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { requestOf, type RequestId } from '../../../dynamo/core/identifiers.ts'
 import { supersededWritesMax } from '../../../dynamo/core/limits.ts'
@@ -8,15 +11,15 @@ import type { Entries } from './entries.ts'
 import { OutboxEntry, type Write } from './entry.ts'
 import { ownChangeOf } from './own-changes.ts'
 import { isUndotted, provisionalDot, withoutProvisional } from './provisional.ts'
-import type { SenderParts } from './sender.ts'
+import type { SenderDeps } from './sender.ts'
 
 export class EntryMaker {
-  readonly #parts: SenderParts
+  readonly #deps: SenderDeps
   readonly #entries: Entries
   #lastNumber = 0
 
-  constructor(parts: SenderParts, entries: Entries) {
-    this.#parts = parts
+  constructor(deps: SenderDeps, entries: Entries) {
+    this.#deps = deps
     this.#entries = entries
   }
 
@@ -26,7 +29,7 @@ export class EntryMaker {
   }
 
   isDependent(name: string): boolean {
-    return this.#parts.platform.outboxPolicy?.isDependent(name) === true
+    return this.#deps.platform.outboxPolicy?.isDependent(name) === true
   }
 
   /**
@@ -37,14 +40,15 @@ export class EntryMaker {
     write: Write,
     {
       hasCallersRequestId = false,
-      madeAtMs = Math.max(Math.floor(this.#parts.clock.wallMs()), 1)
+      madeAtMs = Math.max(Math.floor(this.#deps.clock.wallMs()), 1)
     }: Partial<Pick<OutboxEntry, 'hasCallersRequestId' | 'madeAtMs'>> = {}
   ): OutboxEntry {
     const entry = new OutboxEntry(++this.#lastNumber, write, madeAtMs, hasCallersRequestId)
     entry.isDependent = this.isDependent(entry.name)
     entry.seen = withoutProvisional(write.seen)
-    entry.change = ownChangeOf(this.#parts.protocol.peerId, write)
-    const [others, { context }] = [this.#entries.of(entry.name), write.seen]
+    entry.change = ownChangeOf(this.#deps.protocol.peerId, write)
+    const others = this.#entries.of(entry.name)
+    const { context } = write.seen
     // The writer may also have seen an entry under its real dot. That is enough, except in two
     // cases.
     // 1. A feed showed the earlier write, its acknowledgement is still missing, and the user edits
@@ -53,7 +57,7 @@ export class EntryMaker {
     // 2. The earlier entry has a backup dot that the owners have missed. This entry brings it.
     const seenByRealDot = others.filter(
       other =>
-        other.isEchoedIn(context) || lacksBackupDot(this.#parts.protocol.peerId, context, other)
+        other.isEchoedIn(context) || lacksBackupDot(this.#deps.protocol.peerId, context, other)
     )
     if (entry.seen === write.seen && seenByRealDot.length === 0) return entry
     const named = write.seen.writes.filter(isUndotted).map(({ request }) => request)
@@ -79,7 +83,7 @@ export class EntryMaker {
    * The unsent edits that the entry replaces would be lost with it. So it goes under a fresh id.
    */
   withFreshRequestId(entry: OutboxEntry): OutboxEntry {
-    const { protocol, random } = this.#parts
+    const { protocol, random } = this.#deps
     const { key, seen, value, expiresAtMs, follows } = entry
     const request = requestOf((protocol.replicaId + toHex(random.bytes(8))) as RequestId, value)
     const renamed = this.entryOf({ key, seen, value, request, isUpdate: false, expiresAtMs })

@@ -1,6 +1,6 @@
 /**
- * Keeps the rows of the outbox in step with its entries. One commit is under way at a time, and all
- * changes meanwhile share the next.
+ * Persists the outbox by group commit: one commit is in flight at a time, and all changes that are
+ * made meanwhile share the next one.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
@@ -27,7 +27,7 @@ import type { TakenCalls } from './taken-calls.ts'
  */
 const delayMs = { sent: 50, delivered: 2000 } as const
 
-interface RowParts {
+interface RowDeps {
   readonly storage: Storage
   readonly taken: TakenCalls
   readonly clock: Clock
@@ -37,7 +37,7 @@ interface RowParts {
   /** The row of an entry was written or deleted, or with `failure` was not. */
   written(entry: OutboxEntry, failure: StoreError | undefined): void
   /** The storage is full. Returns entries that no longer need their rows. */
-  makeRoom(): readonly OutboxEntry[]
+  freeSpace(): readonly OutboxEntry[]
 }
 
 /** The operations that bring one entry's rows up to date. They succeed or fail together. */
@@ -51,7 +51,7 @@ interface RowUpdate {
 export class OutboxRows {
   /** When a commit last began or ended. A large one that has begun has its allowance added. */
   progressMs = -Infinity
-  readonly #parts: RowParts
+  readonly #deps: RowDeps
   /** The entries whose rows are outdated, and the numbers of those in the current commit. */
   readonly #changed = new InFlightMap<number, OutboxEntry>()
   readonly #writing = new Set<number>()
@@ -71,15 +71,15 @@ export class OutboxRows {
   /** Resolves when the last of the writes that are expected has entered. */
   #expected: Promise<void> | undefined
 
-  constructor(parts: RowParts) {
-    this.#parts = parts
-    this.#sent = new DelayedRows(parts.clock, delayMs.sent, entry => this.update(entry))
-    this.#delivered = new DelayedRows(parts.clock, delayMs.delivered, entry => this.update(entry))
+  constructor(deps: RowDeps) {
+    this.#deps = deps
+    this.#sent = new DelayedRows(deps.clock, delayMs.sent, entry => this.update(entry))
+    this.#delivered = new DelayedRows(deps.clock, delayMs.delivered, entry => this.update(entry))
   }
 
   /** The entries of earlier runs. A row that cannot be read is reported to `damaged`. */
   async *load(damaged: (row: Uint8Array) => void): AsyncGenerator<OutboxEntry> {
-    for await (const row of intactRows(this.#parts.storage, { prefix: prefixes.outbox }, damaged)) {
+    for await (const row of intactRows(this.#deps.storage, { prefix: prefixes.outbox }, damaged)) {
       const entry = decodeEntry(row)
       if (entry === undefined) damaged(row.key.slice())
       else {
@@ -91,7 +91,7 @@ export class OutboxRows {
 
   /** Gives the loaded entries their own changes, and deletes the rows that belong to none. */
   async loadChanges(entries: readonly OutboxEntry[]): Promise<void> {
-    const { storage } = this.#parts
+    const { storage } = this.#deps
     const byRow = new Map(entries.map(entry => [toMapKey(changeRowKey(entry)), entry]))
     const orphans: StorageOperation[] = []
     const drop = (key: Uint8Array): void => void orphans.push({ type: 'delete', key: key.slice() })
@@ -118,7 +118,7 @@ export class OutboxRows {
   update(entry: OutboxEntry): void {
     this.#sent.delete(entry)
     this.#delivered.delete(entry)
-    if (!this.#parts.needsRow(entry) && !this.hasOrAwaitsRow(entry)) return this.#dropChange(entry)
+    if (!this.#deps.needsRow(entry) && !this.hasOrAwaitsRow(entry)) return this.#dropChange(entry)
     this.#changed.set(entry.number, entry)
     this.#flushing ??= this.#flush()
   }
@@ -130,12 +130,13 @@ export class OutboxRows {
   updateLater(entry: OutboxEntry): void {
     const isDelivered = entry.stage === 'delivered'
     const mayWait = isDelivered
-      ? entry.receipt?.isSpareCopy === true
+      ? entry.receipt?.isRetained === true
       : entry.stage === 'waiting' && entry.mayBeStoredElsewhere
     if (!mayWait || this.hasOrAwaitsRow(entry) || this.#changed.get(entry.number) !== undefined)
       return this.update(entry)
     this.#sent.delete(entry)
-    ;(isDelivered ? this.#delivered : this.#sent).add(entry)
+    const delayed = isDelivered ? this.#delivered : this.#sent
+    delayed.add(entry)
   }
 
   /** Like {@link update}. Resolves when the row is as it should be, or the storage has failed. */
@@ -161,7 +162,7 @@ export class OutboxRows {
   /** Holds the next commit back until the returned function is called, or the next task begins. */
   expect(): () => void {
     const { promise, resolve } = Promise.withResolvers<void>()
-    void promise.then(this.#parts.clock.schedule(0, resolve))
+    void promise.then(this.#deps.clock.schedule(0, resolve))
     this.#expected = promise
     return resolve
   }
@@ -198,7 +199,7 @@ export class OutboxRows {
   async #flush(): Promise<void> {
     // The changes of one step share a commit.
     await this.#expected
-    const { invariants } = this.#parts
+    const { invariants } = this.#deps
     try {
       while (this.#changed.size + this.#saves.length > 0) {
         if (invariants.broken !== undefined) break
@@ -207,11 +208,11 @@ export class OutboxRows {
         const failures = failure === undefined ? [] : await this.#writeEach(groups, failure)
         this.#writing.clear()
         for (const [index, changes] of groups.entries()) {
-          const tell = ({ entry }: RowUpdate): void => this.#parts.written(entry, failures[index])
+          const tell = ({ entry }: RowUpdate): void => this.#deps.written(entry, failures[index])
           // A batch that was not stored leaves the screen in one step.
           if (failures[index] !== undefined || changes.length <= writesPerStep)
             changes.forEach(tell)
-          else await inSteps(this.#parts.clock, changes, tell)
+          else await inSteps(this.#deps.clock, changes, tell)
         }
         const saves = this.#saves
         this.#saves = saves.filter(({ entry }) => this.#changed.get(entry.number) !== undefined)
@@ -229,7 +230,8 @@ export class OutboxRows {
   /** The changes of the next commit. Those of one group succeed or fail together. */
   #nextGroups(): readonly (readonly RowUpdate[])[] {
     const groups: (readonly RowUpdate[])[] = []
-    let [bytes, count] = [0, 0]
+    let bytes = 0
+    let count = 0
     for (const entry of this.#changed.values()) {
       if (bytes >= commitBytesMax || count >= changesMax) break
       if (this.#writing.has(entry.number)) continue
@@ -251,12 +253,13 @@ export class OutboxRows {
   #changeOf(entry: OutboxEntry): RowUpdate {
     this.#dropChange(entry)
     this.#writing.add(entry.number)
-    const [hasRow, replaced] = [this.#parts.needsRow(entry), this.#replaced.get(entry.number) ?? []]
-    this.#parts.invariants.assert(
+    const hasRow = this.#deps.needsRow(entry)
+    const replaced = this.#replaced.get(entry.number) ?? []
+    this.#deps.invariants.assert(
       !hasRow || !hasProvisionalDots(entry.seen.context),
       'a stored write has seen real dots only'
     )
-    this.#parts.invariants.assert(
+    this.#deps.invariants.assert(
       !replaced.includes(entry),
       'the commit that stores an entry does not delete it'
     )
@@ -274,31 +277,31 @@ export class OutboxRows {
   }
 
   /**
-   * One large entry that finds no room must not fail the others, and neither must writes that are
-   * only spare copies.
+   * Retries a failed commit group by group. One large entry that does not fit must not fail the
+   * others. On a full disk, retained writes are evicted first.
    */
   async #writeEach(
     groups: readonly (readonly RowUpdate[])[],
     failure: StoreError
   ): Promise<readonly (StoreError | undefined)[]> {
-    const spare =
+    const evicted =
       failure.code === 'ERR_QUOTA'
-        ? this.#parts.makeRoom().filter(entry => this.isStored(entry))
+        ? this.#deps.freeSpace().filter(entry => this.isStored(entry))
         : []
-    if (spare.length === 0 && groups.length === 1) return [failure]
-    if (spare.length > 0) await this.#write(spare.map(entry => this.#changeOf(entry)))
+    if (evicted.length === 0 && groups.length === 1) return [failure]
+    if (evicted.length > 0) await this.#write(evicted.map(entry => this.#changeOf(entry)))
     return Promise.all(groups.map(changes => this.#write(changes)))
   }
 
   async #write(changes: readonly RowUpdate[]): Promise<StoreError | undefined> {
-    const { clock } = this.#parts
+    const { clock } = this.#deps
     const bytes = changes.reduce((sum, { entry, hasRow }) => sum + (hasRow ? entry.bytes : 0), 0)
     this.progressMs = clock.monotonicMs() + commitAllowanceMs(changes.length, bytes)
     // The rows of a large batch have taken one step to encode, and take another to store.
     if (changes.length > writesPerStep) await pause(clock, 0)
-    if (this.#parts.invariants.broken !== undefined) return this.#parts.invariants.broken
+    if (this.#deps.invariants.broken !== undefined) return this.#deps.invariants.broken
     try {
-      await this.#parts.taken.write(
+      await this.#deps.taken.write(
         changes.flatMap(({ operations }) => operations),
         changes.flatMap(({ entry }) => entry.marks)
       )

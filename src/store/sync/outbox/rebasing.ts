@@ -1,7 +1,8 @@
 /**
- * What a device does before it gives up a write that the app's model has rejected. The server has
- * judged all that is new to it in the value. That may be more than the user's own change: edits of
- * others that a restore has lost, or fields that a `put` has only restated (`README.md`, "Rebasing").
+ * Rebases a write that the app's model has rejected onto the owners' value, and retries it. The
+ * server validates everything in the value that is new to it. That may be more than the user's own
+ * change: edits of others that a restore has lost, or fields that a `put` has only restated
+ * (`README.md`, "Rebasing").
  */
 import { requestOf, withoutValue, type RequestId } from '../../../dynamo/core/identifiers.ts'
 import { seenWritesMax, valueBytesMax } from '../../../dynamo/core/limits.ts'
@@ -32,7 +33,7 @@ import { Waiting } from './entry-state.ts'
 import type { OutboxSteps } from './outbox-steps.ts'
 import { ofDataTypes } from './own-changes.ts'
 import { withoutProvisional } from './provisional.ts'
-import type { SenderParts } from './sender.ts'
+import type { SenderDeps } from './sender.ts'
 
 /** A write is rebased twice, unless the owners' value keeps changing under it. */
 const rebasesMax = 8
@@ -48,12 +49,12 @@ interface Rebased {
 }
 
 export class Rebasing {
-  readonly #parts: SenderParts
+  readonly #deps: SenderDeps
   readonly #steps: OutboxSteps
   readonly #delivered: DeliveredWrites
 
-  constructor(parts: SenderParts, steps: OutboxSteps, delivered: DeliveredWrites) {
-    this.#parts = parts
+  constructor(deps: SenderDeps, steps: OutboxSteps, delivered: DeliveredWrites) {
+    this.#deps = deps
     this.#steps = steps
     this.#delivered = delivered
   }
@@ -82,7 +83,7 @@ export class Rebasing {
       .of(entry.name)
       .filter(other => other.number < entry.number && entry.hasSeen(other) && !other.isIn(record))
     for (const other of earlier)
-      if (other.receipt?.isSpareCopy === true) this.#delivered.missingAtOwners(other, other.receipt)
+      if (other.receipt?.isRetained === true) this.#delivered.missingAtOwners(other, other.receipt)
     return earlier.some(({ stage }) => stage === 'waiting')
   }
 
@@ -92,7 +93,7 @@ export class Rebasing {
     if (change === undefined || value === undefined) return 'rejected'
     const written = storeOfWrite(value, request)
     if (!isSameEntry(entry, written, record)) return 'rejected'
-    const rebase = { device: deviceOf(this.#parts.protocol.peerId), written, change }
+    const rebase = { device: deviceOf(this.#deps.protocol.peerId), written, change }
     const theirExpiryMs = recordExpiryMs(record) ?? 0
     const expiresAtMs = change.setsExpiry ? entry.expiresAtMs : theirExpiryMs
     const effectOf = (store: DotStore, expiryMs: number): string =>
@@ -126,7 +127,7 @@ export class Rebasing {
     entry.wasBuiltOnLost = buildsOnLost(entry, record)
     entries.rewrite(entry, { ...rebased, request, seen: seenAmong(record, entry) })
     if (formerDot !== undefined) entry.nameFormerDot(formerDot)
-    this.#parts.metrics.count('outbox.rebased')
+    this.#deps.metrics.count('outbox.rebased')
     rows.updateTogether([entry, ...entries.builtOn(entry)])
     this.#steps.show(entry)
     await rows.save(entry)
@@ -140,10 +141,10 @@ export class Rebasing {
     const { change, formerDot, value, request } = entry
     if (change === undefined || value === undefined || removals.size === 0) return
     const rest = this.#steps.maker.withFreshRequestId(entry)
-    // The note on its counts must keep the name of the first request.
+    // The metadata of its counts must keep the name of the first request.
     rest.value = encodeStore(storeOfWrite(value, request))
     rest.change = { ...change, leaves: removals }
-    rest.place = this.#steps.entries.at.waiting.order.placeFor([entry.key])
+    rest.rank = this.#steps.entries.at.waiting.order.rankFor([entry.key])
     rest.mayBeStoredElsewhere = true
     if (formerDot !== undefined) rest.nameFormerDot(formerDot)
     const withoutTheirDots = [...removals.keys()].map(path => [path, []] as const)

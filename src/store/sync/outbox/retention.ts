@@ -1,4 +1,7 @@
-/** How long, and how many, delivered writes stay in the outbox. */
+/**
+ * The retention policy for delivered writes: how long they stay in the outbox, and how many. A
+ * device retains them so that it can send them again if the owners lose them.
+ */
 import {
   keptWriteBytesMax,
   keptWritesMax,
@@ -12,21 +15,20 @@ import type { Entries } from './entries.ts'
 import type { OutboxEntry } from './entry.ts'
 import type { Receipt } from './entry-state.ts'
 
-type Parts = Pick<Run, 'clock' | 'protocol'>
+type Deps = Pick<Run, 'clock' | 'protocol'>
 
 /** How long every acknowledged write is shown. No tombstone can be reaped in that time. */
 const recentMs = tombstoneGraceMsMin / 2
 /** Several times what a commit takes to reach the bucket. */
-const streamLagMs = 10_000
+const backupLagMs = 10_000
 
 /**
- * Notes when a write was acknowledged. Only a spare copy needs the times that hold over a
- * reload.
+ * Records when a write was acknowledged. Only a retained write needs times that survive a reload.
  */
-export function noteArrival({ clock, protocol }: Parts, receipt: Receipt): void {
+export function stampReceipt({ clock, protocol }: Deps, receipt: Receipt): void {
   receipt.monotonicMs = clock.monotonicMs()
   receipt.absences = protocol.absences
-  if (!receipt.isSpareCopy) return
+  if (!receipt.isRetained) return
   receipt.wallMs = Math.max(Math.floor(clock.wallMs()), 1)
   receipt.clusterMs = protocol.clusterMs
 }
@@ -36,7 +38,7 @@ export function noteArrival({ clock, protocol }: Parts, receipt: Receipt): void 
  * that cannot have happened. The wall clock may be set, and cluster time stands still on a device
  * that is away, so both must agree that the write is young.
  */
-export function mayHaveBeenReaped({ clock, protocol }: Parts, { receipt }: OutboxEntry): boolean {
+export function mayHaveBeenReaped({ clock, protocol }: Deps, { receipt }: OutboxEntry): boolean {
   if (receipt === undefined) return false
   if (
     clock.monotonicMs() - receipt.monotonicMs < recentMs &&
@@ -47,27 +49,27 @@ export function mayHaveBeenReaped({ clock, protocol }: Parts, { receipt }: Outbo
     Math.abs(clock.wallMs() - receipt.wallMs),
     protocol.clusterMs - receipt.clusterMs
   )
-  return !receipt.isSpareCopy || ageMs >= protocol.tombstoneGraceMs / 2
+  return !receipt.isRetained || ageMs >= protocol.tombstoneGraceMs / 2
 }
 
 /**
- * True for a spare copy that stays when it is too old to show. Last night's backup may be a day old,
- * and a server tells its clients which of their writes a restore may have taken.
+ * True for a retained write that stays when it is too old to show. Last night's backup may be a day
+ * old, and a server tells its clients which of their writes a restore may have taken.
  */
-export function isKeptForRestore({ protocol }: Parts, { receipt }: OutboxEntry): boolean {
-  return protocol.isClient && receipt?.isSpareCopy === true && !receipt.isUnreadRepetition
+export function isRetainedForRestore({ protocol }: Deps, { receipt }: OutboxEntry): boolean {
+  return protocol.isClient && receipt?.isRetained === true && !receipt.isUnreadRepetition
 }
 
-/** True if such a copy is so young that the server's backup stream may still lack the write. */
-export function mayNotBeBackedUp(parts: Parts, entry: OutboxEntry): boolean {
-  const ageMs = Math.abs(parts.clock.wallMs() - (entry.receipt?.wallMs ?? 0))
-  return ageMs < streamLagMs && isKeptForRestore(parts, entry) && !entry.isDependent
+/** True if a retained write is so young that the server's continuous backup may still lack it. */
+export function mayNotBeBackedUp(deps: Deps, entry: OutboxEntry): boolean {
+  const ageMs = Math.abs(deps.clock.wallMs() - (entry.receipt?.wallMs ?? 0))
+  return ageMs < backupLagMs && isRetainedForRestore(deps, entry) && !entry.isDependent
 }
 
-/** True if such a copy is older than any backup that should be restored. */
-export function isOutlived(parts: Parts, entry: OutboxEntry): boolean {
-  const ageMs = Math.abs(parts.clock.wallMs() - (entry.receipt?.wallMs ?? 0))
-  return ageMs >= spareCopyMsMin && mayHaveBeenReaped(parts, entry)
+/** True if a retained write is older than any backup that should be restored. */
+export function isOutlived(deps: Deps, entry: OutboxEntry): boolean {
+  const ageMs = Math.abs(deps.clock.wallMs() - (entry.receipt?.wallMs ?? 0))
+  return ageMs >= spareCopyMsMin && mayHaveBeenReaped(deps, entry)
 }
 
 /**
@@ -75,7 +77,7 @@ export function isOutlived(parts: Parts, entry: OutboxEntry): boolean {
  * repeat a write of any age.
  */
 export function isTooYoungToBeReaped(
-  { clock }: Parts,
+  { clock }: Deps,
   { madeAtMs, hasCallersRequestId }: OutboxEntry
 ): boolean {
   return !hasCallersRequestId && Math.abs(clock.wallMs() - madeAtMs) < recentMs

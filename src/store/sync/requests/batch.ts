@@ -20,10 +20,10 @@ import type { ContextToken } from '../../engine/input/call-input.ts'
 import type { CheckedRequestOptions } from '../../engine/input/options.ts'
 import { pause } from '../../support/pause.ts'
 import type { OutboxEntry, Write } from '../outbox/entry.ts'
-import type { Mark } from '../outbox/taken-calls.ts'
+import type { CallMark } from '../outbox/taken-calls.ts'
 import { inSteps, TimeSlice, writesPerStep } from '../../engine/runtime/time-slice.ts'
 import { untilAborted } from '../../engine/runtime/wait.ts'
-import type { Patience } from './edit-basis.ts'
+import type { WaitPolicy } from './edit-basis.ts'
 import type { Reading } from './reads.ts'
 import { putError } from './results.ts'
 import { readResult, resultOf, seenForPut, seenIn } from './sealed-results.ts'
@@ -34,11 +34,11 @@ import {
   type PlannedWrite,
   type UpdateRound
 } from './update.ts'
-import type { WriteParts, Writes } from './write.ts'
+import type { WriteDeps, Writes } from './write.ts'
 
-/** One key of a batch. It is read with this `patience`, unless its write has a context. */
+/** One key of a batch. It is read with this wait policy, unless its write has a context. */
 export type BatchKey =
-  | { readonly key: Uint8Array; readonly patience: Patience }
+  | { readonly key: Uint8Array; readonly waitPolicy: WaitPolicy }
   | { readonly key: Uint8Array; readonly context: ContextToken }
 
 /**
@@ -59,21 +59,23 @@ export interface BatchCall {
 const pageKeys = 256
 
 export class Batches {
-  readonly #parts: WriteParts
+  readonly #deps: WriteDeps
   readonly #writes: Writes
 
-  constructor(parts: WriteParts, writes: Writes) {
-    this.#parts = parts
+  constructor(deps: WriteDeps, writes: Writes) {
+    this.#deps = deps
     this.#writes = writes
   }
 
-  /** Runs in the turns of all its keys. On a device, `endTurns` is called once it has entered. */
+  /**
+   * Runs with the locks of all its keys. A device releases them once the batch is in the outbox.
+   */
   async run(
     call: BatchCall,
     request: CheckedRequestOptions,
-    endTurns: () => void
+    releaseLocks: () => void
   ): Promise<BatchResult> {
-    const { run, outbox } = this.#parts
+    const { run, outbox } = this.#deps
     const { signal } = request
     const checking = inSteps(run.clock, call.keys, ({ key }) =>
       run.tickets?.mustGrant('write', key)
@@ -83,19 +85,20 @@ export class Batches {
     if (repeated !== undefined && (await outbox.retried.hasBatch(repeated)))
       return { durable: false }
     const overwritten = repeated === undefined ? [] : outbox.taken.overwriting(repeated)
-    const { writes, unsent } = await this.#made(call, request, overwritten)
+    const { writes, unsent } = await this.#makeWrites(call, request, overwritten)
     if (writes.length > writesPerStep) await pause(run.clock, 0)
     if (signal?.aborted === true) throw aborted(undefined, signal)
     if (!outbox.takesBatch) return this.#direct(writes, request)
     if (unsent.some(({ stage }) => stage === 'refused' || stage === 'withdrawn'))
       throw madeToFailedEdit()
-    const [first, options] = [writes[0], { ...request, signal: undefined }]
+    const first = writes[0]
+    const options = { ...request, signal: undefined }
     // A single write is an ordinary one. If it is refused while its call waits, nothing stays.
     const outcomes =
       first !== undefined && writes.length === 1
         ? [this.#writes.answer(first.key, outbox.put(first, options, {}), options)]
         : outbox.putAll(writes, options)
-    endTurns()
+    releaseLocks()
     const durable = Promise.all(outcomes.map(outcome => outcome.then(isDurable))).catch(
       (error: unknown) => {
         throw withoutRequestId(error)
@@ -108,7 +111,7 @@ export class Batches {
     call.back('entered').catch(() => undefined)
     const all = await untilAborted([signal], () => durable)
     if (all === undefined) throw abortedLate(signal)
-    for (const { key } of writes) this.#parts.wrote(key)
+    for (const { key } of writes) this.#deps.wrote(key)
     outbox.taken.succeeded(request.call)
     return { durable: all.every(Boolean) }
   }
@@ -117,19 +120,19 @@ export class Batches {
    * `unsent` has the entries that the writes were made to. The keys that `later` calls of the tab
    * have overwritten are left out.
    */
-  async #made(
+  async #makeWrites(
     { keys, back }: BatchCall,
     request: CheckedRequestOptions,
-    later: readonly Mark[]
+    later: readonly CallMark[]
   ): Promise<{ writes: Write[]; unsent: OutboxEntry[] }> {
-    const { run, outbox, basis } = this.#parts
+    const { run, outbox, basis } = this.#deps
     const made = { writes: [] as Write[], unsent: [] as OutboxEntry[] }
     const leftOut = new Set(later.map(({ overwritten }) => overwritten && toMapKey(overwritten)))
     const slice = new TimeSlice(run.clock)
     const release = basis.hurriedTogether(keys.map(({ key }) => key))
     const read = async (each: BatchKey): Promise<Reading | undefined> => {
       const reading =
-        'patience' in each ? await basis.read(each.key, request, each.patience) : undefined
+        'waitPolicy' in each ? await basis.read(each.key, request, each.waitPolicy) : undefined
       for (const entry of outbox.entries.ofKey(each.key))
         if (reading !== undefined && entry.stage === 'waiting') made.unsent.push(entry)
       return reading
@@ -158,7 +161,7 @@ export class Batches {
     reading: Reading | undefined,
     request: CheckedRequestOptions
   ): UpdateRound {
-    const { run } = this.#parts
+    const { run } = this.#deps
     const roundOf = (seen: Seen, siblings: readonly SiblingInfo[]): UpdateRound => ({
       siblings,
       plan: {
@@ -173,7 +176,7 @@ export class Batches {
     const found = reading as Reading
     // A put takes a key that is not known yet as absent.
     const { siblings } =
-      each.patience !== 'always' && found.status === 'quorum'
+      each.waitPolicy !== 'always' && found.status === 'quorum'
         ? resultOf(run, each.key, found)
         : readResult(run, each.key, found, request)
     return roundOf(seenIn(run, found.record), siblings)
@@ -185,14 +188,15 @@ export class Batches {
       key,
       value === undefined
         ? planned
-        : { ...planned, seen: seenForPut(this.#parts.run, seen, expiresAtMs) },
+        : { ...planned, seen: seenForPut(this.#deps.run, seen, expiresAtMs) },
       false
     )
   }
 
   /** Without an outbox, the first failure ends the batch, and the writes before it stay. */
   async #direct(writes: readonly Write[], request: CheckedRequestOptions): Promise<BatchResult> {
-    let [written, durable] = [0, true]
+    let written = 0
+    let durable = true
     const put = async (write: Write): Promise<void> => {
       const { key, seen, value, expiresAtMs } = write
       const origin = { firstId: retryIdOf(write.request) }
@@ -210,7 +214,7 @@ export class Batches {
     } catch (error) {
       throw isStoreError(error) ? stoppedAfter(written, error) : error
     }
-    this.#parts.outbox.taken.succeeded(request.call)
+    this.#deps.outbox.taken.succeeded(request.call)
     return { durable }
   }
 }

@@ -1,12 +1,13 @@
 /**
- * What an edit is made to.
+ * Chooses the base value of a read-modify-write: the local view, or a fresh read of the owners.
  *
  * An edit of a stale copy undoes what others did meanwhile, and an edit that waits for the network
  * is lost by a reload. So a device edits its view at once if that is current, or if it knows that
  * it is offline. Otherwise it asks the owners, for as long as they can be expected to answer.
  *
- * The writes of a key take turns, so one that waits keeps those behind it off the disk too. If one
- * of those is on the screen already, it *hurries* the edits before it, and they take the view.
+ * A write holds the lock of its key, so one that waits keeps those behind it off the disk too. If
+ * one of those is on the screen already, it *hurries* the edits before it: they stop waiting, and
+ * take the view.
  */
 import { equalBytes, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { Counts } from '../../../dynamo/core/containers/counts.ts'
@@ -30,7 +31,7 @@ import type { Reading, Reads } from './reads.ts'
  * - `if-online`: never for such a connection.
  * - `never`: the edit is made already.
  */
-export type Patience = 'always' | 'drafted' | 'if-known' | 'if-online' | 'never'
+export type WaitPolicy = 'always' | 'drafted' | 'if-known' | 'if-online' | 'never'
 
 /**
  * How long a write that is on the screen may stay off the disk for the owners' answer. On a quick
@@ -44,8 +45,8 @@ export class EditBasis {
   readonly #view: LocalView
   readonly #outbox: Outbox
   /**
-   * By key: the writes that hurry it, and the function that ends the wait of the edit whose turn it
-   * is.
+   * By key: the writes that hurry it, and the function that ends the wait of the edit that holds
+   * its lock.
    */
   readonly #hurrying = new Counts<string>()
   readonly #waits = new Map<string, () => void>()
@@ -61,11 +62,11 @@ export class EditBasis {
     this.#outbox = outbox
   }
 
-  read(key: Uint8Array, request: CheckedRequestOptions, patience: Patience): Promise<Reading> {
+  read(key: Uint8Array, request: CheckedRequestOptions, waitPolicy: WaitPolicy): Promise<Reading> {
     const isDirect = !this.#outbox.takes(key, request) || mustBeMet(request, 'r')
     return isDirect
       ? this.#reads.read(key, request)
-      : this.#readUnlessHurried(key, request, patience)
+      : this.#readUnlessHurried(key, request, waitPolicy)
   }
 
   /**
@@ -87,7 +88,7 @@ export class EditBasis {
   }
 
   /**
-   * A batch keeps the turns of all its keys until it has read them all. So a write that hurries one
+   * A batch holds the locks of all its keys until it has read them all. So a write that hurries one
    * of them hurries them all, until the returned function is called.
    */
   hurriedTogether(keys: readonly Uint8Array[]): () => void {
@@ -226,12 +227,13 @@ export class EditBasis {
   async #readUnlessHurried(
     key: Uint8Array,
     request: CheckedRequestOptions,
-    patience: Patience
+    waitPolicy: WaitPolicy
   ): Promise<Reading> {
     this.#run.tickets?.mustGrant('read', key)
     const name = toMapKey(key)
     // An update of a key that the view does not know would fail, so it waits on.
-    const isGoodEnough = ({ status }: Reading): boolean => status === 'ok' || patience !== 'always'
+    const isGoodEnough = ({ status }: Reading): boolean =>
+      status === 'ok' || waitPolicy !== 'always'
     const local = this.isHurried(key, request) ? await this.#readView(key, request) : undefined
     if (local !== undefined && isGoodEnough(local)) return local
     return new Promise<Reading>((resolve, reject) => {
@@ -243,38 +245,38 @@ export class EditBasis {
             reject
           )
       )
-      this.#readOnDevice(key, request, patience).then(resolve, reject)
+      this.#readOnDevice(key, request, waitPolicy).then(resolve, reject)
     }).finally(() => this.#waits.delete(name))
   }
 
   async #readOnDevice(
     key: Uint8Array,
     request: CheckedRequestOptions,
-    patience: Patience
+    waitPolicy: WaitPolicy
   ): Promise<Reading> {
     const { connectivity } = this.#run
     const { signal } = request
     const isDecided = (): boolean => connectivity.isReaching || connectivity.isOffline
     if (
       !isDecided() &&
-      (patience === 'always' ||
-        patience === 'drafted' ||
-        (patience === 'if-known' && (await this.#wasWritten(key))))
+      (waitPolicy === 'always' ||
+        waitPolicy === 'drafted' ||
+        (waitPolicy === 'if-known' && (await this.#wasWritten(key))))
     )
       await connectivity.when(isDecided, signal)
     if (signal?.aborted === true) throw aborted(undefined, signal)
     // An edit that the calling tab has made already is on the screen, so it must reach the disk
     // whatever the link does.
-    const needsNoRead = patience === 'never' || this.#isFresh(key, request)
+    const needsNoRead = waitPolicy === 'never' || this.#isFresh(key, request)
     const answer =
       connectivity.isReaching && !needsNoRead ? await this.#askOwners(key, request) : undefined
     // A put needs no earlier value, so it must not fail because the owners are too busy for a read,
     // or their value is late.
     const hasNoValue = answer?.status === 'overloaded' || answer?.status === 'unfinished'
-    if (answer !== undefined && (!hasNoValue || patience === 'always')) return answer
+    if (answer !== undefined && (!hasNoValue || waitPolicy === 'always')) return answer
     const reading = await this.#readView(key, request)
     // An owner that is a read quorum by itself can tell that a key is absent, also offline.
-    return reading.status === 'ok' || patience !== 'always' || connectivity.isOnline
+    return reading.status === 'ok' || waitPolicy !== 'always' || connectivity.isOnline
       ? reading
       : this.#reads.read(key, request)
   }
@@ -321,10 +323,8 @@ export class EditBasis {
   async #readView(key: Uint8Array, { r }: CheckedRequestOptions): Promise<Reading> {
     const found = await this.#view.find(key)
     const { record = emptyRecord, confirmed = emptyRecord, isCurrent = false } = found ?? {}
-    const [status, n] = [
-      found === undefined ? 'quorum' : 'ok',
-      this.#run.protocol.owners(key).length
-    ] as const
+    const status = found === undefined ? 'quorum' : 'ok'
+    const n = this.#run.protocol.owners(key).length
     return {
       kind: 'get',
       status,

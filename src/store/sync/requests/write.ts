@@ -26,7 +26,7 @@ import { deleteRequest } from './retries.ts'
 import type { Run } from '../../engine/driver/run.ts'
 import { deleteResult, resultOf, seenIn } from './sealed-results.ts'
 
-export interface WriteParts {
+export interface WriteDeps {
   readonly run: Run
   readonly view: LocalView
   readonly reads: Reads
@@ -61,7 +61,7 @@ export class Writes {
   readonly #readsToMerge = new Map<string, Promise<Reading>>()
   #count: number
 
-  constructor({ run, view, reads, basis, outbox, wrote }: WriteParts) {
+  constructor({ run, view, reads, basis, outbox, wrote }: WriteDeps) {
     this.#run = run
     this.#view = view
     this.#reads = reads
@@ -125,13 +125,13 @@ export class Writes {
   }
 
   /**
-   * The answer to a call that a tab repeats; `undefined` if the call has to be made. It runs in the
-   * key's turn, and ends that if there is an answer.
+   * The answer to a call that a tab repeats; `undefined` if the call has to be made. It runs under
+   * the key's lock, and releases the lock if there is an answer.
    */
   async repeated(
     key: Uint8Array,
     options: CheckedRequestOptions,
-    endTurn: () => void
+    releaseLock: () => void
   ): Promise<{ readonly outcome: PutOutcome; readonly hasWritten: boolean } | undefined> {
     await this.#outbox.taken.load()
     const mark = options.call && this.#outbox.taken.answering(options.call, key)
@@ -141,7 +141,7 @@ export class Writes {
       mark.request ?? this.nextRequest(),
       options
     )
-    endTurn()
+    releaseLock()
     const outcome = await answer
     if (outcome.status !== 'ok') return this.#failed(key, outcome, options)
     return { outcome, hasWritten: mark.request !== undefined }
@@ -156,11 +156,8 @@ export class Writes {
     origin = plain
   ): Promise<DeleteResult> {
     // With a context, the read only tells whether there is anything to delete.
-    const read = this.#basis.read(
-      key,
-      request,
-      request.isMade === true ? 'never' : hasNoContext || request.force ? 'always' : 'if-online'
-    )
+    const waitPolicy = hasNoContext || request.force ? 'always' : 'if-online'
+    const read = this.#basis.read(key, request, request.isMade === true ? 'never' : waitPolicy)
     const draft = await this.#basis.draft(key, request, read, async ({ record }) => {
       const covered = request.force ? seenIn(this.#run, record, seen) : seen
       // A retry must not cover what was written since its first attempt, and only the owners'
@@ -202,7 +199,7 @@ export class Writes {
     const mayStillExist =
       seen !== nothingSeen &&
       (status !== 'ok' || from !== 'owners' || !descends(record.context, seen.context))
-    // A value that is overdue in a kept copy comes back if another user has renewed it.
+    // A value that is overdue in a cached copy comes back if another user has renewed it.
     const mayBeRenewed =
       request.force &&
       from !== 'owners' &&

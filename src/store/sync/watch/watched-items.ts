@@ -43,8 +43,8 @@ class MutableItem implements WatchedItem {
   learnedMs = 0
   sourceRecord: WholeRecord | undefined
   shown: WholeRecord = emptyRecord
-  /** What `sourceRecord` adds to the check. */
-  check = 0
+  /** What `sourceRecord` adds to the checksum. */
+  checksum = 0
   /** When it is queued to be looked at again. */
   reviewAtMs = Infinity
 
@@ -58,7 +58,7 @@ class MutableItem implements WatchedItem {
   }
 }
 
-export interface WatchedItemsParts {
+export interface WatchedItemsDeps {
   readonly peer: WatchedPeer
   /**
    * True drops keys that are absent, or were deleted so long ago that no owner can have their
@@ -73,8 +73,8 @@ export interface WatchedItemsParts {
 
 export class WatchedItems {
   /** The sum over the visible values in the source's records, to compare with an owner's. */
-  check = 0
-  readonly #parts: WatchedItemsParts
+  checksum = 0
+  readonly #deps: WatchedItemsDeps
   readonly #items = new Map<string, MutableItem>()
   readonly #reviews = new DeadlineQueue<MutableItem>()
   #cancelReview: (() => void) | undefined
@@ -83,9 +83,9 @@ export class WatchedItems {
   /** The wall time at which this peer was last found to be back from a long absence. */
   #returnedMs = -Infinity
 
-  constructor(parts: WatchedItemsParts) {
-    this.#parts = parts
-    this.#absences = parts.peer.run.protocol.absences
+  constructor(deps: WatchedItemsDeps) {
+    this.#deps = deps
+    this.#absences = deps.peer.run.protocol.absences
   }
 
   get all(): ReadonlyMap<string, WatchedItem> {
@@ -159,9 +159,9 @@ export class WatchedItems {
 
   /** Removes a key from memory, without reporting a change. */
   drop(name: string): void {
-    this.check = minus(this.check, this.#items.get(name)?.check ?? 0)
+    this.checksum = minus(this.checksum, this.#items.get(name)?.checksum ?? 0)
     this.#items.delete(name)
-    this.#parts.mismatchChanged(name, false)
+    this.#deps.mismatchChanged(name, false)
   }
 
   close(): void {
@@ -180,21 +180,21 @@ export class WatchedItems {
 
   #setConfirmed(item: MutableItem, record: WholeRecord): void {
     // Otherwise a record that comes after the return would count as one from before it.
-    this.#noteReturn()
+    this.#detectReturn()
     item.record = record
-    item.learnedMs = this.#parts.peer.run.clock.wallMs()
+    item.learnedMs = this.#deps.peer.run.clock.wallMs()
   }
 
-  #noteReturn(): void {
-    const { protocol, clock } = this.#parts.peer.run
+  #detectReturn(): void {
+    const { protocol, clock } = this.#deps.peer.run
     if (protocol.absences !== this.#absences) this.#returnedMs = clock.wallMs()
     this.#absences = protocol.absences
   }
 
   #setSourceRecord(item: MutableItem, record: WholeRecord): void {
-    const check = checkOf(item.key, record)
-    this.check = plus(minus(this.check, item.check), check)
-    item.check = check
+    const checksum = checkOf(item.key, record)
+    this.checksum = plus(minus(this.checksum, item.checksum), checksum)
+    item.checksum = checksum
     item.sourceRecord = record
   }
 
@@ -205,8 +205,8 @@ export class WatchedItems {
    * mismatch has looked for a grave.
    */
   #cannotBeReaped({ key, learnedMs }: MutableItem): boolean {
-    const { protocol, clock } = this.#parts.peer.run
-    this.#noteReturn()
+    const { protocol, clock } = this.#deps.peer.run
+    this.#detectReturn()
     const isRecent =
       learnedMs >= this.#returnedMs &&
       Math.abs(clock.wallMs() - learnedMs) <= protocol.tombstoneGraceMs / 2
@@ -214,7 +214,7 @@ export class WatchedItems {
   }
 
   #show(item: MutableItem): void {
-    const { peer, dropsAbsentKeys, changed, mismatchChanged } = this.#parts
+    const { peer, dropsAbsentKeys, changed, mismatchChanged } = this.#deps
     const { name, key, record, sourceRecord = emptyRecord } = item
     const shown = peer.view.stored.shown(key, record)
     const isMismatched =
@@ -242,7 +242,7 @@ export class WatchedItems {
    * back if that clock proves wrong.
    */
   #expiryMs(record: WholeRecord, shown: WholeRecord): number {
-    const { clock, protocol } = this.#parts.peer.run
+    const { clock, protocol } = this.#deps.peer.run
     let nextMs = Infinity
     for (const { value, expiresAtMs } of [...record.siblings, ...shown.siblings]) {
       if (value === undefined || expiresAtMs === undefined) continue
@@ -261,7 +261,7 @@ export class WatchedItems {
   }
 
   #scheduleReview(): void {
-    const { clock } = this.#parts.peer.run
+    const { clock } = this.#deps.peer.run
     this.#cancelReview?.()
     if (this.#isClosed || this.#reviews.next() === Infinity) return
     this.#cancelReview = clock.schedule(

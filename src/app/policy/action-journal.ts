@@ -1,0 +1,176 @@
+/**
+ * A journal of the last actions that this device has sent. An answered action leaves its inbox, so
+ * no retained write of the outbox has it. If a restore loses its effects, only this journal has
+ * what the user had entered.
+ */
+import { actionRecordMsMax, actionsBytesMax, keptActionsMax } from '../../dynamo/core/limits.ts'
+import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
+import { maximalSiblings } from '../../dynamo/core/versions/record.ts'
+import type {
+  FreshRead,
+  Journal,
+  JournalEnvironment,
+  KeyValue
+} from '../../store/extension/policy.ts'
+import { answersList, inboxGroupOf, inboxList } from '../keys/action-keys.ts'
+import { keyBytes } from '../../store/support/key-input.ts'
+import { textOf, utf8 } from '../../store/support/text.ts'
+import { elementsOf } from './untrusted-json.ts'
+
+/** The fields of `app/actions/stored.ts` that matter here. */
+interface Action {
+  readonly id: string
+  readonly order: number
+  readonly name: string
+  readonly input: unknown
+  readonly retries?: readonly string[] | undefined
+}
+
+interface JournalledAction extends Action {
+  readonly sender: string
+  readonly keptAtMs: number
+}
+
+interface Row {
+  readonly action: JournalledAction
+  readonly value: Uint8Array
+}
+
+const rowPrefix = 'sent-action/1/'
+const concurrentReadsMax = 16
+
+export class ActionJournal implements Journal {
+  readonly #environment: JournalEnvironment
+  /** The latest first. They are loaded lazily, and changes are serialised on this promise. */
+  #rows: Promise<readonly Row[]> | undefined
+
+  constructor(environment: JournalEnvironment) {
+    this.#environment = environment
+  }
+
+  /** The owners have acknowledged this write of an inbox. */
+  keep({ key, value }: KeyValue): void {
+    const sender = textOf(partsOf(key)?.[1] ?? key) ?? ''
+    const keptAtMs = Math.floor(this.#environment.wallMs())
+    const actions = actionsIn(value)
+      .filter(({ name }) => name !== '')
+      .map(({ id, order, name, input, retries }) => ({
+        id,
+        order,
+        name,
+        input,
+        retries,
+        sender,
+        keptAtMs
+      }))
+    if (actions.length === 0) return
+    this.#rows = (this.#rows ?? this.#load()).then(rows =>
+      this.#add(rows, actions).catch(() => rows)
+    )
+  }
+
+  /**
+   * The writes that put the actions without an answer back into their inboxes, marked as lost. A back
+   * end refuses those, unless it has decided on them. `undefined` if a read has failed.
+   */
+  async lost(read: FreshRead): Promise<readonly KeyValue[] | undefined> {
+    const rows = await (this.#rows ??= this.#load())
+    const kept = rows.map(({ action }) => action).filter(action => this.#isYoung(action))
+    const writes = []
+    for (const sender of new Set(kept.map(action => action.sender))) {
+      const key = keyBytes([inboxList(inboxGroupOf(sender)), sender])
+      if (!this.#environment.mayRead(key)) continue
+      // The inbox is read first, because an action leaves it only after its answer.
+      const inbox = await read(key)
+      if (inbox === undefined) return undefined
+      const open = maximalSiblings(inbox).flatMap(({ value }) => actionsIn(value))
+      const retried = [...open, ...kept].flatMap(({ retries = [] }) => retries)
+      const known = new Set([...open.map(({ id }) => id), ...retried])
+      const lost = await unanswered(
+        kept.filter(each => each.sender === sender && !known.has(each.id)),
+        read
+      )
+      if (lost === undefined) return undefined
+      const marked = lost.map(({ id, order, name, input, retries }) => ({
+        id,
+        order,
+        name: '',
+        lost: name,
+        input,
+        retries
+      }))
+      if (lost.length > 0)
+        writes.push({ key, value: utf8(JSON.stringify([...marked.reverse(), { page: 1 }])) })
+    }
+    return writes
+  }
+
+  /** The answer of an older action may have expired. */
+  #isYoung({ keptAtMs }: JournalledAction): boolean {
+    return this.#environment.wallMs() - keptAtMs < actionRecordMsMax
+  }
+
+  async #add(rows: readonly Row[], actions: readonly JournalledAction[]): Promise<readonly Row[]> {
+    const ids = new Set(rows.map(({ action }) => action.id))
+    const added = actions
+      .filter(({ id }) => !ids.has(id))
+      .map(action => ({ action, value: utf8(JSON.stringify([action])) }))
+    // All of them must fit into an inbox, and leave room for new actions.
+    let bytes = 0
+    const staying = new Set(
+      [...rows.filter(({ action }) => this.#isYoung(action)), ...added]
+        .sort(latestFirst)
+        .slice(0, keptActionsMax)
+        .filter(({ value }, at) => (bytes += value.length) <= actionsBytesMax / 2 || at === 0)
+    )
+    const operations = [
+      ...rows
+        .filter(row => !staying.has(row))
+        .map(({ action }) => ({ name: rowPrefix + action.id })),
+      ...added
+        .filter(row => staying.has(row))
+        .map(({ action, value }) => ({ name: rowPrefix + action.id, value }))
+    ]
+    // On a full disk they serve from memory, until the page is closed.
+    if (operations.length > 0) await this.#environment.write(operations).catch(() => undefined)
+    return [...staying]
+  }
+
+  async #load(): Promise<readonly Row[]> {
+    const rows: Row[] = []
+    try {
+      for await (const { value } of this.#environment.rows(rowPrefix))
+        for (const action of actionsIn(value))
+          rows.push({ action: action as JournalledAction, value: value.slice() })
+    } catch {
+      // The storage has closed or failed, which the outbox's own rows report.
+    }
+    return rows.sort(latestFirst)
+  }
+}
+
+const latestFirst = (a: Row, b: Row): number => b.action.order - a.action.order
+
+async function unanswered(
+  actions: readonly JournalledAction[],
+  read: FreshRead
+): Promise<JournalledAction[] | undefined> {
+  const found: JournalledAction[] = []
+  for (let from = 0; from < actions.length; from += concurrentReadsMax) {
+    const some = actions.slice(from, from + concurrentReadsMax)
+    const answers = await Promise.all(
+      some.map(({ sender, id }) => read(keyBytes([answersList(sender), id])))
+    )
+    if (answers.includes(undefined)) return undefined
+    found.push(...some.filter((_action, at) => answers[at]?.siblings.length === 0))
+  }
+  return found
+}
+
+/** Stubs have no `id`. */
+function actionsIn(value: Uint8Array | undefined): readonly Action[] {
+  const elements: readonly Partial<Action>[] = elementsOf(value) ?? []
+  return elements.filter(
+    (each): each is Action => typeof each.id === 'string' && each.id.length <= 32
+  )
+}

@@ -1,0 +1,70 @@
+/**
+ * A checkpoint of this peer's contact with the cluster: the cluster time and its vouchers
+ * (`vouchers.ts`). A later absence is measured from it (`absence.ts`).
+ */
+import type { PeerId } from '../../core/identifiers.ts'
+import { metaKey } from '../machine/storage-layout.ts'
+import { bool, codecOf, list, part, partitionSet, peer, rowCodec, uint } from '../wire/fields.ts'
+
+export const contactKey: Uint8Array = metaKey('contact')
+
+const voucher = codecOf('a voucher', { owner: peer(1), partitions: partitionSet(2) })
+export const checkpointRow = rowCodec('a note of contacts', {
+  timeMs: uint(1),
+  countedMs: uint(2),
+  knownMs: uint(3),
+  confirmedMs: uint(4),
+  isInDoubt: bool(5),
+  vouchers: list(part(6, 'Voucher', voucher), Number.POSITIVE_INFINITY)
+})
+
+/** Cluster times in milliseconds. */
+export interface ContactCheckpoint {
+  readonly timeMs: number
+  /** The part of `timeMs` that this peer has counted itself. */
+  readonly countedMs: number
+  /** This peer knows all deletes of its keys up to this time. */
+  readonly knownMs: number
+  /** Every put that was coordinated here up to this time has its copies or its hints. */
+  readonly confirmedMs: number
+  /** True while this peer doubts its copies. */
+  readonly isInDoubt: boolean
+  /** By owner: the partitions of which it holds all of this peer's copies. */
+  readonly vouchers: ReadonlyMap<PeerId, ReadonlySet<number>>
+}
+
+export function encodeCheckpoint({
+  timeMs,
+  countedMs,
+  knownMs,
+  confirmedMs,
+  isInDoubt,
+  vouchers
+}: ContactCheckpoint): Uint8Array {
+  const whole = (ms: number): number => Math.max(Math.floor(ms), 0)
+  const times = {
+    timeMs: whole(timeMs),
+    countedMs: whole(countedMs),
+    knownMs: whole(knownMs),
+    confirmedMs: whole(confirmedMs)
+  }
+  return checkpointRow.encode({
+    ...times,
+    isInDoubt,
+    vouchers: [...vouchers].map(([owner, partitions]) => ({ owner, partitions }))
+  })
+}
+
+/**
+ * `undefined` for a missing or unreadable checkpoint. The peer then counts as away since the
+ * cluster began.
+ */
+export function decodeCheckpoint(bytes: Uint8Array | undefined): ContactCheckpoint | undefined {
+  const checkpoint = checkpointRow.decode(bytes)
+  return (
+    checkpoint && {
+      ...checkpoint,
+      vouchers: new Map(checkpoint.vouchers.map(({ owner, partitions }) => [owner, partitions]))
+    }
+  )
+}
