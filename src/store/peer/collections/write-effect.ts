@@ -26,10 +26,14 @@ const unknownWriters = { ofReplica: () => undefined }
 const anyJson = json<unknown>()
 const wholeValue: Misfit = { isUnknown: false, path: [] }
 const noText = (): undefined => undefined
-export const infoOf = (sibling: CheckedWrite['written']): SiblingInfo =>
+const infoOf = (sibling: CheckedWrite['written']): SiblingInfo =>
   siblingInfo(sibling, unknownWriters, noText)
 
-export function changeOf({ before, after, written }: CheckedWrite): EntryChange {
+export function changeOf({
+  before,
+  after,
+  written
+}: Pick<CheckedWrite, 'before' | 'after' | 'written'>): EntryChange {
   const own = infoOf(written)
   // The write counts even if another sibling hides it, because that sibling may go.
   const others = maximalSiblings(after).filter(({ dot }) => formatDot(dot) !== own.dot)
