@@ -49,10 +49,10 @@ const waitMs = { first: 3000, other: 20_000, again: 30_000 } as const
 const delaysMax = 5
 const writesAtOnce = 8
 /**
- * So long a device keeps a spare copy of its inbox, unless stubs replace that write. After a restore,
- * that copy is all that is left of a refused action.
+ * So long a device retains the write of its inbox, unless stubs replace that write. After a restore,
+ * that write is all that is left of a refused action.
  */
-const spareCopyMs = tombstoneGraceMsDefault / 2
+const retainedMs = tombstoneGraceMsDefault / 2
 
 export class Tidying {
   readonly #deps: TidyingDeps
@@ -199,7 +199,7 @@ export class Tidying {
       const moved = isMoving ? { input: action.input } : known.answer.moved
       return { id: action.id, known, moved, isMoving, isExpiring: expires(entry) }
     })
-    const isYoung = surroundings.wallMs() - inbox.writtenMs < spareCopyMs
+    const isYoung = surroundings.wallMs() - inbox.writtenMs < retainedMs
     const isDue =
       inbox.isWhole &&
       inbox.actions.every(({ id, stub }) => stub !== undefined || read.has(id)) &&

@@ -55,8 +55,20 @@ async function careApp({ peer, surroundings }: Process) {
     return rows()
   }
 
-  const sleep = (ms: number) => pause(surroundings, ms)
-  return { peer, teams, from, into, visits, computed, errors, start, rows, runOnce, sleep }
+  const passVirtualTime = (ms: number) => pause(surroundings, ms)
+  return {
+    peer,
+    teams,
+    from,
+    into,
+    visits,
+    computed,
+    errors,
+    start,
+    rows,
+    runOnce,
+    passVirtualTime
+  }
 }
 
 async function play(
@@ -111,10 +123,10 @@ test.each([
   ['no version', undefined, undefined],
   ['a new version', 1, 2]
 ])('with %s, a changed constant reaches all rows while nobody waits', (_, before, after) =>
-  play(async ({ start, rows, runOnce, sleep }) => {
+  play(async ({ start, rows, runOnce, passVirtualTime }) => {
     await runOnce({ version: before })
     start({ version: after }, 'new')
-    await sleep(10_000)
+    await passVirtualTime(10_000)
     expect(await rows()).toEqual(['ada 1 new', 'ben 2 new', 'ben 3 new'])
   })
 )
@@ -153,7 +165,7 @@ test('rows that were left out are written when their group is named, also after 
 
 test('new changes overtake a rebuild, which goes on where it has stopped', () =>
   play(async app => {
-    const { visits, computed, start, runOnce, sleep } = app
+    const { visits, computed, start, runOnce, passVirtualTime } = app
     await addLongVisits(app)
     let pages = 0
     const stalled = { ...visits }
@@ -163,9 +175,9 @@ test('new changes overtake a rebuild, which goes on where it has stopped', () =>
       yield* visits.changes(options)
     }
     const derivation = start({ from: { ...app.from, in: () => stalled } })
-    await sleep(10_000)
+    await passVirtualTime(10_000)
     await visits.put('later', 'ada')
-    await sleep(10_000)
+    await passVirtualTime(10_000)
     expect(await app.rows()).toEqual(['ada before the feed old', 'ada later old'])
     expect(computed).toContain('010')
     await derivation.stop()
@@ -174,14 +186,14 @@ test('new changes overtake a rebuild, which goes on where it has stopped', () =>
   }))
 
 test('a change that was read without one of its owners is read again with it', () =>
-  play(async ({ visits, computed, start, rows, sleep }, { cluster }, away) => {
+  play(async ({ visits, computed, start, rows, passVirtualTime }, { cluster }, away) => {
     await start().settled()
     cluster.crash(away)
     await visits.put('1', 'ben')
-    await sleep(30_000)
+    await passVirtualTime(30_000)
     expect(await rows()).toEqual(['ben 1 old', 'ben 2 old', 'ben 3 old'])
     computed.length = 0
     cluster.start(away)
-    await sleep(60_000)
+    await passVirtualTime(60_000)
     expect(computed).toContain('1')
   }, 3))
