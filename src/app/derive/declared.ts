@@ -1,6 +1,5 @@
 /** The option `derived` of a back end, which takes the groups of a view from the model. */
 import { StoreError } from '../../dynamo/core/errors.ts'
-import { textOf, utf8 } from '../../store/support/text.ts'
 import type { ProposerDeps } from '../agree/paxos.ts'
 import type { NamesUnder } from '../members/erasing.ts'
 import { allTeamsOf, type SummaryRow } from '../members/stored.ts'
@@ -8,6 +7,7 @@ import type { CheckedModel } from '../model/checked-model.ts'
 import { userGroup } from '../model/ids.ts'
 import { Deriver } from './deriver.ts'
 import { tracedName } from './hook-depth.ts'
+import { oneUserGroup, storedGroups } from './stored-groups.ts'
 import type { DerivedList, DerivedRow, Lists } from './types.ts'
 import { ownList, type SourcePath, type View } from './view.ts'
 
@@ -20,10 +20,6 @@ interface BackEnd extends Pick<ProposerDeps, 'peer' | 'surroundings'> {
 }
 
 export type DeclaredDerivation = Deriver
-
-/** `in` adds a colon and the group to a list's name, with a backslash before each `:` and `\`. */
-const groupInName = /:((?:[^:\\]|\\[:\\])*)/g
-const oneUserGroup = /^:[^:/\\]+$/
 
 export function deriveDeclared(
   backEnd: BackEnd,
@@ -89,17 +85,4 @@ export function deriveDeclared(
     tracesHooks: backEnd.traced.includes(tracedName(into))
   }
   return new Deriver(surroundings, peer, view, onError)
-}
-
-/** For each stored list of a collection, the arguments of the calls of `in` that lead to it. */
-async function* storedGroups(
-  { peer, namesUnder }: BackEnd,
-  collection: string,
-  rest: RegExp,
-  signal: AbortSignal
-): AsyncGenerator<readonly string[]> {
-  for await (const list of namesUnder(peer, 'lists', utf8(collection), signal, rest)) {
-    const groups = textOf(list)?.slice(collection.length).matchAll(groupInName) ?? []
-    yield Array.from(groups, ([, group = '']) => group.replaceAll(/\\(.)/g, '$1'))
-  }
 }

@@ -81,8 +81,11 @@ export function sourceList({ from }: View, [group, ...subgroups]: SourcePath): L
 
 /** The id of a row is this prefix, such as `firm:` or `firm/2027-03:`, and the id of its source. */
 export function prefixOf(view: View, path: SourcePath): string {
-  return hasPrefixes(view) ? `${path.map(encodeURIComponent).join('/')}:` : ''
+  return hasPrefixes(view) ? prefixOfPath(path) : ''
 }
+
+export const prefixOfPath = (path: SourcePath): string =>
+  `${path.map(encodeURIComponent).join('/')}:`
 
 /** A row whose id names no source is nobody's, and is deleted. */
 export function originOf(view: View, rowId: string): Origin | undefined {

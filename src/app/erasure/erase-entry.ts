@@ -10,9 +10,13 @@ import { keyBytes } from '../../store/support/key-input.ts'
 import { pause } from '../../store/support/pause.ts'
 import { realSurroundings } from '../../store/support/surroundings.ts'
 import { majorityOf } from '../agree/paxos.ts'
+import { deriveHooksOf } from '../derive/row-histories.ts'
+import { hasCode } from '../derive/lifetime.ts'
 import { boundsOf, historyRecordsOf } from '../history/stored.ts'
+import { stuckNameOf } from '../jobs/calls.ts'
 import { furtherKeysOf } from '../jobs/change-event.ts'
 import { digestOf, laneNamed, queueOf } from '../jobs/stored.ts'
+import { stuckList } from '../keys/action-keys.ts'
 import { lastWritesMs } from '../members/erasing.ts'
 import { forEach } from '../members/memberships.ts'
 
@@ -37,21 +41,36 @@ export async function eraseEntry(
   trackAuthors()
   await writingAs({ via: 'erasure' }, async () => {
     const { hadEvents } = await eraseOnce(peer, collection.list, id)
-    // A history record may still be on its way: from a change event, or from another server.
-    if (!hadEvents && peer.members().every(({ self }) => self)) return
+    const derivedRows = async () =>
+      (await deriveHooksOf(peer).rowsWithHistory?.([collection.list, id])) ?? []
+    // A history record may still be on its way: from a change event, from another server, or for the
+    // delete of a derived row.
+    const isAlone = peer.members().every(({ self }) => self)
+    if (!hadEvents && isAlone && (await derivedRows()).length === 0) return
     await pause(realSurroundings, lastWritesMs)
     await eraseOnce(peer, collection.list, id)
+    await forEach(await derivedRows(), ([list, rowId]) => eraseRow(peer, list, rowId))
   })
   // No device would repeat the erasure after a lost machine.
   await backedUp(peer)
+}
+
+async function eraseRow(peer: Peer, list: string, id: string): Promise<void> {
+  try {
+    await eraseOnce(peer, list, id)
+  } catch (error) {
+    // A row whose key is too long has never been written.
+    if (!hasCode(error, /^ERR_KEY_/)) throw error
+  }
 }
 
 /** The entry makes change events, and those make history records, so they go in that order. */
 async function eraseOnce(peer: Peer, list: string, id: string): Promise<{ hadEvents: boolean }> {
   const { read, write } = majorityOf(peer)
   const key = keyBytes([list, id])
-  const { values, context } = await peer.get(key, read)
-  if (values.length > 0) await peer.delete(key, context, write)
+  const { siblings, context } = await peer.get(key, read)
+  // An expired value reads as deleted before its sweep, which would copy it into the history.
+  if (siblings.length > 0) await peer.delete(key, context, write)
   await peer.deleteList(logOf(key), { w: write.w })
 
   const [collection = ''] = list.split(/[:/]/)
@@ -62,6 +81,12 @@ async function eraseOnce(peer: Peer, list: string, id: string): Promise<{ hadEve
     for (const part of event.values.flatMap(first => furtherKeysOf(event.itemText ?? '', first)))
       await peer.delete(part, null, { ...write, force: true })
     await peer.delete(event.key, event.context, write)
+  })
+
+  // The note on a stuck hook has its error, which may quote the entry.
+  const stuck = stuckNameOf(lane)
+  await forEachIn(peer, stuckList, { from: `${stuck}:`, to: `${stuck};` }, async note => {
+    await peer.delete(note.key, note.context, write)
   })
 
   await forEachIn(peer, historyRecordsOf(peer, list).list, boundsOf(list, id), async record => {

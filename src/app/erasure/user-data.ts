@@ -1,5 +1,5 @@
 /** Finds what the cluster and the storage have of one user, and erases it. Each step may be repeated. */
-import { entryOfWrite } from '../../dynamo/core/document-log.ts'
+import { entryOfWrite, isLogName } from '../../dynamo/core/document-log.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { itemKey } from '../../dynamo/core/ring/two-part-key.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -166,5 +166,5 @@ const documentIdOf = (log: Uint8Array): Uint8Array | undefined =>
   entryOfWrite(itemKey(log, anyItem))
 
 /** The list has the edits of a shared text. */
-const isLog = (list: Uint8Array): boolean => /:@yjs(\.\d+|#\w+)?$/.test(textOf(list) ?? '')
+const isLog = (list: Uint8Array): boolean => isLogName(textOf(list) ?? '')
 const hasEntries = (list: Uint8Array): boolean => !isLog(list) && !isHistory(textOf(list) ?? '')

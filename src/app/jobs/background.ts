@@ -11,6 +11,7 @@ import { jobHooksOf } from '../actions/job-starts.ts'
 import { deriveDeclared, type DeclaredDerivation } from '../derive/declared.ts'
 import { printDeriveError } from '../derive/derive.ts'
 import { tracedNames } from '../derive/hook-depth.ts'
+import { deriveHooksOf, rowsWithHistory } from '../derive/row-histories.ts'
 import type { NamesUnder } from '../members/erasing.ts'
 import type { InnerTeamServer } from '../teams/team-server.ts'
 import { declaredIn, type Declared } from './declarations.ts'
@@ -66,6 +67,14 @@ export function startBackground(given: BackgroundDeps, declared: Declared): Back
   const derivations = [...declared.derived].flatMap(([into, list]) =>
     model ? deriveDeclared({ ...basics, model, traced, onError }, into, list) : []
   )
+  // A hook that is under way at a stop may still erase, so only the peer's end aborts this.
+  deriveHooksOf(peer).rowsWithHistory =
+    model &&
+    (source => {
+      const listing = endingWith(peer)
+      const backEnd = { ...given, model, signal: listing.signal }
+      return rowsWithHistory(backEnd, [...declared.derived], source).finally(() => listing.abort())
+    })
   return {
     worker,
     capture,

@@ -3,6 +3,7 @@
  * others. A full account has a small overdraft, so that its users can still shorten their entries.
  */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
+import { isLogName } from '../../dynamo/core/document-log.ts'
 import { grantsOver, type Grant } from '../../dynamo/core/members/grants.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
 import type { CheckedWrite, Validator, Verdict } from '../../dynamo/core/write-check.ts'
@@ -92,7 +93,7 @@ function mayShrink({ key, before, written }: CheckedWrite): boolean {
   const bytes = written.value?.length ?? 0
   return (
     valuesOf(before).some(({ length }) => bytes <= length + editBytes) ||
-    /:@yjs(\.\d+|#\w+)?$/.test(nameText(partsOf(key)?.[0] ?? new Uint8Array()))
+    isLogName(nameText(partsOf(key)?.[0] ?? new Uint8Array()))
   )
 }
 

@@ -31,6 +31,11 @@ export function logOf(key: Uint8Array): Uint8Array {
   return concatBytes(path.subarray(0, pathBytesMax), encodeUtf8(mark + ending))
 }
 
+/** True for a name that {@link logOf} gives. */
+export function isLogName(list: string): boolean {
+  return /:@yjs(\.\d+|#\w+)?$/.test(list)
+}
+
 /** True for the bytes that {@link logOf} puts after a path that it has not cut. */
 export function isLogEnding(bytes: Uint8Array): boolean {
   return /^:@yjs(\.\d+)?$/.test(toMapKey(bytes))

@@ -1,10 +1,12 @@
 /** Declared derived lists with subgroups and with hooks, and beside release 0.6.0. */
 import { expect, onTestFinished, test } from 'vitest'
+import { logOf } from '../../../../src/dynamo/core/document-log.ts'
 import * as today from '../../../../src/entry/derive.ts'
 import { text } from '../../../../src/entry/public.ts'
-import { collectionsOf, defineModel } from '../../../../src/entry/teams.ts'
-import type { BackgroundOptions } from '../../../../src/entry/server.ts'
+import { collectionsOf, defineModel, historyOf } from '../../../../src/entry/teams.ts'
+import { eraseEntry, type BackgroundOptions } from '../../../../src/entry/server.ts'
 import { testApp, testCluster } from '../../../../src/entry/testing.ts'
+import { keyBytes } from '../../../../src/store/support/key-input.ts'
 import { entryOfRelease } from '../../../setup/release-sources.ts'
 import { until } from '../../../setup/until.ts'
 
@@ -25,7 +27,7 @@ async function careApp(options: BackgroundOptions<typeof model>) {
     await app.settled()
     return (await user('ada').rota.entries()).entries.map(({ id, value }) => `${id} = ${value}`)
   }
-  return { visits: team('firm').visits, rows, errors }
+  return { peer: app.peer, visits: team('firm').visits, rows, errors }
 }
 
 test('with subgroups, the entries at any depth have rows with distinct ids', async () => {
@@ -54,6 +56,49 @@ test.each([
   })
   for (const month of ['03', '04']) await visits.in(month).put('1', 'Tea')
   expect([await rows(), errors]).toMatchObject([[], told])
+})
+
+test.each([undefined, true])('with subgroups: %s, shared text is no subgroup', async subgroups => {
+  const { peer, visits, rows, errors } = await careApp({
+    derived: { rota: { from: 'visits', subgroups, rows: forAda } }
+  })
+  const list = subgroups === true ? visits.in('03') : visits
+  await peer.put([logOf(keyBytes([list.list, '1'])), 'edit'], null, 'Tea')
+  expect([await rows(), errors]).toEqual([[], []])
+})
+
+test('an erasure takes the histories of the rows, also of one that a user has lost', async () => {
+  const kept = { of: text(), history: true } as const
+  const audited = defineModel({
+    collections: { visits: { of: text() }, copies: kept, rota: kept },
+    roles: { boss: { visits: 'write', copies: 'read', members: 'manage' } },
+    private: { rota: 'read' }
+  })
+  const app = await testApp({
+    model: audited,
+    derived: {
+      copies: { from: 'visits', subgroups: true, rows: (value: string) => [{ value }] },
+      rota: { from: 'copies', rows: (value: string) => (value === 'Done' ? [] : forAda(value)) }
+    }
+  })
+  onTestFinished(app.stop)
+  await app.teams.found('ada', 'Care', { id: 'firm' })
+  const { team, user } = collectionsOf(app.peer, audited)
+  const march = team('firm').visits.in('03')
+  const records = async (id: string) => [
+    (await historyOf(team('firm').copies, `firm/03:${id}`).lines()).length,
+    (await historyOf(user('ada').rota, `firm:firm/03:${id}`).lines()).length
+  ]
+  for (const [at, value] of ['Tea', 'Done'].entries())
+    for (const id of ['1', '2']) {
+      await march.put(id, value)
+      await app.settled()
+      await until(async () => (await records(id)).every(count => count === at + 1))
+    }
+  await eraseEntry(app.peer, march, '1')
+  await app.settled()
+  expect(await records('1')).toEqual([0, 0])
+  expect(await records('2')).toEqual([2, 2])
 })
 
 test('a cycle of a hook and two derived lists ends after ten calls', async () => {

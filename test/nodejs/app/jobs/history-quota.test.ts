@@ -1,14 +1,17 @@
 /** A history beside a quota, and the erasure of one entry. */
 import { assert, expect, onTestFinished, test, vi } from 'vitest'
 import { queueLists } from '../../../../src/app/jobs/stored.ts'
+import { stuckList } from '../../../../src/app/keys/action-keys.ts'
 import type { InnerTeamServer } from '../../../../src/app/teams/team-server.ts'
 import { logOf } from '../../../../src/dynamo/core/document-log.ts'
 import type { ActionDefinitions } from '../../../../src/entry/actions.ts'
 import { eraseEntry } from '../../../../src/entry/server.ts'
 import { collectionsOf, historyOf } from '../../../../src/entry/teams.ts'
 import { testApp, type TestAppOptions } from '../../../../src/entry/testing.ts'
+import { Expiry } from '../../../../src/store/engine/driver/expiry.ts'
 import { hooksOf } from '../../../../src/store/extension/hooks.ts'
 import { keyBytes } from '../../../../src/store/support/key-input.ts'
+import { until } from '../../../setup/until.ts'
 import { boiler, model } from './firm.ts'
 
 const stored = { w: 1, sloppy: false }
@@ -83,14 +86,31 @@ test('an erased entry leaves no history or shared text, and its neighbours keep 
   })
 })
 
-test('an erasure takes the values that wait for a failing hook, and calls no hook', async () => {
-  const hook = vi.fn<() => Promise<void>>().mockRejectedValue(new Error('The mailer is down.'))
+test('an entry that is erased between its expiry and the sweep gets no record', async () => {
+  const { app, jobs } = await firmWith()
+  // The sweep is late, as while the servers' clocks disagree.
+  const wakeSweep = vi.spyOn(Expiry.prototype, 'stored').mockReturnValue()
+  onTestFinished(() => wakeSweep.mockRestore())
+  await jobs.put('a', boiler, { expiresAt: Date.now() + 1 })
+  await until(async () => (await jobs.keys()).length === 0)
+  await eraseEntry(app.peer, jobs, 'a')
+  wakeSweep.mockRestore()
+  await jobs.put('b', boiler, { expiresAt: Date.now() + 1 })
+  await until(async () => (await historyOf(jobs, 'b').lines())[0]?.via === 'expiry')
+  expect(await historyOf(jobs, 'a').lines()).toEqual([])
+})
+
+test('an erasure takes the values and the note of a stuck hook, and calls no hook', async () => {
+  const error = Object.assign(new Error('Ben has no mailbox.'), { retryAfterMs: 3_600_000 })
+  const hook = vi.fn<() => Promise<void>>().mockRejectedValue(error)
   const { app, jobs } = await firmWith({ onChange: { jobs: hook }, onError() {} })
   const queued = async () =>
-    (await Promise.all(queueLists.map(list => app.peer.range(list)))).flatMap(page => page.entries)
+    (await Promise.all([...queueLists, stuckList].map(list => app.peer.range(list)))).flatMap(
+      page => page.entries
+    )
   for (const job of [boiler, large]) await jobs.put('a', job)
   await app.settled()
-  expect(await queued()).toHaveLength(2)
+  expect(await queued()).toHaveLength(3)
   await eraseEntry(app.peer, jobs, 'a')
   hook.mockClear()
   await app.settled()

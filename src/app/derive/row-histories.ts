@@ -1,0 +1,58 @@
+/**
+ * A derived list with a history keeps a source's values after its row is deleted. This file finds
+ * such rows for `eraseEntry`.
+ */
+import type { Peer } from '../../store/api/peer.ts'
+import { hooksOf, type PeerHooks } from '../../store/extension/hooks.ts'
+import { historyOfName } from '../keys/history-names.ts'
+import type { CheckedModel } from '../model/checked-model.ts'
+import { listOf } from '../model/ids.ts'
+import { groupsOf, oneUserGroup, storedGroups, type Lister } from './stored-groups.ts'
+import type { DerivedList } from './types.ts'
+import { ownList, prefixOfPath } from './view.ts'
+
+type EntryKey = readonly [list: string, id: string]
+
+interface BackEnd extends Lister {
+  readonly model: CheckedModel
+  readonly signal: AbortSignal
+}
+
+interface DeriveHooks extends PeerHooks {
+  rowsWithHistory?: ((source: EntryKey) => Promise<readonly EntryKey[]>) | undefined
+}
+
+export const deriveHooksOf: (peer: Peer) => DeriveHooks = hooksOf
+
+/** The keys that the rows of a source may ever have had, also by way of another derived list. */
+export async function rowsWithHistory(
+  backEnd: BackEnd,
+  derived: readonly (readonly [into: string, DerivedList])[],
+  [list, id]: EntryKey
+): Promise<readonly EntryKey[]> {
+  const { collections } = backEnd.model
+  const [collection = ''] = list.split(':')
+  const isFromTeams = collections.get(collection)?.scope === 'team'
+  const [group = ownList, ...path] = isFromTeams ? groupsOf(list) : [ownList, ...groupsOf(list)]
+  const others = derived.filter(([, { from }]) => from !== collection)
+  const rows: EntryKey[] = []
+  for (const [into, { from, subgroups = false }] of derived) {
+    if (from !== collection || (path.length > 0 && !subgroups)) continue
+    const rowId = isFromTeams || subgroups ? prefixOfPath([group, ...path]) + id : id
+    for await (const target of targetsOf(backEnd, into, group)) {
+      if (collections.get(into)?.history !== undefined) rows.push([target, rowId])
+      for (const row of await rowsWithHistory(backEnd, others, [target, rowId])) rows.push(row)
+    }
+  }
+  return rows
+}
+
+async function* targetsOf(backEnd: BackEnd, into: string, team: string): AsyncGenerator<string> {
+  const { model, signal } = backEnd
+  const { scope, history } = model.collections.get(into) ?? {}
+  if (scope !== 'private') yield scope === 'team' ? listOf(into, team) : into
+  // The reverse index has forgotten the users who have lost the row.
+  else if (history !== undefined)
+    for await (const [user] of storedGroups(backEnd, historyOfName(into), oneUserGroup, signal))
+      yield `${into}:${user}`
+}

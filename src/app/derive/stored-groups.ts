@@ -1,0 +1,35 @@
+/** Reads the groups of a collection from the names of its stored lists. */
+import { isLogName } from '../../dynamo/core/document-log.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { textOf, utf8 } from '../../store/support/text.ts'
+import type { NamesUnder } from '../members/erasing.ts'
+
+export interface Lister {
+  readonly peer: Peer
+  readonly namesUnder: NamesUnder
+}
+
+/** `in` adds a colon and the group to a list's name, with a backslash before each `:` and `\`. */
+const groupInName = /:((?:[^:\\]|\\[:\\])*)/g
+export const oneUserGroup: RegExp = /^:[^:/\\]+$/
+
+/** The arguments of the calls of `in` that lead from a collection to this list. */
+export function groupsOf(list: string): readonly string[] {
+  return Array.from(list.matchAll(groupInName), ([, group = '']) =>
+    group.replaceAll(/\\(.)/g, '$1')
+  )
+}
+
+/** The groups of each list whose name has `rest` after that of the collection. */
+export async function* storedGroups(
+  { peer, namesUnder }: Lister,
+  collection: string,
+  rest: RegExp,
+  signal: AbortSignal
+): AsyncGenerator<readonly string[]> {
+  for await (const list of namesUnder(peer, 'lists', utf8(collection), signal, rest)) {
+    const name = textOf(list) ?? ''
+    // The log of an entry's shared text is named like a subgroup.
+    if (!isLogName(name)) yield groupsOf(name)
+  }
+}
