@@ -50,6 +50,18 @@ export interface PutOrigin extends WriteOrigin, Provenance {
 
 const plain: PutOrigin = {}
 
+/**
+ * An overdue value reads as deleted, and mostly needs no delete. But one in a cached copy comes back
+ * if another user has renewed it, and after an erasure its sweep would copy it into the history.
+ */
+function deletesOverdue(
+  { record, from }: Reading,
+  { force, author }: CheckedRequestOptions
+): boolean {
+  const mayReturn = (force && from !== 'owners') || author?.via === 'erasure'
+  return mayReturn && record.siblings.some(each => each.expiresAtMs !== undefined)
+}
+
 export class Writes {
   readonly #run: Run
   readonly #view: LocalView
@@ -199,11 +211,6 @@ export class Writes {
     const mayStillExist =
       seen !== nothingSeen &&
       (status !== 'ok' || from !== 'owners' || !descends(record.context, seen.context))
-    // A value that is overdue in a cached copy comes back if another user has renewed it.
-    const mayBeRenewed =
-      request.force &&
-      from !== 'owners' &&
-      record.siblings.some(each => each.expiresAtMs !== undefined)
     const { members } = this.#run.protocol
     const requestId = request.requestId && deleteRequest(record, request.requestId, members)
     // The view may have its record from a feed, which leaves out the superseded writes.
@@ -212,7 +219,8 @@ export class Writes {
       [record, confirmed].some(
         each => writeOf(each, storedRequest(requestId, undefined)) !== undefined
       )
-    const existed = isRetry || found.values.length > 0 || mayStillExist || mayBeRenewed
+    const existed =
+      isRetry || found.values.length > 0 || mayStillExist || deletesOverdue(current, request)
     if (!existed && status !== 'ok') throw getError(current, found, mustBeMet(request, 'r'))
     if (!existed) {
       this.#outbox.taken.succeeded(request.call, key)
