@@ -12,6 +12,7 @@ import { hooksOf } from '../../store/extension/hooks.ts'
 import { keyBytes } from '../../store/support/key-input.ts'
 import { anyJson } from '../actions/stored.ts'
 import type { CheckedCollection } from '../model/checked-model.ts'
+import { entryCost } from '../quota/accounts.ts'
 import type { Counts } from '../quota/counts.ts'
 import { isSameValue } from '../runtime/same-value.ts'
 import { ErasedEntries } from './erased.ts'
@@ -65,21 +66,36 @@ export class HistoryRecorder {
     const keepMs = history?.keepMs ?? Infinity
     const expiresAtMs = keepMs === Infinity ? 0 : change.at + keepMs
     const isTyping = isTyped(record)
-    if (isTyping && burst !== undefined) {
-      this.#keepBurst(burst.recordKey, change, write)
-      const cached = write.rewritable(burst.recordKey)
-      const previous = cached && (anyJson.decode(cached) as HistoryRecord)
-      if (previous?.last[0] !== burst.place) return 'queue'
-      const longer = extended(previous, record)
-      const value = longer && encoded(longer)?.bytes
-      if (value !== undefined) return [{ key: burst.recordKey, value, expiresAtMs }]
-    }
+    const longer = isTyping && burst ? this.#extend(burst, record, change, write) : undefined
+    if (longer === 'queue') return longer
+    if (longer !== undefined) return [{ ...longer, expiresAtMs }]
 
     const key = keyBytes([this.#historyListOf(change.list), recordIdOf(change)])
+    this.#counts?.addHistory(change.list, entryCost(key, [bytes]))
     if (isTyping) this.#keepBurst(key, change, write)
     // An erasure first ends the tickets of pages. A back end can still write after it.
     const onStored = write.grants ? undefined : () => void this.#dropIfErased(key, change, scope)
     return [{ key, value: bytes, expiresAtMs, staysCached: isTyping, onStored }]
+  }
+
+  /** The burst's record with this keystroke, or `undefined` if the keystroke begins a new record. */
+  #extend(
+    { recordKey: key, place }: Burst,
+    keystroke: HistoryRecord,
+    change: RecordedChange,
+    write: TakenWrite
+  ): Pick<CompanionWrite, 'key' | 'value'> | 'queue' | undefined {
+    this.#keepBurst(key, change, write)
+    const cached = write.rewritable(key)
+    if (cached === undefined) return 'queue'
+    const previous = anyJson.decode(cached) as HistoryRecord
+    // An earlier keystroke is still in the queue.
+    if (previous.last[0] !== place) return 'queue'
+    const longer = extended(previous, keystroke)
+    const value = longer && encoded(longer)?.bytes
+    if (value === undefined) return undefined
+    this.#counts?.addHistory(change.list, value.length - cached.length)
+    return { key, value }
   }
 
   #keepsValues({ list }: RecordedChange): boolean {

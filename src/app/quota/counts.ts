@@ -79,6 +79,13 @@ export class Counts {
     return this.#historyQuota.hasSpace(account, this.bytesMaxOf(account.name) ?? Infinity)
   }
 
+  /** A history record is about to be stored, or to grow by so many bytes. */
+  addHistory(list: string, bytes: number): void {
+    const name = this.accountOf(list)
+    const account = name && this.ledger.get(name)
+    if (account !== undefined) this.#historyQuota.add(account, bytes)
+  }
+
   /** A checked write is about to be stored. */
   add(name: AccountName, { key, client, mayLag }: CheckedWrite, bytes: number): void {
     const id = toMapKey(key)
@@ -241,6 +248,7 @@ export class Counts {
   async #countStored(account: Account): Promise<boolean> {
     const hasNewCount = await this.#countEntries(account)
     const historyBytes = await this.#measure(account, 'history')
+    this.#historyQuota.recounted(account)
     if (historyBytes === account.historyBytes) return hasNewCount
     account.set('history', historyBytes)
     return true

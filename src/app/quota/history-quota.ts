@@ -11,7 +11,7 @@ import type { Account } from './ledger.ts'
 
 const nearlyFullShare = 0.8
 const repeatMs = 86_400_000
-const advice = 'Raise the quota with setSpace or in the option space, or shorten history.keepMs.'
+const advice = 'Raise the quota with setSpace or in the option space.'
 const warnings = {
   nearlyFull: `A history has nearly reached its quota. Past it, new lines will lack their values. ${advice}`,
   full: `A history has reached its quota, so new lines lack their values. ${advice}`
@@ -19,15 +19,27 @@ const warnings = {
 
 export class HistoryQuota {
   readonly #peer: Peer
+  /** The bytes that this server has recorded since the last recount. */
+  readonly #uncounted = new WeakMap<Account, number>()
   readonly #logged = new WeakMap<Account, { readonly warning: string; readonly atMs: number }>()
 
   constructor(peer: Peer) {
     this.#peer = peer
   }
 
+  /** A record that the scan has missed waits for the next one, so that none counts twice. */
+  recounted(account: Account): void {
+    this.#uncounted.delete(account)
+  }
+
+  add(account: Account, bytes: number): void {
+    this.#uncounted.set(account, (this.#uncounted.get(account) ?? 0) + bytes)
+  }
+
   /** Is asked for each new record. */
   hasSpace(account: Account, bytesMax: number): boolean {
-    const { name, historyBytes } = account
+    const { name } = account
+    const historyBytes = account.historyBytes + (this.#uncounted.get(account) ?? 0)
     if (historyBytes < nearlyFullShare * bytesMax) return true
     const isFull = historyBytes >= bytesMax
     const warning = isFull ? warnings.full : warnings.nearlyFull

@@ -2,6 +2,7 @@
 import { assert, expect, onTestFinished, test, vi } from 'vitest'
 import { queueLists } from '../../../../src/app/jobs/stored.ts'
 import { stuckList } from '../../../../src/app/keys/action-keys.ts'
+import { Recounts } from '../../../../src/app/quota/recounts.ts'
 import type { InnerTeamServer } from '../../../../src/app/teams/team-server.ts'
 import { logOf } from '../../../../src/dynamo/core/document-log.ts'
 import type { ActionDefinitions } from '../../../../src/entry/actions.ts'
@@ -64,6 +65,16 @@ test('the log warns before a history lacks values and when it does, and an erasu
   ])
   await eraseEntry(app.peer, jobs, 'a')
   expect(await lacksValues('e')).toEqual([false])
+})
+
+test('a history keeps its quota between two recounts', async () => {
+  const { app, jobs, usedBytes } = await firmWith()
+  await app.teams.setSpace('firm', 50_000)
+  await usedBytes()
+  vi.spyOn(Recounts.prototype, 'finish').mockResolvedValue()
+  for (const letter of 'abc') await jobs.put('a', { ...boiler, notes: letter.repeat(20_000) })
+  const lines = await historyOf(jobs, 'a').lines()
+  expect(lines.map(({ lacksValues }) => lacksValues === true)).toEqual([true, false, false])
 })
 
 test('an erased entry leaves no history or shared text, and its neighbours keep theirs', async () => {
