@@ -16,9 +16,7 @@ export const deriveBugs: readonly PlantedBug[] = [
     file: 'app/derive/reconciler.ts',
     find: 'if (!isEcho) await this.#attempt(rowId, target)',
     replace: 'void isEcho',
-    check: 'WRONG-ROW',
-    day: true,
-    derived: true
+    foundBy: 'unit/app/derive.test.ts'
   },
   {
     name: 'derive-keeps-no-index',
