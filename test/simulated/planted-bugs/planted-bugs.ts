@@ -1041,7 +1041,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     breaks: 'the sum of a partition is trusted after a write to it failed',
     file: 'dynamo/protocol/partition/partition-sums.ts',
     find: 'if (!isDurable) open.isSure = false',
-    replace: 'if (!isDurable && open.underWay < 0) open.isSure = false'
+    replace: 'if (!isDurable && open.underWay < 0) open.isSure = false',
+    foundBy: 'unit/dynamo/protocol/key-index.test.ts'
   },
   // The public calls.
   {
