@@ -28,6 +28,8 @@ export interface PlantedBug {
   readonly model?: boolean
   /** True if only a day with a history and a hook finds it. */
   readonly hooks?: boolean
+  /** True if only a day with derived lists finds it. */
+  readonly derived?: boolean
   /** True if only a day with a box finds it. */
   readonly box?: boolean
   /** True for a bug that the runs with rules find (`test/simulated/app/rules`). */

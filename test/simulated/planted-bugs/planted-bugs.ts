@@ -1142,5 +1142,15 @@ export const plantedBugs: readonly PlantedBug[] = [
     find: 'this.#givenUp.set(id, sentAtMs)',
     replace: 'void id',
     foundBy: 'simulated/dynamo/slow-links.test.ts'
+  },
+  {
+    name: 'derived-row-is-never-updated',
+    breaks: 'a derived row keeps its first value when its source changes',
+    file: 'app/derive/row-writer.ts',
+    find: '!(held instanceof Unreadable) && isSameValue(held, row.wanted)',
+    replace: '(held === undefined) === (row.wanted === undefined)',
+    check: 'WRONG-ROW',
+    day: true,
+    derived: true
   }
 ]

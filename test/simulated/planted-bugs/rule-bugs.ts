@@ -127,7 +127,7 @@ export const ruleBugs: readonly PlantedBug[] = [
     file: 'app/actions/deciding.ts',
     find: ' || !(await take(rightToRelease(claim, holder)))',
     replace: '',
-    foundBy
+    foundBy: 'simulated/app/rules/keeping.test.ts'
   },
   {
     name: 'release-frees-any-holder',

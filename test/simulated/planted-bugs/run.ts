@@ -23,6 +23,7 @@ import { parseArgs } from 'node:util'
 import { commitCount } from '../../setup/commit-count.ts'
 import {
   firstSeedWithBox,
+  firstSeedWithDerived,
   firstSeedWithHooks,
   firstSeedWithRules,
   firstSeedWithStream,
@@ -141,6 +142,7 @@ async function huntOne(planting: Planting, bug: PlantedBug, control: Control): P
   if (bug.foundBy !== undefined) return huntByTest(planting, bug, bug.foundBy, control)
   const days = [
     [bug.box, firstSeedWithBox],
+    [bug.derived, firstSeedWithDerived],
     [bug.hooks, firstSeedWithHooks],
     [bug.stream, firstSeedWithStream],
     [bug.model, firstSeedWithRules],

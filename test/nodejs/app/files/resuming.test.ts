@@ -105,7 +105,10 @@ test('parts that nobody goes on with are dropped when their room is needed, or a
   const parts = () => stored().filter(path => path.includes('.parts'))
   for (const [user, ageMs] of [['ada', 3_600_000] as const, ['bob', 8 * 86_400_000] as const]) {
     const seen = { bytes: 0, broken: 0 }
-    state.before = passing(1, seen)
+    const passOne = passing(1, seen)
+    // Ada's last retry may arrive after her phone has closed, and must not use up Bob's one part.
+    state.before = (request, ...rest) =>
+      (request.url?.includes(`/${user}/`) ? passOne : passing(0))(request, ...rest)
     const lost = await open(user, { storage: join(root, `lost phone of ${user}`) })
     await lost.add('board', blobOf(2_000_000))
     await until(() => seen.broken > 0)

@@ -12,7 +12,7 @@ import {
   senderOf,
   stepKey
 } from '../../../../src/app/keys/action-keys.ts'
-import { addOne, countsOf, dayMs, doing, openShop } from './shop.ts'
+import { addOne, countsOf, dayMs, doing, openShop, taking } from './shop.ts'
 import type { Process } from './stage.ts'
 
 async function paying() {
@@ -263,4 +263,28 @@ test('an answered action keeps no large plan or step result, and never runs with
   await cluster.run(10_000)
   expect(await answers()).toMatchObject([{ itemText: id, texts: ['{"changed":[]}'] }])
   expect(steps).toHaveLength(1)
+})
+
+test('of two actions that cancel one booking at once, one is refused', async () => {
+  const { stage, cluster, serve, send, isAnswered } = await openShop()
+  const released: boolean[] = []
+  serve(process => ({
+    book: defineAction({ input: z.unknown(), decide: (_, { claim }) => claim('seat'), apply() {} }),
+    cancel: defineAction({
+      input: z.string(),
+      decide: async (booking, { release }) => {
+        const isReleased = await release('seat', booking)
+        released.push(isReleased)
+        return isReleased || refuse('It is cancelled.')
+      },
+      apply: () => taking(process, 15_000)
+    })
+  }))
+  const booking = await send('book')
+  await isAnswered()
+  await send('cancel', booking)
+  await cluster.runUntil(() => released.length === 1)
+  stage.addDevice('ben', [], (_process, actions) => actions.send('cancel', booking))
+  await cluster.run(30_000)
+  expect(released).toEqual([true, false])
 })
