@@ -23,7 +23,12 @@ export interface Spent {
   readonly longestTaskMs: number
 }
 
-export async function spentOn(browser: BareBrowser, work: () => Promise<unknown>): Promise<Spent> {
+export type TracedBrowser = Pick<BareBrowser, 'on' | 'send'>
+
+export async function spentOn(
+  browser: TracedBrowser,
+  work: () => Promise<unknown>
+): Promise<Spent> {
   const events: TraceEvent[] = []
   const kept = new Set(['RunTask', 'thread_name', 'begin', 'first', 'whole'])
   const complete = Promise.withResolvers<unknown>()

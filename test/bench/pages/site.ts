@@ -17,6 +17,8 @@ export interface Contender {
   readonly commit?: string
 }
 
+export type BackEnd = Pick<Server, 'settings' | 'modules' | 'data' | 'render'>
+
 export interface Site {
   readonly port: number
   /** The scripts that were asked for: the time of day, and their gzipped bytes. */
@@ -34,7 +36,7 @@ const noticeRows = `<script>
 export async function serveSite(
   { name, commit }: Contender,
   size: number,
-  backEnd: Server
+  backEnd: BackEnd
 ): Promise<Site> {
   const alias = {
     ...(commit !== undefined && { '../../../src/entry': entriesOfRelease(commit) }),

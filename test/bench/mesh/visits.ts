@@ -1,0 +1,137 @@
+/**
+ * One round: a founder fills a list, friends open its link one by one, all rest, and then they take
+ * turns to edit. Each browser is a context of one Chromium, whose IndexedDB is in memory.
+ */
+import { setTimeout as pause } from 'node:timers/promises'
+import { chromium, type Browser, type CDPSession, type Page } from 'playwright'
+import { chromiumFlags, ensureBrowser } from '../../setup/browser.ts'
+import { median } from '../../setup/table.ts'
+import { spentOn, type TracedBrowser } from '../pages/meter.ts'
+import type { Observed } from './list.ts'
+
+declare const observed: Observed
+
+/** CPU times are those of all main threads together. */
+export const figures = {
+  shownMs: 'ms from opening the link until the list is shown',
+  storedMs: 'ms until that browser holds it for others',
+  joinCpuMs: 'CPU ms of a join',
+  editMs: 'ms until all have seen an edit',
+  editCpuMs: 'CPU ms of an edit',
+  writerCpuMs: "of these, the writer's",
+  idleCpuMs: 'CPU ms of an idle second',
+  longestTaskMs: 'CPU ms of the longest task'
+} as const
+export type Figures = Partial<Record<keyof typeof figures, number>>
+
+interface Tab {
+  readonly page: Page
+  readonly session: CDPSession
+}
+
+const restMs = { afterJoin: 3000, beforeIdle: 5000, idle: 10_000, afterEdit: 500 } as const
+const edits = 40
+
+export async function measure(link: string, browsers: number, isTraced: boolean): Promise<Figures> {
+  await using browser = await chromium.launch({
+    executablePath: ensureBrowser(),
+    args: [...chromiumFlags, '--disable-features=WebRtcHideLocalIpsWithMdns']
+  })
+  const founder = await open(browser, link)
+  await until(founder, 'observed.app !== undefined')
+  await founder.page.evaluate(() => observed.app?.fill())
+  await pause(restMs.afterJoin)
+  const tabs = [founder]
+  const found: Figures = {}
+  const visit = async (): Promise<void> => {
+    Object.assign(found, await measureJoins(tabs, browsers, () => open(browser, link)))
+    for (const tab of tabs) await until(tab, `observed.app.directLinks() === ${browsers - 1}`)
+    found.idleCpuMs = await measureIdleSecond(tabs)
+    Object.assign(found, await measureEdits(tabs, found.idleCpuMs))
+  }
+  if (isTraced) {
+    const traced = (await browser.newBrowserCDPSession()) as TracedBrowser
+    found.longestTaskMs = (await spentOn(traced, visit)).longestTaskMs
+  } else await visit()
+  return found
+}
+
+async function measureJoins(
+  tabs: Tab[],
+  browsers: number,
+  openLink: () => Promise<Tab>
+): Promise<Figures> {
+  const joins = []
+  while (tabs.length < browsers) {
+    const beforeMs = await cpuMsOf(tabs)
+    const tab = await openLink()
+    tabs.push(tab)
+    const [shownMs, storedMs] = await Promise.all([
+      until(tab, 'observed.shownMs'),
+      until(tab, 'observed.app?.isStored() && performance.now()')
+    ])
+    await pause(restMs.afterJoin)
+    joins.push({ shownMs, storedMs, cpuMs: (await cpuMsOf(tabs)) - beforeMs })
+  }
+  return {
+    shownMs: median(joins.map(({ shownMs }) => shownMs)),
+    storedMs: median(joins.map(({ storedMs }) => storedMs)),
+    joinCpuMs: median(joins.map(({ cpuMs }) => cpuMs))
+  }
+}
+
+async function measureIdleSecond(tabs: readonly Tab[]): Promise<number> {
+  await pause(restMs.beforeIdle)
+  const beforeMs = await cpuMsOf(tabs)
+  await pause(restMs.idle)
+  return ((await cpuMsOf(tabs)) - beforeMs) / (restMs.idle / 1000)
+}
+
+/** The CPU times leave out what the tabs would have spent on idling. */
+async function measureEdits(tabs: readonly Tab[], idleCpuMs: number): Promise<Figures> {
+  const idlingMs = (idleCpuMs * restMs.afterEdit) / 1000
+  const beforeMs = await cpuMsOf(tabs)
+  const made = []
+  for (let number = 0; number < edits; number++) {
+    const writer = tabs[number % tabs.length] as Tab
+    const title = `edit ${number}`
+    const writerBeforeMs = await cpuMsOf([writer])
+    const atMs = await writer.page.evaluate(text => {
+      const nowMs = performance.timeOrigin + performance.now()
+      observed.app?.edit(text)
+      return nowMs
+    }, title)
+    await pause(restMs.afterEdit)
+    made.push({ title, atMs, cpuMs: (await cpuMsOf([writer])) - writerBeforeMs })
+  }
+  const editCpuMs = ((await cpuMsOf(tabs)) - beforeMs) / edits - idlingMs
+  const seen = await Promise.all(tabs.map(({ page }) => page.evaluate(() => observed.seenAtMs)))
+  const delaysMs = made.map(
+    ({ title, atMs }) => Math.max(...seen.map(times => times[title] ?? Infinity)) - atMs
+  )
+  if (delaysMs.includes(Infinity)) throw new Error('Some edits were not shown in every browser.')
+  const writerCpuMs = median(made.map(({ cpuMs }) => cpuMs)) - idlingMs / tabs.length
+  return { editMs: median(delaysMs), editCpuMs, writerCpuMs }
+}
+
+async function open(browser: Browser, link: string): Promise<Tab> {
+  const page = await browser.newPage()
+  page.on('pageerror', error => console.error(error.message))
+  const session = await page.context().newCDPSession(page)
+  await session.send('Performance.enable')
+  await page.goto(link)
+  return { page, session }
+}
+
+/** Resolves with the first truthy value of the expression. */
+async function until({ page }: Tab, expression: string): Promise<number> {
+  const options = { polling: 50, timeout: 300_000 }
+  return Number(await (await page.waitForFunction(expression, undefined, options)).jsonValue())
+}
+
+async function cpuMsOf(tabs: readonly Tab[]): Promise<number> {
+  const replies = await Promise.all(tabs.map(tab => tab.session.send('Performance.getMetrics')))
+  return replies
+    .flatMap(({ metrics }) => metrics.filter(({ name }) => name === 'ThreadTime'))
+    .reduce((sumMs, { value }) => sumMs + value * 1000, 0)
+}
