@@ -8,6 +8,7 @@
  * still answers pings.
  */
 import type { PeerId } from '../../core/identifiers.ts'
+import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 import { Machine, Timer } from '../machine/io.ts'
 import type { FailureDetector } from '../membership/failure-detector.ts'
 import type { Membership } from '../membership/membership.ts'
@@ -79,6 +80,8 @@ export class Completion extends Machine<CompletionParts> {
     if (known?.rings !== rings || known.refill !== refill)
       this.#queries.set(from, { rings, refill })
     this.answerQueries()
+    // A full replica repeats its query as soon as another giver has finished (`catch-up.ts`).
+    if (isFullyReplicated(this.parts.routing.ring())) this.parts.sender.compareNow(from)
   }
 
   given(from: PeerId, done: MessageOf<'transfer-done'>): void {

@@ -14,6 +14,7 @@ import {
   transferPageRows,
   transferSlicesMax
 } from '../../core/limits.ts'
+import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 import { isWhole } from '../../core/versions/record-values.ts'
 import { valueBytes, type StoredRecord } from '../../core/versions/record.ts'
 import { workOf } from '../machine/admission-control.ts'
@@ -67,6 +68,7 @@ export class Delivery extends Machine<DeliveryParts> {
   /** Slices under way, and how many the target has shown that it keeps up with. */
   #open = 0
   #window = 1
+  #openBytes = 0
   #sliceEnded: (() => void) | undefined
 
   constructor(parts: DeliveryParts, target: PeerId, isStopped: () => boolean) {
@@ -77,8 +79,7 @@ export class Delivery extends Machine<DeliveryParts> {
 
   /** Waits until another slice may begin. */
   *room(): Task {
-    while (this.#open >= (this.#mayHurry ? this.#window : 1))
-      yield* wait(resume => (this.#sliceEnded = resume))
+    while (this.#open >= this.#slicesMax) yield* wait(resume => (this.#sliceEnded = resume))
   }
 
   /** Waits until every copy that was begun is stored at the target, or has a durable hint. */
@@ -93,13 +94,26 @@ export class Delivery extends Machine<DeliveryParts> {
       const resume = this.#sliceEnded
       this.#sliceEnded = undefined
       this.#open -= 1
+      this.#openBytes -= slice.bytes
       resume?.()
     }
     this.#open += 1
+    this.#openBytes += slice.bytes
     spawn(this.#deliver(slice), end, this.#isStopped)
   }
 
-  /** Many slices at once would keep requests waiting, or hold the main thread of a page. */
+  /**
+   * The user of a full replica is waiting for these copies, so its small slices are pipelined. They
+   * stop at half the bytes of one full slice, so a slow link is not kept busy much longer for that.
+   */
+  get #slicesMax(): number {
+    if (this.#mayHurry) return this.#window
+    const isPipelined =
+      isFullyReplicated(this.parts.routing.ring()) && this.#openBytes < handoffBytesMax / 2
+    return isPipelined ? transferSlicesMax : 1
+  }
+
+  /** Many large slices at once would keep requests waiting, or hold the main thread of a page. */
   get #mayHurry(): boolean {
     const { admission, routing } = this.parts
     return admission.isQuiet && routing.isDurable(routing.self) && routing.isDurable(this.#target)

@@ -157,6 +157,11 @@ export class Gaps extends Machine<GapsParts> {
     // Rings from before the first view exchange do not count.
     if (this.#isNew) this.#lacking.clear()
     const held = new Map<PeerId, number[]>()
+    const noteHolder = (peer: PeerId, partition: number): void => {
+      if (peer === self || !routing.isReachable(peer)) return
+      if (!held.has(peer)) held.set(peer, [])
+      held.get(peer)?.push(partition)
+    }
     for (const partition of new Set([
       ...rings.next.partitionsOf(self),
       ...rings.serving.partitionsOf(self)
@@ -169,9 +174,7 @@ export class Gaps extends Machine<GapsParts> {
       if (!this.parts.index.isSurelyEmpty(partition)) this.#empty.delete(partition)
       else {
         this.#empty.add(partition)
-        for (const peer of new Set(others))
-          if (peer !== self && routing.isReachable(peer))
-            held.set(peer, [...(held.get(peer) ?? []), partition])
+        for (const peer of new Set(others)) noteHolder(peer, partition)
       }
       this.#lackOwners(partition, others)
     }

@@ -18,8 +18,8 @@ import {
   transferPageRows
 } from '../../core/limits.ts'
 import type { TrieSum } from '../../core/merkle/trie-sum.ts'
-import { Machine, storageRetryMs } from '../machine/io.ts'
-import { all, Semaphore, spawn, type Task } from '../machine/task.ts'
+import { Machine, storageRetryMs, Timer } from '../machine/io.ts'
+import { all, Semaphore, spawn, wait, type Task } from '../machine/task.ts'
 import type { Comparisons, Difference } from '../partition/comparison.ts'
 import { indexedKeys, indexRange, type IndexRange } from '../partition/index-rows.ts'
 import type { KeyIndex } from '../partition/key-index.ts'
@@ -94,6 +94,11 @@ export class Sender extends Machine<SenderParts> {
     this.#handovers.get(target)?.reachable()
   }
 
+  /** Ends the delay, or the backoff, of the comparisons with the target. */
+  compareNow(target: PeerId): void {
+    this.#handovers.get(target)?.compareNow()
+  }
+
   stop(): void {
     for (const handover of this.#handovers.values()) handover.isStopped = true
     this.#handovers.clear()
@@ -129,6 +134,8 @@ class Handover extends Machine<SenderParts> {
   /** Hints that waited for the target at the last look, and when they last became fewer. */
   #backlog = 0
   #deliveredAtMs = this.nowMs
+  /** Set while no partition is due. */
+  #alarm: Timer | undefined
 
   constructor(parts: SenderParts, target: PeerId, turns: Semaphore) {
     super(parts)
@@ -157,6 +164,11 @@ class Handover extends Machine<SenderParts> {
   reachable(): void {
     this.#isGivenUp = false
     this.#heardAtMs = this.nowMs
+  }
+
+  compareNow(): void {
+    for (const partition of this.partitions.keys()) this.partitions.set(partition, this.nowMs)
+    this.#alarm?.after(0)
   }
 
   *run(): Task {
@@ -197,16 +209,22 @@ class Handover extends Machine<SenderParts> {
     const empty = known.filter(partition => index.sizeOf(partition) === 0)
     // An empty partition needs no comparison, so a peer without data opens no connections.
     if (empty.length > 0) return this.#take(empty)
-    if (due[0] === undefined)
-      return yield* this.io.sleep(
-        [...this.partitions.values()].reduce((a, b) => Math.min(a, b)) - this.nowMs
-      )
+    if (due[0] === undefined) return yield* this.#sleepUntilDue()
     if (known.length === 0)
       return (yield* index.load(due[0])) ? undefined : yield* this.io.sleep(storageRetryMs)
     if (!this.#isGivenUp && !routing.isReachable(this.#target))
       return yield* this.io.sleep(senderMs.unreachable)
     if (comparisons.isWith(this.#target)) return yield* this.io.sleep(senderMs.busy)
     return yield* this.#turns.run(this.#compare(known))
+  }
+
+  *#sleepUntilDue(): Task {
+    const dueMs = [...this.partitions.values()].reduce((a, b) => Math.min(a, b))
+    yield* wait(resume => {
+      this.#alarm = new Timer(this.io, resume)
+      this.#alarm.after(dueMs - this.nowMs)
+    })
+    this.#alarm = undefined
   }
 
   /** The partitions of the next comparison. */
