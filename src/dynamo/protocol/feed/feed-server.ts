@@ -39,7 +39,7 @@ import { copiesIn, isLastPage, type ListTally } from './list-tally.ts'
 import type { LivePages } from './live-pages.ts'
 import { changeKey, changeOf, changesPrefix } from './log-rows.ts'
 import { bytesOfItem } from './page-items.ts'
-import { noItems, packItems } from './page-packer.ts'
+import { noItems, packItems, packItemsAt } from './page-packer.ts'
 import { mayLag, servesFeed, type StandingParts } from './standing.ts'
 import type { Lineage } from '../serverless/lineage.ts'
 
@@ -344,6 +344,7 @@ export class FeedServer extends Machine<FeedServerParts> {
     })
     if (rows === undefined) return 'failed'
     const items: KeyCopy[] = []
+    const packed = (): Uint8Array => packItemsAt(this.parts.routing, prefix, items)
     let bytes = 0
     for (const row of rows) {
       for (const copy of copiesIn([row]).filter(({ record }) => !isDeleted(record))) {
@@ -352,9 +353,9 @@ export class FeedServer extends Machine<FeedServerParts> {
       }
       const isLast = row === rows.at(-1)
       if (isLast ? !isLastPage(rows, feedItemsMax, scanPageBytes) : bytes >= feedPageBytes)
-        return { items: packItems(prefix, items), last: row.key.slice(1 + prefix.length) }
+        return { items: packed(), last: row.key.slice(1 + prefix.length) }
     }
-    return { items: packItems(prefix, items) }
+    return { items: packed() }
   }
 }
 

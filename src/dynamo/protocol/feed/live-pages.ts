@@ -25,7 +25,7 @@ import type { KeyCopy, MessageOf } from '../wire/messages.ts'
 import { CoOwners, type CoOwnersParts } from './co-owners.ts'
 import type { ListLog } from './list-logs.ts'
 import { bytesOfItem } from './page-items.ts'
-import { noItems, packItems } from './page-packer.ts'
+import { noItems, packItemsAt } from './page-packer.ts'
 import { mayLag, servesFeed, type StandingParts } from './standing.ts'
 
 /** The time between two pages of a list that keeps changing. A screen needs them no faster. */
@@ -162,7 +162,7 @@ export class LivePages extends Machine<LivePagesParts> {
       span: version - live.sentVersion,
       state: { sum: tally.sum, atMs: this.parts.time.at(this.io.now) },
       check: tally.check,
-      items: packItems(prefix, [...changed.values()])
+      items: packItemsAt(this.parts.routing, prefix, [...changed.values()])
     }
     changed.clear()
     live.bytes = 0

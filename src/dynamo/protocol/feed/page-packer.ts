@@ -1,5 +1,6 @@
 /** An owner compresses the items of a page once (`packing.ts`), however many watchers get them. */
 import { Writer } from '../../core/bytes/codec.ts'
+import { isFullReplica, type Routing } from '../partition/routing.ts'
 import type { KeyCopy } from '../wire/messages.ts'
 import { repeatBytesMin, type Repeat } from './packing.ts'
 import { forReaders, itemsCodec } from './page-items.ts'
@@ -15,7 +16,25 @@ export const noItems: Uint8Array = new Uint8Array(0)
  * writes that it has superseded, and those that its context cannot cover.
  */
 export function packItems(prefix: Uint8Array, items: readonly KeyCopy[], namesMax = 0): Uint8Array {
-  if (items.length === 0) return noItems
+  return items.length === 0 ? noItems : pack(encodeItems(prefix, items, namesMax))
+}
+
+/**
+ * With full replication a tab follows its own replica. Those pages cross no link, so they are
+ * packed without a search for repeats.
+ */
+export function packItemsAt(
+  routing: Routing,
+  prefix: Uint8Array,
+  items: readonly KeyCopy[]
+): Uint8Array {
+  const staysHere = isFullReplica(routing) && !routing.isDurable(routing.self)
+  return staysHere && items.length > 0
+    ? pack(encodeItems(prefix, items, 0), [])
+    : packItems(prefix, items)
+}
+
+function encodeItems(prefix: Uint8Array, items: readonly KeyCopy[], namesMax: number): Uint8Array {
   const out = new Writer()
   itemsCodec.write(out, {
     items: items.map(({ key, record }) => ({
@@ -23,11 +42,10 @@ export function packItems(prefix: Uint8Array, items: readonly KeyCopy[], namesMa
       record: forReaders(record, namesMax)
     }))
   })
-  return pack(out.view())
+  return out.view()
 }
 
-export function pack(bytes: Uint8Array): Uint8Array {
-  const repeats = repeatsIn(bytes)
+export function pack(bytes: Uint8Array, repeats: readonly Repeat[] = repeatsIn(bytes)): Uint8Array {
   const out = new Writer(bytes.length + 16)
   const literals: Uint8Array[] = []
   let end = 0

@@ -372,10 +372,21 @@ export class ListFollower implements WindowFeed {
   #storeProgress(page: FeedPage, endsReset: boolean): void {
     this.#cursor = page.cursor
     this.#ownersChecksum = page.check
+    if (this.#isOwnLiveChange(page)) return
     if (this.#bringsWholeList(page, endsReset)) this.#markComplete([this.#all])
     if (this.followsWholeList) this.#keepCursor()
     else if (page.items.length > 0 && !this.#isUnproven(page.owner))
       this.#markComplete(this.watched.followed)
+  }
+
+  /**
+   * True for a change that a full replica has just stored. Its cursor would cost each edit a second
+   * commit, and only saves a read of the own disk. The next renewal of the feed stores the cursor.
+   */
+  #isOwnLiveChange({ owner, items, isCurrent, reset }: FeedPage): boolean {
+    const { protocol } = this.#deps.peer.run
+    const isLiveChange = this.isLive && isCurrent && !reset && items.length > 0
+    return isLiveChange && owner === protocol.peerId && protocol.isFullReplica
   }
 
   /**
