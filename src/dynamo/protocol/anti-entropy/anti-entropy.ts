@@ -4,10 +4,15 @@
  * A peer compares itself with each co-owner about every ten seconds. A write under way looks like a
  * lost one, so differences are compared again a little later, and only those that last are handed
  * off. What this peer lacks, it gets when the co-owner compares.
+ *
+ * With full replication every member is a co-owner, and most run on a battery. There a peer leaves
+ * out the co-owners that had all its copies at the last comparison, until a copy changes here. A
+ * co-owner that loses copies asks for them itself (`../handoff/gaps.ts`).
  */
 import { Counts } from '../../core/containers/counts.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { membersMax } from '../../core/limits.ts'
+import { equalSums, type TrieSum } from '../../core/merkle/trie-sum.ts'
 import type { Prng } from '../../core/prng.ts'
 import { RecentMap } from '../../core/containers/recent-map.ts'
 import type { Ring } from '../../core/ring/ring.ts'
@@ -18,11 +23,14 @@ import { spawn, type Task } from '../machine/task.ts'
 import { byPartitionsShared } from '../membership/wanted-peers.ts'
 import type { Compared, Difference } from '../partition/comparison.ts'
 import { sharedPartitions } from '../partition/co-owners.ts'
+import { isFullReplica } from '../partition/routing.ts'
 import type { UnsharedWrites } from '../serverless/unshared-writes.ts'
 
 export const antiEntropyMs = {
   /** Time in which a peer compares itself once with each co-owner. */
   round: 10_000,
+  /** The same for a full replica whose copies have not changed. */
+  quietRound: 60_000,
   /** Least mean time between two comparisons. */
   between: 500,
   /** Pause after a comparison that could not list all differences. */
@@ -42,6 +50,8 @@ export class AntiEntropy extends Machine<AntiEntropyParts> {
   readonly #random = this.parts.random.fork('anti-entropy')
   readonly #timer = new Timer(this.io, () => this.#next())
   readonly #comparedAtMs = new RecentMap<PeerId, number>(membersMax)
+  /** The root hash that was here when a co-owner was last found to lack nothing. */
+  readonly #agreedRoots = new RecentMap<PeerId, TrieSum>(membersMax)
   readonly #underway = new Set<PeerId>()
   #known: { readonly ring: Ring; readonly coOwners: readonly PeerId[] } | undefined
 
@@ -56,26 +66,52 @@ export class AntiEntropy extends Machine<AntiEntropyParts> {
     const ring = routing.ring()
     if (this.#known?.ring !== ring)
       this.#known = { ring, coOwners: byPartitionsShared(ring, routing.self) }
-    const { coOwners } = this.#known
+    const coOwners = this.#withoutQuiet(this.#known.coOwners)
     const meanMs = Math.max(
       antiEntropyMs.between,
       antiEntropyMs.round / Math.max(coOwners.length, 1)
     )
     this.#timer.after(meanMs / 2 + this.#random.below(meanMs))
-    const lastMs = (peer: PeerId): number => this.#comparedAtMs.get(peer) ?? Number.MIN_SAFE_INTEGER
     const [peer] = coOwners
       .filter(each => !this.#underway.has(each) && this.#isFree(each))
-      .sort((a, b) => lastMs(a) - lastMs(b))
+      .sort((a, b) => this.#lastMs(a) - this.#lastMs(b))
     if (peer === undefined || !index.isComplete || routing.isJoining(routing.self)) return
     this.#comparedAtMs.set(peer, this.nowMs)
     this.#underway.add(peer)
     spawn(this.#synchronize(peer), () => this.#underway.delete(peer))
   }
 
+  #lastMs(peer: PeerId): number {
+    return this.#comparedAtMs.get(peer) ?? Number.MIN_SAFE_INTEGER
+  }
+
+  #withoutQuiet(coOwners: readonly PeerId[]): readonly PeerId[] {
+    const root = this.#rootOfFullReplica()
+    if (root === undefined) return coOwners
+    const { routing, unshared } = this.parts
+    const isQuiet = (peer: PeerId): boolean => {
+      const agreed = this.#agreedRoots.get(peer)
+      return (
+        agreed !== undefined &&
+        equalSums(agreed, root) &&
+        this.nowMs - this.#lastMs(peer) < antiEntropyMs.quietRound &&
+        !unshared.needsExchangeWith(peer)
+      )
+    }
+    return coOwners.filter(peer => routing.isReachable(peer) && !isQuiet(peer))
+  }
+
+  #rootOfFullReplica(): TrieSum | undefined {
+    const { routing, index } = this.parts
+    return isFullReplica(routing) && index.isComplete ? { ...index.trie.sum(0, 0) } : undefined
+  }
+
   *#synchronize(peer: PeerId): Task {
     const { comparisons, sender, absence, routing } = this.parts
     const { ringChanges } = comparisons
     const markShared = this.parts.unshared.checkpoint(peer)
+    const root = this.#rootOfFullReplica()
+    this.#agreedRoots.take(peer)
     let found = yield* this.#compare(peer)
     const seen = new Set(found.lacking.map(nameOf))
     if (found.status === 'ok' && seen.size > 0) {
@@ -86,7 +122,10 @@ export class AntiEntropy extends Machine<AntiEntropyParts> {
     }
     if (found.status !== 'ok') return this.io.count(`comparison.${found.status}`)
     if (found.lacking.length === 0) this.io.count('comparison.equal')
-    if (found.lacking.length + found.later.size === 0) markShared()
+    if (found.lacking.length + found.later.size === 0) {
+      markShared()
+      if (root !== undefined) this.#agreedRoots.set(peer, root)
+    }
     const lasting = found.lacking.filter(difference => seen.has(nameOf(difference)))
     if (lasting.length === 0 && found.later.size === 0)
       absence.heldBy(peer, sharedPartitions(routing, peer))

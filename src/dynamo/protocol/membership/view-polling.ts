@@ -1,32 +1,57 @@
 /**
- * A client begins a comparison of views only seldom, because a member tells it of each change
- * (`view-notifier.ts`).
+ * Decides in which rounds a peer compares its view with a neighbour's. Most members use every round.
+ *
+ * Two kinds of peers are told of each change directly, and so need few comparisons. A client is told
+ * by its member (`view-notifier.ts`). With full replication, the author of a change is connected to
+ * every member that is online.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { Machine } from '../machine/io.ts'
+import { isFullReplica, type Routing } from '../partition/routing.ts'
 
 /** The time between a client's own comparisons. */
 const compareEveryMs = 60_000
+/** A full replica uses every round for a while after its view has changed, and then only a few. */
+const fullReplicaMs = { afterChange: 6000, compareEvery: 30_000 } as const
 
 export interface ViewPollingParts {
   readonly gate: { readonly isClient: boolean }
-  readonly membership: { readonly knowsMembers: boolean }
+  readonly membership: {
+    readonly knowsMembers: boolean
+    readonly view: { readonly digest: string }
+  }
+  readonly routing: Routing
   readonly time: { readonly graceMs: number }
   readonly neighbourhood: { needsDialling(peer: PeerId): boolean }
 }
 
 export class ViewPolling extends Machine<ViewPollingParts> {
   #comparedMs = Number.NEGATIVE_INFINITY
+  #lastChange = { digest: '', atMs: 0 }
 
   /** True if this peer should use this round to compare views with this neighbour. */
   takesTurn(neighbour: PeerId): boolean {
-    const { gate, membership, time, neighbourhood } = this.parts
-    if (!gate.isClient || !membership.knowsMembers) return true
+    const { gate, membership, neighbourhood } = this.parts
+    if (!membership.knowsMembers) return true
+    if (!gate.isClient)
+      return !this.#isQuietFullReplica() || this.#isDue(fullReplicaMs.compareEvery)
     // A member sends its changes only to the clients that are connected to it.
     if (neighbourhood.needsDialling(neighbour)) return true
-    // The replies also keep a client's cluster time running, which stops after a 24th of the grace
-    // period.
-    if (this.nowMs - this.#comparedMs < Math.min(compareEveryMs, time.graceMs / 96)) return false
+    return this.#isDue(compareEveryMs)
+  }
+
+  #isQuietFullReplica(): boolean {
+    const { routing, membership } = this.parts
+    if (!isFullReplica(routing)) return false
+    const { digest } = membership.view
+    if (digest !== this.#lastChange.digest) this.#lastChange = { digest, atMs: this.nowMs }
+    return this.nowMs - this.#lastChange.atMs >= fullReplicaMs.afterChange
+  }
+
+  #isDue(everyMs: number): boolean {
+    // The messages also keep the cluster time running, which stops after a 24th of the grace period.
+    if (this.nowMs - this.#comparedMs < Math.min(everyMs, this.parts.time.graceMs / 96))
+      return false
     this.#comparedMs = this.nowMs
     return true
   }

@@ -97,6 +97,11 @@ export class UnsharedWrites extends Machine<UnsharedParts> {
     spawn(this.io.write([this.row()]))
   }
 
+  /** True if a Merkle exchange with the peer could clear a dirty bit. */
+  needsExchangeWith(peer: PeerId): boolean {
+    return this.#backlogsOf(peer).some(({ missed, verified }) => verified < missed)
+  }
+
   /**
    * A Merkle exchange with the peer begins. Returns the function to call once the peer has all that
    * is here now. Writes that end meanwhile need another exchange.
