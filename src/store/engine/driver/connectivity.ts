@@ -9,7 +9,6 @@ import type { Refusal } from '../../../dynamo/ports/network.ts'
 import { isFullReplica, otherMembers, waits } from '../../../dynamo/protocol/partition/routing.ts'
 import type { RingPeer } from '../../../dynamo/protocol/ring-peer.ts'
 import type { JoinRefusal } from '../../api/status.ts'
-import { pause } from '../../support/pause.ts'
 import { within } from '../runtime/wait.ts'
 import { countedOf } from './counted-peers.ts'
 import { joinRefusalOf } from './refusals.ts'
@@ -357,13 +356,18 @@ export class Connectivity {
    * For a new and empty peer that is up from its start: resolves when the members that are online
    * have given it their copies, or after its `timeoutMs`. Its first read would otherwise be empty.
    */
-  async firstCaughtUp(): Promise<void> {
+  async firstCaughtUp(onStepped: Set<() => void>): Promise<void> {
     const { options, clock } = this.#deps
     const untilMs = clock.monotonicMs() + options.timeoutMs
     const isOver = (): boolean =>
       this.#isStopped || this.#isRefusedByAll() || clock.monotonicMs() >= untilMs
-    // The network does not report failed dials.
-    while (!isOver() && this.#mayGetCopies()) await pause(clock, diallingMs.look)
+    let wake = (): void => undefined
+    const stepped = (): void => (this.#mayGetCopies() ? undefined : wake())
+    onStepped.add(stepped)
+    // The last copies end the wait at once. The timer is for failed dials, which are no steps.
+    while (!isOver() && this.#mayGetCopies())
+      await within(clock, diallingMs.look, done => (wake = done))
+    onStepped.delete(stepped)
   }
 
   #mayGetCopies(): boolean {

@@ -77,6 +77,8 @@ export type Step<Answer> = () => Answer
 export class Driver {
   /** Counts of storage writes, by which a monitor finds a disk that hangs. */
   readonly writes = { begun: 0, ended: 0 }
+  /** Are called after each batch of steps, when anything in the peer may have changed. */
+  readonly onStepped: Set<() => void> = new Set()
   readonly #deps: DriverDeps
   /** Steps that follow from the last one, in order. */
   #queued: Step<unknown>[] = []
@@ -389,6 +391,7 @@ export class Driver {
     if (this.#hasWritten && peer.io.deadline() <= peer.io.now.ms) this.step(() => peer.wake())
     this.#hasWritten = false
     this.#isScheduling = false
+    for (const stepped of this.onStepped) stepped()
     const deadlineMs = peer.io.deadline()
     if (deadlineMs >= this.#wakeAtMs || this.#stopped) return
     this.#cancelWake()

@@ -3,9 +3,6 @@ import type { GroupState } from '../../api/group.ts'
 import { hasSharedAll } from '../../sync/local/unsent.ts'
 import type { Lifecycle } from './lifecycle.ts'
 
-/** As for the sync state, too many events bear on the group to follow each. */
-const checkEveryMs = 250
-
 export function groupOf({ run, outbox, sync }: Lifecycle): GroupState {
   const { waiting, refused } = outbox.entries.at
   const unsent = sync.underWay().length + waiting.size + refused.size
@@ -22,11 +19,8 @@ export function groupOf({ run, outbox, sync }: Lifecycle): GroupState {
 export function followGroup(peer: Lifecycle, tell: (state: GroupState) => void): () => void {
   let isSaving = false
   let told = ''
-  let cancelCheck: (() => void) | undefined
   const check = (): void => {
-    cancelCheck?.()
     if (peer.isStopped) return
-    cancelCheck = peer.run.clock.schedule(checkEveryMs, check)
     const state = { ...groupOf(peer), ...(isSaving && { isShared: false }) }
     if (JSON.stringify(state) === told) return
     told = JSON.stringify(state)
@@ -37,8 +31,9 @@ export function followGroup(peer: Lifecycle, tell: (state: GroupState) => void):
     isSaving = state === 'saving'
     check()
   })
+  peer.sync.onChecked.add(check)
   return () => {
     unsubscribe()
-    cancelCheck?.()
+    peer.sync.onChecked.delete(check)
   }
 }

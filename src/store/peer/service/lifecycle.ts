@@ -261,6 +261,8 @@ export class Lifecycle {
 
   #begin({ run, view, outbox, reads, storageGone, broken }: Started): Requests {
     outbox.onChange = this.sync.notify
+    run.driver.onStepped.add(this.sync.checkSoon)
+    run.connectivity.onChange(this.sync.checkSoon)
     outbox.dependents.tabs = this.tabsWithParts
     this.sync.notify()
     void storageGone.then(error => {

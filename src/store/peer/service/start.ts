@@ -182,7 +182,7 @@ async function startLifecycle(
 async function firstContact({ run, hasMetOthers }: Started, isNewcomer: boolean): Promise<void> {
   const { connectivity, protocol, options } = run
   if (protocol.isFullReplica || meetsAtRelays(options)) {
-    if (!hasMetOthers && protocol.keys === 0) await connectivity.firstCaughtUp()
+    if (!hasMetOthers && protocol.keys === 0) await connectivity.firstCaughtUp(run.driver.onStepped)
   } else if (isNewcomer) await connectivity.firstReadable()
   else if (options.join.length > 0 && protocol.isOnlyOwner) await connectivity.firstMet()
 }

@@ -23,7 +23,10 @@ import type { StoredStage } from './entry-state.ts'
 import type { Outbox } from './outbox.ts'
 import { scopesOf, scopesOfClear, wholePeer, type SyncUpdate } from './sync-scopes.ts'
 
-/** How often subscribed states are computed. Too many events bear on them to follow each. */
+/**
+ * How often subscribed states are computed while anything happens in the peer. Too many events bear
+ * on them to follow each. An idle peer computes nothing.
+ */
 const checkEveryMs = 250
 /** A longer list of refused writes is compared only that often too. */
 const promptRefusalsMax = 2000
@@ -65,6 +68,8 @@ interface SyncedPeer {
 }
 
 export class SyncStates {
+  /** Are called after each periodic computation, for as long as a state has a subscriber. */
+  readonly onChecked: Set<() => void> = new Set()
   readonly #peer: SyncedPeer
   /** The keys of the calls under way. */
   readonly #saving = new InFlightMap<number, Uint8Array>()
@@ -86,6 +91,7 @@ export class SyncStates {
     states: new Map()
   }
   #nextWalkMs = 0
+  #rejectedUntilMs = 0
   #calls = 0
   #cancel: (() => void) | undefined
   #isNotifyScheduled = false
@@ -104,7 +110,7 @@ export class SyncStates {
       this.#subscribers.set(set, scope)
       signal.addEventListener('abort', () => this.#subscribers.delete(set))
       set(read())
-      this.#schedule()
+      this.checkSoon()
     }
     return live('saving', follow, read)
   }
@@ -117,7 +123,7 @@ export class SyncStates {
     this.#sendChanges()
     this.#followers.add(send)
     send({ rest: this.#sentToFollowers.rest, states: [...this.#sentToFollowers.states] })
-    this.#schedule()
+    this.checkSoon()
     return () => void this.#followers.delete(send)
   }
 
@@ -157,6 +163,7 @@ export class SyncStates {
 
   /** The outbox has changed. Listeners hear once of all the changes of one step. */
   readonly notify = (): void => {
+    this.checkSoon()
     if (
       this.#isNotifyScheduled ||
       this.#subscribers.size + this.#listeners.size + this.#followers.size === 0
@@ -178,6 +185,7 @@ export class SyncStates {
     // A subscriber may begin another write, which takes the next number.
     const call = ++this.#calls
     this.#saving.set(call, key)
+    this.checkSoon()
     if (this.#failed.size > 0) for (const scope of scopesOf({ key })) this.#failed.take(scope)
     if (this.#followers.size > 0) this.#sendAtOnce(scopesOf({ key }), 'saving')
     if (this.#subscribers.size === 0) return call
@@ -192,6 +200,7 @@ export class SyncStates {
       this.#saving.set(++this.#calls, key)
       return this.#calls
     })
+    this.checkSoon()
     if (this.#failed.size + this.#followers.size + this.#subscribers.size === 0) return calls
     const scopes = new Set(keys.flatMap(key => scopesOf({ key })))
     for (const scope of scopes) this.#failed.take(scope)
@@ -219,6 +228,7 @@ export class SyncStates {
     const prefixes = lists.map(list => toMapKey(listPrefix(list)))
     const scopes = scopesOfClear(lists)
     this.#clears.set(prefixes, scopes)
+    this.checkSoon()
     for (const scope of scopes) this.#failed.take(scope)
     this.#sendAtOnce(scopes, 'saving')
     this.#refresh()
@@ -268,6 +278,7 @@ export class SyncStates {
   #recordFailure(scopes: readonly string[], untilMs: number): void {
     for (const each of scopes)
       this.#failed.set(each, Math.max(untilMs, this.#failed.get(each) ?? 0))
+    if (Number.isFinite(untilMs)) this.#rejectedUntilMs = untilMs
     this.#sendAtOnce(scopes, 'refused')
     this.notify()
   }
@@ -277,13 +288,21 @@ export class SyncStates {
     this.#cancel?.()
   }
 
-  #schedule(): void {
+  /** Something has happened that may change a state. */
+  readonly checkSoon = (): void => {
     if (this.#isStopped || this.#subscribers.size + this.#followers.size === 0) return
     this.#cancel ??= this.#peer.run.clock.schedule(checkEveryMs, () => {
       this.#cancel = undefined
-      this.#schedule()
+      if (this.#changesByItself()) this.checkSoon()
       this.#refresh()
+      for (const checked of this.onChecked) checked()
     })
+  }
+
+  /** True while a call is under way, a mark is about to expire, or a walk is being put off. */
+  #changesByItself(): boolean {
+    const untilMs = Math.max(this.#rejectedUntilMs, this.#nextWalkMs)
+    return this.#saving.size + this.#clears.size > 0 || this.#peer.run.clock.monotonicMs() < untilMs
   }
 
   #refresh(): void {
