@@ -220,3 +220,8 @@ function partValue(address: Multiaddr, name: string): string | undefined {
 function checkedId(text: string | undefined): PeerId {
   return peerIdFromString(text ?? '').toString() as PeerId
 }
+
+/** The one spelling of a relay's URL. It ends with a slash, as the `location` of a proxy does. */
+export function relayUrlOf(given: string): string {
+  return new URL(given).href.replace(/\/*$/, '/')
+}

@@ -1,13 +1,14 @@
 /**
- * The first step of a page's first dial, taken while the page still waits for its ticket: it opens
- * the WebSocket of an address, or asks a URL for its list of peers. Neither step says who asks.
+ * The first step of a page's first dial, taken while the page still waits for its ticket, derives its
+ * key or opens its storage. It opens the WebSocket of an address or a relay, or asks a URL for its
+ * list of peers. Neither step says who asks.
  *
  * The dial takes over what it finds here, once. If the step has failed, the dial repeats it, and so
  * learns why.
  */
 import { multiaddrToUri } from '@multiformats/multiaddr-to-uri'
 import type { Clock } from '../../dynamo/ports/clock.ts'
-import { parseAddress } from './addresses.ts'
+import { parseAddress, relayUrlOf } from './addresses.ts'
 import { isUrl } from './join-url.ts'
 import { fetchPeerList, type PeerList } from './peer-list.ts'
 
@@ -15,16 +16,20 @@ import { fetchPeerList, type PeerList } from './peer-list.ts'
 const keptMs = 5000
 
 export class EarlyDial {
+  /** What the socket has received before it was taken: a relay begins with its challenge. */
+  firstMessage: unknown
   #socket: { readonly url: string; readonly socket: WebSocket } | undefined
   #list: { readonly url: string; readonly list: Promise<PeerList | undefined> } | undefined
   readonly #givenUp = new AbortController()
 
-  /** `target` is an address or a URL to join by. */
-  constructor(target: string, clock: Clock) {
-    if (isUrl(target)) {
+  /** `target` is an address or a URL to join by, or a relay. */
+  constructor(target: string | { readonly relay: string }, clock: Clock) {
+    if (typeof target !== 'string')
+      this.#open(() => relayUrlOf(target.relay).replace(/^http/, 'ws'))
+    else if (isUrl(target)) {
       const list = fetchPeerList(target, this.#givenUp.signal, clock).catch(() => undefined)
       this.#list = { url: target, list }
-    } else this.#open(target)
+    } else this.#openAddress(target)
     clock.schedule(keptMs, () => this.#giveUp())
   }
 
@@ -43,12 +48,18 @@ export class EarlyDial {
     return list
   }
 
-  #open(target: string): void {
+  #openAddress(target: string): void {
     const address = parseAddress(target)
-    if (address?.transport !== 'websocket' || address.relayed) return
+    if (address?.transport === 'websocket' && !address.relayed)
+      this.#open(() => multiaddrToUri(address.multiaddr))
+  }
+
+  #open(urlOf: () => string): void {
     try {
-      const url = multiaddrToUri(address.multiaddr)
-      this.#socket = { url, socket: new WebSocket(url) }
+      const url = urlOf()
+      const socket = new WebSocket(url)
+      socket.addEventListener('message', ({ data }) => (this.firstMessage = data), { once: true })
+      this.#socket = { url, socket }
     } catch {
       // As for a plain WebSocket from an https page. The dial explains that.
     }

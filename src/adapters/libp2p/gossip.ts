@@ -56,7 +56,8 @@ interface RpcTaker {
 export function gossipService(
   topic: string,
   isAdmitted: (peer: PeerId) => boolean,
-  isClient: (peer: PeerId) => boolean
+  isClient: (peer: PeerId) => boolean,
+  heartbeatMs = 1000
 ): GossipFactory {
   const create = gossipsub({
     allowPublishToZeroTopicPeers: true,
@@ -69,10 +70,12 @@ export function gossipService(
     Dlazy: gossipLazyMin,
     gossipFactor: gossipLazyShare,
     doPX: false,
+    heartbeatInterval: heartbeatMs,
     runOnLimitedConnection: true,
     allowedTopics: [topic],
     maxInboundDataLength: gossipBytesMax,
     scoreParams: {
+      decayInterval: heartbeatMs,
       IPColocationFactorWeight: 0,
       appSpecificWeight: 1,
       appSpecificScore: peer =>

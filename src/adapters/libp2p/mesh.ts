@@ -33,6 +33,13 @@ interface ReservationStore {
  */
 const noDiscovery: TopologyFilter = { has: () => true, add: () => {}, remove: () => {} }
 
+/**
+ * A circuit of `dynamesh relay` carries a newcomer's first rows, and WebRTC usually replaces it within
+ * this time. Identify and gossipsub would put dozens of frames in front of those rows. Meanwhile
+ * the two peers tell each other of changes directly, and compare their views.
+ */
+const circuitGossipDelayMs = 10_000
+
 /** Dials through relays, and listens there. */
 export function relayTransport(): TransportFactory {
   // No reservation may wait in libp2p's queue: it empties the queue when one succeeds, and those
@@ -67,7 +74,12 @@ class MemberMesh implements Mesh {
     this.announce = announcedAddresses(needs.peerId, needs.announce, needs.logger)
     this.rendezvous = (needs.relays?.length ?? 0) > 0 ? new RelayRendezvous(needs) : undefined
     this.#topic = gossipTopic(needs.cluster)
-    const gossip = gossipService(this.#topic, needs.isAdmitted, needs.isClient)
+    const gossip = gossipService(
+      this.#topic,
+      needs.isAdmitted,
+      needs.isClient,
+      needs.transports.gossipHeartbeatMs
+    )
     this.services = {
       identify: identify({ runOnConnectionOpen: false }),
       gossip: components => withoutLastHeartbeat(gossip(components)),
@@ -108,6 +120,16 @@ class MemberMesh implements Mesh {
   }
 
   meet(connection: Connection): void {
+    const address = parseAddress(connection.remoteAddr.toString())
+    if (address?.relayed !== true || this.rendezvous?.isRelay(address.relay) !== true)
+      return this.#identify(connection)
+    const cancel = this.#needs.clock.schedule(circuitGossipDelayMs, () =>
+      this.#identify(connection)
+    )
+    connection.addEventListener('close', cancel)
+  }
+
+  #identify(connection: Connection): void {
     // A peer that does not answer is not used for gossip or relaying.
     this.#started?.identify.identify(connection).catch(() => undefined)
   }

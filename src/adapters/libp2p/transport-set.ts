@@ -109,6 +109,8 @@ export interface TransportSet {
   isOffline?(): boolean
   /** What was begun before the network started. @default nothing */
   readonly early?: EarlyDial | undefined
+  /** How often gossipsub repairs its mesh. Messages do not wait for that. @default 1000 */
+  readonly gossipHeartbeatMs?: number
   /** Most connections by default. */
   readonly connectionsMax: number
   /** Runs a function once, after the events of this turn (a macrotask). */
@@ -149,7 +151,7 @@ export interface MeshNeeds {
   readonly seed: Uint8Array
   readonly relays?: readonly string[]
   readonly clusterKeys?: readonly Identity[]
-  readonly transports: Pick<TransportSet, 'barrier' | 'diagnose'>
+  readonly transports: Pick<TransportSet, 'barrier' | 'diagnose' | 'early' | 'gossipHeartbeatMs'>
   readonly peerId: PeerId
   readonly cluster: string
   readonly listen: readonly string[]

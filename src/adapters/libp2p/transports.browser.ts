@@ -20,6 +20,8 @@ export function browserTransports(
 ): TransportSet {
   return {
     connectionsMax: connectionsMaxBrowser,
+    // Each heartbeat wakes an idle tab twice.
+    gossipHeartbeatMs: 5000,
     early,
     barrier,
     diagnose,

@@ -91,8 +91,9 @@ export function prepareToLead(
   { name, logReader }: { readonly name: string; readonly logReader: LogReader },
   clock: ReturnType<typeof workerClock>,
   options: PeerOptions,
-  { secrets, cluster, ticket, join: [target] }: CheckedPeerOptions
+  checked: CheckedPeerOptions
 ): (term: Term) => Promise<Leader> {
+  const { secrets, cluster } = checked
   const { clusterKey, ...others } = browserPlatform(loadMember, clock)
   const keys = new Map(secrets.map(secret => [secret, clusterKey(secret, cluster)]))
   const platform: PeerPlatform = {
@@ -104,9 +105,7 @@ export function prepareToLead(
   }
   return term => {
     // In a takeover, the app may have cut the network.
-    const dialsEarly =
-      typeof ticket === 'function' && target !== undefined && !term.isTakeover && navigator.onLine
-    const early = dialsEarly ? new EarlyDial(target, clock) : undefined
+    const early = !term.isTakeover && navigator.onLine ? dialEarly(checked, clock) : undefined
     const { network } = engineParts(platform, loadMember, early)
     return lead(
       {
@@ -118,6 +117,16 @@ export function prepareToLead(
       term
     )
   }
+}
+
+function dialEarly(
+  { ticket, join: [target], relays: [relay] }: CheckedPeerOptions,
+  clock: Platform['clock']
+): EarlyDial | undefined {
+  if (relay !== undefined) return new EarlyDial({ relay }, clock)
+  return typeof ticket === 'function' && target !== undefined
+    ? new EarlyDial(target, clock)
+    : undefined
 }
 
 /**

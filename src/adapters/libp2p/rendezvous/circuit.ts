@@ -4,7 +4,7 @@ import {
   type AbstractMultiaddrConnectionInit,
   type SendResult
 } from '@libp2p/utils'
-import type { Uint8ArrayList } from 'uint8arraylist'
+import { Uint8ArrayList } from 'uint8arraylist'
 import { chunkBytesMax, headerBytes, windowBytes, type RelayMessage } from './wire.ts'
 
 type Send = (message: RelayMessage | Uint8Array<ArrayBuffer>) => void
@@ -12,6 +12,8 @@ type Send = (message: RelayMessage | Uint8Array<ArrayBuffer>) => void
 export class Circuit extends AbstractMultiaddrConnection {
   readonly #number: number
   readonly #send: Send
+  /** The writes of one step share a message, because a page pays for each message, and not for its bytes. */
+  readonly #unsent = new Uint8ArrayList()
   #creditBytes = windowBytes
   /** Bytes that have arrived, and for which the other end has got no new credit yet. */
   #owedBytes = 0
@@ -35,11 +37,10 @@ export class Circuit extends AbstractMultiaddrConnection {
 
   sendData(data: Uint8ArrayList): SendResult {
     const sentBytes = Math.min(data.byteLength, this.#creditBytes)
-    const frame = new Uint8Array(headerBytes + sentBytes)
-    new DataView(frame.buffer).setUint32(0, this.#number)
-    frame.set(data.subarray(0, sentBytes), headerBytes)
+    if (this.#unsent.byteLength + sentBytes > chunkBytesMax) this.#flush()
+    if (this.#unsent.byteLength === 0) queueMicrotask(() => this.#flush())
+    this.#unsent.append(data.sublist(0, sentBytes))
     this.#creditBytes -= sentBytes
-    this.#send(frame)
     return { sentBytes, canSendMore: this.#creditBytes > 0 }
   }
 
@@ -48,6 +49,7 @@ export class Circuit extends AbstractMultiaddrConnection {
   }
 
   sendReset(): void {
+    this.#flush()
     this.#send({ type: 'close', circuit: this.#number })
   }
 
@@ -57,6 +59,16 @@ export class Circuit extends AbstractMultiaddrConnection {
 
   sendResume(): void {
     this.#giveCredit()
+  }
+
+  #flush(): void {
+    const { byteLength } = this.#unsent
+    if (byteLength === 0) return
+    const frame = new Uint8Array(headerBytes + byteLength)
+    new DataView(frame.buffer).setUint32(0, this.#number)
+    frame.set(this.#unsent.subarray(), headerBytes)
+    this.#unsent.consume(byteLength)
+    this.#send(frame)
   }
 
   #giveCredit(): void {

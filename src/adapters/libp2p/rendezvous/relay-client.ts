@@ -5,6 +5,7 @@ import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import type { Logger } from '../../../dynamo/ports/logger.ts'
 import type { Obstacle, RelayStatus } from '../../../dynamo/ports/network.ts'
 import { peerIdOf } from '../../identity/ed25519-identity.ts'
+import { relayUrlOf } from '../addresses.ts'
 import { backoffMs, peerListBackoff, upgradeBackoff } from '../dialling/backoff.ts'
 import { webSocketAddress } from '../peer-list.ts'
 import { diagnose } from './diagnosis.ts'
@@ -28,7 +29,6 @@ export class RelayClient {
   /** libp2p's addresses name a relay by a peer id. This relay has no key, so its URL is hashed. */
   readonly id: PeerId
   readonly #givenUrl: string
-  /** It ends with a slash, as the `location` of a proxy does. */
   readonly #url: string
   readonly #address: string
   readonly #options: RelayClientOptions
@@ -41,7 +41,7 @@ export class RelayClient {
 
   constructor(url: string, options: RelayClientOptions) {
     this.#givenUrl = url
-    this.#url = new URL(url).href.replace(/\/*$/, '/')
+    this.#url = relayUrlOf(url)
     this.#options = options
     this.id = peerIdOf(sha256(encodeUtf8(this.#url)))
     this.#address = `${webSocketAddress(new URL(url))}/p2p/${this.id}`

@@ -6,6 +6,7 @@ import type { Clock } from '../../../dynamo/ports/clock.ts'
 import type { Obstacle } from '../../../dynamo/ports/network.ts'
 import { patientDialMs } from '../dialling/dial-plan.ts'
 import { refusal } from '../dialling/obstacles.ts'
+import type { EarlyDial } from '../early-dial.ts'
 import { Heartbeat } from '../sessions/heartbeat.ts'
 import { Circuit } from './circuit.ts'
 import type { Credentials } from './credentials.ts'
@@ -15,6 +16,7 @@ export interface RelaySocketOptions {
   readonly clock: Clock
   readonly credentials: Credentials
   readonly offersWebRtc: boolean
+  readonly early?: EarlyDial | undefined
   describeCircuit(peer: PeerId): Pick<AbstractMultiaddrConnectionInit, 'remoteAddr' | 'log'>
   /** A peer has come or gone. A newcomer is one that has come after this peer. */
   changed(peer: PeerId, isNewcomer: boolean): void
@@ -43,11 +45,15 @@ export class RelaySocket {
   constructor(url: string, options: RelaySocketOptions) {
     this.#url = url
     this.#options = options
-    this.#socket = new WebSocket(url.replace(/^http/, 'ws'))
+    const socketUrl = url.replace(/^http/, 'ws')
+    const early = options.early?.takeSocket(socketUrl)
+    this.#socket = early ?? new WebSocket(socketUrl)
     this.#socket.binaryType = 'arraybuffer'
     this.#socket.addEventListener('message', ({ data }) => this.#read(data as string | ArrayBuffer))
     for (const event of ['close', 'error']) this.#socket.addEventListener(event, () => this.close())
     this.#cancelTimeout = options.clock.schedule(patientDialMs, () => this.close())
+    const challenge = early && options.early?.firstMessage
+    if (typeof challenge === 'string') this.#read(challenge)
   }
 
   get isRegistered(): boolean {

@@ -110,6 +110,7 @@ export class RelayRendezvous implements Rendezvous {
       logger: needs.logger,
       fraction: needs.fraction,
       credentials,
+      early: needs.transports.early,
       offersWebRtc: needs.listen.includes('/webrtc'),
       barrier: text => {
         const address = parseAddress(text)
