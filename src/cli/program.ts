@@ -19,8 +19,8 @@ import { BrokenPipe, processTerminal, type Terminal } from './shell/terminal/ter
 type Loaders = Readonly<Record<string, () => Promise<Command>>>
 
 /**
- * All commands, by the floors of the manual. Only the one that runs is loaded: that halves the time
- * until it begins.
+ * All commands, by the sections of the manual. Only the one that runs is loaded: that halves the
+ * time until it begins.
  */
 const sections: Readonly<Record<string, Loaders>> = {
   'Building an app': {
@@ -67,7 +67,7 @@ const sections: Readonly<Record<string, Loaders>> = {
 }
 const commands = new Map(Object.values(sections).flatMap(loaders => Object.entries(loaders)))
 
-const allFloors = (): Promise<readonly HelpSection[]> =>
+const allSections = (): Promise<readonly HelpSection[]> =>
   Promise.all(
     Object.entries(sections).map(async ([title, loaders]) => ({
       title,
@@ -81,7 +81,7 @@ export const allCommands = (): Promise<readonly Command[]> =>
 /** Runs the program in this process and ends it. */
 export async function main(words: readonly string[]): Promise<void> {
   const terminal = processTerminal()
-  watchSurprises(terminal, words.includes('--verbose'))
+  handleUncaughtErrors(terminal, words.includes('--verbose'))
   const code = await runProgram(words, terminal)
   await Promise.all(
     [process.stdout, process.stderr].map(
@@ -95,12 +95,12 @@ export async function main(words: readonly string[]): Promise<void> {
  * Handles uncaught errors without a stack trace or a misleading exit code. An exception ends the
  * process as an internal error. An unhandled rejection is reported, and a running peer continues.
  */
-function watchSurprises(terminal: Terminal, isVerbose: boolean): void {
-  const tell = (error: unknown): void =>
+function handleUncaughtErrors(terminal: Terminal, isVerbose: boolean): void {
+  const report = (error: unknown): void =>
     terminal.note(failureText('dynamesh', toStoreError(error), isVerbose))
-  process.on('unhandledRejection', tell)
+  process.on('unhandledRejection', report)
   process.on('uncaughtException', error => {
-    tell(error)
+    report(error)
     process.exit(exitCode.internal)
   })
   // Node.js prints its own warnings by a listener.
@@ -125,10 +125,10 @@ async function dispatch(
 ): Promise<number> {
   if (name === '--version' || name === '-v') return printed(terminal, version())
   if (name === '--help' || name === '-h' || (name === 'help' && words.length === 0))
-    return printed(terminal, programHelp(await allFloors(), version()))
+    return printed(terminal, programHelp(await allSections(), version()))
   if (name === 'help') return printed(terminal, commandHelp(await findCommand(words[0] ?? '')))
   if (name === '') {
-    terminal.note(programHelp(await allFloors(), version()))
+    terminal.note(programHelp(await allSections(), version()))
     return exitCode.usage
   }
   const command = await findCommand(name)

@@ -1,5 +1,5 @@
 /**
- * Node.js 24 lets the heap for young objects grow to 128 MB, which a server then keeps for good.
+ * Node.js 24 lets the heap's young generation grow to 128 MB, which a server then keeps for good.
  * With 16 MB, a server needs the same CPU time and a third less memory. V8 takes that size only at
  * its start, so `dynamesh start` replaces its own process with one that has the flag. The process
  * id, the standard streams and the environment stay.

@@ -5,7 +5,7 @@
  * @packageDocumentation
  */
 export * from './nodejs.ts'
-import type { AnyServerOptions } from '../app/server/rules.ts'
+import type { AnyServerOptions } from '../app/server/services.ts'
 import { startServerOn } from '../app/server/start-server.ts'
 import type { AppServer, ServerOptions } from '../app/server/types.ts'
 import type { AppRules } from '../app/model/rules.ts'

@@ -3,8 +3,8 @@
  * Any number of back ends may do that at once, and may be killed at any line.
  *
  * The agreed decision names its *runner*, the one back end that may call `apply`. Another one puts
- * its own name there only when the runner has left the room, has overrun its time, or has given
- * the action back.
+ * its own name there only when the runner has left the group, has overrun its time, or has released
+ * the action.
  */
 import { assert, isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { actionRecordMsMax, actionStepMsMax } from '../../dynamo/core/limits.ts'
@@ -19,8 +19,8 @@ import {
   runSteps,
   unknown,
   type Attempt,
-  type History,
-  type RunDeps,
+  type RetryState,
+  type RunDependencies,
   type Sender
 } from './attempt.ts'
 import { Claims } from './claims.ts'
@@ -49,7 +49,7 @@ export interface RunOptions {
   readonly sender: Sender
   readonly action: StoredAction
   readonly inbox: InboxValue | undefined
-  readonly history: History
+  readonly retryState: RetryState
   /** True if no back end seems to have begun the action. */
   readonly isNew: boolean
 }
@@ -69,19 +69,22 @@ const abandoned = refused(
   'This kept failing, and was given up. It may be partly done.'
 )
 
-/** The time for which this back end still leaves the action to the runner that it has met. */
-export function runnerLeftMs({ room, surroundings }: RunDeps, { other }: History): number {
+/** How much longer this back end leaves the action to the runner that it has seen last. */
+export function runnerLeftMs(
+  { group, surroundings }: RunDependencies,
+  { other }: RetryState
+): number {
   if (other === undefined) return 0
   const leftMs = other.sinceMs + runnerMsMax - surroundings.monotonicMs()
-  return Math.max(Math.min(room.goneInMs(other.runner?.id), leftMs), 0)
+  return Math.max(Math.min(group.goneInMs(other.runner?.id), leftMs), 0)
 }
 
 export class ActionRun implements Attempt {
-  readonly deps: RunDeps
+  readonly dependencies: RunDependencies
   readonly sender: Sender
   readonly action: StoredAction
   readonly name: string
-  readonly history: History
+  readonly retryState: RetryState
   readonly claims: Claims
   readonly expiresAt: number
   readonly mayBeForgotten: boolean
@@ -93,29 +96,32 @@ export class ActionRun implements Attempt {
   #runner: Runner | undefined
 
   /** Begins the requests that can be made while the action before this one runs. */
-  constructor(deps: RunDeps, { sender, action, inbox, history, isNew }: RunOptions) {
-    const { surroundings } = deps
-    this.deps = deps
+  constructor(
+    dependencies: RunDependencies,
+    { sender, action, inbox, retryState, isNew }: RunOptions
+  ) {
+    const { surroundings } = dependencies
+    this.dependencies = dependencies
     this.sender = sender
     this.action = action
     this.name = `${sender.name}:${action.id}`
-    this.history = history
+    this.retryState = retryState
     this.expiresAt = recordExpiry(surroundings, inbox?.writtenMs ?? 0)
     this.mayBeForgotten =
       inbox?.isOfOldPage === true && surroundings.wallMs() - inbox.writtenMs > actionRecordMsMax
-    this.claims = new Claims(deps, this.expiresAt)
-    this.#proposer = new Proposer(deps, decisionKey(this.name), this.expiresAt)
+    this.claims = new Claims(dependencies, this.expiresAt)
+    this.#proposer = new Proposer(dependencies, decisionKey(this.name), this.expiresAt)
     this.#proposer.prepareEarly(isNew)
   }
 
   /** The attempts of all back ends, as far as this one knows. */
   get attempts(): number {
-    return Math.max(this.#runner?.attempt ?? 0, this.history.failures)
+    return Math.max(this.#runner?.attempt ?? 0, this.retryState.failures)
   }
 
   /** Whether its failure makes the action stuck. A few attempts that time out would take minutes. */
   get makesStuck(): boolean {
-    const tookMs = this.deps.surroundings.monotonicMs() - this.#beganMs
+    const tookMs = this.dependencies.surroundings.monotonicMs() - this.#beganMs
     return this.attempts >= stuckAfterAttempts || tookMs >= actionStepMsMax
   }
 
@@ -135,7 +141,7 @@ export class ActionRun implements Attempt {
 
   /** `beforeAnswer` is called when the action has had all its effects. */
   async complete(beforeAnswer: () => Promise<void>): Promise<WrittenAnswer | LeftToAnother> {
-    const agreement = this.history.applied ?? (await (this.#agreement ??= this.#agree()))
+    const agreement = this.retryState.applied ?? (await (this.#agreement ??= this.#agree()))
     if (typeof agreement === 'string') return agreement
     const answer = await this.#carryOut(agreement)
     await beforeAnswer()
@@ -146,53 +152,54 @@ export class ActionRun implements Attempt {
   }
 
   async #agree(): Promise<Agreement | LeftToAnother> {
-    const { history, deps } = this
-    this.#beganMs = deps.surroundings.monotonicMs()
+    const { retryState, dependencies } = this
+    this.#beganMs = dependencies.surroundings.monotonicMs()
     let own: Decision | undefined
     let wasAgreed = false as boolean
     const decision = await this.#proposer.propose(async (agreed, { ballot: [rounds] }) => {
       wasAgreed ||= agreed !== undefined
       if (agreed !== undefined) return this.#mayRun(agreed) ? this.#asRunner(agreed) : agreed
-      if (deps.stuck.isAbandoned(this.name)) return abandoned
+      if (dependencies.stuck.isAbandoned(this.name)) return abandoned
       return this.#asRunner((own ??= await decide(this, rounds)))
     })
-    // Its runner may have ended it just now, and a changed page can send it again.
+    // Its runner may have ended it just now, and a modified client can send it again.
     if (wasAgreed && (await this.#hasAnswer())) return 'answered by another'
     if (decision.refusal !== undefined || decision.isDone === true) return { decision }
-    if (decision.runner?.id !== deps.room.id) {
-      if (runnerLeftMs(deps, history) > 0 || this.#knows(decision)) return 'run by another'
+    if (decision.runner?.id !== dependencies.group.id) {
+      if (runnerLeftMs(dependencies, retryState) > 0 || this.#canHandle(decision))
+        return 'run by another'
       this.stage = 'apply'
       throw unknown(nameOf(decision))
     }
-    history.other = undefined
+    retryState.other = undefined
     if (decision.claims.length > 0) await this.claims.keep(this.name, decision.claims)
-    return { decision, inBackup: backedUp(deps.peer) }
+    return { decision, inBackup: backedUp(dependencies.peer) }
   }
 
   async #carryOut({ decision, inBackup }: Agreement): Promise<StoredAnswer> {
-    const { history } = this
-    if (history.applied !== undefined) return this.#finish(history.applied)
+    const { retryState } = this
+    if (retryState.applied !== undefined) return this.#finish(retryState.applied)
     if (decision.refusal !== undefined) return { ...decision, changed: [] }
     if (decision.isAbandoned === true) return this.#giveUp(decision, abandoned)
     if (decision.isDone === true) return { changed: [] }
     // A mail must not name an invoice that a restored back end would decide anew.
     await inBackup
     try {
-      history.applied = { decision, changed: await this.#apply(decision) }
+      retryState.applied = { decision, changed: await this.#apply(decision) }
     } catch (error) {
       // The attempts before that give a write time to arrive which makes this one valid.
       if (this.makesStuck && isRejection(error)) return this.#endRejected(error)
       throw error
     }
-    return this.#finish(history.applied)
+    return this.#finish(retryState.applied)
   }
 
   /** Lets the others try an action that keeps failing here. They may have what this one lacks. */
   async release(): Promise<void> {
-    if (this.#runner === undefined || this.history.unrecorded.size > 0) return
+    if (this.#runner === undefined || this.retryState.unrecorded.size > 0) return
     const runner = { ...this.#runner, id: 'nobody' }
     await this.#proposer.propose(agreed =>
-      agreed?.refusal === undefined && agreed?.runner?.id === this.deps.room.id
+      agreed?.refusal === undefined && agreed?.runner?.id === this.dependencies.group.id
         ? { ...agreed, runner }
         : agreed
     )
@@ -200,18 +207,22 @@ export class ActionRun implements Attempt {
 
   #mayRun(agreed: Decision): boolean {
     if (agreed.refusal !== undefined) return false
-    const { history, deps } = this
+    const { retryState, dependencies } = this
     const { runner } = agreed
-    if (runner?.id === deps.room.id) return true
-    const met = history.other?.runner
-    if (history.other === undefined || met?.id !== runner?.id || met?.attempt !== runner?.attempt)
-      history.other = { runner, sinceMs: deps.surroundings.monotonicMs() }
-    return runnerLeftMs(deps, history) === 0 && this.#knows(agreed)
+    if (runner?.id === dependencies.group.id) return true
+    const lastSeen = retryState.other?.runner
+    if (
+      retryState.other === undefined ||
+      lastSeen?.id !== runner?.id ||
+      lastSeen?.attempt !== runner?.attempt
+    )
+      retryState.other = { runner, sinceMs: dependencies.surroundings.monotonicMs() }
+    return runnerLeftMs(dependencies, retryState) === 0 && this.#canHandle(agreed)
   }
 
   /** Any back end can end an abandoned action. */
-  #knows(decision: Accepted): boolean {
-    const { definitions, stuck } = this.deps
+  #canHandle(decision: Accepted): boolean {
+    const { definitions, stuck } = this.dependencies
     return (
       definitions.has(nameOf(decision)) ||
       decision.isAbandoned === true ||
@@ -221,30 +232,30 @@ export class ActionRun implements Attempt {
 
   #asRunner(decision: Decision): Decision {
     if (decision.refusal !== undefined) return decision
-    const { room, stuck } = this.deps
+    const { group, stuck } = this.dependencies
     const { id, attempt = 0 } = decision.runner ?? {}
-    const isOwnRound = id === room.id && attempt === this.#runner?.attempt
-    this.#runner = { id: room.id, attempt: isOwnRound ? attempt : attempt + 1 }
+    const isOwnRound = id === group.id && attempt === this.#runner?.attempt
+    this.#runner = { id: group.id, attempt: isOwnRound ? attempt : attempt + 1 }
     const end = stuck.isAbandoned(this.name) && ({ isAbandoned: true } as const)
     return { ...decision, runner: this.#runner, ...end }
   }
 
   async #apply(decision: Accepted): Promise<StoredAnswer['changed']> {
-    const { definitions, stuck, room } = this.deps
-    const { history, attempts } = this
-    assert(decision.runner?.id === room.id, 'only the agreed runner applies an action')
-    assert(history.applied === undefined, 'an apply that has ended does not run again')
+    const { definitions, stuck, group } = this.dependencies
+    const { retryState, attempts } = this
+    assert(decision.runner?.id === group.id, 'only the agreed runner applies an action')
+    assert(retryState.applied === undefined, 'an apply that has ended does not run again')
     // An `apply` that ends its process reports nothing.
     if (attempts > stuckAfterAttempts && !stuck.has(this.name))
-      await stuck.report(this, 'apply', unended())
-    const steps = new Steps(this.deps, {
+      await stuck.report(this, 'apply', suspectedCrashError())
+    const steps = new Steps(this.dependencies, {
       action: this.name + (decision.salted?.salt ?? ''),
       isRepeated: attempts > 1,
       expiresAt: this.expiresAt,
-      unrecorded: history.unrecorded,
-      results: history.results,
-      largeRecords: history.largeRecords,
-      report: error => this.deps.failed({ stage: 'apply', action: this.subject, error })
+      unrecorded: retryState.unrecorded,
+      results: retryState.results,
+      largeRecords: retryState.largeRecords,
+      report: error => this.dependencies.failed({ stage: 'apply', action: this.subject, error })
     })
     const { begun, once, update, step, startJob } = steps
     this.stage = 'apply'
@@ -252,7 +263,7 @@ export class ActionRun implements Attempt {
     if (definition === undefined) throw unknown(nameOf(decision))
     const applying = { ...factsOf(this), once, update, step, startJob }
     await writingAs({ via: 'action', name: nameOf(decision), user: this.sender.user }, () =>
-      runSteps(this.deps, begun, () => definition.apply(decision.plan, applying))
+      runSteps(this.dependencies, begun, () => definition.apply(decision.plan, applying))
     )
     this.stage = 'store'
     return steps.changed
@@ -260,14 +271,14 @@ export class ActionRun implements Attempt {
 
   /** The end is agreed first, so that no other back end applies an action that was answered as refused. */
   async #endRejected(error: StoreError): Promise<StoredAnswer> {
-    const { id } = this.deps.room
+    const { id } = this.dependencies.group
     const ended = await this.#proposer.propose(agreed =>
       agreed?.refusal === undefined && agreed?.runner?.id === id
         ? { ...agreed, isAbandoned: true }
         : agreed
     )
     if (ended?.refusal !== undefined || ended?.isAbandoned !== true) throw error
-    this.deps.failed({ stage: 'apply', action: this.subject, error })
+    this.dependencies.failed({ stage: 'apply', action: this.subject, error })
     this.stage = 'store'
     const reason = `${String(error.details['reason'])} This was given up, and may be partly done.`
     return this.#giveUp(ended, refused('abandoned', reason))
@@ -278,20 +289,20 @@ export class ActionRun implements Attempt {
     return { ...answer, changed: [] }
   }
 
-  async #finish({ decision, changed }: NonNullable<History['applied']>): Promise<StoredAnswer> {
+  async #finish({ decision, changed }: NonNullable<RetryState['applied']>): Promise<StoredAnswer> {
     for (const [claim, holder] of decision.releases) await this.claims.release(claim, holder)
     return { changed }
   }
 
   async #hasAnswer(): Promise<boolean> {
-    const { peer, signal } = this.deps
+    const { peer, signal } = this.dependencies
     const key = [answersList(this.sender.name), this.action.id] as const
     return (await peer.get(key, { ...majorityOf(peer).read, signal })).values.length > 0
   }
 
-  /** It gets its expiry when its device has seen it (`tidying.ts`). */
+  /** It gets its expiry when its device has seen it (`garbage-collector.ts`). */
   async #answer(answer: StoredAnswer): Promise<WrittenAnswer> {
-    const { peer, signal } = this.deps
+    const { peer, signal } = this.dependencies
     const key = [answersList(this.sender.name), this.action.id] as const
     const options = { ...majorityOf(peer).write, signal }
     // If the answer itself is lost, a restored back end finds all steps done, and gives it again.
@@ -305,12 +316,15 @@ function nameOf({ name, salted }: Accepted): string {
   return salted?.name ?? name
 }
 
-/** True if the model has said no. With a cause, one of its functions has thrown, which a deploy can mend. */
+/**
+ * True if the model has said no. With a cause, one of its functions has thrown, which a deploy can
+ * fix.
+ */
 function isRejection(error: unknown): error is StoreError {
   return isStoreError(error) && error.code === 'ERR_REJECTED' && error.cause === undefined
 }
 
-function unended(): StoreError {
+function suspectedCrashError(): StoreError {
   return new StoreError(
     'ERR_USAGE',
     'The back ends of the earlier attempts have gone. This action may be what crashes them.'

@@ -1,4 +1,7 @@
-/** The actions of a device as its peer sees them: a state, two counts, and the problems. */
+/**
+ * Reports a device's actions to its peer as a `DevicePart`: a sync state, the counts of waiting and
+ * refused actions, and their problems.
+ */
 import { equalBytes } from '../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { PartWork, Problem } from '../../store/api/parts.ts'
@@ -28,15 +31,16 @@ export function workOfActions(page: ActionsOfPage): Live<PartWork> {
   const members = live<unknown>(undefined, (set, signal) =>
     peer.addEventListener('members:changed', set, { signal })
   )
-  let last: { readonly from: readonly unknown[]; readonly work: PartWork } | undefined
+  // Memoised, so that subscribers get the same object while nothing has changed.
+  let last: { readonly inputs: readonly unknown[]; readonly work: PartWork } | undefined
   return following([state, isKnown, isSaving, writes, members, peer.refused()], () => {
     const { waiting, refused, stuck } = state.snapshot()
-    const where = isSaving.snapshot()
+    const syncState = isSaving.snapshot()
       ? 'saving'
       : stateOf(state.snapshot(), isKnown.snapshot(), peer)
     const refusedWrites = peer.refused().snapshot()
-    const from = [waiting, refused, stuck, where, refusedWrites]
-    if (last?.from.every((each, at) => each === from[at]) === true) return last.work
+    const inputs = [waiting, refused, stuck, syncState, refusedWrites]
+    if (last?.inputs.every((each, at) => each === inputs[at]) === true) return last.work
     // A write of the inbox that the owners have refused is in no view, and has actions too.
     const unseen = new Set(
       refusedWrites
@@ -46,11 +50,11 @@ export function workOfActions(page: ActionsOfPage): Live<PartWork> {
     )
     for (const { id } of [...waiting, ...refused]) unseen.delete(id)
     const work = {
-      state: where,
+      state: syncState,
       unsent: waiting.length,
       refused: refused.length + unseen.size,
       problems:
-        last?.from[1] === refused && last.from[2] === stuck
+        last?.inputs[1] === refused && last.inputs[2] === stuck
           ? last.work.problems
           : [
               ...refused.map(action => problemOf(action, page)),
@@ -58,7 +62,7 @@ export function workOfActions(page: ActionsOfPage): Live<PartWork> {
             ],
       key: inboxKey
     }
-    last = { from, work }
+    last = { inputs, work }
     return work
   })
 }

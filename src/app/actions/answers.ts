@@ -1,5 +1,5 @@
 /**
- * The answers to a device's actions, as one tab learns of them.
+ * Watches the answers to a device's actions, in one tab.
  *
  * An answer and the entries that its action has changed arrive by different watches, in either
  * order. If the action stopped waiting with its answer, the screen could fall back to the old value
@@ -10,19 +10,19 @@ import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import type { Codec, CodecCollection, LiveEntries } from '../../store/api/collections.ts'
 import { pause } from '../../store/support/pause.ts'
 import { actionsName, answersGroup } from '../keys/action-keys.ts'
-import { majorityOf, type ProposerDeps } from '../agree/paxos.ts'
+import { majorityOf, type ProposerDependencies } from '../agree/paxos.ts'
 import { anyJson, type StoredAction, type StoredAnswer } from './stored.ts'
 import type { ActionAnswer } from './types.ts'
 
-/** A read may resolve before its value has reached the live values of a tab that does not lead. */
-const patchMs = 50
+/** A read may resolve before its value has reached the live values of a follower tab. */
+const followerLagMs = 50
 const readsAtOnce = 16
 const backoff = { firstMs: 200, longestMs: 5000 }
 
 export class Answers {
   /** Why the answers cannot be watched. */
   error: StoreError | undefined
-  readonly #deps: ProposerDeps
+  readonly #dependencies: ProposerDependencies
   readonly #entries: CodecCollection<StoredAnswer>
   readonly #onChange: () => void
   /** The answers that have arrived, of the actions that somebody wants. */
@@ -35,16 +35,16 @@ export class Answers {
   #watch: { readonly from: string; stop(): void } | undefined
   #isReading = false
 
-  constructor(deps: ProposerDeps, sender: string, onChange: () => void) {
+  constructor(dependencies: ProposerDependencies, sender: string, onChange: () => void) {
     const [user = '', peerId = ''] = sender.split(':')
     // Two back ends may both write the answer. It is the same, because it follows from the decision.
     const codec = anyJson as Codec<StoredAnswer>
-    this.#entries = deps.peer
+    this.#entries = dependencies.peer
       .collection(actionsName, { codec, merge: 'last-write-wins' })
       .in(answersGroup)
       .in(user)
       .in(peerId)
-    this.#deps = deps
+    this.#dependencies = dependencies
     this.#onChange = onChange
   }
 
@@ -53,10 +53,10 @@ export class Answers {
     return this.#shown.has(id) ? this.#arrived.get(id) : undefined
   }
 
-  /** True if the action has no answer, and a back end has written this note on it. */
-  hasNote(id: string, noteIdOf: (id: string) => string): boolean {
-    const noteId = noteIdOf(id)
-    return !this.#arrived.has(id) && this.#listed.some(entry => entry.id === noteId)
+  /** True if the action has no answer, and a back end has written this status marker for it. */
+  hasMarker(id: string, markerIdOf: (id: string) => string): boolean {
+    const markerId = markerIdOf(id)
+    return !this.#arrived.has(id) && this.#listed.some(entry => entry.id === markerId)
   }
 
   /** Watches for the answers to these actions and to the awaited ones, and forgets all others. */
@@ -74,20 +74,20 @@ export class Answers {
     }
     const [from] = missing.toSorted()
     const old = this.#watch
-    if (from === old?.from || this.#deps.signal.aborted) return
+    if (from === old?.from || this.#dependencies.signal.aborted) return
     this.#watch = undefined
     if (from === undefined) this.error = undefined
     else {
       // The listener is called within `subscribe`, when this call is not over yet.
-      const take = (state: LiveEntries<StoredAnswer>): void =>
-        queueMicrotask(() => this.#take(state))
-      this.#watch = { from, stop: this.#entries.live({ from }).subscribe(take) }
+      const listener = (state: LiveEntries<StoredAnswer>): void =>
+        queueMicrotask(() => this.#onEntries(state))
+      this.#watch = { from, stop: this.#entries.live({ from }).subscribe(listener) }
     }
     old?.stop()
   }
 
   async waitFor(id: string, signal: AbortSignal | undefined): Promise<ActionAnswer> {
-    const { peer } = this.#deps
+    const { peer } = this.#dependencies
     const known = this.shown(id)
     if (known !== undefined) return { refusal: known.refusal }
     const { promise, resolve, reject } = Promise.withResolvers<ActionAnswer>()
@@ -106,14 +106,14 @@ export class Answers {
     })
   }
 
-  #take(state: LiveEntries<StoredAnswer>): void {
+  #onEntries(state: LiveEntries<StoredAnswer>): void {
     this.error = state.error
     this.#listed = state.entries
     for (const { id, value } of state.entries) {
       if (!this.#wanted.has(id)) continue
-      const isNews = !this.#arrived.has(id)
-      if (isNews || value.moved !== undefined) this.#arrived.set(id, value)
-      if (!isNews) continue
+      const isNew = !this.#arrived.has(id)
+      if (isNew || value.moved !== undefined) this.#arrived.set(id, value)
+      if (!isNew) continue
       if (value.changed.length === 0) this.#show(id)
       else this.#unread.push(id)
     }
@@ -130,7 +130,7 @@ export class Answers {
   }
 
   async #readChanges(): Promise<void> {
-    const { peer, surroundings, signal } = this.#deps
+    const { peer, surroundings, signal } = this.#dependencies
     this.#isReading = true
     while (this.#unread.length > 0 && !signal.aborted) {
       const ids = this.#unread.splice(0)
@@ -141,8 +141,8 @@ export class Answers {
         for (const key of keys) await this.#read(key)
       }
       await Promise.all(Array.from({ length: readsAtOnce }, read))
-      if (this.#deps.signal.aborted) break
-      await pause(surroundings, peer.status().tab === 'follower' ? patchMs : 0, signal)
+      if (this.#dependencies.signal.aborted) break
+      await pause(surroundings, peer.status().tab === 'follower' ? followerLagMs : 0, signal)
       for (const id of ids) this.#show(id)
       this.#onChange()
     }
@@ -151,7 +151,7 @@ export class Answers {
 
   /** An entry that this device may not read is on none of its screens. */
   async #read(key: readonly [string, string]): Promise<void> {
-    const { peer, surroundings, signal } = this.#deps
+    const { peer, surroundings, signal } = this.#dependencies
     for (let failures = 1; !signal.aborted; failures++) {
       try {
         return void (await peer.get(key, majorityOf(peer).read))

@@ -2,19 +2,19 @@
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { actionRecordMsMax, actionStepMsMax } from '../../dynamo/core/limits.ts'
 import type { Surroundings } from '../../store/support/surroundings.ts'
-import { majorityOf, type ProposerDeps } from '../agree/paxos.ts'
+import { majorityOf, type ProposerDependencies } from '../agree/paxos.ts'
 import type { BegunCalls } from './begun-calls.ts'
 import type { Claims } from './claims.ts'
 import type { ActionDefinition, Deciding } from './definition.ts'
-import type { Room } from './room.ts'
-import type { KeptResult } from './kept-result.ts'
+import type { BackEndGroup } from './back-end-group.ts'
+import type { CachedResult } from './cached-result.ts'
 import type { Accepted, Runner, StoredAction, StoredAnswer } from './stored.ts'
 import type { StuckActions } from './stuck-actions.ts'
 import type { ActionFailure } from './types.ts'
 
-export interface RunDeps extends ProposerDeps {
+export interface RunDependencies extends ProposerDependencies {
   readonly definitions: ReadonlyMap<string, ActionDefinition>
-  readonly room: Room
+  readonly group: BackEndGroup
   readonly stuck: StuckActions
   failed(failure: ActionFailure): void
 }
@@ -26,11 +26,11 @@ export interface Sender {
   readonly peerId: string
 }
 
-/** What this back end's earlier attempts at an action have met. */
-export interface History {
+/** What this back end remembers between its attempts at one action. */
+export interface RetryState {
   /** How often `decide` or `apply` has failed. */
   failures: number
-  /** How often `decide` has thrown for a reason that will not pass. */
+  /** How often `decide` has thrown for a reason that is not transient. */
   decideFailures: number
   /** Since when it has met names that it does not know. */
   readonly unknown: { sinceMs: number | undefined }
@@ -41,17 +41,17 @@ export interface History {
   /** Is set once `apply` has ended. A later attempt only writes what is missing. */
   applied?: { readonly decision: Accepted; readonly changed: StoredAnswer['changed'] }
   readonly unrecorded: Map<string, string>
-  readonly results: Map<string, KeptResult>
+  readonly results: Map<string, CachedResult>
   readonly largeRecords: Set<string>
 }
 
 export interface Attempt {
-  readonly deps: RunDeps
+  readonly dependencies: RunDependencies
   readonly sender: Sender
   readonly action: StoredAction
   /** `sender:id`, which is unique in the cluster. */
   readonly name: string
-  readonly history: History
+  readonly retryState: RetryState
   readonly claims: Claims
   /** When the records that it writes expire. */
   readonly expiresAt: number
@@ -69,29 +69,30 @@ export function recordExpiry(surroundings: Surroundings, writtenMs: number): num
 export function factsOf({
   sender,
   action,
-  deps
+  dependencies
 }: Attempt): Pick<Deciding, 'user' | 'peerId' | 'id' | 'strict'> {
   const { user, peerId } = sender
-  return { user, peerId, id: action.id, strict: majorityOf(deps.peer).read }
+  return { user, peerId, id: action.id, strict: majorityOf(dependencies.peer).read }
 }
 
 /**
- * A function of the app that never returns would keep its turn from other users. Once the peer has
- * stopped, nothing that it returns can be stored, and no timer may keep the process alive for it.
+ * A function of the app that never returns would keep its permit from other users. Once the peer
+ * has stopped, nothing that it returns can be stored, and no timer may keep the process alive for
+ * it.
  */
-export async function inTime<Result>(
-  { surroundings, signal }: Pick<RunDeps, 'surroundings' | 'signal'>,
+export async function withTimeout<Result>(
+  { surroundings, signal }: Pick<RunDependencies, 'surroundings' | 'signal'>,
   work: Result | Promise<Result>,
   timeoutMs: number = actionStepMsMax
 ): Promise<Result> {
-  const { promise: late, reject } = Promise.withResolvers<never>()
+  const { promise: timeout, reject } = Promise.withResolvers<never>()
   const cancel = surroundings.schedule(timeoutMs, () =>
     reject(new StoreError('ERR_USAGE', `The function has not ended in ${timeoutMs} ms.`))
   )
   const onStop = (): void => reject(new StoreError('ERR_CLOSED', 'The peer has stopped.'))
   if (signal.aborted) onStop()
   signal.addEventListener('abort', onStop)
-  return Promise.race([work, late]).finally(() => {
+  return Promise.race([work, timeout]).finally(() => {
     cancel()
     signal.removeEventListener('abort', onStop)
   })
@@ -99,19 +100,19 @@ export async function inTime<Result>(
 
 const lastStepMsMax = actionStepMsMax / 3
 
-/** Runs a function of the app in its time, and waits for the steps that it has begun. */
+/** Runs a function of the app with a timeout, and waits for the steps that it has begun. */
 export async function runSteps(
-  deps: ProposerDeps,
+  dependencies: ProposerDependencies,
   begun: BegunCalls,
   run: () => unknown,
   timeoutMs?: number
 ): Promise<void> {
   try {
-    await inTime(deps, begun.around(run), timeoutMs)
+    await withTimeout(dependencies, begun.around(run), timeoutMs)
   } catch (error) {
     begun.close(error)
     // The minute may be over in the middle of a step, which the next run would begin again.
-    await inTime(deps, begun.settled(), lastStepMsMax).catch(() => undefined)
+    await withTimeout(dependencies, begun.settled(), lastStepMsMax).catch(() => undefined)
     throw error
   }
 }

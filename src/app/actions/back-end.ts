@@ -22,20 +22,20 @@ import type { Sender } from './attempt.ts'
 import type { ActionDefinition } from './definition.ts'
 import { followList } from './follow-list.ts'
 import { inboxIn } from './inbox-value.ts'
-import { Room } from './room.ts'
-import { SenderQueue, type QueueDeps } from './sender-queue.ts'
+import { BackEndGroup } from './back-end-group.ts'
+import { SenderQueue, type QueueDependencies } from './sender-queue.ts'
 import { StuckActions } from './stuck-actions.ts'
-import { Tidying } from './tidying.ts'
-import { Turns } from './turns.ts'
+import { GarbageCollector } from './garbage-collector.ts'
+import { FairSemaphore } from './fair-semaphore.ts'
 import type { ActionFailure, ActionServer, RefusalCode } from './types.ts'
 
 type Gauge = 'waiting' | 'failing' | 'stuck' | 'paused' | 'stalledMs' | 'current'
 
 export class BackEnd implements ActionServer {
-  readonly #deps: QueueDeps
+  readonly #dependencies: QueueDependencies
   readonly #ending: AbortController
   readonly #stopping = new AbortController()
-  readonly #tidying: Tidying
+  readonly #collector: GarbageCollector
   readonly #queues = new Map<string, SenderQueue>()
   readonly #drains = new Set<Promise<void>>()
   readonly #feeds: readonly Promise<void>[]
@@ -64,21 +64,21 @@ export class BackEnd implements ActionServer {
     this.#ending = endingWith(peer)
     const { signal } = this.#ending
     const basics = { peer, surroundings, signal }
-    const lookAgain = (): void => this.#queues.forEach(queue => queue.lookAgain())
-    this.#deps = {
+    const wake = (): void => this.#queues.forEach(queue => queue.wake())
+    this.#dependencies = {
       ...basics,
       stopping: this.#stopping.signal,
       definitions,
-      room: new Room(basics, lookAgain),
+      group: new BackEndGroup(basics, wake),
       stuck: new StuckActions(basics),
-      turns: new Turns(surroundings),
+      semaphore: new FairSemaphore(surroundings),
       isPaused: async () => {
         const { values } = await peer.get(pauseKey, { ...majorityOf(peer).read, signal })
         return (this.#isPaused = values.length > 0)
       },
       answered: (sender, id, written) => {
         this.#answers[written.answer.refusal?.code ?? 'accepted'] += 1
-        this.#tidying.wrote(sender, id, written)
+        this.#collector.onAnswer(sender, id, written)
       },
       failed: failure => {
         this.#errors[failure.stage] += 1
@@ -86,28 +86,28 @@ export class BackEnd implements ActionServer {
         void (async () => onError(failure))().catch(() => undefined)
       }
     }
-    this.#tidying = new Tidying({
-      ...this.#deps,
+    this.#collector = new GarbageCollector({
+      ...this.#dependencies,
       isBusy: sender => (sender === undefined ? this.#queues.size > 0 : this.#queues.has(sender))
     })
-    this.#stopping.signal.addEventListener('abort', lookAgain)
+    this.#stopping.signal.addEventListener('abort', wake)
     signal.addEventListener('abort', () => this.#stopping.abort())
     // An app that only stops its peer has not crashed either.
-    const letGo = holdUpStop(peer, ({ timeoutMs }) => {
+    const removeStopHook = holdUpStop(peer, ({ timeoutMs }) => {
       void this.stop()
       return pause(surroundings, timeoutMs, signal)
     })
-    signal.addEventListener('abort', letGo)
+    signal.addEventListener('abort', removeStopHook)
     this.#feeds = [
-      ...inboxGroups.map(group =>
-        this.#follow(inboxList(group), (item, entry, isLive) =>
-          this.#tookInbox(item, entry, isLive)
+      ...inboxGroups.map(inboxGroup =>
+        this.#follow(inboxList(inboxGroup), (item, entry, isLive) =>
+          this.#onInbox(item, entry, isLive)
         )
       ),
-      this.#follow(begunList, (item, entry) => this.#tookCopy(item, entry)),
+      this.#follow(begunList, (item, entry) => this.#onCopy(item, entry)),
       this.#follow(stuckList, (item, entry) => {
-        const news = this.#deps.stuck.took(item, entry)
-        if (news !== undefined) this.#queues.get(news.sender)?.tookStuck(news.isOrder)
+        const update = this.#dependencies.stuck.applyChange(item, entry)
+        if (update !== undefined) this.#queues.get(update.sender)?.onStuckChange(update.isOrder)
       })
     ]
   }
@@ -155,21 +155,21 @@ export class BackEnd implements ActionServer {
     return (this.#stopped ??= this.#stop())
   }
 
-  /** It leaves the room last, so that nobody takes over what it still runs. */
+  /** It leaves the group last, so that nobody takes over what it still runs. */
   async #stop(): Promise<void> {
-    this.#deps.room.announceStop()
+    this.#dependencies.group.announceStop()
     this.#stopping.abort()
     await Promise.all(this.#drains)
-    await this.#tidying.stop()
+    await this.#collector.stop()
     this.#ending.abort()
     await Promise.all(this.#feeds)
   }
 
   #gauges(): Record<Gauge, number> {
-    const nowMs = this.#deps.surroundings.monotonicMs()
+    const nowMs = this.#dependencies.surroundings.monotonicMs()
     const current = Number(this.#currentLists.size === this.#feeds.length)
     const paused = Number(this.#isPaused && this.#queues.size > 0)
-    const stuck = this.#deps.stuck.count
+    const stuck = this.#dependencies.stuck.count
     const gauges = { waiting: 0, failing: 0, stuck, paused, stalledMs: 0, current }
     for (const queue of this.#queues.values()) {
       gauges.waiting += queue.waiting().length
@@ -182,33 +182,38 @@ export class BackEnd implements ActionServer {
   /** `isLive` is false for what the list had before this back end caught up with it. */
   #follow(
     list: string,
-    took: (item: string, entry: RangeEntry, isLive: boolean) => void
+    onEntry: (item: string, entry: RangeEntry, isLive: boolean) => void
   ): Promise<void> {
-    return followList(this.#deps, list, ({ changes, reset, isCurrent }) => {
-      if (reset && list === stuckList) this.#deps.stuck.reset()
-      for (const entry of changes) took(entry.itemText ?? '', entry, this.#currentLists.has(list))
+    return followList(this.#dependencies, list, ({ changes, reset, isCurrent }) => {
+      if (reset && list === stuckList) this.#dependencies.stuck.reset()
+      for (const entry of changes)
+        onEntry(entry.itemText ?? '', entry, this.#currentLists.has(list))
       if (isCurrent) this.#currentLists.add(list)
       else this.#currentLists.delete(list)
     })
   }
 
-  #tookInbox(name: string, entry: RangeEntry, isLive: boolean): void {
+  #onInbox(name: string, entry: RangeEntry, isLive: boolean): void {
     const sender = senderNamed(name)
     if (sender === undefined) return
     const inbox = inboxIn(entry, sender.peerId)
-    this.#change(sender, queue => queue.setInbox(inbox, isLive))
-    this.#tidying.tookInbox(sender, inbox)
+    this.#updateQueue(sender, queue => queue.setInbox(inbox, isLive))
+    this.#collector.onInbox(sender, inbox)
   }
 
-  #tookCopy(item: string, entry: RangeEntry): void {
+  #onCopy(item: string, entry: RangeEntry): void {
     const sender = senderNamed(item.slice(0, item.lastIndexOf(':')))
-    if (sender !== undefined) this.#change(sender, queue => queue.setCopy(item, entry))
+    if (sender !== undefined) this.#updateQueue(sender, queue => queue.setCopy(item, entry))
   }
 
-  #change(sender: Sender, change: (queue: SenderQueue) => void): void {
+  #updateQueue(sender: Sender, change: (queue: SenderQueue) => void): void {
     const known = this.#queues.get(sender.name)
     if (known !== undefined) return change(known)
-    const queue = new SenderQueue(this.#deps, sender, this.#tidying.answeredOf(sender.name))
+    const queue = new SenderQueue(
+      this.#dependencies,
+      sender,
+      this.#collector.answeredOf(sender.name)
+    )
     change(queue)
     if (queue.isIdle || this.#stopping.signal.aborted) return
     this.#queues.set(sender.name, queue)
@@ -221,7 +226,7 @@ export class BackEnd implements ActionServer {
     // A page of the feed may come between the end of `drain` and this line.
     while (!queue.isIdle && !this.#stopping.signal.aborted) await queue.drain()
     this.#queues.delete(sender)
-    this.#tidying.drained(sender)
+    this.#collector.onDrained(sender)
   }
 }
 

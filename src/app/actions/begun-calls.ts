@@ -1,6 +1,6 @@
 /**
- * The calls that one run of `decide` or `apply` has begun. The run waits for those that the app has
- * not awaited, and fails with any of them.
+ * A task group: the calls that one run of `decide` or `apply` has begun. The run waits for those
+ * that the app has not awaited, and fails with any of them.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 

@@ -1,13 +1,13 @@
 /**
- * Claims: things that only one action may have. A claim is a key of `agree` whose value names the
- * action that holds it.
+ * Claims are uniqueness constraints: names that only one action may hold, such as a seat. A claim
+ * is a key of `agree` whose value names the action that holds it.
  *
  * An action takes its claims before it is decided, and may then be refused. So a holder counts only
  * if its agreed decision lists the claim. Decisions expire, and so the claims of an accepted action
- * are also written to a key that stays.
+ * are also written to a key without an expiry.
  *
- * A release is a key that stays, too. Emptying the claim would not do: a back end that has stalled
- * in `decide` could wake up, and take the claim again for the action that has lost it.
+ * A release is a key without an expiry, too. Emptying the claim would not do: a back end that has
+ * stalled in `decide` could wake up, and take the claim again for the action that has lost it.
  *
  * The right to release one holder's claim is a claim itself. Otherwise two actions could cancel one
  * booking, and the slower one would erase the next booking.
@@ -28,28 +28,28 @@ import {
 } from '../keys/action-keys.ts'
 import { utf8, utf8Bytes } from '../../store/support/text.ts'
 import { agreeIn } from '../agree/agree.ts'
-import { majorityOf, Proposer, type ProposerDeps } from '../agree/paxos.ts'
+import { majorityOf, Proposer, type ProposerDependencies } from '../agree/paxos.ts'
 import { anyJson, refused, type Decision } from './stored.ts'
 
-/** How long an action waits for an undecided holder. Two that wait for each other end by this. */
-const patienceMs = 10_000
+/** How long an action waits for an undecided holder. The timeout breaks deadlocks. */
+const holderTimeoutMs = 10_000
 const polling = { firstMs: 10, longestMs: 1000 }
 const rightPrefix = `${reservedKeys.actions}:release:`
 
 export class Claims {
-  readonly #deps: ProposerDeps
+  readonly #dependencies: ProposerDependencies
   readonly #expiresAt: number
 
   /** `expiresAt` is for the decisions that it writes. */
-  constructor(deps: ProposerDeps, expiresAt: number) {
-    this.#deps = deps
+  constructor(dependencies: ProposerDependencies, expiresAt: number) {
+    this.#dependencies = dependencies
     this.#expiresAt = expiresAt
   }
 
   /** True if `action` holds the claim now. Nobody takes it away before `action` is decided. */
   async take(claim: string, action: string): Promise<boolean> {
-    const { peer, signal } = this.#deps
-    // A changed page can send an id again when its decision has expired, and the claim has not.
+    const { peer, signal } = this.#dependencies
+    // A modified client can send an id again when its decision has expired, and the claim has not.
     const kept = peer.get(keptClaimsKey(action), { ...majorityOf(peer).read, signal })
     const [{ values }, isHeld] = await Promise.all([kept, this.#take(claim, action)])
     return isHeld && values.length === 0
@@ -59,7 +59,7 @@ export class Claims {
     for (let loser: string | undefined; ;) {
       const holder = await this.#change(claim, old => (old === loser ? action : (old ?? action)))
       if (holder === action) return true
-      if (await this.#keeps(holder, claim)) return false
+      if (await this.#stillHolds(holder, claim)) return false
       loser = holder
     }
   }
@@ -67,21 +67,22 @@ export class Claims {
   /** The action that holds the claim, if it has this id. */
   async holderOf(claim: string, id: string): Promise<string | undefined> {
     const holder = await this.#change(claim, old => old)
-    return holder?.endsWith(`:${id}`) === true && (await this.#keeps(holder, claim))
+    return holder?.endsWith(`:${id}`) === true && (await this.#stillHolds(holder, claim))
       ? holder
       : undefined
   }
 
   /** Called once the decision is agreed. */
   async keep(action: string, claims: readonly string[]): Promise<void> {
-    const { peer, signal } = this.#deps
-    const [key, { read, write }] = [keptClaimsKey(action), majorityOf(peer)]
+    const { peer, signal } = this.#dependencies
+    const key = keptClaimsKey(action)
+    const { read, write } = majorityOf(peer)
     await peer.update(key, () => anyJson.encode(claims), { ...read, ...write, signal })
   }
 
   /** It names the holder, so that a repetition does not free the claim of a later action. */
   async release(claim: string, holder: string): Promise<void> {
-    const { peer, signal } = this.#deps
+    const { peer, signal } = this.#dependencies
     const { read, write } = majorityOf(peer)
     await peer.update(releaseOf(claim, holder), () => '', { ...read, ...write, signal })
   }
@@ -91,24 +92,25 @@ export class Claims {
     for (const claim of claims) if (claim.startsWith(rightPrefix)) await this.release(claim, action)
   }
 
-  async #keeps(holder: string, claim: string): Promise<boolean> {
-    const { peer, surroundings, signal } = this.#deps
+  async #stillHolds(holder: string, claim: string): Promise<boolean> {
+    const { peer, surroundings, signal } = this.#dependencies
     const options = { ...majorityOf(peer).read, signal }
     if ((await peer.get(releaseOf(claim, holder), options)).values.length > 0) return false
     const at = holder.lastIndexOf(':')
-    const [sender, id] = [holder.slice(0, at), holder.slice(at + 1)]
-    const untilMs = surroundings.monotonicMs() + patienceMs
-    for (let look = 1; ; look++) {
+    const sender = holder.slice(0, at)
+    const id = holder.slice(at + 1)
+    const deadlineMs = surroundings.monotonicMs() + holderTimeoutMs
+    for (let poll = 1; ; poll++) {
       const [kept] = (await peer.get(keptClaimsKey(holder), options)).values
       if (kept !== undefined) return (anyJson.decode(kept) as readonly string[]).includes(claim)
       const { values: answers } = await peer.get([answersList(sender), id], options)
-      if (answers.length > 0 || surroundings.monotonicMs() >= untilMs) break
-      await pause(surroundings, jitteredBackoffMs(surroundings, look, polling), signal)
+      if (answers.length > 0 || surroundings.monotonicMs() >= deadlineMs) break
+      await pause(surroundings, jitteredBackoffMs(surroundings, poll, polling), signal)
     }
     // A holder that is still undecided is refused, or it could be accepted with a claim it has
     // lost.
     const decision = await new Proposer<Decision>(
-      this.#deps,
+      this.#dependencies,
       decisionKey(holder),
       this.#expiresAt
     ).propose(old => old ?? refused('conflict', 'Somebody else asked for it at the same time.'))
@@ -119,7 +121,7 @@ export class Claims {
     claim: string,
     change: (holder: string | undefined) => Next
   ): Promise<Next> {
-    const { peer, surroundings, signal } = this.#deps
+    const { peer, surroundings, signal } = this.#dependencies
     return agreeIn<Next>(surroundings, peer, claimKey(claim), change, { signal })
   }
 }

@@ -5,10 +5,10 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 import { actionRecordMsMax, actionsBytesMax, actionStepMsMax } from '../../dynamo/core/limits.ts'
 import { answersList, decisionKey } from '../keys/action-keys.ts'
 import { Proposer } from '../agree/paxos.ts'
-import { factsOf, inTime, unknown, type Attempt } from './attempt.ts'
+import { factsOf, withTimeout, unknown, type Attempt } from './attempt.ts'
 import { BegunCalls } from './begun-calls.ts'
 import { checkClaim, rightToRelease } from './claims.ts'
-import { CrashNotes, roundsWithoutNotes, unended } from './crash-notes.ts'
+import { CrashMarkers, roundsWithoutMarkers, suspectedCrashError } from './crash-markers.ts'
 import { isRefusal, type ActionDefinition, type Deciding } from './definition.ts'
 import {
   anyJson,
@@ -16,7 +16,7 @@ import {
   lostReason,
   refused,
   sentAtMs,
-  unknownNoteId,
+  unknownMarkerId,
   type Accepted,
   type Decision,
   type StoredAnswer
@@ -28,38 +28,38 @@ const unknownWaitMs = 300_000
 const issuesMax = 5
 const failed = refused('failed', 'The server has failed at this. Nothing was changed.')
 
-/** `rounds` counts those of all back ends for this action. */
+/** `rounds` counts the Paxos rounds of all back ends for this action. */
 export async function decide(attempt: Attempt, rounds: number): Promise<Decision> {
-  const { deps, action, history } = attempt
-  const { definitions, surroundings } = deps
+  const { dependencies, action, retryState } = attempt
+  const { definitions, surroundings } = dependencies
   if (attempt.mayBeForgotten)
     return refused('old', 'This was sent over 60 days ago, and may have been done then.')
   if (action.lost !== undefined) return refused('abandoned', lostReason)
   if (action.name === '' || bytesOf(action) === undefined)
     return refused('input', 'This has no name, or an input that cannot be stored.')
-  if (history.decideFailures >= decideAttemptsMax) return failed
+  if (retryState.decideFailures >= decideAttemptsMax) return failed
   if (await isEarlierTryAccepted(attempt)) return refused('conflict', 'This has been done already.')
   const definition = definitions.get(action.name)
   if (definition === undefined) {
-    history.unknown.sinceMs ??= surroundings.monotonicMs()
-    if (surroundings.monotonicMs() - history.unknown.sinceMs >= unknownWaitMs)
+    retryState.unknown.sinceMs ??= surroundings.monotonicMs()
+    if (surroundings.monotonicMs() - retryState.unknown.sinceMs >= unknownWaitMs)
       return refused('unknown', 'The server does not know this action. Reload the page.')
-    await noteUnknown(attempt)
+    await markUnknown(attempt)
     attempt.stage = 'decide'
     throw unknown(action.name)
   }
-  const ask = (): Promise<Decision> => tryApp(attempt, definition)
-  if (rounds <= roundsWithoutNotes) return ask()
-  const notes = new CrashNotes(deps, attempt.name, attempt.expiresAt)
-  if (!(await notes.areTooMany())) {
-    history.unendedSinceMs = undefined
-    return notes.around(ask)
+  const ask = (): Promise<Decision> => decideWithTimeout(attempt, definition)
+  if (rounds <= roundsWithoutMarkers) return ask()
+  const markers = new CrashMarkers(dependencies, attempt.name, attempt.expiresAt)
+  if (!(await markers.areTooMany())) {
+    retryState.unendedSinceMs = undefined
+    return markers.around(ask)
   }
   // Those calls may only be slow, until they have had the time that any call gets.
-  history.unendedSinceMs ??= surroundings.monotonicMs()
-  if (surroundings.monotonicMs() - history.unendedSinceMs > actionStepMsMax) return failed
+  retryState.unendedSinceMs ??= surroundings.monotonicMs()
+  if (surroundings.monotonicMs() - retryState.unendedSinceMs > actionStepMsMax) return failed
   attempt.stage = 'decide'
-  throw unended()
+  throw suspectedCrashError()
 }
 
 /**
@@ -68,13 +68,17 @@ export async function decide(attempt: Attempt, rounds: number): Promise<Decision
  * refused once more, unless it has been accepted meanwhile.
  */
 async function isEarlierTryAccepted({
-  deps,
+  dependencies,
   sender,
   action,
   expiresAt
 }: Attempt): Promise<boolean> {
   for (const id of action.retries ?? []) {
-    const proposer = new Proposer<Decision>(deps, decisionKey(`${sender.name}:${id}`), expiresAt)
+    const proposer = new Proposer<Decision>(
+      dependencies,
+      decisionKey(`${sender.name}:${id}`),
+      expiresAt
+    )
     const decision = await proposer.propose(
       agreed => agreed ?? refused('conflict', 'This has been tried again, as a later action.')
     )
@@ -83,30 +87,35 @@ async function isEarlierTryAccepted({
   return false
 }
 
-/** Without this note, a developer who has mistyped a name would see nothing for minutes. */
-async function noteUnknown({ deps, sender, action }: Attempt): Promise<void> {
-  const { peer, surroundings, signal } = deps
-  const key = [answersList(sender.name), unknownNoteId(action.id)] as const
-  const note: StoredAnswer = { changed: [] }
+/**
+ * Without this status marker, a developer who has mistyped a name would see nothing for minutes.
+ */
+async function markUnknown({ dependencies, sender, action }: Attempt): Promise<void> {
+  const { peer, surroundings, signal } = dependencies
+  const key = [answersList(sender.name), unknownMarkerId(action.id)] as const
+  const marker: StoredAnswer = { changed: [] }
   const expiresAt = Math.ceil(surroundings.wallMs()) + unknownWaitMs
-  await peer.update(key, () => anyJson.encode(note), { expiresAt, signal })
+  await peer.update(key, () => anyJson.encode(marker), { expiresAt, signal })
 }
 
-async function tryApp(attempt: Attempt, definition: ActionDefinition): Promise<Decision> {
+async function decideWithTimeout(
+  attempt: Attempt,
+  definition: ActionDefinition
+): Promise<Decision> {
   attempt.stage = 'decide'
   try {
-    const decision = await inTime(attempt.deps, askApp(attempt, definition))
+    const decision = await withTimeout(attempt.dependencies, callDecide(attempt, definition))
     attempt.stage = 'store'
     return decision
   } catch (error) {
     // An outage, of the store or of another service, is no reason to refuse what a user did.
     const { retryable } = Object(error) as { readonly retryable?: unknown }
-    if (retryable !== true) attempt.history.decideFailures += 1
+    if (retryable !== true) attempt.retryState.decideFailures += 1
     throw error
   }
 }
 
-async function askApp(attempt: Attempt, definition: ActionDefinition): Promise<Decision> {
+async function callDecide(attempt: Attempt, definition: ActionDefinition): Promise<Decision> {
   const { id, input } = attempt.action
   const checked = await definition.input['~standard'].validate(structuredClone(input))
   if (checked.issues !== undefined) return refused('input', reasonFor(checked.issues))
@@ -159,9 +168,15 @@ async function askApp(attempt: Attempt, definition: ActionDefinition): Promise<D
   return (anyJson.decode(bytes) as [Accepted])[0]
 }
 
-/** Of two runs of one id that the records' lifetime lies between, at least one gets a salt. */
-function nameOf({ action: { id, name }, deps }: Attempt): Pick<Accepted, 'name' | 'salted'> {
-  const { surroundings } = deps
+/**
+ * An id can run again after its records have expired. At least one of the two runs is then far from
+ * the time in the id, and gets a salt.
+ */
+function nameOf({
+  action: { id, name },
+  dependencies
+}: Attempt): Pick<Accepted, 'name' | 'salted'> {
+  const { surroundings } = dependencies
   return Math.abs(surroundings.wallMs() - sentAtMs(id)) < actionRecordMsMax / 2
     ? { name }
     : { name: '', salted: { name, salt: toHex(surroundings.randomBytes(8)) } }

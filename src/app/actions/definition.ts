@@ -32,11 +32,11 @@ export interface Deciding {
   readonly user: string
   /** The device that has sent the action. */
   readonly peerId: string
-  /** The id that `send` has returned. A changed page can choose it, so it proves nothing. */
+  /** The id that `send` has returned. A modified client can choose it, so it proves nothing. */
   readonly id: string
   /**
-   * When the action was sent, in milliseconds since 1970, by the device's clock. That may be wrong by
-   * years, and a changed page can choose it.
+   * When the action was sent, in milliseconds since 1970, by the device's clock. That may be wrong
+   * by years, and a modified client can choose it.
    */
   readonly sentAt: number
   /** Options for a `get` or `entries` that sees the steps of all answered actions. */

@@ -34,18 +34,18 @@ export class EarlierWork {
    * of the app's own takes longer, it resolves to what the action must wait for.
    */
   async handedOver(signal: AbortSignal): Promise<readonly string[]> {
-    const left = new Set(this.#withWork().filter(({ name }) => name === undefined))
+    const pending = new Set(this.#withWork().filter(({ name }) => name === undefined))
     await Promise.allSettled(
-      Array.from(left, async part => {
-        const handing = (async () => part.sent?.(signal))().finally(() => left.delete(part))
-        if (part.kind === 'document') return handing
-        const over = new AbortController()
-        await Promise.race([handing, pause(this.#surroundings, handOverMs, over.signal)]).finally(
-          () => over.abort()
+      Array.from(pending, async part => {
+        const flushing = (async () => part.sent?.(signal))().finally(() => pending.delete(part))
+        if (part.kind === 'document') return flushing
+        const timer = new AbortController()
+        await Promise.race([flushing, pause(this.#surroundings, handOverMs, timer.signal)]).finally(
+          () => timer.abort()
         )
       })
     )
-    return [...new Set(Array.from(left, ({ kind }) => awaited.inTab + kind))]
+    return [...new Set(Array.from(pending, ({ kind }) => awaited.inTab + kind))]
   }
 
   /** One of these kinds of which this tab has no part. */
@@ -68,9 +68,10 @@ export class EarlierWork {
 }
 
 /**
- * Offline, Ada founds a team and adds a report to it. If she has lost another team meanwhile, her
- * next ticket lacks the new one until its founding is answered, and the report is refused for that
- * moment (`teams/README.md`). So her "submit" waits for the foundings among these earlier actions.
+ * Offline, Ada creates a team and adds a report to it. If she has lost another team meanwhile, her
+ * next ticket lacks the new one until its creation is answered, and the report is refused for that
+ * moment (`teams/README.md`). So her "submit" waits for the team creations among these earlier
+ * actions.
  */
 export function foundingsAmong(
   earlier: readonly Pick<StoredAction, 'id' | 'name' | 'input'>[]

@@ -8,7 +8,7 @@ import { pause } from '../../store/support/pause.ts'
 import {
   answersList,
   begunList,
-  crashNotesKey,
+  crashMarkersKey,
   decisionKey,
   inboxGroups,
   inboxList,
@@ -20,7 +20,7 @@ import { utf8 } from '../../store/support/text.ts'
 import { userInKey } from '../../store/support/user-name.ts'
 import { majorityOf } from '../agree/paxos.ts'
 
-interface Deps {
+interface Dependencies {
   readonly peer: Peer
   readonly signal: AbortSignal
   readonly namesUnder: (
@@ -31,45 +31,51 @@ interface Deps {
   ) => AsyncIterable<Uint8Array>
 }
 
-/** How long an action that has begun may take to end, and how often that is looked at. */
-const endingMs = { most: 90_000, every: 200 }
+/** How long to wait for an action that has begun, and how often to poll. */
+const drainMs = { timeout: 90_000, poll: 200 }
 
-export async function stuckActionsOf(deps: Deps, user: string): Promise<number> {
-  return (await itemsOf(deps, stuckList, user)).filter(item => !item.includes('/')).length
+export async function stuckActionsOf(dependencies: Dependencies, user: string): Promise<number> {
+  return (await itemsOf(dependencies, stuckList, user)).filter(item => !item.includes('/')).length
 }
 
-export async function eraseActionsOf(deps: Deps, user: string): Promise<void> {
-  const { peer, namesUnder, signal } = deps
-  const [name, options] = [userInKey(user), { w: majorityOf(peer).write.w, signal }]
+export async function eraseActionsOf(dependencies: Dependencies, user: string): Promise<void> {
+  const { peer, namesUnder, signal } = dependencies
+  const name = userInKey(user)
+  const options = { w: majorityOf(peer).write.w, signal }
   const forced = { ...options, force: true }
   const eraseItems = async (list: string): Promise<void> => {
-    for (const item of await itemsOf(deps, list, user))
+    for (const item of await itemsOf(dependencies, list, user))
       await peer.delete([list, item], null, forced)
   }
   for (const group of inboxGroups) await eraseItems(inboxList(group))
-  await begunOnesEnded(deps, user)
+  await awaitBegunActions(dependencies, user)
   for (const list of [begunList, stuckList]) await eraseItems(list)
   for await (const list of namesUnder(peer, 'lists', utf8(answersList(name)), signal))
     await peer.deleteList(list, options)
-  for (const prefix of [decisionKey(name), crashNotesKey(name), stepKey(name, '').slice(0, -1)])
+  for (const prefix of [decisionKey(name), crashMarkersKey(name), stepKey(name, '').slice(0, -1)])
     for await (const key of namesUnder(peer, 'keys', utf8(prefix), signal))
       await peer.delete(key, null, forced)
 }
 
 /** An order that is half paid should be completed. One that is stuck may never be. */
-async function begunOnesEnded(deps: Deps, user: string): Promise<void> {
-  const untilMs = realSurroundings.monotonicMs() + endingMs.most
+async function awaitBegunActions(dependencies: Dependencies, user: string): Promise<void> {
+  const deadlineMs = realSurroundings.monotonicMs() + drainMs.timeout
   const sendersIn = async (list: string): Promise<readonly string[]> =>
-    (await itemsOf(deps, list, user)).map(item => item.slice(0, item.lastIndexOf(':')))
-  while (realSurroundings.monotonicMs() < untilMs) {
-    const [begun, stuck] = [await sendersIn(begunList), await sendersIn(stuckList)]
+    (await itemsOf(dependencies, list, user)).map(item => item.slice(0, item.lastIndexOf(':')))
+  while (realSurroundings.monotonicMs() < deadlineMs) {
+    const begun = await sendersIn(begunList)
+    const stuck = await sendersIn(stuckList)
     if (begun.every(sender => stuck.includes(sender))) return
-    await pause(realSurroundings, endingMs.every, deps.signal)
+    await pause(realSurroundings, drainMs.poll, dependencies.signal)
   }
 }
 
 /** These items begin with their sender, which is `USER:PEER_ID`. */
-async function itemsOf({ peer, signal }: Deps, list: string, user: string): Promise<string[]> {
+async function itemsOf(
+  { peer, signal }: Dependencies,
+  list: string,
+  user: string
+): Promise<string[]> {
   const name = userInKey(user)
   const options = { ...majorityOf(peer).read, to: `${name};`, limit: rangeLimitMax, signal }
   const items: string[] = []

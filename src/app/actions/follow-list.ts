@@ -1,26 +1,26 @@
-/** Follows a list for a back end, through all failures. */
+/** Follows the change feed of a list for a back end, and reopens it after any failure. */
 import type { ListChanges } from '../../store/api/changes.ts'
 import { pause } from '../../store/support/pause.ts'
-import type { ProposerDeps } from '../agree/paxos.ts'
+import type { ProposerDependencies } from '../agree/paxos.ts'
 import type { ActionFailure } from './types.ts'
 
-const followAgainMs = 5000
+const retryMs = 5000
 
 /** Runs until the signal aborts, and never rejects. A feed that ends gives an empty page. */
 export async function followList(
-  deps: ProposerDeps & { failed(failure: ActionFailure): void },
+  dependencies: ProposerDependencies & { failed(failure: ActionFailure): void },
   list: string,
-  took: (page: Omit<ListChanges, 'cursor'>) => void
+  onPage: (page: Omit<ListChanges, 'cursor'>) => void
 ): Promise<void> {
-  const { peer, surroundings, signal } = deps
+  const { peer, surroundings, signal } = dependencies
   while (!signal.aborted) {
     try {
-      for await (const page of peer.changes(list, { signal })) took(page)
+      for await (const page of peer.changes(list, { signal })) onPage(page)
     } catch (error) {
       if (peer.stopped().snapshot() === undefined)
-        deps.failed({ stage: 'store', action: undefined, error })
+        dependencies.failed({ stage: 'store', action: undefined, error })
     }
-    took({ changes: [], reset: false, isCurrent: false })
-    await pause(surroundings, followAgainMs, signal)
+    onPage({ changes: [], reset: false, isCurrent: false })
+    await pause(surroundings, retryMs, signal)
   }
 }

@@ -1,9 +1,10 @@
 /**
  * The stored form of an inbox: a JSON list of actions and of stubs.
  *
- * When all actions of an inbox are answered and its device does not remove them, a back end replaces
- * each by a *stub*, which has no input. A stub has its id in the field `answered`, so pages and back
- * ends of 0.3.0 read past it. A page that knows stubs ends its list with a mark.
+ * When all actions of an inbox are answered and its device does not remove them, a back end
+ * replaces each by a *stub*, which has no input. A stub has its id in the field `answered`, so
+ * pages and back ends of 0.3.0 read past it. A page that knows stubs ends its list with a version
+ * marker.
  */
 import type { PeerId, RequestId } from '../../dynamo/core/identifiers.ts'
 import { actionsMax, valueBytesMax } from '../../dynamo/core/limits.ts'
@@ -13,7 +14,7 @@ import type { Codec } from '../../store/api/collections.ts'
 import type { Context } from '../../store/api/keys.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
 import { removalMark } from '../keys/removal-keys.ts'
-import { actionOf, anyJson, elementsIn, inOrder, lifted, type StoredAction } from './stored.ts'
+import { actionOf, anyJson, elementsIn, inOrder, withoutHeld, type StoredAction } from './stored.ts'
 
 type List = readonly StoredAction[]
 
@@ -21,7 +22,7 @@ type List = readonly StoredAction[]
 export interface InboxValue {
   /** As many actions and stubs as a device may keep. */
   readonly actions: List
-  /** False if a changed page has written more than that. */
+  /** False if a modified client has written more than that. */
   readonly isWhole: boolean
   /** True if a page of 0.3.0 has written it. */
   readonly isOfOldPage: boolean
@@ -42,7 +43,7 @@ export const pageCodec: Codec<List> = codecEndingIn(pageMark)
  * For a write that only takes actions out. Its record can still grow, and if a full server refused
  * it, the admin's next removal would wait behind it.
  */
-export const tidyingCodec: Codec<List> = codecEndingIn({ ...pageMark, less: removalMark })
+export const removalCodec: Codec<List> = codecEndingIn({ ...pageMark, less: removalMark })
 
 /** What a back end writes in place of these answered actions. */
 export function stubsOf(list: List): Uint8Array {
@@ -56,7 +57,8 @@ export function stubsOf(list: List): Uint8Array {
 export function mergedInbox(lists: readonly List[]): List {
   const ofPages = lists.filter(list => list[0]?.stub !== 'back end')
   // The lost actions come as a sibling of their own. They go last, to take the places of their stubs.
-  const [lost, others] = [ofPages.filter(isAllLost), ofPages.filter(list => !isAllLost(list))]
+  const lost = ofPages.filter(isAllLost)
+  const others = ofPages.filter(list => !isAllLost(list))
   const merged = inOrder([...(others.length > 0 ? others : lists), ...lost])
   // An older value may still have an action that has been tried again since.
   const retried = new Set(merged.flatMap(({ retries = [] }) => retries))
@@ -89,11 +91,11 @@ export function inboxIn({ values, siblings, context }: RangeEntry, peerId: strin
 
 /**
  * A device's backup has the writes that its actions wait for, and an import merges those first. The
- * device may be gone, and would then never lift a mark. But no backup has the files.
+ * device may be gone, and would then never clear the flag `held`. But no backup has the files.
  */
 function afterRestore(action: StoredAction): StoredAction {
   const { held, waitsFor } = action
-  if (held?.length === 0) return lifted(action)
+  if (held?.length === 0) return withoutHeld(action)
   return waitsFor === undefined ? action : { ...action, held: waitsFor }
 }
 

@@ -12,8 +12,8 @@ import { keyBytes } from '../../store/support/key-input.ts'
 import { until, type Live } from '../../store/support/live.ts'
 import type { Surroundings } from '../../store/support/surroundings.ts'
 import { EarlierWork } from './earlier-work.ts'
-import { mergedInbox, pageCodec, tidyingCodec } from './inbox-value.ts'
-import { anyJson, lifted, retriesMax, type StoredAction } from './stored.ts'
+import { mergedInbox, pageCodec, removalCodec } from './inbox-value.ts'
+import { anyJson, withoutHeld, retriesMax, type StoredAction } from './stored.ts'
 
 type List = readonly StoredAction[]
 
@@ -29,20 +29,20 @@ export class Inbox {
   readonly live: Live<LiveEntry<List>>
   readonly earlierWork: EarlierWork
   readonly #entries: CodecCollection<List>
-  readonly #tidying: CodecCollection<List>
+  readonly #removals: CodecCollection<List>
   readonly #sender: string
   readonly #sync: Live<SyncState>
   readonly #signal: AbortSignal
-  /** The actions that share the next write, because each write has the whole entry. */
-  #next: { readonly additions: Addition[]; readonly stored: Promise<List> } | undefined
-  #lastLook: Promise<unknown> = Promise.resolve()
+  /** The batch of actions that share the next write, because each write has the whole entry. */
+  #nextBatch: { readonly additions: Addition[]; readonly stored: Promise<List> } | undefined
+  #lastFlush: Promise<unknown> = Promise.resolve()
 
   constructor(peer: Peer, surroundings: Surroundings, sender: string, signal: AbortSignal) {
     const group = inboxGroupOf(sender)
     const open = (codec: Codec<List>): CodecCollection<List> =>
       peer.collection<List>(actionsName, { codec, merge: mergedInbox }).in(group)
     this.#entries = open(pageCodec)
-    this.#tidying = open(tidyingCodec)
+    this.#removals = open(removalCodec)
     this.#sender = sender
     this.key = keyBytes([inboxList(group), sender])
     this.live = this.#entries.liveEntry(sender)
@@ -58,9 +58,9 @@ export class Inbox {
 
   /** Resolves when the action is stored. */
   async add(addition: Addition): Promise<void> {
-    this.#next ??= { additions: [], stored: this.#addNext(this.#lastLook) }
-    this.#next.additions.push(addition)
-    const ids = new Set((await this.#next.stored).map(({ id }) => id))
+    this.#nextBatch ??= { additions: [], stored: this.#writeBatch(this.#lastFlush) }
+    this.#nextBatch.additions.push(addition)
+    const ids = new Set((await this.#nextBatch.stored).map(({ id }) => id))
     const { action, replaces } = addition
     if (!ids.has(action.id) && (replaces === undefined || ids.has(replaces)))
       throw new StoreError(
@@ -73,39 +73,40 @@ export class Inbox {
   async remove(ids: ReadonlySet<string>): Promise<void> {
     const without = (list: List): List =>
       list.some(({ id }) => ids.has(id)) ? list.filter(({ id }) => !ids.has(id)) : list
-    await this.#change([], without, this.#tidying)
+    await this.#change([], without, this.#removals)
   }
 
   /**
-   * Takes off the marks of a page of 0.4.0. The outbox then waits for what they stood for. Unsent
-   * marks stay while the device is offline, because a tab of 0.4.0 may be the one that sends them.
+   * Clears the flags `held` that a page of 0.4.0 has set. The outbox then waits for what they stood
+   * for. Unsent flags stay while the device is offline, because a tab of 0.4.0 may be the one that
+   * sends them.
    */
-  async lift(): Promise<void> {
+  async clearHeldFlags(): Promise<void> {
     const isConnected = (state: SyncState): boolean =>
       state === 'saved here' || state === 'on the server'
     await until(this.#sync, isConnected, this.#signal)
-    const held = this.#shown.filter(isHeld).map(awaiting)
-    await this.#change(held, list => (list.some(isHeld) ? list.map(awaiting) : list))
+    const held = this.#shown.filter(isHeld).map(heldToWaitsFor)
+    await this.#change(held, list => (list.some(isHeld) ? list.map(heldToWaitsFor) : list))
   }
 
   get #shown(): List {
     return this.live.snapshot().value ?? []
   }
 
-  async #addNext(before: Promise<unknown>): Promise<List> {
+  async #writeBatch(before: Promise<unknown>): Promise<List> {
     const additions: Addition[] = []
-    // The looks take turns, so that the actions are written in the order of their calls.
-    const look = before.then(async () => {
-      const next = this.#next?.additions ?? []
-      this.#next = undefined
+    // The flushes of earlier work are serialised, so that actions are written in call order.
+    const flush = before.then(async () => {
+      const next = this.#nextBatch?.additions ?? []
+      this.#nextBatch = undefined
       const kinds = await this.earlierWork.handedOver(this.#signal)
       for (const { action, replaces } of next) {
         const waitsFor = [...(action.waitsFor ?? []), ...kinds]
         additions.push({ action: kinds.length > 0 ? { ...action, waitsFor } : action, replaces })
       }
     })
-    this.#lastLook = look
-    await look
+    this.#lastFlush = flush
+    await flush
     const added = additions.map(({ action }) => action)
     let written: List = []
     try {
@@ -139,9 +140,9 @@ export const isHeld = ({ held }: StoredAction): boolean => held !== undefined
 const waitsForParts = ({ waitsFor }: StoredAction): boolean => waitsFor !== undefined
 const withoutWait = ({ waitsFor: _kinds, ...action }: StoredAction): StoredAction => action
 
-function awaiting(action: StoredAction): StoredAction {
+function heldToWaitsFor(action: StoredAction): StoredAction {
   const { held = [] } = action
-  return { ...lifted(action), ...(held.length > 0 && { waitsFor: held }) }
+  return { ...withoutHeld(action), ...(held.length > 0 && { waitsFor: held }) }
 }
 
 /** An upload can take an hour, so no call waits for the acknowledgement of a write behind it. */
@@ -149,7 +150,7 @@ function optionsFor(list: List): { readonly until: 'saved here' } | undefined {
   return list.some(waitsForParts) ? { until: 'saved here' } : undefined
 }
 
-/** Adds actions until one has no room. Those behind it may depend on it, so they stay out too. */
+/** Adds actions until one does not fit. Those behind it may depend on it, so they stay out too. */
 function withActions(list: List, additions: readonly Addition[]): List {
   const longer = [...list]
   let isChanged = false
@@ -161,7 +162,10 @@ function withActions(list: List, additions: readonly Addition[]): List {
     if (replaces !== undefined && at < 0) continue
     const retries = replaces && [...(longer[at]?.retries ?? []), replaces].slice(-retriesMax)
     const added = { ...action, ...(retries && { retries }) }
-    bytes += anyJson.encode(added).length - (at < 0 ? -1 : anyJson.encode(longer[at]).length)
+    bytes += anyJson.encode(added).length
+    // A new element needs a comma, and a replacement frees the bytes of the old one.
+    if (at < 0) bytes += 1
+    else bytes -= anyJson.encode(longer[at]).length
     if ((at < 0 && longer.length >= actionsMax) || bytes > actionsBytesMax) break
     if (at >= 0) longer.splice(at, 1)
     longer.push({ ...added, order })

@@ -41,11 +41,11 @@ export interface OperatedPeer {
 }
 
 type Key = Parameters<OperatedPeer['get']>[0]
-export type StuckNote = StuckAction
+export type StuckRecord = StuckAction
 export const orders = ['retry', 'abandon'] as const
 type Order = (typeof orders)[number]
 
-/** An order stands beside the note on its action. No name of an action has a slash. */
+/** An order is stored beside the record of its stuck action. No name of an action has a slash. */
 export const orderItem = (action: string, order: Order): string => `${action}/${order}`
 
 /**
@@ -57,47 +57,50 @@ export const orderItem = (action: string, order: Order): string => `${action}/${
 export function operateActions(peer: OperatedPeer): ActionsOperator {
   if (typeof (Object(peer) as Partial<OperatedPeer>).range !== 'function')
     throw new StoreError('ERR_OPTIONS', `operateActions needs a peer, got ${kindOf(peer)}.`)
-  const count = (): number => Math.floor(peer.ring().replicas / 2) + 1
-  const get = (key: Key) => peer.get(key, { r: count(), sloppy: false })
+  const majority = (): number => Math.floor(peer.ring().replicas / 2) + 1
+  const get = (key: Key) => peer.get(key, { r: majority(), sloppy: false })
   const set = async (key: Key, text: string | undefined): Promise<void> => {
-    const [{ values, context }, options] = [await get(key), { w: count(), sloppy: false }]
+    const { values, context } = await get(key)
+    const options = { w: majority(), sloppy: false }
     if (text !== undefined) await peer.put(key, context, text, options)
     else if (values.length > 0) await peer.delete(key, context, options)
   }
-  const notes = async (): Promise<readonly (readonly [action: string, note: StuckNote])[]> => {
-    const options = { r: count(), sloppy: false, limit: rangeLimitMax }
+  const records = async (): Promise<
+    readonly (readonly [action: string, record: StuckRecord])[]
+  > => {
+    const options = { r: majority(), sloppy: false, limit: rangeLimitMax }
     return (await peer.range(stuckList, options)).entries.flatMap(({ itemText = '/', values }) =>
       itemText.includes('/')
         ? []
         : values
-            .map(bytes => [itemText, anyJson.decode(bytes) as StuckNote] as const)
+            .map(bytes => [itemText, anyJson.decode(bytes) as StuckRecord] as const)
             .toSorted((a, b) => b[1].attempts - a[1].attempts)
             .slice(0, 1)
     )
   }
-  const give = async (order: Order, id: string, user: string | undefined): Promise<void> => {
+  const writeOrder = async (order: Order, id: string, user: string | undefined): Promise<void> => {
     if (typeof id !== 'string' || !['string', 'undefined'].includes(typeof user))
       throw new StoreError(
         'ERR_OPTIONS',
         `${order} needs the id of a stuck action, and may have its user, each as a text.`
       )
-    const meant = (await notes()).filter(
-      ([, note]) => note.id === id && (user ?? note.user) === note.user
+    const matching = (await records()).filter(
+      ([, record]) => record.id === id && (user ?? record.user) === record.user
     )
-    if (meant.length === 0)
+    if (matching.length === 0)
       throw new StoreError(
         'ERR_NOT_FOUND',
         `No stuck action has the id ${JSON.stringify(id)}. It may have got its answer just now.`
       )
-    // A changed page can choose the id of somebody else's action.
-    if (new Set(meant.map(([, note]) => note.user)).size > 1)
+    // A modified client can choose the id of somebody else's action.
+    if (new Set(matching.map(([, record]) => record.user)).size > 1)
       throw new StoreError('ERR_OPTIONS', 'Several users have an action of this id. Name the user.')
-    for (const [action] of meant) await set([stuckList, orderItem(action, order)], order)
+    for (const [action] of matching) await set([stuckList, orderItem(action, order)], order)
   }
   return {
-    stuck: async () => (await notes()).map(([, note]) => note),
-    retry: (id, user) => give('retry', id, user),
-    abandon: (id, user) => give('abandon', id, user),
+    stuck: async () => (await records()).map(([, record]) => record),
+    retry: (id, user) => writeOrder('retry', id, user),
+    abandon: (id, user) => writeOrder('abandon', id, user),
     pause: () => set(pauseKey, pausedBy.operator),
     resume: () => set(pauseKey, undefined),
     isPaused: async () => (await get(pauseKey)).values.length > 0

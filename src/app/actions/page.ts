@@ -1,4 +1,7 @@
-/** The page's side: it adds actions to the device's inbox, shows their state, and tidies up. */
+/**
+ * The client side of actions: adds them to the device's inbox, shows their state, and removes the
+ * accepted ones.
+ */
 import type { Milestones } from '../../store/extension/policy.ts'
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { actionsBytesMax, actionsMax } from '../../dynamo/core/limits.ts'
@@ -23,14 +26,14 @@ import {
   nameLengthMax,
   newId,
   retryIdOf,
-  stuckNoteId,
-  unknownNoteId,
+  stuckMarkerId,
+  unknownMarkerId,
   type StoredAction
 } from './stored.ts'
 import type { ActionAnswer, Actions, ActionsState, SendOptions } from './types.ts'
 
-/** The pause after an attempt to lift marks, or to remove actions, has failed. */
-const liftAgainMs = 1000
+/** The delay after a failed attempt to clear the flags `held`, or to remove actions. */
+const retryMs = 1000
 /** Accepted actions of this size together may stay in the inbox until the last answer. */
 const lingeringBytesMax = 1024
 
@@ -41,7 +44,7 @@ export class PageActions implements Actions {
   /** The actions of this tab whose `send` is under way. The inbox may not show them yet. */
   readonly #sending = new Map<string, StoredAction>()
   /** The actions that this tab has seen with their inputs, which their stubs lack. */
-  #whole: ReadonlyMap<string, StoredAction> = new Map()
+  #withInputs: ReadonlyMap<string, StoredAction> = new Map()
   /** Dismissed refusals, until they have left the inbox. */
   readonly #dismissed = new Set<string>()
   readonly #live = cell<ActionsState>({ waiting: [], refused: [], error: undefined })
@@ -49,7 +52,7 @@ export class PageActions implements Actions {
   readonly #isSaving = cell(false)
   readonly #sync: Live<SyncState>
   readonly #signal: AbortSignal
-  #isLifting = false
+  #isClearingFlags = false
   #lastMs = 0
   #isRemoving = false
   #isUpdateDue = false
@@ -70,7 +73,7 @@ export class PageActions implements Actions {
       dismiss: id => this.dismiss(id)
     })
     const verify = (): Promise<void> => until(this.#isKnown, isKnown => isKnown, signal)
-    // The action with this id has founded its team, and the ticket has that team.
+    // The action with this id has created its team, and the ticket has that team.
     const reached: Milestones['reached'] = async (id, ended) => {
       const { refusal } = await this.#answers.waitFor(id, ended)
       if (refusal === undefined) await peer.renewTicket()
@@ -108,11 +111,12 @@ export class PageActions implements Actions {
     if (typeof name !== 'string' || name === '' || name.length > nameLengthMax)
       throw new StoreError('ERR_OPTIONS', `An action needs a name of 1..${nameLengthMax} letters.`)
     this.#lastMs = Math.max(Math.floor(this.#surroundings.wallMs()), this.#lastMs + 1)
-    const drawn =
+    const plainId =
       replaces === undefined
         ? newId(this.#lastMs, this.#surroundings.randomBytes(8))
         : retryIdOf(replaces)
-    const id = isRemoval(name, input) ? drawn.replace(/-.{6}/, removalMark) : drawn
+    // The marker replaces the dash and the first six random digits, so the id keeps its format.
+    const id = isRemoval(name, input) ? plainId.replace(/-.{6}/, removalMark) : plainId
     if (this.#sending.has(id)) return id
     const bytes = anyJson.encode([{ id, order: this.#lastMs, name, input }])
     if (bytes.length > actionsBytesMax)
@@ -125,7 +129,7 @@ export class PageActions implements Actions {
     this.#isSaving.set(true)
     this.#show({ ...this.#state, waiting: [...this.#state.waiting, action] })
     try {
-      // A founding that is still being stored would share its write with this action.
+      // A team creation that is still being stored would share its write with this action.
       const stored = this.#state.waiting.filter(each => !this.#sending.has(each.id))
       const kinds = [
         ...(name === teamsActionName ? [] : foundingsAmong(stored)),
@@ -182,7 +186,7 @@ export class PageActions implements Actions {
     const unstored = [...this.#sending.values()].filter(({ id }) => !ids.has(id))
     this.#answers.follow([...stored, ...unstored])
     const all = [...stored.flatMap(action => this.#withInput(action) ?? []), ...unstored]
-    this.#whole = new Map(all.map(action => [action.id, action]))
+    this.#withInputs = new Map(all.map(action => [action.id, action]))
     const waiting = all.filter(({ id }) => this.#answers.shown(id) === undefined)
     const refused = all.flatMap(action => {
       const refusal = this.#answers.shown(action.id)?.refusal
@@ -190,17 +194,17 @@ export class PageActions implements Actions {
         ? []
         : { ...action, ...refusal, ...(refusal.reason === lostReason && { isLost: true }) }
     })
-    const holdUp = this.#holdUpBy(waiting[0]) ?? this.#errorIfNotOpen(waiting[0])
+    const blockingError = this.#blockingErrorOf(waiting[0]) ?? this.#errorIfNotOpen(waiting[0])
     this.#show({
       waiting,
       refused,
-      stuck: holdUp?.code === 'ERR_ACTION_STUCK' ? waiting[0] : undefined,
-      error: unlessOffline(error ?? this.#answers.error) ?? holdUp
+      stuck: blockingError?.code === 'ERR_ACTION_STUCK' ? waiting[0] : undefined,
+      error: unlessOffline(error ?? this.#answers.error) ?? blockingError
     })
     this.#isSaving.set(this.#sending.size > 0)
     this.#isKnown.set(isKnown || error !== undefined)
     this.#removeAccepted(stored)
-    if (!this.#isLifting && stored.some(isHeld)) void this.#liftMarks()
+    if (!this.#isClearingFlags && stored.some(isHeld)) void this.#clearHeldFlags()
   }
 
   /** A stub whose input this tab does not know is on no screen, and only waits to be removed. */
@@ -209,31 +213,29 @@ export class PageActions implements Actions {
     if (stub === undefined)
       return action.lost === undefined ? action : { ...action, name: action.lost }
     const moved = this.#answers.shown(action.id)?.moved
-    return this.#whole.get(action.id) ?? (moved && { ...rest, input: moved.input })
+    return this.#withInputs.get(action.id) ?? (moved && { ...rest, input: moved.input })
   }
 
   /** A page of 0.4.0 may have left actions that wait for a second write. */
-  async #liftMarks(): Promise<void> {
-    const hasMarks = (): boolean => this.#inbox.live.snapshot().value?.some(isHeld) === true
-    this.#isLifting = true
-    while (hasMarks() && !this.#signal.aborted) {
+  async #clearHeldFlags(): Promise<void> {
+    const hasFlags = (): boolean => this.#inbox.live.snapshot().value?.some(isHeld) === true
+    this.#isClearingFlags = true
+    while (hasFlags() && !this.#signal.aborted) {
       // The state has the inbox's errors, and an action that stays held has lost nothing.
-      await this.#inbox.lift().catch(() => undefined)
-      if (hasMarks()) await pause(this.#surroundings, liftAgainMs, this.#signal)
+      await this.#inbox.clearHeldFlags().catch(() => undefined)
+      if (hasFlags()) await pause(this.#surroundings, retryMs, this.#signal)
     }
-    this.#isLifting = false
+    this.#isClearingFlags = false
   }
 
-  /** Actions run in order, so only the first can hold the others up. */
-  #holdUpBy(first: StoredAction | undefined): StoreError | undefined {
+  /** Actions run in order, so only the first can block the others. */
+  #blockingErrorOf(first: StoredAction | undefined): StoreError | undefined {
     if (first === undefined) return undefined
     const { id } = first
-    const isUnknown = this.#answers.hasNote(id, unknownNoteId)
-    if (!isUnknown && !this.#answers.hasNote(id, stuckNoteId)) return undefined
-    const [code, { error }] = [
-      isUnknown ? 'ERR_NOT_FOUND' : 'ERR_ACTION_STUCK',
-      this.#state
-    ] as const
+    const isUnknown = this.#answers.hasMarker(id, unknownMarkerId)
+    if (!isUnknown && !this.#answers.hasMarker(id, stuckMarkerId)) return undefined
+    const code = isUnknown ? 'ERR_NOT_FOUND' : 'ERR_ACTION_STUCK'
+    const { error } = this.#state
     if (error?.details['id'] === id && error.code === code) return error
     const name = JSON.stringify(first.name)
     const message = isUnknown
@@ -248,7 +250,8 @@ export class PageActions implements Actions {
   #errorIfNotOpen(first: StoredAction | undefined): StoreError | undefined {
     const kind = this.#inbox.earlierWork.notOpen(first?.waitsFor ?? [])
     if (first === undefined || kind === undefined || this.#inbox.isSent) return undefined
-    const [{ id, name }, { error }] = [first, this.#state]
+    const { id, name } = first
+    const { error } = this.#state
     if (error?.details['id'] === id && error.code === 'ERR_USAGE') return error
     const message =
       `The action ${JSON.stringify(name)} waits for an earlier ${kind}, and this page has not ` +
@@ -258,9 +261,10 @@ export class PageActions implements Actions {
 
   #show(state: ActionsState): void {
     const old = this.#state
-    const kept = <List extends readonly { id: string }[]>(was: List, is: List): List =>
+    const reuseIfEqual = <List extends readonly { id: string }[]>(was: List, is: List): List =>
       was.length === is.length && was.every(({ id }, at) => id === is[at]?.id) ? was : is
-    const [waiting, refused] = [kept(old.waiting, state.waiting), kept(old.refused, state.refused)]
+    const waiting = reuseIfEqual(old.waiting, state.waiting)
+    const refused = reuseIfEqual(old.refused, state.refused)
     const stuck = state.stuck?.id === old.stuck?.id ? old.stuck : state.stuck
     const isSame = waiting === old.waiting && refused === old.refused && stuck === old.stuck
     if (isSame && state.error === old.error) return
@@ -275,7 +279,7 @@ export class PageActions implements Actions {
   #isWorthRemoving(accepted: readonly StoredAction[]): boolean {
     const { waiting, error } = this.#state
     if (accepted.length < waiting.length) return false
-    const next = this.#whole.get(waiting[0]?.id ?? '')
+    const next = this.#withInputs.get(waiting[0]?.id ?? '')
     const isNextOnItsWay = next !== undefined && next.waitsFor === undefined && error === undefined
     return !isNextOnItsWay || anyJson.encode(accepted).length > lingeringBytesMax
   }
@@ -294,10 +298,10 @@ export class PageActions implements Actions {
         if (this.#inbox.live.snapshot().value !== stored) this.#update()
       },
       // They do no harm in the inbox, and the next answer brings another attempt. So does the write
-      // that is taken back, which a full server would refuse again at once.
+      // that is rolled back, which a full server would refuse again at once.
       async (error: unknown) => {
         if (isStoreError(error) && error.code === 'ERR_QUOTA')
-          await pause(this.#surroundings, liftAgainMs, this.#signal)
+          await pause(this.#surroundings, retryMs, this.#signal)
         this.#isRemoving = false
       }
     )

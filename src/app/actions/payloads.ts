@@ -12,13 +12,13 @@ import { anyJson, keptPayloadBytesMax, type Decision } from './stored.ts'
 
 /** Call it only when a majority has the answer. */
 export async function dropPayloads(attempt: Attempt, decision: Decision): Promise<void> {
-  const { deps, name, history, expiresAt } = attempt
-  const { peer, signal } = deps
+  const { dependencies, name, retryState, expiresAt } = attempt
+  const { peer, signal } = dependencies
   if (decision.refusal !== undefined) return
   if (anyJson.encode(decision.plan ?? null).length > keptPayloadBytesMax)
-    await new Proposer<Decision>(deps, decisionKey(name), expiresAt).propose(withoutPlan)
+    await new Proposer<Decision>(dependencies, decisionKey(name), expiresAt).propose(withoutPlan)
   const { read, write } = majorityOf(peer)
-  for (const key of history.largeRecords)
+  for (const key of retryState.largeRecords)
     await peer.update(key, () => recordWithoutResult, { ...read, ...write, expiresAt, signal })
 }
 

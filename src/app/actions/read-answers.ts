@@ -3,18 +3,19 @@ import { rangeLimitMax } from '../../dynamo/core/limits.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
 import { answersList } from '../keys/action-keys.ts'
 import { textOf } from '../../store/support/text.ts'
-import { majorityOf, type ProposerDeps } from '../agree/paxos.ts'
+import { majorityOf, type ProposerDependencies } from '../agree/paxos.ts'
 
 /** Ids sort by time, so one range has them all, unless the device's clock was set in between. */
 export async function readAnswers(
-  { peer, signal }: ProposerDeps,
+  { peer, signal }: ProposerDependencies,
   sender: string,
   ids: readonly string[]
 ): Promise<ReadonlyMap<string, RangeEntry>> {
-  const [wanted, found] = [new Set(ids), new Map<string, RangeEntry>()]
-  for (let open = ids.toSorted(); open.length > 0;) {
-    const limit = Math.min(2 * open.length, rangeLimitMax)
-    const bounds = { from: open[0], to: `${open.at(-1)}:`, limit }
+  const wanted = new Set(ids)
+  const found = new Map<string, RangeEntry>()
+  for (let remaining = ids.toSorted(); remaining.length > 0;) {
+    const limit = Math.min(2 * remaining.length, rangeLimitMax)
+    const bounds = { from: remaining[0], to: `${remaining.at(-1)}:`, limit }
     const options = { ...majorityOf(peer).read, ...bounds, signal }
     const { entries, next } = await peer.range(answersList(sender), options)
     for (const entry of entries) {
@@ -22,7 +23,7 @@ export async function readAnswers(
       if (wanted.has(id)) found.set(id, entry)
     }
     const rest = next && textOf(next)
-    open = rest === undefined ? [] : open.filter(id => id >= rest)
+    remaining = rest === undefined ? [] : remaining.filter(id => id >= rest)
   }
   return found
 }

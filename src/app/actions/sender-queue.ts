@@ -1,9 +1,9 @@
 /**
- * The actions of one device in one back end, which answers them in order.
+ * A FIFO queue of one device's actions in one back end, which answers them in order.
  *
- * A changed page can withdraw an action that is half done. So the back end first copies the actions
- * that it is about to run to a list that all back ends follow, and deletes the copy when they are
- * answered. Whoever finds a copy completes it.
+ * A modified client can withdraw an action that is half done. So the back end first copies the
+ * actions that it is about to run to a list that all back ends follow, and deletes the copy when
+ * they are answered. The copy is an intent record: any back end that finds it completes it.
  */
 import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
@@ -15,32 +15,32 @@ import { pause } from '../../store/support/pause.ts'
 import { begunList } from '../keys/action-keys.ts'
 import { majorityOf } from '../agree/paxos.ts'
 import { ActionRun, runnerLeftMs, type WrittenAnswer } from './action-run.ts'
-import type { History, RunDeps, Sender } from './attempt.ts'
+import type { RetryState, RunDependencies, Sender } from './attempt.ts'
 import type { InboxValue } from './inbox-value.ts'
 import { readAnswers } from './read-answers.ts'
 import { actionsIn, anyJson, beforeHeld, bytesOf, inOrder, type StoredAction } from './stored.ts'
-import type { Turn, Turns } from './turns.ts'
+import type { Permit, FairSemaphore } from './fair-semaphore.ts'
 
-export interface QueueDeps extends RunDeps {
+export interface QueueDependencies extends RunDependencies {
   /** Aborts when the back end is to begin nothing new. */
   readonly stopping: AbortSignal
-  readonly turns: Turns
+  readonly semaphore: FairSemaphore
   /** Asks the owners whether an operator or a restore has paused the back ends. */
   isPaused(): Promise<boolean>
   answered(sender: Sender, id: string, written: WrittenAnswer): void
 }
 
-interface Copy {
+interface BatchCopy {
   readonly actions: readonly StoredAction[]
   readonly context: Context
   /** True if this back end has had the acknowledgement. A feed also shows writes without one. */
   readonly isOwn: boolean
 }
 
-/** Actions that share a copy and a turn. */
+/** Actions that share a copy and a permit. */
 const batchMax = 32
-/** How often a back end looks at a device that it leaves to another, or that is paused. */
-const lookMs = 3000
+/** How often a back end polls a device that it leaves to another, or that is paused. */
+const pollMs = 3000
 /** How long an answer waits for the next action's decision, to share its backup segment. */
 const lingerMs = 250
 const backoff = { firstMs: 200, longestMs: 30_000 }
@@ -50,10 +50,10 @@ export class SenderQueue {
   failures = 0
   /** Since when actions have waited without any being answered, by the monotonic clock. */
   stalledSinceMs: number
-  readonly #deps: QueueDeps
+  readonly #dependencies: QueueDependencies
   readonly #sender: Sender
-  readonly #copies = new Map<string, Copy>()
-  readonly #histories = new Map<string, History>()
+  readonly #copies = new Map<string, BatchCopy>()
+  readonly #retryStates = new Map<string, RetryState>()
   #inbox: InboxValue | undefined
   #answered: Set<string>
   #running: ActionRun | undefined
@@ -61,16 +61,16 @@ export class SenderQueue {
   #isPaused = false
   /** True if the inbox has changed just now, so that its actions are probably new. */
   #isFresh = false
-  #resting: AbortController | undefined
+  #sleeping: AbortController | undefined
   #hasOrder = false
   /** A hundred actions of a name that nobody knows wait five minutes together, and not each. */
-  readonly #unknown: History['unknown'] = { sinceMs: undefined }
+  readonly #unknown: RetryState['unknown'] = { sinceMs: undefined }
 
-  constructor(deps: QueueDeps, sender: Sender, answered: Iterable<string>) {
-    this.#deps = deps
+  constructor(dependencies: QueueDependencies, sender: Sender, answered: Iterable<string>) {
+    this.#dependencies = dependencies
     this.#sender = sender
     this.#answered = new Set(answered)
-    this.stalledSinceMs = deps.surroundings.monotonicMs()
+    this.stalledSinceMs = dependencies.surroundings.monotonicMs()
   }
 
   get isIdle(): boolean {
@@ -79,9 +79,11 @@ export class SenderQueue {
 
   /** Those that have been begun come first, whatever the device puts in front of them. */
   waiting(): readonly StoredAction[] {
-    const begun = this.#open(inOrder([...this.#copies.values()].map(({ actions }) => actions)))
+    const begun = this.#unanswered(
+      inOrder([...this.#copies.values()].map(({ actions }) => actions))
+    )
     const ids = new Set(begun.map(({ id }) => id))
-    const listed = this.#open(this.#inbox?.actions ?? [])
+    const listed = this.#unanswered(this.#inbox?.actions ?? [])
     return [...begun, ...beforeHeld(listed.filter(({ id }) => !ids.has(id)))]
   }
 
@@ -98,90 +100,103 @@ export class SenderQueue {
       this.#copies.set(item, { actions: inOrder(values.map(actionsIn)), context, isOwn: false })
   }
 
-  /** The back ends have changed, so it may be this one's turn. A failing action keeps its pause. */
-  lookAgain(): void {
-    if (this.failures === 0 || this.#deps.stopping.aborted) this.#resting?.abort()
+  /**
+   * The group has changed, so this back end may be the primary now. A failing action keeps its
+   * backoff.
+   */
+  wake(): void {
+    if (this.failures === 0 || this.#dependencies.stopping.aborted) this.#sleeping?.abort()
   }
 
-  /** The runner of a stuck action has given it back, or an operator wants an attempt now. */
-  tookStuck(isOrder: boolean): void {
-    for (const history of this.#histories.values()) history.other = undefined
+  /** The runner of a stuck action has released it, or an operator wants an attempt now. */
+  onStuckChange(isOrder: boolean): void {
+    for (const retryState of this.#retryStates.values()) retryState.other = undefined
     if (!isOrder) return
-    this.#hasOrder = this.#resting === undefined
-    this.#resting?.abort()
+    this.#hasOrder = this.#sleeping === undefined
+    this.#sleeping?.abort()
   }
 
   /** Resolves when nothing waits, or the back end has stopped. It never rejects. */
   async drain(): Promise<void> {
-    const { surroundings, signal, stopping } = this.#deps
+    const { surroundings, signal, stopping } = this.#dependencies
     while (!this.isIdle && !stopping.aborted) {
-      const waitMs = this.#isPaused || !this.#isMine() ? lookMs : this.#runnerLeftMs()
-      if (waitMs > 0) await this.#rest(Math.min(Math.ceil(waitMs), lookMs))
+      const waitMs = this.#isPaused || !this.#isMine() ? pollMs : this.#runnerLeftMs()
+      if (waitMs > 0) await this.#sleep(Math.min(Math.ceil(waitMs), pollMs))
       try {
         const name = this.#nameOf(this.waiting()[0])
-        await this.#deps.turns.run(this.#sender.user, name, turn => this.#turn(turn))
+        await this.#dependencies.semaphore.run(this.#sender.user, name, permit =>
+          this.#serve(permit)
+        )
       } catch (error) {
         if (signal.aborted) return
         await this.#report(error)
-        // Back ends that take turns at a stuck action do not each begin with short pauses.
+        // Back ends that alternate at a stuck action do not each begin with a short backoff.
         const failures = Math.max(this.failures, this.#running?.attempts ?? 0)
-        await this.#rest(jitteredBackoffMs(surroundings, failures, backoff))
+        await this.#sleep(jitteredBackoffMs(surroundings, failures, backoff))
       }
     }
   }
 
-  async #rest(delayMs: number): Promise<void> {
-    const { surroundings, stopping } = this.#deps
-    if (this.#hasOrder || stopping.aborted) return void (this.#hasOrder = false)
-    this.#resting = new AbortController()
-    await pause(surroundings, delayMs, this.#resting.signal)
-    this.#resting = undefined
+  async #sleep(delayMs: number): Promise<void> {
+    const { surroundings, stopping } = this.#dependencies
+    if (this.#hasOrder || stopping.aborted) {
+      this.#hasOrder = false
+      return
+    }
+    this.#sleeping = new AbortController()
+    await pause(surroundings, delayMs, this.#sleeping.signal)
+    this.#sleeping = undefined
   }
 
   #isMine(): boolean {
-    return this.#hasTakenOver || this.#deps.room.isFirstFor(this.#sender.name)
+    return this.#hasTakenOver || this.#dependencies.group.isPrimaryFor(this.#sender.name)
   }
 
   #runnerLeftMs(): number {
-    const history = this.#histories.get(this.waiting()[0]?.id ?? '')
-    return history === undefined || history.applied ? 0 : runnerLeftMs(this.#deps, history)
+    const retryState = this.#retryStates.get(this.waiting()[0]?.id ?? '')
+    return retryState === undefined || retryState.applied
+      ? 0
+      : runnerLeftMs(this.#dependencies, retryState)
   }
 
-  /** All names that this back end does not know share their turns, since a page can make up any. */
+  /** All names that this back end does not know share one limit, since a page can make up any. */
   #nameOf(action: StoredAction | undefined): string {
-    return action !== undefined && this.#deps.definitions.has(action.name) ? action.name : ''
+    return action !== undefined && this.#dependencies.definitions.has(action.name)
+      ? action.name
+      : ''
   }
 
-  async #turn(turn: Turn): Promise<void> {
-    const { peer, surroundings, stopping } = this.#deps
+  async #serve(permit: Permit): Promise<void> {
+    const { peer, surroundings, stopping } = this.#dependencies
     if (stopping.aborted) return
     this.#running = undefined
     const waiting = this.waiting()
     const [first] = waiting
     const isNew = this.#copies.size === 0 && this.failures === 0
-    // The first requests for a new action need not wait for the news that it has no answer.
+    // The first requests for a new action need not wait for the read which shows that it has no
+    // answer.
     const isEarly = first && isNew && this.#isFresh && !this.#isPaused && this.#isMine()
     const early = isEarly === true ? this.#runOf(first, true) : undefined
     this.#isFresh = false
     const ids = waiting.map(({ id }) => id)
     const [answers, isPaused] = await Promise.all([
-      readAnswers(this.#deps, this.#sender.name, ids),
-      first !== undefined && this.#deps.isPaused()
+      readAnswers(this.#dependencies, this.#sender.name, ids),
+      first !== undefined && this.#dependencies.isPaused()
     ])
     this.#isPaused = isPaused
-    for (const id of answers.keys()) await this.#noteAnswer(id)
+    for (const id of answers.keys()) await this.#markAnswered(id)
     const stalledMs = surroundings.monotonicMs() - this.stalledSinceMs
-    this.#hasTakenOver ||= !isPaused && first?.id === this.waiting()[0]?.id && stalledMs >= lookMs
+    this.#hasTakenOver ||= !isPaused && first?.id === this.waiting()[0]?.id && stalledMs >= pollMs
     if (!isPaused && this.#isMine() && this.#runnerLeftMs() === 0) {
       const endBacklog = ids.length > 1 ? hooksOf(peer).beginBackupBacklog?.() : undefined
-      await this.#runBatch(turn, new Set(ids), isNew, early).finally(endBacklog)
+      await this.#runBatch(permit, new Set(ids), isNew, early).finally(endBacklog)
     }
     await this.#deleteCopies()
   }
 
   /** Only the actions in `unanswered` run, because an older one may have an answer and no decision. */
   async #runBatch(
-    turn: Turn,
+    permit: Permit,
     unanswered: ReadonlySet<string>,
     isNew: boolean,
     early: ActionRun | undefined
@@ -192,23 +207,29 @@ export class SenderQueue {
     let next = early !== undefined && early.action === batch[0] ? early : runOf(batch[0])
     for (let at = 1; next !== undefined; at++) {
       const run = next
-      if (!run.hasBegun && !this.#mayBegin(turn, run)) return
+      if (!run.hasBegun && !this.#mayBegin(permit, run)) return
       next = runOf(batch[at])
       this.#running = run
       // After a crash each answer comes first, because the next `decide` may have been the cause.
-      const outcome = await this.#complete(turn, run, isNew ? next : undefined)
+      const outcome = await this.#complete(permit, run, isNew ? next : undefined)
       this.#running = undefined
-      if (outcome === 'run by another') return void (this.failures = 0)
-      if (typeof outcome === 'object') this.#deps.answered(this.#sender, run.action.id, outcome)
-      await this.#noteAnswer(run.action.id)
-      // The back end whose turn it is runs after all.
-      if (outcome === 'answered by another' && this.#hasTakenOver)
-        return void (this.#hasTakenOver = false)
+      if (outcome === 'run by another') {
+        this.failures = 0
+        return
+      }
+      if (typeof outcome === 'object')
+        this.#dependencies.answered(this.#sender, run.action.id, outcome)
+      await this.#markAnswered(run.action.id)
+      // The sender's primary back end runs after all.
+      if (outcome === 'answered by another' && this.#hasTakenOver) {
+        this.#hasTakenOver = false
+        return
+      }
     }
   }
 
-  #mayBegin(turn: Turn, { action }: ActionRun): boolean {
-    return !this.#deps.stopping.aborted && turn.takes(this.#nameOf(action))
+  #mayBegin(permit: Permit, { action }: ActionRun): boolean {
+    return !this.#dependencies.stopping.aborted && permit.trySwitchTo(this.#nameOf(action))
   }
 
   /**
@@ -217,16 +238,16 @@ export class SenderQueue {
    * sees all effects of `run`, and is applied only after that answer.
    */
   async #complete(
-    turn: Turn,
+    permit: Permit,
     run: ActionRun,
     next: ActionRun | undefined
   ): ReturnType<ActionRun['complete']> {
-    const { peer, surroundings } = this.#deps
+    const { peer, surroundings } = this.#dependencies
     let deciding: Promise<void> | undefined
     try {
       return await run.complete(async () => {
         const hasBackup = hooksOf(peer).awaitBackup !== undefined
-        if (!hasBackup || next === undefined || !this.#mayBegin(turn, next)) return
+        if (!hasBackup || next === undefined || !this.#mayBegin(permit, next)) return
         const decided = new AbortController()
         deciding = next.decideAhead().then(() => decided.abort())
         await pause(surroundings, lingerMs, decided.signal)
@@ -239,7 +260,7 @@ export class SenderQueue {
   }
 
   #runOf(action: StoredAction, isNew: boolean): ActionRun {
-    const history = this.#histories.get(action.id) ?? {
+    const retryState = this.#retryStates.get(action.id) ?? {
       failures: 0,
       decideFailures: 0,
       unknown: this.#unknown,
@@ -247,9 +268,9 @@ export class SenderQueue {
       results: new Map(),
       largeRecords: new Set<string>()
     }
-    this.#histories.set(action.id, history)
-    const options = { sender: this.#sender, action, inbox: this.#inbox, history, isNew }
-    return new ActionRun(this.#deps, options)
+    this.#retryStates.set(action.id, retryState)
+    const options = { sender: this.#sender, action, inbox: this.#inbox, retryState, isNew }
+    return new ActionRun(this.#dependencies, options)
   }
 
   /**
@@ -257,9 +278,9 @@ export class SenderQueue {
    * copy keeps the order too.
    */
   async #copiedBatch(unanswered: ReadonlySet<string>): Promise<readonly StoredAction[]> {
-    const { peer, surroundings, signal } = this.#deps
+    const { peer, surroundings, signal } = this.#dependencies
     for (const { actions, isOwn } of this.#copies.values())
-      if (isOwn && this.#open(actions).length > 0) return this.#open(actions)
+      if (isOwn && this.#unanswered(actions).length > 0) return this.#unanswered(actions)
     const actions: StoredAction[] = []
     let bytes = 0
     for (const action of this.waiting().slice(0, batchMax)) {
@@ -267,7 +288,8 @@ export class SenderQueue {
       const size = bytesOf(action)
       // Without a name it is refused, and its input need not be copied.
       actions.push(size === undefined ? { ...action, name: '', input: undefined } : action)
-      if ((bytes += size ?? 0) > actionsBytesMax) break
+      bytes += size ?? 0
+      if (bytes > actionsBytesMax) break
     }
     if (actions.length === 0) return actions
     const item = `${this.#sender.name}:${toHex(surroundings.randomBytes(8))}`
@@ -278,39 +300,39 @@ export class SenderQueue {
   }
 
   async #deleteCopies(): Promise<void> {
-    const { peer, signal } = this.#deps
+    const { peer, signal } = this.#dependencies
     for (const [item, { actions, context }] of this.#copies) {
-      if (this.#open(actions).length > 0) continue
+      if (this.#unanswered(actions).length > 0) continue
       await peer.delete([begunList, item], context, { ...majorityOf(peer).write, signal })
       this.#copies.delete(item)
     }
   }
 
-  #open(actions: readonly StoredAction[]): readonly StoredAction[] {
+  #unanswered(actions: readonly StoredAction[]): readonly StoredAction[] {
     return actions.filter(({ id, stub }) => stub === undefined && !this.#answered.has(id))
   }
 
-  async #noteAnswer(id: string): Promise<void> {
-    const history = this.#histories.get(id)
-    // The back end whose turn it is has run it.
-    if (history?.other !== undefined) this.#hasTakenOver = false
-    this.#histories.delete(id)
+  async #markAnswered(id: string): Promise<void> {
+    const retryState = this.#retryStates.get(id)
+    // The sender's primary back end has run it.
+    if (retryState?.other !== undefined) this.#hasTakenOver = false
+    this.#retryStates.delete(id)
     this.failures = 0
-    this.stalledSinceMs = this.#deps.surroundings.monotonicMs()
-    await this.#deps.stuck.clear(`${this.#sender.name}:${id}`)
+    this.stalledSinceMs = this.#dependencies.surroundings.monotonicMs()
+    await this.#dependencies.stuck.clear(`${this.#sender.name}:${id}`)
     this.#answered.add(id)
   }
 
   async #report(error: unknown): Promise<void> {
     const run = this.#running
     this.failures += 1
-    this.#deps.failed({ stage: run?.stage ?? 'store', action: run?.subject, error })
+    this.#dependencies.failed({ stage: run?.stage ?? 'store', action: run?.subject, error })
     if (run === undefined || run.stage === 'store') return
-    run.history.failures += 1
+    run.retryState.failures += 1
     if (!run.makesStuck) return
     try {
       await run.release()
-      await this.#deps.stuck.report(run, run.stage, error)
+      await this.#dependencies.stuck.report(run, run.stage, error)
     } catch {
       // The next failure brings another attempt to tell of it.
     }

@@ -1,29 +1,30 @@
 /**
- * The record of a step: its result, in a form from which a later run gets the same value.
+ * Serialises the result of a step, so that a later run can replay it and gets the same value.
  *
- * A result that is JSON is stored as `result`. Any other is stored as `exact`, and `result` then has
- * what `JSON.stringify` makes of it, which is all that a back end of 0.4.0 reads.
+ * A result that is JSON is stored as `result`. Any other is stored as `exact`, a tagged encoding,
+ * and `result` then has what `JSON.stringify` makes of it, which is all that a back end of 0.4.0
+ * reads.
  *
  * Some things cannot be stored, such as the methods of a mailer's response. Most apps never look at
- * them, so a later run gets a *stand-in* there, and fails only if it uses that.
+ * them, so a later run gets a placeholder there, and fails only if it uses that.
  */
 import { fromBase64Url, toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
 import { stepBytesMax } from '../../dynamo/core/limits.ts'
 import { utf8Bytes } from '../../store/support/text.ts'
 
-type Fields = readonly (readonly [name: string, value: Exact])[]
+type Fields = readonly (readonly [name: string, value: Tagged])[]
 /** The fields of an object, the names of its other members, and what its `toJSON` has returned. */
-type Members = readonly [fields: Fields, lost: readonly string[], json?: Exact]
-type Exact =
+type Members = readonly [fields: Fields, lost: readonly string[], json?: Tagged]
+type Tagged =
   | string
   | number
   | boolean
   | null
   | readonly ['undefined' | 'lost' | 'lost bytes']
   | readonly ['number' | 'bigint' | 'Date' | 'URL' | BytesKind, string]
-  | readonly ['Set', readonly Exact[]]
-  | readonly ['Map', readonly (readonly [Exact, Exact])[]]
-  | readonly ['array', readonly Exact[], Members]
+  | readonly ['Set', readonly Tagged[]]
+  | readonly ['Map', readonly (readonly [Tagged, Tagged])[]]
+  | readonly ['array', readonly Tagged[], Members]
   | readonly ['object' | 'bare object' | 'instance', Members]
 type BytesKind = 'Buffer' | 'Uint8Array' | 'ArrayBuffer'
 
@@ -37,12 +38,12 @@ export interface StepRecord {
 const exactBytesMax = 2 * stepBytesMax
 
 /** Says only that the step has ended. */
-export const recordWithoutResult: string = JSON.stringify({ exact: ['lost'] satisfies Exact })
+export const recordWithoutResult: string = JSON.stringify({ exact: ['lost'] satisfies Tagged })
 
 export function recordOf(result: unknown): StepRecord {
   let json: string | undefined
   try {
-    const writer = new ExactWriter()
+    const writer = new TaggedWriter()
     const exact = JSON.stringify(writer.write(result))
     const text = JSON.stringify(result, (_name, value: unknown) =>
       typeof value === 'bigint' ? String(value) : value
@@ -55,7 +56,7 @@ export function recordOf(result: unknown): StepRecord {
   } catch {
     // The effect has happened, so a result that cannot be stored must not fail the step.
   }
-  return { text: withExact(json, JSON.stringify(['lost'] satisfies Exact)), has: 'nothing' }
+  return { text: withExact(json, JSON.stringify(['lost'] satisfies Tagged)), has: 'nothing' }
 }
 
 function withExact(json: string | undefined, exact: string): string {
@@ -64,18 +65,18 @@ function withExact(json: string | undefined, exact: string): string {
 
 /** `fail` is called when the run needs what the record lacks. */
 export function resultOf(text: string, fail: () => never): unknown {
-  const { result, exact } = JSON.parse(text) as { result?: unknown; exact?: Exact }
+  const { result, exact } = JSON.parse(text) as { result?: unknown; exact?: Tagged }
   return exact === undefined ? result : read(exact, fail)
 }
 
-class ExactWriter {
+class TaggedWriter {
   isJson = true
   isWhole = true
   readonly #path = new Set<object>()
   /** Each value takes at least one byte, so a huge result is given up early. */
   #bytesLeft = exactBytesMax
 
-  write(value: unknown): Exact {
+  write(value: unknown): Tagged {
     this.#spend(1)
     if (value === null || typeof value === 'string' || typeof value === 'boolean') return value
     if (typeof value === 'number' && Number.isFinite(value) && !Object.is(value, -0)) return value
@@ -98,11 +99,12 @@ class ExactWriter {
   }
 
   #spend(bytes: number): void {
-    if ((this.#bytesLeft -= bytes) < 0) throw new RangeError('The result is too large.')
+    this.#bytesLeft -= bytes
+    if (this.#bytesLeft < 0) throw new RangeError('The result is too large.')
   }
 
-  /** Classes are told by their names, because a test runner may have globals of its own. */
-  #builtIn(value: object): Extract<Exact, object> | undefined {
+  /** Classes are recognised by their names, because a test runner may have globals of its own. */
+  #builtIn(value: object): Extract<Tagged, object> | undefined {
     const prototype = Object.getPrototypeOf(value) as { constructor?: { name: string } } | null
     const kind = prototype?.constructor?.name
     if (kind === 'Date') return [kind, String((value as Date).getTime())]
@@ -119,7 +121,7 @@ class ExactWriter {
     return [kind, toBase64Url(bytes)]
   }
 
-  #object(value: object): Extract<Exact, object> {
+  #object(value: object): Extract<Tagged, object> {
     const prototype = Object.getPrototypeOf(value) as object | null
     if (Array.isArray(value)) {
       const items = Array.from(value as readonly unknown[], each => this.write(each))
@@ -173,9 +175,9 @@ function isRoot(holder: object | null, value: object): boolean {
   return holder === null || Array.isArray(holder) || Object.getPrototypeOf(holder) === null
 }
 
-function read(exact: Exact, fail: () => never): unknown {
+function read(exact: Tagged, fail: () => never): unknown {
   if (exact === null || typeof exact !== 'object') return exact
-  const each = (part: Exact): unknown => read(part, fail)
+  const each = (part: Tagged): unknown => read(part, fail)
   switch (exact[0]) {
     case 'undefined':
       return undefined
@@ -211,7 +213,7 @@ function read(exact: Exact, fail: () => never): unknown {
     // Only 0.5.0 has written the first.
     case 'lost bytes':
     case 'lost':
-      return standIn(fail)
+      return placeholder(fail)
   }
 }
 
@@ -235,7 +237,7 @@ function withMembers(target: object, [fields, lost, json]: Members, fail: () => 
 }
 
 /** Anything that is done with it fails, except `await`, which looks for `then`. */
-function standIn(fail: () => never): object {
+function placeholder(fail: () => never): object {
   const traps = Object.fromEntries(Object.getOwnPropertyNames(Reflect).map(trap => [trap, fail]))
   return new Proxy({}, { ...traps, get: (_target, name) => (name === 'then' ? undefined : fail()) })
 }

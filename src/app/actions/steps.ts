@@ -1,4 +1,7 @@
-/** The steps of one run of `apply`, and the records of those that have ended. */
+/**
+ * Durable execution for one run of `apply`. Each step records its result, and a later run replays
+ * that record in place of the step.
+ */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../dynamo/core/bytes/hash.ts'
 import { Counts } from '../../dynamo/core/containers/counts.ts'
@@ -6,11 +9,11 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 import { actionRecordMsMax, stepBytesMax } from '../../dynamo/core/limits.ts'
 import { stepKey } from '../keys/action-keys.ts'
 import { textOf, utf8, utf8Bytes } from '../../store/support/text.ts'
-import { majorityOf, type ProposerDeps } from '../agree/paxos.ts'
+import { majorityOf, type ProposerDependencies } from '../agree/paxos.ts'
 import { BegunCalls } from './begun-calls.ts'
 import type { Applying } from './definition.ts'
 import { jobHooksOf, type StartingJobs } from './job-starts.ts'
-import { KeptResult } from './kept-result.ts'
+import { CachedResult } from './cached-result.ts'
 import { recordOf, resultOf } from './step-record.ts'
 import { keptPayloadBytesMax, type StoredAnswer } from './stored.ts'
 
@@ -27,7 +30,7 @@ export interface StepsOptions {
   /** The results of ended steps whose records an earlier run here could not write, by key. */
   readonly unrecorded: Map<string, string>
   /** The results that their records do not have whole, by key. They serve later runs here. */
-  readonly results: Map<string, KeptResult>
+  readonly results: Map<string, CachedResult>
   /** Collects the keys of the records whose results are dropped after the answer. */
   readonly largeRecords?: Set<string>
   readonly report: (error: unknown) => void
@@ -37,15 +40,15 @@ const changedEntriesMax = 64
 
 export class Steps {
   readonly begun = new BegunCalls()
-  readonly #deps: ProposerDeps
+  readonly #dependencies: ProposerDependencies
   readonly #options: StepsOptions
   /** How often this run has updated each entry. */
   readonly #updates = new Map<string, number>()
   readonly #names = new Set<string>()
   readonly #starts = new Counts<string>()
 
-  constructor(deps: ProposerDeps, options: StepsOptions) {
-    this.#deps = deps
+  constructor(dependencies: ProposerDependencies, options: StepsOptions) {
+    this.#dependencies = dependencies
     this.#options = options
   }
 
@@ -68,10 +71,10 @@ export class Steps {
     const count = (this.#updates.get(entry) ?? 0) + 1
     this.#updates.set(entry, count)
     const step = this.#optionsOf(entry, count)
-    const options = { ...majorityOf(this.#deps.peer).read, ...step }
+    const options = { ...majorityOf(this.#dependencies.peer).read, ...step }
     const write = (): Promise<unknown> => collection.update(id, change, options)
     const recorded = (work: () => unknown): Promise<unknown> =>
-      this.#recorded(entry, step.requestId, async () => void (await work()))
+      this.#runOrReplay(entry, step.requestId, async () => void (await work()))
     return this.begun.add(async () => {
       if (this.#options.isRepeated) await recorded(write)
       else if ((await write()) === undefined) await recorded(() => undefined)
@@ -91,13 +94,13 @@ export class Steps {
       this.#names.add(name)
       // It has the key of `once`, so an app can move to steps while actions are half done.
       const { requestId } = this.once(name)
-      return (await this.#recorded(name, requestId, () => work({ requestId }))) as never
+      return (await this.#runOrReplay(name, requestId, () => work({ requestId }))) as never
     })
 
   /** The input tells two starts apart, and not their order, which may differ in the next run. */
   readonly startJob: StartingJobs['startJob'] = (name, input, options) =>
     this.begun.add(async () => {
-      const start = jobHooksOf(this.#deps.peer).startJob
+      const start = jobHooksOf(this.#dependencies.peer).startJob
       if (start === undefined)
         throw new StoreError(
           'ERR_USAGE',
@@ -112,13 +115,14 @@ export class Steps {
   #optionsOf(...step: readonly unknown[]): ReturnType<Applying['once']> {
     const text = JSON.stringify([this.#options.action, ...step])
     const requestId = toHex(sha256(utf8(text))).slice(0, 32)
-    return { ...majorityOf(this.#deps.peer).write, requestId }
+    return { ...majorityOf(this.#dependencies.peer).write, requestId }
   }
 
-  async #recorded(name: string, requestId: string, work: () => unknown): Promise<unknown> {
-    const { peer, signal } = this.#deps
+  async #runOrReplay(name: string, requestId: string, work: () => unknown): Promise<unknown> {
+    const { peer, signal } = this.#dependencies
     const { action, expiresAt, unrecorded, results } = this.#options
-    const [key, { read, write }] = [stepKey(action, requestId), majorityOf(peer)]
+    const key = stepKey(action, requestId)
+    const { read, write } = majorityOf(peer)
     const { values, siblings, context } = await peer.get(key, { ...read, signal })
     const stored = values[0] && textOf(values[0])
     const earlier = stored ?? unrecorded.get(key)
@@ -133,13 +137,15 @@ export class Steps {
     unrecorded.delete(key)
     if (utf8Bytes(record) > keptPayloadBytesMax) this.#options.largeRecords?.add(key)
     if (ended !== undefined) return ended.result
-    const kept = results.get(key)
-    return kept?.isTrueFor(record) ? kept.result : resultOf(record, () => this.#lacks(name))
+    const cached = results.get(key)
+    return cached?.isTrueFor(record)
+      ? cached.result
+      : resultOf(record, () => this.#throwMissingResult(name))
   }
 
   #ended(name: string, key: string, result: unknown): EndedStep {
     const { text: record, has } = recordOf(result)
-    if (has !== 'all') this.#options.results.set(key, new KeptResult(result, record))
+    if (has !== 'all') this.#options.results.set(key, new CachedResult(result, record))
     if (has === 'nothing')
       this.#options.report(
         new StoreError(
@@ -153,7 +159,7 @@ export class Steps {
   }
 
   /** The run fails also if the app catches the error, because it would go on without the result. */
-  #lacks(name: string): never {
+  #throwMissingResult(name: string): never {
     const error = new StoreError(
       'ERR_VALUE_NOT_SERIALIZABLE',
       `The step ${JSON.stringify(name)} has ended in an earlier run, and its record lacks what this ` +

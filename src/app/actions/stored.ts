@@ -20,8 +20,8 @@ export interface StoredAction {
    */
   readonly waitsFor?: readonly string[]
   /**
-   * Back ends leave such an action alone. A page of 0.4.0 sends it before its earlier writes and the
-   * work of these kinds, and takes the mark off with a second write.
+   * Back ends leave such an action alone. A page of 0.4.0 sends it before its earlier writes and
+   * the work of these kinds, and clears the flag with a second write.
    */
   readonly held?: readonly string[]
   /**
@@ -30,7 +30,7 @@ export interface StoredAction {
    */
   readonly retries?: readonly string[]
   /**
-   * The name of an action whose answer a restore has taken (`app/policy/action-journal.ts`). Its
+   * The name of an action whose answer a restore has lost (`app/policy/action-journal.ts`). Its
    * `name` is empty, so that a back end of 0.5.0 refuses it too, and does not run it again.
    */
   readonly lost?: string
@@ -47,7 +47,7 @@ export interface Refused {
 
 export interface Accepted {
   readonly refusal?: undefined
-  /** A changed page can give a running action another name, so the decision has its own. */
+  /** A modified client can give a running action another name, so the decision has its own. */
   readonly name: string
   readonly plan?: unknown
   readonly claims: readonly string[]
@@ -62,15 +62,15 @@ export interface Accepted {
    */
   readonly isDone?: true
   /**
-   * A changed page can send an id again when its records have expired. The entries that remember its
-   * first steps must not skip the new ones, so an action that is far from its date gets other ids
-   * for its steps. Its name then stands here, so that a back end of 0.3.0 leaves it alone.
+   * A modified client can send an id again when its records have expired. The entries that remember
+   * its first steps must not skip the new ones, so an action that is far from its date gets other
+   * ids for its steps. Its name then stands here, so that a back end of 0.3.0 leaves it alone.
    */
   readonly salted?: { readonly name: string; readonly salt: string }
 }
 
 export interface Runner {
-  /** The id of the back end in its room. */
+  /** The id of the back end in its group. */
   readonly id: string
   /** Counts the attempts of all back ends, from 1. */
   readonly attempt: number
@@ -107,18 +107,20 @@ export function retryIdOf(id: string): string {
   return newId(sentAtMs(id), md5(utf8(id)).subarray(0, 8))
 }
 
+/** As `newId` makes it: the time in base 36, a dash, and eight bytes in hex. */
 export function isId(id: unknown): id is string {
   return typeof id === 'string' && /^[\da-z]{9}-[\da-f]{16}$/.test(id)
 }
 
 /**
- * The id of the note, among the answers, which says that a back end does not know an action's name.
- * It sorts just behind the action's own id, so the page's watch of the answers brings it.
+ * The id of the status marker, among the answers, which says that a back end does not know an
+ * action's name. It sorts just behind the action's own id, so the page's watch of the answers
+ * brings it.
  */
-export const unknownNoteId = (id: string): string => `${id}:unknown`
+export const unknownMarkerId = (id: string): string => `${id}:unknown`
 
-/** The same for the note which says that an action keeps failing. */
-export const stuckNoteId = (id: string): string => `${id}:stuck`
+/** The same for the status marker which says that an action keeps failing. */
+export const stuckMarkerId = (id: string): string => `${id}:stuck`
 
 export function sentAtMs(id: string): number {
   return Number.parseInt(id.slice(0, timeDigits), 36)
@@ -132,14 +134,14 @@ export function refused(code: RefusalCode, reason: string): Refused {
 export function inOrder(lists: readonly (readonly StoredAction[])[]): readonly StoredAction[] {
   const sorted = lists.flat().toSorted((a, b) => a.order - b.order || (a.id < b.id ? -1 : 1))
   const byId = new Map<string, StoredAction>()
-  // A mark that was lifted stays lifted.
+  // Once the flag `held` is cleared, it stays cleared.
   for (const action of sorted)
     if (action.held === undefined || !byId.has(action.id)) byId.set(action.id, action)
   return [...byId.values()]
 }
 
-/** The action without its mark `held`. */
-export function lifted({ held: _held, ...action }: StoredAction): StoredAction {
+/** The action without its flag `held`. */
+export function withoutHeld({ held: _held, ...action }: StoredAction): StoredAction {
   return action
 }
 
@@ -150,8 +152,8 @@ export function beforeHeld(actions: readonly StoredAction[]): readonly StoredAct
 }
 
 /**
- * The actions in a stored list. A changed page may have written any bytes, so whatever has no id to
- * answer to is left out.
+ * The actions in a stored list. A modified client may have written any bytes, so whatever has no id
+ * to answer to is left out.
  */
 export function actionsIn(bytes: Uint8Array): readonly StoredAction[] {
   return elementsIn(bytes).flatMap(element => actionOf(element) ?? [])

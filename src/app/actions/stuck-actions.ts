@@ -4,17 +4,17 @@
  */
 import type { RangeEntry } from '../../store/api/requests.ts'
 import { answersList, jobSenderPrefix, stuckList } from '../keys/action-keys.ts'
-import { majorityOf, type ProposerDeps } from '../agree/paxos.ts'
-import { orderItem, orders, type StuckNote } from './operator.ts'
+import { majorityOf, type ProposerDependencies } from '../agree/paxos.ts'
+import { orderItem, orders, type StuckRecord } from './operator.ts'
 import { readAnswers } from './read-answers.ts'
-import { anyJson, stuckNoteId, type StoredAnswer } from './stored.ts'
+import { anyJson, stuckMarkerId, type StoredAnswer } from './stored.ts'
 
-/** What a note says of a failed attempt. */
+/** What the record of a stuck action says of a failed attempt. */
 interface FailedRun {
   /** `sender:id` */
   readonly name: string
   readonly sender: { readonly name: string; readonly peerId: string }
-  readonly subject: Pick<StuckNote, 'id' | 'name' | 'user' | 'kind'>
+  readonly subject: Pick<StuckRecord, 'id' | 'name' | 'user' | 'kind'>
   readonly attempts: number
 }
 
@@ -23,16 +23,16 @@ export const stuckAfterAttempts = 6
 const errorLengthMax = 1000
 
 export class StuckActions {
-  readonly #deps: ProposerDeps
-  /** The items of the list: the notes on actions, and the orders. */
+  readonly #dependencies: ProposerDependencies
+  /** The items of the list: the records of stuck actions, and the orders. */
   readonly #items = new Set<string>()
 
   readonly #isJobOver: ((name: string) => Promise<boolean>) | undefined
 
   /** Background jobs and hooks are in the same list. They have no page, and get no answer. */
-  constructor(deps: ProposerDeps, isJobOver?: (name: string) => Promise<boolean>) {
+  constructor(dependencies: ProposerDependencies, isJobOver?: (name: string) => Promise<boolean>) {
     this.#isJobOver = isJobOver
-    this.#deps = deps
+    this.#dependencies = dependencies
   }
 
   get count(): number {
@@ -53,21 +53,24 @@ export class StuckActions {
     this.#items.clear()
   }
 
-  /** Takes a change of the list. Returns whom it is about, unless it is a delete. */
-  took(item: string, { values }: RangeEntry): { sender: string; isOrder: boolean } | undefined {
+  /** Applies a change of the list. Returns whom it is about, unless it is a delete. */
+  applyChange(
+    item: string,
+    { values }: RangeEntry
+  ): { sender: string; isOrder: boolean } | undefined {
     if (values.length === 0) return void this.#items.delete(item)
     const [action = '', order] = item.split('/')
-    const isNews = !this.#items.has(item)
+    const isNew = !this.#items.has(item)
     this.#items.add(item)
     // A back end may have crashed between the answer and the delete, and an order may come late.
-    if (isNews) void this.#clearIfAnswered(action).catch(() => undefined)
+    if (isNew) void this.#clearIfAnswered(action).catch(() => undefined)
     return { sender: split(action).sender, isOrder: order !== undefined }
   }
 
-  /** The page gets no word of the error, which may have an address or a key in it. */
-  async report(run: FailedRun, stage: StuckNote['stage'], error: unknown): Promise<void> {
-    const { peer, surroundings, signal } = this.#deps
-    const note: StuckNote = {
+  /** The page does not get the error, which may have an address or a key in it. */
+  async report(run: FailedRun, stage: StuckRecord['stage'], error: unknown): Promise<void> {
+    const { peer, surroundings, signal } = this.#dependencies
+    const record: StuckRecord = {
       ...run.subject,
       peerId: run.sender.peerId,
       stage,
@@ -76,11 +79,11 @@ export class StuckActions {
       failedAt: Math.floor(surroundings.wallMs())
     }
     this.#items.add(run.name)
-    await peer.update([stuckList, run.name], () => anyJson.encode(note), { signal })
+    await peer.update([stuckList, run.name], () => anyJson.encode(record), { signal })
     if (isJob(run.name)) return
     const forPage: StoredAnswer = { changed: [] }
     await peer.update(
-      [answersList(run.sender.name), stuckNoteId(run.subject.id)],
+      [answersList(run.sender.name), stuckMarkerId(run.subject.id)],
       () => anyJson.encode(forPage),
       { signal }
     )
@@ -90,10 +93,10 @@ export class StuckActions {
   async clear(action: string): Promise<void> {
     const items = [...orders.map(order => orderItem(action, order)), action]
     if (!items.some(item => this.#items.has(item))) return
-    const { peer, signal } = this.#deps
+    const { peer, signal } = this.#dependencies
     const { sender, id } = split(action)
     const options = { ...majorityOf(peer).write, force: true, signal }
-    if (!isJob(action)) await peer.delete([answersList(sender), stuckNoteId(id)], null, options)
+    if (!isJob(action)) await peer.delete([answersList(sender), stuckMarkerId(id)], null, options)
     for (const item of items) {
       await peer.delete([stuckList, item], null, options)
       this.#items.delete(item)
@@ -104,7 +107,7 @@ export class StuckActions {
     const { sender, id } = split(action)
     const isOver = isJob(action)
       ? await this.#isJobOver?.(action)
-      : (await readAnswers(this.#deps, sender, [id])).has(id)
+      : (await readAnswers(this.#dependencies, sender, [id])).has(id)
     if (isOver === true) await this.clear(action)
   }
 }

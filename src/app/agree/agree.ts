@@ -1,6 +1,7 @@
 /**
- * The public call `agree`. Calls of one peer for one key would only outbid each other, so those
- * that wait share the next proposal, and their functions run in the order of the calls.
+ * The public call `agree`: a linearisable read-modify-write of one key. Calls of one peer for one
+ * key would only outbid each other, so those that wait are batched into the next proposal, and
+ * their functions run in call order.
  */
 import { equalBytes, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
@@ -98,9 +99,9 @@ export async function agreeIn<Value>(
   if (!byKey.has(name)) {
     byKey.set(name, calls)
     void (async () => {
-      const parts = { peer, surroundings, signal: new AbortController().signal }
+      const dependencies = { peer, surroundings, signal: new AbortController().signal }
       while (calls.length > 0)
-        await proposeFor(calls.splice(0), new Proposer(parts, bytes), hasChanged =>
+        await proposeFor(calls.splice(0), new Proposer(dependencies, bytes), hasChanged =>
           valueBackedUp(peer, name, hasChanged)
         )
       byKey.delete(name)
@@ -145,13 +146,13 @@ async function proposeFor(
     const error = isStoreError(cause) ? withOutcome(cause, proposer.hasProposed) : cause
     outcomes = new Map(calls.map(call => [call, { error }]))
   }
-  const tell = (): void => {
+  const settleCalls = (): void => {
     for (const [{ settle }, outcome] of outcomes) settle(outcome)
   }
-  // The next proposal does not wait, so that many share one piece of the stream.
+  // The next proposal does not wait, so that many share one backup segment.
   const saving = saved(proposals.length > 0)
-  if (saving === undefined) tell()
-  else void saving.then(tell)
+  if (saving === undefined) settleCalls()
+  else void saving.then(settleCalls)
 }
 
 /** The proposal that has gone into the value with this lineage, if any has. */
@@ -169,24 +170,26 @@ export function takenOf<Own extends { readonly ballot: Ballot }>(
   )
 }
 
-/** Runs the functions of the calls in turn. The value is `old` itself if they have left it. */
+/**
+ * Runs the functions of the calls in turn. The value is `old` itself if they have not changed it.
+ */
 function changed(old: unknown, calls: readonly Call[]): { value: unknown; outcomes: Outcomes } {
   const outcomes = new Map<Call, Outcome>()
   const before = encoded(old)
-  let held = before
+  let current = before
   for (const call of calls) {
     if (call.signal?.aborted === true) continue
     try {
       // Each function gets a copy, so that it cannot change what an earlier call returns.
-      const value = call.change(held && codec.decode(held))
-      held = encoded(value)
+      const value = call.change(current && codec.decode(current))
+      current = encoded(value)
       outcomes.set(call, { value })
     } catch (error) {
       outcomes.set(call, { error })
     }
   }
-  const isSame = held && before ? equalBytes(held, before) : held === before
-  return { value: isSame ? old : held && codec.decode(held), outcomes }
+  const isSame = current && before ? equalBytes(current, before) : current === before
+  return { value: isSame ? old : current && codec.decode(current), outcomes }
 }
 
 /** Throws for a value that would fail the proposal, and with it the other calls. */

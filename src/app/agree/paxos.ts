@@ -1,7 +1,7 @@
 /**
  * Paxos for the value of one key, made of `get` and `put`. The owners do not know that they take
  * part: as in Disk Paxos, a proposer writes to a majority and then reads from a majority. Of two
- * proposers that do so, at least one sees the other's write, and the lower ballot gives way.
+ * proposers that do so, at least one sees the other's write, and the lower ballot yields.
  *
  * The key holds the highest promised ballot, the highest accepted ballot, and the value of the
  * latter, with its lineage (`ballots.ts`). Siblings merge by keeping the highest of each.
@@ -53,7 +53,7 @@ export interface StateStore {
   newTieBreaker(): string
 }
 
-export interface ProposerDeps {
+export interface ProposerDependencies {
   readonly peer: Peer
   readonly surroundings: Surroundings
   readonly signal: AbortSignal
@@ -81,12 +81,12 @@ export function majorityOf(peer: Pick<Peer, 'ring'>): Majority {
 export class Paxos<Value> {
   /** True once a value has been proposed. It may take effect, even if the attempt fails. */
   hasProposed = false
-  readonly #parts: Omit<ProposerDeps, 'peer'>
+  readonly #dependencies: Omit<ProposerDependencies, 'peer'>
   readonly #store: StateStore
   #prepared: Promise<Reading | undefined> | undefined
 
-  constructor(parts: Omit<ProposerDeps, 'peer'>, store: StateStore) {
-    this.#parts = parts
+  constructor(dependencies: Omit<ProposerDependencies, 'peer'>, store: StateStore) {
+    this.#dependencies = dependencies
     this.#store = store
   }
 
@@ -106,7 +106,7 @@ export class Paxos<Value> {
   async propose<Next extends Value | undefined>(
     change: (value: Value | undefined, round: Round) => Next | Promise<Next>
   ): Promise<Next> {
-    const { surroundings, signal } = this.#parts
+    const { surroundings, signal } = this.#dependencies
     for (let round = 1; round <= agreeRoundsMax; round++) {
       if (round > 1)
         await pause(surroundings, jitteredBackoffMs(surroundings, round - 1, backoff), signal)
@@ -117,7 +117,12 @@ export class Paxos<Value> {
       const value = await change(old as Value | undefined, { ballot, lineage })
       this.hasProposed = true
       const state = { promised: ballot, accepted: ballot, value }
-      if (await this.#stands({ ...state, lineage: continued(lineage, ballot) }, prepared.context))
+      if (
+        await this.#writeAndConfirm(
+          { ...state, lineage: continued(lineage, ballot) },
+          prepared.context
+        )
+      )
         return value
     }
     throw new StoreError(
@@ -130,11 +135,14 @@ export class Paxos<Value> {
   async #prepare(guess?: Reading): Promise<Reading | undefined> {
     const { state, context } = guess ?? (await this.#store.read())
     const tieBreaker = this.#store.newTieBreaker()
-    return this.#stands({ ...state, promised: [state.promised[0] + 1, tieBreaker] }, context)
+    return this.#writeAndConfirm(
+      { ...state, promised: [state.promised[0] + 1, tieBreaker] },
+      context
+    )
   }
 
   /** Writes a state. Returns what a majority has then, unless that has a higher promise. */
-  async #stands(state: State, context: Reading['context']): Promise<Reading | undefined> {
+  async #writeAndConfirm(state: State, context: Reading['context']): Promise<Reading | undefined> {
     await this.#store.write(state, context)
     const reading = await this.#store.read()
     return compare(reading.state.promised, state.promised) === 0 ? reading : undefined
@@ -144,9 +152,9 @@ export class Paxos<Value> {
 /** Paxos on a key whose value is the state, as JSON. */
 export class Proposer<Value> extends Paxos<Value> {
   /** An expiry forgets the ballots too, so it suits only a key that is not used after that time. */
-  constructor(parts: ProposerDeps, key: KeyInput, expiresAt = Infinity) {
-    const { peer, surroundings, signal } = parts
-    super(parts, {
+  constructor(dependencies: ProposerDependencies, key: KeyInput, expiresAt = Infinity) {
+    const { peer, surroundings, signal } = dependencies
+    super(dependencies, {
       read: async () => {
         const { values, context } = await peer.get(key, { ...majorityOf(peer).read, signal })
         mustHaveDurableOwners(peer, key)
@@ -172,13 +180,15 @@ export function authorOf(proposer: object, surroundings: Surroundings): string {
 /** A tab is evicted without anybody deciding it, and the promises that it holds go with it. */
 export function mustHaveDurableOwners(peer: Pick<Peer, 'place' | 'members'>, key: KeyInput): void {
   const { owners } = peer.place(key)
-  const fleeting = peer.members().find(({ peerId, durable }) => !durable && owners.includes(peerId))
-  if (fleeting !== undefined)
+  const volatileOwner = peer
+    .members()
+    .find(({ peerId, durable }) => !durable && owners.includes(peerId))
+  if (volatileOwner !== undefined)
     throw new StoreError(
       'ERR_NOT_DURABLE',
-      `${fleeting.peerId} owns this key and is not durable, so two callers could both win. ` +
+      `${volatileOwner.peerId} owns this key and is not durable, so two callers could both win. ` +
         'Give tabs and peers in memory a ticket as clients, or the weight 0.',
-      { details: { owner: fleeting.peerId } }
+      { details: { owner: volatileOwner.peerId } }
     )
 }
 

@@ -1,6 +1,6 @@
 /** The option `derived` of a back end, which takes the groups of a view from the model. */
 import { StoreError } from '../../dynamo/core/errors.ts'
-import type { ProposerDeps } from '../agree/paxos.ts'
+import type { ProposerDependencies } from '../agree/paxos.ts'
 import type { NamesUnder } from '../members/erasing.ts'
 import { allTeamsOf, type SummaryRow } from '../members/stored.ts'
 import type { CheckedModel } from '../model/checked-model.ts'
@@ -11,7 +11,7 @@ import { oneUserGroup, storedGroups } from './stored-groups.ts'
 import type { DerivedList, DerivedRow, Lists } from './types.ts'
 import { ownList, type SourcePath, type View } from './view.ts'
 
-interface BackEnd extends Pick<ProposerDeps, 'peer' | 'surroundings'> {
+interface BackEnd extends Pick<ProposerDependencies, 'peer' | 'surroundings'> {
   readonly model: CheckedModel
   readonly namesUnder: NamesUnder
   /** The result of `tracedNames`. */

@@ -18,7 +18,7 @@ import { furtherKeysOf } from '../jobs/change-event.ts'
 import { digestOf, laneNamed, queueOf } from '../jobs/stored.ts'
 import { stuckList } from '../keys/action-keys.ts'
 import { lastWritesMs } from '../members/erasing.ts'
-import { forEach } from '../members/memberships.ts'
+import { forEachConcurrently } from '../members/memberships.ts'
 
 /**
  * Deletes an entry together with its history and its shared text, as a data protection request
@@ -49,7 +49,7 @@ export async function eraseEntry(
     if (!hadEvents && isAlone && (await derivedRows()).length === 0) return
     await pause(realSurroundings, lastWritesMs)
     await eraseOnce(peer, collection.list, id)
-    await forEach(await derivedRows(), ([list, rowId]) => eraseRow(peer, list, rowId))
+    await forEachConcurrently(await derivedRows(), ([list, rowId]) => eraseRow(peer, list, rowId))
   })
   // No device would repeat the erasure after a lost machine.
   await backedUp(peer)
@@ -83,10 +83,10 @@ async function eraseOnce(peer: Peer, list: string, id: string): Promise<{ hadEve
     await peer.delete(event.key, event.context, write)
   })
 
-  // The note on a stuck hook has its error, which may quote the entry.
+  // The record of a stuck hook has its error, which may quote the entry.
   const stuck = stuckNameOf(lane)
-  await forEachIn(peer, stuckList, { from: `${stuck}:`, to: `${stuck};` }, async note => {
-    await peer.delete(note.key, note.context, write)
+  await forEachIn(peer, stuckList, { from: `${stuck}:`, to: `${stuck};` }, async record => {
+    await peer.delete(record.key, record.context, write)
   })
 
   await forEachIn(peer, historyRecordsOf(peer, list).list, boundsOf(list, id), async record => {
@@ -104,7 +104,7 @@ async function forEachIn(
   let from: KeyPart | undefined = bounds.from
   while (from !== undefined) {
     const page: RangeResult = await peer.range(list, { ...majorityOf(peer).read, ...bounds, from })
-    await forEach(page.entries, visit)
+    await forEachConcurrently(page.entries, visit)
     from = page.next
   }
 }

@@ -1,6 +1,7 @@
 /**
- * Carries out the orders of a list in the cluster. So a command reaches the app's rules and files from
- * any peer, and any back end goes on after a crash. Several may work on one order at once.
+ * A worker for the durable queue of erasure orders, which is a list in the cluster. So a command
+ * reaches the app's rules and files from any peer, and any back end resumes them after a crash.
+ * Several may work on one order at once.
  */
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import type { Codec, CodecCollection } from '../../store/api/collections.ts'
@@ -10,7 +11,7 @@ import { realSurroundings } from '../../store/support/surroundings.ts'
 import { reasonOf } from '../../store/support/text.ts'
 import { majorityOf } from '../agree/paxos.ts'
 import { randomDigits } from '../model/ids.ts'
-import { finishLeftWork, shownMs } from '../runtime/left-work.ts'
+import { processQueue, deleteLagMs } from '../runtime/durable-queue.ts'
 import {
   answersList,
   bestOf,
@@ -20,7 +21,7 @@ import {
 } from '../members/erasure-orders.ts'
 import type { Erasure } from '../members/erasure-types.ts'
 
-export interface OrderWorkerDeps {
+export interface OrderWorkerDependencies {
   readonly peer: Peer
   readonly signal: AbortSignal
   readonly carryOut: (order: Order) => Promise<Erasure | undefined>
@@ -28,27 +29,30 @@ export interface OrderWorkerDeps {
 }
 
 /** An answer names teams, so it does not outlast a command that has been killed. */
-const answerMs = 600_000
+const answerTtlMs = 600_000
 
 export class OrderWorker {
-  readonly #deps: OrderWorkerDeps
+  readonly #dependencies: OrderWorkerDependencies
   readonly #orders: CodecCollection<Order>
   readonly #answers: CodecCollection<Answer>
   /** The orders that `run` is carrying out. */
   readonly #running = new Set<string>()
 
-  constructor(deps: OrderWorkerDeps) {
-    const { peer } = deps
+  constructor(dependencies: OrderWorkerDependencies) {
+    const { peer } = dependencies
     const open = <Row>(name: string, merge: (rows: readonly Row[]) => Row | undefined) =>
       peer.collection<Row>(name, {
         codec: json<unknown>() as Codec<Row>,
         merge: rows => merge(rows) as Row,
         checkMerge: false
       })
-    this.#deps = deps
+    this.#dependencies = dependencies
     this.#orders = open<Order>(ordersList, orders => orders.at(-1))
     this.#answers = open(answersList, bestOf)
-    finishLeftWork({ list: this.#orders, finish: (id, order) => this.#takeUp(id, order) }, deps)
+    processQueue(
+      { list: this.#orders, finish: (id, order) => this.#process(id, order) },
+      dependencies
+    )
   }
 
   /** Stores the order, and carries it out here. */
@@ -64,33 +68,36 @@ export class OrderWorker {
   }
 
   async store(id: string, order: Order): Promise<void> {
-    const { read, write } = majorityOf(this.#deps.peer)
+    const { read, write } = majorityOf(this.#dependencies.peer)
     await this.#orders.update(id, () => order, { ...read, ...write })
   }
 
   async ordersFor(user: string): Promise<readonly (readonly [id: string, order: Order])[]> {
-    const { entries } = await this.#orders.entries(majorityOf(this.#deps.peer).read)
+    const { entries } = await this.#orders.entries(majorityOf(this.#dependencies.peer).read)
     return entries.flatMap(({ id, value }) => (value.user === user ? [[id, value] as const] : []))
   }
 
   async remove(id: string): Promise<void> {
-    await this.#orders.delete(id, null, { ...majorityOf(this.#deps.peer).write, force: true })
+    await this.#orders.delete(id, null, {
+      ...majorityOf(this.#dependencies.peer).write,
+      force: true
+    })
   }
 
   /** Another back end may have completed it, or its command may have withdrawn it. */
-  async #takeUp(id: string, listed: Order): Promise<number> {
+  async #process(id: string, listed: Order): Promise<number> {
     const leftMs = ({ dueAt = 0 }: Order): number => dueAt - realSurroundings.wallMs()
-    if (this.#running.has(id) || leftMs(listed) > 0) return Math.max(leftMs(listed), shownMs)
-    const { value: order } = await this.#orders.get(id, majorityOf(this.#deps.peer).read)
+    if (this.#running.has(id) || leftMs(listed) > 0) return Math.max(leftMs(listed), deleteLagMs)
+    const { value: order } = await this.#orders.get(id, majorityOf(this.#dependencies.peer).read)
     if (order !== undefined && leftMs(order) <= 0) await this.#complete(id, order)
-    return shownMs
+    return deleteLagMs
   }
 
   async #complete(id: string, order: Order): Promise<Erasure | undefined> {
-    const { carryOut, signal } = this.#deps
+    const { carryOut, signal } = this.#dependencies
     const answer = async (next: Answer): Promise<void> => {
       if (order.isAwaited !== true) return
-      const expiresAt = Math.ceil(realSurroundings.wallMs()) + answerMs
+      const expiresAt = Math.ceil(realSurroundings.wallMs()) + answerTtlMs
       await this.#answers.update(id, old => bestOf([old ?? next, next]), { expiresAt })
     }
     await answer({})

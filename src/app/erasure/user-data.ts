@@ -15,12 +15,12 @@ import { devicesListOf } from '../session/ticketed-devices.ts'
 import type { Counts } from '../quota/counts.ts'
 import { eraseGroup, type NamesUnder } from '../members/erasing.ts'
 import { teamOfName, userGroup } from '../model/ids.ts'
-import { forEach, type Memberships } from '../members/memberships.ts'
+import { forEachConcurrently, type Memberships } from '../members/memberships.ts'
 import { userListOf } from '../members/stored.ts'
 import { hasOtherMembers, leaveAllTeams, teamsLosing } from '../members/user-leaving.ts'
 import type { Erasure } from '../members/erasure-types.ts'
 
-export interface UserDataDeps {
+export interface UserDataDependencies {
   readonly peer: Peer
   readonly namesUnder: NamesUnder
   readonly files: InnerFilesHandler | undefined
@@ -41,28 +41,30 @@ const stays = {
 }
 
 export class UserData {
-  readonly #deps: UserDataDeps
+  readonly #dependencies: UserDataDependencies
   readonly #user: string
   readonly #takesEntries: boolean
 
-  constructor(deps: UserDataDeps, user: string, takesEntries: boolean) {
-    this.#deps = deps
+  constructor(dependencies: UserDataDependencies, user: string, takesEntries: boolean) {
+    this.#dependencies = dependencies
     this.#user = user
     this.#takesEntries = takesEntries
   }
 
   /** Without the rules, her memberships would stay, and her files in teams would go. */
   async mustBeReachable(): Promise<void> {
-    const { peer, memberships } = this.#deps
+    const { peer, memberships } = this.#dependencies
     if (memberships === undefined && (await userListOf(peer, this.#user).keys()).length > 0)
       throw new StoreError('ERR_OPTIONS', 'This user has teams, so erasing needs the option teams.')
   }
 
   /** Says what `erase` would do now. */
   async survey(): Promise<Erasure> {
-    const [user, { memberships }] = [this.#user, this.#deps]
+    const user = this.#user
+    const { memberships } = this.#dependencies
     await this.mustBeReachable()
-    let [privateEntries, ownEntries] = [0, 0]
+    let privateEntries = 0
+    let ownEntries = 0
     for await (const list of this.#listsUnder(this.#privateGroups()))
       if (hasEntries(list))
         for await (const items of this.#itemsOf(list)) privateEntries += items.length
@@ -77,7 +79,7 @@ export class UserData {
       ownEntries,
       files: erased.length,
       keptFiles,
-      stuckActions: await stuckActionsOf(this.#deps, user),
+      stuckActions: await stuckActionsOf(this.#dependencies, user),
       teams: memberships === undefined ? [] : await teamsLosing(memberships, user),
       stays: [...(this.#takesEntries || !memberships ? [] : [entries]), ...Object.values(always)]
     }
@@ -87,45 +89,46 @@ export class UserData {
     return writingAs({ via: 'erasure' }, () => this.#erase())
   }
 
-  /** Her actions end first, because they may still write, and join or found a team. */
+  /** Her actions end first, because they may still write, and join or create a team. */
   async #erase(): Promise<void> {
-    const [user, { peer, memberships, files, signal }] = [this.#user, this.#deps]
+    const user = this.#user
+    const { peer, memberships, files, signal } = this.#dependencies
     const options = { w: majorityOf(peer).write.w, signal }
-    await eraseActionsOf(this.#deps, user)
-    if (memberships !== undefined) await leaveAllTeams({ ...this.#deps, memberships }, user)
-    for (const group of this.#privateGroups()) await eraseGroup(peer, group, this.#deps)
+    await eraseActionsOf(this.#dependencies, user)
+    if (memberships !== undefined) await leaveAllTeams({ ...this.#dependencies, memberships }, user)
+    for (const group of this.#privateGroups()) await eraseGroup(peer, group, this.#dependencies)
     for await (const list of this.#sharedLists())
       if (!isLog(list))
         for await (const items of this.#ownItemsOf(list))
-          await forEach(items, async item => {
+          await forEachConcurrently(items, async item => {
             await peer.delete([list, item], null, { ...options, force: true })
           })
       else if (this.#isOwn(documentIdOf(list))) await peer.deleteList(list, options)
-    await forEach((await this.#files()).erased, async path => files?.delete({ path }))
+    await forEachConcurrently((await this.#files()).erased, async path => files?.delete({ path }))
     await files?.eraseDeleted(user)
     await peer.deleteList(devicesListOf(user), options)
-    // The count of her space has her name, and goes when it is 0.
-    await this.#deps.counts?.recount(`user:${userGroup(user)}`)
+    // Her quota counter has her name, and goes when it is 0.
+    await this.#dependencies.counts?.recount(`user:${userGroup(user)}`)
   }
 
   #privateGroups(): readonly string[] {
-    const names = this.#deps.memberships?.rules.private.keys() ?? []
+    const names = this.#dependencies.memberships?.rules.private.keys() ?? []
     return [...names].map(name => `${name}:${userGroup(this.#user)}`)
   }
 
   /** Nothing says in which teams she has once been, so all are read. */
   #sharedLists(): AsyncIterable<Uint8Array> {
-    const rules = this.#takesEntries ? this.#deps.memberships?.rules : undefined
+    const rules = this.#takesEntries ? this.#dependencies.memberships?.rules : undefined
     return this.#listsUnder(rules ? [...rules.teamCollections, ...rules.public.keys()] : [])
   }
 
   async *#listsUnder(prefixes: readonly string[]): AsyncGenerator<Uint8Array> {
-    const { peer, namesUnder, signal } = this.#deps
+    const { peer, namesUnder, signal } = this.#dependencies
     for (const prefix of prefixes) yield* namesUnder(peer, 'lists', utf8(prefix), signal)
   }
 
   async *#itemsOf(list: Uint8Array): AsyncGenerator<readonly Uint8Array[]> {
-    const { peer, signal } = this.#deps
+    const { peer, signal } = this.#dependencies
     let from: Uint8Array | undefined
     do {
       const read = await peer.range(list, { ...majorityOf(peer).read, ...page, from, signal })
@@ -144,7 +147,7 @@ export class UserData {
 
   /** A receipt stays with its expense, so a file stays wherever entries do. */
   async #files(): Promise<{ readonly erased: readonly string[]; readonly keptFiles: number }> {
-    const paths = (await this.#deps.files?.filesOf(this.#user)) ?? []
+    const paths = (await this.#dependencies.files?.filesOf(this.#user)) ?? []
     const kept = new Set<string>()
     for (const group of this.#takesEntries ? [] : new Set(paths.map(groupOf)))
       if (await this.#isShared(nameOf(group) ?? '')) kept.add(group)
@@ -153,8 +156,9 @@ export class UserData {
   }
 
   async #isShared(group: string): Promise<boolean> {
-    const { memberships } = this.#deps
-    const [[collection = ''], team] = [group.split(/[:/]/), teamOfName(group)]
+    const { memberships } = this.#dependencies
+    const [collection = ''] = group.split(/[:/]/)
+    const team = teamOfName(group)
     if (memberships?.rules.teamCollections.has(collection) === true && team !== undefined)
       return hasOtherMembers(memberships, team, this.#user)
     return memberships?.rules.public.has(collection) === true

@@ -36,7 +36,7 @@ export function serveUsersOn(
   const { memberships, enforcement } = (options.teams ?? {}) as Partial<InnerTeamServer>
   const ending = endingWith(peer)
   const { signal } = ending
-  const deps = { peer, namesUnder, files, memberships, counts: enforcement?.counts, signal }
+  const dependencies = { peer, namesUnder, files, memberships, counts: enforcement?.counts, signal }
   const isErased = async (user: string, quorum = {}): Promise<boolean> =>
     (await peer.get(erasedKey(user), quorum)).values.length > 0
   // A login does not insist on a majority, so that an outage locks out no user who is known here.
@@ -47,40 +47,40 @@ export function serveUsersOn(
     if (typeof prefix !== 'string' || !/[^:/]$/.test(prefix))
       throw new StoreError('ERR_OPTIONS', 'eraseGroup needs a text that ends in neither : nor /.')
     const mayHaveFiles = utf8Bytes(prefix) <= groupBytesMax
-    await eraseGroup(peer, prefix, { ...deps, files: mayHaveFiles ? files : undefined })
+    await eraseGroup(peer, prefix, { ...dependencies, files: mayHaveFiles ? files : undefined })
   }
 
   async function erase(order: Order): Promise<Erasure> {
     const { user, entries } = order
     const { read, write } = majorityOf(peer)
-    const data = new UserData(deps, user, entries)
+    const data = new UserData(dependencies, user, entries)
     await data.mustBeReachable()
     const lock: Lock = { entries, private: [...(memberships?.rules.private.keys() ?? [])] }
     const added = (old: readonly Uint8Array[]): string =>
       JSON.stringify(lockIn([...old, utf8(JSON.stringify(lock))]))
     await peer.update(erasedKey(user), added, { ...read, ...write, signal })
     await sessions.renew(user)
-    // With the order and the lock in the stream, a restored back end erases her again.
+    // With the order and the lock in the continuous backup, a restored back end erases her again.
     await backedUp(peer)
     await pause(realSurroundings, lastWritesMs, signal)
     const erasure = await data.survey()
     await onErase?.(user, { eraseGroup: eraseCovered })
     await data.erase()
     const dueAt = Math.ceil(realSurroundings.wallMs()) + sweepAfterMs
-    await desk.store(`${hashOf(user)}:${entries}`, { type: 'sweep', user, entries, dueAt })
+    await worker.store(`${hashOf(user)}:${entries}`, { type: 'sweep', user, entries, dueAt })
     return erasure
   }
 
   async function readmit(user: string): Promise<undefined> {
     const { read, write } = majorityOf(peer)
-    const orders = await desk.ordersFor(user)
+    const orders = await worker.ordersFor(user)
     if (orders.some(([, { type }]) => type === 'erase'))
       throw new StoreError(
         'ERR_CONFLICT',
         'This user is being erased. Try again when that is done.'
       )
     if (!(await isErased(user, read))) return
-    for (const [id, { type }] of orders) if (type === 'sweep') await desk.remove(id)
+    for (const [id, { type }] of orders) if (type === 'sweep') await worker.remove(id)
     // Her generation is erased too, and the first one covers teams that she has founded.
     await memberships?.endGeneration(user, Math.floor(realSurroundings.wallMs() / 1000))
     await peer.delete(erasedKey(user), null, { ...write, force: true })
@@ -90,12 +90,12 @@ export function serveUsersOn(
     const { type, user, entries } = order
     switch (type) {
       case 'preview':
-        return new UserData(deps, user, entries).survey()
+        return new UserData(dependencies, user, entries).survey()
       case 'erase':
         return erase(order)
       case 'sweep':
         if (await isErased(user, majorityOf(peer).read))
-          await new UserData(deps, user, entries).erase()
+          await new UserData(dependencies, user, entries).erase()
         return undefined
       case 'readmit':
         return readmit(user)
@@ -103,21 +103,22 @@ export function serveUsersOn(
   }
 
   const report = (failure: unknown): void => void (async () => onError(failure))().catch(print)
-  const desk = new OrderWorker({ peer, signal, carryOut, onError: report })
+  const worker = new OrderWorker({ peer, signal, carryOut, onError: report })
   return {
     erase: async (user, given) => {
       mustBeUser(user)
       const reader = new OptionReader('erase options', given, ['entries', 'dryRun', 'force'])
-      const [entries, isDry] = [reader.boolean('entries', false), reader.boolean('dryRun', false)]
+      const entries = reader.boolean('entries', false)
+      const isDry = reader.boolean('dryRun', false)
       const isForced = reader.boolean('force', false)
       reader.finish()
-      const data = new UserData(deps, user, entries)
+      const data = new UserData(dependencies, user, entries)
       if (isDry) return data.survey()
       await data.mustBeReachable()
       // An erasure that has begun may be repeated.
       if (memberships !== undefined && !isForced && !(await isErased(user)))
         await prepareToLeave(memberships, user)
-      return (await desk.run({ type: 'erase', user, entries })) as Erasure
+      return (await worker.run({ type: 'erase', user, entries })) as Erasure
     },
     isErased: async user => {
       mustBeUser(user)

@@ -1,14 +1,16 @@
 /**
- * The IndexedDB database of a device's files, which all tabs share. An open transaction holds up
- * the transactions of other tabs, and an open connection holds up a sign-out. So a tab gives up
- * both before it is frozen.
+ * The IndexedDB database of a device's files, which all tabs share. An open transaction blocks the
+ * transactions of other tabs, and an open connection blocks a sign-out. So a tab gives up both
+ * before it is frozen.
  */
 import { openDB, unwrap, type DBSchema, type IDBPDatabase, type IDBPTransaction } from 'idb'
 import { deleteDatabase, withTimeout } from '../../adapters/indexeddb/connection.ts'
 import { abort } from '../../adapters/indexeddb/requests.ts'
 import { closedError, type Device, type Row } from './device.ts'
 
-/** Blobs lie apart, because changing a row would otherwise write its blob again. */
+/**
+ * Blobs have their own object store, because changing a row would otherwise write its blob again.
+ */
 interface Schema extends DBSchema {
   rows: { key: string; value: Row }
   blobs: { key: string; value: Blob | true }
@@ -28,8 +30,8 @@ export class BrowserDatabase implements Pick<Device, 'rows' | 'read' | 'add' | '
   #opening: Promise<Connection> | undefined
   #connection: Connection | undefined
   #isFrozen = false
-  /** True while this tab would not hear of a deletion. */
-  #hasLetGo = false
+  /** True while this tab would not be notified of a deletion. */
+  #wasDisconnected = false
 
   constructor(name: string, onDeleted: () => void) {
     this.#name = name
@@ -43,8 +45,8 @@ export class BrowserDatabase implements Pick<Device, 'rows' | 'read' | 'add' | '
   /** The browser may have ended between a sign-out and the deletion of the database. */
   async open(): Promise<void> {
     if (await this.#reading(reading => reading.objectStore('blobs').count(clearedKey)))
-      await this.#writing(async (writing, end) => {
-        await end(writing.objectStore('blobs').delete(clearedKey))
+      await this.#writing(async (writing, commit) => {
+        await commit(writing.objectStore('blobs').delete(clearedKey))
       })
   }
 
@@ -60,7 +62,7 @@ export class BrowserDatabase implements Pick<Device, 'rows' | 'read' | 'add' | '
   }
 
   add(row: Row, blob: Blob): Promise<void> {
-    return this.#writing(async (writing, end) => {
+    return this.#writing(async (writing, commit) => {
       const rows = writing.objectStore('rows')
       const blobs = writing.objectStore('blobs')
       const [isThere, isCleared] = await Promise.all([
@@ -68,31 +70,31 @@ export class BrowserDatabase implements Pick<Device, 'rows' | 'read' | 'add' | '
         blobs.count(clearedKey)
       ])
       if (isCleared) throw closedError()
-      if (!isThere) await end(rows.put(row), blobs.put(blob, row.path))
+      if (!isThere) await commit(rows.put(row), blobs.put(blob, row.path))
     })
   }
 
   change(path: string, change: (row: Row) => Row | undefined): Promise<void> {
-    return this.#writing(async (writing, end) => {
+    return this.#writing(async (writing, commit) => {
       const rows = writing.objectStore('rows')
       const blobs = writing.objectStore('blobs')
       const before = await rows.get(path)
       const after = before && change(before)
-      await (after ? end(rows.put(after)) : end(rows.delete(path), blobs.delete(path)))
+      await (after ? commit(rows.put(after)) : commit(rows.delete(path), blobs.delete(path)))
     })
   }
 
   /** A tab that hangs delays the deletion of the database, so the files are deleted first. */
   async clear(check: (rows: readonly Row[]) => void): Promise<void> {
     let deleted: Promise<void> | undefined
-    await this.#writing(async (writing, end) => {
+    await this.#writing(async (writing, commit) => {
       const rows = writing.objectStore('rows')
       const blobs = writing.objectStore('blobs')
       check(await rows.getAll())
       // Asked for at once, the deletion cannot come late and meet the files of the next login.
       deleted = deleteDatabase(writing.db)
       this.close()
-      await end(rows.clear(), blobs.clear(), blobs.put(true, clearedKey))
+      await commit(rows.clear(), blobs.clear(), blobs.put(true, clearedKey))
     }).catch((error: unknown) => {
       // A full disk takes no write, and the deletion needs none.
       if (deleted === undefined) throw error
@@ -102,7 +104,7 @@ export class BrowserDatabase implements Pick<Device, 'rows' | 'read' | 'add' | '
 
   close(): void {
     this.#closed.abort()
-    this.#letGo()
+    this.#disconnect()
   }
 
   #reading<Result>(read: (reading: Transaction<'readonly'>) => Promise<Result>): Promise<Result> {
@@ -114,11 +116,11 @@ export class BrowserDatabase implements Pick<Device, 'rows' | 'read' | 'add' | '
     })
   }
 
-  /** `work` passes its last requests to `end`. If the tab is frozen before that, it begins anew. */
+  /** `work` passes its last requests to `commit`. If the tab is frozen before that, it begins anew. */
   async #writing(
     work: (
       writing: Transaction<'readwrite'>,
-      end: (...requests: Promise<unknown>[]) => Promise<unknown>
+      commit: (...requests: Promise<unknown>[]) => Promise<unknown>
     ) => Promise<void>
   ): Promise<void> {
     const isDone = await this.#connected(async connection => {
@@ -132,13 +134,13 @@ export class BrowserDatabase implements Pick<Device, 'rows' | 'read' | 'add' | '
           isAborted = true
         }
       }
-      const end = (...requests: Promise<unknown>[]): Promise<unknown> => {
+      const commit = (...requests: Promise<unknown>[]): Promise<unknown> => {
         this.#unfinished.delete(unfinished)
         writing.commit()
         return Promise.all(requests)
       }
       this.#unfinished.add(unfinished)
-      const working = work(writing, end).finally(() => this.#unfinished.delete(unfinished))
+      const working = work(writing, commit).finally(() => this.#unfinished.delete(unfinished))
       await Promise.all([working, writing.done]).catch((error: unknown) => {
         if (!isAborted) throw error
       })
@@ -155,7 +157,7 @@ export class BrowserDatabase implements Pick<Device, 'rows' | 'read' | 'add' | '
       await (this.#opening ??= this.#connect().finally(() => (this.#opening = undefined)))
     }
     const result = use(this.#connection)
-    if (this.#isFrozen) this.#letGo()
+    if (this.#isFrozen) this.#disconnect()
     return result
   }
 
@@ -164,7 +166,7 @@ export class BrowserDatabase implements Pick<Device, 'rows' | 'read' | 'add' | '
     const opening = openDB<Schema>(this.#name, 1, {
       upgrade: (created, _before, _version, transaction) => {
         // A download that ends after the tab wakes must not leave its bytes behind a sign-out.
-        isDeleted = this.#hasLetGo
+        isDeleted = this.#wasDisconnected
         transaction.done.catch(() => {})
         if (isDeleted) return transaction.abort()
         created.createObjectStore('rows', { keyPath: 'path' })
@@ -183,8 +185,8 @@ export class BrowserDatabase implements Pick<Device, 'rows' | 'read' | 'add' | '
       throw closedError()
     })
     this.#connection = connection
-    this.#hasLetGo = false
-    if (this.#closed.signal.aborted) this.#letGo()
+    this.#wasDisconnected = false
+    if (this.#closed.signal.aborted) this.#disconnect()
     return connection
   }
 
@@ -192,12 +194,12 @@ export class BrowserDatabase implements Pick<Device, 'rows' | 'read' | 'add' | '
     this.#isFrozen = true
     for (const transaction of this.#unfinished) transaction.abort()
     this.#unfinished.clear()
-    this.#letGo()
+    this.#disconnect()
   }
 
   /** The transactions that have begun go on. */
-  #letGo(): void {
-    this.#hasLetGo ||= this.#connection !== undefined
+  #disconnect(): void {
+    this.#wasDisconnected ||= this.#connection !== undefined
     this.#connection?.close()
     this.#connection = undefined
   }

@@ -1,9 +1,12 @@
-/** Files in an IndexedDB database of their own, so that they take no room from a peer's bounds. */
+/**
+ * Stores files in an IndexedDB database of their own, so that they do not count against a peer's
+ * limits.
+ */
 import { webOrigin } from '../../adapters/system/web-origin.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { BrowserDatabase } from './browser-database.ts'
 import { partBytesMax, type Device, type TabMessage, type Upload } from './device.ts'
-import { inMemory } from './pieces.ts'
+import { inMemory } from './chunks.ts'
 import { SendingLock } from './sending-lock.ts'
 import { releaseStaleBlobs, releaseStaleBlobsSoon } from './stale-blobs.ts'
 
@@ -19,11 +22,11 @@ export async function openBrowserDevice(
       'Files need IndexedDB and Web Locks. Serve the page over https, and allow site data.'
     )
   const name = `dynamesh-files:${storage}`
-  const hear = (message: TabMessage): void => {
+  const receive = (message: TabMessage): void => {
     releaseAfter(message)
     onMessage(message)
   }
-  const database = new BrowserDatabase(name, () => hear({ kind: 'forgotten' }))
+  const database = new BrowserDatabase(name, () => receive({ kind: 'forgotten' }))
   await database.open().catch((error: unknown) => {
     database.close()
     throw error
@@ -32,7 +35,7 @@ export async function openBrowserDevice(
   const channel = new BroadcastChannel(name)
   channel.onmessage = ({ data }: MessageEvent<TabMessage>) => {
     if (data.kind === 'progress') lock.heard()
-    hear(data)
+    receive(data)
   }
   const onOnline = (): void => onMessage({ kind: 'changed' })
   addEventListener('online', onOnline)
@@ -74,7 +77,7 @@ async function copyOf(blob: Blob): Promise<Blob> {
   return blob.size > copiedBytesMax ? blob : new Response(blob.stream()).blob()
 }
 
-/** `fetch` tells no progress of an upload. */
+/** `fetch` reports no progress of an upload. */
 async function put({
   url,
   headers,

@@ -1,10 +1,10 @@
 /**
- * The eviction of a device's file cache. It may drop files that the storage has, and the parts of
+ * LRU eviction for a device's file cache. It may drop files that the storage has, and the parts of
  * unfinished downloads.
  */
 import { assert } from '../../dynamo/core/errors.ts'
 import { diskError, isDelete, recentMs, type Row } from './device.ts'
-import type { KnownRows } from './known-rows.ts'
+import type { RowCache } from './row-cache.ts'
 import { countedBytes } from './reference.ts'
 
 const partsKeptMs = 7 * 86_400_000
@@ -12,19 +12,19 @@ const partsKeptMs = 7 * 86_400_000
 const isCached = (row: Row): boolean => row.isSent && !row.isKept && row.kind === undefined
 
 export class Cache {
-  /** The paths of rows whose bytes a blob in the app's or a download's hands still needs. */
+  /** Pinned paths: the app or a download still holds a blob that needs their bytes. */
   readonly inUse: Set<string> = new Set()
-  readonly #rows: KnownRows
+  readonly #rows: RowCache
   readonly #bytesMax: number
   readonly #partsBytesMax: number
 
-  constructor(rows: KnownRows, bounds: { cacheBytesMax: number; fileBytesMax: number }) {
+  constructor(rows: RowCache, limits: { cacheBytesMax: number; fileBytesMax: number }) {
     this.#rows = rows
-    this.#bytesMax = bounds.cacheBytesMax
-    this.#partsBytesMax = bounds.fileBytesMax
+    this.#bytesMax = limits.cacheBytesMax
+    this.#partsBytesMax = limits.fileBytesMax
   }
 
-  /** On a full disk, the cache makes room for a row that must stay. */
+  /** On a full disk, the cache frees space for a row that must stay. */
   async store(row: Row, blob: Blob): Promise<void> {
     try {
       await this.#rows.add(row, blob)
@@ -35,14 +35,19 @@ export class Cache {
     }
   }
 
-  /** Takes a file that was downloaded, in place of a damaged one or of a copy without bytes. */
+  /** Stores a file that was downloaded, in place of a damaged one or of a copy without bytes. */
   async downloaded(file: Pick<Row, 'path' | 'hash'>, blob: Blob, isKept: boolean): Promise<void> {
     const { path, hash } = file
     const before = this.#rows.get(path)
     const row = {
       ...before,
-      ...{ path, hash, bytes: blob.size, usedAt: Date.now(), kind: undefined },
-      ...{ isSent: true, isKept: isKept || before?.isKept === true }
+      path,
+      hash,
+      bytes: blob.size,
+      usedAt: Date.now(),
+      kind: undefined,
+      isSent: true,
+      isKept: isKept || before?.isKept === true
     }
     const isReplaced = (old: Row): boolean => old.isSent && !isDelete(old)
     if (before !== undefined && !isReplaced(before)) return
@@ -71,15 +76,15 @@ export class Cache {
   }
 
   /** Drops the least recently used. */
-  async #keepAtMost(bytesMax: number, isAmong: (row: Row) => boolean): Promise<void> {
-    const rows = this.#rows.all().filter(row => isAmong(row) && !this.inUse.has(row.path))
+  async #keepAtMost(bytesMax: number, isCandidate: (row: Row) => boolean): Promise<void> {
+    const rows = this.#rows.all().filter(row => isCandidate(row) && !this.inUse.has(row.path))
     let total = rows.reduce((sum, { bytes }) => sum + countedBytes(bytes), 0)
     if (total <= bytesMax) return
     for (const { path, bytes, isSent, kind } of rows.sort((a, b) => a.usedAt - b.usedAt)) {
       if (total <= bytesMax) return
       assert(isSent || kind === 'part', 'the cache drops no unsent work')
       total -= countedBytes(bytes)
-      await this.#rows.change(path, row => (isAmong(row) ? undefined : row))
+      await this.#rows.change(path, row => (isCandidate(row) ? undefined : row))
     }
   }
 }

@@ -6,48 +6,48 @@
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import { isDelete, isDeleting, type TabMessage } from './device.ts'
 import { DownloadQueue } from './download-queue.ts'
-import type { KnownRows } from './known-rows.ts'
+import type { RowCache } from './row-cache.ts'
 import type { LostGrants } from './lost-grants.ts'
 import { dropParts } from './spool.ts'
 
 const pathsMax = 4096
-/** A list that is drawn again and again asks for each file only this often. */
+/** A list that is rendered again and again asks for each file only this often. */
 const checkEveryMs = 5000
 
-export interface DeletionsDeps {
-  readonly rows: KnownRows
+export interface DeletionsDependencies {
+  readonly rows: RowCache
   readonly lostGrants: LostGrants
   readonly closed: AbortSignal
   readonly announce: (message: TabMessage) => void
 }
 
 export class Deletions {
-  readonly #deps: DeletionsDeps
+  readonly #dependencies: DeletionsDependencies
   readonly #deleted = new RecentMap<string, true>(pathsMax)
   readonly #checkedAt = new RecentMap<string, number>(pathsMax)
   readonly #waiting = new Set<string>()
   readonly #checks = new DownloadQueue(1)
   readonly #watchers = new Map<string, Set<() => void>>()
 
-  constructor(deps: DeletionsDeps) {
-    this.#deps = deps
+  constructor(dependencies: DeletionsDependencies) {
+    this.#dependencies = dependencies
   }
 
   /** True also while this device's own delete waits to be sent. */
   has(path: string): boolean {
-    return this.#deleted.get(path) ?? isDeleting(this.#deps.rows.get(path))
+    return this.#deleted.get(path) ?? isDeleting(this.#dependencies.rows.get(path))
   }
 
   /** The handler has said that the file is deleted. */
-  async learned(path: string): Promise<void> {
-    const { rows, announce } = this.#deps
+  async recordDelete(path: string): Promise<void> {
+    const { rows, announce } = this.#dependencies
     announce({ kind: 'deleted', path })
     if (rows.get(path)) await rows.change(path, row => (isDelete(row) ? row : undefined))
     await dropParts(rows, path)
   }
 
-  /** This tab or another has learned it. */
-  heard(path: string): void {
+  /** Handles the broadcast of a delete, from this tab or another. */
+  onDeleteMessage(path: string): void {
     this.#deleted.set(path, true)
     this.changed(path)
   }
@@ -57,24 +57,24 @@ export class Deletions {
     for (const watcher of [...(this.#watchers.get(path) ?? [])]) watcher()
   }
 
-  /** Calls `watcher` at each such change, until `left` aborts. */
-  watch(path: string, watcher: () => void, left: AbortSignal): void {
+  /** Calls `watcher` at each such change, until `signal` aborts. */
+  watch(path: string, watcher: () => void, signal: AbortSignal): void {
     const watchers = this.#watchers.get(path) ?? new Set()
     this.#watchers.set(path, watchers.add(watcher))
-    left.addEventListener('abort', () => {
+    signal.addEventListener('abort', () => {
       watchers.delete(watcher)
       if (watchers.size === 0) this.#watchers.delete(path)
     })
   }
 
   check(path: string): void {
-    const { rows, lostGrants, closed } = this.#deps
+    const { rows, lostGrants, closed } = this.#dependencies
     const isDue = performance.now() - (this.#checkedAt.get(path) ?? -Infinity) >= checkEveryMs
     if (!isDue || rows.get(path)?.isSent === false || this.#waiting.has(path)) return
     const ask = async (): Promise<void> => {
       const { isDeleted } = await lostGrants.stateOf(path)
       this.#checkedAt.set(path, performance.now())
-      if (isDeleted) await this.learned(path)
+      if (isDeleted) await this.recordDelete(path)
     }
     this.#waiting.add(path)
     // Offline, the copy is shown as it is.

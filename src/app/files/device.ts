@@ -1,7 +1,7 @@
-/** What `dynamesh/files` needs of a browser or of Node.js. */
+/** The port for local file storage: what `dynamesh/files` needs of a browser or of Node.js. */
 import { isStoreError, StoreError, type ErrorCode } from '../../dynamo/core/errors.ts'
 
-/** What a device knows of a file. The key of an encrypted file is never stored with it. */
+/** The metadata of a file on this device. The key of an encrypted file is never stored with it. */
 export interface Row {
   readonly path: string
   readonly bytes: number
@@ -30,7 +30,7 @@ export interface Row {
   readonly unsentSources?: readonly string[] | undefined
   /**
    * The files of which this device had made `from` as a copy, the latest first. If a restore has
-   * taken `from`, one of these has the same bytes.
+   * lost `from`, one of these has the same bytes.
    */
   readonly earlierSources?: readonly string[] | undefined
   /** True for a copy whose source another device has yet to upload. */
@@ -54,7 +54,7 @@ export const recentMs: number = 30 * 86_400_000
 /** The most bytes of a part of an upload. Only a whole file is larger. */
 export const partBytesMax: number = 8 * 2 ** 20
 
-/** An error in a form that can be stored, and told to other tabs. */
+/** An error in a form that can be stored, and sent to other tabs. */
 export interface Reason {
   readonly code: ErrorCode
   readonly message: string
@@ -88,6 +88,7 @@ export interface Device {
   clear(check: (rows: readonly Row[]) => void): Promise<void>
   /** Runs `send` while no other tab does. Its signal aborts if another tab takes over. */
   alone(send: (stolen: AbortSignal) => Promise<void>, signal: AbortSignal): Promise<void>
+  /** Broadcasts to the other tabs. */
   tell(message: TabMessage): void
   put(upload: Upload): Promise<{ readonly status: number; readonly text: string }>
   close(): void

@@ -13,38 +13,38 @@ export function liveFile(
   deletions: Deletions,
   { closed, forgotten }: { readonly closed: AbortSignal; readonly forgotten: AbortSignal }
 ): Live<FileView> {
-  const load = async (set: (view: FileView) => void, left: AbortSignal): Promise<void> => {
-    const signal = AbortSignal.any([left, closed])
-    for (let failures = 1; !left.aborted; failures++) {
+  const load = async (set: (view: FileView) => void, unsubscribed: AbortSignal): Promise<void> => {
+    const signal = AbortSignal.any([unsubscribed, closed])
+    for (let failures = 1; !unsubscribed.aborted; failures++) {
       const view = await get(signal).then(
         (blob): FileView => ({ state: 'ready', blob }),
         (error: unknown) => failedView(diskError(error))
       )
-      if (!left.aborted) set(view)
-      if (!isPassing(view)) return
+      if (!unsubscribed.aborted) set(view)
+      if (!isTransient(view)) return
       await pauseAfter(failures, signal)
     }
   }
-  return live<FileView>({ state: 'loading' }, (set, left) => {
+  return live<FileView>({ state: 'loading' }, (set, unsubscribed) => {
     let loading: AbortController | undefined
-    const loadAnew = (): void => {
+    const reload = (): void => {
       loading?.abort()
       loading = new AbortController()
-      void load(set, AbortSignal.any([left, loading.signal]))
+      void load(set, AbortSignal.any([unsubscribed, loading.signal]))
     }
-    deletions.watch(path, loadAnew, left)
-    forgotten.addEventListener('abort', loadAnew, { signal: left })
-    loadAnew()
+    deletions.watch(path, reload, unsubscribed)
+    forgotten.addEventListener('abort', reload, { signal: unsubscribed })
+    reload()
   })
 }
 
 export function failedView(error: StoreError): FileView {
   if (isDeletedError(error)) return { state: 'deleted', error }
   if (error.code === 'ERR_NOT_FOUND') return { state: 'not uploaded yet', error }
-  const isAway = error.code === 'ERR_NETWORK' || error.code === 'ERR_NOT_ADMITTED'
-  return { state: isAway ? 'waiting for the network' : 'failed', error }
+  const isUnreachable = error.code === 'ERR_NETWORK' || error.code === 'ERR_NOT_ADMITTED'
+  return { state: isUnreachable ? 'waiting for the network' : 'failed', error }
 }
 
-export function isPassing({ state }: FileView): boolean {
+export function isTransient({ state }: FileView): boolean {
   return state === 'not uploaded yet' || state === 'waiting for the network'
 }

@@ -1,4 +1,7 @@
-/** The unsent files of a device as its peer sees them: a state, two counts, and the problems. */
+/**
+ * Reports a device's unsent files to its peer as a `DevicePart`: a sync state, the counts of unsent
+ * and refused files, and their problems.
+ */
 import type { PartWork } from '../../store/api/parts.ts'
 import type { SyncState } from '../../store/api/sync.ts'
 import { reasonFor } from '../runtime/work.ts'
@@ -32,7 +35,7 @@ export function workOfFiles(
   const refused = problems.length + held
   const unsent = uploads.unsent.length - refused + adding
   const state = adding > 0 ? 'saving' : stateOf(uploads, refused)
-  // The progress of an upload changes none of this, and must not draw a page again.
+  // The progress of an upload changes none of this, and must not render a page again.
   const hasSameProblems =
     refused === before.refused &&
     problems.length === before.problems.length &&

@@ -1,6 +1,7 @@
 /**
- * The files of a device. A file is unsent until the storage has it, and only then joins the cache,
- * which drops the least recently used. No bytes are handed out unless they match the reference.
+ * The client for files: an upload queue and an LRU cache on the device. A file is unsent until the
+ * storage has it, and only then can it be evicted. No bytes are returned unless they match the
+ * reference.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -24,17 +25,17 @@ import {
   type Row
 } from './device.ts'
 import { Fetcher } from './fetcher.ts'
-import { failedView, isPassing, liveFile } from './file-view.ts'
+import { failedView, isTransient, liveFile } from './file-view.ts'
 import { workOfFiles } from './files-part.ts'
-import { KnownRows } from './known-rows.ts'
+import { RowCache } from './row-cache.ts'
 import { LostGrants } from './lost-grants.ts'
-import { decrypt } from './pieces.ts'
+import { decrypt } from './chunks.ts'
 import { checkedReference, fileUrl, type FileReference } from './reference.ts'
 import { Remote } from './remote.ts'
 import { Reconciler } from './reconciler.ts'
 import { pauseAfter, Sender, unsentOf } from './sender.ts'
 import type { Files, FilesOptions, FileView, UnsentFile, Uploads } from './types.ts'
-import { problemOf, waitsForOthers, Work } from './work.ts'
+import { problemOf, waitsForOthers, FileQueue } from './file-queue.ts'
 
 type Settings = FilesOptions & { readonly fileBytesMax: number; readonly cacheBytesMax: number }
 
@@ -45,12 +46,12 @@ export async function openFilesOn(openDevice: OpenDevice, options: FilesOptions)
   let files: DeviceFiles | undefined
   const early: TabMessage[] = []
   try {
-    const hear = (message: TabMessage): unknown =>
-      files ? files.hear(message) : early.push(message)
-    const device = await openDevice(settings.storage, hear)
+    const receive = (message: TabMessage): unknown =>
+      files ? files.receive(message) : early.push(message)
+    const device = await openDevice(settings.storage, receive)
     files = new DeviceFiles(device, settings, await device.rows())
     // Another tab may have changed a row while this one read them.
-    for (const message of early) files.hear(message)
+    for (const message of early) files.receive(message)
     return files
   } catch (error) {
     throw diskError(error)
@@ -72,15 +73,20 @@ function settingsOf(options: FilesOptions): Settings {
   return { ...options, fileBytesMax, cacheBytesMax }
 }
 
+function kindOfUnsent(row: Row): UnsentFile['kind'] {
+  if (row.kind === 'delete') return 'delete'
+  return row.from === undefined ? 'upload' : 'copy'
+}
+
 class DeviceFiles implements Files {
   readonly #device: Device
   readonly #settings: Settings
-  readonly #rows: KnownRows
+  readonly #rows: RowCache
   readonly #cache: Cache
   readonly #deletions: Deletions
   readonly #lostGrants: LostGrants
   readonly #fetcher: Fetcher
-  readonly #taken: Work
+  readonly #queue: FileQueue
   readonly #sender: Sender
   readonly #closed = new AbortController()
   /** Aborts at a sign-out, and takes the files off the screen. */
@@ -93,7 +99,7 @@ class DeviceFiles implements Files {
   readonly #shown = new WeakMap<Row, UnsentFile>()
   #unsent: readonly Row[]
   #isRefreshDue = false
-  /** What the sending tab has told last. */
+  /** What the sending tab has broadcast last. */
   #attempt: TabMessage | undefined
   #adding = 0
   #isForgotten = false
@@ -102,18 +108,24 @@ class DeviceFiles implements Files {
     this.#device = device
     this.#settings = settings
     this.#unsent = unsentOf(stored)
-    this.#show()
-    const rows = (this.#rows = new KnownRows(device, stored, (a, b) => this.#rowChanged(a, b)))
-    const cache = (this.#cache = new Cache(rows, settings))
+    this.#publish()
+    const rows = new RowCache(device, stored, (a, b) => this.#rowChanged(a, b))
+    this.#rows = rows
+    const cache = new Cache(rows, settings)
+    this.#cache = cache
     const remote = new Remote(settings, device.put)
     const closed = this.#closed.signal
     const announce = (message: TabMessage): void => this.#announce(message)
-    const lostGrants = (this.#lostGrants = new LostGrants({ rows, remote, closed, announce }))
-    const deletions = (this.#deletions = new Deletions({ rows, lostGrants, closed, announce }))
+    const lostGrants = new LostGrants({ rows, remote, closed, announce })
+    this.#lostGrants = lostGrants
+    const deletions = new Deletions({ rows, lostGrants, closed, announce })
+    this.#deletions = deletions
     const shared = { ...settings, rows, cache, remote, deletions, closed, announce }
-    const fetcher = (this.#fetcher = new Fetcher(shared))
-    const reconciler = (this.#reconciler = new Reconciler(shared))
-    this.#taken = new Work({ ...shared, fetcher })
+    const fetcher = new Fetcher(shared)
+    this.#fetcher = fetcher
+    const reconciler = new Reconciler(shared)
+    this.#reconciler = reconciler
+    this.#queue = new FileQueue({ ...shared, fetcher })
     this.#sender = new Sender({ ...shared, device, reconciler, peer: settings.peer })
     const { peer } = settings
     this.#peer = peer !== undefined && 'addPart' in peer ? peer : undefined
@@ -133,13 +145,13 @@ class DeviceFiles implements Files {
       erase: isForced => this.#erase(isForced)
     })
     signal.addEventListener('abort', remove)
-    peer.addEventListener('ticket:renewed', () => this.#lostGrants.doubt(), { signal })
+    peer.addEventListener('ticket:renewed', () => this.#lostGrants.invalidate(), { signal })
     for (const name of ['ticket:renewed', 'connection:opened'] as const)
-      peer.addEventListener(name, this.#mayBeBack, { signal })
+      peer.addEventListener(name, this.#onReconnect, { signal })
   }
 
-  /** The network or the login may be back, so nothing waits for the end of its pause. */
-  readonly #mayBeBack = (): void => {
+  /** The network or the login may be back, so nothing waits for the end of its backoff. */
+  readonly #onReconnect = (): void => {
     this.#reconciler.soon()
     void this.#lostGrants.checkIfDue()
     this.#deletions.checkWatched()
@@ -147,15 +159,15 @@ class DeviceFiles implements Files {
   }
 
   add(group: string, blob: Blob, options?: { readonly encrypt?: boolean }): Promise<FileReference> {
-    return this.#taking(() => this.#taken.add(group, blob, options))
+    return this.#enqueuing(() => this.#queue.add(group, blob, options))
   }
 
   copy(file: FileReference, group: string): Promise<FileReference> {
-    return this.#taking(() => this.#taken.copy(file, group))
+    return this.#enqueuing(() => this.#queue.copy(file, group))
   }
 
   delete(file: { readonly path: string }): Promise<void> {
-    return this.#taking(() => this.#taken.delete(file))
+    return this.#enqueuing(() => this.#queue.delete(file))
   }
 
   url(file: FileReference): string {
@@ -192,7 +204,7 @@ class DeviceFiles implements Files {
         try {
           return void (await this.#fetcher.obtain(file, true, ended))
         } catch (error) {
-          if (isPassing(failedView(diskError(error)))) await pauseAfter(failures + 1, ended)
+          if (isTransient(failedView(diskError(error)))) await pauseAfter(failures + 1, ended)
           else if (!this.#closed.signal.aborted) throw error
         }
         this.#mustBeOpen()
@@ -212,11 +224,11 @@ class DeviceFiles implements Files {
   }
 
   retry(file: { readonly path: string }): Promise<void> {
-    return this.#whileOpen(() => this.#taken.retry(file).then(() => this.#sender.wake()))
+    return this.#whileOpen(() => this.#queue.retry(file).then(() => this.#sender.wake()))
   }
 
   discard(file: { readonly path: string }): Promise<void> {
-    return this.#whileOpen(() => this.#taken.discard(file))
+    return this.#whileOpen(() => this.#queue.discard(file))
   }
 
   async forget(options?: { readonly force?: boolean }): Promise<void> {
@@ -238,14 +250,14 @@ class DeviceFiles implements Files {
     await this.#reconciler.findAllLost()
   }
 
-  /** Without a peer, nobody else bounds the wait for a handler that is silent. */
+  /** Without a peer, nobody else limits the wait for a handler that is silent. */
   async #verifyBriefly(): Promise<void> {
-    const over = new AbortController()
+    const timer = new AbortController()
     await Promise.race([
       this.#reconciler.findAllLost().catch(() => {}),
-      pause(realSurroundings, verifyMsMax, over.signal)
+      pause(realSurroundings, verifyMsMax, timer.signal)
     ])
-    over.abort()
+    timer.abort()
   }
 
   async #erase(isForced: boolean): Promise<void> {
@@ -270,11 +282,11 @@ class DeviceFiles implements Files {
     await this.#reconciler.once()
     await this.#rows.reread()
     // A copy may have become a problem with time, and is listed before anything passes it.
-    this.#show()
+    this.#publish()
     const awaited = new Set(this.#unsent.map(({ path }) => path))
-    const isThrough = (): boolean =>
+    const isSettled = (): boolean =>
       this.#unsent.every(row => !awaited.has(row.path) || waitsForOthers(row, this.#unsent))
-    await until(this.#uploads, isThrough, AbortSignal.any([signal, this.#closed.signal]))
+    await until(this.#uploads, isSettled, AbortSignal.any([signal, this.#closed.signal]))
     if (!this.#isForgotten) this.#mustBeOpen()
   }
 
@@ -287,10 +299,10 @@ class DeviceFiles implements Files {
     this.#device.close()
   }
 
-  hear(message: TabMessage): void {
-    if (message.kind === 'deleted') return this.#deletions.heard(message.path)
+  receive(message: TabMessage): void {
+    if (message.kind === 'deleted') return this.#deletions.onDeleteMessage(message.path)
     if (message.kind === 'forbidden') return this.#deletions.changed(message.path)
-    // The sender reads the same rows, and tells of a failure.
+    // The sender reads the same rows, and reports a failure.
     if (message.kind === 'row') return void this.#rows.reread(message.path).catch(() => {})
     this.#attempt = message
     if (message.kind === 'forgotten') {
@@ -303,13 +315,13 @@ class DeviceFiles implements Files {
       void this.#lostGrants.checkIfDue()
       this.#sender.wake()
     }
-    this.#show()
+    this.#publish()
   }
 
   #announce(message: TabMessage): void {
     if (this.#closed.signal.aborted) return
     this.#device.tell(message)
-    this.hear(message)
+    this.receive(message)
   }
 
   #rowChanged(before: Row | undefined, after: Row | undefined): void {
@@ -323,18 +335,18 @@ class DeviceFiles implements Files {
       if (this.#isForgotten) return
       this.#unsent = unsentOf(this.#rows.all())
       if (this.#attempt?.kind === 'failed') this.#attempt = undefined
-      this.#show()
+      this.#publish()
       this.#sender.wake()
     })
   }
 
-  #show(): void {
+  #publish(): void {
     const attempt = this.#attempt
     const errorOf = ({ code, message }: Reason): StoreError => new StoreError(code, message)
     const unsent = this.#unsent.map((row): UnsentFile => {
       const { path, bytes } = row
       const refusal = problemOf(row)
-      const kind = row.kind === 'delete' ? 'delete' : row.from === undefined ? 'upload' : 'copy'
+      const kind = kindOfUnsent(row)
       // A copy that waits becomes a problem with time, while its row stays the same.
       if (this.#shown.get(row)?.refusal?.code !== refusal?.code) this.#shown.delete(row)
       const shown = this.#shown.get(row) ?? {
@@ -358,15 +370,15 @@ class DeviceFiles implements Files {
     this.#uploads.set({ unsent, error })
   }
 
-  /** A call that makes work counts as unsent from its start. */
-  async #taking<Result>(work: () => Promise<Result>): Promise<Result> {
+  /** A call that queues work counts as unsent from its start. */
+  async #enqueuing<Result>(work: () => Promise<Result>): Promise<Result> {
     this.#adding += 1
-    this.#show()
+    this.#publish()
     try {
       return await this.#whileOpen(work)
     } finally {
       this.#adding -= 1
-      this.#show()
+      this.#publish()
     }
   }
 

@@ -1,14 +1,15 @@
 /**
- * A device drops the files of a group when the handler says that its user may no longer read them.
- * A 403 does not say that: it may be a proxy's, or be meant for whoever has logged in since.
+ * Evicts cached files after their access is revoked. A device drops the files of a group when the
+ * handler says that its user may no longer read them. A 403 does not say that: it may be a proxy's,
+ * or be meant for whoever has logged in since.
  */
 import { diskError, isDelete, type TabMessage, type Row } from './device.ts'
-import type { KnownRows } from './known-rows.ts'
+import type { RowCache } from './row-cache.ts'
 import { groupOf, userOf } from './reference.ts'
 import type { FileState, Remote } from './remote.ts'
 
-export interface LostGrantsDeps {
-  readonly rows: KnownRows
+export interface LostGrantsDependencies {
+  readonly rows: RowCache
   readonly remote: Remote
   readonly closed: AbortSignal
   readonly announce: (message: TabMessage) => void
@@ -19,17 +20,17 @@ const isDroppable = (row: Row): boolean => row.isSent && row.kind !== 'copy' && 
 const fileOf = ({ path }: Row): string => path.split('@')[0] ?? path
 
 export class LostGrants {
-  readonly #deps: LostGrantsDeps
+  readonly #dependencies: LostGrantsDependencies
   #isDue = true
   #isChecking = false
 
-  constructor(deps: LostGrantsDeps) {
-    this.#deps = deps
+  constructor(dependencies: LostGrantsDependencies) {
+    this.#dependencies = dependencies
   }
 
   /** Asks for the state of a file, and drops the files of its group if the grant is lost. */
   async stateOf(path: string): Promise<FileState> {
-    const { rows, remote, closed, announce } = this.#deps
+    const { rows, remote, closed, announce } = this.#dependencies
     const state = await remote.stateForUser(path, closed)
     if (state.isForbidden !== true) return state
     const ofGroup = (await rows.current()).filter(row => groupOf(row.path) === groupOf(path))
@@ -45,7 +46,7 @@ export class LostGrants {
   }
 
   /** A new ticket may have other grants. */
-  doubt(): void {
+  invalidate(): void {
     this.#isDue = true
   }
 
@@ -56,11 +57,12 @@ export class LostGrants {
     try {
       while (this.#isDue) {
         this.#isDue = false
-        const rows = (await this.#deps.rows.current()).filter(isDroppable)
+        const rows = (await this.#dependencies.rows.current()).filter(isDroppable)
         // Users who may only write a group keep their own files, so each sender is asked for.
         const files = new Map(rows.map(row => [`${userOf(row.path)}/${groupOf(row.path)}`, row]))
         for (const row of files.values())
-          if (this.#deps.rows.get(row.path)) await this.stateOf(fileOf(row)).catch(unlessRefused)
+          if (this.#dependencies.rows.get(row.path))
+            await this.stateOf(fileOf(row)).catch(unlessRefused)
       }
     } catch {
       // Offline, the files stay as they are.
@@ -71,8 +73,8 @@ export class LostGrants {
 
   async #drop(row: Row): Promise<void> {
     if (!isDroppable(row)) return
-    await this.#deps.rows.change(row.path, now => (isDroppable(now) ? undefined : now))
-    this.#deps.announce({ kind: 'forbidden', path: row.path })
+    await this.#dependencies.rows.change(row.path, now => (isDroppable(now) ? undefined : now))
+    this.#dependencies.announce({ kind: 'forbidden', path: row.path })
   }
 }
 

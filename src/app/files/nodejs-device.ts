@@ -7,11 +7,11 @@ import { openAsBlob } from 'node:fs'
 import { readFile, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Mutex } from '../../store/support/mutex.ts'
-import { shortText } from './answers.ts'
+import { shortText } from './responses.ts'
 import { partBytesMax, type Device, type Row, type Upload } from './device.ts'
-import { pieceBytes } from './pieces.ts'
+import { chunkBytes } from './chunks.ts'
 import { isHash } from './reference.ts'
-import { deleteIfOld, deleteOldDrafts, namesIn, atomicWriteIn } from './whole-file.ts'
+import { deleteIfOld, deleteOldDrafts, namesIn, atomicWriteIn } from './atomic-files.ts'
 
 export async function openNodejsDevice(folder: string): Promise<Device> {
   const nameOf = (path: string): string => createHash('sha256').update(path).digest('hex')
@@ -47,7 +47,7 @@ export async function openNodejsDevice(folder: string): Promise<Device> {
     add: (row, blob) =>
       mutex.run(async () => {
         if (rows.has(row.path)) return
-        await atomicWriteIn(folder, fileOf('blobs', row.path), piecesOf(blob), rename)
+        await atomicWriteIn(folder, fileOf('blobs', row.path), chunksOf(blob), rename)
         await save(row)
       }),
     change: (path, change) =>
@@ -68,23 +68,23 @@ export async function openNodejsDevice(folder: string): Promise<Device> {
   }
 }
 
-async function* piecesOf(
+async function* chunksOf(
   blob: Blob,
   onProgress?: Upload['onProgress']
 ): AsyncGenerator<Uint8Array> {
   // A part of an upload is a slice of a file, and Node.js reads a slice of that slice wrongly.
   const whole = blob.size <= partBytesMax ? new Uint8Array(await blob.arrayBuffer()) : undefined
-  for (let start = 0; start < blob.size; start += pieceBytes) {
+  for (let start = 0; start < blob.size; start += chunkBytes) {
     yield (
-      whole?.subarray(start, start + pieceBytes) ??
-        new Uint8Array(await blob.slice(start, start + pieceBytes).arrayBuffer())
+      whole?.subarray(start, start + chunkBytes) ??
+        new Uint8Array(await blob.slice(start, start + chunkBytes).arrayBuffer())
     )
-    onProgress?.(Math.min(start + pieceBytes, blob.size))
+    onProgress?.(Math.min(start + chunkBytes, blob.size))
   }
 }
 
 async function put({ url, headers, blob, signal, onProgress }: Upload): ReturnType<Device['put']> {
-  const streamed = { body: piecesOf(blob, onProgress) as unknown as BodyInit, duplex: 'half' }
+  const streamed = { body: chunksOf(blob, onProgress) as unknown as BodyInit, duplex: 'half' }
   const response = await fetch(url, {
     method: 'PUT',
     headers: { ...headers, 'content-length': String(blob.size) },

@@ -1,7 +1,8 @@
 /**
  * Reconciles a device's files with the server. Neither "refused" nor "sent" is final for a file. A
  * new login may bring the grant that it lacked, and a storage that was restored from a backup may
- * have lost it. So the device asks again. The same holds for a copy, and for the mark of a delete.
+ * have lost it. So the device asks again. The same holds for a copy, and for the tombstone of a
+ * delete.
  *
  * A restore loses the files that came last. It is enough to go back from the newest file to the
  * first one that is there, if that is also done after each upload. A file whose answer was lost may
@@ -12,7 +13,7 @@ import { pause } from '../../store/support/pause.ts'
 import { realSurroundings } from '../../store/support/surroundings.ts'
 import type { Deletions } from './deletions.ts'
 import { diskError, isDelete, isUnsentCopyOf, recentMs, type Row } from './device.ts'
-import type { KnownRows } from './known-rows.ts'
+import type { RowCache } from './row-cache.ts'
 import type { FileState, Remote } from './remote.ts'
 
 /** After so many failures, the reconciler waits for its next trigger. */
@@ -21,8 +22,8 @@ const concurrentChecksMax = 6
 
 export const backoff = { firstMs: 400, longestMs: 15_000 } as const
 
-export interface ReconcilerDeps {
-  readonly rows: KnownRows
+export interface ReconcilerDependencies {
+  readonly rows: RowCache
   readonly remote: Remote
   readonly deletions: Deletions
   readonly closed: AbortSignal
@@ -31,15 +32,15 @@ export interface ReconcilerDeps {
 type Finding = 'stored' | 'missing' | 'deleted' | 'no grant' | 'unknown'
 
 export class Reconciler {
-  readonly #deps: ReconcilerDeps
+  readonly #dependencies: ReconcilerDependencies
   /** Sent files that the handler would not answer for. Later uploads hide them from the search. */
   readonly #unanswered = new Set<string>()
   #attemptsLeft = 0
   #woken: AbortController | undefined
 
-  constructor(deps: ReconcilerDeps) {
-    this.#deps = deps
-    deps.closed.addEventListener('abort', () => this.#woken?.abort())
+  constructor(dependencies: ReconcilerDependencies) {
+    this.#dependencies = dependencies
+    dependencies.closed.addEventListener('abort', () => this.#woken?.abort())
   }
 
   /** The files have opened, or the device has a new connection or a new ticket. */
@@ -69,7 +70,7 @@ export class Reconciler {
     await this.#checkAll(await this.#recent(), concurrentChecksMax)
   }
 
-  /** After a restore, a team's grant may come back only when its founding has run again. */
+  /** After a restore, a team's grant may come back only when its creation has run again. */
   async #askAgain(): Promise<void> {
     if (this.#unanswered.size === 0) return
     const rows = (await this.#recent()).filter(({ path }) => this.#unanswered.has(path))
@@ -77,8 +78,13 @@ export class Reconciler {
   }
 
   async #run(): Promise<void> {
-    for (let failures = 1; this.#attemptsLeft > 0 && !this.#deps.closed.aborted; failures++) {
-      const { signal } = (this.#woken = new AbortController())
+    for (
+      let failures = 1;
+      this.#attemptsLeft > 0 && !this.#dependencies.closed.aborted;
+      failures++
+    ) {
+      this.#woken = new AbortController()
+      const { signal } = this.#woken
       this.#attemptsLeft -= 1
       if ((await this.once()) && !signal.aborted) break
       await pause(realSurroundings, jitteredBackoffMs(realSurroundings, failures, backoff), signal)
@@ -89,12 +95,12 @@ export class Reconciler {
   /** The files that this device has sent lately and still has, newest first. */
   async #recent(): Promise<readonly Row[]> {
     const sinceMs = Date.now() - recentMs
-    return (await this.#deps.rows.current())
+    return (await this.#dependencies.rows.current())
       .filter(({ isSent, sentAt = -Infinity }) => isSent && sentAt > sinceMs)
       .sort((a, b) => (b.sentAt ?? 0) - (a.sentAt ?? 0))
   }
 
-  async #checkAll(recent: readonly Row[], concurrency: number, last?: Finding): Promise<void> {
+  async #checkAll(recent: readonly Row[], concurrency: number, stopAt?: Finding): Promise<void> {
     // The concurrent workers share one iterator.
     const rows = recent.values()
     const withoutGrant = new Set<string>()
@@ -104,7 +110,7 @@ export class Reconciler {
         const finding = await this.#ask(row, withoutGrant, () => this.#stateOf(row))
         if (finding === 'no grant') this.#unanswered.add(row.path)
         else this.#unanswered.delete(row.path)
-        if (finding === last && row.isUndated !== true) return
+        if (finding === stopAt && row.isUndated !== true) return
         if (finding === 'missing' && isDelete(row)) lostDeletes.push(row)
         else if (finding === 'missing') await this.#sendAgain(row)
       }
@@ -115,14 +121,14 @@ export class Reconciler {
   }
 
   #sendAgain(sent: Row): Promise<void> {
-    return this.#deps.rows.change(sent.path, row =>
+    return this.#dependencies.rows.change(sent.path, row =>
       row.sentAt === sent.sentAt ? { ...row, isSent: false, usedAt: row.sentAt ?? 0 } : row
     )
   }
 
   /** A refusal stays listed while the handler is asked, so that it does not flicker. */
   async #findGranted(): Promise<void> {
-    const { rows, remote, closed } = this.#deps
+    const { rows, remote, closed } = this.#dependencies
     const all = await rows.current()
     const withoutGrant = new Set<string>()
     for (const refused of all) {
@@ -142,7 +148,7 @@ export class Reconciler {
   }
 
   async #stateOf(row: Row): Promise<FileState> {
-    const { remote, closed } = this.#deps
+    const { remote, closed } = this.#dependencies
     // The team may have gone with the file. Sent again, that is refused, and so listed.
     if (!isDelete(row))
       return remote.ask(row, closed).catch((error: unknown) => {
@@ -163,7 +169,7 @@ export class Reconciler {
     try {
       const { isStored, isDeleted } = await request()
       if (isDeleted !== true || isDelete(row)) return isStored ? 'stored' : 'missing'
-      await this.#deps.deletions.learned(row.path)
+      await this.#dependencies.deletions.recordDelete(row.path)
       return 'deleted'
     } catch (error) {
       const { code, details } = diskError(error)

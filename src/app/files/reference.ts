@@ -22,11 +22,12 @@ export type FileReference = {
 const userBytesMax = 80
 /** Every list can be a group. */
 export const groupBytesMax: number = keyBytesMax
+/** `USER/GROUP/ID`. A long group spans several folders, of which all but the last end in `_`. */
 const PATH = /^[a-z\d_-]{1,240}\/(?:[a-z\d_-]{240}_\/){0,12}[a-z\d_-]{1,240}\/[\da-f]{32}$/
 const SAFE_TYPE =
   /^(image\/(png|jpeg|gif|webp|avif|hei[cf])|(audio|video)\/(mp4|mpeg|ogg|webm|wav|aac|x-m4a|quicktime)|text\/plain)$/
 
-/** Every file counts as at least this against a bound, so that their number is bounded too. */
+/** Every file counts as at least this against a quota, so that their number is limited too. */
 export const countedBytes = (bytes: number): number => Math.max(bytes, 64 * 1024)
 
 /** A blob of HTML or SVG would run its scripts in the origin of the page. */
@@ -40,7 +41,7 @@ export const isPath = (path: string): boolean => PATH.test(path)
 /** The segments of a path, which `nameOf` turns into names. */
 export const userOf = (path: string): string => path.split('/')[0] ?? ''
 export const groupOf = (path: string): string => path.split('/').slice(1, -1).join('/')
-/** A segment in one piece, so that it has the segments of its parts in it. */
+/** Joins a long group's segment that `segmentOf` has split across folders. */
 export const unfolded = (segment: string): string => segment.replaceAll('_/', '')
 export const isHash = (text: unknown): text is string =>
   typeof text === 'string' && /^[\da-f]{64}$/.test(text)
@@ -69,6 +70,7 @@ export const isUserSegment = (segment: string): boolean =>
 
 /** The name of which `segment` is the only spelling, if there is one. */
 export function nameOf(segment: string, bytesMax: number = groupBytesMax): string | undefined {
+  // An escape such as `_3a` is hex already. Every other character is converted to hex.
   const bytes = fromHex(
     unfolded(segment).replace(/_(..)|./g, (all, hex?: string) => hex ?? toHex(utf8(all)))
   )

@@ -1,6 +1,6 @@
 /** Maps the HTTP errors of the handler and of S3 to typed errors. */
 import { StoreError, type ErrorCode } from '../../dynamo/core/errors.ts'
-import { s3CodeOf } from './answers.ts'
+import { s3CodeOf } from './responses.ts'
 import { missingError } from './reference.ts'
 
 const CODES: Readonly<Record<number, ErrorCode>> = {
@@ -23,8 +23,8 @@ export function fieldsOf(text: string): Readonly<Record<string, unknown>> {
 }
 
 export function errorOf(status: number, text: string): StoreError {
-  const { error: told, isDeleted } = fieldsOf(text)
-  const { message } = Object(told) as { message?: unknown }
+  const { error: reported, isDeleted } = fieldsOf(text)
+  const { message } = Object(reported) as { message?: unknown }
   const error = (words: string, more = {}): StoreError =>
     new StoreError(CODES[status] ?? 'ERR_NETWORK', words, { details: { status, ...more } })
   if (status === 404 && isDeleted === true) return missingError(true)
@@ -50,13 +50,15 @@ export function errorOfS3(status: number, text: string): StoreError {
   if (code === 'NoSuchKey') return missingError(false)
   if (code === 'InvalidRange') return otherSize()
   if (code === undefined && status !== 413 && status !== 501) return foreignAnswer(status)
-  const message =
-    status === 501
-      ? 'S3 answered 501. Files need a server that knows the header If-None-Match.'
-      : code === undefined
-        ? 'A proxy before S3 has refused the file with 413. Raise its limit on bodies to 5 MiB.'
-        : `S3 answered ${status} with ${code}. If that lasts, check the server's key and clock.`
-  return new StoreError('ERR_NETWORK', message, { details: { status } })
+  return new StoreError('ERR_NETWORK', messageOfS3(status, code), { details: { status } })
+}
+
+function messageOfS3(status: number, code: string | undefined): string {
+  if (status === 501)
+    return 'S3 answered 501. Files need a server that knows the header If-None-Match.'
+  if (code === undefined)
+    return 'A proxy before S3 has refused the file with 413. Raise its limit on bodies to 5 MiB.'
+  return `S3 answered ${status} with ${code}. If that lasts, check the server's key and clock.`
 }
 
 export function foreignAnswer(status: number): StoreError {

@@ -1,15 +1,16 @@
 /**
- * A device's requests to the handler and the storage. A device asks before it uploads, so a file
- * that is refused, or is stored already, costs no bytes, and one that has broken off goes on.
+ * The HTTP client with which a device reaches the handler and the storage. A device asks before it
+ * uploads, so a file that is refused, or is stored already, costs no bytes, and one that was
+ * interrupted resumes.
  */
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
-import { isLedAway, mediaTypeOf, shortText } from './answers.ts'
+import { isRedirectedAway, mediaTypeOf, shortText } from './responses.ts'
 import { partBytesMax, type Device, type Row, type Upload } from './device.ts'
 import { segmentOfUser } from './reference.ts'
 import { errorOf, errorOfS3, fieldsOf, foreignAnswer, otherSize } from './remote-errors.ts'
 import type { FilesOptions } from './types.ts'
 
-/** What the storage has of a file. A file with the mark of a delete counts as stored. */
+/** What the storage has of a file. A file with a tombstone counts as stored. */
 export interface FileState {
   readonly isStored: boolean
   readonly isDeleted?: boolean
@@ -18,7 +19,7 @@ export interface FileState {
 }
 
 /** The handler's answer to `POST`. Without `url` and `parts`, the bytes go to the handler itself. */
-export interface Permit extends FileState {
+export interface UploadPlan extends FileState {
   readonly url?: string
   readonly headers?: Record<string, string>
   /** How many bytes the storage has. Without it, the storage takes only the whole file. */
@@ -41,15 +42,15 @@ export const tusHeaders = {
 const plainHeaders = { 'content-type': 'application/octet-stream' }
 
 /** A request ends when no byte has moved for so long. */
-const silenceMs = 60_000
+const idleTimeoutMs = 60_000
 /** The first part is what nginx takes unless it is told otherwise. */
 const partBytes = { least: 256 * 1024, first: 2 ** 20 } as const
-/** A permit has the signed URLs of some parts. */
-const permitBytesMax = 256 * 1024
+/** An upload plan has the signed URLs of some parts. */
+const planBytesMax = 256 * 1024
 
 /**
- * By the peer of a session, which hears of each failed request: its login may have ended. It gives
- * the error with which the request fails.
+ * A session's listener for failed requests, keyed by its peer, since the login may have ended. The
+ * listener returns the error with which the request fails.
  */
 export const failureListeners: WeakMap<object, (error: StoreError) => Promise<StoreError>> =
   new WeakMap()
@@ -73,73 +74,73 @@ export class Remote {
   }
 
   /** Whether the storage has a file of this user. */
-  ask(row: Row, ended: AbortSignal): Promise<Permit> {
-    return this.#permit('POST', this.#uploadUrl(row), ended)
+  ask(row: Row, ended: AbortSignal): Promise<UploadPlan> {
+    return this.#requestPlan('POST', this.#uploadUrl(row), ended)
   }
 
   /** Like `ask`, before an upload that may be sent in parts. */
-  announce(row: Row, ended: AbortSignal): Promise<Permit> {
-    return this.#permit('POST', `${this.#uploadUrl(row)}&upload`, ended)
+  announce(row: Row, ended: AbortSignal): Promise<UploadPlan> {
+    return this.#requestPlan('POST', `${this.#uploadUrl(row)}&upload`, ended)
   }
 
   /** Like `ask`, for a file of any user. */
   state(path: string, ended: AbortSignal): Promise<FileState> {
-    return this.#permit('POST', `${this.#urlOf(path)}?state`, ended)
+    return this.#requestPlan('POST', `${this.#urlOf(path)}?state`, ended)
   }
 
   /** Like `state`, and tells whether the device's user may still have the file. */
   stateForUser(path: string, ended: AbortSignal): Promise<FileState> {
     const user = segmentOfUser(this.#options.user)
-    return this.#permit('POST', `${this.#urlOf(path)}?state&user=${user}`, ended)
+    return this.#requestPlan('POST', `${this.#urlOf(path)}?state&user=${user}`, ended)
   }
 
   /** A handler that knows no copies answers that the file is not stored. */
   copy(row: Row, ended: AbortSignal): Promise<FileState> {
-    return this.#permit('POST', `${this.#uploadUrl(row)}&from=${row.from ?? ''}`, ended)
+    return this.#requestPlan('POST', `${this.#uploadUrl(row)}&from=${row.from ?? ''}`, ended)
   }
 
   async delete(path: string, ended: AbortSignal): Promise<FileState> {
-    const state = await this.#permit('DELETE', this.#urlOf(path), ended)
+    const state = await this.#requestPlan('DELETE', this.#urlOf(path), ended)
     if (state.isDeleted !== true) throw foreignAnswer(200)
     return state
   }
 
-  /** Frees the room of an upload at once. The handler does so later in any case. */
+  /** Frees the reserved space of an upload at once. The handler does so later in any case. */
   abandon(path: string, ended: AbortSignal): void {
     const url = `${this.#urlOf(path)}?upload`
-    this.#watched(ended, async signal => shortText(await this.#fetch('DELETE', url, signal))).catch(
+    this.#request(ended, async signal => shortText(await this.#fetch('DELETE', url, signal))).catch(
       () => {}
     )
   }
 
-  /** Goes on at once after each break, for as long as the storage gets further. */
+  /** Resumes at once after each interruption, for as long as the storage gets further. */
   async upload(
     row: Row,
     blob: Blob,
-    first: Permit,
+    first: UploadPlan,
     ended: AbortSignal,
     onProgress: (sentBytes: number) => void
   ): Promise<FileState> {
-    let permit = first
-    while (!permit.isStored) {
-      const { offset = 0 } = permit
+    let plan = first
+    while (!plan.isStored) {
+      const { offset = 0 } = plan
       let failure = new StoreError(
         'ERR_NETWORK',
         'The upload was answered, but the storage lacks it.'
       )
       try {
-        await this.#send(row, blob, permit, ended, onProgress)
+        await this.#send(row, blob, plan, ended, onProgress)
       } catch (error) {
         if (!isStoreError(error) || error.code !== 'ERR_NETWORK') throw error
         this.#unbrokenBytes = 0
-        if (permit.offset === undefined) throw error
+        if (plan.offset === undefined) throw error
         failure = error
       }
       // The device may drop its only copy next, and a login page also answers 200.
-      permit = await this.announce(row, ended)
-      if (!permit.isStored && (permit.offset ?? 0) <= offset) throw failure
+      plan = await this.announce(row, ended)
+      if (!plan.isStored && (plan.offset ?? 0) <= offset) throw failure
     }
-    return permit
+    return plan
   }
 
   /** Gives the bytes from `offset` on, and none of an answer that is not the file. */
@@ -148,7 +149,7 @@ export class Remote {
     ended: AbortSignal,
     onPart: (part: Uint8Array<ArrayBuffer>) => Promise<void>
   ): Promise<void> {
-    return this.#watched(ended, async (signal, moved) => {
+    return this.#request(ended, async (signal, resetTimeout) => {
       const { bytes, offset } = file
       const response = await this.#open(file.path, offset, signal)
       const type = mediaTypeOf(response)
@@ -162,7 +163,7 @@ export class Remote {
       const reader = response.body?.getReader()
       for (let part = await reader?.read(); part?.value; part = await reader?.read()) {
         signal.throwIfAborted()
-        moved()
+        resetTimeout()
         const fresh = part.value.subarray(Math.max(offset - position, 0))
         position += part.value.length
         if (position > bytes) throw otherSize()
@@ -191,17 +192,17 @@ export class Remote {
     return ofS3
   }
 
-  /** Sends all that the permit allows. */
+  /** Sends all that the upload plan allows. */
   async #send(
     row: Row,
     blob: Blob,
-    permit: Permit,
+    plan: UploadPlan,
     ended: AbortSignal,
     onProgress: (sentBytes: number) => void
   ): Promise<void> {
-    let sent = permit.offset ?? 0
+    let sent = plan.offset ?? 0
     const put = async (url: string | undefined, body: Blob, given: Upload['headers']) => {
-      const status = await this.#watched(ended, async (signal, moved) => {
+      const status = await this.#request(ended, async (signal, resetTimeout) => {
         const isToHandler = url === undefined
         const answer = await this.#put({
           url: url ?? `${this.#uploadUrl(row)}&upload`,
@@ -210,7 +211,7 @@ export class Remote {
           blob: body,
           signal,
           onProgress: sentBytes => {
-            moved()
+            resetTimeout()
             onProgress(sent + sentBytes)
           }
         })
@@ -221,11 +222,11 @@ export class Remote {
       this.#unbrokenBytes += body.size
       return status
     }
-    for (const { url, offset, bytes } of permit.parts ?? [])
+    for (const { url, offset, bytes } of plan.parts ?? [])
       await put(url, blob.slice(offset, offset + bytes), plainHeaders)
-    if (permit.parts !== undefined) return
-    if (permit.offset === undefined)
-      return void (await put(permit.url, blob, { ...permit.headers, ...plainHeaders }))
+    if (plan.parts !== undefined) return
+    if (plan.offset === undefined)
+      return void (await put(plan.url, blob, { ...plan.headers, ...plainHeaders }))
     do {
       const wanted = Math.max(Math.floor(this.#unbrokenBytes / 4), partBytes.least)
       const part = blob.slice(sent, sent + Math.min(wanted, this.#partBytesMax))
@@ -249,12 +250,12 @@ export class Remote {
     return undefined
   }
 
-  #permit(method: string, url: string, ended: AbortSignal): Promise<Permit> {
-    return this.#watched(ended, async signal => {
+  #requestPlan(method: string, url: string, ended: AbortSignal): Promise<UploadPlan> {
+    return this.#request(ended, async signal => {
       const response = await this.#fetch(method, url, signal)
-      const permit = fieldsOf(await shortText(response, permitBytesMax))
-      if (typeof permit['isStored'] !== 'boolean') throw foreignAnswer(response.status)
-      return permit as unknown as Permit
+      const plan = fieldsOf(await shortText(response, planBytesMax))
+      if (typeof plan['isStored'] !== 'boolean') throw foreignAnswer(response.status)
+      return plan as unknown as UploadPlan
     })
   }
 
@@ -271,39 +272,39 @@ export class Remote {
     // Whatever a proxy says of caching, the browser must keep no copy that outlasts a sign-out.
     const init = { method, headers, signal, credentials: 'include', cache: 'no-store' } as const
     const response = await fetch(url, init)
-    if (mediaTypeOf(response) === 'text/html' && isLedAway(response, url))
+    if (mediaTypeOf(response) === 'text/html' && isRedirectedAway(response, url))
       throw new StoreError('ERR_NOT_ADMITTED', 'The request for the file was led to a login page.')
     if (!response.ok) throw errorOf(response.status, await shortText(response))
     return response
   }
 
-  readonly #watched: typeof watched = (ended, request) =>
-    watched(ended, request).catch(async (error: unknown) => {
+  readonly #request: typeof withIdleTimeout = (ended, request) =>
+    withIdleTimeout(ended, request).catch(async (error: unknown) => {
       const { peer } = this.#options
       const listener = peer && failureListeners.get(peer)
       throw listener !== undefined && isStoreError(error) ? await listener(error) : error
     })
 }
 
-/** Ends a request that stands still, and gives every failure a code. */
-async function watched<Result>(
+/** Aborts a request that makes no progress, and gives every failure a code. */
+async function withIdleTimeout<Result>(
   ended: AbortSignal,
-  request: (signal: AbortSignal, moved: () => void) => Promise<Result>
+  request: (signal: AbortSignal, resetTimeout: () => void) => Promise<Result>
 ): Promise<Result> {
-  const silent = new AbortController()
+  const idle = new AbortController()
   let timer: ReturnType<typeof setTimeout> | undefined
-  const moved = (): void => {
+  const resetTimeout = (): void => {
     clearTimeout(timer)
-    if (!silent.signal.aborted) timer = setTimeout(() => silent.abort(), silenceMs)
+    if (!idle.signal.aborted) timer = setTimeout(() => idle.abort(), idleTimeoutMs)
   }
-  moved()
+  resetTimeout()
   try {
-    const signal = AbortSignal.any([ended, silent.signal])
+    const signal = AbortSignal.any([ended, idle.signal])
     signal.throwIfAborted()
     // The app's `headers` heeds no signal, and may wait for a token that never comes.
     return await new Promise<Result>((resolve, reject) => {
       signal.addEventListener('abort', () => reject(signal.reason as Error))
-      request(signal, moved).then(resolve, reject)
+      request(signal, resetTimeout).then(resolve, reject)
     })
   } catch (cause) {
     if (isStoreError(cause)) throw cause
@@ -312,6 +313,6 @@ async function watched<Result>(
     throw new StoreError('ERR_NETWORK', message, { cause })
   } finally {
     clearTimeout(timer)
-    silent.abort()
+    idle.abort()
   }
 }

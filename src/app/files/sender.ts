@@ -14,8 +14,8 @@ import {
   type TabMessage,
   type Row
 } from './device.ts'
-import type { KnownRows } from './known-rows.ts'
-import { hashOf } from './pieces.ts'
+import type { RowCache } from './row-cache.ts'
+import { hashOf } from './chunks.ts'
 import { isDeletedError } from './reference.ts'
 import type { FileState, Remote } from './remote.ts'
 import { backoff, type Reconciler } from './reconciler.ts'
@@ -33,9 +33,9 @@ const REFUSALS: readonly ErrorCode[] = [
 const writesWaitMs = 30_000
 const attemptsInARow = 3
 
-export interface SenderDeps {
+export interface SenderDependencies {
   readonly device: Pick<Device, 'alone'>
-  readonly rows: KnownRows
+  readonly rows: RowCache
   readonly cache: Cache
   readonly remote: Remote
   readonly reconciler: Reconciler
@@ -50,29 +50,31 @@ type Sent = FileState & { readonly wasStored?: true }
 
 export class Sender {
   readonly ended: Promise<void>
-  readonly #deps: SenderDeps
+  readonly #dependencies: SenderDependencies
   #woken = new AbortController()
   #failures = 0
   #sending: { readonly row: Row; readonly discarded: AbortController } | undefined
   /** How far the last upload had come. */
   #reached = { path: '', offset: 0 }
 
-  constructor(deps: SenderDeps) {
-    this.#deps = deps
-    deps.closed.addEventListener('abort', () => this.wake())
+  constructor(dependencies: SenderDependencies) {
+    this.#dependencies = dependencies
+    dependencies.closed.addEventListener('abort', () => this.wake())
     this.ended = this.#run()
   }
 
   wake(): void {
     this.#woken.abort()
     const { row, discarded } = this.#sending ?? {}
-    if (row !== undefined && !isSameWork(row, this.#deps.rows.get(row.path))) discarded?.abort()
+    if (row !== undefined && !isSameWork(row, this.#dependencies.rows.get(row.path)))
+      discarded?.abort()
   }
 
   async #run(): Promise<void> {
-    const { device, closed, announce } = this.#deps
+    const { device, closed, announce } = this.#dependencies
     while (!closed.aborted) {
-      const { signal } = (this.#woken = new AbortController())
+      this.#woken = new AbortController()
+      const { signal } = this.#woken
       try {
         await device.alone(stolen => this.#sendAll(AbortSignal.any([closed, stolen])), closed)
         if (!signal.aborted) await new Promise(resolve => signal.addEventListener('abort', resolve))
@@ -85,9 +87,9 @@ export class Sender {
   }
 
   async #sendAll(over: AbortSignal): Promise<void> {
-    const { rows } = this.#deps
+    const { rows } = this.#dependencies
     const waiting = unsentOf(await rows.current()).filter(row => row.refusal === undefined)
-    const turn = Math.floor(this.#failures / attemptsInARow)
+    const rotation = Math.floor(this.#failures / attemptsInARow)
     try {
       await this.#sendEach(waiting, over)
     } catch (error) {
@@ -95,36 +97,36 @@ export class Sender {
       // oldest is tried first all the same, so that a device that was offline keeps its order.
       const others = waiting.slice(1)
       const hasTriedAll = diskError(error).code === 'ERR_NOT_FOUND'
-      if (turn > 0 && others.length > 0 && !hasTriedAll && !over.aborted)
-        await this.#sendEach(others.slice((turn - 1) % others.length), over)
+      if (rotation > 0 && others.length > 0 && !hasTriedAll && !over.aborted)
+        await this.#sendEach(others.slice((rotation - 1) % others.length), over)
       throw error
     }
   }
 
   async #sendEach(waiting: readonly Row[], over: AbortSignal): Promise<void> {
-    let lacking: StoreError | undefined
+    let missingSource: StoreError | undefined
     for (const row of waiting) {
-      if (this.#isHeld(row)) continue
+      if (this.#isBlocked(row)) continue
       const result = await this.#send(row, over).catch(diskError)
       if (!(result instanceof StoreError)) await this.#sent(row, result)
       else if (!(await this.#isRefused(row, result))) {
-        lacking = result
+        missingSource = result
         continue
       }
       this.#failures = 0
     }
-    if (lacking !== undefined) throw lacking
+    if (missingSource !== undefined) throw missingSource
   }
 
   /** A delete waits for the copies of its file, and a copy for this device's upload of its source. */
-  #isHeld(row: Row): boolean {
-    const { rows } = this.#deps
+  #isBlocked(row: Row): boolean {
+    const { rows } = this.#dependencies
     if (isDelete(row)) return rows.all().some(other => isUnsentCopyOf(row, other))
     const source = rows.get(row.from ?? '')
     return source?.isSent === false && source.kind === undefined && source.refusal === undefined
   }
 
-  /** False for a copy that waits for its source. Any other error that will pass is thrown. */
+  /** False for a copy that waits for its source. Any other transient error is thrown. */
   async #isRefused(row: Row, error: StoreError): Promise<boolean> {
     const { code, message } = error
     if (REFUSALS.includes(code) || (row.from !== undefined && isDeletedError(error))) {
@@ -140,16 +142,16 @@ export class Sender {
 
   /** Without a state, the work was discarded, or another tab has sent it. */
   async #sent(row: Row, state: Sent | undefined): Promise<void> {
-    const { rows, cache, reconciler, deletions } = this.#deps
+    const { rows, cache, reconciler, deletions } = this.#dependencies
     if (state === undefined) return rows.reread(row.path)
-    if (state.isDeleted && !isDelete(row)) return deletions.learned(row.path)
-    // A restore has taken the file and its mark, and another device may send the file again. Only a
-    // user with the grant gets a new mark.
+    if (state.isDeleted && !isDelete(row)) return deletions.recordDelete(row.path)
+    // A restore has lost the file and its tombstone, and another device may send the file again.
+    // Only a user with the grant gets a new tombstone.
     if (!state.isStored && row.sentAt !== undefined) {
       const message = 'A restore has undone this delete, and the login has no grant to repeat it.'
       return this.#change(row, { refusal: { code: 'ERR_FORBIDDEN', message } })
     }
-    // The storage never had the file, and has made no mark that a restore could lose.
+    // The storage never had the file, and has made no tombstone that a restore could lose.
     if (!state.isStored)
       return rows.change(row.path, now => (isSameWork(row, now) ? undefined : now))
     if (isDelete(row))
@@ -163,13 +165,13 @@ export class Sender {
   }
 
   #change(row: Row, fields: Partial<Row>): Promise<void> {
-    return this.#deps.rows.change(row.path, now =>
+    return this.#dependencies.rows.change(row.path, now =>
       isSameWork(row, now) ? { ...now, ...fields } : now
     )
   }
 
   async #send(listed: Row, over: AbortSignal): Promise<Sent | undefined> {
-    const { rows, remote } = this.#deps
+    const { rows, remote } = this.#dependencies
     const discarded = new AbortController()
     const ended = AbortSignal.any([over, discarded.signal])
     this.#sending = { row: listed, discarded }
@@ -198,7 +200,7 @@ export class Sender {
   async #copy(row: Row, ended: AbortSignal): Promise<FileState | undefined> {
     const hasBytes = row.kind === undefined
     try {
-      const state = await this.#deps.remote.copy(row, ended)
+      const state = await this.#dependencies.remote.copy(row, ended)
       if (state.isStored) return state
     } catch (thrown) {
       const error = diskError(thrown)
@@ -212,12 +214,12 @@ export class Sender {
   }
 
   async #upload(row: Row, blob: Blob, ended: AbortSignal): Promise<Sent> {
-    const { remote, announce } = this.#deps
+    const { remote, announce } = this.#dependencies
     const permit = await remote.announce(row, ended)
     if (permit.isStored) return { ...permit, wasStored: true }
     const { path } = row
     const { offset = 0 } = permit
-    // On a link that keeps dropping, the pauses must not grow while the file gets further.
+    // On a link that keeps dropping, the backoff must not grow while the file gets further.
     if (offset > (this.#reached.path === path ? this.#reached.offset : 0)) this.#failures = 0
     this.#reached = { path, offset }
     await mustBeReadable(row, blob)
@@ -235,9 +237,9 @@ export class Sender {
     }
   }
 
-  /** On a thin link, one photo would hold up all edits. */
+  /** On a slow link, one photo would hold up all edits. */
   async #afterWrites(ended: AbortSignal): Promise<void> {
-    const { peer } = this.#deps
+    const { peer } = this.#dependencies
     if (peer === undefined) return
     const over = new AbortController()
     const signal = AbortSignal.any([over.signal, ended])

@@ -1,24 +1,23 @@
 /**
  * A mutex among tabs, which lets one tab send at a time, so that no file travels twice. A frozen
- * tab keeps its Web Lock. So a tab that waits asks the holder for a sign of life, and steals the
- * lock if none comes. Safety does not depend on the lock: the storage takes each file once, whoever
- * sends it.
+ * tab keeps its Web Lock. So a tab that waits pings the holder, and steals the lock if no answer
+ * comes. Safety does not depend on the lock: the storage takes each file once, whoever sends it.
  */
 import type { Channel, Origin } from '../../dynamo/ports/origin.ts'
 import { pause } from '../../store/support/pause.ts'
 import { realSurroundings } from '../../store/support/surroundings.ts'
 
-const askEveryMs = 1000
-/** Questions are counted, and not seconds, because the tab that asks may be frozen meanwhile. */
+const pingEveryMs = 1000
+/** Pings are counted, and not seconds, because the tab that asks may be frozen meanwhile. */
 const unansweredMax = 4
 
 type Send = (stolen: AbortSignal) => Promise<void>
-type Word = 'who sends?' | 'I do'
+type Message = 'who sends?' | 'I do'
 
 export class SendingLock {
   readonly #origin: Origin
   readonly #name: string
-  readonly #channel: Channel<Word>
+  readonly #channel: Channel<Message>
   #isSending = false
   #unanswered = 0
 
@@ -26,13 +25,13 @@ export class SendingLock {
     this.#origin = origin
     this.#name = name
     // The holder answers a message, because the timers of a hidden tab may run once a minute.
-    this.#channel = origin.openChannel<Word, Word>(`sending ${name}`, word => {
-      if (word === 'I do') this.heard()
+    this.#channel = origin.openChannel<Message, Message>(`sending ${name}`, message => {
+      if (message === 'I do') this.heard()
       else if (this.#isSending) this.#channel.post('I do')
     })
   }
 
-  /** The holder is alive. One of release 0.4.0 answers no question, but tells of its progress. */
+  /** The holder is alive. One of release 0.4.0 answers no ping, but broadcasts its progress. */
   heard(): void {
     this.#unanswered = 0
   }
@@ -81,7 +80,7 @@ export class SendingLock {
 
   async #whileAlive(ended: AbortSignal): Promise<void> {
     for (this.#unanswered = 0; ; this.#unanswered++) {
-      await pause(realSurroundings, askEveryMs, ended)
+      await pause(realSurroundings, pingEveryMs, ended)
       if (ended.aborted || this.#unanswered >= unansweredMax) return
       this.#channel.post('who sends?')
     }

@@ -1,21 +1,21 @@
 /**
  * Resumable downloads: spools what has arrived of a file. It is stored in parts whenever the
- * download is slow or breaks off, so that the next attempt goes on there, also after a reload. The
+ * download is slow or breaks off, so that the next attempt resumes there, also after a reload. The
  * row of a part is named `PATH@OFFSET`, and is a cached file to a release that knows no parts.
  */
 import { Mutex } from '../../store/support/mutex.ts'
 import type { Cache } from './cache.ts'
-import type { KnownRows } from './known-rows.ts'
-import { inMemory } from './pieces.ts'
+import type { RowCache } from './row-cache.ts'
+import { inMemory } from './chunks.ts'
 
-/** So much is held as plain bytes. */
-const heldBytesMax = 8 * 2 ** 20
+/** The most bytes that are buffered before they become a blob. */
+const bufferedBytesMax = 8 * 2 ** 20
 const saveAfterMs = 1000
 /** Less is not worth a row. A large file has at most about 512 parts. */
 const partBytesMin = (fileBytes: number): number => Math.max(64 * 1024, fileBytes / 512)
 
-export interface SpoolDeps {
-  readonly rows: KnownRows
+export interface SpoolDependencies {
+  readonly rows: RowCache
   readonly cache: Cache
   /** True if each part is stored and then leaves the memory. */
   readonly isOnDisk: boolean
@@ -23,27 +23,27 @@ export interface SpoolDeps {
 
 export class Spool {
   offset = 0
-  readonly #deps: SpoolDeps
+  readonly #dependencies: SpoolDependencies
   readonly #path: string
   readonly #bytes: number
   readonly #blobs: Blob[] = []
   readonly #names: string[] = []
-  #held: Uint8Array<ArrayBuffer>[] = []
-  #heldBytes = 0
+  #buffered: Uint8Array<ArrayBuffer>[] = []
+  #bufferedBytes = 0
   /** How many of the blobs are stored, and their bytes. */
   #saved = { blobs: 0, bytes: 0 }
   readonly #saving = new Mutex()
   #timer: ReturnType<typeof setTimeout> | undefined
 
-  constructor(deps: SpoolDeps, path: string, bytes: number) {
-    this.#deps = deps
+  constructor(dependencies: SpoolDependencies, path: string, bytes: number) {
+    this.#dependencies = dependencies
     this.#path = path
     this.#bytes = bytes
   }
 
-  /** Takes up what earlier attempts have stored. */
+  /** Loads what earlier attempts have stored. */
   async resume(): Promise<void> {
-    const { rows, cache, isOnDisk } = this.#deps
+    const { rows, cache, isOnDisk } = this.#dependencies
     for (let name = this.#nameAt(0); rows.get(name); name = this.#nameAt(this.offset)) {
       cache.inUse.add(name)
       this.#names.push(name)
@@ -59,13 +59,13 @@ export class Spool {
   }
 
   async add(part: Uint8Array<ArrayBuffer>): Promise<void> {
-    this.#held.push(part)
-    this.#heldBytes += part.length
+    this.#buffered.push(part)
+    this.#bufferedBytes += part.length
     this.offset += part.length
     this.#timer ??= setTimeout(() => void this.save(), saveAfterMs)
-    if (this.#heldBytes < heldBytesMax) return
+    if (this.#bufferedBytes < bufferedBytesMax) return
     this.#seal()
-    if (!this.#deps.isOnDisk) return
+    if (!this.#dependencies.isOnDisk) return
     // One part is written while the next arrives.
     await this.#saving.settled()
     void this.save()
@@ -86,14 +86,14 @@ export class Spool {
 
   /** Ends the use of the parts. Those that are not dropped serve the next attempt. */
   async end(isDropped: boolean): Promise<void> {
-    const { rows, cache } = this.#deps
+    const { rows, cache } = this.#dependencies
     for (const name of this.#names) cache.inUse.delete(name)
     if (isDropped) await dropParts(rows, this.#path)
     else if (this.#names.length > 0) await cache.trim().catch(() => {})
   }
 
   async #save(): Promise<void> {
-    const { rows, cache, isOnDisk } = this.#deps
+    const { rows, cache, isOnDisk } = this.#dependencies
     const { blobs: from, bytes: offset } = this.#saved
     if (this.offset - offset < partBytesMin(this.#bytes)) return
     this.#seal()
@@ -117,9 +117,9 @@ export class Spool {
   }
 
   #seal(): void {
-    if (this.#heldBytes > 0) this.#blobs.push(new Blob(this.#held))
-    this.#held = []
-    this.#heldBytes = 0
+    if (this.#bufferedBytes > 0) this.#blobs.push(new Blob(this.#buffered))
+    this.#buffered = []
+    this.#bufferedBytes = 0
   }
 
   #stopTimer(): void {
@@ -132,7 +132,7 @@ export class Spool {
   }
 }
 
-export async function dropParts(rows: KnownRows, path: string): Promise<void> {
+export async function dropParts(rows: RowCache, path: string): Promise<void> {
   for (const row of rows.all())
     if (row.kind === 'part' && row.path.startsWith(path))
       await rows.change(row.path, () => undefined).catch(() => {})

@@ -17,13 +17,13 @@ import type { HistoryLine, HistoryState, ReadHistoryOptions } from '../model/his
 /** What `historyOf` returns. */
 export interface EntryHistory<Value = unknown> {
   /**
-   * Reads the lines, the newest first.
+   * Reads the history records, newest first.
    *
    * @example const [newest] = await historyOf(items, 'milk').lines()
    */
   lines(): Promise<readonly HistoryLine<Value>[]>
   /**
-   * Returns a live value of the lines.
+   * Returns a live value of the records.
    *
    * @example historyOf(items, 'milk').live().subscribe(({ lines }) => render(lines))
    */

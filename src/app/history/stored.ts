@@ -11,7 +11,7 @@ export interface HistoryRecord extends Omit<HistoryLine, 'id' | 'before' | 'afte
   readonly entry: string
   readonly before?: unknown
   readonly after?: unknown
-  /** The place and the id of its last change. */
+  /** The sort key and the id of its last change. */
   readonly last: readonly [place: string, changeId: string]
   /** Names the device and the server that a burst has come through. */
   readonly source: string
@@ -22,6 +22,8 @@ export interface HistoryRecord extends Omit<HistoryLine, 'id' | 'before' | 'afte
  * names.
  */
 export function historyRecordsOf(peer: Peer, list: string): CodecCollection<HistoryRecord> {
+  // The collection's name, and its first group if that has up to 64 characters. `\:` is a colon
+  // within the group's name.
   const [, name = '', group] = /^([^:/]*)(?::((?:\\:|[^:/\\]){1,64})(?=[:/]|$))?/u.exec(list) ?? []
   const all = peer.collection<HistoryRecord>(historyOfName(name), {
     codec: json<unknown>() as Codec<HistoryRecord>,
@@ -31,7 +33,7 @@ export function historyRecordsOf(peer: Peer, list: string): CodecCollection<Hist
   return group === undefined ? all : all.in(group.replaceAll('\\:', ':'))
 }
 
-/** The id of a record is `from`, and then the place of its first change. */
+/** The id of a record is `from`, and then the sort key of its first change. */
 export function boundsOf(list: string, id: string): { readonly from: string; readonly to: string } {
   const hash = hashOf(JSON.stringify([list, id]))
   return { from: `${hash}:`, to: `${hash};` }

@@ -1,4 +1,4 @@
-/** Which edits are typing, and so share one history record. */
+/** Coalesces a burst of keystrokes into one history record. */
 import { isSameValue } from '../runtime/same-value.ts'
 import type { HistoryRecord } from './stored.ts'
 

@@ -2,7 +2,7 @@
  * Writes the history record of a queued change, which `recorder.ts` could not put into the write's
  * commit, or which 0.6.0 has queued. It is idempotent.
  */
-import { majorityOf, type ProposerDeps } from '../agree/paxos.ts'
+import { majorityOf, type ProposerDependencies } from '../agree/paxos.ts'
 import { recordIdOf, recordOf, type RecordedChange } from './record.ts'
 import {
   boundsOf,
@@ -15,7 +15,7 @@ import { extended } from './typing.ts'
 
 /** `keepMs` is 0 for ever. */
 export async function writeRecord(
-  { peer, surroundings, signal }: ProposerDeps,
+  { peer, surroundings, signal }: ProposerDependencies,
   change: RecordedChange,
   { keepMs, keepsValues }: { readonly keepMs: number; readonly keepsValues: boolean }
 ): Promise<void> {

@@ -7,7 +7,7 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 import { jsonDepthMax, valueBytesMax } from '../../dynamo/core/limits.ts'
 import { textOf, utf8 } from '../../store/support/text.ts'
 import { smallBytesMax, type Admission } from './request-limiter.ts'
-import { Refusal } from './failures.ts'
+import { HttpError } from './failures.ts'
 import { faultsIn, placeOf, type JsonFault } from '../runtime/json-faults.ts'
 
 export async function readBody(
@@ -23,7 +23,7 @@ export async function readBody(
     request.body === null
       ? new Uint8Array()
       : await readAll(request.body.getReader(), timeoutMs, onLarge)
-  if (announced !== null && Number(announced) !== body.length) throw cutShort()
+  if (announced !== null && Number(announced) !== body.length) throw truncatedError()
   return body
 }
 
@@ -32,7 +32,7 @@ export function jsonOf(body: Uint8Array): unknown {
   // Windows programs put a byte order mark before the text.
   const text = textOf(body)?.replace(/^\uFEFF/, '')
   if (text === undefined)
-    throw new Refusal(
+    throw new HttpError(
       400,
       'ERR_VALUE_TYPE',
       `The body is not JSON: it is not UTF-8 at ${placeOfBadByte(body)}.`
@@ -43,7 +43,7 @@ export function jsonOf(body: Uint8Array): unknown {
 
 function refusalOf(fault: JsonFault, place: string): StoreError {
   if (fault.kind === 'syntax')
-    return new Refusal(400, 'ERR_VALUE_TYPE', `The body is not JSON. At ${place}: ${fault.why}.`)
+    return new HttpError(400, 'ERR_VALUE_TYPE', `The body is not JSON. At ${place}: ${fault.why}.`)
   if (fault.kind === 'depth')
     return new StoreError(
       'ERR_VALUE_TOO_DEEP',
@@ -78,14 +78,15 @@ async function readAll(
   onLarge: () => void
 ): Promise<Uint8Array> {
   const giveUp = (): void => void reader.cancel().catch(() => {})
-  let isLate = false
+  let hasTimedOut = false
   const timer = setTimeout(() => {
-    isLate = true
+    hasTimedOut = true
     giveUp()
   }, timeoutMs)
   // The parts are not kept, because a client that sends a byte at a time would cost an object for
   // each.
-  let [buffer, bytes]: [Uint8Array, number] = [new Uint8Array(), 0]
+  let buffer: Uint8Array = new Uint8Array()
+  let bytes = 0
   try {
     for (let part = await reader.read(); !part.done; part = await reader.read()) {
       bytes += part.value.length
@@ -96,12 +97,12 @@ async function readAll(
     }
   } catch (error) {
     giveUp()
-    throw error instanceof StoreError ? error : cutShort()
+    throw error instanceof StoreError ? error : truncatedError()
   } finally {
     clearTimeout(timer)
   }
-  if (isLate)
-    throw new Refusal(
+  if (hasTimedOut)
+    throw new HttpError(
       408,
       'ERR_ABORTED',
       `The body did not arrive within ${timeoutMs} ms. Nothing was written.`
@@ -116,6 +117,6 @@ function tooLarge(): StoreError {
   )
 }
 
-function cutShort(): StoreError {
-  return new Refusal(400, 'ERR_ABORTED', 'The body did not arrive whole. Nothing was written.')
+function truncatedError(): StoreError {
+  return new HttpError(400, 'ERR_ABORTED', 'The body did not arrive whole. Nothing was written.')
 }

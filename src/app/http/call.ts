@@ -1,4 +1,7 @@
-/** What a route gets: a request that has been let in, and what it needs to answer it. */
+/**
+ * The context that a route gets: an authenticated, admitted request, and what it needs to answer
+ * it.
+ */
 import type { StoreError } from '../../dynamo/core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
@@ -21,8 +24,8 @@ export interface Call extends Omit<Admission, 'end'> {
   /** Makes a write that may add `key` to its list, unless that list is full. */
   adding<Result>(key: Uint8Array, write: () => Promise<Result>): Promise<Result>
   /** Runs a read whose size is not known yet, once it has a permit. */
-  inTurn<Result>(read: () => Promise<Result>): Promise<Result>
-  /** Makes a write that keeps decoded values of this weight, when the heap has room for them. */
+  withReadPermit<Result>(read: () => Promise<Result>): Promise<Result>
+  /** Makes a write that keeps decoded values of this weight, when the heap has space for them. */
   decoding<Result>(weight: number, write: () => Promise<Result>): Promise<Result>
   /** Tells the application of a stored value that cannot be shown, once for each version. */
   reportHidden(item: Pick<RangeEntry, 'key' | 'siblings'>, error: StoreError): void

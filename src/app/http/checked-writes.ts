@@ -24,7 +24,9 @@ export async function checkOf(call: Call, key: Uint8Array): Promise<Check | unde
     )
   // The local copy will not do, because the entry may have changed at other servers.
   const r = peer.members().filter(({ durable }) => durable).length > 1 ? 2 : undefined
-  const read = await call.inTurn(() => peer.get(key, { r, timeoutMs: target.options.timeoutMs }))
+  const read = await call.withReadPermit(() =>
+    peer.get(key, { r, timeoutMs: target.options.timeoutMs })
+  )
   return ({ siblings = read.siblings, value, expiresAt }) => {
     const verdict = validator(login.grants, key, { siblings, value, expiresAt })
     if (verdict === undefined) return

@@ -15,7 +15,7 @@ import { checkOf, type Check } from './checked-writes.ts'
 import { entryRow, plainError, shownEntry } from './entries.ts'
 import { eventsReply } from './events.ts'
 import { exactly } from './exact-codec.ts'
-import { Refusal } from './failures.ts'
+import { HttpError } from './failures.ts'
 import { notFound, notFoundReply, plainWrite } from './keys.ts'
 import { mustGrantKey, mustGrantList } from './login.ts'
 import { patched } from './merge-patch.ts'
@@ -118,8 +118,8 @@ export function followEntries(call: Call): Reply {
 }
 
 /** What an update of the entry will decode. Throws if that is too much. */
-function storedWeightOf({ peer, inTurn, target }: Call, key: Uint8Array): Promise<number> {
-  return inTurn(async () => {
+function storedWeightOf({ peer, withReadPermit, target }: Call, key: Uint8Array): Promise<number> {
+  return withReadPermit(async () => {
     // If the entry cannot be read now, the write itself says what that means.
     const read = await peer.get(key, { timeoutMs: target.options.timeoutMs }).catch(() => undefined)
     return decodableWeightOf(read?.siblings ?? [])
@@ -130,18 +130,16 @@ function opened({ peer, request, settings, target }: Call, check?: Check): Opene
   const name = target.text('collection')
   const options = settings.collections.get(name)
   // A PUT keeps nothing of the stored value, so it may replace a number that would be rounded.
-  const used =
-    options === undefined ? untyped : request.method === 'PUT' ? options : exactly(options)
+  const isExact = options !== undefined && request.method !== 'PUT'
+  const used = isExact ? exactly(options) : (options ?? untyped)
   const collection = target
     .groups()
     .reduce(
       (outer, group) => outer.in(group),
       peer.collection(name, check ? { ...used, check } : used)
     )
-  return {
-    collection,
-    kind: options === undefined ? 'untyped' : options.of === undefined ? 'codec' : 'data type'
-  }
+  if (options === undefined) return { collection, kind: 'untyped' }
+  return { collection, kind: options.of === undefined ? 'codec' : 'data type' }
 }
 
 function entryOf(call: Call): OpenedEntry {
@@ -161,7 +159,7 @@ async function writableOf(
     const message =
       'The server does not know the type of this collection, so it can only be read. ' +
       'Name it in the option collections.'
-    throw new Refusal(
+    throw new HttpError(
       405,
       'ERR_USAGE',
       `${message} For dynamesh start, that is --http-collections.`,

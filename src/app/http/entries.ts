@@ -79,18 +79,18 @@ export function plainError(error: StoreError): object {
 }
 
 /**
- * Like `JSON.stringify`, but it throws for what that would change, and stops early at its bounds.
+ * Like `JSON.stringify`, but it throws for what that would change, and stops early at its limits.
  */
 function valueJson(value: unknown): Uint8Array {
-  const holders: unknown[] = []
+  const ancestors: unknown[] = []
   let length = 0
   const text = JSON.stringify(
     value,
     function (this: unknown, name: string, part: unknown): unknown {
-      while (holders.length > 0 && holders.at(-1) !== this) holders.pop()
+      while (ancestors.length > 0 && ancestors.at(-1) !== this) ancestors.pop()
       length += (Array.isArray(this) ? 0 : lengthOf(name)) + lengthOf(part)
       if (length > valueBytesMax) throw tooLargeToShow()
-      if (typeof part === 'object' && part !== null && holders.push(part) > jsonDepthMax)
+      if (typeof part === 'object' && part !== null && ancestors.push(part) > jsonDepthMax)
         throw notShown(`is nested deeper than ${jsonDepthMax} levels`)
       if (typeof part === 'number' && !Number.isFinite(part))
         throw notShown('has a number that is not finite')

@@ -1,6 +1,6 @@
 /**
  * A feed as server-sent events. The id of an event is its cursor. So a client that connects again
- * with `Last-Event-ID` goes on after the last event that it got whole.
+ * with `Last-Event-ID` resumes after the last event that it got whole.
  *
  * A stream must not outlive its grant, so the login is asked again while it runs. Some frameworks
  * cannot notice a logout in a request that has begun. So a stream also ends after an hour, as a
@@ -11,7 +11,7 @@ import type { Call } from './call.ts'
 import { FeedEvents } from './feed-events.ts'
 import { jsonObject } from './json-bytes.ts'
 import { mustGrantList } from './login.ts'
-import type { Parts, Reply } from './replies.ts'
+import type { BodySource, Reply } from './replies.ts'
 import type { Listing } from './rows.ts'
 
 const streamMsMax = 3_600_000
@@ -36,7 +36,7 @@ export function eventsReply(call: Call, listing: Listing): Reply {
  * It is no generator, whose variables would keep the last event alive for as long as the list is
  * quiet.
  */
-function streamParts(call: Call, { list }: Listing, events: FeedEvents): ReturnType<Parts> {
+function streamParts(call: Call, { list }: Listing, events: FeedEvents): ReturnType<BodySource> {
   const { loginCheckMs } = call.settings
   let endsAtMs = performance.now() + streamMsMax
   let checkAtMs = performance.now() + loginCheckMs

@@ -10,7 +10,7 @@ import {
 } from '../../dynamo/core/errors.ts'
 
 /** An error of the handler itself, for which HTTP has a more exact status than that of its code. */
-export class Refusal extends StoreError {
+export class HttpError extends StoreError {
   readonly status: number
   readonly headers: Readonly<Record<string, string>>
 
@@ -96,7 +96,7 @@ export function shortMessage({ message }: StoreError): string {
 }
 
 function messageOf(error: StoreError): string {
-  return (error instanceof Refusal ? undefined : MESSAGES[error.code]) ?? shortMessage(error)
+  return (error instanceof HttpError ? undefined : MESSAGES[error.code]) ?? shortMessage(error)
 }
 
 /**
@@ -110,13 +110,13 @@ export function failureOf(thrown: unknown, mayHaveWritten: boolean): Failure {
     : new StoreError('ERR_INTERNAL', '', { outcome: mayHaveWritten ? 'indeterminate' : 'none' })
   const { code, outcome, retryable, details } = error
   const status =
-    error instanceof Refusal ? error.status : (BY_CODE[code] ?? BY_CLASS[error.class] ?? 500)
+    error instanceof HttpError ? error.status : (BY_CODE[code] ?? BY_CLASS[error.class] ?? 500)
   const message = status === 500 ? 'The server has failed. Its log says why.' : messageOf(error)
   return {
     status,
     headers: {
       ...(status === 503 && { 'retry-after': '1' }),
-      ...(error instanceof Refusal && error.headers)
+      ...(error instanceof HttpError && error.headers)
     },
     error: {
       code,

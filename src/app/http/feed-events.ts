@@ -2,8 +2,9 @@
  * Turns the pages of a feed into events, one for each page that fits. It works only while the
  * client waits for more, and what it holds meanwhile counts against the user's bytes.
  *
- * A large page for which there is no room is let go. The stream then waits with nothing but its
- * cursor, and follows the list anew from there, as a client would that had lost its connection.
+ * Backpressure: a large page that exceeds the memory limit is dropped. The stream then waits with
+ * nothing but its cursor, and follows the list anew from there, as a client would that had lost its
+ * connection.
  */
 import type { ListChanges } from '../../store/api/changes.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
@@ -21,17 +22,17 @@ import { Rows, type Listing } from './rows.ts'
 const objectBytes = 2048
 /** What a stream holds for a page that has not come yet. */
 const reservedBytes = 4 * 1024 * 1024
-/** How often a stream looks whether there is room again. */
-const roomCheckMs = 100
+/** How often a stream checks whether memory is free again. */
+const capacityPollMs = 100
 
 interface Page extends Omit<ListChanges, 'changes'> {
   /** The changes that are in no event yet. */
-  readonly left: RangeEntry[]
+  readonly remaining: RangeEntry[]
   readonly bytes: number
 }
 
 /** `undefined` at the end of the feed. */
-type Outcome = Uint8Array | undefined | 'no room'
+type Outcome = Uint8Array | undefined | 'over limit'
 
 export class FeedEvents {
   readonly #call: Call
@@ -60,7 +61,7 @@ export class FeedEvents {
     for (;;) {
       const outcome =
         this.#page === undefined ? await this.#firstEvent() : this.#eventOf(this.#page)
-      if (outcome !== 'no room') return outcome
+      if (outcome !== 'over limit') return outcome
       await this.#pages.return?.()
       this.#pages = this.#follow()
       this.#isCurrent = false
@@ -78,13 +79,15 @@ export class FeedEvents {
     const call = this.#call
     this.#reserves = !this.#isCurrent && (this.#reserves || !call.isSmall())
     call.hold(0)
-    while (this.#reserves && !this.#holds(reservedBytes) && !this.#ended.aborted)
-      await pause(realSurroundings, roomCheckMs)
-    if (!this.#isCurrent) return call.inTurn(async () => this.#eventOf(await this.#read()))
+    while (this.#reserves && !this.#tryHold(reservedBytes) && !this.#ended.aborted)
+      await pause(realSurroundings, capacityPollMs)
+    if (!this.#isCurrent) return call.withReadPermit(async () => this.#eventOf(await this.#read()))
     const page = await this.#read()
     if (page === undefined || page.bytes <= smallBytesMax) return this.#eventOf(page)
     // One write wakes all streams of its list at once, so a large page waits for a permit.
-    return this.#holds(page.bytes) ? call.inTurn(async () => this.#eventOf(page)) : 'no room'
+    return this.#tryHold(page.bytes)
+      ? call.withReadPermit(async () => this.#eventOf(page))
+      : 'over limit'
   }
 
   async #read(): Promise<Page | undefined> {
@@ -97,19 +100,19 @@ export class FeedEvents {
         sum + 2 * bytesIn(values) + objectBytes * (1 + siblings.length),
       0
     )
-    return { ...rest, left: [...changes], bytes }
+    return { ...rest, remaining: [...changes], bytes }
   }
 
   #eventOf(page: Page | undefined): Outcome {
     this.#page = undefined
     if (page === undefined || this.#ended.aborted) return undefined
-    if (page.bytes > smallBytesMax && !this.#holds(page.bytes)) return 'no room'
+    if (page.bytes > smallBytesMax && !this.#tryHold(page.bytes)) return 'over limit'
     const rows = new Rows()
-    const unfit = page.left.findIndex(item => !rows.add(this.#listing.rowOf(item)))
+    const unfit = page.remaining.findIndex(item => !rows.add(this.#listing.rowOf(item)))
     const isLast = unfit < 0
-    page.left.splice(0, isLast ? Infinity : unfit)
-    // Room that was taken is kept until the last event, so that no page is let go halfway.
-    if (!this.#holds(page.bytes + rows.bytes + (isLast ? 0 : smallBytesMax))) return 'no room'
+    page.remaining.splice(0, isLast ? Infinity : unfit)
+    // Reserved memory is kept until the last event, so that no page is dropped halfway.
+    if (!this.#tryHold(page.bytes + rows.bytes + (isLast ? 0 : smallBytesMax))) return 'over limit'
     // Until its last event a page has the cursor before it, so a client that resumes gets it again.
     if (isLast || page.reset) this.#cursor = isLast ? page.cursor : ''
     if (!isLast) this.#page = { ...page, reset: false }
@@ -127,8 +130,8 @@ export class FeedEvents {
     return jsonObject(data, `id: ${cursor}\ndata: `, '\n\n')
   }
 
-  /** Holds the bytes, unless there is no room for them. */
-  #holds(bytes: number): boolean {
+  /** Reserves the bytes, unless that would exceed the memory limit. */
+  #tryHold(bytes: number): boolean {
     if (bytes > smallBytesMax && this.#call.isSmall() && !this.#call.hasRoom()) return false
     this.#call.hold(bytes)
     return true

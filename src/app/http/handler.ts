@@ -7,30 +7,30 @@ import { writingAs } from '../../store/extension/write-author.ts'
 import { RequestLimiter, type Admission } from './request-limiter.ts'
 import { readBody } from './body.ts'
 import type { Call } from './call.ts'
-import { failureOf, Refusal, type Failure } from './failures.ts'
-import { Gate } from './gate.ts'
+import { failureOf, HttpError, type Failure } from './failures.ts'
+import { AdmissionSemaphore } from './admission-semaphore.ts'
 import { HiddenValues } from './hidden-values.ts'
 import { ListQuota } from './list-quota.ts'
 import { loggedIn } from './login.ts'
 import { settingsOf, type HttpHandler, type HttpOptions, type Settings } from './options.ts'
-import { mustBeOwnSite, sharingHeaders } from './origins.ts'
+import { mustBeOwnSite, corsHeaders } from './origins.ts'
 import { jsonReply, responseOf, type Reply } from './replies.ts'
 import { routeOf, type Operations } from './routes.ts'
 import { Target } from './target.ts'
 import { weightAtOnceMax } from './weights.ts'
 import { acceptPatch, mustBePlainWrite } from './write-headers.ts'
 
-/** Room for a list's name and two bounds of the longest kind, with every byte percent-encoded. */
+/** Enough for a list's name and two bounds of the longest kind, with every byte percent-encoded. */
 const urlLengthMax = 16 * 1024
 /**
  * The size of a read shows only when it is in memory. So only a few begin at a time, and a large
  * answer keeps its permit while its client takes the first parts. Every permit expires after
  * `permitMs`, so that a read which waits for a silent owner holds up no other.
  */
-const turnsMax = 8
+const readPermitsMax = 8
 const permitMs = 5
 /** The longest wait for a permit, or for space on the heap. */
-const gateWaitMs = 120_000
+const admissionTimeoutMs = 120_000
 
 /**
  * Returns a function from `Request` to `Response` that serves the peer's keys, collections and
@@ -51,9 +51,9 @@ export function httpHandler<Extra = void, Values = Readonly<Record<string, unkno
     settings,
     limiter: new RequestLimiter(settings.streamsMax),
     listQuota: new ListQuota(peer),
-    turns: new Gate(turnsMax, gateWaitMs),
-    heap: new Gate(weightAtOnceMax, gateWaitMs),
-    hidden: new HiddenValues(error => tell(settings, error))
+    reads: new AdmissionSemaphore(readPermitsMax, admissionTimeoutMs),
+    heap: new AdmissionSemaphore(weightAtOnceMax, admissionTimeoutMs),
+    hidden: new HiddenValues(error => reportError(settings, error))
   }
   return (request, extra) => new Exchange(server, request, () => login(request, extra)).respond()
 }
@@ -63,8 +63,8 @@ interface Server {
   readonly settings: Settings
   readonly limiter: RequestLimiter
   readonly listQuota: ListQuota
-  readonly turns: Gate
-  readonly heap: Gate
+  readonly reads: AdmissionSemaphore
+  readonly heap: AdmissionSemaphore
   readonly hidden: HiddenValues
 }
 
@@ -96,7 +96,7 @@ class Exchange {
     const request = this.#request
     mustBeOwnSite(request, settings.origins)
     if (request.url.length > urlLengthMax)
-      throw new Refusal(
+      throw new HttpError(
         414,
         'ERR_KEY_TOO_LARGE',
         `The URL has more than ${urlLengthMax} characters.`
@@ -107,14 +107,12 @@ class Exchange {
     const method = request.method === 'HEAD' ? 'GET' : request.method
     const operation = Object.hasOwn(operations, method) ? operations[method] : undefined
     if (operation === undefined)
-      throw new Refusal(405, 'ERR_USAGE', `This route takes ${methodsOf(operations)}.`, {
+      throw new HttpError(405, 'ERR_USAGE', `This route takes ${methodsOf(operations)}.`, {
         allow: methodsOf(operations)
       })
     const login = await loggedIn(this.#askLogin)
-    const { charge, hold, isSmall, hasRoom } = (this.#admission = limiter.admit(
-      login,
-      operation.kind
-    ))
+    this.#admission = limiter.admit(login, operation.kind)
+    const { charge, hold, isSmall, hasRoom } = this.#admission
     const target = new Target(segments, search, operation.parameters)
     if (operation.kind === 'write') mustBePlainWrite(request)
     this.#mayHaveWritten = operation.kind === 'write'
@@ -138,10 +136,10 @@ class Exchange {
         return body
       },
       adding: (key, write) => listQuota.adding(login.grants, key, () => charge(1, 0), write),
-      inTurn: read => this.#inTurn(read),
+      withReadPermit: read => this.#withReadPermit(read),
       decoding: async (weight, write) => {
-        const leave = await heap.enter(weight)
-        return write().finally(leave)
+        const release = await heap.enter(weight)
+        return write().finally(release)
       },
       reportHidden: (item, error) => hidden.report(item, error),
       failure: error => this.#failure(error)
@@ -149,22 +147,22 @@ class Exchange {
     if (operation.kind === 'write')
       return writingAs({ via: 'http', user: login.user }, async () => operation.answer(call))
     if (operation.kind !== 'read') return operation.answer(call)
-    return this.#inTurn(async () => {
+    return this.#withReadPermit(async () => {
       const reply = await operation.answer(call)
       hold(reply.body?.length ?? 0)
       return reply
     })
   }
 
-  async #inTurn<Result>(read: () => Promise<Result>): Promise<Result> {
-    const leave = await this.#server.turns.enter(1)
-    const timer = setTimeout(leave, permitMs)
+  async #withReadPermit<Result>(read: () => Promise<Result>): Promise<Result> {
+    const release = await this.#server.reads.enter(1)
+    const timer = setTimeout(release, permitMs)
     try {
       return await read()
     } finally {
       if (this.#admission?.isSmall() === true) {
         clearTimeout(timer)
-        leave()
+        release()
       }
     }
   }
@@ -172,7 +170,7 @@ class Exchange {
   #response(reply: Reply): Response {
     const { origins, clientTimeoutMs } = this.#server.settings
     const request = this.#request
-    const headers = { ...reply.headers, ...sharingHeaders(request, origins) }
+    const headers = { ...reply.headers, ...corsHeaders(request, origins) }
     return responseOf(
       { ...reply, headers },
       { request, clientTimeoutMs, end: () => this.#admission?.end() }
@@ -181,12 +179,12 @@ class Exchange {
 
   #failure(error: unknown): Failure {
     const failure = failureOf(error, this.#mayHaveWritten)
-    if (failure.status === 500) tell(this.#server.settings, error)
+    if (failure.status === 500) reportError(this.#server.settings, error)
     return failure
   }
 }
 
-function tell({ onError }: Settings, error: unknown): void {
+function reportError({ onError }: Settings, error: unknown): void {
   try {
     onError(error)
   } catch {

@@ -14,14 +14,14 @@ const keysMax = 4096
 export class HiddenValueError extends StoreError {}
 
 export class HiddenValues {
-  readonly #tell: (error: StoreError) => void
+  readonly #onError: (error: StoreError) => void
   /**
    * For each key, the time of its latest sibling. A page that polls a list must not fill the log.
    */
   readonly #reported = new RecentMap<string, number>(keysMax)
 
-  constructor(tell: (error: StoreError) => void) {
-    this.#tell = tell
+  constructor(onError: (error: StoreError) => void) {
+    this.#onError = onError
   }
 
   /** The report has only the code of `error`. Its message or cause may quote a private value. */
@@ -35,6 +35,6 @@ export class HiddenValues {
     const message =
       `A value of the key ${shownKey} cannot be shown over HTTP, and is left out. ` +
       'Replace it or delete it.'
-    this.#tell(new HiddenValueError(code, message, { details: { key } }))
+    this.#onError(new HiddenValueError(code, message, { details: { key } }))
   }
 }

@@ -41,13 +41,7 @@ export function itemRow(
  * form.
  */
 export function siblingsJson(siblings: readonly SiblingInfo[]): readonly Uint8Array[] {
-  const usualBytes = siblings.map(({ value }) =>
-    value === undefined
-      ? 0
-      : textOf(value) === undefined
-        ? base64BytesOf(value)
-        : escapedBytesOf(value)
-  )
+  const usualBytes = siblings.map(({ value }) => usualBytesOf(value))
   const fitsAsText = usualBytes.reduce((sum, bytes) => sum + bytes, 0) <= rowsBytesMax
   // The `text` of a sibling is not used, because it would stay on the heap until all are done.
   return siblings.map(({ value, writer, wallTimeMs, expiresAt, requestId }, index) => {
@@ -55,15 +49,20 @@ export function siblingsJson(siblings: readonly SiblingInfo[]): readonly Uint8Ar
       value !== undefined && (fitsAsText || (usualBytes[index] ?? 0) <= base64BytesOf(value))
         ? textOf(value)
         : undefined
-    // With padding and the usual alphabet, which is what other languages decode by default.
-    const content =
-      value === undefined
-        ? { deleted: true }
-        : text === undefined
-          ? { base64: btoa(toMapKey(value)) }
-          : { text }
+    const content = contentOf(value, text)
     return utf8(JSON.stringify({ ...content, writer, wallTimeMs, expiresAt, requestId }))
   })
+}
+
+function contentOf(value: Uint8Array | undefined, text: string | undefined): object {
+  if (value === undefined) return { deleted: true }
+  // With padding and the usual alphabet, which is what other languages decode by default.
+  return text === undefined ? { base64: btoa(toMapKey(value)) } : { text }
+}
+
+function usualBytesOf(value: Uint8Array | undefined): number {
+  if (value === undefined) return 0
+  return textOf(value) === undefined ? base64BytesOf(value) : escapedBytesOf(value)
 }
 
 function base64BytesOf({ length }: Uint8Array): number {

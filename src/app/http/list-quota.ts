@@ -50,7 +50,8 @@ export class ListQuota {
   }
 
   async #hasAtLeast(list: Uint8Array, items: number, onRead: () => void): Promise<boolean> {
-    let [missing, from]: [number, Uint8Array | undefined] = [items, undefined]
+    let missing = items
+    let from: Uint8Array | undefined
     do {
       onRead()
       const { entries, next, isWhole } = await this.#peer.range(list, {

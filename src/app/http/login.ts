@@ -10,7 +10,7 @@ import { grantOf, limitsIn } from '../../store/support/grant-input.ts'
 import { namedKey, namedList } from '../../store/support/key-names.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
 import type { User } from './request-limiter.ts'
-import { Refusal } from './failures.ts'
+import { HttpError } from './failures.ts'
 
 export interface Login extends User {
   readonly grants: readonly Grant[]
@@ -24,7 +24,7 @@ export async function loggedIn(ask: () => unknown): Promise<Login> {
     const given = await ask()
     login = given ? checkedLogin(given) : undefined
   } catch (cause) {
-    if (cause instanceof Refusal && cause.status === 503) throw cause
+    if (cause instanceof HttpError && cause.status === 503) throw cause
     // Whatever its code, this is no mistake of the client, and no message for it.
     throw new StoreError(
       'ERR_INTERNAL',
@@ -33,18 +33,18 @@ export async function loggedIn(ask: () => unknown): Promise<Login> {
     )
   }
   if (login !== undefined) return login
-  throw new Refusal(401, 'ERR_NOT_ADMITTED', 'The request has no valid login or token.', {
+  throw new HttpError(401, 'ERR_NOT_ADMITTED', 'The request has no valid login or token.', {
     'www-authenticate': 'Bearer'
   })
 }
 
 /** A login that meets an outage or a stop answers 503, and is no fault for the app's log. */
 export function unavailable(thrown: unknown): never {
-  if (thrown instanceof Refusal) throw thrown
+  if (thrown instanceof HttpError) throw thrown
   // A library such as Better Auth wraps the error of its database.
   const error = thrown instanceof Error && !isStoreError(thrown) ? thrown.cause : thrown
   if (!isStoreError(error) || !['QuorumError', 'ClosedError'].includes(error.class)) throw thrown
-  throw new Refusal(
+  throw new HttpError(
     503,
     error.code,
     "The servers do not answer, so the user's rights are not known."

@@ -22,6 +22,10 @@ interface AnswerWriter {
 
 /** A connection is closed if its client takes no byte of a waiting answer for so long. */
 const stalledMs = 60_000
+/** A slash, and then printable ASCII without a space or `#`. */
+const printablePath = /^\/[!"$-~]*$/
+/** Before the query: a backslash, or a segment `.` or `..`, also in percent-encoding. */
+const normalisedByUrl = /^[^?]*(\\|\/(\.|%2e){1,2}(\/|\?|$))/i
 
 /**
  * Returns a listener for `createServer` of `node:http` or `node:http2`, which is also a middleware
@@ -34,11 +38,11 @@ export function nodejsListener<Incoming extends NodejsRequest>(
   handler: HttpHandler<Incoming> | HttpHandler
 ): (incoming: Incoming, outgoing: ServerResponse | Http2ServerResponse) => void {
   const serve = async (incoming: Incoming, outgoing: NodejsResponse): Promise<void> => {
-    const left = new AbortController()
-    outgoing.once('close', () => left.abort())
+    const disconnected = new AbortController()
+    outgoing.once('close', () => disconnected.abort())
     // The client may have left while earlier middleware ran.
     if (outgoing.destroyed || incoming.socket.destroyed) return
-    const request = requestOf(incoming, left.signal)
+    const request = requestOf(incoming, disconnected.signal)
     const response =
       request === undefined
         ? malformed()
@@ -46,7 +50,7 @@ export function nodejsListener<Incoming extends NodejsRequest>(
     // What is left of a refused body is read and dropped. A client that is still sending would
     // otherwise miss the answer.
     incoming.removeAllListeners('data').resume()
-    await send(response, outgoing, left.signal)
+    await send(response, outgoing, disconnected.signal)
   }
   return (incoming, outgoing) => void serve(incoming, outgoing).catch(() => outgoing.destroy())
 }
@@ -57,8 +61,7 @@ export function nodejsListener<Incoming extends NodejsRequest>(
  */
 function requestOf(incoming: NodejsRequest, signal: AbortSignal): Request | undefined {
   const { method = 'GET', url = '' } = incoming
-  if (!/^\/[!"$-~]*$/.test(url) || /^[^?]*(\\|\/(\.|%2e){1,2}(\/|\?|$))/i.test(url))
-    return undefined
+  if (!printablePath.test(url) || normalisedByUrl.test(url)) return undefined
   try {
     const headers = Object.entries(incoming.headers).flatMap(
       ([name, value = []]): [string, string][] =>
@@ -120,24 +123,24 @@ function bodyOf(incoming: NodejsRequest): ReadableStream<Uint8Array> {
 async function send(
   { status, headers, body }: Response,
   outgoing: NodejsResponse,
-  left: AbortSignal
+  disconnected: AbortSignal
 ): Promise<void> {
   const answer: AnswerWriter = outgoing
   const reader = body?.getReader()
   // The body may hold a file open, and may be waiting for its next part when the client leaves.
   const cancel = (): void => void reader?.cancel().catch(() => {})
-  left.addEventListener('abort', cancel)
+  disconnected.addEventListener('abort', cancel)
   try {
     // Cookies cannot be joined into one line, as other headers are.
     answer.writeHead(status, {
       ...Object.fromEntries(headers),
       ...(headers.has('set-cookie') && { 'set-cookie': headers.getSetCookie() })
     })
-    while (!left.aborted) {
+    while (!disconnected.aborted) {
       const part = (await reader?.read())?.value
-      if (left.aborted) return
+      if (disconnected.aborted) return
       if (part === undefined) return void outgoing.end()
-      if (!answer.write(part)) await drained(outgoing, left)
+      if (!answer.write(part)) await drained(outgoing, disconnected)
     }
   } finally {
     cancel()
@@ -146,18 +149,18 @@ async function send(
 
 /**
  * Resolves when the client has taken what was written, or has left. One that takes nothing for long
- * is made to leave.
+ * is disconnected.
  */
-function drained(outgoing: NodejsResponse, left: AbortSignal): Promise<void> {
+function drained(outgoing: NodejsResponse, disconnected: AbortSignal): Promise<void> {
   return new Promise(resolve => {
     // Over HTTP/2 nothing is closed by a timeout alone.
     const drop = (): void => void outgoing.destroy()
     const done = (): void => {
       outgoing.off('drain', done).off('timeout', drop).setTimeout(0)
-      left.removeEventListener('abort', done)
+      disconnected.removeEventListener('abort', done)
       resolve()
     }
     outgoing.once('drain', done).once('timeout', drop).setTimeout(stalledMs)
-    left.addEventListener('abort', done)
+    disconnected.addEventListener('abort', done)
   })
 }

@@ -11,7 +11,7 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 /**
  * The headers that let a page of one of the `origins` read the answer; none for any other request.
  */
-export function sharingHeaders(
+export function corsHeaders(
   { headers }: Request,
   origins: readonly string[]
 ): Readonly<Record<string, string>> {

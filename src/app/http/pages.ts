@@ -50,7 +50,7 @@ export async function pageReply(call: Call, listing: Listing): Promise<Reply> {
   let left = limit
   let readBytes = 0
   let next = options[bound]
-  for (let goesOn = true; goesOn;) {
+  for (let hasMore = true; hasMore;) {
     if (steps.length > 0) call.charge(1, 0)
     const step = await stepFrom(next, Math.min(left, stepItems))
     steps.push(step)
@@ -58,7 +58,7 @@ export async function pageReply(call: Call, listing: Listing): Promise<Reply> {
     left -= step.bytes >= stepBytes ? step.items : stepItems
     readBytes += step.bytes
     next = step.next
-    goesOn =
+    hasMore =
       next !== undefined &&
       left > 0 &&
       !step.isPageFull &&
@@ -71,7 +71,7 @@ export async function pageReply(call: Call, listing: Listing): Promise<Reply> {
     unreadable: rows.unreadable(listing),
     next: next === undefined ? null : call.target.with(bound, next),
     from,
-    // Owners that answer again give a newer step than the kept ones before it.
+    // Owners that answer again give a newer step than the cached ones before it.
     isWhole: steps.every(({ isWhole }) => isWhole) && steps.at(-1)?.from === from
   })
 }

@@ -13,12 +13,12 @@ import { jsonObject } from './json-bytes.ts'
  * The parts of a body that has no fixed length, and then `undefined`. They must end soon after
  * `ended` aborts.
  */
-export type Parts = (ended: AbortSignal) => { next(): Promise<Uint8Array | undefined> }
+export type BodySource = (ended: AbortSignal) => { next(): Promise<Uint8Array | undefined> }
 
 export interface Reply {
   readonly status: number
   readonly headers: Readonly<Record<string, string>>
-  readonly body: Uint8Array | Parts | undefined
+  readonly body: Uint8Array | BodySource | undefined
 }
 
 export interface Delivery {
@@ -28,7 +28,7 @@ export interface Delivery {
   readonly end: () => void
 }
 
-const ALWAYS = {
+const SECURITY_HEADERS = {
   'cache-control': 'no-store, no-transform',
   'content-security-policy': "default-src 'none'; frame-ancestors 'none'; sandbox",
   'cross-origin-resource-policy': 'same-origin',
@@ -62,7 +62,7 @@ export function responseOf({ status, headers, body }: Reply, delivery: Delivery)
   const init = {
     status,
     headers: {
-      ...ALWAYS,
+      ...SECURITY_HEADERS,
       ...headers,
       ...(body instanceof Uint8Array && { 'content-length': String(body.length) })
     }
@@ -75,18 +75,18 @@ export function responseOf({ status, headers, body }: Reply, delivery: Delivery)
   return new Response(sent?.slice(), init)
 }
 
-function onePart(bytes: Uint8Array): Parts {
+function onePart(bytes: Uint8Array): BodySource {
   const left = [bytes]
   return () => ({ next: async () => left.pop() })
 }
 
 function streamOf(
-  source: Parts,
+  source: BodySource,
   { request, clientTimeoutMs, end }: Delivery
 ): ReadableStream<Uint8Array> {
   const ended = new AbortController()
-  let parts: ReturnType<Parts> | undefined = source(ended.signal)
-  /** What is left of a long part. It is sent in pieces, so that a slow reader is seen to read. */
+  let parts: ReturnType<BodySource> | undefined = source(ended.signal)
+  /** What is left of a long part. It is sent in chunks, so that a slow reader is seen to read. */
   let rest: Uint8Array | undefined
   let timer: ReturnType<typeof setTimeout> | undefined
   const finish = (): void => {

@@ -7,11 +7,11 @@ import { Counts } from '../../dynamo/core/containers/counts.ts'
 import { requestsPerSecondDefault, writtenBytesPerSecondDefault } from '../../dynamo/core/limits.ts'
 import type { Limits } from '../../dynamo/core/members/ticket.ts'
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
-import { Refusal } from './failures.ts'
+import { HttpError } from './failures.ts'
 
 /** Requests that one user, and that all users, may have under way. Streams are counted apart. */
 export const requestsAtOnceMax = { ofUser: 128, ofAll: 1024 } as const
-/** Bytes of bodies and answers that one user, and that all users, may have on their way. */
+/** Bytes of bodies and answers that one user, and that all users, may have in flight. */
 export const heldBytesMax = { ofUser: 128 * 1024 * 1024, ofAll: 256 * 1024 * 1024 } as const
 /** A request that holds no more than this is never refused for its bytes. */
 export const smallBytesMax: number = 64 * 1024
@@ -24,7 +24,7 @@ export interface User {
   readonly limits: Partial<Limits>
 }
 
-/** One request that was let in. */
+/** One request that was admitted. */
 export interface Admission {
   /**
    * Counts further work of the request. It is never refused, but later requests of the user wait
@@ -33,7 +33,8 @@ export interface Admission {
   charge(requests: number, writtenBytes: number): void
   /**
    * Says how many bytes the request holds now. Throws `ERR_OVERLOADED` if it ceases to be small
-   * while there is no room. A large request may grow, so that no answer breaks off midway.
+   * while the memory limit is reached. A large request may grow, so that no answer breaks off
+   * midway.
    */
   hold(bytes: number): void
   /** True while it holds no more than {@link smallBytesMax}. */
@@ -108,7 +109,7 @@ export class RequestLimiter {
     return (this.#bytesOfUsers.get(user) ?? 0) >= heldBytesMax.ofUser
   }
 
-  #memoryLimitError(user: string): Refusal {
+  #memoryLimitError(user: string): HttpError {
     return this.#isFull(user)
       ? overloaded(
           429,
@@ -151,8 +152,8 @@ class ConcurrencyLimit {
   }
 }
 
-export function overloaded(status: number, why: string, waitMs = 1000): Refusal {
-  return new Refusal(status, 'ERR_OVERLOADED', `${why} Try again later.`, {
+export function overloaded(status: number, why: string, waitMs = 1000): HttpError {
+  return new HttpError(status, 'ERR_OVERLOADED', `${why} Try again later.`, {
     'retry-after': String(Math.ceil(waitMs / 1000))
   })
 }

@@ -10,7 +10,7 @@ import {
   patchEntry,
   putEntry
 } from './collections.ts'
-import { Refusal } from './failures.ts'
+import { HttpError } from './failures.ts'
 import { deleteKey, followList, getKey, getList, putKey } from './keys.ts'
 import type { Reply } from './replies.ts'
 import type { Parameter } from './target.ts'
@@ -53,7 +53,10 @@ export const routes: Readonly<Record<string, Operations>> = {
   }
 }
 
-/** The name at the end of a path takes all the rest, slashes included. */
+/**
+ * Turns each `{name}` into a named group. The name at the end of a path takes all the rest, slashes
+ * included.
+ */
 const patterns = Object.entries(routes).map(([path, operations]) => ({
   pattern: new RegExp(
     `^${path.replace(/\{(\w+)\}$/, '(?<$1>.+)').replaceAll(/\{(\w+)\}/g, '(?<$1>[^/]+)')}$`
@@ -75,7 +78,7 @@ export function routeOf(path: string, mountedAt: string): Route {
     if (segments !== undefined) return { operations, segments }
   }
   const all = Object.keys(routes).map(route => mountedAt + route)
-  throw new Refusal(
+  throw new HttpError(
     404,
     'ERR_USAGE',
     'There is no such route. In the name of a list, write a slash as %2F. The routes: ' +

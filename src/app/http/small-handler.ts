@@ -1,7 +1,7 @@
-/** What the handlers with a few routes share: errors as answers, and the headers for other sites. */
+/** What the handlers with a few routes share: errors as answers, and CORS headers. */
 import { failureOf } from './failures.ts'
 import type { HttpHandler, Settings } from './options.ts'
-import { sharingHeaders } from './origins.ts'
+import { corsHeaders } from './origins.ts'
 
 /** Makes a handler that never rejects. An answer gets those of the headers `always` that it lacks. */
 export function answering<Extra>(
@@ -15,7 +15,7 @@ export function answering<Extra>(
       if (status === 500) report(settings, thrown)
       return Response.json({ error }, { status, headers })
     })
-    const usual = { ...always, ...sharingHeaders(request, settings.origins) }
+    const usual = { ...always, ...corsHeaders(request, settings.origins) }
     for (const [name, value] of Object.entries(usual))
       if (!response.headers.has(name)) response.headers.set(name, value)
     return response

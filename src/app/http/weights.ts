@@ -3,7 +3,7 @@
  * stands for up to 50 bytes or so.
  */
 import type { SiblingInfo } from '../../store/api/requests.ts'
-import { Refusal } from './failures.ts'
+import { HttpError } from './failures.ts'
 
 /** The weight that all writes under way may keep decoded. */
 export const weightAtOnceMax: number = 1024 * 1024
@@ -37,9 +37,9 @@ export function decodableWeightOf(siblings: readonly SiblingInfo[]): number {
   return weight
 }
 
-function tooHeavy(): Refusal {
+function tooHeavy(): HttpError {
   const advice = 'Delete the entry, or read the values below /lists and write their merge there.'
-  return new Refusal(
+  return new HttpError(
     409,
     'ERR_TOO_MANY_SIBLINGS',
     `The concurrent values of the entry are too large for the server to merge. ${advice}`

@@ -3,7 +3,7 @@
  * value.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
-import { Refusal } from './failures.ts'
+import { HttpError } from './failures.ts'
 import { isJsonPatch } from './merge-patch.ts'
 
 const mergePatchType = 'application/merge-patch+json'
@@ -43,7 +43,7 @@ export function mustBePlainWrite({ headers, method }: Request): void {
     )
   if (method === 'DELETE') return
   if (!/^(identity)?$/i.test(headers.get('content-encoding') ?? ''))
-    throw new Refusal(
+    throw new HttpError(
       415,
       'ERR_USAGE',
       'A body is stored as it is sent. Send it without Content-Encoding.',
@@ -53,7 +53,7 @@ export function mustBePlainWrite({ headers, method }: Request): void {
     )
   // Of `gzip, chunked` Node.js undoes only the chunks. RFC 9112, section 6.1, has 501 for that.
   if (!/^(chunked|identity)?$/i.test(headers.get('transfer-encoding') ?? ''))
-    throw new Refusal(
+    throw new HttpError(
       501,
       'ERR_USAGE',
       'A body is stored as it is sent. Send it with no other Transfer-Encoding than chunked.'
@@ -63,7 +63,7 @@ export function mustBePlainWrite({ headers, method }: Request): void {
 /** For the PUT of an entry. */
 export function mustBeWholeValue(request: Request): void {
   if (/[/.-]patch\+json$/.test(mediaTypeOf(request)))
-    throw new Refusal(
+    throw new HttpError(
       415,
       'ERR_USAGE',
       'A PUT states the whole value, and this body is a patch. Send a merge patch with PATCH.',
@@ -83,9 +83,9 @@ export function mustNotBeJsonPatch(request: Request, patch: unknown): void {
   if (mediaTypeOf(request) !== mergePatchType && isJsonPatch(patch)) throw otherPatch()
 }
 
-function otherPatch(): Refusal {
+function otherPatch(): HttpError {
   const advice = `Send the fields that change, like {"done":true}, as ${mergePatchType}.`
-  return new Refusal(
+  return new HttpError(
     415,
     'ERR_USAGE',
     `A PATCH takes only a JSON Merge Patch, so nothing was written. ${advice}`,

@@ -21,9 +21,9 @@ import { ChangeCapture, keepsHistory } from './change-capture.ts'
 import { publishSchedules } from './schedule-names.ts'
 import { TakenIds } from './taken-ids.ts'
 import type { Jobs } from './types.ts'
-import { Worker, type WorkerDeps } from './worker.ts'
+import { Worker, type WorkerDependencies } from './worker.ts'
 
-export interface BackgroundDeps {
+export interface BackgroundDependencies {
   readonly peer: Peer
   readonly teams: InnerTeamServer | undefined
   readonly namesUnder: NamesUnder
@@ -41,27 +41,27 @@ export interface Background {
   stop(): Promise<void>
 }
 
-export function startBackground(given: BackgroundDeps, declared: Declared): Background {
-  const deps = workerDeps(given, declared)
-  const { peer, surroundings, model, hooks } = deps
+export function startBackground(given: BackgroundDependencies, declared: Declared): Background {
+  const dependencies = workerDependencies(given, declared)
+  const { peer, surroundings, model, hooks } = dependencies
   const ending = endingWith(peer)
   const basics = { ...given, surroundings, signal: ending.signal }
-  const start = jobStartOf(deps, new TakenIds(deps))
+  const start = jobStartOf(dependencies, new TakenIds(dependencies))
   jobHooksOf(peer).startJob = start
   const traced = tracedNames(declared.derived, hooks.keys())
   const isCapturing = hooks.size > 0 || keepsHistory(model)
   const hooked = new Set([...hooks.keys(), ...traced])
   const capture =
-    model && isCapturing ? new ChangeCapture(peer, model, hooked, deps.counts) : undefined
+    model && isCapturing ? new ChangeCapture(peer, model, hooked, dependencies.counts) : undefined
   captureWrites(peer, capture)
   if (model !== undefined) void publishHooked(basics, [...hooked])
   const published = publishSchedules(
     basics,
     [...declared.schedules.values()],
-    Math.floor(deps.nowMs())
+    Math.floor(dependencies.nowMs())
   )
   const worker =
-    isCapturing || declared.jobs.size > 0 ? new Worker({ ...deps, published }) : undefined
+    isCapturing || declared.jobs.size > 0 ? new Worker({ ...dependencies, published }) : undefined
   if (worker !== undefined) trackAuthors()
   const { onError = printDeriveError } = given
   const derivations = [...declared.derived].flatMap(([into, list]) =>
@@ -95,17 +95,18 @@ export function startBackground(given: BackgroundDeps, declared: Declared): Back
 }
 
 /** For a back end that mounts its own handlers. It has a model, and no jobs or hooks. */
-export function keepHistories(given: BackgroundDeps): Worker | undefined {
-  const deps = workerDeps(given, declaredIn({}, undefined))
-  if (deps.model === undefined || !keepsHistory(deps.model)) return undefined
-  captureForBackEnds(deps.peer, deps.model, deps.counts)
-  return new Worker(deps)
+export function keepHistories(given: BackgroundDependencies): Worker | undefined {
+  const dependencies = workerDependencies(given, declaredIn({}, undefined))
+  if (dependencies.model === undefined || !keepsHistory(dependencies.model)) return undefined
+  captureForBackEnds(dependencies.peer, dependencies.model, dependencies.counts)
+  return new Worker(dependencies)
 }
 
-function workerDeps(given: BackgroundDeps, declared: Declared): WorkerDeps {
+function workerDependencies(given: BackgroundDependencies, declared: Declared): WorkerDependencies {
   const { peer, teams, surroundings = realSurroundings, onError = printFailure } = given
   const { nowMs = () => surroundings.wallMs() } = given
-  const [model, counts] = [teams?.memberships.rules.model, teams?.enforcement.counts]
-  const app = { teams, collections: model?.open(peer) } as unknown as WorkerDeps['app']
+  const model = teams?.memberships.rules.model
+  const counts = teams?.enforcement.counts
+  const app = { teams, collections: model?.open(peer) } as unknown as WorkerDependencies['app']
   return { ...declared, peer, surroundings, nowMs, onError, app, model, counts }
 }

@@ -3,14 +3,14 @@ import { actionStepMsMax, stuckJobsMax } from '../../dynamo/core/limits.ts'
 import { jobSenderPrefix } from '../keys/action-keys.ts'
 import type { Lane } from '../runtime/lanes.ts'
 import { writingAs, type Author } from '../../store/extension/write-author.ts'
-import { recordExpiry, runSteps, type History } from '../actions/attempt.ts'
+import { recordExpiry, runSteps, type RetryState } from '../actions/attempt.ts'
 import { Steps } from '../actions/steps.ts'
 import { stuckAfterAttempts, type StuckActions } from '../actions/stuck-actions.ts'
 import type { ActionFailure } from '../actions/types.ts'
-import { majorityOf, type ProposerDeps } from '../agree/paxos.ts'
+import { majorityOf, type ProposerDependencies } from '../agree/paxos.ts'
 import type { JobTools } from './types.ts'
 
-export interface CallDeps extends ProposerDeps {
+export interface CallDependencies extends ProposerDependencies {
   readonly stuck: StuckActions
   readonly app: Pick<JobTools, 'collections' | 'teams'>
   failed(failure: ActionFailure): void
@@ -42,50 +42,58 @@ export class FailedCall extends Error {
   }
 }
 
-type Memory = Pick<History, 'failures' | 'unrecorded' | 'results'> & { readonly id: string }
+type Memory = Pick<RetryState, 'failures' | 'unrecorded' | 'results'> & { readonly id: string }
 const memories = new WeakMap<Lane, Memory>()
 
 export const stuckNameOf = (item: string): string => jobSenderPrefix + item
 
 export async function callApp(
-  deps: CallDeps,
+  dependencies: CallDependencies,
   call: Call,
   work: (tools: JobTools) => unknown
 ): Promise<void> {
-  const { peer, surroundings } = deps
+  const { peer, surroundings } = dependencies
   const { lane, id, author } = call
   const known = memories.get(lane)
   const memory: Memory =
     known?.id === id ? known : { id, failures: 0, unrecorded: new Map(), results: new Map() }
   const report = (error: unknown): void =>
-    deps.failed({ stage: 'apply', action: subjectOf(call), error })
-  const { begun, once, update, step, startJob } = new Steps(deps, {
+    dependencies.failed({ stage: 'apply', action: subjectOf(call), error })
+  const { begun, once, update, step, startJob } = new Steps(dependencies, {
     ...memory,
     action: stuckNameOf(id),
     isRepeated: call.attempts !== 1,
     expiresAt: recordExpiry(surroundings, 0),
     report
   })
-  const tools = { ...deps.app, peer, strict: majorityOf(peer).read, once, update, step, startJob }
+  const tools = {
+    ...dependencies.app,
+    peer,
+    strict: majorityOf(peer).read,
+    once,
+    update,
+    step,
+    startJob
+  }
   const beganMs = surroundings.monotonicMs()
   try {
-    await writingAs(author, () => runSteps(deps, begun, () => work(tools), call.timeoutMs))
+    await writingAs(author, () => runSteps(dependencies, begun, () => work(tools), call.timeoutMs))
   } catch (error) {
-    if (deps.signal.aborted) throw error
+    if (dependencies.signal.aborted) throw error
     memories.set(lane, memory)
     report(error)
     const attempts = Math.max((memory.failures += 1), call.attempts ?? 0)
     const failure = new FailedCall(error)
     const delayMs = surroundings.monotonicMs() - beganMs + failure.retryAfterMs
     if (attempts >= stuckAfterAttempts || delayMs >= actionStepMsMax)
-      await listAsStuck(deps, { ...call, attempts }, error)
+      await listAsStuck(dependencies, { ...call, attempts }, error)
     throw failure
   }
 }
 
 /** The operator sees the name and the error. The input may have a secret. */
 export async function listAsStuck(
-  { peer, stuck }: CallDeps,
+  { peer, stuck }: CallDependencies,
   call: Call,
   error: unknown
 ): Promise<void> {

@@ -13,14 +13,14 @@ import { writeRecord } from '../history/write.ts'
 import type { CheckedModel } from '../model/checked-model.ts'
 import type { Counts } from '../quota/counts.ts'
 import { teamOfName } from '../model/ids.ts'
-import { callApp, stuckNameOf, type CallDeps } from './calls.ts'
+import { callApp, stuckNameOf, type CallDependencies } from './calls.ts'
 import { hookedNames } from './hooked.ts'
 import { decodeEvent, furtherKeysOf, type EventHeader } from './change-event.ts'
 import { nameOf, placeOf } from './stored.ts'
 import type { ChangedEntry } from './types.ts'
 import { exceedsModel } from './unknown-fields.ts'
 
-export interface ChangeDeps extends CallDeps {
+export interface ChangeDependencies extends CallDependencies {
   readonly model: CheckedModel | undefined
   readonly counts: Counts | undefined
   readonly hooks: ReadonlyMap<string, (change: ChangedEntry) => unknown>
@@ -34,12 +34,12 @@ type Change = EventHeader & Pick<ChangedEntry, 'before' | 'after' | 'team'>
 const waitMsMax = 3_600_000
 
 export class Changes {
-  readonly #deps: ChangeDeps
+  readonly #dependencies: ChangeDependencies
   readonly #erased: ErasedEntries
 
-  constructor(deps: ChangeDeps) {
-    this.#deps = deps
-    this.#erased = new ErasedEntries(deps.peer, deps.signal)
+  constructor(dependencies: ChangeDependencies) {
+    this.#dependencies = dependencies
+    this.#erased = new ErasedEntries(dependencies.peer, dependencies.signal)
   }
 
   /**
@@ -52,27 +52,28 @@ export class Changes {
     if (found === undefined) return false
     const change = { ...found, place: placeOf(item) }
     try {
-      const keepsValues = this.#deps.counts?.hasHistorySpace(change.list) ?? true
-      await writeRecord(this.#deps, change, { keepMs, keepsValues })
+      const keepsValues = this.#dependencies.counts?.hasHistorySpace(change.list) ?? true
+      await writeRecord(this.#dependencies, change, { keepMs, keepsValues })
     } catch (error) {
       // A delete must free space on a full server.
       if (change.after !== undefined || !isStoreError(error) || error.code !== 'ERR_QUOTA')
         throw error
-      await writeRecord(this.#deps, change, { keepMs, keepsValues: false })
+      await writeRecord(this.#dependencies, change, { keepMs, keepsValues: false })
     }
     return hasHook
   }
 
   async callHook(lane: Lane, item: string, bytes: Uint8Array): Promise<void> {
-    const { stuck, hooks } = this.#deps
-    const [collection, change] = [nameOf(item), await this.#changeIn(item, bytes)]
+    const { stuck, hooks } = this.#dependencies
+    const collection = nameOf(item)
+    const change = await this.#changeIn(item, bytes)
     const hook = hooks.get(collection)
     if (change === undefined || stuck.isAbandoned(stuckNameOf(item))) return
-    if (hook === undefined && !(await hookedNames(this.#deps)).includes(collection)) return
+    if (hook === undefined && !(await hookedNames(this.#dependencies)).includes(collection)) return
     const { id, list, team, before, after, user, sentBy, via, name, at, changeId } = change
     const depth = stuck.has(orderItem(stuckNameOf(item), 'retry')) ? 0 : (change.depth ?? 0)
     const author = { via: 'hook', name: collection, user, depth: depth + 1 } as const
-    await callApp(this.#deps, { lane, item, id: changeId, author }, tools => {
+    await callApp(this.#dependencies, { lane, item, id: changeId, author }, tools => {
       if (hook === undefined) throw lacking(`a hook for ${collection}`)
       if (depth >= hookDepthMax) throw runaway(list, id)
       const origin = { user, ...(sentBy && { sentBy }), via, name, at }
@@ -82,7 +83,7 @@ export class Changes {
 
   /** `undefined` for a write that has changed nothing, and for an entry that is being erased. */
   async #changeIn(item: string, first: Uint8Array): Promise<Change | undefined> {
-    const { peer, surroundings, signal, model } = this.#deps
+    const { peer, surroundings, signal, model } = this.#dependencies
     const keys = furtherKeysOf(item, first)
     const chunks = [first]
     for (const key of keys) {

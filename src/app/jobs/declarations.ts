@@ -46,7 +46,8 @@ export function declaredIn(
     if (!isVersion(ofList.get('version')))
       ofList.problem('ERR_OPTIONS', 'version must be a text or a number')
     ofList.finish()
-    const [into, from] = [scopeOf(name, where), scopeOf(ofList.get('from'), `${where}.from`)]
+    const into = scopeOf(name, where)
+    const from = scopeOf(ofList.get('from'), `${where}.from`)
     if (typeof ofList.get('rows') !== 'function') problem(`${where}.rows must be a function`)
     if (ofList.get('from') === name || from === 'private' || (from === 'public' && into === 'team'))
       problem(
@@ -74,7 +75,8 @@ function scheduleOf(name: string, job: unknown): Schedule | undefined {
   reader.integer('timeoutMs', undefined, 1000, 86_400_000)
   const problem = (text: string): void => reader.problem('ERR_OPTIONS', text)
   if (typeof reader.get('run') !== 'function') problem('a job is an object with the function run')
-  const [expression, timeZone] = [reader.text('schedule', '', 256), reader.text('timeZone', '', 64)]
+  const expression = reader.text('schedule', '', 256)
+  const timeZone = reader.text('timeZone', '', 64)
   let schedule: Schedule | undefined
   try {
     if (expression !== '') schedule = new Schedule(name, expression, timeZone || undefined)

@@ -9,7 +9,7 @@ import { json } from '../../store/peer/collections/json-codec.ts'
 import { pause } from '../../store/support/pause.ts'
 import { captureWrites } from '../runtime/write-check.ts'
 import { trackAuthors } from '../../store/extension/write-author.ts'
-import { majorityOf, type ProposerDeps } from '../agree/paxos.ts'
+import { majorityOf, type ProposerDependencies } from '../agree/paxos.ts'
 import type { CheckedModel } from '../model/checked-model.ts'
 import type { Counts } from '../quota/counts.ts'
 import { ChangeCapture } from './change-capture.ts'
@@ -23,17 +23,23 @@ const hookedOf = (peer: Peer) =>
     merge: all => [...new Set(all.flat())].sort()
   })
 
-export async function hookedNames({ peer, signal }: ProposerDeps): Promise<readonly string[]> {
+export async function hookedNames({
+  peer,
+  signal
+}: ProposerDependencies): Promise<readonly string[]> {
   return (await hookedOf(peer).get(id, { ...majorityOf(peer).read, signal })).value ?? []
 }
 
 /** Tries until it is stored or the signal aborts, and never rejects. */
-export async function publishHooked(deps: ProposerDeps, names: readonly string[]): Promise<void> {
-  const { peer, surroundings, signal } = deps
+export async function publishHooked(
+  dependencies: ProposerDependencies,
+  names: readonly string[]
+): Promise<void> {
+  const { peer, surroundings, signal } = dependencies
   const sorted = names.toSorted()
   while (!signal.aborted)
     try {
-      if ((await hookedNames(deps)).join('/') !== sorted.join('/'))
+      if ((await hookedNames(dependencies)).join('/') !== sorted.join('/'))
         await hookedOf(peer).update(id, () => sorted, { signal })
       return
     } catch {

@@ -10,11 +10,11 @@ import { OptionReader } from '../../store/support/option-reader.ts'
 import { currentAuthor } from '../../store/extension/write-author.ts'
 import { recordExpiry } from '../actions/attempt.ts'
 import type { JobStart } from '../actions/job-starts.ts'
-import type { Room } from '../actions/room.ts'
+import type { BackEndGroup } from '../actions/back-end-group.ts'
 import { anyJson } from '../actions/stored.ts'
 import { stuckAfterAttempts } from '../actions/stuck-actions.ts'
-import { majorityOf, Proposer, type ProposerDeps } from '../agree/paxos.ts'
-import { callApp, listAsStuck, stuckNameOf, type Call, type CallDeps } from './calls.ts'
+import { majorityOf, Proposer, type ProposerDependencies } from '../agree/paxos.ts'
+import { callApp, listAsStuck, stuckNameOf, type Call, type CallDependencies } from './calls.ts'
 import {
   digestOf,
   keyOf,
@@ -28,9 +28,9 @@ import {
 import type { TakenIds } from './taken-ids.ts'
 import type { JobDefinition } from './types.ts'
 
-export interface JobDeps extends CallDeps {
+export interface JobDependencies extends CallDependencies {
   readonly jobs: ReadonlyMap<string, JobDefinition<unknown>>
-  readonly room: Pick<Room, 'id' | 'goneInMs'>
+  readonly group: Pick<BackEndGroup, 'id' | 'goneInMs'>
   /** The time by which jobs are due. A test moves it. */
   readonly nowMs: () => number
 }
@@ -41,7 +41,7 @@ type Agreed = 'done' | { readonly runner?: string; readonly attempts: number }
 /** In 1973. A smaller number is a duration or in seconds. */
 const atMsMin = 100_000_000_000
 const atMsMax = 8.64e15
-const lookMs = 1000
+const pollMs = 1000
 /** The last step and the requests of an attempt take less. */
 const endingMsMax = 30_000
 /** The id of the job that has ended here, and the attempt of another back end that a lane waits for. */
@@ -49,14 +49,15 @@ const ended = new WeakMap<Lane, string>()
 const awaited = new WeakMap<Lane, { readonly attempts: number; readonly sinceMs: number }>()
 
 export function jobStartOf(
-  deps: Pick<JobDeps, 'peer' | 'jobs' | 'nowMs'>,
+  dependencies: Pick<JobDependencies, 'peer' | 'jobs' | 'nowMs'>,
   takenIds: TakenIds
 ): JobStart {
   return async (name, input, options, idOf) => {
-    if (!deps.jobs.has(name)) throw unknownJob(name)
+    if (!dependencies.jobs.has(name)) throw unknownJob(name)
     const reader = new OptionReader('job options', options, ['at', 'id'])
-    const [at, chosen] = [reader.get('at'), reader.text('id', '', 1024)]
-    const dueAt = at instanceof Date ? at.getTime() : (at ?? deps.nowMs())
+    const at = reader.get('at')
+    const chosen = reader.text('id', '', 1024)
+    const dueAt = at instanceof Date ? at.getTime() : (at ?? dependencies.nowMs())
     if (typeof dueAt !== 'number' || !(dueAt >= atMsMin && dueAt <= atMsMax))
       reader.problem('ERR_OPTIONS', 'at must be a Date, or milliseconds since 1970')
     reader.finish()
@@ -67,16 +68,16 @@ export function jobStartOf(
       )
     const id = digestOf(name, chosen || idOf(digestOf(name, [input, at === undefined])))
     const { user, depth } = currentAuthor() ?? {}
-    const isDue = (dueAt as number) <= deps.nowMs()
+    const isDue = (dueAt as number) <= dependencies.nowMs()
     // A reminder for tomorrow is no link of a chain that runs away.
     const job = { id, input, user, isDue, ...(isDue && { depth }) }
     if (chosen !== '' && !isDue) await takenIds.check(name, dueAt as number, job)
-    await enqueue(deps, laneNamed('job', name, id), dueAt as number, job)
+    await enqueue(dependencies, laneNamed('job', name, id), dueAt as number, job)
   }
 }
 
 export async function enqueue(
-  { peer }: Pick<ProposerDeps, 'peer'>,
+  { peer }: Pick<ProposerDependencies, 'peer'>,
   lane: string,
   dueAt: number,
   job: StoredJob
@@ -88,32 +89,32 @@ export async function enqueue(
 
 /** Resolves to the time to wait, or to `undefined` if the job is over. */
 export async function runJob(
-  deps: JobDeps,
+  dependencies: JobDependencies,
   lane: Lane,
   item: string,
   bytes: Uint8Array
 ): Promise<number | undefined> {
-  const { room, stuck, surroundings } = deps
+  const { group, stuck, surroundings } = dependencies
   const job = anyJson.decode(bytes) as StoredJob
-  const leftMs = timeOf(item) - deps.nowMs()
+  const leftMs = timeOf(item) - dependencies.nowMs()
   if (job.isDue !== true && leftMs > 0) return leftMs
-  const { timeoutMs = actionStepMsMax } = deps.jobs.get(nameOf(item)) ?? {}
-  const proposer = new Proposer<Agreed>(deps, runKey(job.id), recordExpiry(surroundings, 0))
+  const { timeoutMs = actionStepMsMax } = dependencies.jobs.get(nameOf(item)) ?? {}
+  const proposer = new Proposer<Agreed>(dependencies, runKey(job.id), recordExpiry(surroundings, 0))
   if (ended.get(lane) !== job.id && !stuck.isAbandoned(stuckNameOf(item))) {
     const agreed = await proposer.propose((old = { attempts: 0 }) =>
-      old === 'done' || isRunByAnother(deps, lane, old, timeoutMs)
+      old === 'done' || isRunByAnother(dependencies, lane, old, timeoutMs)
         ? old
-        : { runner: room.id, attempts: old.attempts + 1 }
+        : { runner: group.id, attempts: old.attempts + 1 }
     )
     if (agreed === 'done') return undefined
-    if (agreed.runner !== room.id) return lookMs
+    if (agreed.runner !== group.id) return pollMs
     const { attempts } = agreed
     const author = { via: 'job', name: nameOf(item), user: job.user, depth: job.depth } as const
     try {
-      await attempt(deps, { lane, item, id: job.id, author, attempts, timeoutMs }, job)
+      await attempt(dependencies, { lane, item, id: job.id, author, attempts, timeoutMs }, job)
     } catch (error) {
       await proposer.propose(old =>
-        old !== 'done' && old?.runner === room.id ? { attempts } : old
+        old !== 'done' && old?.runner === group.id ? { attempts } : old
       )
       throw error
     }
@@ -123,35 +124,40 @@ export async function runJob(
   return undefined
 }
 
-async function attempt(deps: JobDeps, call: Required<Call>, job: StoredJob): Promise<void> {
+async function attempt(
+  dependencies: JobDependencies,
+  call: Required<Call>,
+  job: StoredJob
+): Promise<void> {
   const { item, attempts, author } = call
   // A job that ends its process reports nothing.
-  if (attempts > stuckAfterAttempts && !deps.stuck.has(stuckNameOf(item)))
+  if (attempts > stuckAfterAttempts && !dependencies.stuck.has(stuckNameOf(item)))
     await listAsStuck(
-      deps,
+      dependencies,
       call,
       'No attempt has ended. This job may be what crashes the back ends.'
     )
   // A mail must not tell of something that a restored back end would not have.
-  await backedUp(deps.peer, 'background')
-  await callApp(deps, call, tools => {
-    const definition = deps.jobs.get(author.name)
+  await backedUp(dependencies.peer, 'background')
+  await callApp(dependencies, call, tools => {
+    const definition = dependencies.jobs.get(author.name)
     if (definition === undefined) throw unknownJob(author.name)
     return definition.run(job.input, { ...tools, jobId: job.id, dueAt: timeOf(item) })
   })
 }
 
 function isRunByAnother(
-  { room, surroundings }: JobDeps,
+  { group, surroundings }: JobDependencies,
   lane: Lane,
   { runner, attempts }: Exclude<Agreed, 'done'>,
   timeoutMs: number
 ): boolean {
-  if (runner === undefined || runner === room.id) return false
-  const [met, nowMs] = [awaited.get(lane), surroundings.monotonicMs()]
+  if (runner === undefined || runner === group.id) return false
+  const met = awaited.get(lane)
+  const nowMs = surroundings.monotonicMs()
   const sinceMs = met?.attempts === attempts ? met.sinceMs : nowMs
   awaited.set(lane, { attempts, sinceMs })
-  return room.goneInMs(runner) > 0 && nowMs - sinceMs < timeoutMs + endingMsMax
+  return group.goneInMs(runner) > 0 && nowMs - sinceMs < timeoutMs + endingMsMax
 }
 
 function unknownJob(name: unknown): StoreError {

@@ -5,10 +5,10 @@
  */
 import type { KeyPart } from '../../store/api/keys.ts'
 import type { RangeOptions, RangeResult } from '../../store/api/requests.ts'
-import type { Lane, Lanes, LanesDeps } from '../runtime/lanes.ts'
+import type { Lane, Lanes, LanesDependencies } from '../runtime/lanes.ts'
 import { groupOf, isChange, queueOf } from './stored.ts'
 
-interface OverflowDeps {
+interface OverflowDependencies {
   /** For each collection. */
   readonly changesMax: number
   changesIn(group: string): number
@@ -18,7 +18,7 @@ interface OverflowDeps {
   /** Takes a lane out of memory. False while it runs. */
   release(lane: Lane): boolean
   range(list: string, options: RangeOptions): Promise<RangeResult>
-  lanes(run: LanesDeps['run']): Lanes
+  lanes(run: LanesDependencies['run']): Lanes
 }
 
 const lookMs = 250
@@ -28,7 +28,7 @@ const pageItemsMax = 256
 const scanOf = (item: string): string => `${groupOf(item)}:${queueOf(item)}`
 
 export class Overflow {
-  readonly #deps: OverflowDeps
+  readonly #dependencies: OverflowDependencies
   readonly #scans: Lanes
   readonly #cursors = new Map<string, KeyPart>()
   /** Scans that must begin again, because a change was left out since they began. */
@@ -37,17 +37,18 @@ export class Overflow {
   readonly #ofOthers = new Set<string>()
   #mayHaveLostShards = false
 
-  constructor(deps: OverflowDeps) {
-    this.#deps = deps
-    this.#scans = deps.lanes(lane => this.#readPage(lane))
+  constructor(dependencies: OverflowDependencies) {
+    this.#dependencies = dependencies
+    this.#scans = dependencies.lanes(lane => this.#readPage(lane))
   }
 
   /** Adds the change, now or later. Those of other back ends get at most half of the limit. */
   offer(item: string): void {
-    const [count, { changesMax }] = [this.#deps.changesIn(groupOf(item)), this.#deps]
-    if (count < changesMax / 2) this.#deps.add(item)
-    else if (!this.#deps.isMine(item)) this.#ofOthers.add(scanOf(item))
-    else if (count < changesMax) this.#deps.add(item)
+    const count = this.#dependencies.changesIn(groupOf(item))
+    const { changesMax } = this.#dependencies
+    if (count < changesMax / 2) this.#dependencies.add(item)
+    else if (!this.#dependencies.isMine(item)) this.#ofOthers.add(scanOf(item))
+    else if (count < changesMax) this.#dependencies.add(item)
     else this.#need(scanOf(item))
   }
 
@@ -65,9 +66,9 @@ export class Overflow {
   /** Two back ends that are each full of the other's changes would wait for each other for ever. */
   #releaseLostLanes(): void {
     this.#mayHaveLostShards = false
-    for (const lane of this.#deps.lanesOfOthers()) {
+    for (const lane of this.#dependencies.lanesOfOthers()) {
       if (!isChange(lane.name)) continue
-      if (this.#deps.release(lane)) this.#ofOthers.add(scanOf(lane.name))
+      if (this.#dependencies.release(lane)) this.#ofOthers.add(scanOf(lane.name))
       else this.#mayHaveLostShards = true
     }
   }
@@ -81,17 +82,18 @@ export class Overflow {
     const group = groupOf(scan)
     const list = scan.slice(group.length + 1)
     // The last tenth is left to users' edits, so that they need not wait for the whole import.
-    const capacity = Math.ceil(0.9 * this.#deps.changesMax) - this.#deps.changesIn(group)
+    const capacity =
+      Math.ceil(0.9 * this.#dependencies.changesMax) - this.#dependencies.changesIn(group)
     if (capacity <= 0 && this.#mayHaveLostShards) this.#releaseLostLanes()
     if (capacity <= 0) return lookMs
     if (!this.#cursors.has(scan)) this.#outdated.delete(scan)
-    const { entries, next } = await this.#deps.range(list, {
+    const { entries, next } = await this.#dependencies.range(list, {
       from: this.#cursors.get(scan) ?? `${group}:`,
       to: `${group};`,
       limit: Math.min(capacity, pageItemsMax)
     })
     for (const { itemText: item = '' } of entries)
-      if (this.#deps.isMine(item)) this.#deps.add(item)
+      if (this.#dependencies.isMine(item)) this.#dependencies.add(item)
       else this.#ofOthers.add(scan)
     if (next !== undefined) return void this.#cursors.set(scan, next)
     this.#cursors.delete(scan)

@@ -4,7 +4,7 @@
  */
 import { pause } from '../../store/support/pause.ts'
 import { anyJson } from '../actions/stored.ts'
-import { majorityOf, type ProposerDeps } from '../agree/paxos.ts'
+import { majorityOf, type ProposerDependencies } from '../agree/paxos.ts'
 import type { Schedule } from './schedules.ts'
 import { scheduleNamesKey } from './stored.ts'
 
@@ -12,11 +12,11 @@ const againMs = 2000
 
 /** Tries until the names are stored, and never rejects. False if the signal has aborted first. */
 export async function publishSchedules(
-  deps: ProposerDeps,
+  dependencies: ProposerDependencies,
   schedules: readonly Schedule[],
   startedAtMs: number
 ): Promise<boolean> {
-  const { peer, surroundings, signal } = deps
+  const { peer, surroundings, signal } = dependencies
   const names = schedules.map(({ name }) => name)
   while (!signal.aborted)
     try {
@@ -25,7 +25,8 @@ export async function publishSchedules(
       const before = new Set(values.flatMap(bytes => anyJson.decode(bytes) as readonly string[]))
       const added = schedules.filter(({ name }) => !before.has(name))
       // 0.6.0 has left no names, and its schedules go on.
-      if (values.length > 0) for (const each of added) await each.skipUntil(deps, startedAtMs)
+      if (values.length > 0)
+        for (const each of added) await each.skipUntil(dependencies, startedAtMs)
       if (added.length > 0 || before.size !== names.length)
         await peer.put(scheduleNamesKey, context, anyJson.encode(names), { ...write, signal })
       return true

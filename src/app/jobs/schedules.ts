@@ -1,8 +1,8 @@
 /** Puts the runs of a schedule into the queue. The cluster keeps up to when that is done. */
 import { Cron } from 'croner'
 import { anyJson } from '../actions/stored.ts'
-import { majorityOf, type ProposerDeps } from '../agree/paxos.ts'
-import { enqueue, type JobDeps } from './job-run.ts'
+import { majorityOf, type ProposerDependencies } from '../agree/paxos.ts'
+import { enqueue, type JobDependencies } from './job-run.ts'
 import { digestOf, laneNamed, scheduleKey } from './stored.ts'
 
 interface Mark {
@@ -28,12 +28,15 @@ export class Schedule {
   }
 
   /** Of the runs that are due, it starts the last. Resolves to the time until the next one. */
-  async catchUp(deps: JobDeps & { readonly published?: Promise<boolean> }): Promise<number> {
-    if ((await deps.published) === false) return Infinity
-    const { peer, signal } = deps
-    const [key, { read, write }] = [scheduleKey(this.name), majorityOf(peer)]
+  async catchUp(
+    dependencies: JobDependencies & { readonly published?: Promise<boolean> }
+  ): Promise<number> {
+    if ((await dependencies.published) === false) return Infinity
+    const { peer, signal } = dependencies
+    const key = scheduleKey(this.name)
+    const { read, write } = majorityOf(peer)
     const { values, context } = await peer.get(key, { ...read, signal })
-    const nowMs = Math.floor(deps.nowMs())
+    const nowMs = Math.floor(dependencies.nowMs())
     const marks = values
       .map(bytes => anyJson.decode(bytes) as Mark)
       .filter(({ schedule }) => schedule === this.#text)
@@ -42,18 +45,18 @@ export class Schedule {
     const isDue = this.after(sinceMs) <= nowMs
     if (isDue) {
       const dueAt = this.#lastIn(sinceMs, nowMs)
-      await enqueue(deps, this.lane, dueAt, { id: digestOf(this.name, dueAt), isDue })
+      await enqueue(dependencies, this.lane, dueAt, { id: digestOf(this.name, dueAt), isDue })
     }
     // A mark from a clock that was a year ahead must not stop the schedule for a year.
     if (isDue || marks.length === 0 || sinceMs > nowMs) {
       const mark: Mark = { schedule: this.#text, untilMs: nowMs }
       await peer.put(key, context, anyJson.encode(mark), { ...write, signal })
     }
-    return this.after(nowMs) - deps.nowMs()
+    return this.after(nowMs) - dependencies.nowMs()
   }
 
   /** No run before `untilMs` will be made up. */
-  async skipUntil({ peer, signal }: ProposerDeps, untilMs: number): Promise<void> {
+  async skipUntil({ peer, signal }: ProposerDependencies, untilMs: number): Promise<void> {
     const { read, write } = majorityOf(peer)
     const mark: Mark = { schedule: this.#text, untilMs }
     await peer.update(scheduleKey(this.name), () => anyJson.encode(mark), {
@@ -69,7 +72,8 @@ export class Schedule {
 
   /** Searches by halving, so that a late run has the very time that a punctual one would have had. */
   #lastIn(sinceMs: number, nowMs: number): number {
-    let [lastMs, endMs] = [this.after(sinceMs), nowMs]
+    let lastMs = this.after(sinceMs)
+    let endMs = nowMs
     while (this.after(lastMs) <= nowMs && lastMs < endMs) {
       const middleMs = Math.floor((lastMs + endMs) / 2)
       const nextMs = this.after(middleMs)

@@ -6,11 +6,11 @@
  * lost but still works on. Nobody begins until all see the same back ends.
  */
 import { reservedKeys } from '../keys/reserved-keys.ts'
-import { Room } from '../actions/room.ts'
-import type { ProposerDeps } from '../agree/paxos.ts'
+import { BackEndGroup } from '../actions/back-end-group.ts'
+import type { ProposerDependencies } from '../agree/paxos.ts'
 import { digestOf, shardOf } from './stored.ts'
 
-interface Shown {
+interface ShardState {
   /** The digest of the back ends among which it divides the shards. */
   readonly view: string
   readonly busy: string
@@ -21,32 +21,40 @@ const unheardMsMax = 8000
 const lookMs = 250
 
 export class Shards {
-  readonly room: Room<Shown>
-  readonly #deps: ProposerDeps
+  readonly group: BackEndGroup<ShardState>
+  readonly #dependencies: ProposerDependencies
   readonly #running: () => readonly string[]
   readonly #onChange: () => void
   readonly #owners = new Map<string, string | undefined>()
   /** Each stays for a moment after it has left, because a room that moves is empty at first. */
-  readonly #others = new Map<string, Partial<Shown> & { readonly isStopping: boolean }>()
+  readonly #others = new Map<string, Partial<ShardState> & { readonly isStopping: boolean }>()
   #members: readonly string[] = []
-  #shown: Shown = { view: '', busy: '' }
+  #shown: ShardState = { view: '', busy: '' }
   #isAgreed = false
   #unheardSinceMs: number | undefined
   #cancelLook: (() => void) | undefined
 
   /** `running` gives the lanes that run here. */
-  constructor(deps: ProposerDeps, running: () => readonly string[], onChange: () => void) {
-    this.#deps = deps
+  constructor(
+    dependencies: ProposerDependencies,
+    running: () => readonly string[],
+    onChange: () => void
+  ) {
+    this.#dependencies = dependencies
     this.#running = running
     this.#onChange = onChange
-    this.room = new Room(deps, () => queueMicrotask(() => this.#look()), reservedKeys.jobs)
-    deps.signal.addEventListener('abort', () => this.#cancelLook?.())
-    queueMicrotask(() => this.#look())
+    this.group = new BackEndGroup(
+      dependencies,
+      () => queueMicrotask(() => this.#rebalance()),
+      reservedKeys.jobs
+    )
+    dependencies.signal.addEventListener('abort', () => this.#cancelLook?.())
+    queueMicrotask(() => this.#rebalance())
   }
 
   isMine(lane: string): boolean {
     const shard = shardOf(lane)
-    if (!this.#isAgreed || this.#ownerOf(shard) !== this.room.id) return false
+    if (!this.#isAgreed || this.#ownerOf(shard) !== this.group.id) return false
     return ![...this.#others.values()].some(({ busy }) => busy?.includes(shard))
   }
 
@@ -54,16 +62,16 @@ export class Shards {
     if (this.#shown.busy !== '') this.#show()
   }
 
-  #look(): void {
-    const { surroundings, signal } = this.#deps
+  #rebalance(): void {
+    const { surroundings, signal } = this.#dependencies
     if (signal.aborted) return
-    const { room } = this
-    const present = new Map(room.backEnds.map(shown => [shown.id, shown]))
-    for (const [id, shown] of present) if (id !== room.id) this.#others.set(id, shown)
+    const { group } = this
+    const present = new Map(group.backEnds.map(shown => [shown.id, shown]))
+    for (const [id, shown] of present) if (id !== group.id) this.#others.set(id, shown)
     for (const [id, { isStopping }] of this.#others)
-      if (!present.has(id) && (isStopping || room.goneInMs(id) === 0)) this.#others.delete(id)
-    const own = present.get(room.id)
-    this.#members = [...this.#others, [room.id, own] as const]
+      if (!present.has(id) && (isStopping || group.goneInMs(id) === 0)) this.#others.delete(id)
+    const own = present.get(group.id)
+    this.#members = [...this.#others, [group.id, own] as const]
       .flatMap(([id, shown]) => (shown?.isStopping === true ? [] : [id]))
       .sort()
     this.#owners.clear()
@@ -75,16 +83,16 @@ export class Shards {
       !isWaiting && [...this.#others.values()].every(({ view }) => view === this.#shown.view)
     this.#cancelLook?.()
     if (isWaiting || [...this.#others.keys()].some(id => !present.has(id)))
-      this.#cancelLook = surroundings.schedule(lookMs, () => this.#look())
+      this.#cancelLook = surroundings.schedule(lookMs, () => this.#rebalance())
     this.#onChange()
   }
 
   #show(): void {
     const shards = [...new Set(this.#running().map(shardOf))]
-    const busy = shards.filter(shard => this.#ownerOf(shard) !== this.room.id).join()
+    const busy = shards.filter(shard => this.#ownerOf(shard) !== this.group.id).join()
     const view = digestOf(this.#members)
     if (view !== this.#shown.view || busy !== this.#shown.busy)
-      this.room.show((this.#shown = { view, busy }))
+      this.group.show((this.#shown = { view, busy }))
   }
 
   /** Rendezvous hashing, so a back end that comes or goes moves only its own share. */

@@ -9,17 +9,17 @@ import type { ActionFailure } from '../actions/types.ts'
 import { majorityOf } from '../agree/paxos.ts'
 import { laneNamed, queueOf, runKey, timeOf, type StoredJob } from './stored.ts'
 
-interface Deps {
+interface Dependencies {
   readonly peer: Peer
   readonly onError: (failure: ActionFailure) => unknown
 }
 
 export class TakenIds {
-  readonly #deps: Deps
+  readonly #dependencies: Dependencies
   readonly #told = new Set<string>()
 
-  constructor(deps: Deps) {
-    this.#deps = deps
+  constructor(dependencies: Dependencies) {
+    this.#dependencies = dependencies
   }
 
   /** Never rejects: a server that refuses the reads may still take the job. */
@@ -33,14 +33,15 @@ export class TakenIds {
       `The job ${JSON.stringify(name)} was started twice with one id, for another time or input. Only the start that is due first runs. To move or repeat a job, put its time into its id, and let it check whether it is still needed.`
     )
     const action = { kind: 'job', name, user: job.user ?? '', id: job.id } as const
-    void (async () => this.#deps.onError({ stage: 'store', action, error }))().catch(
+    void (async () => this.#dependencies.onError({ stage: 'store', action, error }))().catch(
       () => undefined
     )
   }
 
   async #isTaken(name: string, dueAt: number, { id, input }: StoredJob): Promise<boolean> {
-    const { peer } = this.#deps
-    const [lane, { read }] = [laneNamed('job', name, id), majorityOf(peer)]
+    const { peer } = this.#dependencies
+    const lane = laneNamed('job', name, id)
+    const { read } = majorityOf(peer)
     // The semicolon follows the colon.
     const ofLane = { ...read, from: `${lane}:`, to: `${lane};`, limit: 1 }
     const [waiting] = (await peer.range(queueOf(lane), ofLane)).entries

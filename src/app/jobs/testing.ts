@@ -3,7 +3,7 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 import { pause } from '../../store/support/pause.ts'
 import { endingWith } from '../runtime/stopping.ts'
 import { realSurroundings } from '../../store/support/surroundings.ts'
-import { startBackground, type BackgroundDeps } from './background.ts'
+import { startBackground, type BackgroundDependencies } from './background.ts'
 import type { Declared } from './declarations.ts'
 import type { Jobs } from './types.ts'
 
@@ -17,7 +17,7 @@ const lookMs = 2
 
 /** `sent` waits for the devices. */
 export function testBackground(
-  deps: BackgroundDeps,
+  dependencies: BackgroundDependencies,
   declared: Declared,
   sent: () => Promise<unknown>
 ): TestBackground {
@@ -28,10 +28,10 @@ export function testBackground(
   for (const [name, hook] of declared.hooks)
     hooks.set(name, change => hook({ ...change, at: change.at + aheadMs }))
   const { jobs, worker, capture, derivations } = startBackground(
-    { ...deps, nowMs },
+    { ...dependencies, nowMs },
     { ...declared, hooks }
   )
-  const { signal } = endingWith(deps.peer)
+  const { signal } = endingWith(dependencies.peer)
 
   const rowsWritten = (): number =>
     derivations.reduce((sum, each) => sum + (each.metrics()['derive.writes'] ?? 0), 0)

@@ -9,24 +9,24 @@ import { jobSenderPrefix, pauseKey, stuckList } from '../keys/action-keys.ts'
 import { pause } from '../../store/support/pause.ts'
 import { backedUp, holdUpStop, hooksOf } from '../../store/extension/hooks.ts'
 import { keyBytes } from '../../store/support/key-input.ts'
-import { Lanes, type Lane, type LanesDeps } from '../runtime/lanes.ts'
+import { Lanes, type Lane, type LanesDependencies } from '../runtime/lanes.ts'
 import { endingWith } from '../runtime/stopping.ts'
 import { followList } from '../actions/follow-list.ts'
 import { StuckActions } from '../actions/stuck-actions.ts'
 import type { ActionFailure } from '../actions/types.ts'
 import { majorityOf } from '../agree/paxos.ts'
 import { FailedCall, stuckNameOf } from './calls.ts'
-import { Changes, type ChangeDeps } from './changes.ts'
+import { Changes, type ChangeDependencies } from './changes.ts'
 import type { Declared } from './declarations.ts'
-import { runJob, type JobDeps } from './job-run.ts'
+import { runJob, type JobDependencies } from './job-run.ts'
 import { decodeEvent, furtherKeysOf } from './change-event.ts'
 import { Overflow } from './overflow.ts'
 import { Shards } from './shards.ts'
 import { firstOf, groupOf, isChange, keyOf, laneOf, queueLists, queueOf, timeOf } from './stored.ts'
 
-export type WorkerDeps = Declared &
-  Pick<JobDeps, 'peer' | 'surroundings' | 'app' | 'nowMs'> &
-  Pick<ChangeDeps, 'model' | 'counts'> & {
+export type WorkerDependencies = Declared &
+  Pick<JobDependencies, 'peer' | 'surroundings' | 'app' | 'nowMs'> &
+  Pick<ChangeDependencies, 'model' | 'counts'> & {
     readonly onError: (failure: ActionFailure) => unknown
     /** The result of `publishSchedules`. */
     readonly published?: Promise<boolean>
@@ -42,7 +42,7 @@ const intakeAtOnce = 16
 const page = { limit: 32, bytesMax: 1_000_000 }
 
 export class Worker {
-  readonly #deps: JobDeps & WorkerDeps
+  readonly #dependencies: JobDependencies & WorkerDependencies
   readonly #ending: AbortController
   readonly #stopping = new AbortController()
   readonly #shards: Shards
@@ -69,7 +69,7 @@ export class Worker {
   #reportedMs = -Infinity
   #stopped: Promise<void> | undefined
 
-  constructor(given: WorkerDeps) {
+  constructor(given: WorkerDependencies) {
     const { peer, surroundings, schedules } = given
     this.#ending = endingWith(peer)
     const { signal } = this.#ending
@@ -77,7 +77,7 @@ export class Worker {
     this.#intake = this.#lanes(given, intakeAtOnce, lane => this.#record(lane))
     this.#calls = this.#lanes(given, actionTurnsMax, lane => this.#call(lane))
     this.#schedules = this.#lanes(given, 1, async ({ name }) =>
-      this.#calls.all.has(name) ? lookMs : schedules.get(name)?.catchUp(this.#deps)
+      this.#calls.all.has(name) ? lookMs : schedules.get(name)?.catchUp(this.#dependencies)
     )
     this.#stages = [this.#intake, this.#calls, this.#schedules]
     this.#overflow = new Overflow({
@@ -95,10 +95,10 @@ export class Worker {
       this.#overflow.shardsChanged()
       this.#lookAgain()
     })
-    this.#deps = {
+    this.#dependencies = {
       ...given,
       signal,
-      room: this.#shards.room,
+      group: this.#shards.group,
       stuck: new StuckActions(basics, async name => {
         const { values } = await this.#read(name.slice(jobSenderPrefix.length))
         return values.length === 0
@@ -109,7 +109,7 @@ export class Worker {
         void (async () => given.onError(failure))().catch(() => undefined)
       }
     }
-    this.#changes = new Changes(this.#deps)
+    this.#changes = new Changes(this.#dependencies)
     const letGo = holdUpStop(peer, ({ timeoutMs }) => {
       void this.stop()
       return pause(surroundings, timeoutMs, signal)
@@ -120,7 +120,7 @@ export class Worker {
     })
     for (const lane of schedules.keys()) this.#schedules.add(lane, lane)
     for (const list of [stuckList, ...queueLists])
-      void followList(this.#deps, list, batch => this.#took(list, batch))
+      void followList(this.#dependencies, list, batch => this.#onChanges(list, batch))
   }
 
   metrics(): Readonly<Record<string, number>> {
@@ -128,7 +128,7 @@ export class Worker {
     return {
       'jobs.waiting': lanes.reduce((sum, { items }) => sum + items.size, 0),
       'jobs.failing': this.#intake.failing + this.#calls.failing,
-      'jobs.stuck': this.#deps.stuck.count,
+      'jobs.stuck': this.#dependencies.stuck.count,
       'jobs.done': this.#counts.done,
       'jobs.errors': this.#counts.errors
     }
@@ -136,23 +136,23 @@ export class Worker {
 
   /** For tests: starts the scheduled runs that are due, and ends every wait. */
   async hurry(): Promise<void> {
-    for (const [lane, schedule] of this.#deps.schedules)
-      if (!this.#calls.all.has(lane)) await schedule.catchUp(this.#deps)
+    for (const [lane, schedule] of this.#dependencies.schedules)
+      if (!this.#calls.all.has(lane)) await schedule.catchUp(this.#dependencies)
     for (const lanes of this.#stages) for (const lane of lanes.all.keys()) lanes.hurry(lane)
   }
 
   /** For tests: the next time at which a job or a schedule is due. */
   nextDueAt(): number {
-    const nowMs = this.#deps.nowMs()
+    const nowMs = this.#dependencies.nowMs()
     return [
       ...[...this.#calls.all.values()].flatMap(({ items }) => [...items].map(timeOf)),
-      ...[...this.#deps.schedules.values()].map(schedule => schedule.after(nowMs))
+      ...[...this.#dependencies.schedules.values()].map(schedule => schedule.after(nowMs))
     ].reduce((first, atMs) => (atMs > nowMs && atMs < first ? atMs : first), Infinity)
   }
 
   /** For tests: true if all that the queue has is due later, or rests after a failure. */
   async isSettled(): Promise<boolean> {
-    const { peer, nowMs } = this.#deps
+    const { peer, nowMs } = this.#dependencies
     const { done } = this.#counts
     for (const list of queueLists) {
       let from: Uint8Array | undefined
@@ -169,19 +169,19 @@ export class Worker {
     return done === this.#counts.done && this.#stages.every(({ running }) => running.size === 0)
   }
 
-  /** It leaves the room last, so that nobody takes over what it still runs. */
+  /** It leaves the group last, so that nobody takes over what it still runs. */
   stop(): Promise<void> {
     if (this.#stopped !== undefined) return this.#stopped
-    this.#shards.room.announceStop()
+    this.#shards.group.announceStop()
     this.#stopping.abort()
     const runs = this.#stages.flatMap(({ running }) => [...running.values()])
     return (this.#stopped = Promise.all(runs).then(() => this.#ending.abort()))
   }
 
   #lanes(
-    { surroundings }: WorkerDeps,
+    { surroundings }: WorkerDependencies,
     atOnce: number,
-    run: LanesDeps['run'],
+    run: LanesDependencies['run'],
     mayRun = (lane: string): boolean =>
       this.#loaded.has(stuckList) && this.#loaded.has(queueOf(lane)) && this.#shards.isMine(lane)
   ): Lanes {
@@ -191,7 +191,7 @@ export class Worker {
       atOnce,
       groupOf,
       backoff: { firstMs: 200, longestMs: 30_000 },
-      restMsAfter: error => (error instanceof FailedCall ? error.retryAfterMs : 0),
+      sleepMsAfter: error => (error instanceof FailedCall ? error.retryAfterMs : 0),
       mayRun,
       run: async lane => {
         if (await this.#isPaused()) return 3 * lookMs
@@ -202,17 +202,17 @@ export class Worker {
         const nowMs = surroundings.monotonicMs()
         if (error instanceof FailedCall || nowMs - this.#reportedMs < reportEveryMs) return
         this.#reportedMs = nowMs
-        this.#deps.failed({ stage: 'store', action: undefined, error })
+        this.#dependencies.failed({ stage: 'store', action: undefined, error })
       },
       onRunEnd: () => this.#shards.runEnded()
     })
   }
 
   #lookAgain(): void {
-    for (const lanes of this.#stages) lanes.lookAgain()
+    for (const lanes of this.#stages) lanes.wake()
   }
 
-  #took(list: string, { changes, reset, isCurrent }: Omit<ListChanges, 'cursor'>): void {
+  #onChanges(list: string, { changes, reset, isCurrent }: Omit<ListChanges, 'cursor'>): void {
     if (reset) this.#reset(list)
     for (const entry of changes) {
       const item = entry.itemText ?? ''
@@ -221,7 +221,7 @@ export class Worker {
         else if (isChange(item)) this.#tookChange(item)
         else this.#calls.add(laneOf(item), item)
       } else if (item.startsWith(jobSenderPrefix)) {
-        const update = this.#deps.stuck.took(item, entry)
+        const update = this.#dependencies.stuck.applyChange(item, entry)
         if (update?.isOrder === true) this.#calls.hurry(update.sender.slice(jobSenderPrefix.length))
       }
     }
@@ -234,13 +234,13 @@ export class Worker {
     // After a restart with a clock that is behind, new events must still sort after the queued
     // ones.
     if (!this.#loaded.has(queueOf(laneOf(item))))
-      hooksOf(this.#deps.peer).capture?.saw(keyBytes(keyOf(item)))
+      hooksOf(this.#dependencies.peer).capture?.saw(keyBytes(keyOf(item)))
     this.#overflow.offer(item)
   }
 
   #reset(list: string): void {
     this.#loaded.delete(list)
-    if (list === stuckList) return this.#deps.stuck.reset()
+    if (list === stuckList) return this.#dependencies.stuck.reset()
     for (const { name, items } of this.#waiting())
       if (queueOf(name) === list) for (const item of items) this.#remove(item)
   }
@@ -271,10 +271,10 @@ export class Worker {
 
   async #record({ items }: Lane): Promise<number | void> {
     const first = firstOf(items)
-    const { owners } = this.#deps.peer.place(keyOf(first))
+    const { owners } = this.#dependencies.peer.place(keyOf(first))
     let away: readonly string[] = []
     if (owners.length > 1 || this.#overflow.mayPrecede(first)) {
-      const up = ownersThatAreUp(this.#deps.peer, queueOf(laneOf(first)))
+      const up = ownersThatAreUp(this.#dependencies.peer, queueOf(laneOf(first)))
       away = owners.filter(owner => !up.includes(owner))
       if (!(await this.#recordUpTo(first, up.join(), away))) return lookMs
     }
@@ -309,7 +309,7 @@ export class Worker {
     if (bytes === undefined || this.#awaitsCall(item)) return
     const hasHook = await this.#changes.record(item, bytes)
     if (!hasHook) return this.#finish(item, found)
-    const saved = backedUp(this.#deps.peer, 'background')
+    const saved = backedUp(this.#dependencies.peer, 'background')
     if (saved !== undefined) this.#backedUp.set(item, saved)
     this.#intake.remove(laneOf(item), item)
     this.#calls.add(laneOf(item), item)
@@ -322,7 +322,7 @@ export class Worker {
     const [bytes] = read.values
     if (bytes === undefined) return this.#missing(item, read)
     if (!isChange(item))
-      return (await runJob(this.#deps, lane, item, bytes)) ?? this.#finish(item, read)
+      return (await runJob(this.#dependencies, lane, item, bytes)) ?? this.#finish(item, read)
     await this.#changes.callHook(lane, item, bytes)
     return this.#finish(item, read)
   }
@@ -333,7 +333,7 @@ export class Worker {
   }
 
   async #finish(item: string, { values: [bytes], context }: Found): Promise<void> {
-    const { peer, stuck, signal } = this.#deps
+    const { peer, stuck, signal } = this.#dependencies
     const options = { ...majorityOf(peer).write, force: true, signal }
     for (const key of bytes && isChange(item) ? furtherKeysOf(item, bytes) : [])
       await peer.delete(key, null, options)
@@ -344,12 +344,12 @@ export class Worker {
   }
 
   #read(item: string): Promise<GetResult> {
-    const { peer, signal } = this.#deps
+    const { peer, signal } = this.#dependencies
     return peer.get(keyOf(item), { ...majorityOf(peer).read, signal })
   }
 
   #range(list: string, options: RangeOptions): Promise<RangeResult> {
-    const { peer, signal } = this.#deps
+    const { peer, signal } = this.#dependencies
     const { read } = majorityOf(peer)
     const r = Math.max(read.r, ownersThatAreUp(peer, list).length)
     return peer.range(list, { ...read, r, ...page, ...options, signal })
@@ -357,7 +357,7 @@ export class Worker {
 
   /** The runs of one second share a read. */
   #isPaused(): Promise<boolean> {
-    const { peer, surroundings, signal } = this.#deps
+    const { peer, surroundings, signal } = this.#dependencies
     const askedMs = surroundings.monotonicMs()
     if (this.#pause === undefined || askedMs - this.#pause.askedMs > lookMs) {
       const read = peer.get(pauseKey, { ...majorityOf(peer).read, signal })

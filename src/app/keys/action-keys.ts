@@ -5,7 +5,7 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 import { utf8 } from '../../store/support/text.ts'
 import { userInKey, userOfKey } from '../../store/support/user-name.ts'
 
-/** The collection of the inboxes, and the room in which the back ends meet. */
+/** The collection of the inboxes, and the presence room of the back ends. */
 export const actionsName = reservedKeys.actions
 /** Devices and back ends must agree on these, so their number cannot change. */
 export const inboxGroups: readonly string[] = Array.from({ length: 16 }, (_, at) => `inbox-${at}`)
@@ -52,7 +52,7 @@ export const keptClaimsKey = (action: string): string => `${actionsName}:kept:${
 /** `claimHash` stands for the claim's name, which would make the key too long. */
 export const releaseKey = (action: string, claimHash: string): string =>
   `${actionsName}:released:${action}:${claimHash}`
-export const crashNotesKey = (action: string): string => `${actionsName}:deciding:${action}`
+export const crashMarkersKey = (action: string): string => `${actionsName}:deciding:${action}`
 export const stepKey = (action: string, stepHash: string): string =>
   `${actionsName}:step:${action}:${stepHash}`
 export const claimKey = (name: string): string => `${actionsName}:claim:${name}`

@@ -1,6 +1,6 @@
 /**
- * A history is a collection of the library's own, with the groups of the app's collection. So grants,
- * space and erasing treat it like any other.
+ * A history is a collection of the library's own, with the groups of the app's collection. So
+ * grants, quotas and erasing treat it like any other.
  */
 import { reservedKeys } from './reserved-keys.ts'
 

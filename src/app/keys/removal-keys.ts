@@ -4,12 +4,18 @@
  */
 import { teamsActionName } from './action-keys.ts'
 
-/** In the id of a note or of an action, it marks a removal. Ids have only hex digits there. */
+/**
+ * In the id of an intent record or of an action, it marks a removal. Ids have only hex digits
+ * there.
+ */
 export const removalMark = '-de1e7e'
 
 /** Ends each value that is written to remove an account or a login. No JSON of a user has it. */
 export const accountRemovalMark = '\n\t\r \n\t\r '
-/** Begins the id of the note that is a sign-up's first write, so a full server refuses it there. */
+/**
+ * Begins the id of the intent record that is a sign-up's first write, so a full server refuses it
+ * there.
+ */
 export const signUpMark = 'sign-up/'
 
 /** True for an action that changes a team, and adds no member, invitation or name to it. */

@@ -17,7 +17,7 @@ const lists: readonly string[] = [
   reservedKeys.userAnswers
 ]
 
-/** True for the keys in which back ends keep members and erased users, and note a removal. */
+/** True for the keys in which back ends keep members and erased users, and record a removal. */
 export function isKeyOfRights(key: Uint8Array): boolean {
   const name = reservedNameOf(key)
   if (name === undefined) return false

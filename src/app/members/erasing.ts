@@ -8,7 +8,7 @@ import { utf8 } from '../../store/support/text.ts'
 import { writingAs } from '../../store/extension/write-author.ts'
 import { majorityOf } from '../agree/paxos.ts'
 import { listOf, randomDigits } from '../model/ids.ts'
-import { finishLeftWork, type Worker } from '../runtime/left-work.ts'
+import { processQueue, type Worker } from '../runtime/durable-queue.ts'
 import type { Memberships } from './memberships.ts'
 import { erasingOf } from './stored.ts'
 import type { ServeTeamsOptions } from './types.ts'
@@ -22,7 +22,7 @@ export type NamesUnder = (
   rest?: RegExp
 ) => AsyncIterable<Uint8Array>
 
-export interface EraserDeps extends Pick<ServeTeamsOptions, 'files'>, Worker {
+export interface EraserDependencies extends Pick<ServeTeamsOptions, 'files'>, Worker {
   readonly memberships: Memberships
   readonly namesUnder: NamesUnder
 }
@@ -31,16 +31,16 @@ export interface EraserDeps extends Pick<ServeTeamsOptions, 'files'>, Worker {
 export const lastWritesMs: number = cutoffGraceMs + 1000
 
 /** Runs until the signal aborts. */
-export function eraseDeletedTeams(parts: EraserDeps): void {
-  const { memberships } = parts
-  finishLeftWork(
+export function eraseDeletedTeams(dependencies: EraserDependencies): void {
+  const { memberships } = dependencies
+  processQueue(
     {
       list: erasingOf(memberships.peer),
       begin: team => close(memberships, team),
       waitMs: lastWritesMs,
-      finish: team => erase(parts, team)
+      finish: team => erase(dependencies, team)
     },
-    parts
+    dependencies
   )
 }
 
@@ -50,17 +50,17 @@ async function close(memberships: Memberships, team: string): Promise<void> {
   if (refusal === undefined) await memberships.settle(team, [])
 }
 
-async function erase(parts: EraserDeps, team: string): Promise<void> {
-  const { peer, rules } = parts.memberships
-  for (const name of rules.teamCollections) await eraseGroup(peer, listOf(name, team), parts)
-  await parts.memberships.forget(team)
+async function erase(dependencies: EraserDependencies, team: string): Promise<void> {
+  const { peer, rules } = dependencies.memberships
+  for (const name of rules.teamCollections) await eraseGroup(peer, listOf(name, team), dependencies)
+  await dependencies.memberships.forget(team)
 }
 
 /** Erases all that a grant for `group` covers: its list, its subgroups, shared text and files. */
 export async function eraseGroup(
   peer: Peer,
   group: string,
-  { namesUnder, files, signal }: Pick<EraserDeps, 'namesUnder' | 'files' | 'signal'>
+  { namesUnder, files, signal }: Pick<EraserDependencies, 'namesUnder' | 'files' | 'signal'>
 ): Promise<void> {
   const options = { w: majorityOf(peer).write.w, signal }
   await writingAs({ via: 'erasure' }, async () => {

@@ -10,7 +10,7 @@ export const answersList = reservedKeys.userAnswers
 export const erasedKey = (user: string): string => erasedKeyOfHash(hashOf(user))
 export const erasedKeyOfHash = (hash: string): string => `${reservedKeys.erasedUsers}${hash}`
 
-/** The value of that key. It tells `dynamesh undo` and `import` what must stay away. */
+/** The value of that key. It tells `dynamesh undo` and `import` what they must not bring back. */
 export interface Lock {
   /** True if her own entries and her files in teams are erased too. */
   readonly entries: boolean

@@ -12,7 +12,7 @@ type Accesses = ReadonlyMap<string, Access>
 /** For the user's own list, and the two that a session adds for her actions. */
 const fixedGrants = 3
 
-/** How many teams a ticket holds. One team's room goes to the grants for founding. */
+/** How many teams a ticket holds. The grants for creating teams take the place of one team. */
 export function teamsMaxOf(rules: CheckedRules, ownGrants = 0): number {
   const ofTeam = 1 + Math.max(0, ...[...rules.roles.values()].map(({ size }) => size))
   const others =

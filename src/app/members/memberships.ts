@@ -1,7 +1,8 @@
 /**
- * Changes a team in two steps: `agree` on its roster, and then *settle* the lists, which makes them
- * say what the roster says. Any back end may settle a team at any time, and may be killed at any line.
- * The README beside this file says why the order of the writes keeps rights within what is shown.
+ * Changes a team in two steps: `agree` on its roster, and then *settle* the lists, which reconciles
+ * these materialised views with the roster. Any back end may settle a team at any time, and may be
+ * killed at any line. `../teams/README.md` says why the order of the writes keeps rights within
+ * what is shown.
  */
 import { assert, StoreError } from '../../dynamo/core/errors.ts'
 import type { CodecCollection, Entry } from '../../store/api/collections.ts'
@@ -133,8 +134,9 @@ export class Memberships {
   }
 
   /**
-   * Writes the rows that differ from the roster, and those of `users`. The calls that wait share one
-   * turn, so a removal waits for one other, however many requests non-members send.
+   * Writes the rows that differ from the roster, and those of `users`. The calls that wait are
+   * coalesced into one run, so a removal waits for one other, however many requests non-members
+   * send.
    */
   settle(team: string, users: readonly string[]): Promise<void> {
     const waiting = this.#waiting.get(team)
@@ -157,7 +159,7 @@ export class Memberships {
     await this.settle(team, roster?.members.map(([user]) => user) ?? [])
   }
 
-  /** Of a deleted team only the mark stays, which keeps its id from being founded again. */
+  /** Of a deleted team only a tombstone stays, which keeps its id from being used again. */
   async forget(team: string): Promise<void> {
     await this.#agreeOn(team, [], old =>
       old?.isDeleted ? { ...old, founder: undefined, members: [] } : old
@@ -166,7 +168,7 @@ export class Memberships {
 
   /**
    * Makes sure that a user's generation is above `ended`, and resolves to it. It leaps to the time,
-   * so that no generation is given twice if a restore has taken it back.
+   * so that no generation is given twice if a restore has rolled it back.
    */
   async endGeneration(user: string, ended: number): Promise<number> {
     const list = userListOf(this.peer, user)
@@ -179,7 +181,7 @@ export class Memberships {
 
   async erasedAmong(users: readonly string[]): Promise<ReadonlySet<string>> {
     const erased = new Set<string>()
-    await forEach(users, async user => {
+    await forEachConcurrently(users, async user => {
       if ((await this.peer.get(erasedKey(user), this.strict)).values.length > 0) erased.add(user)
     })
     return erased
@@ -188,7 +190,7 @@ export class Memberships {
   async #fullUsers(change: Change): Promise<ReadonlySet<string>> {
     const full = new Set<string>()
     const mayJoin = ['found', 'join', 'add'].includes(change.type)
-    await forEach(mayJoin ? usersOf(change) : [], async user => {
+    await forEachConcurrently(mayJoin ? usersOf(change) : [], async user => {
       if (membershipsIn(await this.rowsOfUser(user)).length >= teamsMaxOf(this.rules))
         full.add(user)
     })
@@ -226,11 +228,11 @@ export class Memberships {
       ...roster.members.map(([user]) => user),
       ...rows.flatMap(row => row.value.user ?? [])
     ]
-    // The members of a deleted team all get rows, which keep a stalled back end's writes out.
+    // The members of a deleted team all get rows, which fence off a stalled back end's writes.
     const isDue = (user: string): boolean =>
       isDeleted ? about?.version !== version : isRenamed || shown.get(user) !== roles.get(user)
     await this.#settleFounder(team, roster, roles)
-    await forEach([...new Set([...named, ...all.filter(isDue)])], user =>
+    await forEachConcurrently([...new Set([...named, ...all.filter(isDue)])], user =>
       this.#settleUser(team, roster, user, {
         shown: shown.get(user),
         role: roles.get(user),
@@ -273,14 +275,14 @@ export class Memberships {
     { shown, role, isNamed }: Record<'shown' | 'role', string | undefined> & { isNamed: boolean }
   ): Promise<void> {
     const isMember = role !== undefined
-    const ofTeam = (): Promise<void> =>
+    const writeTeamRow = (): Promise<void> =>
       this.#write(
         teamListOf(this.peer, team),
         hashOf(user),
         () => (isMember ? { version, user, role } : { version }),
         isMember
       )
-    const ofUser = (): Promise<void> =>
+    const writeUserRow = (): Promise<void> =>
       this.#write(
         userListOf(this.peer, user),
         team,
@@ -289,13 +291,12 @@ export class Memberships {
       )
     const renew = (): Promise<void> => this.#renew(user)
     const isLoss = !isMember || (shown !== undefined && losesAccess(this.rules, shown, role))
-    // Once the team sees that she has gone, a restore from the stream must give her no ticket.
-    const saved = async (): Promise<void> => backedUp(this.peer)
-    const steps = isLoss
-      ? [ofUser, renew, saved, ofTeam]
-      : shown === role && !isNamed
-        ? [ofUser]
-        : [ofTeam, ofUser]
+    // Once the team sees that she has gone, a restore from the continuous backup must give her no
+    // ticket.
+    const awaitBackup = async (): Promise<void> => backedUp(this.peer)
+    let steps = [writeTeamRow, writeUserRow]
+    if (isLoss) steps = [writeUserRow, renew, awaitBackup, writeTeamRow]
+    else if (shown === role && !isNamed) steps = [writeUserRow]
     if (isMember && (isNamed || shown !== role)) steps.push(renew)
     for (const step of steps) await step()
   }
@@ -304,10 +305,10 @@ export class Memberships {
     list: CodecCollection<Row>,
     id: string,
     rowOf: (old: Row | undefined) => NoInfer<Row>,
-    stays: boolean
+    isPermanent: boolean
   ): Promise<void> {
     const { read, write } = majorityOf(this.peer)
-    const expiresAt = stays
+    const expiresAt = isPermanent
       ? Infinity
       : Math.ceil(realSurroundings.wallMs()) + teamLimits.pastMemberMs
     // A row that is right is written again, since a crash may have left it at one server only.
@@ -330,7 +331,7 @@ function lostRoster(rows: TeamRows): Roster {
 }
 
 /** All work has ended when it rejects, so that nothing goes on behind the caller's back. */
-export async function forEach<Item>(
+export async function forEachConcurrently<Item>(
   items: readonly Item[],
   work: (item: Item) => Promise<void>
 ): Promise<void> {

@@ -8,11 +8,13 @@ import { isStoreError } from '../../dynamo/core/errors.ts'
 import { pause } from '../../store/support/pause.ts'
 import { lastRestore } from '../../store/support/restore-mark.ts'
 import { realSurroundings } from '../../store/support/surroundings.ts'
-import type { Worker } from '../runtime/left-work.ts'
-import { forEach, type Memberships } from './memberships.ts'
+import type { Worker } from '../runtime/durable-queue.ts'
+import { forEachConcurrently, type Memberships } from './memberships.ts'
 import { aboutId, allTeamsOf, teamListOf } from './stored.ts'
 
-/** It has the time of the last restore for which that is done, so other starts read no team. */
+/**
+ * A checkpoint: the time of the last restore for which this is done, so other starts read no team.
+ */
 const doneKey = `${reservedKeys.teamState}restored`
 const backoff = { firstMs: 2000, longestMs: 300_000 }
 
@@ -42,7 +44,7 @@ async function settleOnce(memberships: Memberships, signal: AbortSignal): Promis
   let teams = 0
   do {
     const { entries, next } = await allTeamsOf(peer).entries({ ...strict, from, limit: 200 })
-    await forEach(entries, async ({ id }) => {
+    await forEachConcurrently(entries, async ({ id }) => {
       const { value } = await teamListOf(peer, id).get(aboutId, strict)
       if ((value?.invitations ?? []).length > 0) await memberships.settle(id, [])
     })

@@ -2,7 +2,8 @@
  * A team's *roster* says who its members are. It is a value of `agree`, so all changes of a team take
  * effect in one order: of two admins who remove each other, the second is no admin any more.
  *
- * This file is pure. `memberships.ts` agrees on its results, and writes them to the lists.
+ * This file is the pure state machine. `memberships.ts` agrees on its results, and writes them to
+ * the lists.
  */
 import { assert } from '../../dynamo/core/errors.ts'
 import type { Entry } from '../../store/api/collections.ts'
@@ -15,7 +16,9 @@ import { aboutId, type AboutRow, type MemberRow, type StoredInvitation } from '.
 
 export interface Roster {
   readonly format: 1
-  /** Rises with each change, to the time at least. So it also passes the rows of a restored backup. */
+  /**
+   * Rises with each change, to the time at least. So it also exceeds the rows of a restored backup.
+   */
   readonly version: number
   readonly name: string
   readonly founder?: string | undefined
@@ -23,7 +26,7 @@ export interface Roster {
   readonly members: readonly (readonly [user: string, role: string])[]
   readonly invitations: readonly (StoredInvitation & { readonly version: number })[]
   /** A user whom an admin has removed, or given another role, cannot come back by an older link. */
-  readonly barred: readonly Bar[]
+  readonly barred: readonly Ban[]
   /** The ids of the last requests, so that one which is repeated after a crash counts once. */
   readonly requests: readonly string[]
   /** The hashes of the members who are being erased, which takes seconds. Absent if there are none. */
@@ -34,7 +37,7 @@ export interface Roster {
 }
 
 /** `refusal` is what she is told. Release 0.5.0 has stored none, and told `'no invitation'`. */
-type Bar = readonly [userHash: string, version: number, refusal?: 'removed']
+type Ban = readonly [userHash: string, version: number, refusal?: 'removed']
 
 export type Change =
   | { readonly type: 'found'; readonly name: string; readonly user: string }
@@ -71,7 +74,8 @@ export type Outcome =
 const requestsMax = 64
 
 export function usersOf(change: Change): readonly string[] {
-  return 'users' in change ? change.users : 'user' in change ? [change.user] : []
+  if ('users' in change) return change.users
+  return 'user' in change ? [change.user] : []
 }
 
 export function outcomeOf(
@@ -97,8 +101,8 @@ export function outcomeOf(
   const changed = applied(rules, { ...roster, version }, request)
   if (typeof changed === 'string') return { refusal: changed }
   if (users.some(user => request.erasedUsers.has(user))) return { refusal: 'erased user' }
-  const next = tidied(rules, barring(before, withLeaving(changed, change), request), request)
-  const refusal = brokenBound(rules, roster, next, request)
+  const next = pruned(rules, withBans(before, withLeaving(changed, change), request), request)
+  const refusal = violatedLimit(rules, roster, next, request)
   assert(new Map(next.members).size === next.members.length, 'a user is a member once')
   // It names nobody outside the team, or an admin could make the back end write to any user's list.
   return refusal === undefined ? { roster: next, users: isOut ? [] : users } : { refusal }
@@ -207,8 +211,8 @@ function breaksErasure(
 }
 
 /**
- * True if the prepared erasures would open a list to a member whose role could not read it, or delete
- * a team that no user could found again.
+ * True if the prepared erasures would open a list to a member whose role could not read it, or
+ * delete a team that no user could create again.
  */
 function isHarmedByErasures(rules: CheckedRules, roster: Roster): boolean {
   const rest = roster.members
@@ -225,20 +229,20 @@ function isHarmedByErasures(rules: CheckedRules, roster: Roster): boolean {
 
 function without(rules: CheckedRules, old: Roster, user: string): Roster {
   const roster = old.founder === user ? { ...old, founder: undefined } : old
-  const heir = heirOf(rules, roster.members, user)
+  const successor = successorOf(rules, roster.members, user)
   const members = roster.members
     .filter(([member]) => member !== user)
-    .map(([member, role]) => [member, member === heir ? rules.founderRole : role] as const)
+    .map(([member, role]) => [member, member === successor ? rules.founderRole : role] as const)
   return members.length > 0
     ? { ...roster, members }
     : { ...roster, name: '', invitations: [], isDeleted: true }
 }
 
 /**
- * Who follows `user`, if she is the last admin: the member whom the team has trusted with the most,
- * and of those the one who has joined first.
+ * The successor of `user`, if she is the last admin: the member whom the team has trusted with the
+ * most, and of those the one who has joined first.
  */
-export function heirOf(
+export function successorOf(
   rules: CheckedRules,
   members: Roster['members'],
   user: string
@@ -258,13 +262,13 @@ export function heirOf(
  * A member who leaves by her own choice may come back by her link. But a removal counts also if she
  * has just left, or she could dodge each one.
  */
-function barring(
+function withBans(
   before: ReadonlyMap<string, string>,
   roster: Roster,
   { change, by }: TeamRequest
 ): Roster {
   const after = new Map(roster.members)
-  const barred = new Map(roster.barred.map(bar => [bar[0], bar]))
+  const barred = new Map(roster.barred.map(ban => [ban[0], ban]))
   const isChanged = (user: string): boolean =>
     change.type === 'remove' || (before.has(user) && before.get(user) !== after.get(user))
   const users = usersOf(change).filter(user => user !== by && isChanged(user))
@@ -273,7 +277,7 @@ function barring(
 }
 
 /** A link ends with its maker's right to manage, or a removed admin could let her friends in. */
-function tidied(rules: CheckedRules, roster: Roster, { id, nowMs }: TeamRequest): Roster {
+function pruned(rules: CheckedRules, roster: Roster, { id, nowMs }: TeamRequest): Roster {
   const members = new Map(roster.members)
   const forgottenAt = roster.barred.at(-teamLimits.barred - 1)?.[1] ?? 0
   const invitations = roster.invitations.filter(
@@ -289,7 +293,7 @@ function tidied(rules: CheckedRules, roster: Roster, { id, nowMs }: TeamRequest)
   }
 }
 
-function brokenBound(
+function violatedLimit(
   rules: CheckedRules,
   before: Roster,
   after: Roster,

@@ -115,7 +115,7 @@ export interface Team<Rules extends AppRules = TeamRules> extends TeamInfo<Rules
    */
   members(this: void): Live<MembersState<Rules>>
   /**
-   * Returns a live value of the bytes that the team takes, and of its bound. It follows a write a
+   * Returns a live value of the bytes that the team takes, and of its quota. It follows a write a
    * moment later. The rules need the option `space`.
    *
    * @example team.space().subscribe(({ bytes, bytesMax }) => render([bytes, bytesMax]))
@@ -205,9 +205,9 @@ export interface TeamCalls<Rules extends AppRules = TeamRules> {
    */
   found(this: void, name: string): Promise<string>
   /**
-   * Accepts an invitation, given as its code or as a link with it. Resolves to the team's id when its
-   * lists are open. Fails with `ERR_NOT_FOUND` if the invitation has ended, and with `ERR_LIST_FULL`
-   * past a bound.
+   * Accepts an invitation, given as its code or as a link with it. Resolves to the team's id when
+   * its lists are open. Fails with `ERR_NOT_FOUND` if the invitation has ended, and with
+   * `ERR_LIST_FULL` past a limit.
    *
    * @example const id = await teams.join((await team.invite('member')).code)
    */
@@ -237,7 +237,7 @@ export interface Teams<Rules extends AppRules = TeamRules>
    */
   live(this: void): Live<TeamsState<Rules>>
   /**
-   * Returns a live value of the bytes that the user's private collections take, and of their bound.
+   * Returns a live value of the bytes that the user's private collections take, and of their quota.
    *
    * @example teams.space().subscribe(({ bytes }) => render(bytes))
    */
@@ -257,7 +257,7 @@ export interface ServeTeamsOptions {
 }
 
 /**
- * The teams of an app, in its back end. A change needs no admin, but keeps the bounds and the last
+ * The teams of an app, in its back end. A change needs no admin, but keeps the limits and the last
  * admin. If a change rejects with a `retryable` error, call it again.
  */
 export interface TeamServer<Rules extends AppRules = TeamRules> {
@@ -358,15 +358,15 @@ export interface TeamServer<Rules extends AppRules = TeamRules> {
    */
   delete(this: void, team: string): Promise<void>
   /**
-   * Gives a team a bound of its own, as for a paid plan. With `undefined`, it has `teamBytesMax`
-   * again. A lower bound deletes nothing. Fails with `ERR_NOT_FOUND` for an unknown team, and with
+   * Gives a team a quota of its own, as for a paid plan. With `undefined`, it has `teamBytesMax`
+   * again. A lower quota deletes nothing. Fails with `ERR_NOT_FOUND` for an unknown team, and with
    * `ERR_USAGE` if the rules lack the option `space`.
    *
    * @example await teamServer.setSpace('flat', 10_000_000_000)
    */
   setSpace(this: void, team: string, bytesMax: number | undefined): Promise<void>
   /**
-   * Resolves to the bytes that a team takes, and to its bound. Fails as `setSpace` does.
+   * Resolves to the bytes that a team takes, and to its quota. Fails as `setSpace` does.
    *
    * @example const { bytes, bytesMax } = await teamServer.spaceOf('flat')
    */

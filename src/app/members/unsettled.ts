@@ -8,7 +8,7 @@ import { isStoreError } from '../../dynamo/core/errors.ts'
 import { removalMark } from '../keys/removal-keys.ts'
 import { majorityOf } from '../agree/paxos.ts'
 import { randomDigits } from '../model/ids.ts'
-import { finishLeftWork, type Worker } from '../runtime/left-work.ts'
+import { processQueue, type Worker } from '../runtime/durable-queue.ts'
 import type { Memberships } from './memberships.ts'
 import type { Change, Outcome } from './roster.ts'
 import { unsettledOf } from './stored.ts'
@@ -52,15 +52,15 @@ async function addsMembers(
 
 /** Runs until the signal aborts. */
 export function recoverInterruptedChanges(
-  parts: Worker & { readonly memberships: Memberships }
+  dependencies: Worker & { readonly memberships: Memberships }
 ): void {
-  const { memberships } = parts
-  finishLeftWork(
+  const { memberships } = dependencies
+  processQueue(
     {
       list: unsettledOf(memberships.peer),
       waitMs: callMs,
       finish: (_, team) => memberships.settleAll(team)
     },
-    parts
+    dependencies
   )
 }

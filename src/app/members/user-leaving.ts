@@ -4,18 +4,21 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Entry } from '../../store/api/collections.ts'
 import { utf8 } from '../../store/support/text.ts'
 import { majorityOf } from '../agree/paxos.ts'
-import { eraseGroup, type EraserDeps } from './erasing.ts'
+import { eraseGroup, type EraserDependencies } from './erasing.ts'
 import { hashOf, isTeamId, listOf, randomDigits, teamOfName } from '../model/ids.ts'
 import type { Memberships } from './memberships.ts'
-import { heirOf } from './roster.ts'
+import { successorOf } from './roster.ts'
 import { allTeamsOf, membershipsIn, userListOf, type SummaryRow } from './stored.ts'
 
-type Parts = Omit<EraserDeps, 'onError'>
+type Dependencies = Omit<EraserDependencies, 'onError'>
 
-/** What follows the hash of a founder in each name that a grant for founding covers. */
+/**
+ * What follows the hash of a founder in each name that a grant for creating teams covers: a
+ * generation in base 36, a backslash, and a separator or the end.
+ */
 const anyGeneration = /^[\da-z]{1,7}\\([:/]|$)/
 
-interface Loss {
+interface AffectedTeam {
   readonly id: string
   readonly name: string
   readonly isDeleted: boolean
@@ -23,11 +26,11 @@ interface Loss {
 }
 
 /** What `leaveAllTeams` would do now. */
-export async function teamsLosing(memberships: Memberships, user: string): Promise<Loss[]> {
+export async function teamsLosing(memberships: Memberships, user: string): Promise<AffectedTeam[]> {
   return (await teamsNaming(memberships, user)).flatMap(({ id, value: { name, members } }) => {
     if (!members.some(member => member.user === user)) return []
     const pairs = members.map(member => [member.user, member.role] as const)
-    const newAdmin = heirOf(memberships.rules, pairs, user)
+    const newAdmin = successorOf(memberships.rules, pairs, user)
     return { id, name, isDeleted: members.length === 1, ...(newAdmin && { newAdmin }) }
   })
 }
@@ -60,13 +63,13 @@ export async function prepareToLeave(memberships: Memberships, user: string): Pr
   }
 }
 
-export async function leaveAllTeams(parts: Parts, user: string): Promise<void> {
-  const { memberships, signal } = parts
+export async function leaveAllTeams(dependencies: Dependencies, user: string): Promise<void> {
+  const { memberships, signal } = dependencies
   const { peer, rules } = memberships
   const rows = await memberships.rowsOfUser(user)
   // After a crash, only one of the two lists may show a team.
   const listed = [...membershipsIn(rows), ...(await teamsNaming(memberships, user))]
-  const deserted = await eraseStrays(parts, user)
+  const deserted = await eraseOrphans(dependencies, user)
   for (const team of new Set(listed.map(({ id }) => id))) {
     const outcome = await memberships.agree(
       team,
@@ -80,7 +83,8 @@ export async function leaveAllTeams(parts: Parts, user: string): Promise<void> {
   // A deleted team would be erased some seconds later anyway, but the caller is told that it is gone.
   for (const team of deserted) {
     if (await hasOtherMembers(memberships, team, user)) continue
-    for (const name of rules.teamCollections) await eraseGroup(peer, listOf(name, team), parts)
+    for (const name of rules.teamCollections)
+      await eraseGroup(peer, listOf(name, team), dependencies)
     await memberships.forget(team)
   }
   await peer.deleteList(userListOf(peer, user).list, { w: majorityOf(peer).write.w, signal })
@@ -118,13 +122,14 @@ async function teamsNaming(
 }
 
 /**
- * A page fills a new team before a server knows it, so a team may have data and no roster, in any of
- * her generations. The grant for founding also covers names that are no team's, which go at once.
+ * A page fills a new team before a server knows it, so a team may have data and no roster, in any
+ * of her generations. The grant for creating teams also covers names that are no team's, which go
+ * at once.
  *
  * Resolves to the teams that have data.
  */
-async function eraseStrays(parts: Parts, user: string): Promise<Set<string>> {
-  const { memberships, namesUnder, signal } = parts
+async function eraseOrphans(dependencies: Dependencies, user: string): Promise<Set<string>> {
+  const { memberships, namesUnder, signal } = dependencies
   const { peer, rules } = memberships
   const options = { w: majorityOf(peer).write.w, signal }
   const teams = new Set<string>()

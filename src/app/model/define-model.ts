@@ -11,7 +11,7 @@ import type { CheckedCollection, CheckedModel, OpenModel } from './checked-model
 import { openModel } from './collections.ts'
 import { optionsOf } from './entry-check.ts'
 import { defaultsOf, limitsAllow, limitsOf } from './limits.ts'
-import { asynchronousSchema, isAsynchronous } from './ask-schema.ts'
+import { asynchronousSchema, isAsynchronous } from './run-schema.ts'
 import type { CollectionDeclaration, CollectionsOf, Model, ModelDeclaration } from './types.ts'
 
 type Problem = (text: string) => void
@@ -21,7 +21,7 @@ const bytesMaxDefault = 256 * 1024
 const yearMs = 365 * 86_400_000
 const droppedMax = 1000
 /** A team's object has its collections beside these, and `await` looks for a `then`. */
-const takenNames = new Set(
+const reservedNames = new Set(
   'id name role isNew isBeyondLimit can members space invite withdraw setRole remove leave rename delete then'.split(
     ' '
   )
@@ -54,23 +54,27 @@ export function defineModel<
       section(rights, `roles.${role}`)
     ])
   )
-  const [ofUser, ofAll] = ['private', 'public'].map(name => section(reader.get(name), name)) as [
-    Rights,
-    Rights
-  ]
+  const privateRights = section(reader.get('private'), 'private')
+  const publicRights = section(reader.get('public'), 'public')
   if (declarations.size === 0 || declarations.size > teamLimits.collections)
     problem(`collections must have 1..${teamLimits.collections} collections`)
-  for (const name of new Set([...roles.values(), ofUser, ofAll].flatMap(each => [...each.keys()])))
+  for (const name of new Set(
+    [...roles.values(), privateRights, publicRights].flatMap(each => [...each.keys()])
+  ))
     if (!declarations.has(name) && name !== 'members') {
       const meant = didYouMean(name, [...declarations.keys()])
       problem(`${name} is not among the collections${meant ? `; did you mean ${meant}?` : ''}`)
     }
+  const scopeOf = (name: string): CheckedCollection['scope'] => {
+    if (privateRights.has(name)) return 'private'
+    return publicRights.has(name) ? 'public' : 'team'
+  }
   const collections = new Map(
     [...declarations].map(([name, declaration]): [string, CheckedCollection] => {
-      const scope = ofUser.has(name) ? 'private' : ofAll.has(name) ? 'public' : 'team'
-      if (name === 'members' || (scope === 'team' && takenNames.has(name)))
+      const scope = scopeOf(name)
+      if (name === 'members' || (scope === 'team' && reservedNames.has(name)))
         problem(`a collection cannot be named ${name}, because a team has a ${name} of its own`)
-      const collection = { name, scope, ...kindOf(name, declaration) } as const
+      const collection = { name, scope, ...checkedDeclaration(name, declaration) } as const
       const readers = collection.history?.roles
       if (
         readers &&
@@ -78,7 +82,9 @@ export function defineModel<
       )
         problem(`history.roles of ${name} must name roles in a team that may read ${name}`)
       const rights =
-        scope === 'team' ? [...roles] : [[undefined, scope === 'private' ? ofUser : ofAll] as const]
+        scope === 'team'
+          ? [...roles]
+          : [[undefined, scope === 'private' ? privateRights : publicRights] as const]
       const limits = rights.flatMap(([role, all]) => {
         const where = `${role === undefined ? scope : `roles.${role}`}.${name}`
         const given = all.get(name)
@@ -97,8 +103,8 @@ export function defineModel<
     )
   const rules = checkedRules({
     roles: Object.fromEntries([...roles].map(([role, rights]) => [role, granted(rights)])),
-    private: granted(ofUser),
-    public: granted(ofAll),
+    private: granted(privateRights),
+    public: granted(publicRights),
     itemsMax: declared.itemsMax,
     space: declared.space
   } as AppRules)
@@ -151,7 +157,7 @@ function modelOf(collections: CheckedModel['collections'], revision: number): Ch
   }
 }
 
-function kindOf(
+function checkedDeclaration(
   name: string,
   given: unknown
 ): Pick<

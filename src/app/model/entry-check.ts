@@ -1,4 +1,7 @@
-/** The options with which a model's collection is opened. They check a write at its call. */
+/**
+ * Client-side validation: the options with which a model's collection is opened, so that it checks
+ * a write at its call.
+ */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { keptExpiryMs } from '../../dynamo/core/versions/overdue.ts'
 import type { CollectionOptions, EntryWrite } from '../../store/api/collections.ts'
@@ -12,9 +15,9 @@ import {
   schemaErrorOf,
   type WriteToValidate
 } from './validate.ts'
-import { objectionOf, type Who } from './limits.ts'
-import { Steps, type StepEdit } from './steps.ts'
-import { isAsynchronyError } from './ask-schema.ts'
+import { conditionErrorOf, type Who } from './limits.ts'
+import { EditSteps, type StepEdit } from './steps.ts'
+import { isAsynchronyError } from './run-schema.ts'
 
 /** The user of a page, on her device. A back end and a command have none, and so no limits. */
 type Writer = () => (PageUser & { readonly peerId: string }) | undefined
@@ -29,7 +32,7 @@ export function optionsOf(
       details: { reason },
       cause
     })
-  const steps = new Steps()
+  const steps = new EditSteps()
   const check = (write: EntryWrite): typeof writeStep | undefined => {
     let verdict: Verdict
     try {
@@ -55,7 +58,7 @@ function verdictOn(
   collection: CheckedCollection,
   { list, id, siblings, value, expiresAt }: EntryWrite,
   page: ReturnType<Writer>,
-  steps: Steps
+  steps: EditSteps
 ): Verdict {
   const written = unsent(value)
   const write = writeToValidate({
@@ -67,8 +70,8 @@ function verdictOn(
     peerId: page?.peerId ?? '',
     setsExpiry: (expiresAt ?? Infinity) < (keptExpiryMs(siblings ?? []) || Infinity)
   })
-  const misfit = schemaErrorOf(write)
-  if (misfit !== undefined) return misfit
+  const schemaError = schemaErrorOf(write)
+  if (schemaError !== undefined) return schemaError
   // A device that uses `collectionsOf` alone does not know its user, so any edit may be a step.
   if (page === undefined) return hasCondition(collection) ? writeStep : undefined
   const role = collection.scope === 'team' ? page.roleIn(teamOfName(list) ?? '') : undefined
@@ -76,11 +79,11 @@ function verdictOn(
   const who = { user: page.user, role }
   if (limits === undefined) return undefined
   // A put of a codec names what it replaces by a context, so only the server can tell an edit.
-  const breach =
+  const permissionError =
     siblings === undefined && value !== undefined
       ? undefined
       : permissionErrorOf(write, limits, who)
-  if (breach !== undefined || limits.if === undefined) return breach
+  if (permissionError !== undefined || limits.if === undefined) return permissionError
   const known = siblings && { before: write.effect?.before() }
   const edit = { ...stepEditOf(write, limits, who), known }
   return steps.begins(JSON.stringify([list, id]), edit) ? writeStep : undefined
@@ -94,7 +97,9 @@ function stepEditOf(
   const after = effect?.after()
   const isAllowedFrom = (before: unknown): boolean => {
     try {
-      return (before ?? after) === undefined || !objectionOf(limits, { ...who, id, before, after })
+      return (
+        (before ?? after) === undefined || !conditionErrorOf(limits, { ...who, id, before, after })
+      )
     } catch {
       // The user has not asked for this change, so its failure refuses nothing.
       return false

@@ -6,7 +6,7 @@ import type { Via } from '../../store/extension/write-author.ts'
 export interface HistoryOptions {
   /** The roles in a team that may read it. @default all who may read the collection */
   readonly roles?: readonly string[] | undefined
-  /** How long a line is kept, in milliseconds, or `Infinity`. @default 365 days */
+  /** How long a record is kept, in milliseconds, or `Infinity`. @default 365 days */
   readonly keepMs?: number | undefined
 }
 
@@ -32,7 +32,7 @@ export interface ChangeOrigin {
 
 /** One change of an entry, or one burst of typing. */
 export interface HistoryLine<Value = unknown> extends ChangeOrigin {
-  /** Unique among the lines. It stays the same while a burst goes on. */
+  /** Unique among the records. It stays the same while a burst goes on. */
   readonly id: string
   /** What has happened to the entry. */
   readonly type: 'added' | 'edited' | 'deleted'
@@ -48,13 +48,13 @@ export interface HistoryLine<Value = unknown> extends ChangeOrigin {
 
 /** Options for reading a history. */
 export interface ReadHistoryOptions {
-  /** How many of the newest lines are read. @default 100 */
+  /** How many of the newest records are read. @default 100 */
   readonly limit?: number | undefined
 }
 
 /** The history of an entry, as a page knows it. */
 export interface HistoryState<Value = unknown> {
-  /** The newest line comes first. */
+  /** The newest record comes first. */
   readonly lines: readonly HistoryLine<Value>[]
   /** False until the first read. */
   readonly isKnown: boolean

@@ -8,8 +8,9 @@ import { kindOf, utf8 } from '../../store/support/text.ts'
 import { userInKey } from '../../store/support/user-name.ts'
 
 const hashDigits = 19
-/** Stored lists are named by this bound. It left room for a collection in a group of 80 bytes. */
+/** Stored lists are named by this limit. It left space for a collection in a group of 80 bytes. */
 const userGroupLengthMax = 47
+/** The hash of the founder, her generation, a colon and random digits, all in base 36. */
 const foundedId = /^([\da-z]{19})([\da-z]{1,7}):[\da-z]{8}$/
 const chosenId = /^\w[\w-]{0,35}$/
 
@@ -80,7 +81,10 @@ export const isTeamId = (id: unknown): id is string =>
 /** The name of the list `collection(name).in(team)`. */
 export const listOf = (name: string, team: string): string => `${name}:${team.replace(':', '\\:')}`
 
-/** The team whose group a list or a group of files is in, if its collection is one of teams. */
+/**
+ * The team whose group a list or a group of files is in, if its collection is one of teams. For
+ * example, `jobs:acme/photos` gives `acme`.
+ */
 export const teamOfName = (name: string): string | undefined =>
   /^[^:/]+:(\w[\w-]*(?:\\:[\da-z]{8})?)(?:[:/]|$)/.exec(name)?.[1]?.replace('\\', '')
 

@@ -69,7 +69,7 @@ export function limitsAllow(limits: Limits, who: Who, { verb, entry, field }: Qu
   const before = verb === 'add' ? undefined : value
   const after = verb === 'delete' ? undefined : value
   try {
-    return objectionOf(limits, { ...who, id, before, after }) === undefined
+    return conditionErrorOf(limits, { ...who, id, before, after }) === undefined
   } catch {
     // The write would be refused, and its error has the cause. One entry must not stop a render.
     return false
@@ -77,7 +77,7 @@ export function limitsAllow(limits: Limits, who: Who, { verb, entry, field }: Qu
 }
 
 /** The reason that `if` gives, or `undefined` if it allows the change. Throws what `if` throws. */
-export function objectionOf(limits: Limits, change: Change<unknown>): string | undefined {
+export function conditionErrorOf(limits: Limits, change: Change<unknown>): string | undefined {
   const answer = limits.if === undefined || limits.if(change)
   if (answer === true) return undefined
   if (answer instanceof Promise) {
@@ -85,7 +85,6 @@ export function objectionOf(limits: Limits, change: Change<unknown>): string | u
     throw new TypeError('The function if of a role must not be async.')
   }
   if (typeof answer === 'string' && answer !== '') return answer
-  const verb =
-    change.after === undefined ? 'delete' : change.before === undefined ? 'add' : 'change'
-  return `You may not ${verb} this entry.`
+  if (change.after === undefined) return 'You may not delete this entry.'
+  return `You may not ${change.before === undefined ? 'add' : 'change'} this entry.`
 }

@@ -28,7 +28,7 @@ export interface TeamRules {
   readonly public?: Readonly<Record<string, Access>> | undefined
   /** Entries that users may put into each list. @default only the servers' `keysMax` */
   readonly itemsMax?: number | undefined
-  /** Bounds on the bytes of each team and user, and on founding. @default nothing is counted */
+  /** Quotas on the bytes of each team and user, and on founding. @default nothing is counted */
   readonly space?: SpaceBounds | undefined
 }
 
@@ -128,10 +128,10 @@ function check(rules: AppRules): CheckedRules {
   )
   const section = (name: string, allowed: readonly Access[]): Accesses =>
     accessesOf(entriesOf(reader.get(name) ?? {}, name, problem), name, allowed, problem)
-  const ofUser = section('private', ['read', 'write'])
-  const ofAll = section('public', accesses)
+  const privateAccesses = section('private', ['read', 'write'])
+  const publicAccesses = section('public', accesses)
   const teamCollections = new Set([...roles.values()].flatMap(rights => [...rights.keys()]))
-  const names = [...teamCollections, ...ofUser.keys(), ...ofAll.keys()]
+  const names = [...teamCollections, ...privateAccesses.keys(), ...publicAccesses.keys()]
   for (const name of names.filter((each, at) => names.indexOf(each) !== at))
     problem(`${name} must be in only one of roles, private and public`)
   if (names.length > teamLimits.collections)
@@ -146,8 +146,8 @@ function check(rules: AppRules): CheckedRules {
     adminRoles,
     founderRole,
     teamCollections,
-    private: ofUser,
-    public: ofAll,
+    private: privateAccesses,
+    public: publicAccesses,
     itemsMax,
     space: spaceOf(reader.get('space'))
   }
@@ -158,9 +158,9 @@ function spaceOf(given: unknown): SpaceBounds | undefined {
   const names = ['teamBytesMax', 'userBytesMax', 'publicBytesMax', 'foundedMax']
   const reader = new OptionReader('space', given, names)
   const most = (name: string): number => (name === 'foundedMax' ? 1000 : Number.MAX_SAFE_INTEGER)
-  const bounds = names.map(name => [name, reader.integer(name, undefined, 0, most(name))])
+  const quotas = names.map(name => [name, reader.integer(name, undefined, 0, most(name))])
   reader.finish()
-  return Object.fromEntries(bounds) as SpaceBounds
+  return Object.fromEntries(quotas) as SpaceBounds
 }
 
 type Problem = (text: string) => void

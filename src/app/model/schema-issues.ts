@@ -1,13 +1,13 @@
 /**
- * What the schema of a collection finds wrong with a write, and did not find before it. An entry may
- * be older than its schema, and its users must still be able to work on its valid parts.
+ * Ratcheting validation: finds the schema issues that a write adds to an entry. An entry may be
+ * older than its schema, and its users must still be able to work on its valid parts.
  */
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import type { DataType } from '../../store/api/data-types.ts'
 import type { WriteEffect } from '../../store/api/write-effect.ts'
 import { isSameData } from '../../store/support/same-data.ts'
 import type { CheckedCollection } from './checked-model.ts'
-import { issuesIn, type Issue } from './ask-schema.ts'
+import { issuesIn, type Issue } from './run-schema.ts'
 
 type Path = Issue['path']
 
@@ -48,36 +48,36 @@ export function newIssueOf(
 }
 
 function addedIssue(rules: Rules, before: Validated, after: Validated): Issue | undefined {
-  const untouched = untouchedPlaces(before, after)
+  const untouched = untouchedPaths(before, after)
   return after.issues
-    .filter(issue => !untouched.has(placeOf(issue)))
+    .filter(issue => !untouched.has(pathKeyOf(issue)))
     .find((issue, at) => at >= trialsMax || !isOldRefinement(rules, issue, before, after))
 }
 
 /**
- * The places of the bad parts that were there before. An element of an array is known by its value,
+ * The paths of the bad parts that were there before. An element of an array is known by its value,
  * since an insert shifts its index. Each old part excuses one part, so a bad one cannot be copied.
  */
-function untouchedPlaces(before: Validated, after: Validated): ReadonlySet<string> {
-  const onePerPlace = ({ issues }: Validated): Iterable<Issue> =>
-    new Map(issues.map(issue => [placeOf(issue), issue])).values()
+function untouchedPaths(before: Validated, after: Validated): ReadonlySet<string> {
+  const onePerPath = ({ issues }: Validated): Iterable<Issue> =>
+    new Map(issues.map(issue => [pathKeyOf(issue), issue])).values()
   const oldParts = new Map<string, unknown[]>()
-  for (const { path } of onePerPlace(before)) {
+  for (const { path } of onePerPath(before)) {
     const pattern = patternOf(path, before.value)
     const parts = oldParts.get(pattern) ?? []
     parts.push(partAt(path, before.value))
     oldParts.set(pattern, parts)
   }
-  const places = new Set<string>()
-  for (const issue of onePerPlace(after)) {
+  const paths = new Set<string>()
+  for (const issue of onePerPath(after)) {
     const parts = oldParts.get(patternOf(issue.path, after.value)) ?? []
     const part = partAt(issue.path, after.value)
     const at = parts.findIndex(old => isSameData(old, part))
     if (at < 0) continue
     parts.splice(at, 1)
-    places.add(placeOf(issue))
+    paths.add(pathKeyOf(issue))
   }
-  return places
+  return paths
 }
 
 /**
@@ -92,20 +92,20 @@ function isOldRefinement(rules: Rules, issue: Issue, before: Validated, after: V
     issues.filter(each => each.message === message && isSameData(each.path, path)).length
   if (!isRefinement || type?.fallbackOf === undefined || countIn(after) > countIn(before))
     return false
-  const places = new Set(after.issues.map(placeOf))
-  const isMendedBy = (field: string, part: unknown): boolean => {
+  const paths = new Set(after.issues.map(pathKeyOf))
+  const isFixedBy = (field: string, part: unknown): boolean => {
     const trial = tried(rules, withPart([...path, field], after.value, part))
     // With a new issue, the validator may merely have skipped the rule.
     return (
       trial !== undefined &&
       countIn(trial) < countIn(after) &&
-      trial.issues.every(each => places.has(placeOf(each)))
+      trial.issues.every(each => paths.has(pathKeyOf(each)))
     )
   }
   return Object.entries(Object(partAt(path, after.value)) as object).every(
     ([field, part]) =>
       isSameData(part, partAt([...path, field], before.value)) ||
-      ![type.fallbackOf?.(field), ...extremesOf(part)].some(other => isMendedBy(field, other))
+      ![type.fallbackOf?.(field), ...extremesOf(part)].some(other => isFixedBy(field, other))
   )
 }
 
@@ -115,9 +115,10 @@ function extremesOf(part: unknown): readonly unknown[] {
 }
 
 /**
- * A validator skips the refinements of an object while one of its fields is outside its enum. So the
- * write is validated with each allowed value in that field, and refused only if it adds an issue
- * with all of them. A single stand-in, such as the field's default, could refuse allowed work.
+ * A validator skips the refinements of an object while one of its fields is outside its enum. So
+ * the write is validated with each allowed value in that field, and refused only if it adds an
+ * issue with all of them. A single substitute, such as the field's default, could refuse allowed
+ * work.
  */
 function maskedIssue(rules: Rules, before: Validated, after: Validated): Issue | undefined {
   let pairs = [[before.value, after.value]]
@@ -150,7 +151,7 @@ function tried(rules: Rules, value: unknown): Validated | undefined {
   }
 }
 
-const placeOf = ({ path }: Issue): string => JSON.stringify(path)
+const pathKeyOf = ({ path }: Issue): string => JSON.stringify(path)
 
 /** A path without the indexes of arrays. */
 const patternOf = (path: Path, value: unknown): string =>

@@ -3,13 +3,14 @@
  * report while it is a draft. Offline he adds a draft, writes it, and hands it in. As one write that
  * would add a report which is no draft, so handing in begins a new *step*.
  *
- * Only the function `if` can allow two edits and forbid their sum. The server may have any value of
- * the step, by a send or by a restore, so `if` is asked about the way from each of them.
+ * Only the function `if` can allow two edits and forbid their combined effect. The server may have
+ * any value of the step, by a send or by a restore, so `if` is asked about the change from each of
+ * them.
  */
 import { isSameData } from '../../store/support/same-data.ts'
 
-/** An edit past these bounds begins a step, which is always safe. */
-const bounds = { valuesMax: 256, bytesMax: 8 * 1024 * 1024, entriesMax: 4096 } as const
+/** An edit past these limits begins a step, which is always safe. */
+const limits = { valuesMax: 256, bytesMax: 8 * 1024 * 1024, entriesMax: 4096 } as const
 
 export interface StepEdit {
   /** It is missing if the page does not know what the edit replaces. */
@@ -21,14 +22,14 @@ export interface StepEdit {
 }
 
 /** The last step of each entry that one page has edited. */
-export class Steps {
+export class EditSteps {
   readonly #values = new Map<string, unknown[]>()
   #bytes = 0
 
-  /** Notes an edit, and returns true if it begins a step. */
+  /** Records an edit, and returns true if it begins a step. */
   begins(entry: string, { known, after, bytes, isAllowedFrom }: StepEdit): boolean {
     this.#bytes += bytes
-    if (this.#bytes > bounds.bytesMax || this.#values.size > bounds.entriesMax) {
+    if (this.#bytes > limits.bytesMax || this.#values.size > limits.entriesMax) {
       this.#values.clear()
       this.#bytes = bytes
     }
@@ -37,7 +38,7 @@ export class Steps {
     // A single value is the result of an edit whose beginning is unknown.
     const continues =
       values.length > 1 &&
-      values.length < bounds.valuesMax &&
+      values.length < limits.valuesMax &&
       isSameData(values.at(-1), last[0]) &&
       values.every(before => isAllowedFrom(before))
     if (continues) values.push(after)

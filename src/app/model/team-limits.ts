@@ -1,9 +1,9 @@
-/** The bounds of teams. `docs/guides/teams.md` states them for users. */
+/** The limits of teams. `docs/guides/teams.md` states them for users. */
 const dayMs = 86_400_000
 
 export const teamLimits = {
   members: 2000,
-  /** A team's roster is one value, so very long names of users leave room for fewer members. */
+  /** A team's roster is one value, so very long names of users leave space for fewer members. */
   rosterBytes: 768 * 1024,
   invitations: 100,
   /** Members who were removed while a link was open. Past it, the oldest links end. */

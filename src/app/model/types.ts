@@ -117,7 +117,7 @@ export interface ModelDeclaration<
   readonly public?: Named<Public, Values>
   /** Entries that users may put into each list. @default only the servers' `keysMax` */
   readonly itemsMax?: number
-  /** Bounds on the bytes of each team and user, and on founding. @default nothing is counted */
+  /** Quotas on the bytes of each team and user, and on founding. @default nothing is counted */
   readonly space?: SpaceBounds | undefined
   /**
    * For several servers: raise it with each change of the model. A server that is still behind the
@@ -127,7 +127,7 @@ export interface ModelDeclaration<
   readonly revision?: number
 }
 
-/** Notes which options a declaration has, since its `Value` alone does not tell its kind. */
+/** Records which options a declaration has, since its `Value` alone does not tell its kind. */
 type KindOf<Kind> = { readonly [Option in keyof Kind]: unknown }
 
 type Rights<Values> = { readonly [Name in keyof Values]?: Access | RoleLimits<Values[Name]> }

@@ -9,7 +9,7 @@ import { differsIn, effectOf } from '../../store/peer/collections/write-effect.t
 import type { EntryChange, WriteEffect } from '../../store/api/write-effect.ts'
 import { isSameData } from '../../store/support/same-data.ts'
 import type { CheckedCollection, FieldSet, Limits } from './checked-model.ts'
-import { defaultsOf, hasField, objectionOf, type Who } from './limits.ts'
+import { defaultsOf, hasField, conditionErrorOf, type Who } from './limits.ts'
 import { newIssueOf } from './schema-issues.ts'
 
 export interface WriteToValidate extends EntryChange {
@@ -69,8 +69,8 @@ export function schemaErrorOf(
   if (bytes > bytesMax && !mayStay())
     return `The entry would have ${bytes} bytes, and may have ${bytesMax}.`
   if (effect === undefined) return undefined
-  const misfit = effect.misfits().find(({ isUnknown }) => !isUnknown)
-  if (misfit !== undefined) return `${named(misfit.path)} does not fit its type.`
+  const typeError = effect.misfits().find(({ isUnknown }) => !isUnknown)
+  if (typeError !== undefined) return `${named(typeError.path)} does not fit its type.`
   return issueOf(collection, effect, onOldIssue)
 }
 
@@ -103,11 +103,11 @@ function forbiddenFieldOf(
   if (fields === true || effect === undefined) return undefined
   const before = defaults ?? effect.before()
   const after = effect.after()
-  const closed = Object.keys(after as object).filter(name => !fields.has(name))
-  const changed = closed.filter(name => differsIn(name, before, after))
+  const readOnly = Object.keys(after as object).filter(name => !fields.has(name))
+  const changed = readOnly.filter(name => differsIn(name, before, after))
   const originalAfter = changed.length === 0 ? undefined : effect.original('after')
-  // Ben's old tab sets the status, and `upgrade` fills a closed field from it. That is the app's
-  // change, if he has left the closed fields of the original alone.
+  // Ben's old tab sets the status, and `upgrade` fills a read-only field from it. That is the app's
+  // change, if he has left the read-only fields of the original alone.
   const originalBefore =
     originalAfter &&
     (defaults
@@ -115,7 +115,7 @@ function forbiddenFieldOf(
       : effect.original('before'))
   if (originalAfter === undefined || originalBefore?.version !== originalAfter.version)
     return changed[0]
-  if (closed.some(name => differsIn(name, originalBefore.value, originalAfter.value)))
+  if (readOnly.some(name => differsIn(name, originalBefore.value, originalAfter.value)))
     return changed[0]
   return changed.find(
     name =>
@@ -139,7 +139,7 @@ export function permissionErrorOf(
   const isUnreadable = exists && effect !== undefined && effect.before() === undefined
   const before = isUnreadable ? type && defaultsOf(type) : effect?.before()
   const ask = (from: unknown, to: unknown): string | undefined =>
-    objectionOf(limits, { ...who, id, before: from, after: to })
+    conditionErrorOf(limits, { ...who, id, before: from, after: to })
   const deleteError = (value: unknown): string | undefined =>
     limits.delete ? ask(value, undefined) : 'You may not delete this entry.'
   const after = effect?.after()
@@ -164,23 +164,23 @@ export function permissionErrorOf(
   const editError = (): string | undefined => {
     const { edit } = limits
     if (edit === undefined) return 'You may not change this entry.'
-    // A dropped field is closed to nobody, because no new page reads it.
-    const isClosed = (name: string): boolean =>
+    // A dropped field is writable for everybody, because no new page reads it.
+    const isReadOnly = (name: string): boolean =>
       !hasField(edit, name) &&
       !(collection.dropped.has(name) && !Object.hasOwn(Object(after) as object, name))
     const field =
       forbiddenFieldOf(effect, edit, isUnreadable ? before : undefined) ??
-      (edit === true ? undefined : effect?.statedFields(write.peerId).find(isClosed))
+      (edit === true ? undefined : effect?.statedFields(write.peerId).find(isReadOnly))
     if (field !== undefined) return `You may not change the field ${field}.`
     if (effect?.speaksForOthers(write.peerId) === true)
       return 'Your change builds on edits of others that the server does not have.'
     return ask(before, after)
   }
-  const objection = editError()
+  const error = editError()
   // Offline, Ben deletes an entry and undoes that. A page of 0.5.0 sends both steps as one write.
-  const isPutBack = (): boolean =>
+  const isUndoneDelete = (): boolean =>
     effect !== undefined &&
     isSameData(before, after) &&
     (deleteError(before) ?? addError()) === undefined
-  return objection === undefined || isPutBack() ? undefined : objection
+  return error === undefined || isUndoneDelete() ? undefined : error
 }

@@ -1,6 +1,7 @@
 /**
- * Items in an order that people choose. An item's place is one register of its own entry, and a
- * move writes nothing else. So no mix of concurrent moves can double an item or lose one.
+ * Items in an order that people choose, by fractional indexing. An item's place is one register of
+ * its own entry, and a move writes nothing else. So no mix of concurrent moves can double an item
+ * or lose one.
  */
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { StoreError } from '../../dynamo/core/errors.ts'
@@ -209,7 +210,7 @@ interface Ranked<Item> {
   readonly rank: string
 }
 
-/** A list is sorted on every draw, and most of its items are the same objects as before. */
+/** A list is sorted on every render, and most of its items are the same objects as before. */
 const ranks = new WeakMap<
   Placed,
   { readonly id: string; readonly position: string; readonly rank: string }
@@ -224,8 +225,10 @@ function ranked<Item extends Placed>(
     const { column, position } = placeOf(item)
     if (only !== undefined && column !== only) continue
     let known = ranks.get(item)
-    if (known?.position !== position || known.id !== item.id)
-      ranks.set(item, (known = { id: item.id, position, rank: rankOf(position, item.id) }))
+    if (known?.position !== position || known.id !== item.id) {
+      known = { id: item.id, position, rank: rankOf(position, item.id) }
+      ranks.set(item, known)
+    }
     found.push({ item, column, rank: known.rank })
   }
   return found.sort((a, b) => compare(a.column, b.column) || compare(a.rank, b.rank))
@@ -248,7 +251,8 @@ function rankedForDefault(items: readonly Placed[], index: number | undefined): 
 }
 
 function compare(a: string, b: string): number {
-  return a === b ? 0 : a < b ? -1 : 1
+  if (a === b) return 0
+  return a < b ? -1 : 1
 }
 
 /**

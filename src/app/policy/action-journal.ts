@@ -115,7 +115,7 @@ export class ActionJournal implements Journal {
     const added = actions
       .filter(({ id }) => !ids.has(id))
       .map(action => ({ action, value: utf8(JSON.stringify([action])) }))
-    // All of them must fit into an inbox, and leave room for new actions.
+    // All of them must fit into an inbox, and leave space for new actions.
     let bytes = 0
     const staying = new Set(
       [...rows.filter(({ action }) => this.#isYoung(action)), ...added]

@@ -9,7 +9,7 @@ import { ActionJournal } from './action-journal.ts'
 import { elementsOf, fieldsOf } from './untrusted-json.ts'
 
 /**
- * How long a connected device waits for a new team. The founding may never be answered: after a
+ * How long a connected device waits for a new team. Its creation may never be answered: after a
  * refusal, it shares one write with the action that waits for it.
  */
 const foundingMsMax = 30_000

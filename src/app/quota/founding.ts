@@ -7,7 +7,7 @@ import { reservedKeys } from '../keys/reserved-keys.ts'
 import { realSurroundings } from '../../store/support/surroundings.ts'
 import { agree } from '../agree/agree.ts'
 import { generationOf, hashOf } from '../model/ids.ts'
-import { forEach, type Memberships } from '../members/memberships.ts'
+import { forEachConcurrently, type Memberships } from '../members/memberships.ts'
 import type { TeamRefusal } from '../model/refusals.ts'
 import { membershipsIn } from '../members/stored.ts'
 
@@ -37,7 +37,7 @@ export async function takePlace(
     .map(({ id }) => [id, 0] as const)
   const known = await agree<Founded>(peer, key, (old = []) => [...new Map([...held, ...old])])
   const gone = new Set<string>()
-  await forEach(known, async ([id, atMs]) => {
+  await forEachConcurrently(known, async ([id, atMs]) => {
     const rows = await memberships.rowsOfTeam(id)
     const isBegun = rows.length === 0 && nowMs - atMs < foundingMs
     if (!isBegun && rows.every(({ value }) => value.user === undefined)) gone.add(id)

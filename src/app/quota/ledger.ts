@@ -9,7 +9,7 @@ import { KeyedMutex } from '../../store/support/mutex.ts'
 import { pause } from '../../store/support/pause.ts'
 import { realSurroundings } from '../../store/support/surroundings.ts'
 import { randomDigits } from '../model/ids.ts'
-import type { Worker } from '../runtime/left-work.ts'
+import type { Worker } from '../runtime/durable-queue.ts'
 import { partsOfAccount, type AccountName } from './accounts.ts'
 import {
   addedPrefix,

@@ -4,7 +4,7 @@
  */
 import { KeyedMutex } from '../../store/support/mutex.ts'
 import { realSurroundings } from '../../store/support/surroundings.ts'
-import type { Worker } from '../runtime/left-work.ts'
+import type { Worker } from '../runtime/durable-queue.ts'
 import type { AccountName } from './accounts.ts'
 
 /** What may be wrong in a count. */

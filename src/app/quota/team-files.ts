@@ -1,11 +1,11 @@
 /**
- * Charges uploads to quota accounts. It implements the port `Spaces` of the file handler, which
+ * Charges uploads to quota accounts. It implements the port `TeamQuotas` of the file handler, which
  * knows users and groups of files, but no teams.
  */
 import { segmentOfUser } from '../files/reference.ts'
-import type { SharedBound, Spaces } from '../files/server/usage.ts'
+import type { TeamQuota, TeamQuotas } from '../files/server/usage.ts'
 import { teamOfName } from '../model/ids.ts'
-import { forEach, type Memberships } from '../members/memberships.ts'
+import { forEachConcurrently, type Memberships } from '../members/memberships.ts'
 import { accessesOfRole } from '../model/rules.ts'
 import { fullReason } from './accounts.ts'
 import type { Counts, FileGroups } from './counts.ts'
@@ -15,7 +15,7 @@ import { rolesIn } from './measure.ts'
 const askedMax = 32
 
 /** An app without the option `space` has no `counts`. */
-export function spacesOf(memberships: Memberships, counts: Counts | undefined): Spaces {
+export function spacesOf(memberships: Memberships, counts: Counts | undefined): TeamQuotas {
   return {
     prepare: async group => {
       await counts?.ledger.loaded
@@ -23,14 +23,14 @@ export function spacesOf(memberships: Memberships, counts: Counts | undefined): 
       if (team !== undefined && counts?.ledger.get(`team:${team}`) === undefined)
         await counts?.team(team)
     },
-    boundOf: group => counts && boundOf(counts, group),
-    note: (user, groups) => counts?.setFileUsage(user, groups),
-    doubt: (user, group) => counts?.invalidateFiles(user, group),
-    closedBytes: (user, groups) => closedBytes(memberships, user, groups)
+    quotaOfGroup: group => counts && quotaOfGroup(counts, group),
+    recordUsage: (user, groups) => counts?.setFileUsage(user, groups),
+    invalidate: (user, group) => counts?.invalidateFiles(user, group),
+    inaccessibleBytes: (user, groups) => inaccessibleBytes(memberships, user, groups)
   }
 }
 
-function boundOf(counts: Counts, group: string): SharedBound | undefined {
+function quotaOfGroup(counts: Counts, group: string): TeamQuota | undefined {
   const name = counts.accountOf(group)
   const bytesMax = name && counts.bytesMaxOf(name)
   if (name === undefined || bytesMax === undefined) return undefined
@@ -54,7 +54,7 @@ const teamOfGroup = ({ rules }: Memberships, group: string): string | undefined 
  * The bytes of a user's files that she can no longer delete, because she has left their team or may
  * only read there. They must not use up her own quota for files.
  */
-async function closedBytes(
+async function inaccessibleBytes(
   memberships: Memberships,
   user: string,
   groups: FileGroups
@@ -70,7 +70,7 @@ async function closedBytes(
   }
   const largest = [...teams].toSorted(([, a], [, b]) => b.bytes - a.bytes).slice(0, askedMax)
   let closed = 0
-  await forEach(largest, async ([team, sum]) => {
+  await forEachConcurrently(largest, async ([team, sum]) => {
     const roles = [...(await rolesIn(memberships.peer, team))]
     const role = roles.find(([member]) => segmentOfUser(member) === user)?.[1]
     const accesses = accessesOfRole(memberships.rules, role)

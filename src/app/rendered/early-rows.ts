@@ -1,4 +1,7 @@
-/** What a page shows of rendered rows while it has no peer: the rows, with its edits on top. */
+/**
+ * Optimistic updates before the peer has loaded: the server-rendered rows, with the page's edits on
+ * top.
+ */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { firstValue, showing, spanRead, type LiveRows } from '../../store/api/first-value.ts'
 import type { Rendered } from '../../store/api/rendered.ts'

@@ -16,7 +16,7 @@ export type Edits<Value> = Pick<DataTypeCollection<Value>, 'put' | 'update' | 'd
 
 export type CollectionOf<Value> = (peer: Peer) => DataTypeCollection<Value>
 
-export interface EditParts<Value> {
+export interface EditDependencies<Value> {
   readonly peer: Peer | undefined
   readonly collectionOf: CollectionOf<Value>
   readonly rendered: Rendered<Value> | undefined
@@ -24,10 +24,10 @@ export interface EditParts<Value> {
 
 type Change<Value> = (value: Value | undefined) => Value | undefined
 
-/** Each call asks for its `parts`, because an event handler may be older than the peer. */
-export function editsOn<Value>(parts: () => EditParts<Value>): Edits<Value> {
+/** Each call asks for its `dependencies`, because an event handler may be older than the peer. */
+export function editsOn<Value>(dependencies: () => EditDependencies<Value>): Edits<Value> {
   const target = (): Edits<Value> => {
-    const { peer, collectionOf, rendered } = parts()
+    const { peer, collectionOf, rendered } = dependencies()
     if (peer !== undefined) {
       makeWaitingEdits(peer)
       return collectionOf(peer)

@@ -1,4 +1,4 @@
-/** Rendered rows as a live value, for any framework. It needs no peer at first. */
+/** Server-rendered rows as a live value, for any framework. It needs no peer at first. */
 import type { LiveEntries, LiveEntry } from '../../store/api/collections.ts'
 import {
   firstValue,
@@ -13,7 +13,7 @@ import type { WatchRangeOptions } from '../../store/api/requests.ts'
 import { unknownEntries, unknownEntry } from '../../store/api/unknown.ts'
 import { cell, live, type Live } from '../../store/support/live.ts'
 import { earlyRows } from './early-rows.ts'
-import { editsOn, type CollectionOf, type EditParts, type Edits } from './edits.ts'
+import { editsOn, type CollectionOf, type EditDependencies, type Edits } from './edits.ts'
 import { makeWaitingEdits } from './waiting-edits.ts'
 
 /** The result of `liveRendered`. */
@@ -42,7 +42,7 @@ export function liveRendered<Value, Part extends string | Range = Range>(
   const early = rendered && earlyRows(rendered)
   const nothing = cell<LiveRows<Value>>(typeof asked === 'string' ? unknownEntry : unknownEntries)
   const source = cell<Live<LiveRows<Value>>>(early?.isReplaced === false ? early.shown : nothing)
-  let parts: EditParts<Value> = { peer: undefined, collectionOf, rendered }
+  let dependencies: EditDependencies<Value> = { peer: undefined, collectionOf, rendered }
   let last = source.snapshot().snapshot()
 
   const read = (): LiveRows<Value> => {
@@ -56,14 +56,14 @@ export function liveRendered<Value, Part extends string | Range = Range>(
     return (last = state)
   }
   const followSource = (set: (state: LiveRows<Value>) => void, signal: AbortSignal): void => {
-    let leave: (() => void) | undefined
-    const leaveSource = source.subscribe(rows => {
-      leave?.()
-      leave = rows.subscribe(() => set(read()))
+    let unsubscribeRows: (() => void) | undefined
+    const unsubscribeSource = source.subscribe(rows => {
+      unsubscribeRows?.()
+      unsubscribeRows = rows.subscribe(() => set(read()))
     })
     signal.addEventListener('abort', () => {
-      leaveSource()
-      leave?.()
+      unsubscribeSource()
+      unsubscribeRows?.()
     })
   }
   const open = (peer: Peer): Live<LiveRows<Value>> =>
@@ -73,13 +73,15 @@ export function liveRendered<Value, Part extends string | Range = Range>(
 
   return {
     ...(live(last, followSource, read) as Live<StateOf<Value, Part>>),
-    ...editsOn(() => parts),
+    ...editsOn(() => dependencies),
     follow: peer => {
       const isSameUser =
         peer !== undefined &&
-        (parts.rendered ? isForPeer(parts.rendered, peer) : peer === parts.peer)
+        (dependencies.rendered
+          ? isForPeer(dependencies.rendered, peer)
+          : peer === dependencies.peer)
       last = isSameUser ? read() : nothing.snapshot()
-      parts = { peer, collectionOf, rendered: undefined }
+      dependencies = { peer, collectionOf, rendered: undefined }
       if (peer !== undefined) makeWaitingEdits(peer)
       const rows = peer === undefined ? nothing : open(peer)
       const isEarly = source.snapshot() === early?.shown

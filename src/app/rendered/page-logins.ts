@@ -13,7 +13,7 @@ export const pageLogins: Cell<ReadonlyMap<string, string | undefined>> = /* @__P
 /** By cluster, the user of the rendered rows that this page shows, until a session knows better. */
 export const renderedUsers: Map<string, RenderedRows['user']> = /* @__PURE__ */ new Map()
 
-export function noteLogin(cluster: string, user: string | undefined): void {
+export function recordLogin(cluster: string, user: string | undefined): void {
   if (cluster === '') renderedUsers.clear()
   else renderedUsers.delete(cluster)
   pageLogins.set(new Map(pageLogins.snapshot()).set(cluster, user))

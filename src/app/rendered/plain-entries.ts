@@ -10,7 +10,7 @@ interface Row<Value> {
 }
 
 /** A page is rendered again and again, and one warning is enough. */
-const named = /* @__PURE__ */ new RecentMap<string, true>(1024)
+const warned = /* @__PURE__ */ new RecentMap<string, true>(1024)
 
 /**
  * Any user can store JSON that is nested too deeply, or has the number `1e999`. Such a row is left
@@ -31,10 +31,10 @@ export function plainEntries<Value>(
   })
   for (const [key, error] of failures) {
     if (plain.length === 0 && !mayBeOfJson(error)) throw error
-    if (named.get(key) === undefined)
+    if (warned.get(key) === undefined)
       // oxlint-disable-next-line no-console -- Nobody else would learn that a row is missing.
       console.warn(`dynamesh/rendered: The entry ${key} is left out. [${error.code}]`)
-    named.set(key, true)
+    warned.set(key, true)
   }
   return plain
 }

@@ -15,7 +15,7 @@ export const waitingMax = 500
 
 const waiting = /* @__PURE__ */ new Set<WaitingEdit>()
 
-const holdUp = (event: Event): void => event.preventDefault()
+const warnBeforeUnload = (event: Event): void => event.preventDefault()
 
 /** @throws `ERR_OVERLOADED` */
 export function waitForPeer(edit: WaitingEdit): void {
@@ -25,7 +25,7 @@ export function waitForPeer(edit: WaitingEdit): void {
       `${waitingMax} edits wait for the page to load. Make this one again when it has loaded.`
     )
   waiting.add(edit)
-  if (typeof addEventListener === 'function') addEventListener('beforeunload', holdUp)
+  if (typeof addEventListener === 'function') addEventListener('beforeunload', warnBeforeUnload)
 }
 
 /** Makes the edits of the peer's cluster, in their order. */
@@ -36,5 +36,5 @@ export function makeWaitingEdits(peer: Peer): void {
     edit.make(peer)
   }
   if (waiting.size === 0 && typeof removeEventListener === 'function')
-    removeEventListener('beforeunload', holdUp)
+    removeEventListener('beforeunload', warnBeforeUnload)
 }

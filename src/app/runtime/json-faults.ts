@@ -1,6 +1,6 @@
 /**
- * Finds in a text what `JSON.parse` would refuse or change. `JSON.parse` rounds numbers without a
- * word, and its errors differ between runtimes and often have no place.
+ * A JSON scanner that finds what `JSON.parse` would refuse or change. `JSON.parse` rounds numbers
+ * silently, and its errors differ between runtimes and often have no position.
  */
 import { jsonDepthMax } from '../../dynamo/core/limits.ts'
 
@@ -13,9 +13,9 @@ export type JsonFault = { readonly offset: number } & (
 type Expected = 'value' | 'name' | 'colon' | 'comma'
 
 const NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y
-const WORD = /true|false|null/y
-/** A text up to its closing quote, or up to its first mistake. */
-const TEXT = /"[^"\\\0-\x1f]*(?:\\(?:["\\/bfnrt]|u[\da-fA-F]{4})[^"\\\0-\x1f]*)*/y
+const LITERAL = /true|false|null/y
+/** A JSON string up to its closing quote, or up to its first mistake. */
+const STRING = /"[^"\\\0-\x1f]*(?:\\(?:["\\/bfnrt]|u[\da-fA-F]{4})[^"\\\0-\x1f]*)*/y
 
 /** Yields each number that would be changed. A fault of another kind is the last. */
 export function* faultsIn(text: string): Generator<JsonFault, void, void> {
@@ -28,7 +28,7 @@ export function* faultsIn(text: string): Generator<JsonFault, void, void> {
   }
 }
 
-/** It does not call itself, so no nesting can overflow the stack. */
+/** It is iterative, so no nesting can overflow the stack. */
 class Scanner {
   readonly #text: string
   /** The closing bracket of each open array and object. */
@@ -49,7 +49,7 @@ class Scanner {
     )
   }
 
-  /** Reads one bracket, comma, colon, text, number or word. */
+  /** Reads one bracket, comma, colon, string, number or literal. */
   step(): JsonFault | undefined {
     const character = this.#text[this.#offset] ?? ''
     const closer = this.#closers.at(-1)
@@ -76,18 +76,18 @@ class Scanner {
       return this.#expect(character === '[' ? 'value' : 'name', offset + 1, true)
     }
     const numberEnd = endOf(NUMBER, text, offset)
-    const end = numberEnd || endOf(WORD, text, offset)
+    const end = numberEnd || endOf(LITERAL, text, offset)
     if (end === 0) return this.#unexpected()
     this.#expect('comma', end)
     const digits = text.slice(offset, end)
-    return numberEnd === 0 || isKept(digits) ? undefined : { kind: 'number', offset, digits }
+    return numberEnd === 0 || roundTrips(digits) ? undefined : { kind: 'number', offset, digits }
   }
 
   #quoted(next: Expected): JsonFault | undefined {
-    const end = endOf(TEXT, this.#text, this.#offset)
+    const end = endOf(STRING, this.#text, this.#offset)
     return this.#text[end] === '"'
       ? this.#expect(next, end + 1)
-      : { kind: 'syntax', offset: end, why: whyNoText(this.#text[end]) }
+      : { kind: 'syntax', offset: end, why: whyInvalidString(this.#text[end]) }
   }
 
   #expect(next: Expected, offset = this.#offset + 1, mayClose = next === 'comma'): undefined {
@@ -111,8 +111,10 @@ class Scanner {
 export function placeOf(text: string, offset: number): string {
   let line = 1
   let lineStart = 0
-  for (const { index, 0: lineBreak } of text.slice(0, offset).matchAll(/\r\n?|\n/g))
-    [line, lineStart] = [line + 1, index + lineBreak.length]
+  for (const { index, 0: lineBreak } of text.slice(0, offset).matchAll(/\r\n?|\n/g)) {
+    line += 1
+    lineStart = index + lineBreak.length
+  }
   return `line ${line}, column ${offset - lineStart + 1}`
 }
 
@@ -120,7 +122,7 @@ export function placeOf(text: string, offset: number): string {
  * True if JavaScript writes the same number again, as it writes `1.5` for `1.50`. A fraction may
  * also have the 17 digits with which C writes the same double, as `0.10000000000000001` for `0.1`.
  */
-function isKept(digits: string): boolean {
+function roundTrips(digits: string): boolean {
   if (digits.length <= 15 && !/e/i.test(digits)) return true
   const number = Number(digits)
   const decimal = decimalOf(digits)
@@ -133,7 +135,7 @@ function isKept(digits: string): boolean {
   )
 }
 
-/** One spelling for each size of a number: `1.50`, `-15e-1` and `0.15e1` are all `15e1`. */
+/** The canonical form of a number's magnitude: `1.50`, `-15e-1` and `0.15e1` are all `15e1`. */
 function decimalOf(digits: string): string {
   const [, whole = '', fraction = '', exponent = '0'] =
     /^-?(\d+)\.?(\d*)(?:e(.+))?$/i.exec(digits) ?? []
@@ -156,7 +158,7 @@ function endOf(pattern: RegExp, text: string, offset: number): number {
   return pattern.test(text) ? pattern.lastIndex : 0
 }
 
-function whyNoText(found: string | undefined): string {
+function whyInvalidString(found: string | undefined): string {
   if (found === undefined) return 'a text has no closing quote'
   return found === '\\'
     ? 'JSON has no such escape; write a backslash as \\\\'

@@ -12,7 +12,7 @@ export interface Lane {
   readonly failures: number
 }
 
-export interface LanesDeps {
+export interface LanesDependencies {
   readonly surroundings: Surroundings
   /** No run begins after it has aborted. */
   readonly signal: AbortSignal
@@ -20,9 +20,9 @@ export interface LanesDeps {
   readonly atOnce: number
   readonly groupOf?: (lane: string) => string
   readonly backoff: Backoff
-  /** The least rest after this error of `run`, however short the backoff still is. */
-  readonly restMsAfter?: (error: unknown) => number
-  /** A lane that may not run waits for `lookAgain`. */
+  /** The shortest delay after this error of `run`, however short the backoff still is. */
+  readonly sleepMsAfter?: (error: unknown) => number
+  /** A lane that may not run waits for `wake`. */
   readonly mayRun?: (lane: string) => boolean
   /** Is called for as long as the lane has items. It may return the milliseconds to wait first. */
   readonly run: (lane: Lane) => Promise<number | void>
@@ -31,39 +31,41 @@ export interface LanesDeps {
   readonly onRunEnd?: () => void
 }
 
-interface OwnLane extends Lane {
+interface LaneState extends Lane {
   readonly items: Set<string>
   readonly group: Group
   failures: number
-  cancelRest: (() => void) | undefined
-  /** Why the lane should not rest after the run that is under way. */
-  news: 'item' | 'hurry' | undefined
+  cancelSleep: (() => void) | undefined
+  /** Why the lane should not sleep after the run that is under way. */
+  wakeReason: 'item' | 'hurry' | undefined
 }
 
 interface Group {
   running: number
   items: number
   /** Two stacks make the queue of the lanes that are ready. */
-  front: OwnLane[]
-  back: OwnLane[]
+  front: LaneState[]
+  back: LaneState[]
 }
 
-/** However many lanes fail, a service that is down gets about 50 repeats a second. */
-const repeatEveryMs = 20
+/** However many lanes fail, a service that is down gets about 50 retries a second. */
+const retryEveryMs = 20
 /** A timer cannot wait for months, and does not notice when the clock is set. */
-const restMsMax = 600_000
+const sleepMsMax = 600_000
 
 export class Lanes {
-  readonly #parts: LanesDeps
-  readonly #lanes = new Map<string, OwnLane>()
+  readonly #dependencies: LanesDependencies
+  readonly #lanes = new Map<string, LaneState>()
   readonly #groups = new Map<string, Group>()
-  readonly #parked = new Set<OwnLane>()
-  readonly #failing = new Set<OwnLane>()
+  readonly #parked = new Set<LaneState>()
+  readonly #failing = new Set<LaneState>()
   readonly #running = new Map<string, Promise<void>>()
 
-  constructor(parts: LanesDeps) {
-    this.#parts = parts
-    parts.signal.addEventListener('abort', () => this.#lanes.forEach(lane => lane.cancelRest?.()))
+  constructor(dependencies: LanesDependencies) {
+    this.#dependencies = dependencies
+    dependencies.signal.addEventListener('abort', () =>
+      this.#lanes.forEach(lane => lane.cancelSleep?.())
+    )
   }
 
   get all(): ReadonlyMap<string, Lane> {
@@ -88,16 +90,23 @@ export class Lanes {
     if (known === undefined) {
       const items = new Set([item])
       const group = this.#groupOf(name)
-      const lane = { name, items, group, failures: 0, cancelRest: undefined, news: undefined }
+      const lane = {
+        name,
+        items,
+        group,
+        failures: 0,
+        cancelSleep: undefined,
+        wakeReason: undefined
+      }
       this.#lanes.set(name, lane)
       group.items += 1
-      return this.#enter(lane)
+      return this.#enqueue(lane)
     }
     if (known.items.has(item)) return
     known.items.add(item)
     known.group.items += 1
-    known.news ??= 'item'
-    if (known.failures === 0) this.#wake(known)
+    known.wakeReason ??= 'item'
+    if (known.failures === 0) this.#endSleep(known)
   }
 
   remove(name: string, item: string): void {
@@ -105,52 +114,52 @@ export class Lanes {
     if (lane?.items.delete(item) !== true) return
     lane.group.items -= 1
     if (lane.items.size > 0) return
-    if (lane.cancelRest !== undefined || this.#parked.has(lane)) this.#drop(lane)
+    if (lane.cancelSleep !== undefined || this.#parked.has(lane)) this.#drop(lane)
   }
 
-  /** Ends the lane's rest, also the one after a failure. */
+  /** Ends the lane's sleep, also its backoff after a failure. */
   hurry(name: string): void {
     const lane = this.#lanes.get(name)
     if (lane === undefined) return
-    lane.news = 'hurry'
-    this.#wake(lane)
+    lane.wakeReason = 'hurry'
+    this.#endSleep(lane)
   }
 
-  /** `mayRun` has other answers now. */
-  lookAgain(): void {
+  /** Call it when `mayRun` has other answers. It queues the parked lanes again. */
+  wake(): void {
     const parked = [...this.#parked]
     this.#parked.clear()
-    for (const lane of parked) this.#enter(lane)
+    for (const lane of parked) this.#enqueue(lane)
   }
 
-  #wake(lane: OwnLane): void {
-    if (lane.cancelRest === undefined) return
-    lane.cancelRest()
-    lane.cancelRest = undefined
-    this.#enter(lane)
+  #endSleep(lane: LaneState): void {
+    if (lane.cancelSleep === undefined) return
+    lane.cancelSleep()
+    lane.cancelSleep = undefined
+    this.#enqueue(lane)
   }
 
-  #drop(lane: OwnLane): void {
-    lane.cancelRest?.()
+  #drop(lane: LaneState): void {
+    lane.cancelSleep?.()
     this.#lanes.delete(lane.name)
     this.#parked.delete(lane)
     this.#failing.delete(lane)
   }
 
   #groupOf(lane: string): Group {
-    const name = this.#parts.groupOf?.(lane) ?? ''
+    const name = this.#dependencies.groupOf?.(lane) ?? ''
     const group = this.#groups.get(name) ?? { running: 0, items: 0, front: [], back: [] }
     this.#groups.set(name, group)
     return group
   }
 
-  #enter(lane: OwnLane): void {
+  #enqueue(lane: LaneState): void {
     lane.group.back.push(lane)
-    this.#begin(lane.group)
+    this.#dispatch(lane.group)
   }
 
-  #begin(group: Group): void {
-    const { atOnce, signal, mayRun } = this.#parts
+  #dispatch(group: Group): void {
+    const { atOnce, signal, mayRun } = this.#dependencies
     while (group.running < atOnce && !signal.aborted) {
       if (group.front.length === 0) group.front = group.back.splice(0).reverse()
       const lane = group.front.pop()
@@ -164,38 +173,38 @@ export class Lanes {
     }
   }
 
-  async #run(lane: OwnLane, group: Group): Promise<void> {
-    const { surroundings, signal, onRunEnd } = this.#parts
+  async #run(lane: LaneState, group: Group): Promise<void> {
+    const { surroundings, signal, onRunEnd } = this.#dependencies
     // The caller of `add` may have further items for this lane, and earlier ones among them.
     await Promise.resolve()
-    lane.news = undefined
-    const restMs = lane.items.size > 0 ? await this.#attempt(lane) : 0
+    lane.wakeReason = undefined
+    const sleepMs = lane.items.size > 0 ? await this.#attempt(lane) : 0
     group.running -= 1
     this.#running.delete(lane.name)
     if (lane.items.size === 0) this.#drop(lane)
-    else if (restMs <= 0 || signal.aborted) group.back.push(lane)
-    else lane.cancelRest = surroundings.schedule(Math.ceil(restMs), () => this.#wake(lane))
+    else if (sleepMs <= 0 || signal.aborted) group.back.push(lane)
+    else lane.cancelSleep = surroundings.schedule(Math.ceil(sleepMs), () => this.#endSleep(lane))
     onRunEnd?.()
-    this.#begin(group)
+    this.#dispatch(group)
   }
 
-  /** Resolves to the time for which the lane rests. */
-  async #attempt(lane: OwnLane): Promise<number> {
-    const { surroundings, signal, backoff, run, onError, restMsAfter } = this.#parts
+  /** Resolves to the time for which the lane sleeps. */
+  async #attempt(lane: LaneState): Promise<number> {
+    const { surroundings, signal, backoff, run, onError, sleepMsAfter } = this.#dependencies
     try {
       const waitMs = (await run(lane)) ?? 0
       lane.failures = 0
       this.#failing.delete(lane)
-      return lane.news === undefined ? Math.min(waitMs, restMsMax) : 0
+      return lane.wakeReason === undefined ? Math.min(waitMs, sleepMsMax) : 0
     } catch (error) {
       lane.failures += 1
       this.#failing.add(lane)
       if (!signal.aborted) onError(error)
-      if (lane.news === 'hurry') return 0
+      if (lane.wakeReason === 'hurry') return 0
       return Math.max(
         jitteredBackoffMs(surroundings, lane.failures, backoff),
-        Math.min(this.failing * repeatEveryMs, restMsMax),
-        restMsAfter?.(error) ?? 0
+        Math.min(this.failing * retryEveryMs, sleepMsMax),
+        sleepMsAfter?.(error) ?? 0
       )
     }
   }

@@ -1,4 +1,6 @@
-/** Compares a row with what `rows` gives. A data type reads fields in an order of its own. */
+/**
+ * Deep equality that ignores the order of fields, since a data type reads them in its own order.
+ */
 
 /** A field whose value is `undefined` counts as absent, as in JSON. */
 export function isSameValue(a: unknown, b: unknown): boolean {

@@ -1,4 +1,4 @@
-/** What the parts of a device share: how they show their work, and how they tell of a refusal. */
+/** Helpers with which actions, files and documents report their sync state and their refusals. */
 import type { ErrorCode, StoreError } from '../../dynamo/core/errors.ts'
 import type { PartWork, Problem } from '../../store/api/parts.ts'
 import type { SyncState } from '../../store/api/sync.ts'
@@ -13,7 +13,7 @@ export interface DocumentProblem extends Problem {
 
 export const noWork: PartWork = { state: 'on the server', unsent: 0, refused: 0, problems: [] }
 
-/** In the order in which a peer tells them of its writes. */
+/** By precedence, as a peer reports them for its writes. */
 const states: readonly SyncState[] = ['saving', 'refused', 'waiting for the network', 'saved here']
 
 /** The one state of several kinds of work. */

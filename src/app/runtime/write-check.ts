@@ -27,7 +27,7 @@ export function captureWrites(peer: Peer, capture: WriteCapture | undefined): vo
   hooksOf(peer).capture = capture
 }
 
-/** True if this server has ever been put back to a backup. */
+/** True if this server has ever been restored from a backup. */
 export function wasRestored(peer: Peer): boolean {
   return requireEngine(peer).wasRestored()
 }

@@ -3,7 +3,10 @@ import type { Server } from 'node:http'
 
 /** A machine that stops serves at least so long, also behind a balancer without health checks. */
 export const drainMsMin = 3000
-/** Amazon's balancer turns away after two failed checks at best, which are five seconds apart. */
+/**
+ * Amazon's balancer stops routing to a machine after two failed checks at best, which are five
+ * seconds apart.
+ */
 const checkedDrainMs = 12_000
 const checksApartMsMax = 60_000
 /** Amazon's balancer keeps an idle connection for a minute, and Google's for ten. */
@@ -16,7 +19,7 @@ export const drainMsOf = (sinceLastCheckMs: number): number =>
 
 /**
  * If the server closed an idle connection first, the balancer might just have sent a request into
- * it. A time that the app has chosen stays. Returns a function that takes the change back.
+ * it. A time that the app has chosen stays. Returns a function that undoes the change.
  */
 export function extendKeepAlive(server: Server): () => void {
   if (server.keepAliveTimeout !== keepAliveMsOfNode) return () => {}

@@ -8,9 +8,9 @@ import { OptionReader } from '../../store/support/option-reader.ts'
 import { pause } from '../../store/support/pause.ts'
 import { realSurroundings } from '../../store/support/surroundings.ts'
 import { reasonOf } from '../../store/support/text.ts'
-import { s3PlaceOf, type Variable } from './backup/options.ts'
+import { s3LocationOf, type Variable } from './backup/options.ts'
 import type { UploadsBackup } from './backup/saved-uploads.ts'
-import { arrivalsFolder, marksFolder } from '../files/server/file-storage.ts'
+import { arrivalsFolder, tombstonesFolder } from '../files/server/file-storage.ts'
 import type { FileStorage, StoredFile } from '../files/server/file-storage.ts'
 import { filesIn } from '../files/server/folder-tree.ts'
 import { S3Bucket } from '../files/server/s3-bucket.ts'
@@ -32,7 +32,7 @@ export function filesBucketOf(variable: Variable, backup = ''): FilesBucket | un
   const given = variable('DYNAMESH_FILES')
   if (given === undefined) return undefined
   const reader = new OptionReader('variables for files', {}, [])
-  const { to, location, region, keys } = s3PlaceOf(
+  const { to, location, region, keys } = s3LocationOf(
     given,
     reader,
     variable,
@@ -89,7 +89,7 @@ export async function moveUploads(
     for (const result of await Promise.allSettled(Array.from({ length: movesMax }, work)))
       if (result.status === 'rejected') throw notMovedError(folder, result.reason)
   }
-  await move(`${marksFolder}/`, ({ path }) => bucket.extended?.delete(path))
+  await move(`${tombstonesFolder}/`, ({ path }) => bucket.extended?.delete(path))
   await move('', file => upload(folder, file, bucket, calls))
   await move(`${arrivalsFolder}/`, ({ path }) => bucket.extended?.arrivals?.add(path))
   for (const unfinished of ['.drafts', '.parts'])

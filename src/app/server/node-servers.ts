@@ -1,4 +1,7 @@
-/** Takes requests and WebSockets from servers of `node:http`, which go on serving everything else. */
+/**
+ * Intercepts dynamesh's requests and WebSockets on servers of `node:http`, which go on serving
+ * everything else.
+ */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import type { Duplex } from 'node:stream'
@@ -6,7 +9,7 @@ import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import { meshPath } from '../session/mesh-paths.ts'
 import { extendKeepAlive } from './balancer.ts'
 
-export interface Takers {
+export interface Handlers {
   readonly isBehindBalancer: boolean
   readonly isOwnPath: (path: string) => boolean
   readonly request: (request: IncomingMessage, response: ServerResponse) => void
@@ -17,7 +20,7 @@ export interface Takers {
 const finishedResponses = 'http.server.response.finish'
 
 export class NodeServers {
-  readonly #takers: Takers
+  readonly #handlers: Handlers
   /** For each server, whether its plain requests are taken too. */
   readonly #servers = new WeakMap<Server, boolean>()
   readonly #sockets = new Set<Duplex>()
@@ -27,13 +30,13 @@ export class NodeServers {
   readonly #expected = new RecentMap<string, true>(64)
   #isClosed = false
 
-  constructor(takers: Takers) {
-    this.#takers = takers
+  constructor(handlers: Handlers) {
+    this.#handlers = handlers
     subscribe(finishedResponses, this.#finished)
   }
 
   attach(server: Server): void {
-    this.#takeWebSockets(server)
+    this.#intercept(server)
     this.#servers.set(server, true)
     this.#found.delete(server)
   }
@@ -55,16 +58,16 @@ export class NodeServers {
   readonly #finished = (message: unknown): void => {
     const { request, server } = message as { request: IncomingMessage; server: Server }
     const { host = '' } = request.headers
-    if (!this.#takers.isOwnPath(pathOf(request)) || !this.#expected.take(host)) return
+    if (!this.#handlers.isOwnPath(pathOf(request)) || !this.#expected.take(host)) return
     if (!this.#servers.has(server)) this.#found.add(server)
-    this.#takeWebSockets(server)
+    this.#intercept(server)
   }
 
   /**
    * A listener could not keep a request from the other listeners, and that of Next.js or Vite would
    * answer it too. So this goes before all of them, also before those that are added later.
    */
-  #takeWebSockets(server: Server): void {
+  #intercept(server: Server): void {
     if (this.#servers.has(server)) return
     this.#servers.set(server, false)
     const emit = server.emit.bind(server)
@@ -76,16 +79,16 @@ export class NodeServers {
       const path = pathOf(request)
       if (event === 'upgrade' && isMeshPath(path))
         this.#pass(request, rest[1] as Duplex, rest[2] as Buffer, sockets)
-      else if (event === 'request' && this.#servers.get(server) && this.#takers.isOwnPath(path))
-        this.#takers.request(request, rest[1] as ServerResponse)
+      else if (event === 'request' && this.#servers.get(server) && this.#handlers.isOwnPath(path))
+        this.#handlers.request(request, rest[1] as ServerResponse)
       else return emit(event, ...rest)
       return true
     }
     listenForWebSockets(server)
-    const endOutwaiting = this.#takers.isBehindBalancer ? extendKeepAlive(server) : undefined
+    const restoreKeepAlive = this.#handlers.isBehindBalancer ? extendKeepAlive(server) : undefined
     server.close = callback => {
       // A connection that is busy now would keep the server open for all that time.
-      endOutwaiting?.()
+      restoreKeepAlive?.()
       if (this.#found.delete(server) && this.#found.size === 0) {
         const closed = new Promise<Error | undefined>(resolve => void close(resolve))
         void this.#stopWith(server, closed, callback)
@@ -101,12 +104,12 @@ export class NodeServers {
   async #stopWith(
     server: Server,
     closed: Promise<Error | undefined>,
-    tellClosed: ((error?: Error) => void) | undefined
+    onClosed: ((error?: Error) => void) | undefined
   ): Promise<void> {
-    await this.#takers.stop().catch(() => undefined)
+    await this.#handlers.stop().catch(() => undefined)
     // A device would keep a connection busy with its attempts to come back.
     server.closeIdleConnections()
-    tellClosed?.(await closed)
+    onClosed?.(await closed)
   }
 
   #pass(request: IncomingMessage, socket: Duplex, head: Buffer, ofServer: Set<Duplex>): void {
@@ -115,7 +118,7 @@ export class NodeServers {
       sockets.add(socket)
       socket.once('close', () => sockets.delete(socket))
     }
-    this.#takers.webSocket(request, socket, head)
+    this.#handlers.webSocket(request, socket, head)
   }
 }
 

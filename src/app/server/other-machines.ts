@@ -4,8 +4,8 @@
  */
 
 /** Marks a request of another machine, which is not passed on again. */
-const askedHeader = 'dynamesh-asked'
-const answerMs = 5000
+const forwardedHeader = 'dynamesh-asked'
+const timeoutMs = 5000
 
 /** No header of the visitor is passed on, so the answer is one that anybody may get. */
 export async function fromOtherMachines(
@@ -13,16 +13,19 @@ export async function fromOtherMachines(
   request: Request
 ): Promise<Response> {
   const { pathname, search } = new URL(request.url)
-  const isPassed = request.method === 'GET' && !request.headers.has(askedHeader)
-  const asks = (isPassed ? machines : []).map(machine => ({ machine, end: new AbortController() }))
+  const isForwarded = request.method === 'GET' && !request.headers.has(forwardedHeader)
+  const asks = (isForwarded ? machines : []).map(machine => ({
+    machine,
+    end: new AbortController()
+  }))
   const endAllBut = (kept?: AbortController): void => {
     for (const { end } of asks) if (end !== kept) end.abort()
   }
-  const timer = setTimeout(endAllBut, answerMs)
+  const timer = setTimeout(endAllBut, timeoutMs)
   const found = await Promise.any(
     asks.map(async ({ machine, end }) => {
       const answer = await fetch(new URL(machine).origin + pathname + search, {
-        headers: { [askedHeader]: '1' },
+        headers: { [forwardedHeader]: '1' },
         redirect: 'error',
         signal: end.signal
       })

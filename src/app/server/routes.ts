@@ -8,19 +8,19 @@ import {
   peerListPath
 } from '../session/mesh-paths.ts'
 import { backupHealth } from './backup/health.ts'
-import { sharingHeaders } from '../http/origins.ts'
-import type { Rules } from './rules.ts'
+import { corsHeaders } from '../http/origins.ts'
+import type { Services } from './services.ts'
 import type { Settings } from './settings.ts'
 import type { AppBackup } from './types.ts'
 
-export interface RouteParts {
+export interface RouteDependencies {
   readonly settings: Settings
   readonly peerId: string
   readonly authority: string
   readonly keyMadeAtMs?: number | undefined
   readonly takesAllDevices: boolean
   readonly backup: AppBackup | undefined
-  readonly rules: () => Rules
+  readonly services: () => Services
   readonly isReady: () => boolean
   readonly tabWaitMs: () => number
   readonly isHealthy: () => boolean
@@ -33,7 +33,7 @@ export const peerListHeaders: Readonly<Record<string, string>> = {
   'content-type': 'application/json',
   'access-control-allow-origin': '*'
 }
-/** So long the list of peers tells devices that a WebSocket has come without its upgrade. */
+/** How long the list of peers tells devices that a WebSocket has come without its upgrade. */
 const missedUpgradeMs = 60_000
 
 const notReady =
@@ -47,33 +47,35 @@ const isBelow = (path: string, mount: string): boolean =>
   `${path}/`.startsWith(mount.replace(/\/*$/, '/'))
 
 export class Routes {
-  readonly #parts: RouteParts
+  readonly #dependencies: RouteDependencies
   #missedUpgradeAtMs = -Infinity
 
-  constructor(parts: RouteParts) {
-    this.#parts = parts
+  constructor(dependencies: RouteDependencies) {
+    this.#dependencies = dependencies
   }
 
   readonly isOwnPath = (path: string): boolean =>
-    [meshPath, ...Object.values(this.#parts.rules().paths)].some(mount => isBelow(path, mount))
+    [meshPath, ...Object.values(this.#dependencies.services().paths)].some(mount =>
+      isBelow(path, mount)
+    )
 
   readonly handle = async (request: Request, extra: unknown): Promise<Response> => {
     const { pathname } = new URL(request.url)
-    const { sessions, files, paths, origins } = this.#parts.rules()
-    const state = this.#parts.state()
+    const { sessions, files, paths, origins } = this.#dependencies.services()
+    const state = this.#dependencies.state()
     const fail = (status: number, code: string, message: string): Response =>
       Response.json(
         { error: { code, message } },
-        { status, headers: { ...uncached, ...sharingHeaders(request, origins) } }
+        { status, headers: { ...uncached, ...corsHeaders(request, origins) } }
       )
     if (pathname === healthPath || pathname === `${healthPath}/ready`) {
       if (state !== 'ok') return healthAnswer(state)
       // This looks at every connection, so no other route asks.
-      if (!this.#parts.isHealthy()) return healthAnswer('unhealthy')
-      return healthAnswer(pathname === healthPath || this.#parts.isReady() ? 'ok' : notReady)
+      if (!this.#dependencies.isHealthy()) return healthAnswer('unhealthy')
+      return healthAnswer(pathname === healthPath || this.#dependencies.isReady() ? 'ok' : notReady)
     }
     if (pathname === `${healthPath}/backup`) {
-      const [status, health] = backupHealth(this.#parts.backup?.status())
+      const [status, health] = backupHealth(this.#dependencies.backup?.status())
       return Response.json(health, { status, headers: uncached })
     }
     if (state === 'stopped') return fail(503, 'ERR_CLOSED', 'The server has stopped.')
@@ -100,9 +102,9 @@ export class Routes {
   readonly peerList = (): string => {
     const missesUpgrades = performance.now() - this.#missedUpgradeAtMs < missedUpgradeMs
     return JSON.stringify({
-      join: [`/p2p/${this.#parts.peerId}`],
+      join: [`/p2p/${this.#dependencies.peerId}`],
       ...(missesUpgrades && { missesUpgrades }),
-      waitMs: this.#parts.tabWaitMs() || undefined
+      waitMs: this.#dependencies.tabWaitMs() || undefined
     })
   }
 
@@ -110,12 +112,12 @@ export class Routes {
   async #withCluster({ method }: Request, response: Response): Promise<Response> {
     if (method !== 'GET' || response.status !== 200) return response
     const account = (await response.json()) as object
-    const { settings, keyMadeAtMs } = this.#parts
+    const { settings, keyMadeAtMs } = this.#dependencies
     return Response.json({ ...account, cluster: settings.cluster, keyMadeAtMs }, response)
   }
 
   #knowsOtherData({ headers }: Request): boolean {
-    const { authority, keyMadeAtMs = 0, takesAllDevices, settings } = this.#parts
+    const { authority, keyMadeAtMs = 0, takesAllDevices, settings } = this.#dependencies
     const { cluster, folder, logger } = settings
     const known = headers.get(knownDataHeader) ?? ''
     // The data of another cluster is that of another app, which once ran at the same address.
@@ -133,12 +135,12 @@ export class Routes {
 
   #missedUpgrade({ headers }: Request): void {
     if (headers.has('upgrade') && /upgrade/i.test(headers.get('connection') ?? ''))
-      return this.#parts.settings.logger.warn(
+      return this.#dependencies.settings.logger.warn(
         'A request for a WebSocket has reached mesh.handle, which cannot take it. dynamesh needs a ' +
           'server of node:http, also on Bun and Deno: make one, and pass it to mesh.attach.'
       )
     this.#missedUpgradeAtMs = performance.now()
-    this.#parts.settings.logger.warn(
+    this.#dependencies.settings.logger.warn(
       `A request for a WebSocket has come without its upgrade. Let your proxy pass on the headers Upgrade and Connection for ${meshPath}/.`
     )
   }

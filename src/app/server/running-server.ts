@@ -1,4 +1,4 @@
-/** A back end from its start to its stop: the store, the app's rules, and the routes to both. */
+/** The lifecycle of a back end: the store, the app's services, and the routes to both. */
 import { createHmac } from 'node:crypto'
 import type { IncomingMessage, Server } from 'node:http'
 import type { Duplex } from 'node:stream'
@@ -16,7 +16,12 @@ import { drainMsMin, drainMsOf } from './balancer.ts'
 import { NodeServers } from './node-servers.ts'
 import { fromOtherMachines } from './other-machines.ts'
 import { peerListHeaders, Routes } from './routes.ts'
-import { startRules, type AnyServerOptions, type Rules, type RulesHost } from './rules.ts'
+import {
+  startServices,
+  type AnyServerOptions,
+  type Services,
+  type ServicesHost
+} from './services.ts'
 import type { Settings } from './settings.ts'
 import type { AppBackup, AppServer } from './types.ts'
 
@@ -34,7 +39,7 @@ export interface Store {
   isHealthy(): boolean
   /** False while it lacks its data, or reaches none of the other servers. */
   isReady(): boolean
-  /** Counts a tab that is about to connect, and says how long it should let others go first. */
+  /** Staggers reconnects: counts a tab that is about to connect, and returns its delay. */
   tabWaitMs(): number
   paceImportsBy(backlog: () => number): void
   passWebSocket(request: IncomingMessage, socket: Duplex, head: Buffer): void
@@ -46,22 +51,22 @@ const actionsEndMs = 20_000
 
 export class RunningServer {
   readonly app: AppServer<unknown, AppRules | undefined>
-  readonly #host: RulesHost
+  readonly #host: ServicesHost
   readonly #store: Store
   readonly #servers: NodeServers
-  #rules: Rules
-  /** Resolves when the actions of all replaced rules have ended. */
+  #services: Services
+  /** Resolves when the actions of all replaced services have ended. */
   #earlierActions: Promise<unknown> = Promise.resolve()
   #stopping: Promise<void> | undefined
   #isStopped = false
   #readinessAskedAtMs = -Infinity
 
-  constructor(host: RulesHost, store: Store, settings: Settings, options: AnyServerOptions) {
+  constructor(host: ServicesHost, store: Store, settings: Settings, options: AnyServerOptions) {
     const { peer, authority, keyMadeAtMs, takesAllDevices, backup } = store
     this.#host = host
     this.#store = store
-    this.#rules = startRules(host, store, options)
-    const rules = (): Rules => this.#rules
+    this.#services = startServices(host, store, options)
+    const services = (): Services => this.#services
     const { handle, isOwnPath, peerList } = new Routes({
       settings,
       peerId: peer.peerId,
@@ -69,7 +74,7 @@ export class RunningServer {
       keyMadeAtMs,
       takesAllDevices,
       backup,
-      rules,
+      services,
       isHealthy: () => store.isHealthy(),
       isReady: () => {
         this.#readinessAskedAtMs = realSurroundings.monotonicMs()
@@ -96,20 +101,20 @@ export class RunningServer {
       backup: backup && { status: backup.status, metrics: backup.metrics },
       ...(store.island && { island: store.island }),
       get files() {
-        return rules().files
+        return services().files
       },
       get teams() {
-        return rules().teams
+        return services().teams
       },
       get users() {
-        return rules().users
+        return services().users
       },
       get actions() {
-        return rules().actions
+        return services().actions
       },
       jobs: {
-        start: (...job) => rules().background.jobs.start(...job),
-        metrics: () => rules().background.jobs.metrics()
+        start: (...job) => services().background.jobs.start(...job),
+        metrics: () => services().background.jobs.metrics()
       },
       handle: async (request, extra) => {
         const response = await handle(request, extra)
@@ -118,8 +123,8 @@ export class RunningServer {
       },
       attach: server => this.#servers.attach(checkedServer(server)),
       fromOtherMachines: request => fromOtherMachines(settings.machines, request),
-      login: (request, extra) => rules().sessions.login(request, extra),
-      renew: user => rules().sessions.renew(user),
+      login: (request, extra) => services().sessions.login(request, extra),
+      renew: user => services().sessions.renew(user),
       secretFor: purpose => secretOf(store.key, purpose),
       stop: () => (this.#stopping ??= this.#stop(settings))
     }
@@ -127,18 +132,18 @@ export class RunningServer {
     this.#stopWithPeer(settings)
   }
 
-  /** There from the call of `stop` on. */
+  /** Is set from the call of `stop` on. */
   get stopping(): Promise<void> | undefined {
     return this.#stopping
   }
 
-  /** If the new rules are refused, the old ones go on. */
+  /** If the new options are refused, the old services go on. */
   replaceRules(options: AnyServerOptions): void {
-    const { actions, background, teams, users } = this.#rules
+    const { actions, background, teams, users } = this.#services
     try {
-      this.#rules = startRules(this.#host, this.#store, options)
+      this.#services = startServices(this.#host, this.#store, options)
     } finally {
-      checkWrites(this.#store.peer, this.#rules.teams?.enforcement.validator)
+      checkWrites(this.#store.peer, this.#services.teams?.enforcement.validator)
     }
     teams?.stop()
     users.stop()
@@ -161,14 +166,14 @@ export class RunningServer {
       drained = pause(realSurroundings, drainMs, ended.signal)
       await pause(realSurroundings, drainMsMin, ended.signal)
     }
-    const { actions, background } = this.#rules
+    const { actions, background } = this.#services
     const ending = Promise.allSettled([this.#earlierActions, actions?.stop(), background.stop()])
     void Promise.all([ending, drained]).then(() => ended.abort())
     await pause(realSurroundings, actionsEndMs, ended.signal)
     this.#isStopped = true
-    this.#rules.teams?.stop()
-    this.#rules.users.stop()
-    await this.#rules.teams?.enforcement.stop()
+    this.#services.teams?.stop()
+    this.#services.users.stop()
+    await this.#services.teams?.enforcement.stop()
     try {
       await this.#store.close()
     } finally {

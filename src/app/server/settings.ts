@@ -12,7 +12,7 @@ import { backupSettingsOf } from './backup/options.ts'
 import { meshPath } from '../session/mesh-paths.ts'
 import { declaredRules } from '../model/rules.ts'
 import { filesBucketOf, type FilesBucket } from './files-bucket.ts'
-import type { AnyServerOptions } from './rules.ts'
+import type { AnyServerOptions } from './services.ts'
 
 type Logger = NonNullable<PeerOptions['logger']>
 
@@ -164,12 +164,12 @@ function isSet(name: string): boolean {
 
 /** A peer repeats a warning at each new attempt. */
 function consoleLogger(): Logger {
-  const told = new RecentMap<string, true>(256)
+  const logged = new RecentMap<string, true>(256)
   const warn: Logger['warn'] = (message, details) => {
     const text = printable(`dynamesh: ${message} ${JSON.stringify(details) ?? ''}`).trimEnd()
     // oxlint-disable-next-line no-console -- This is the app server's log.
-    if (told.get(text) === undefined) console.warn(text)
-    told.set(text, true)
+    if (logged.get(text) === undefined) console.warn(text)
+    logged.set(text, true)
   }
   return { debug: () => {}, info: () => {}, warn }
 }

@@ -5,12 +5,12 @@
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { endingWith } from '../runtime/stopping.ts'
 import { keepPruning, moveUploads } from './files-bucket.ts'
-import type { AnyServerOptions, RulesHost } from './rules.ts'
+import type { AnyServerOptions, ServicesHost } from './services.ts'
 import { RunningServer, type Store } from './running-server.ts'
 import { settingsOf, type Settings } from './settings.ts'
 
 /** What a server needs of its platform. */
-export interface Host extends RulesHost {
+export interface Host extends ServicesHost {
   readonly openStore: (settings: Settings) => Promise<Store>
 }
 

@@ -106,7 +106,7 @@ export interface ServerOptions<
   readonly join?: readonly string[] | undefined
   /**
    * The addresses or networks of your proxies on other machines, whose `X-Forwarded-For` is
-   * believed. A proxy on this machine is always believed.
+   * trusted. A proxy on this machine is always trusted.
    * @default the variable `DYNAMESH_PROXIES`, with commas between them
    */
   readonly proxies?: readonly string[] | undefined

@@ -52,16 +52,16 @@ function writeProblem(write: RefusedWrite): WriteProblem {
 function changesOfParts(peer: Peer): Live<unknown> {
   return live<unknown>(undefined, (set, signal) => {
     const changed = (): void => set({})
-    let ends: readonly (() => void)[] = []
+    let unsubscribes: readonly (() => void)[] = []
     const unsubscribe = peer.parts().subscribe(parts => {
-      const before = ends
-      ends = parts.map(({ work }) => work.subscribe(changed))
+      const before = unsubscribes
+      unsubscribes = parts.map(({ work }) => work.subscribe(changed))
       for (const end of before) end()
       changed()
     })
     signal.addEventListener('abort', () => {
       unsubscribe()
-      for (const end of ends) end()
+      for (const end of unsubscribes) end()
     })
   })
 }

@@ -1,7 +1,7 @@
 /** The page's requests to `sessionHandler`. */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { cell, type Cell } from '../../store/support/live.ts'
-import { shortText } from '../files/answers.ts'
+import { shortText } from '../files/responses.ts'
 import { knownData, knownDataHeader, knownSinceHeader, sessionPath } from './mesh-paths.ts'
 import { fetchUnlessRedirected, isUnauthenticated, type Answer } from './unauthenticated.ts'
 import type { PageOptions } from './types.ts'
@@ -22,7 +22,7 @@ export interface Account {
 const answerBytesMax = 2 ** 21
 
 export class AppServer {
-  /** Has an error while the server keeps this browser away. */
+  /** Has an error while the server refuses this browser because it has lost the browser's data. */
   readonly lostData: Cell<StoreError | undefined> = cell<StoreError | undefined>(undefined)
   readonly #options: PageOptions
   readonly #known: () => Partial<Account>
@@ -33,16 +33,16 @@ export class AppServer {
     this.#known = known
   }
 
-  /** `undefined` if nobody is logged in, by the word of the handler or of a guard before it. */
+  /** `undefined` if nobody is logged in, according to the handler or to a middleware before it. */
   async account(timeoutMs: number): Promise<Account | undefined> {
     const names = ['user', 'authority'] as const
-    const fields = await this.#ask('GET', '', undefined, AbortSignal.timeout(timeoutMs), names)
+    const fields = await this.#request('GET', '', undefined, AbortSignal.timeout(timeoutMs), names)
     return fields && { user: fields.user, authority: fields.authority, ...serverIn(fields) }
   }
 
   /** `undefined` if that user is not logged in. */
   async ticket(user: string, peerId: string, signal: AbortSignal): Promise<string | undefined> {
-    return (await this.#ask('POST', `/tickets/${peerId}`, user, signal, ['ticket']))?.ticket
+    return (await this.#request('POST', `/tickets/${peerId}`, user, signal, ['ticket']))?.ticket
   }
 
   async headers(user: string | undefined): Promise<Record<string, string>> {
@@ -53,7 +53,7 @@ export class AppServer {
     return { ...(await this.#options.headers?.()), ...own, ...known, ...since }
   }
 
-  async #ask<Name extends string>(
+  async #request<Name extends string>(
     method: string,
     route: string,
     user: string | undefined,
@@ -70,7 +70,7 @@ export class AppServer {
         }
       )
     })
-    if (answer !== undefined) this.#noteLostData(answer)
+    if (answer !== undefined) this.#updateLostData(answer)
     if (answer === undefined || answer.response.status === 401) return undefined
     const { status } = answer.response
     const { fields } = answer
@@ -85,7 +85,7 @@ export class AppServer {
     })
   }
 
-  #noteLostData({ response: { status }, fields }: Answer): void {
+  #updateLostData({ response: { status }, fields }: Answer): void {
     const { code, message } = Object(fields['error']) as Record<string, unknown>
     if (status === 200 || status === 401) this.lostData.set(undefined)
     else if (code === 'ERR_STORE_CLUSTER' && this.lostData.snapshot() === undefined)
@@ -104,7 +104,7 @@ export class AppServer {
       this.headers(user).then(resolve, reject)
     })
     const headers = new Headers(own)
-    // Many guards answer 401 then, and do not redirect.
+    // Many authentication middlewares answer 401 then, and do not redirect.
     if (!headers.has('accept')) headers.set('accept', 'application/json')
     const init = { method, headers, signal, credentials: 'include' } as const
     const response = await (method === 'GET' ? fetchUnlessRedirected(url, init) : fetch(url, init))

@@ -12,7 +12,7 @@ import { areAllServersNew } from '../runtime/write-check.ts'
 import { grantsOfSender, senderOf } from '../keys/action-keys.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
 import { mustBeUser } from '../../store/support/user-name.ts'
-import { Refusal } from '../http/failures.ts'
+import { HttpError } from '../http/failures.ts'
 import { loggedIn, unavailable } from '../http/login.ts'
 import { settingsOf, type HttpHandler, type HttpLogin, type HttpOptions } from '../http/options.ts'
 import { mustBeOwnSite } from '../http/origins.ts'
@@ -101,7 +101,7 @@ export function sessionHandlerOn<Extra>(
 
   async function askLogin(request: Request, extra: Extra): Promise<HttpLogin | undefined> {
     if (islandModeOf(peer).state === 'expired')
-      throw new Refusal(
+      throw new HttpError(
         503,
         'ERR_READ_QUORUM',
         'This server has been cut off for too long to know who has access. Your work stays on this device.'
@@ -123,7 +123,11 @@ export function sessionHandlerOn<Extra>(
 
   async function ticketFor(request: Request, extra: Extra, peerId: string): Promise<string> {
     if (!request.headers.has(userHeader))
-      throw new Refusal(400, 'ERR_USAGE', `A request for a ticket needs the header ${userHeader}.`)
+      throw new HttpError(
+        400,
+        'ERR_USAGE',
+        `A request for a ticket needs the header ${userHeader}.`
+      )
     let who = await checkedLogin(request, extra)
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       const { user, limits } = who
@@ -134,7 +138,7 @@ export function sessionHandlerOn<Extra>(
       const isLabelled = who.grants.some(({ label }) => label !== undefined)
       const fitsOlderPages = isLabelled && areAllServersNew(peer)
       const terms = { cluster: peer.cluster, peerId, grants, limits, fitsOlderPages }
-      // Signing comes first, so that what is no peer id is never noted.
+      // Signing comes first, so that what is no peer id is never recorded.
       let ticket = issueTicket(key, { ...terms, lifetimeMs })
       const allowedMs = await devices.add(user, peerId)
       if (allowedMs < lifetimeMs) ticket = issueTicket(key, { ...terms, lifetimeMs: allowedMs })
@@ -149,13 +153,14 @@ export function sessionHandlerOn<Extra>(
     mustBeOwnSite(request, settings.origins)
     const { pathname } = new URL(request.url)
     const route = pathname.startsWith(settings.path) ? pathname.slice(settings.path.length) : '?'
+    // The root, with or without its slash, or `/tickets/PEER_ID`.
     const [isRoute, peerId] = /^(?:\/?|\/tickets\/(\w+))$/.exec(route) ?? []
     if (isRoute === undefined)
-      throw new Refusal(404, 'ERR_USAGE', 'This is no route of a session. Check the option path.')
+      throw new HttpError(404, 'ERR_USAGE', 'This is no route of a session. Check the option path.')
     if (request.method === 'OPTIONS') return preflight(request, METHODS)
     const allow = peerId === undefined ? 'GET' : 'POST'
     if (request.method !== allow)
-      throw new Refusal(405, 'ERR_USAGE', `This route takes ${allow}.`, { allow })
+      throw new HttpError(405, 'ERR_USAGE', `This route takes ${allow}.`, { allow })
     return Response.json(
       peerId === undefined
         ? { user: (await checkedLogin(request, extra)).user, authority }

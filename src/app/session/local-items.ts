@@ -1,4 +1,4 @@
-/** `localStorage`, which may be full or blocked. */
+/** Wraps `localStorage`, which may be full or blocked, with a fallback in memory. */
 
 /** What the browser has refused, by key. The page's next session must know of a sign-out too. */
 const unstored = new Map<string, string>()

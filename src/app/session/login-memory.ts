@@ -1,16 +1,17 @@
 /**
- * What the browser remembers of the login, for all tabs. It lets the app open offline, and keeps it
- * shut once the login is known to have ended.
+ * Caches the login state in `localStorage`, for all tabs. It lets the app open offline, and keeps
+ * it shut once the login is known to have ended.
  *
- * The first app of an origin has the plain key, and names its URLs in the value. Each neighbour has
- * a key with its own URL. A value of an earlier release names none, so any app may take it over.
+ * The first app of an origin has the plain key, and names its URLs in the value. Each further app
+ * has a key with its own URL. A value of an earlier release names none, so any app may take it
+ * over.
  */
 import { live, type Live } from '../../store/support/live.ts'
 import { serverIn, fieldsOf, type Account } from './app-server.ts'
 import { dropPrivatePagesKeptForBack } from './back-forward-cache.ts'
 import { readItem, writeItem } from './local-items.ts'
-import { appUrlOf, forgetLoneApp } from './neighbours.ts'
-import { noteSigningOut } from './signing-out-cookie.ts'
+import { appUrlOf, forgetLoneApp } from './app-namespaces.ts'
+import { markSigningOut } from './signing-out-cookie.ts'
 import type { PageOptions } from './types.ts'
 
 export type Remembered =
@@ -21,14 +22,14 @@ export type Remembered =
 const urlsMax = 64
 
 export class LoginMemory {
-  /** Tells of changes by this object, and by other tabs. */
+  /** Notifies of changes by this object, and by other tabs. */
   readonly changes: Live<unknown>
   readonly url: string
   /** Empty for a page that leaves the name to its server. */
   readonly #cluster: string
   readonly #plainKey: string
   readonly #ownKey: string
-  #tell: ((change: unknown) => void) | undefined
+  #notify: ((change: unknown) => void) | undefined
 
   constructor({ cluster = '', url }: Pick<PageOptions, 'cluster' | 'url'>) {
     this.url = appUrlOf(url)
@@ -36,7 +37,7 @@ export class LoginMemory {
     this.#plainKey = `dynamesh-session:${cluster}`
     this.#ownKey = `${this.#plainKey}@${this.url}`
     this.changes = live<unknown>(undefined, (set, signal) => {
-      this.#tell = set
+      this.#notify = set
       // The key is `null` when the whole storage was cleared.
       const onStorage = (event: StorageEvent): void =>
         event.key === null || event.key === this.#key() ? set(event) : undefined
@@ -78,25 +79,25 @@ export class LoginMemory {
       ...remembered,
       urls: [...others.slice(1 - urlsMax), url].sort()
     })
-    // Without its own key, a neighbour would go back to the plain one.
+    // Without its own key, a further app would go back to the plain one.
     const empty = key === this.#ownKey ? '{}' : undefined
     writeItem(key, login === 'signed out' ? empty : text)
     const name = this.#cluster || (cluster ?? '')
-    noteSigningOut(url, name, login === 'signing out' ? remembered.user : undefined)
+    markSigningOut(url, name, login === 'signing out' ? remembered.user : undefined)
     if (login === 'signed out') forgetLoneApp(url, name)
     if (login !== 'active') dropPrivatePagesKeptForBack()
-    this.#tell?.(remembered)
+    this.#notify?.(remembered)
   }
 
-  /** `told` is what the server has just said. */
-  #key(told?: Account): string {
+  /** `reported` is what the server has just said. */
+  #key(reported?: Account): string {
     if (readItem(this.#ownKey) !== undefined) return this.#ownKey
     const plain = fieldsOf(readItem(this.#plainKey) ?? '')
     const urls = urlsIn(plain)
-    const { cluster = told?.cluster, authority } = plain
-    const isOfCluster = cluster === (told?.cluster ?? cluster)
+    const { cluster = reported?.cluster, authority } = plain
+    const isOfCluster = cluster === (reported?.cluster ?? cluster)
     // One app may answer at several URLs, or move to another. Its key tells that.
-    const isSameApp = told !== undefined && isOfCluster && authority === told.authority
+    const isSameApp = reported !== undefined && isOfCluster && authority === reported.authority
     const isOwn = urls.length === 0 ? isOfCluster : urls.includes(this.url) || isSameApp
     return isOwn ? this.#plainKey : this.#ownKey
   }

@@ -1,13 +1,15 @@
-/** Finds out who is logged in, by the app server's word or else by the browser's memory. */
+/**
+ * Finds out who is logged in: asks the app server, and falls back to the browser's cached state.
+ */
 import { StoreError } from '../../dynamo/core/errors.ts'
-import { noteLogin, renderedUsers } from '../rendered/page-logins.ts'
+import { recordLogin, renderedUsers } from '../rendered/page-logins.ts'
 import { AppServer, type Account } from './app-server.ts'
 import { dropPrivatePagesKeptForBack } from './back-forward-cache.ts'
 import { LoginMemory, type Remembered } from './login-memory.ts'
 import type { PageOptions } from './types.ts'
 
 /** With a remembered user, a silent network must not keep the app from opening. */
-const answerMs = { remembered: 2000, needed: 30_000 } as const
+const timeoutMs = { remembered: 2000, needed: 30_000 } as const
 
 export class Login {
   readonly server: AppServer
@@ -37,7 +39,7 @@ export class Login {
     const isRemembered = before.login === 'active' && before.user === (rendered ?? before.user)
     let account: Account | undefined
     try {
-      account = await server.account(isRemembered ? answerMs.remembered : answerMs.needed)
+      account = await server.account(isRemembered ? timeoutMs.remembered : timeoutMs.needed)
     } catch (error) {
       const remembered = memory.read()
       if (remembered.login === 'active') return remembered
@@ -63,7 +65,7 @@ export class Login {
     const ticket = await this.server
       .ticket(account.user, peerId, signal)
       .catch(async (error: unknown) => {
-        // A guard may have turned the request away. So may a filter that refuses each POST.
+        // A middleware may have turned the request away. So may a filter that refuses each POST.
         if (!signal.aborted) await this.#check(account.user).catch(() => undefined)
         throw error
       })
@@ -78,8 +80,9 @@ export class Login {
   }
 
   /**
-   * A request for a file has failed, so this asks whether that user is still logged in. A guard's
-   * 403 waits for the answer: if it only says that the login has ended, the file is not refused.
+   * A request for a file has failed, so this asks whether that user is still logged in. A
+   * middleware's 403 waits for the answer: if it only says that the login has ended, the file is
+   * not refused.
    */
   async explained(user: string, error: StoreError): Promise<StoreError> {
     const { code, details } = error
@@ -96,7 +99,7 @@ export class Login {
 
   /** Rows that were rendered for anybody but this user leave the screen. */
   tellRenderedRows(user: string | undefined): void {
-    noteLogin(this.#cluster ?? '', user)
+    recordLogin(this.#cluster ?? '', user)
   }
 
   /** The user's data has been deleted. */
@@ -113,7 +116,7 @@ export class Login {
    */
   async logOut(): Promise<void> {
     const before = this.memory.read()
-    const [asked] = await Promise.allSettled([this.server.account(answerMs.needed)])
+    const [asked] = await Promise.allSettled([this.server.account(timeoutMs.needed)])
     const isReached = asked.status === 'fulfilled'
     if (this.memory.read().login === 'signing out') await this.#endLogin(isReached)
     else if (isReached && isSigningOut(before, asked.value)) await this.#endRevivedLogin(before)
@@ -124,14 +127,14 @@ export class Login {
    * But Ben may have logged in since, so only a new answer tells. True if it was still her login.
    */
   async #endRevivedLogin(before: Remembered): Promise<boolean> {
-    const account = await this.server.account(answerMs.needed)
+    const account = await this.server.account(timeoutMs.needed)
     const isRevived = isSigningOut(before, account) && this.memory.read().login === 'signed out'
     if (isRevived) await this.#endLogin(true)
     return isRevived
   }
 
   async #check(user: string): Promise<void> {
-    const account = await this.server.account(answerMs.needed)
+    const account = await this.server.account(timeoutMs.needed)
     if (account?.user !== user) this.#ended(user, account)
   }
 

@@ -78,7 +78,8 @@ export class PageSession {
   }
 
   #follow(session: Session): void {
-    const { signal } = (this.#following = new AbortController())
+    this.#following = new AbortController()
+    const { signal } = this.#following
     this.#session = session
     const following = session.login().subscribe(login => {
       if (signal.aborted) return
@@ -122,7 +123,8 @@ export class PageSession {
     const login = this.#loginWithoutSession()
     this.#show({ login: login === 'signed out' ? undefined : login, error })
     if (error.code !== 'ERR_NETWORK') return
-    const { signal } = (this.#retry = new AbortController())
+    this.#retry = new AbortController()
+    const { signal } = this.#retry
     void pauseAfter(++this.#failures, signal).then(() =>
       signal.aborted ? undefined : this.#refresh()
     )

@@ -19,7 +19,7 @@ import { makeWaitingEdits } from '../rendered/waiting-edits.ts'
 import { problemsOfDevice, stateOfDevice } from './all-work.ts'
 import { Login } from './login.ts'
 import { filesPath, meshPath } from './mesh-paths.ts'
-import { storageOf } from './neighbours.ts'
+import { storageOf } from './app-namespaces.ts'
 import { withServerProblem } from './server-problem.ts'
 import type { LoginState, Session, PageOptions, SessionProblem } from './types.ts'
 

@@ -5,7 +5,7 @@
  */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { utf8 } from '../../store/support/text.ts'
-import { appsOf } from './neighbours.ts'
+import { appsOf } from './app-namespaces.ts'
 
 /** The longest that browsers keep any cookie. */
 const lifetimeSeconds = 400 * 86_400
@@ -15,11 +15,11 @@ const nameOf = (cluster: string, authority?: string): string =>
   `dynamesh-signing-out-${toHex(utf8(cluster))}${authority === undefined ? '' : `-${toHex(utf8(authority))}`}`
 
 /** For the app at `url`. `undefined` says that nobody is signing out. */
-export function noteSigningOut(url: string, cluster: string, user: string | undefined): void {
+export function markSigningOut(url: string, cluster: string, user: string | undefined): void {
   const apps = appsOf(cluster)
   if (apps.every(app => app.url === url)) return setCookie(nameOf(cluster), user)
   const own = apps.find(app => app.url === url)
-  // It may have set this one before its neighbour came.
+  // It may have set this one before a second app came.
   if (own?.suffix === '') setCookie(nameOf(cluster), undefined)
   if (own !== undefined) setCookie(nameOf(cluster, own.authority), user)
 }

@@ -8,26 +8,26 @@ import { isStoreError } from '../../dynamo/core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { userInKey } from '../../store/support/user-name.ts'
 import { majorityOf } from '../agree/paxos.ts'
-import { Refusal } from '../http/failures.ts'
+import { HttpError } from '../http/failures.ts'
 
 /**
  * A user names the peer ids. Each can hold one of a server's connections, and takes a place in its
  * table of ended tickets at every `renew`.
  */
 export const devicesOfUser = { connected: 100, most: 1000 } as const
-/** How long a ticket lasts whose device the servers could not note. */
+/** How long a ticket lasts whose device the servers could not record. */
 const unlistedLifetimeMs = 60_000
 const unlistedUsersMax = 10_000
 /** The last ticket of a period ends with the next one. The third is for clocks that differ. */
-const periodsOfNote = 3
+const retainedPeriods = 3
 
 export class TicketedDevices {
   readonly #peer: Peer
   readonly #lifetimeMs: number
   readonly #devicesMax: number
   /**
-   * For each user, the devices that full servers could not note, with the time of their last ticket.
-   * Only this app server can end their tickets.
+   * For each user, the devices that full servers could not record, with the time of their last
+   * ticket. Only this app server can end their tickets.
    */
   readonly #unlisted = new RecentMap<string, Map<string, number>>(unlistedUsersMax)
   /** For each user, the requests under way, whose devices the list may not show to each other. */
@@ -43,7 +43,7 @@ export class TicketedDevices {
    * A device has one item for each period of a ticket's lifetime. An item is never renewed, so its
    * expiry cannot meet a renewal, and most tickets need no write.
    *
-   * Resolves to how long the ticket may last. A user must get into a full server to make room
+   * Resolves to how long the ticket may last. A user must get into a full server to free space
    * there, but the `renew` of another app server misses her device. So that ticket is short.
    */
   async add(user: string, peerId: string): Promise<number> {
@@ -74,14 +74,14 @@ export class TicketedDevices {
     if (items.includes(item)) return this.#lifetimeMs
     const known = new Set([...items.map(peerIdOf), ...this.#unlistedOf(user).keys(), ...added])
     if (!known.has(peerId) && known.size >= this.#devicesMax)
-      throw new Refusal(
+      throw new HttpError(
         429,
         'ERR_OVERLOADED',
         `${known.size} devices have had tickets of this user lately. ` +
           `Try again later, or set the session's option devicesMax, up to ${devicesOfUser.most}.`
       )
     added.add(peerId)
-    const expiresAt = (period + periodsOfNote) * this.#lifetimeMs
+    const expiresAt = (period + retainedPeriods) * this.#lifetimeMs
     try {
       await this.#peer.put([list, item], null, '', { expiresAt })
       return this.#lifetimeMs
@@ -92,16 +92,16 @@ export class TicketedDevices {
     }
   }
 
-  /** Such a device counts for as long as its note would have. */
+  /** Such a device counts for as long as its record would have. */
   #unlistedOf(user: string): Map<string, number> {
     const devices = this.#unlisted.get(user) ?? new Map<string, number>()
     for (const [peerId, signedMs] of devices)
-      if (signedMs + periodsOfNote * this.#lifetimeMs <= Date.now()) devices.delete(peerId)
+      if (signedMs + retainedPeriods * this.#lifetimeMs <= Date.now()) devices.delete(peerId)
     return devices
   }
 
   async #itemsOf(list: string, quorum: { r?: number; sloppy?: boolean }): Promise<string[]> {
-    // Requests to several app servers at the same moment can pass the bound together.
+    // Requests to several app servers at the same moment can exceed the limit together.
     const { entries } = await this.#peer.range(list, { ...quorum, limit: 10 * devicesOfUser.most })
     return entries.map(({ itemText = '' }) => itemText)
   }

@@ -18,7 +18,10 @@ export interface PageOptions {
   readonly url?: string | undefined
   /** The servers, as for `createPeer`. @default `'/mesh'` */
   readonly join?: PeerOptions['join']
-  /** Where `filesHandler` is mounted, or that `url` with the bounds of `openFiles`. @default `'/mesh/files'`, or `'/files'` if `url` is given */
+  /**
+   * Where `filesHandler` is mounted, or that `url` with the limits of `openFiles`. @default
+   * `'/mesh/files'`, or `'/files'` if `url` is given
+   */
   readonly files?: string | Pick<FilesOptions, 'url' | 'fileBytesMax' | 'cacheBytesMax'> | undefined
   /**
    * Ends your login, after `signOut` has deleted the data. It must throw if it fails. The app then

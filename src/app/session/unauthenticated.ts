@@ -7,7 +7,7 @@
  * A mistake loses no work either way. But an ended login that is taken for offline shows Ada's data
  * to the next person at her computer, so an answer that could be both ends the login.
  */
-import { isLedAway, isOtherPage, isOutage, mediaTypeOf } from '../files/answers.ts'
+import { isRedirectedAway, isOtherPage, isOutage, mediaTypeOf } from '../files/responses.ts'
 
 export interface Answer {
   readonly response: Response
@@ -35,7 +35,8 @@ export function isUnauthenticated({ response, text, fields }: Answer, url: strin
   const { code } = Object(fields['error']) as { code?: unknown }
   // The handler's own 403 is for a page of another site, and no new login fixes that.
   if (typeof code === 'string' && code.startsWith('ERR_')) return false
-  if (unauthenticatedStatuses.includes(response.status) || isLedAway(response, url)) return true
+  if (unauthenticatedStatuses.includes(response.status) || isRedirectedAway(response, url))
+    return true
   if (isOutage(response)) return false
   if (isRewritten(response, url)) return true
   if (mediaTypeOf(response).endsWith('json'))

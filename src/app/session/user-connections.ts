@@ -1,4 +1,6 @@
-/** Bounds the open connections of each user, so that a few accounts cannot take all of a server's. */
+/**
+ * Limits the open connections of each user, so that a few accounts cannot take all of a server's.
+ */
 import { hooksOf } from '../../store/extension/hooks.ts'
 import type { TicketTerms } from '../../dynamo/core/members/ticket.ts'
 import { answersList, partsOfSender } from '../keys/action-keys.ts'
@@ -8,7 +10,7 @@ import type { Peer } from '../../store/api/peer.ts'
 /** Each admission asks about all connected clients, and a ticket may have a thousand grants. */
 const users = new WeakMap<TicketTerms, string | undefined>()
 
-/** A ticket does not say which session handler has signed it, so the highest bound counts. */
+/** A ticket does not say which session handler has signed it, so the highest limit counts. */
 export function limitUserConnections(peer: Peer, connectionsMax: number): void {
   const hooks = hooksOf(peer)
   hooks.userOf = userOf

@@ -33,6 +33,7 @@ export function newInvitation(team: string): NewInvitation {
 
 /** `text` is a code, or a link with one. Throws `ERR_OPTIONS`, which does not repeat the text. */
 export function proofOf(text: unknown, user: string): Proof {
+  // `TEAM~SECRET` as a whole word. A colon in the team's id is written as `~` too.
   const form = /(?<![\w~-])([\w-]{1,36}(?:~[\da-z]{8})?)~([\da-f]{32})(?![\da-z])/
   const [, named = '', secret = ''] = form.exec(unescaped(String(text))) ?? []
   const team = named.replace('~', ':')

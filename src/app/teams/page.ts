@@ -24,7 +24,7 @@ import {
   questionOf,
   teamOf,
   type TeamFacts,
-  type TeamParts
+  type TeamDependencies
 } from './team.ts'
 import { ticketedTeams, type Ticketed } from './ticketed-teams.ts'
 import type { MembersState, Team, Teams, TeamsState } from '../members/types.ts'
@@ -55,7 +55,7 @@ export function teamsOf<Rules extends AppRules>(session: TeamSession, rules: Rul
   return teams as unknown as Teams<Rules>
 }
 
-class PageTeams implements Teams, TeamParts {
+class PageTeams implements Teams, TeamDependencies {
   readonly rules: CheckedRules
   readonly user: string
   readonly opened: OpenModel | undefined
@@ -135,8 +135,8 @@ class PageTeams implements Teams, TeamParts {
 
   /** Without a team, it is the space of the user's private data. */
   spaceOf(team: string | undefined): Live<SpaceState> {
-    const [kind, id] =
-      team === undefined ? ['user' as const, userGroup(this.user)] : ['team' as const, team]
+    const kind = team === undefined ? 'user' : 'team'
+    const id = team ?? userGroup(this.user)
     const space = this.#spaces.get(team) ?? liveSpace(this.#peer, this.rules.space, kind, id)
     this.#spaces.set(team, space)
     return space

@@ -80,7 +80,7 @@ export function serveTeamsOn(
   recoverInterruptedChanges({ memberships, onError: report, signal: ending.signal })
   void settleRestoredLinks(memberships, { onError: report, signal: ending.signal })
 
-  async function make(team: string, change: Change): Promise<void> {
+  async function applyChange(team: string, change: Change): Promise<void> {
     mustBe.team(team)
     const outcome = await changeByBackEnd(memberships, team, change)
     if (outcome.refusal !== undefined) throw errorOf(outcome.refusal)
@@ -115,7 +115,7 @@ export function serveTeamsOn(
       reader.finish()
       mustBe.user(user)
       mustBe.name(name)
-      await make(id as string, { type: 'found', name, user })
+      await applyChange(id as string, { type: 'found', name, user })
       return id as string
     },
     add: async (team, given, role) => {
@@ -125,19 +125,19 @@ export function serveTeamsOn(
       mustBeRole(rules, role)
       // A job that copies a directory still has the erased name, and the others need their places.
       const erased = await memberships.erasedAmong(users)
-      await make(team, { type: 'add', users: users.filter(user => !erased.has(user)), role })
+      await applyChange(team, { type: 'add', users: users.filter(user => !erased.has(user)), role })
       if (erased.size > 0) throw errorOf('erased user')
     },
     remove: async (team, user) => {
       mustBe.user(user)
-      await make(team, { type: 'remove', user })
+      await applyChange(team, { type: 'remove', user })
     },
     invite: async (team, role, given) => {
       mustBe.team(team)
       mustBeRole(rules, role)
       const invitation = newInvitation(team)
       const lifetimeMs = lifetimeOf(given)
-      await make(team, inviting({ id: invitation.id, role, lifetimeMs }))
+      await applyChange(team, inviting({ id: invitation.id, role, lifetimeMs }))
       return invitation
     },
     isGuestPass: async pass => {
@@ -150,13 +150,13 @@ export function serveTeamsOn(
     },
     withdraw: async (team, id) => {
       mustBe.id(id)
-      await make(team, { type: 'withdraw', id })
+      await applyChange(team, { type: 'withdraw', id })
     },
     rename: async (team, name) => {
       mustBe.name(name)
-      await make(team, { type: 'rename', name })
+      await applyChange(team, { type: 'rename', name })
     },
-    delete: team => make(team, { type: 'delete' }),
+    delete: team => applyChange(team, { type: 'delete' }),
     setSpace: async (team, bytesMax) => {
       if (bytesMax !== undefined && !(Number.isSafeInteger(bytesMax) && bytesMax >= 0))
         throw new StoreError('ERR_OPTIONS', 'setSpace needs a whole number of bytes, or undefined.')
@@ -224,7 +224,8 @@ async function grantsOf(
     ([id, role]) => role !== rules.founderRole && generationOf(id, user) === present
   )
   // A backup may have a generation that had ended. Generations leap to the time, so those from
-  // before a restore are all below its second. The end of a stream has each removal.
+  // before a restore are all below its second. The latest restore point of a continuous backup has
+  // each removal.
   const restored = restoredMs > 0 ? Math.floor(restoredMs / 1000) : -1
   const ended = hasLostOne ? Math.max(present, restored) : restored
   // A new generation needs a majority. Without one, the user only cannot found a team offline.
@@ -237,7 +238,7 @@ async function grantsOf(
   return [...own, ...grantsFor(rules, user, generation, heldRoles, ofFile !== undefined)]
 }
 
-/** A user must get into a full server to make room there. She founds no team offline meanwhile. */
+/** A user must get into a full server to free space there. She founds no team offline meanwhile. */
 function unlessFull(error: unknown): undefined {
   if (isStoreError(error) && ['ERR_QUOTA', 'ERR_MAX_KEYS'].includes(error.code)) return undefined
   throw error

@@ -10,7 +10,7 @@ import type { MembersState, Team, TeamInfo } from '../members/types.ts'
 
 export type TeamFacts = TeamInfo & Pick<Team, 'isNew' | 'isBeyondLimit'>
 
-export interface TeamParts {
+export interface TeamDependencies {
   readonly rules: CheckedRules
   readonly user: string
   /** Only with a model, and once the session is open. */
@@ -22,10 +22,10 @@ export interface TeamParts {
 }
 
 /** For a hook that gets only the team. */
-export const partsOfTeam: WeakMap<object, TeamParts> = new WeakMap()
+export const dependenciesOfTeam: WeakMap<object, TeamDependencies> = new WeakMap()
 
-export function teamOf(parts: TeamParts, facts: TeamFacts): Team {
-  const { rules, user } = parts
+export function teamOf(dependencies: TeamDependencies, facts: TeamFacts): Team {
+  const { rules, user } = dependencies
   const { id: team } = facts
   const calls: Team = {
     ...facts,
@@ -37,31 +37,31 @@ export function teamOf(parts: TeamParts, facts: TeamFacts): Team {
     ) =>
       verb === 'manage'
         ? rules.adminRoles.has(facts.role)
-        : canInTeam(parts, facts, collection ?? '', questionOf(verb, entry, field)),
-    members: () => parts.members(team),
-    space: () => parts.spaceOf(team),
+        : canInTeam(dependencies, facts, collection ?? '', questionOf(verb, entry, field)),
+    members: () => dependencies.members(team),
+    space: () => dependencies.spaceOf(team),
     invite: async (role, options) => {
       mustBeRole(rules, role)
       const lifetimeMs = lifetimeOf(options)
       const invitation = newInvitation(team)
-      await parts.ask({ type: 'invite', team, id: invitation.id, role, lifetimeMs })
+      await dependencies.ask({ type: 'invite', team, id: invitation.id, role, lifetimeMs })
       return invitation
     },
-    withdraw: id => parts.ask({ type: 'withdraw', team, id }),
+    withdraw: id => dependencies.ask({ type: 'withdraw', team, id }),
     setRole: async (member, role) => {
       mustBeRole(rules, role)
-      await parts.ask({ type: 'set-role', team, user: member, role })
+      await dependencies.ask({ type: 'set-role', team, user: member, role })
     },
-    remove: member => parts.ask({ type: 'remove', team, user: member }),
-    leave: () => parts.ask({ type: 'remove', team, user }),
-    rename: name => parts.ask({ type: 'rename', team, name }),
-    delete: () => parts.ask({ type: 'delete', team })
+    remove: member => dependencies.ask({ type: 'remove', team, user: member }),
+    leave: () => dependencies.ask({ type: 'remove', team, user }),
+    rename: name => dependencies.ask({ type: 'rename', team, name }),
+    delete: () => dependencies.ask({ type: 'delete', team })
   }
   // They are not enumerable, so a copy or the JSON of a team opens no collection.
-  const collections = parts.opened?.team(team) ?? {}
+  const collections = dependencies.opened?.team(team) ?? {}
   for (const name of Object.keys(collections))
     Object.defineProperty(calls, name, { get: (): unknown => Reflect.get(collections, name) })
-  partsOfTeam.set(calls, parts)
+  dependenciesOfTeam.set(calls, dependencies)
   return calls
 }
 
@@ -76,21 +76,24 @@ export function questionOf(verb: Verb, entry?: AskedEntry, field?: string | numb
 }
 
 export function canInTeam(
-  parts: Pick<TeamParts, 'rules' | 'user'>,
+  dependencies: Pick<TeamDependencies, 'rules' | 'user'>,
   { role, isBeyondLimit }: TeamFacts,
   collection: string,
   question: Question
 ): boolean {
-  const access = isBeyondLimit ? undefined : accessesOfRole(parts.rules, role).get(collection)
-  return allows(parts, [access, role], collection, question)
+  const access = isBeyondLimit
+    ? undefined
+    : accessesOfRole(dependencies.rules, role).get(collection)
+  return allows(dependencies, [access, role], collection, question)
 }
 
 /** For a public collection, or the user's own group of a private one. */
 export function canOutsideTeams(
-  parts: Pick<TeamParts, 'rules' | 'user'>,
+  dependencies: Pick<TeamDependencies, 'rules' | 'user'>,
   collection: string,
   question: Question
 ): boolean {
-  const access = parts.rules.private.get(collection) ?? parts.rules.public.get(collection)
-  return allows(parts, [access], collection, question)
+  const access =
+    dependencies.rules.private.get(collection) ?? dependencies.rules.public.get(collection)
+  return allows(dependencies, [access], collection, question)
 }

@@ -1,6 +1,6 @@
 /**
  * A user's memberships, as far as the device's ticket has them. A row arrives a moment before the
- * ticket with its grants. A page that showed the team then would draw buttons that are refused.
+ * ticket with its grants. A page that showed the team then would show buttons that are refused.
  */
 import type { StoreError } from '../../dynamo/core/errors.ts'
 import type { LiveEntries } from '../../store/api/collections.ts'
@@ -57,7 +57,8 @@ export function ticketedTeams(peer: Peer, user: string, rules: CheckedRules): Li
     isRenewing = true
     // The peer tries again by itself if this fails.
     await peer.renewTicket().catch(() => undefined)
-    ;[held, isRenewing] = [wanted, false]
+    held = wanted
+    isRenewing = false
     update()
   }
 

@@ -36,7 +36,8 @@ export function enforceRules(
   }
   const counts = rules.space && new Counts({ peer, rules, namesUnder, signal, onError: report })
   // The quota check counts each write that it lets pass, so it comes last.
-  const [ofModel, ofSpace] = [modelValidatorOf(rules, onError), counts && spaceJudge(counts)]
+  const ofModel = modelValidatorOf(rules, onError)
+  const ofSpace = counts && spaceJudge(counts)
   const validator: Validator | undefined =
     ofModel && ofSpace ? write => ofModel(write) ?? ofSpace(write) : (ofModel ?? ofSpace)
   if (validator !== undefined) checkWrites(peer, validator)

@@ -119,7 +119,7 @@ function verdictOnEntry(
     const limits = collection.limits.get(role)
     return limits === undefined ? [] : [{ role, limits }]
   })
-  // A changed page could pick a coordinator that has missed the entry, and add it anew.
+  // A modified client could pick a coordinator that has missed the entry, and add it anew.
   if (limited.length > 0 && checked.mayLag) return mustRead
   const write = writeToValidate({
     ...changeOf(checked),

@@ -68,8 +68,8 @@ export interface LocalAccess extends Access {
   backup(damaged?: readonly string[]): Promise<BackupAccess | undefined>
   export(): AsyncIterable<Uint8Array>
   import(backup: AsyncIterable<Uint8Array>, stale: ImportOptions['stale']): Promise<ImportResult>
-  /** Resolves when the peer's process begins to do nothing for that long. */
+  /** Resolves when the peer's process begins to block its event loop for that long. */
   holdStill(forMs: number): Promise<void>
   /** Resolves when the peer has left. The signal aborts the wait, but the peer keeps leaving. */
-  leave(tell: (progress: LeaveProgress) => void, signal: AbortSignal): Promise<void>
+  leave(onProgress: (progress: LeaveProgress) => void, signal: AbortSignal): Promise<void>
 }

@@ -1,4 +1,4 @@
-/** The accounts of an app, through a command's way to the ring. */
+/** Adapts a command's `Access` to the store of an app's accounts. */
 import { basicSchema, userTable } from '../../integrations/better-auth/schema.ts'
 import {
   checkedName,

@@ -1,4 +1,4 @@
-/** The operator's calls for actions, through a command's way to the ring. */
+/** Adapts a command's `Access` to the operator's calls for actions. */
 import { encodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
 import { itemKey } from '../../dynamo/core/ring/two-part-key.ts'
 import { operateActions, type ActionsOperator } from '../../entry/actions.ts'

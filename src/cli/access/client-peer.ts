@@ -86,13 +86,13 @@ export async function joinedPeer(
  */
 function peerAccess(peer: Peer, w: number): Access {
   const range = (list: KeyPart, options: RangeOptions = {}): Promise<RangeResult> =>
-    readOnceMet(peer, options, timeoutMs => peer.range(list, { ...options, timeoutMs }))
+    readWhileConnecting(peer, options, timeoutMs => peer.range(list, { ...options, timeoutMs }))
   const access: Access = {
     ...ringTools(peer),
     getMany: (keys, options) => getMany(access, keys, options),
     putMany: (writes, options) => putMany(access, writes, options),
     get: (key, options) =>
-      readOnceMet(peer, options, timeoutMs => peer.get(key, { ...options, timeoutMs })),
+      readWhileConnecting(peer, options, timeoutMs => peer.get(key, { ...options, timeoutMs })),
     range: (list, options) => rangePages({ range }, list, options),
     changes: (list, options) => changesPages(peer, list, options),
     put: (key, context, value, options) =>
@@ -113,10 +113,10 @@ function peerAccess(peer: Peer, w: number): Access {
 }
 
 /**
- * A new client may not be connected to enough owners yet. While it has not met all members, a read
- * that misses its quorum is retried after each new connection.
+ * A new client may not be connected to enough owners yet. While it has not reached all members, a
+ * read that misses its quorum is retried after each new connection.
  */
-async function readOnceMet<Result extends Pick<GetResult, 'from'>>(
+async function readWhileConnecting<Result extends Pick<GetResult, 'from'>>(
   peer: Peer,
   options: GetOptions,
   read: (timeoutMs: number) => Promise<Result>
@@ -124,16 +124,17 @@ async function readOnceMet<Result extends Pick<GetResult, 'from'>>(
   const endsAt = performance.now() + (options.timeoutMs ?? requestTimeoutMsDefault)
   for (;;) {
     const attempt = new AbortController()
-    const met = nextMet(peer, endsAt - performance.now(), attempt.signal)
-    const mayImprove = async (): Promise<boolean> => peer.members().some(isUnmet) && (await met)
+    const reached = nextReachable(peer, endsAt - performance.now(), attempt.signal)
+    const mayImprove = async (): Promise<boolean> =>
+      peer.members().some(isUncontacted) && (await reached)
     try {
       const result = await read(Math.max(Math.ceil(endsAt - performance.now()), 1))
       if (result.from === 'owners' || !(await mayImprove())) return result
     } catch (error) {
-      const isShort =
+      const missesQuorum =
         isStoreError(error) &&
         (error.code === 'ERR_READ_QUORUM' || error.code === 'ERR_NOT_KNOWN_YET')
-      if (!isShort || !(await mayImprove())) throw error
+      if (!missesQuorum || !(await mayImprove())) throw error
     } finally {
       attempt.abort()
     }
@@ -143,7 +144,7 @@ async function readOnceMet<Result extends Pick<GetResult, 'from'>>(
 /**
  * Resolves with true when a further member can be reached, with false when there is no time left.
  */
-function nextMet(peer: Peer, withinMs: number, signal: AbortSignal): Promise<boolean> {
+function nextReachable(peer: Peer, withinMs: number, signal: AbortSignal): Promise<boolean> {
   return new Promise(resolve => {
     const timer = setTimeout(() => resolve(false), withinMs)
     signal.addEventListener('abort', () => clearTimeout(timer), { once: true })
@@ -151,15 +152,15 @@ function nextMet(peer: Peer, withinMs: number, signal: AbortSignal): Promise<boo
   })
 }
 
-function isUnmet(member: MemberInfo): boolean {
+function isUncontacted(member: MemberInfo): boolean {
   return (
     !member.self && member.status === 'up' && member.weight > 0 && member.reachability === 'unknown'
   )
 }
 
 /**
- * Says goodbye for good: a client never comes back under its identity, so the others need not wait
- * for it.
+ * Leaves the cluster: a client never comes back under its identity, so the others need not wait for
+ * it.
  */
 export async function leave(peer: Peer): Promise<void> {
   await peer.leave({ signal: AbortSignal.timeout(leaveTimeoutMs) }).catch(() => peer.stop())
@@ -177,7 +178,10 @@ async function joined(
 ): Promise<void> {
   const over = new AbortController()
   const options = { signal: over.signal }
-  const timer = setTimeout(() => over.abort(nobody(join, relays, timeoutMs)), timerDelay(timeoutMs))
+  const timer = setTimeout(
+    () => over.abort(noAnswerError(join, relays, timeoutMs)),
+    timerDelay(timeoutMs)
+  )
   const refuse = (): void =>
     over.abort(new StoreError('ERR_ABORTED', 'Interrupted before the cluster was joined.'))
   if (terminal.interrupted.aborted) refuse()
@@ -229,7 +233,7 @@ function isUsable(member: MemberInfo): boolean {
   )
 }
 
-function nobody(
+function noAnswerError(
   peers: readonly string[],
   relays: readonly string[],
   timeoutMs: number

@@ -5,7 +5,7 @@ import type { PeerOptions } from '../../store/api/options.ts'
 import { usageError } from '../shell/invocation/arguments.ts'
 import type { Invocation } from '../shell/invocation/command.ts'
 import type { Terminal } from '../shell/terminal/terminal.ts'
-import { entryOptions, readPrivateFile } from './secrets.ts'
+import { credentialOptions, readPrivateFile } from './secrets.ts'
 
 const inviteVariable = 'DYNAMESH_INVITE'
 /** Flags that would contradict an invite. */
@@ -67,7 +67,7 @@ export async function clusterOptions(
   if (cluster === undefined) return undefined
   return {
     cluster,
-    ...(await entryOptions(invocation, terminal)),
+    ...(await credentialOptions(invocation, terminal)),
     relays,
     partitions: invocation.number('partitions'),
     replicas: invocation.numberOrAll('replicas')

@@ -11,7 +11,7 @@ import { dataFolderDefault } from '../shell/invocation/shared-flags.ts'
 import { namedPath } from '../shell/terminal/named-file.ts'
 import type { Terminal } from '../shell/terminal/terminal.ts'
 
-/** Gives `use` the peer that the flags name, and lets go of it afterwards. */
+/** Gives `use` the peer that the flags name, and closes it afterwards. */
 export async function withAccess<Result>(
   invocation: Invocation,
   terminal: Terminal,

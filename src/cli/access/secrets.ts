@@ -16,16 +16,16 @@ export const secretVariable = 'DYNAMESH_SECRET'
 const keyVariable = 'DYNAMESH_KEY'
 const fileBytesMax = 256 * 1024
 
-type EntryOptions = Pick<PeerOptions, 'secret' | 'open' | 'authority' | 'ticket'>
+type CredentialOptions = Pick<PeerOptions, 'secret' | 'open' | 'authority' | 'ticket'>
 
 /**
- * How a peer that a command starts gets in. Of several lines in the file the first is the new
- * secret.
+ * The credentials of a peer that a command starts. Of several lines in the file the first is the
+ * new secret.
  */
-export async function entryOptions(
+export async function credentialOptions(
   invocation: Invocation,
   terminal: Terminal
-): Promise<EntryOptions> {
+): Promise<CredentialOptions> {
   const secret = await secrets(invocation, terminal)
   const plain = {
     ...(secret.length === 0 ? {} : { secret }),
@@ -38,12 +38,8 @@ export async function entryOptions(
     return { ...plain, ...ticketOptions(invocation, terminal) }
   const others = await authorityOptions(invocation, terminal)
   if (others.authority === undefined) return plain
-  const one =
-    secret.length === 0
-      ? '--open'
-      : invocation.has('secret-file')
-        ? '--secret-file'
-        : `the variable ${secretVariable}`
+  const source = invocation.has('secret-file') ? '--secret-file' : `the variable ${secretVariable}`
+  const one = secret.length === 0 ? '--open' : source
   const other = ['ticket-file', 'key-file']
     .filter(flag => invocation.has(flag))
     .map(flag => `--${flag}`)[0]
@@ -101,7 +97,10 @@ async function checkedKey(key: string, source: string): Promise<ClusterKey> {
 }
 
 /** A holder of the key is an operator, and issues its own tickets. */
-async function authorityOptions(invocation: Invocation, terminal: Terminal): Promise<EntryOptions> {
+async function authorityOptions(
+  invocation: Invocation,
+  terminal: Terminal
+): Promise<CredentialOptions> {
   const held = invocation.has('ticket-file') ? undefined : await clusterKey(invocation, terminal)
   if (held === undefined) return ticketOptions(invocation, terminal)
   const cluster = invocation.text('cluster') ?? ''
@@ -113,7 +112,7 @@ async function authorityOptions(invocation: Invocation, terminal: Terminal): Pro
 }
 
 /** The ticket's file is read again for each renewal. */
-function ticketOptions(invocation: Invocation, terminal: Terminal): EntryOptions {
+function ticketOptions(invocation: Invocation, terminal: Terminal): CredentialOptions {
   const authority = namedAuthorities(invocation)
   const file = invocation.has('ticket-file') ? invocation.text('ticket-file') : undefined
   if (file !== undefined && authority.length > 0)
@@ -143,7 +142,9 @@ export async function readPrivateFile(
     fileBytesMax,
     what === 'invite' ? 'ERR_INVITE' : 'ERR_SECRET_WEAK'
   ).catch((error: unknown) => {
-    throw isStoreError(error) && error.code === 'ERR_IO' ? unread(terminal, error, what) : error
+    throw isStoreError(error) && error.code === 'ERR_IO'
+      ? unreadableError(terminal, error, what)
+      : error
   })
   if (isGuessed && what === 'secret')
     terminal.note(
@@ -156,7 +157,7 @@ export async function readPrivateFile(
  * Quotes neither the file name nor the system error that contains it: the user may have passed the
  * secret itself.
  */
-function unread({ folder }: Terminal, { cause }: StoreError, what: string): StoreError {
+function unreadableError({ folder }: Terminal, { cause }: StoreError, what: string): StoreError {
   return new StoreError(
     'ERR_IO',
     `The file that --${what}-file names cannot be read from ${folder}: ${reason(cause)}. It takes a file's name, not the ${what.replace('http-', '')} itself.`

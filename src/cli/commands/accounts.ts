@@ -38,7 +38,8 @@ export const accountsCommand: Command = {
     ['dynamesh accounts import data/accounts.db --data data', 'move the accounts into the store']
   ],
   run: async (invocation, terminal) => {
-    const [what, which = ''] = [invocation.argument('WHAT'), invocation.argument('WHICH')]
+    const what = invocation.argument('WHAT')
+    const which = invocation.argument('WHICH') ?? ''
     if (what !== 'find' && what !== 'import') throw usageError('WHAT must be "find" or "import".')
     const print = (result: object, text: string): Promise<void> =>
       terminal.print(invocation.switch('json') ? printableJson(result, 2) : text)
@@ -75,8 +76,8 @@ async function existingAccount(store: Store, address: string): Promise<Account> 
 
 function copiedText({ tables, refused }: Copied): string {
   const lines = Object.entries(tables).map(([table, counts]) => {
-    const parts = Object.entries(counts).flatMap(([fate, count]) =>
-      count > 0 ? `${count} ${fate}` : []
+    const parts = Object.entries(counts).flatMap(([outcome, count]) =>
+      count > 0 ? `${count} ${outcome}` : []
     )
     return `${table}: ${parts.join(', ') || 'no rows'}`
   })

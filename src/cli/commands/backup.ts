@@ -52,7 +52,7 @@ export const backupCommand: Command = {
       await mustBeReplaceable(file, label, terminal)
     }
     const deliver = <Summary>(copy: Copy<Summary>): Promise<Summary> =>
-      isPiped ? copy(chunk => terminal.printBytes(chunk).catch(unread)) : save(file, copy)
+      isPiped ? copy(chunk => terminal.printBytes(chunk).catch(failIfPipeClosed)) : save(file, copy)
     const summary = await deliver<BackupSummary | AppSummary>(async write => {
       if (label === undefined)
         return checkBackup(written(access.export(), write), terminal, 'saving')
@@ -61,13 +61,17 @@ export const backupCommand: Command = {
     })
     const report = invocation.switch('json')
       ? printableJson({ file, ...summary })
-      : 'files' in summary
-        ? appSummaryText('saved', file, summary)
-        : summaryText('saved', file, summary)
+      : savedText(file, summary)
     if (isPiped) terminal.note(report)
     else await terminal.print(report)
     return exitCode.ok
   }
+}
+
+function savedText(file: string, summary: BackupSummary | AppSummary): string {
+  return 'files' in summary
+    ? appSummaryText('saved', file, summary)
+    : summaryText('saved', file, summary)
 }
 
 async function* written(
@@ -84,7 +88,7 @@ async function* written(
  * Other commands end quietly when their reader has had enough. A part of a backup is of no use, so
  * this one must fail.
  */
-function unread(error: unknown): never {
+function failIfPipeClosed(error: unknown): never {
   throw isStoreError(error)
     ? error
     : new StoreError('ERR_IO', 'The backup is incomplete: standard output was closed.', {

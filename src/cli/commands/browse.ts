@@ -4,7 +4,7 @@ import { issueTicket } from '../../platforms/nodejs/authority.ts'
 import { joinedPeer, leave } from '../access/client-peer.ts'
 import { clusterOptions, hasInvite } from '../access/cluster-options.ts'
 import { withAccess } from '../access/open-access.ts'
-import { clusterKey, entryOptions } from '../access/secrets.ts'
+import { clusterKey, credentialOptions } from '../access/secrets.ts'
 import { consoleAnswer, type Change } from '../console/routes.ts'
 import { pageAddresses, peerPageAnswer, type Browsed } from '../console/browse-routes.ts'
 import { pageFolder } from '../dev/demo/page-folder.ts'
@@ -89,7 +89,7 @@ async function servePeerPage(invocation: Invocation, terminal: Terminal): Promis
   if (cluster === undefined)
     throw usageError('Name the cluster to browse with --cluster NAME and --join ADDR.')
   const folder = await builtPage()
-  const entry = await pageEntry(invocation, terminal, cluster.cluster)
+  const entry = await pageCredentials(invocation, terminal, cluster.cluster)
   const peer = await joinedPeer(invocation, terminal, cluster)
   try {
     const browsed = { peer, join: invocation.list('join'), ...entry }
@@ -110,13 +110,13 @@ async function builtPage(): Promise<string> {
   throw new StoreError('ERR_IO', 'The page is not built. `npm run build` builds it.')
 }
 
-/** How the page gets in. */
-async function pageEntry(
+/** The credentials with which the page joins. */
+async function pageCredentials(
   invocation: Invocation,
   terminal: Terminal,
   cluster: string
 ): Promise<Pick<Browsed, 'entry' | 'ticketFor'>> {
-  const { secret, open, authority } = await entryOptions(invocation, terminal)
+  const { secret, open, authority } = await credentialOptions(invocation, terminal)
   const held = authority === undefined ? undefined : await clusterKey(invocation, terminal)
   const grants = [{ prefix: [], read: true, write: true }]
   return {
@@ -137,14 +137,14 @@ async function serve(
   invocation: Invocation,
   terminal: Terminal
 ): Promise<void> {
-  const pass = createToken()
+  const token = createToken()
   // By default the port is new each time, so that no service worker of another app on localhost can
   // answer for the page.
   const server = await openPageServer(folder, invocation.number('port') ?? 0, 0, {
-    routes: requireToken(pass, answer)
+    routes: requireToken(token, answer)
   })
   try {
-    const url = `http://localhost:${server.port}/?${mode}#pass=${pass}`
+    const url = `http://localhost:${server.port}/?${mode}#pass=${token}`
     await terminal.print(
       invocation.switch('json')
         ? printableJson({ event: 'ready', url })

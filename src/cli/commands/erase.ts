@@ -23,8 +23,8 @@ import { accessFlags, commonFlags } from '../shell/invocation/shared-flags.ts'
 import { exitCode } from '../shell/outcome/exit-code.ts'
 import { confirm, confirmFlags } from '../shell/invocation/confirm.ts'
 
-/** How long a back end may take to begin, and how often its answer is looked for. */
-const waitMs = { begin: 20_000, look: 200 }
+/** How long a back end may take to begin, and how often its answer is polled. */
+const waitMs = { begin: 20_000, poll: 200 }
 
 export const eraseCommand: Command = {
   name: 'erase',
@@ -89,22 +89,22 @@ async function answerTo(
   const answerKey = itemKey(utf8(answersList), id)
   const w = Math.floor((await access.ring()).replicas / 2) + 1
   const isErasure = order.type === 'erase'
-  const goesOn = isErasure ? ' A back end goes on with the erasure.' : ' Nothing was changed.'
+  const consequence = isErasure ? ' A back end goes on with the erasure.' : ' Nothing was changed.'
   await access.put(orderKey, undefined, utf8(JSON.stringify(order)), { w, sloppy: false })
-  const untilMs = performance.now() + waitMs.begin
+  const deadlineMs = performance.now() + waitMs.begin
   try {
-    for (let hasBegun = false; ; await pause(waitMs.look)) {
-      if (signal.aborted) throw new StoreError('ERR_ABORTED', `Interrupted.${goesOn}`)
+    for (let hasBegun = false; ; await pause(waitMs.poll)) {
+      if (signal.aborted) throw new StoreError('ERR_ABORTED', `Interrupted.${consequence}`)
       const { values } = await access.get(answerKey, {})
       const answer = bestOf(values.map(bytes => JSON.parse(textOf(bytes) ?? '{}') as Answer))
       if (answer?.done) return answer.done.erasure
       if (answer?.error)
-        throw new StoreError(answer.error.code as ErrorCode, answer.error.message + goesOn)
+        throw new StoreError(answer.error.code as ErrorCode, answer.error.message + consequence)
       hasBegun ||= answer !== undefined
-      if (!hasBegun && performance.now() > untilMs)
+      if (!hasBegun && performance.now() > deadlineMs)
         throw new StoreError(
           'ERR_NETWORK',
-          `No back end answers. Start the app, with startServer or serveUsers.${goesOn}`
+          `No back end answers. Start the app, with startServer or serveUsers.${consequence}`
         )
     }
   } finally {
@@ -145,6 +145,6 @@ function erasureText(erasure: Erasure, fate: 'would go' | 'is erased'): string {
 function teamText({ id, name, isDeleted, newAdmin }: LeftTeam): string {
   const team = `${printableJson(name)} (${id})`
   if (isDeleted) return `the whole team ${team}, which has no other member`
-  const heir = newAdmin === undefined ? '' : `, whose new admin is ${printableJson(newAdmin)}`
-  return `the membership of ${team}${heir}`
+  const successor = newAdmin === undefined ? '' : `, whose new admin is ${printableJson(newAdmin)}`
+  return `the membership of ${team}${successor}`
 }

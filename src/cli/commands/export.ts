@@ -80,7 +80,8 @@ export const exportCommand: Command = {
         terminal: status,
         signal: terminal.interrupted
       }
-      const reader = file === undefined ? (isScrolling ? 'person' : 'program') : 'spreadsheet'
+      const stdoutReader = isScrolling ? 'person' : 'program'
+      const reader = file === undefined ? stdoutReader : 'spreadsheet'
       const copy = (write: Write) =>
         table === undefined
           ? writeLines(exporting, write)

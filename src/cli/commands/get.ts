@@ -96,11 +96,8 @@ async function output(
   const isAll = invocation.switch('all')
   if (invocation.switch('json')) {
     await terminal.print(printableJson(getJson(key, result), 2))
-    return result.values.length === 0
-      ? exitCode.notFound
-      : result.values.length > 1 && !isAll
-        ? exitCode.siblings
-        : exitCode.ok
+    if (result.values.length === 0) return exitCode.notFound
+    return result.values.length > 1 && !isAll ? exitCode.siblings : exitCode.ok
   }
   if (result.values.length === 0) throw notFound(key)
   const chosen = invocation.number('sibling')

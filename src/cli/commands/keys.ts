@@ -52,9 +52,8 @@ export const keysCommand: Command = {
       for await (const info of access.keys(range(invocation))) {
         if (terminal.interrupted.aborted) return interruptedCode(terminal.interrupted)
         if (info.deleted && !invocation.switch('deleted')) continue
-        await terminal.print(
-          isJson ? printableJson(plain(info)) : isLong ? longLine(info) : keyText(info.key)
-        )
+        if (isJson) await terminal.print(printableJson(plain(info)))
+        else await terminal.print(isLong ? longLine(info) : keyText(info.key))
         if (--left <= 0) break
       }
       return exitCode.ok

@@ -68,7 +68,7 @@ async function announce(
     )
   for (const warning of plan.warnings) terminal.note(`warning: ${warning}`)
   if (plan.after.members > 0) terminal.note(`leaving; ${movedText(plan)} to give`)
-  const away = (await access.members()).filter(
+  const unreachable = (await access.members()).filter(
     ({ durable, reachability, status, weight }) =>
       durable &&
       weight > 0 &&
@@ -78,9 +78,9 @@ async function announce(
   const data = invocation.text('data')
   const where = data === undefined ? '' : ` --data ${shellQuoted(data)}`
   const evict = (other: string): string => `"dynamesh evict ${other}${where}"`
-  for (const { peerId: other } of away)
+  for (const { peerId: other } of unreachable)
     terminal.note(
-      away.length < plan.after.members
+      unreachable.length < plan.after.members
         ? `${shortPeer(other)} does not answer: the leaving waits until it has received its copies, or until ${evict(other)}`
         : `${shortPeer(other)} does not answer, and nobody else can take what is here: the leaving waits for it. If it is gone for good, restart this peer, then ${evict(other)}, and leave`
     )
@@ -95,15 +95,15 @@ async function untilLeft(
 ): Promise<LeaveProgress> {
   const lines = new MoveLines(terminal)
   let last = before
-  const tell = (progress: LeaveProgress): void => {
-    const isNews = JSON.stringify(progress) !== JSON.stringify(last)
+  const onProgress = (progress: LeaveProgress): void => {
+    const hasChanged = JSON.stringify(progress) !== JSON.stringify(last)
     last = progress
     if (!isJson) lines.show(progress.moves)
-    else if (isNews)
+    else if (hasChanged)
       terminal.print(printableJson({ event: 'progress', ...progress })).catch(() => {})
   }
   try {
-    await access.leave(tell, terminal.interrupted)
+    await access.leave(onProgress, terminal.interrupted)
   } catch (error) {
     if (!terminal.interrupted.aborted) throw error
     const message =

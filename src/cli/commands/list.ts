@@ -48,7 +48,7 @@ export const listCommand: Command = {
       reverse: invocation.switch('reverse')
     }
     let isEmpty = true
-    let isKept = false
+    let isCached = false
     let isWhole = true
     await withAccess(invocation, terminal, async access => {
       for await (const page of access.range(list, options)) {
@@ -57,15 +57,15 @@ export const listCommand: Command = {
             invocation.switch('json') ? printableJson(itemJson(item)) : itemLines(item)
           )
         isEmpty &&= page.items.length === 0
-        isKept ||= page.from === 'kept'
+        isCached ||= page.from === 'kept'
         isWhole &&= page.isWhole
       }
       // A client may not read teams, and the empty list is its answer all the same.
-      const advising = isEmpty && !isKept ? adviceFor(access, decodeUtf8(list) ?? '') : undefined
+      const advising = isEmpty && !isCached ? adviceFor(access, decodeUtf8(list) ?? '') : undefined
       const advice = await advising?.catch(() => undefined)
       if (advice !== undefined) terminal.note(advice)
     })
-    if (isKept)
+    if (isCached)
       terminal.note(
         `(the owners cannot be reached: this is what the peer keeps${isWhole ? '' : ', and only a part of the list'})`
       )

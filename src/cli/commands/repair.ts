@@ -16,7 +16,7 @@ import { bar } from '../shell/terminal/table.ts'
 import type { Terminal } from '../shell/terminal/terminal.ts'
 
 /** Interval between progress lines where there is no terminal. */
-const noteEveryMs = 5000
+const reportEveryMs = 5000
 
 export const repairCommand: Command = {
   name: 'repair',
@@ -77,7 +77,7 @@ function typedRange(invocation: Invocation): PartitionRange | undefined {
 async function rangeOf(access: Access, key: string | undefined): Promise<PartitionRange> {
   if (key === undefined) return { first: 0, last: (await access.ring()).partitions - 1 }
   const bytes = typedKey(key, '--key', true)
-  // Any item of a list is in the list's partition.
+  // `["list",""]` names a list, and any item of a list is in the list's partition.
   const { partition } = await access.place(
     /^\[.*""\s*\]\s*$/s.test(key) ? concatBytes(bytes, Uint8Array.of(0)) : bytes
   )
@@ -90,14 +90,14 @@ async function follow(
   isJson: boolean
 ): Promise<RepairProgress | undefined> {
   let last: RepairProgress | undefined
-  let notedMs = performance.now()
+  let reportedAtMs = performance.now()
   try {
     for await (last of steps) {
       if (isJson) await terminal.print(printableJson(last))
       else if (terminal.stderrIsTerminal)
         terminal.redraw(`${bar(last.compared / last.partitions, 20)}  ${progressText(last)}`)
-      else if (performance.now() - notedMs >= noteEveryMs) {
-        notedMs = performance.now()
+      else if (performance.now() - reportedAtMs >= reportEveryMs) {
+        reportedAtMs = performance.now()
         terminal.note(progressText(last))
       }
     }

@@ -92,11 +92,11 @@ function repairText(
   const { problems, isWhole, keys, hints, bytes, bytesBefore, peerId, cluster } = repair
   if (!isNeeded)
     return `nothing is wrong: ${counted(keys, 'key')}, ${bytesText(bytes)}; nothing was changed`
-  const before = isWhole
-    ? ', which is all'
-    : bytesBefore === undefined
+  const missing =
+    bytesBefore === undefined
       ? '; how much is missing is not known'
       : ` of at least ${bytesText(bytesBefore)}`
+  const before = isWhole ? ', which is all' : missing
   const owner =
     peerId === undefined
       ? 'its key pair is lost: a start makes a new peer, and the old one is to be evicted'

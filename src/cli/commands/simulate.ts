@@ -129,7 +129,7 @@ async function runPlan(
   const startedAtMs = performance.now()
   const elapsedMs = (): number => performance.now() - startedAtMs
   const isJson = invocation.switch('json')
-  let toldAtMs = 0
+  let reportedAtMs = 0
   let soFar: SeedRangeResult | undefined
   const ran = runSeeds({
     ...plan,
@@ -139,9 +139,9 @@ async function runPlan(
     signal: terminal.interrupted,
     progress: result => {
       soFar = result
-      if (isJson || elapsedMs() - toldAtMs < progressEveryMs) return
-      toldAtMs = elapsedMs()
-      terminal.note(progressText(result.totals, result.failures, toldAtMs))
+      if (isJson || elapsedMs() - reportedAtMs < progressEveryMs) return
+      reportedAtMs = elapsedMs()
+      terminal.note(progressText(result.totals, result.failures, reportedAtMs))
     }
   })
   const { totals, failures, traced } = await ran.catch((error: unknown) => {

@@ -201,7 +201,7 @@ export const startCommand: Command = {
         ? given
         : given.withDefaults(await readConfigFile(terminal, config, configFlags))
     const data = namedPath(terminal, invocation.text('data') ?? dataFolderDefault)
-    await refuseSecond(data)
+    await refuseIfRunning(data)
     await checkMetricsPort(invocation)
     const options = await peerOptions(invocation, terminal, data)
     const http = await checkedHttpPort(invocation, terminal, options)
@@ -210,7 +210,7 @@ export const startCommand: Command = {
       file === undefined
         ? undefined
         : await (await import('../start/model.ts')).enforcing(terminal, file)
-    if (isJoining(invocation, terminal) && tellsNews(invocation)) terminal.note('joining…')
+    if (isJoining(invocation, terminal) && printsProgress(invocation)) terminal.note('joining…')
     // The data folder holds the peer's private key: nobody else may read what is made in it.
     if (process.platform !== 'win32') process.umask(0o077)
     // Imported late: reading the flags and printing help need not wait for libp2p.
@@ -234,7 +234,7 @@ export const startCommand: Command = {
  * A peer already running on the folder also holds the ports. Report that peer, not the port
  * conflict.
  */
-async function refuseSecond(data: string): Promise<void> {
+async function refuseIfRunning(data: string): Promise<void> {
   const isRunning = await controlClient(data, { silenceMs: 1000 })
     .then(running => running.status())
     .then(
@@ -291,8 +291,8 @@ async function serve(
       resolve()
     })
   })
-  if (isJson || tellsNews(invocation)) reportMoves(peer, terminal, isJson, over.signal)
-  if (isJson || tellsNews(invocation)) reportEvents(peer, terminal, isJson, over.signal)
+  if (isJson || printsProgress(invocation)) reportMoves(peer, terminal, isJson, over.signal)
+  if (isJson || printsProgress(invocation)) reportEvents(peer, terminal, isJson, over.signal)
   const stopPeer = (): Promise<void> => (peer.backup ?? peer).stop()
   const operated = operate(peer, data, invocation, terminal, over.signal)
   let control = operated.then(controlled => controlServer(controlled, data))
@@ -313,14 +313,14 @@ async function serve(
   try {
     openHttp = await http?.open(peer)
     await reportReady(peer, data, terminal, isJson, invocation.switch('lan'))
-    if (isJoining(invocation, terminal) && tellsNews(invocation))
+    if (isJoining(invocation, terminal) && printsProgress(invocation))
       reportJoined(peer, terminal, over.signal)
     await Promise.race([untilInterrupted(terminal), left, untilBroken(peer)])
   } finally {
     over.abort()
     await control.then(server => server.close(stop), stop)
   }
-  if (tellsNews(invocation))
+  if (printsProgress(invocation))
     terminal.note(
       hasLeft ? 'left the cluster for good' : 'stopped; the data and the place in the ring are kept'
     )
@@ -339,7 +339,7 @@ function untilBroken(peer: BackedUpPeer): Promise<never> {
 }
 
 /** True unless --json or --quiet is given. */
-function tellsNews(invocation: Invocation): boolean {
+function printsProgress(invocation: Invocation): boolean {
   return !invocation.switch('json') && !invocation.switch('quiet')
 }
 

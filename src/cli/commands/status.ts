@@ -125,13 +125,13 @@ async function withDisk(
 /** Shows the moves until they finish or the user interrupts. */
 async function watch(access: Access, isJson: boolean, terminal: Terminal): Promise<void> {
   const lines = new MoveLines(terminal)
-  let told = ''
+  let lastPrinted = ''
   let { moves, state } = await access.status()
   while (!terminal.interrupted.aborted) {
     const text = printableJson({ state, moves })
     if (!isJson) lines.show(moves)
-    else if (text !== told) await terminal.print(text)
-    told = text
+    else if (text !== lastPrinted) await terminal.print(text)
+    lastPrinted = text
     if (isMoved(moves) && state !== 'joining' && state !== 'leaving') break
     await pause(watchEveryMs, undefined, { signal: terminal.interrupted }).catch(() => {})
     ;({ moves, state } = await access.status())

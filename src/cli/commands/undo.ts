@@ -83,7 +83,7 @@ export const undoCommand: Command = {
     ['dynamesh undo first.backup second.backup --collection orders --dry-run', 'in a ring']
   ],
   run: async (invocation, terminal) => {
-    const isMoment = namesRestorePoint(invocation, invocation.words('FILE').length > 0)
+    const isRestorePoint = namesRestorePoint(invocation, invocation.words('FILE').length > 0)
     const model = await modelOf(invocation, terminal)
     const target = targetOf(invocation, selectionOf(invocation, model))
     await withAccess(invocation, terminal, async access => {
@@ -92,14 +92,14 @@ export const undoCommand: Command = {
       for (const name of invocation.words('FILE')) await saved.read(namedPath(terminal, name))
       const { openRestorePoint, runningBackup } =
         await import('../recovery/stream/open-restore-point.ts')
-      const moment = isMoment ? await openRestorePoint(invocation, terminal) : undefined
-      if (moment !== undefined) await saved.readMoment(moment.found)
+      const restorePoint = isRestorePoint ? await openRestorePoint(invocation, terminal) : undefined
+      if (restorePoint !== undefined) await saved.readRestorePoint(restorePoint.found)
       mustHave(saved, target)
       const options = bulkOptions(invocation, terminal)
       const erased = new ErasedUsers(access, options)
-      const running = moment?.running ?? (await runningBackup(invocation, terminal))
+      const running = restorePoint?.running ?? (await runningBackup(invocation, terminal))
       const variables = running?.filesVariables ?? terminal.environment
-      const places = {
+      const locations = {
         bucket: invocation.has('uploads')
           ? undefined
           : filesBucketOf(name => variables[name]?.trim() || undefined),
@@ -109,7 +109,7 @@ export const undoCommand: Command = {
         archived: saved.uploads,
         streamed: saved.streamed
       }
-      const files = new LostFiles(places, erased)
+      const files = new LostFiles(locations, erased)
       const formats = new KeyFormats(model, cluster)
       const planning = { ...target, access, options, terminal, formats, saved, files, erased }
       await undo(invocation, { ...planning, onlyDeleted: invocation.switch('only-deleted') })

@@ -69,11 +69,11 @@ function jsonPrinter(terminal: Terminal): Printer {
 }
 
 /**
- * `goesOn` is true if the reader has seen the list before, so that a reset is news even at the
+ * `isResumed` is true if the reader has seen the list before, so that a reset is reported even at the
  * start.
  */
-function linePrinter(terminal: Terminal, goesOn: boolean): Printer {
-  let hasBegun = goesOn
+function linePrinter(terminal: Terminal, isResumed: boolean): Printer {
+  let hasBegun = isResumed
   let wasCurrent = false
   return async ({ items, reset, isCurrent }) => {
     if (reset && hasBegun)

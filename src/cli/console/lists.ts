@@ -18,7 +18,8 @@ export async function listsOf(
   signal: AbortSignal
 ): Promise<Pick<Overview, 'lists' | 'internalLists' | 'gap'>> {
   const all = new Set<string>()
-  let [after, gap]: (string | undefined)[] = []
+  let after: string | undefined
+  let gap: string | undefined
   do {
     const { names, next, isWhole } = await access.lists(after, signal)
     for (const name of names) all.add(name)

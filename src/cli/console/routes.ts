@@ -21,53 +21,55 @@ export interface Change {
   readonly id: string
 }
 
-export interface ConsoleDeps extends Store {
+export interface ConsoleDependencies extends Store {
   readonly mayEdit: boolean
   readonly onChange: (change: Change) => void
 }
 
 type Routes<Table extends Record<keyof Table, [unknown, unknown]>> = {
-  readonly [Name in keyof Table]: (question: Fields, signal: AbortSignal) => Promise<Table[Name][1]>
+  readonly [Name in keyof Table]: (body: Fields, signal: AbortSignal) => Promise<Table[Name][1]>
 }
 
 /** An edit has the value before and after, and JSON may write a character as six. */
-const questionBytesMax = 12 * valueBytesMax
+const bodyBytesMax = 12 * valueBytesMax
 
-export function consoleAnswer(deps: ConsoleDeps): BrowseAnswer {
-  const readings = readingsOf(deps)
-  const changes = changesOf(deps)
+export function consoleAnswer(dependencies: ConsoleDependencies): BrowseAnswer {
+  const readings = readingsOf(dependencies)
+  const changes = changesOf(dependencies)
   return async (request, signal) => {
     const name = (request.url ?? '').slice('/browse/'.length)
     const isChange = Object.hasOwn(changes, name)
     if (request.method !== 'POST' || !(isChange || Object.hasOwn(readings, name)))
       throw new StoreError('ERR_NOT_FOUND', 'There is no such route.')
-    const question = new Fields(await jsonOf(request))
-    if (!isChange) return readings[name as keyof Readings](question, signal)
-    if (deps.mayEdit) return changes[name as keyof Changes](question, signal)
+    const body = new Fields(await jsonOf(request))
+    if (!isChange) return readings[name as keyof Readings](body, signal)
+    if (dependencies.mayEdit) return changes[name as keyof Changes](body, signal)
     throw new StoreError('ERR_FORBIDDEN', 'This console only reads. Start it with --edit to write.')
   }
 }
 
-function readingsOf(deps: ConsoleDeps): Routes<Readings> {
-  const { access, cluster, model, mayEdit } = deps
+function readingsOf(dependencies: ConsoleDependencies): Routes<Readings> {
+  const { access, cluster, model, mayEdit } = dependencies
   return {
     overview: async (_, signal) => {
-      const found = await listsOf(deps, signal)
+      const found = await listsOf(dependencies, signal)
       // The lists that can be read are shown also while the owners of one team are away.
-      const teams = await teamsAmong(deps, found.internalLists, signal).catch(() => undefined)
+      const teams = await teamsAmong(dependencies, found.internalLists, signal).catch(
+        () => undefined
+      )
       const gap = found.gap ?? (teams ? undefined : 'The teams cannot be read at present.')
       return { cluster, mayEdit, hasModel: model !== undefined, ...found, teams: teams ?? [], gap }
     },
-    table: (question, signal) => tableOf(deps, question, signal),
-    entry: question => openEntry(deps, question.bytes('key')),
-    find: async (question, signal) => {
-      const id = question.text('id')
-      const showsInternal = question.flag('showsInternal')
-      const found = await find(deps, { id, showsInternal }, signal)
-      return { ...found, teams: await teamsOfUser(deps, found.account?.id ?? id, signal) }
+    table: (body, signal) => tableOf(dependencies, body, signal),
+    entry: body => openEntry(dependencies, body.bytes('key')),
+    find: async (body, signal) => {
+      const id = body.text('id')
+      const showsInternal = body.flag('showsInternal')
+      const found = await find(dependencies, { id, showsInternal }, signal)
+      return { ...found, teams: await teamsOfUser(dependencies, found.account?.id ?? id, signal) }
     },
-    team: async (question, signal) => ({
-      members: await membersOf(deps, question.text('id'), signal)
+    team: async (body, signal) => ({
+      members: await membersOf(dependencies, body.text('id'), signal)
     }),
     actions: async () => {
       const operator = await operatorOf(access)
@@ -77,37 +79,46 @@ function readingsOf(deps: ConsoleDeps): Routes<Readings> {
 }
 
 /** A change goes on when its page is closed, so it takes no signal. */
-function changesOf(deps: ConsoleDeps): Routes<Changes> {
-  const told = async <Result>(change: Change, write: () => Promise<Result>): Promise<Result> => {
+function changesOf(dependencies: ConsoleDependencies): Routes<Changes> {
+  const applyAndReport = async <Result>(
+    change: Change,
+    write: () => Promise<Result>
+  ): Promise<Result> => {
     const result = await writingAs({ via: 'console' }, write)
-    deps.onChange(change)
+    dependencies.onChange(change)
     return result
   }
   const at = (event: Change['event'], key: Uint8Array): Change => {
     const { list, id } = named(key)
     return { event, list, id }
   }
-  const order = (event: 'retry' | 'abandon') => async (question: Fields) => {
-    const id = question.text('id')
-    const user = question.text('user')
-    await told({ event, user, id }, async () => (await operatorOf(deps.access))[event](id, user))
+  const order = (event: 'retry' | 'abandon') => async (body: Fields) => {
+    const id = body.text('id')
+    const user = body.text('user')
+    await applyAndReport({ event, user, id }, async () =>
+      (await operatorOf(dependencies.access))[event](id, user)
+    )
     return { remark: undefined }
   }
   return {
-    add: question => {
-      const list = question.text('list')
-      const id = question.text('id')
-      const value = question.json('value')
-      return told({ event: 'add', list, id }, () => addEntry(deps, { list, id, value }))
+    add: body => {
+      const list = body.text('list')
+      const id = body.text('id')
+      const value = body.json('value')
+      return applyAndReport({ event: 'add', list, id }, () =>
+        addEntry(dependencies, { list, id, value })
+      )
     },
-    edit: question => {
-      const key = question.bytes('key')
-      const values = { before: question.json('before'), after: question.json('after') }
-      return told(at('edit', key), () => editEntry(deps, key, values))
+    edit: body => {
+      const key = body.bytes('key')
+      const values = { before: body.json('before'), after: body.json('after') }
+      return applyAndReport(at('edit', key), () => editEntry(dependencies, key, values))
     },
-    delete: question => {
-      const key = question.bytes('key')
-      return told(at('delete', key), () => deleteEntry(deps, key, question.bytes('context')))
+    delete: body => {
+      const key = body.bytes('key')
+      return applyAndReport(at('delete', key), () =>
+        deleteEntry(dependencies, key, body.bytes('context'))
+      )
     },
     retry: order('retry'),
     abandon: order('abandon')
@@ -119,8 +130,8 @@ async function jsonOf(request: IncomingMessage): Promise<unknown> {
   let bytes = 0
   // The rest of a body that is too long is dropped, so that the page gets the answer.
   for await (const part of request as AsyncIterable<Uint8Array>)
-    if ((bytes += part.length) <= questionBytesMax) parts.push(part)
-  if (bytes > questionBytesMax)
+    if ((bytes += part.length) <= bodyBytesMax) parts.push(part)
+  if (bytes > bodyBytesMax)
     throw new StoreError('ERR_VALUE_TOO_LARGE', `An entry may have ${valueBytesMax} bytes.`)
   try {
     return JSON.parse(Buffer.concat(parts).toString())

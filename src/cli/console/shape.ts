@@ -1,4 +1,4 @@
-/** What kind of data type an app has given. A type has no name, so it is told by what it has. */
+/** Infers the kind of a data type from its members (duck typing), since a type has no name. */
 import type { DataType } from '../../store/api/data-types.ts'
 import { emptyNode } from '../../store/crdt/dot-store.ts'
 import type { Shape } from './questions.ts'

@@ -1,4 +1,4 @@
-/** The data that the console shows: a way to the cluster, and the app's model if one is named. */
+/** The data that the console shows: access to the cluster, and the app's model if one is named. */
 import { toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
 import { decodeUtf8, keyText } from '../../store/support/escape.ts'

@@ -18,12 +18,12 @@ type Page = Pick<Table, 'next' | 'isCurrent'> & { readonly items: readonly Store
 const rowsMax = 50
 const columnsMax = 24
 
-export async function tableOf(store: Store, question: Fields, signal: AbortSignal): Promise<Table> {
-  const list = question.has('list') ? question.text('list') : undefined
+export async function tableOf(store: Store, query: Fields, signal: AbortSignal): Promise<Table> {
+  const list = query.has('list') ? query.text('list') : undefined
   mustHaveNoSecrets(list)
   const { items, ...page } = await (list === undefined
-    ? plainKeys(store, question, signal)
-    : itemsOf(store, list, question, signal))
+    ? plainKeys(store, query, signal)
+    : itemsOf(store, list, query, signal))
   const format = list === undefined ? undefined : formatOf(store, someKeyOf(list))
   const shape = format && shapeOf(format.type)
   const read = items.map(({ key, siblings }) => {
@@ -31,12 +31,10 @@ export async function tableOf(store: Store, question: Fields, signal: AbortSigna
     return { name: named(key), value: values[0], remark }
   })
   const hasFields = list !== undefined && shape?.kind !== 'map'
-  const fields =
-    shape?.kind === 'record'
-      ? shape.fields.map(([name]) => name)
-      : hasFields && read.every(({ value }) => kindOf(value) === 'an object')
-        ? [...new Set(read.flatMap(({ value }) => Object.keys(value as object)))]
-        : []
+  let fields: readonly string[] = []
+  if (shape?.kind === 'record') fields = shape.fields.map(([name]) => name)
+  else if (hasFields && read.every(({ value }) => kindOf(value) === 'an object'))
+    fields = [...new Set(read.flatMap(({ value }) => Object.keys(value as object)))]
   const columns = fields.slice(0, columnsMax)
   // The id of an own entry ends in its author, where a narrow column cuts it off.
   const hasAuthors = read.some(({ name }) => authorOf(name.id) !== undefined)
@@ -56,15 +54,15 @@ export async function tableOf(store: Store, question: Fields, signal: AbortSigna
 async function itemsOf(
   { access }: Store,
   name: string,
-  question: Fields,
+  query: Fields,
   signal: AbortSignal
 ): Promise<Page> {
   const list = utf8(name)
-  const reverse = question.flag('isReversed')
-  const prefix = utf8(question.has('prefix') ? question.text('prefix') : '')
+  const reverse = query.flag('isReversed')
+  const prefix = utf8(query.has('prefix') ? query.text('prefix') : '')
   // No text has this byte.
   const bounds = prefix.length > 0 && { from: prefix, to: concatBytes(prefix, Uint8Array.of(0xff)) }
-  const start = question.has('cursor') && { [reverse ? 'to' : 'from']: question.bytes('cursor') }
+  const start = query.has('cursor') && { [reverse ? 'to' : 'from']: query.bytes('cursor') }
   const range = { ...bounds, ...start, reverse, limit: rowsMax + 1, signal }
   const found: (Stored & { readonly item: Uint8Array })[] = []
   let isCurrent = true
@@ -77,15 +75,15 @@ async function itemsOf(
   return { items: found.slice(0, rowsMax), next: next && toBase64Url(next), isCurrent }
 }
 
-async function plainKeys({ access }: Store, question: Fields, signal: AbortSignal): Promise<Page> {
-  let next = question.has('cursor') ? question.text('cursor') : undefined
+async function plainKeys({ access }: Store, query: Fields, signal: AbortSignal): Promise<Page> {
+  let next = query.has('cursor') ? query.text('cursor') : undefined
   let names: readonly string[] = []
   let isCurrent = true
   // An app with actions has thousands of internal keys, and they come before most others.
   do {
     const page = await access.lists(next, signal, 'keys')
     names = page.names.filter(name =>
-      question.flag('showsInternal') ? !hasSecrets(name) : !isInternal(name)
+      query.flag('showsInternal') ? !hasSecrets(name) : !isInternal(name)
     )
     isCurrent &&= page.isWhole
     next = page.next

@@ -1,4 +1,4 @@
-/** What the console shows of a key's siblings: by the model if that can be, and else by themselves. */
+/** Decodes a key's siblings for the console: by the model where possible, and otherwise untyped. */
 import { counted } from '../../dynamo/core/text/counted.ts'
 import type { ReadableValue } from '../../store/peer/operations/readable-values.ts'
 import { faultsIn } from '../../app/runtime/json-faults.ts'
@@ -19,11 +19,10 @@ const cellLengthMax = 200
 
 export function shown(format: EntryFormat | undefined, siblings: Siblings): Shown {
   const { value, error, newerVersion } = format?.read(siblings) ?? {}
-  const remark = error
-    ? `The model cannot read this. ${error.message}`
-    : newerVersion === undefined
-      ? undefined
-      : `This is of version ${newerVersion}, so it may have fields that the model lacks.`
+  let remark: string | undefined
+  if (error) remark = `The model cannot read this. ${error.message}`
+  else if (newerVersion !== undefined)
+    remark = `This is of version ${newerVersion}, so it may have fields that the model lacks.`
   if (value === undefined || error !== undefined) return untyped(siblings, remark)
   if (format?.type === undefined && !survivesJson(value, siblings))
     return untyped(siblings, 'JSON cannot hold this value as it is, so it is only shown.')

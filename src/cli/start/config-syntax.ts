@@ -1,6 +1,6 @@
 /**
- * JSON with comments, read by `jsonc-parser`. This file adds a bound on nesting, and words for what
- * people get wrong.
+ * JSON with comments, read by `jsonc-parser`. This file adds a limit on nesting, and messages for
+ * what people get wrong.
  */
 import { parseTree, printParseErrorCode, visit, type Node } from 'jsonc-parser'
 
@@ -10,7 +10,7 @@ export interface Problem {
   readonly message: string
 }
 
-/** The parser calls itself for each level, so a deeper text could overflow the stack. */
+/** The parser recurses for each level, so a deeper text could overflow the stack. */
 const depthMax = 32
 const options = { allowTrailingComma: true }
 
@@ -31,7 +31,7 @@ const MISTAKES: Readonly<Partial<Record<ReturnType<typeof printParseErrorCode>, 
   InvalidCharacter: 'a text has a tab or another control character in it'
 }
 
-/** The value in `text` with the places of its parts, or the first mistake in its syntax. */
+/** The value in `text` with the offsets of its parts, or the first mistake in its syntax. */
 export function parseJsonSource(text: string): Node | Problem {
   let depth = 0
   let problem: Problem | undefined

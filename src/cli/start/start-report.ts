@@ -14,7 +14,7 @@ import { pairs } from '../shell/terminal/table.ts'
 import type { Terminal } from '../shell/terminal/terminal.ts'
 import { terminalLogger, type TerminalLogger } from '../shell/report/terminal-logger.ts'
 
-/** Tells that the peer is running. */
+/** Reports that the peer is running. */
 export async function reportReady(
   peer: Peer,
   data: string,
@@ -35,15 +35,15 @@ export function reportJoined(peer: Peer, terminal: Terminal, signal: AbortSignal
   const over = new AbortController()
   const others = (): number =>
     peer.members().filter(member => !member.self && member.status === 'up').length
-  const look = (): void => {
+  const check = (): void => {
     if (peer.status().state !== 'up' || others() === 0) return
     over.abort()
     terminal.note(`joined; the cluster has ${others() + 1} members`)
   }
   const isAlone = peer.members().every(member => member.self)
   for (const name of ['member:up', 'members:known', 'ring:changed'] as const)
-    peer.addEventListener(name, look, { signal: AbortSignal.any([signal, over.signal]) })
-  look()
+    peer.addEventListener(name, check, { signal: AbortSignal.any([signal, over.signal]) })
+  check()
   if (over.signal.aborted) return
   terminal.note(
     isAlone
@@ -52,14 +52,14 @@ export function reportJoined(peer: Peer, terminal: Terminal, signal: AbortSignal
   )
 }
 
-/** Tells what happens around the peer until `signal` aborts. */
+/** Reports what happens around the peer until `signal` aborts. */
 export function reportEvents(
   peer: Peer,
   terminal: Terminal,
   isJson: boolean,
   signal: AbortSignal
 ): void {
-  const tell = (event: string, detail: object, text: string): void => {
+  const report = (event: string, detail: object, text: string): void => {
     if (isJson) terminal.print(printableJson({ event, ...detail })).catch(() => {})
     else terminal.note(text)
   }
@@ -74,14 +74,18 @@ export function reportEvents(
     peer.addEventListener(
       name,
       ({ detail }) =>
-        tell(name, { peerId: detail.peerId }, `${shortPeer(detail.peerId)} ${MEMBER_WORDS[name]}`),
+        report(
+          name,
+          { peerId: detail.peerId },
+          `${shortPeer(detail.peerId)} ${MEMBER_WORDS[name]}`
+        ),
       { signal }
     )
   }
   // The peer itself has already logged the loss as a warning.
   peer.addEventListener(
     'storage:reopened',
-    ({ detail }) => tell('storage:reopened', detail, 'the data folder can be used again'),
+    ({ detail }) => report('storage:reopened', detail, 'the data folder can be used again'),
     {
       signal
     }
@@ -96,7 +100,7 @@ export function reportMoves(
   signal: AbortSignal
 ): void {
   const lines = new MoveLines(terminal)
-  const tell = (moves: PeerStatus['moves']): void => {
+  const report = (moves: PeerStatus['moves']): void => {
     if (isJson)
       return void terminal.print(printableJson({ event: 'moves:progress', moves })).catch(() => {})
     if (hasMoves(moves) && !isMoved(moves)) return lines.show(moves)
@@ -106,23 +110,23 @@ export function reportMoves(
   let warned: readonly string[] = []
   const warn = (): void => {
     const { warnings, warningCodes } = peer.status()
-    const news = warnings.filter(warning => !warned.includes(warning))
+    const added = warnings.filter(warning => !warned.includes(warning))
     const isOver = warnings.length === 0 && warned.length > 0
     warned = warnings
     if (isJson) {
-      if (news.length > 0 || isOver)
+      if (added.length > 0 || isOver)
         terminal
           .print(printableJson({ event: 'ring:warning', warnings, warningCodes }))
           .catch(() => {})
       return
     }
-    for (const warning of news) terminal.note(`warning: ${warning}`)
+    for (const warning of added) terminal.note(`warning: ${warning}`)
     if (isOver) terminal.note('the ring is as it should be again: no warning is left')
   }
-  peer.addEventListener('moves:progress', ({ detail }) => tell(detail), { signal })
+  peer.addEventListener('moves:progress', ({ detail }) => report(detail), { signal })
   peer.addEventListener('ring:changed', warn, { signal })
   signal.addEventListener('abort', () => lines.end(), { once: true })
-  if (!isMoved(peer.status().moves)) tell(peer.status().moves)
+  if (!isMoved(peer.status().moves)) report(peer.status().moves)
   warn()
 }
 

@@ -3,13 +3,13 @@ import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { reasonOf } from '../../store/support/text.ts'
 import type { RecordText } from './record-texts.ts'
 
-type Place = Omit<RecordText, 'text'>
+type Position = Omit<RecordText, 'text'>
 
 const problemsMax = 10
 
 export class BadRecords {
   readonly #file: string
-  readonly #problems: (Place & { readonly why: string })[] = []
+  readonly #problems: (Position & { readonly why: string })[] = []
 
   constructor(file: string) {
     this.#file = file
@@ -23,7 +23,7 @@ export class BadRecords {
     return this.#problems.length >= problemsMax
   }
 
-  add({ line, column }: Place, why: string): void {
+  add({ line, column }: Position, why: string): void {
     this.#problems.push({ line, column, why: why.replace(/\.$/, '') })
   }
 
@@ -36,7 +36,7 @@ export class BadRecords {
       const isRejected = isStoreError(error) && error.code === 'ERR_REJECTED'
       const why = isRejected ? String(details['reason']) : reasonOf(error)
       const offset = details['offset'] ?? fieldIn(record, why)
-      this.add(typeof offset === 'number' ? placeIn(record, offset) : record, why)
+      this.add(typeof offset === 'number' ? positionIn(record, offset) : record, why)
       return undefined
     }
   }
@@ -65,10 +65,11 @@ export class BadRecords {
 
 /** Where a record of several lines has the field that a data type names, if it has it once. */
 function fieldIn({ text }: RecordText, why: string): number | undefined {
-  const [, misfit, unknown] =
+  // The name is taken from the message: that of a data type, or one that quotes a column.
+  const [, mistyped, unknown] =
     /^The field (.+?) does not fit|(?:got one with|no field for|in the column) "(.*?)"/.exec(why) ??
     []
-  const name = `"${misfit ?? unknown}":`
+  const name = `"${mistyped ?? unknown}":`
   const offset = text.indexOf(name)
   return offset >= 0 && offset === text.lastIndexOf(name) && text.includes('\n')
     ? offset
@@ -76,7 +77,7 @@ function fieldIn({ text }: RecordText, why: string): number | undefined {
 }
 
 /** A line without its closing brace runs into the next record, but is the one to fix. */
-function placeIn(record: RecordText, offset: number): Place {
+function positionIn(record: RecordText, offset: number): Position {
   const before = record.text.slice(0, offset)
   const isAfterEnd = (record.text[offset] ?? '{') === '{'
   const lines = (isAfterEnd ? before.trimEnd() : before).split(/\r\n?|\n/)

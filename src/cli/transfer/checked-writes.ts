@@ -1,5 +1,5 @@
 /**
- * Keeps the writes that the check of an import has made, in a temporary file. Making them again
+ * Spools the writes that the check of an import has prepared to a temporary file. Making them again
  * would take a fifth of the import's time. They only save time, so a full disk is no error.
  */
 import { open, type FileHandle } from 'node:fs/promises'
@@ -41,7 +41,7 @@ export class CheckedWrites {
   async giveUp(): Promise<void> {
     if (!this.isWhole) return
     this.isWhole = false
-    // The store may need this room.
+    // The store may need this space.
     await this.#file.truncate().catch(() => undefined)
   }
 

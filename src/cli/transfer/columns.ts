@@ -1,6 +1,6 @@
 /** Which column of a file has the id, and which field each other column goes into. */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
-import { columnsMax } from './bounds.ts'
+import { columnsMax } from './limits.ts'
 import type { ImportChoices, Kind } from './choices.ts'
 import type { Field } from './values/field.ts'
 
@@ -38,7 +38,7 @@ export class Columns {
 
   /** `undefined` for a column that is skipped. */
   fieldOf(column: string, entry: Field): string | undefined {
-    if (this.#meet(column, this.#choices.skipped) !== undefined) return undefined
+    if (this.#matchFlag(column, this.#choices.skipped) !== undefined) return undefined
     const name = this.#renamed(column) ?? column
     return this.#match(name, entry.names) ?? name
   }
@@ -46,10 +46,12 @@ export class Columns {
   kindOf(column: string, field: string): Kind | undefined {
     if (this.#choices.kinds.size === 0) return undefined
     const names = [...this.#choices.kinds.keys()]
-    return this.#choices.kinds.get(this.#meet(column, names) ?? this.#meet(field, names) ?? '')
+    return this.#choices.kinds.get(
+      this.#matchFlag(column, names) ?? this.#matchFlag(field, names) ?? ''
+    )
   }
 
-  /** True for a cell that speaks for its row being the header. */
+  /** True for a cell that suggests that its row is the header. */
   isExpected(cell: string, entry: Field): boolean {
     const { id = 'id', skipped, renamed } = this.#choices
     return (
@@ -66,10 +68,10 @@ export class Columns {
   #renamed(column: string): string | undefined {
     const { renamed } = this.#choices
     if (renamed.size === 0) return undefined
-    return renamed.get(this.#meet(column, [...renamed.keys()]) ?? '')
+    return renamed.get(this.#matchFlag(column, [...renamed.keys()]) ?? '')
   }
 
-  #meet(column: string, names: readonly string[]): string | undefined {
+  #matchFlag(column: string, names: readonly string[]): string | undefined {
     const name = this.#match(column, names)
     if (name !== undefined) this.unmet.delete(name)
     return name

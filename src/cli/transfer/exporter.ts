@@ -101,7 +101,7 @@ export function writeTable(
     )
     // Without a byte order mark, Excel takes UTF-8 for the encoding of its system.
     if (reader === 'spreadsheet') await write(Buffer.from('\uFEFF'))
-    for await (const text of table.pieces(file)) {
+    for await (const text of table.chunks(file)) {
       if (exporting.signal.aborted) throw new StoreError('ERR_ABORTED', 'Interrupted.')
       await write(
         Buffer.from(reader === 'person' ? text.split('\r\n').map(printable).join('\n') : text)

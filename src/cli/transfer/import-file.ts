@@ -1,4 +1,4 @@
-/** The file of an import, as records that can be read several times without being held. */
+/** Streams the file of an import as records, in several passes, without holding it in memory. */
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { usageError } from '../shell/invocation/arguments.ts'
 import { bytesOf } from '../shell/terminal/backup-file.ts'
@@ -27,7 +27,7 @@ interface Source {
   readonly signal: AbortSignal
 }
 
-type Unread = readonly [place: RecordText, read: () => ImportedRecord]
+type LazyRecord = readonly [place: RecordText, read: () => ImportedRecord]
 
 const startBytes = 1024
 
@@ -47,7 +47,7 @@ export class ImportFile {
     return this.#header !== undefined
   }
 
-  /** What was taken for granted, or left out, in the records that have been read. */
+  /** What was assumed, or left out, in the records that have been read. */
   get warnings(): readonly string[] {
     const { unknown, values } = this.#reader
     const sample = this.#encoding?.sample
@@ -67,7 +67,7 @@ export class ImportFile {
     const { values, columns } = this.#reader
     let hasRecords = false
     try {
-      for await (const [place, read] of this.#unread()) {
+      for await (const [place, read] of this.#lazyRecords()) {
         if (problems.isFull) return
         let record = unlessBad(read)
         if (values.spellings.survey === 'wanted') await this.#survey()
@@ -89,11 +89,11 @@ export class ImportFile {
   async #survey(): Promise<void> {
     const { spellings } = this.#reader.values
     spellings.survey = 'running'
-    for await (const [, read] of this.#unread()) unlessBad(read)
+    for await (const [, read] of this.#lazyRecords()) unlessBad(read)
     spellings.survey = 'done'
   }
 
-  async *#unread(): AsyncIterable<Unread> {
+  async *#lazyRecords(): AsyncIterable<LazyRecord> {
     const { choices, rules } = this.#source
     const reader = this.#reader
     let count = 0
@@ -127,9 +127,13 @@ export class ImportFile {
     let bytes = Buffer.alloc(0)
     for await (const chunk of this.#bytes())
       if ((bytes = Buffer.concat([bytes, chunk])).length >= startBytes) break
+    // The magic numbers of ZIP, which `.xlsx` uses, and of the older `.xls`.
     if (/^(504b0304|d0cf11e0)/.test(bytes.toString('hex', 0, 4)))
       throw badFile('this is a workbook or a ZIP archive; save the sheet as CSV, or unpack it', 1)
     const start = new TextDecoder(encodingOf(bytes)).decode(bytes)
+    // A file named as a table is JSON only if it begins with `{"`, after any brackets, or has
+    // nothing else. Any other file is JSON by its extension, or if it is empty or begins with `[`
+    // or `{`.
     const isJson = /\.(csv|tsv)(\.gz)?$/i.test(name)
       ? /^[\s[\]]*(\{\s*"|$)/.test(start)
       : /\.(nd)?jsonl?(\.gz)?$/i.test(name) || /^[\s,\p{Cc}]*([[{]|$)/u.test(start)

@@ -1,6 +1,7 @@
 /**
- * Checks a whole file against the model and the cluster, and then writes it. Each record
- * is compared with what its key has, so a second run writes only what the first has left.
+ * An idempotent import in two passes: checks a whole file against the model and the cluster, and
+ * then writes it. Each record is compared with what its key has, so a second run writes only what
+ * the first has left.
  */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
@@ -21,7 +22,7 @@ import type { CheckedWrites } from './checked-writes.ts'
 import type { ImportFile, Placed } from './import-file.ts'
 import type { KnownTeams } from './known-teams.ts'
 import { writesOf } from './record-writes.ts'
-import { KeyNumbers, numberOf } from './repeated-keys.ts'
+import { KeyFingerprints, fingerprintOf } from './repeated-keys.ts'
 
 export interface Importing {
   readonly access: Access
@@ -35,7 +36,7 @@ export interface Importing {
   readonly erased: ErasedUsers
   readonly selection: Selection | undefined
   readonly checked: CheckedWrites | undefined
-  /** If given, only the keys with these numbers are imported. */
+  /** If given, only the keys with these fingerprints are imported. */
   readonly only?: ReadonlySet<number>
 }
 
@@ -45,7 +46,7 @@ export interface ImportCounts {
   unchanged: number
   /** Records of other data than the selected, and those that have expired. */
   leftOut: number
-  /** Records that went with the erasure of their user, and stay away. */
+  /** Records that went with the erasure of their user, and are not brought back. */
   ofErasedUsers: number
 }
 
@@ -58,7 +59,7 @@ export interface Pass {
 
 const recordsPerStep = 256
 const charactersPerStep = 4 * 1024 * 1024
-/** While the peer works on one step, the command prepares the next. */
+/** Pipelining: while the peer works on one step, the command prepares the next. */
 const stepsAtOnce = 3
 const examplesMax = 20
 const suspectsMax = 1000
@@ -66,7 +67,7 @@ const suspectsMax = 1000
 /** Writes nothing. Throws `ERR_VALUE_TYPE` with the bad records. */
 export async function checkFile(importing: Importing): Promise<Pass> {
   const problems = new BadRecords(importing.name)
-  const numbers = new KeyNumbers()
+  const fingerprints = new KeyFingerprints()
   const pass = await eachStep(
     importing,
     problems,
@@ -76,12 +77,12 @@ export async function checkFile(importing: Importing): Promise<Pass> {
         writes.map(({ key }) => key),
         importing.file.isCsv
       )
-      for (const { record } of step) numbers.add(record.key)
+      for (const { record } of step) fingerprints.add(record.key)
       await importing.checked?.add(writes)
       return true
     }
   )
-  const suspects = numbers.repeated(suspectsMax)
+  const suspects = fingerprints.repeated(suspectsMax)
   if (suspects.size > 0 && problems.isEmpty) await findRepeated(importing, suspects, problems)
   if (!problems.isEmpty) throw problems.error('Nothing was written.')
   return pass
@@ -123,8 +124,8 @@ async function writeAsChecked(
   const outdated = new Set<number>()
   let count = 0
   let durable = true
-  await sideBySide(checked.steps(), terminal, async writes => {
-    mustGoOn(terminal)
+  await pipelined(checked.steps(), terminal, async writes => {
+    throwIfInterrupted(terminal)
     const keys = writes.map(({ key }) => key)
     const isErased = await erased.had(keys)
     const valid: KeyWrite[] = []
@@ -133,7 +134,7 @@ async function writeAsChecked(
       const write = writes[index] as KeyWrite
       const hasExpired = (write.expiresAt ?? Infinity) <= Date.now()
       if (isErased[index++] === true || hasExpired || siblings.length > 0)
-        outdated.add(numberOf(write.key))
+        outdated.add(fingerprintOf(write.key))
       else valid.push(write)
     }
     if (!(await access.putMany(valid, options)).durable) durable = false
@@ -147,7 +148,7 @@ async function writeAsChecked(
   return { ...rest, durable: durable && rest.durable }
 }
 
-function mustGoOn({ interrupted }: Terminal): void {
+function throwIfInterrupted({ interrupted }: Terminal): void {
   if (interrupted.aborted) throw new StoreError('ERR_ABORTED', 'Interrupted.')
 }
 
@@ -159,7 +160,7 @@ async function eachStep(
 ): Promise<Pass> {
   const counts = { added: 0, changed: 0, unchanged: 0, leftOut: 0, ofErasedUsers: 0 }
   const pass: Pass = { counts, examples: [], durable: true }
-  await sideBySide(stepsOf(importing, problems, counts), importing.terminal, async step => {
+  await pipelined(stepsOf(importing, problems, counts), importing.terminal, async step => {
     const isDurable = await take(step, await writesOfStep(importing, step, pass, problems))
     pass.durable &&= isDurable
     importing.terminal.redraw(progress(counts.added + counts.changed + counts.unchanged))
@@ -167,7 +168,7 @@ async function eachStep(
   return pass
 }
 
-async function sideBySide<Step>(
+async function pipelined<Step>(
   steps: AsyncIterable<Step>,
   terminal: Terminal,
   run: (step: Step) => Promise<void>
@@ -176,7 +177,7 @@ async function sideBySide<Step>(
   try {
     for await (const step of steps) {
       const work = run(step)
-      // Its failure is thrown when its turn comes.
+      // Its failure is thrown when it is awaited.
       work.catch(() => undefined)
       if (running.push(work) === stepsAtOnce) await running.shift()
     }
@@ -207,7 +208,9 @@ async function writesOfStep(
     const format = formats.of(record.key)
     const writes = problems.attempt(place, () => writesOf(record, now, format))
     if (writes === undefined) continue
-    counts[writes.length === 0 ? 'unchanged' : isNew ? 'added' : 'changed']++
+    if (writes.length === 0) counts.unchanged++
+    else if (isNew) counts.added++
+    else counts.changed++
     all.push(...writes)
     // Only the writes to keys that never had a value are used as they were checked.
     if (writes.length > 0 && now.siblings.length > 0) await checked?.giveUp()
@@ -227,17 +230,18 @@ async function* stepsOf(
   let step: Placed[] = []
   let characters = 0
   for await (const { record, place } of file.records(problems)) {
-    mustGoOn(terminal)
+    throwIfInterrupted(terminal)
     const hasExpired = (record.expiresAt ?? Infinity) <= Date.now()
     if (hasExpired || (selection !== undefined && !isSelected(selection, record.key))) {
       counts.leftOut++
       continue
     }
-    if (only?.has(numberOf(record.key)) === false) continue
+    if (only?.has(fingerprintOf(record.key)) === false) continue
     characters += place.text.length
     if (step.push({ record, place }) < recordsPerStep && characters < charactersPerStep) continue
     yield step
-    ;[step, characters] = [[], 0]
+    step = []
+    characters = 0
   }
   if (step.length > 0) yield step
 }
@@ -251,7 +255,7 @@ async function findRepeated(
   const lines = new Map<string, number>()
   for await (const step of stepsOf(importing, problems, { leftOut: 0 }))
     for (const { record, place } of step) {
-      if (!suspects.has(numberOf(record.key))) continue
+      if (!suspects.has(fingerprintOf(record.key))) continue
       const first = lines.get(toMapKey(record.key))
       if (first === undefined) lines.set(toMapKey(record.key), place.line)
       else problems.add(place, `the id of ${keyText(record.key)} is in line ${first} already`)

@@ -3,7 +3,7 @@ import { teamOfName } from '../../app/model/ids.ts'
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Access } from '../access/access.ts'
-import { placeOf } from '../data/entries/selection.ts'
+import { listAndIdOf } from '../data/entries/selection.ts'
 import { teamExists } from '../data/entries/team-names.ts'
 import { partsOfList } from '../data/model/list-name.ts'
 import type { Model } from '../data/model/model.ts'
@@ -22,10 +22,10 @@ export class KnownTeams {
 
   async mustHave(keys: readonly Uint8Array[], isCsv: boolean): Promise<void> {
     const { teamCollections = [], isDefined } = this.#model
-    // A script of 0.5.0, which had neither CSV nor `defineModel`, may found its teams afterwards.
+    // A script of 0.5.0, which had neither CSV nor `defineModel`, may create its teams afterwards.
     if (!isCsv && !isDefined) return
     if (teamCollections.length === 0) return
-    for (const list of new Set(keys.map(key => placeOf(key)[0] ?? ''))) {
+    for (const list of new Set(keys.map(key => listAndIdOf(key)[0] ?? ''))) {
       const [name, group] = partsOfList(list)
       if (group === undefined || !teamCollections.includes(name)) continue
       const team = teamOfName(list) ?? group

@@ -1,10 +1,11 @@
 /**
- * Cuts a file into the texts of its records, without holding more than one. The records may be
- * lines, the elements of an array, or objects of several lines each, as `jq` prints them.
+ * A streaming splitter: cuts a file into the texts of its JSON records, without holding more than
+ * one. The records may be lines, the elements of an array, or objects of several lines each, as
+ * `jq` prints them.
  */
 import type { StoreError } from '../../dynamo/core/errors.ts'
 import { encodingOf } from '../shell/terminal/text-file.ts'
-import { recordCharactersMax } from './bounds.ts'
+import { recordCharactersMax } from './limits.ts'
 import { badFile } from './faults.ts'
 
 export interface RecordText {
@@ -35,18 +36,18 @@ export async function* recordTexts(
   chunks: AsyncIterable<Uint8Array>,
   encoding?: string
 ): AsyncGenerator<RecordText, void> {
-  const cutter = new Cutter()
+  const splitter = new Splitter()
   let decoder: TextDecoder | undefined
   for await (const chunk of chunks) {
     decoder ??= new TextDecoder(encoding ?? encodingOf(chunk), { fatal: true })
-    yield* decoded(cutter, decoder, chunk)
+    yield* decoded(splitter, decoder, chunk)
   }
-  if (decoder !== undefined) yield* decoded(cutter, decoder, undefined)
-  yield* cutter.end()
+  if (decoder !== undefined) yield* decoded(splitter, decoder, undefined)
+  yield* splitter.end()
 }
 
 function* decoded(
-  cutter: Cutter,
+  splitter: Splitter,
   decoder: TextDecoder,
   chunk: Uint8Array | undefined
 ): Iterable<RecordText> {
@@ -54,12 +55,12 @@ function* decoded(
   try {
     text = decoder.decode(chunk, { stream: chunk !== undefined })
   } catch {
-    yield* cutter.take(readableStart(chunk, decoder.encoding))
-    throw cutter.fault(
+    yield* splitter.take(readableStart(chunk, decoder.encoding))
+    throw splitter.fault(
       'it is not text in UTF-8 or UTF-16; save the file as UTF-8, or name its --encoding'
     )
   }
-  yield* cutter.take(text)
+  yield* splitter.take(text)
 }
 
 /** The text before the first fault. A chunk may begin with the rest of a character. */
@@ -68,7 +69,7 @@ export function readableStart(chunk: Uint8Array | undefined, encoding: string): 
   return rough.slice(0, Math.max(rough.indexOf('\uFFFD'), 0))
 }
 
-class Cutter {
+class Splitter {
   #line = 1
   #column = 0
   #previous = 0
@@ -76,7 +77,7 @@ class Cutter {
   /** The record that has begun, with its text from earlier chunks. */
   #open: RecordText | undefined
   #depth = 0
-  #isInText = false
+  #isInString = false
   #isEscaped = false;
 
   *take(chunk: string): Iterable<RecordText> {
@@ -93,10 +94,13 @@ class Cutter {
         this.#open = { text: '', line: this.#line, column: this.#column }
         start = at
       }
-      const isBroken = isLineEnd && (this.#isInText || this.#depth === 0)
+      const isBroken = isLineEnd && (this.#isInString || this.#depth === 0)
       if (!isBroken && !this.#closes(code)) continue
       yield { ...this.#open, text: this.#open.text + chunk.slice(start, at + 1) }
-      ;[this.#open, this.#depth, this.#isInText, this.#isEscaped] = [undefined, 0, false, false]
+      this.#open = undefined
+      this.#depth = 0
+      this.#isInString = false
+      this.#isEscaped = false
     }
     if (this.#open === undefined) return
     this.#open = { ...this.#open, text: this.#open.text + chunk.slice(start) }
@@ -123,10 +127,10 @@ class Cutter {
   }
 
   #closes(code: number): boolean {
-    if (this.#isInText) {
-      this.#isInText = this.#isEscaped || code !== quote
+    if (this.#isInString) {
+      this.#isInString = this.#isEscaped || code !== quote
       this.#isEscaped = !this.#isEscaped && code === backslash
-    } else if (code === quote) this.#isInText = true
+    } else if (code === quote) this.#isInString = true
     else if (code === objectStart || code === arrayStart) this.#depth++
     else if (code === objectEnd || code === arrayEnd) return --this.#depth <= 0
     return false

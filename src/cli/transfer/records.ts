@@ -114,7 +114,9 @@ export function wrappedRecord(given: unknown, rules: RecordRules): ImportedRecor
     mustBeRow(fields, rules)
     return undefined
   }
-  const [key, list = rules.list] = [fields.get('key'), fields.get('list')]
+  const key = fields.get('key')
+  const namedList = fields.get('list')
+  const list = namedList === undefined ? rules.list : namedList
   const kind = fields.get('kind')
   const value = fields.get('value')
   return {

@@ -1,4 +1,4 @@
-/** Copies the accounts of Better Auth from an SQLite file into the store, as often as is wanted. */
+/** Copies the accounts of Better Auth from an SQLite file into the store. It is idempotent. */
 import type { DatabaseSync } from 'node:sqlite'
 import { basicSchema, userTable, type Row } from '../../integrations/better-auth/schema.ts'
 import { itemsOf, listOf, type Store } from '../../integrations/better-auth/store.ts'
@@ -7,17 +7,17 @@ import { majorityOf } from '../../app/agree/paxos.ts'
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { reasonOf } from '../../store/support/text.ts'
 
-export interface CopyDeps {
+export interface CopyDependencies {
   readonly store: Store
   readonly isErased: (user: string) => Promise<boolean>
   readonly onProgress: (rows: number) => void
 }
 
 /** `gone` is a row that the app has deleted since an earlier copy, or one whose user is missing. */
-type Fate = 'added' | 'updated' | 'unchanged' | 'gone' | 'refused'
+type Outcome = 'added' | 'updated' | 'unchanged' | 'gone' | 'refused'
 
 export interface Copied {
-  readonly tables: Readonly<Record<string, Readonly<Record<Fate, number>>>>
+  readonly tables: Readonly<Record<string, Readonly<Record<Outcome, number>>>>
   readonly refused: readonly {
     readonly table: string
     readonly id: string
@@ -30,26 +30,26 @@ const leftBehind = new Set(['session', 'verification', 'rateLimit'])
 const rowsAtOnce = 32
 const refusedNamedMax = 100
 
-export async function copyAccounts(file: string, deps: CopyDeps): Promise<Copied> {
+export async function copyAccounts(file: string, dependencies: CopyDependencies): Promise<Copied> {
   const { database, names } = await opened(file)
-  const tables = new Tables(deps.store, basicSchema)
-  const counts: Record<string, Record<Fate, number>> = {}
+  const tables = new Tables(dependencies.store, basicSchema)
+  const counts: Record<string, Record<Outcome, number>> = {}
   const refused: Copied['refused'][number][] = []
   let done = 0
   try {
-    await removeErased(deps, tables)
+    await removeErased(dependencies, tables)
     for (const table of names) {
       const count = (counts[table] = { added: 0, updated: 0, unchanged: 0, gone: 0, refused: 0 })
-      const copy = (row: Row): Promise<Fate> =>
-        copyRow(deps, tables, table, row).catch((error: unknown) => {
+      const copy = (row: Row): Promise<Outcome> =>
+        copyRow(dependencies, tables, table, row).catch((error: unknown) => {
           if (!isOfOneRow(error)) throw error
           if (refused.length < refusedNamedMax)
             refused.push({ table, id: row.id, reason: reasonOf(error) })
           return 'refused'
         })
       for (const rows of pagesOf(database, table)) {
-        for (const fate of await Promise.all(rows.map(copy))) count[fate]++
-        deps.onProgress((done += rows.length))
+        for (const outcome of await Promise.all(rows.map(copy))) count[outcome]++
+        dependencies.onProgress((done += rows.length))
       }
     }
   } finally {
@@ -59,18 +59,18 @@ export async function copyAccounts(file: string, deps: CopyDeps): Promise<Copied
 }
 
 async function copyRow(
-  { store, isErased }: CopyDeps,
+  { store, isErased }: CopyDependencies,
   tables: Tables,
   table: string,
   row: Row
-): Promise<Fate> {
+): Promise<Outcome> {
   const byId = (name: string, value: unknown): Promise<Row | undefined> =>
     tables.first(name, [{ field: 'id', value }])
   const { read, write } = majorityOf(store.peer)
   const mark = [copiedList(store), `${table}/${row.id}`] as const
   const wasCopied = (await store.peer.get(mark, read)).values.length > 0
-  const held = await byId(table, row.id)
-  if (held === undefined) {
+  const stored = await byId(table, row.id)
+  if (stored === undefined) {
     const lacksUser =
       table === userTable
         ? await isErased(row.id)
@@ -79,10 +79,10 @@ async function copyRow(
     await tables.insert(table, row)
   }
   if (!wasCopied) await store.peer.put(mark, null, '', write)
-  if (held === undefined) return 'added'
+  if (stored === undefined) return 'added'
   // A password that has been changed in the store since then must stay.
   const value = String(row['updatedAt'])
-  if (String(held['updatedAt']) >= value) return 'unchanged'
+  if (String(stored['updatedAt']) >= value) return 'unchanged'
   const isOlder = [{ field: 'updatedAt', operator: 'lt', value }] as const
   return (await tables.update(table, row.id, isOlder, old => ({ ...old, ...row })))
     ? 'updated'
@@ -90,7 +90,7 @@ async function copyRow(
 }
 
 /** Between two copies, an erasure has deleted the account only from the file. */
-async function removeErased({ store, isErased }: CopyDeps, tables: Tables): Promise<void> {
+async function removeErased({ store, isErased }: CopyDependencies, tables: Tables): Promise<void> {
   for await (const { itemText = '' } of itemsOf(store, copiedList(store), userTable)) {
     const user = itemText.slice(userTable.length + 1)
     if (await isErased(user)) await tables.remove(userTable, user, [])

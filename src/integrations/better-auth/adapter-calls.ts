@@ -8,7 +8,7 @@ import type { OnChange, Tables } from './tables.ts'
 import type { Increments } from './undo-log.ts'
 import type { Where } from './where.ts'
 
-interface CallDeps {
+interface CallDependencies {
   readonly tables: Tables
   readonly queries: Queries
   /** Answers the calls that only read. */
@@ -32,7 +32,7 @@ export function callsOf({
   reader,
   beforeWrite,
   awaitBackup
-}: CallDeps): AdapterFactoryCustomizeAdapterCreator {
+}: CallDependencies): AdapterFactoryCustomizeAdapterCreator {
   return ({ schema, getDefaultModelName, getFieldName }) => {
     const tableOf = ({ model, modelKey }: Call): string => modelKey ?? getDefaultModelName(model)
     const storedName = (call: Call, field: string): string =>

@@ -6,7 +6,7 @@
 import type { Context } from '../../store/api/keys.ts'
 import { majorityOf } from '../../app/agree/paxos.ts'
 import { hashOf } from '../../app/model/ids.ts'
-import { forEach } from '../../app/members/memberships.ts'
+import { forEachConcurrently } from '../../app/members/memberships.ts'
 import { Register, type Stored } from './register.ts'
 import type { Index, Row } from './schema.ts'
 import { itemsOf, listOf, readQuorumOf, type Key, type Store } from './store.ts'
@@ -77,7 +77,7 @@ export class Indexes {
     )
     const row = (await register.fence())?.row
     const needed = row === undefined ? [] : this.entriesOf(row, await this.inUse())
-    await forEach(found, async ({ entry, values, context }) => {
+    await forEachConcurrently(found, async ({ entry, values, context }) => {
       if (values.length > 0 && !hasEntry(needed, entry)) await peer.delete(entry, context, write)
     })
   }
@@ -112,7 +112,7 @@ export class Indexes {
       if (first === undefined || others.some(values => values?.length !== 1)) continue
       if (!(await this.#isUsable(fields))) continue
       const found: (readonly string[])[] = []
-      await forEach(first, async value => {
+      await forEachConcurrently(first, async value => {
         found.push(await this.idsWith(fields, [value, ...others.flat()]))
       })
       return found.flat()
@@ -164,8 +164,8 @@ export class Indexes {
       for (const entry of this.entriesOf(stored.row, indexes)) await this.add(entry, stored)
     }
     for await (const { itemText = '' } of itemsOf(this.#store, list))
-      if (ids.push(itemText) === rowsPerBatch) await forEach(ids.splice(0), indexRow)
-    await forEach(ids, indexRow)
+      if (ids.push(itemText) === rowsPerBatch) await forEachConcurrently(ids.splice(0), indexRow)
+    await forEachConcurrently(ids, indexRow)
   }
 
   get #catalogKey(): Key {

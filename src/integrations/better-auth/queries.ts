@@ -5,7 +5,7 @@
  * after a crash, a user without a password would block her address. So a transaction holds a new
  * user back until the first row that refers to her, and stores the two together.
  */
-import { forEach } from '../../app/members/memberships.ts'
+import { forEachConcurrently } from '../../app/members/memberships.ts'
 import { userTable, type Row, type Schema } from './schema.ts'
 import type { Tables } from './tables.ts'
 import { UndoLog } from './undo-log.ts'
@@ -102,7 +102,7 @@ export class Queries {
     const ids: string[] = []
     let count = 0
     const writeBatch = (): Promise<void> =>
-      forEach(ids.splice(0), async id => {
+      forEachConcurrently(ids.splice(0), async id => {
         if ((await write(id)) !== undefined) count++
       })
     for await (const { id } of this.#find(table, where))

@@ -44,8 +44,8 @@ export class LevelCursor {
     { gt, gte, lt, lte, reverse }: LevelRange
   ) {
     this.#read = read
-    this.#from = gte === undefined ? (gt === undefined ? FIRST : after(gt)) : itemOf(gte)
-    this.#to = lte === undefined ? (lt === undefined ? END : itemOf(lt)) : after(lte)
+    this.#from = lowerBound(gte, gt)
+    this.#to = upperBound(lte, lt)
     this.#reverse = reverse
     this.#next = reverse ? this.#to : this.#from
   }
@@ -67,7 +67,8 @@ export class LevelCursor {
   seek(key: Uint8Array): void {
     const item = itemOf(key)
     const isInside = compareBytes(item, this.#from) >= 0 && compareBytes(item, this.#to) < 0
-    this.#next = isInside ? (this.#reverse ? after(key) : item) : undefined
+    const start = this.#reverse ? after(key) : item
+    this.#next = isInside ? start : undefined
     this.#entries = []
     this.#limit = pageItems.min
   }
@@ -84,6 +85,16 @@ export class LevelCursor {
     this.#next = page?.next
     this.#limit = Math.min(2 * this.#limit, pageItems.max)
   }
+}
+
+function lowerBound(gte: Uint8Array | undefined, gt: Uint8Array | undefined): Uint8Array {
+  if (gte !== undefined) return itemOf(gte)
+  return gt === undefined ? FIRST : after(gt)
+}
+
+function upperBound(lte: Uint8Array | undefined, lt: Uint8Array | undefined): Uint8Array {
+  if (lte !== undefined) return after(lte)
+  return lt === undefined ? END : itemOf(lt)
 }
 
 /** The least item above a key's. */

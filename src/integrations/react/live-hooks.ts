@@ -207,13 +207,13 @@ interface Opened<Value, State> {
   readonly done?: Promise<void>
 }
 
-interface Asked extends ReadOptions, InitialOption<Rendered> {
+interface ReadRequest extends ReadOptions, InitialOption<Rendered> {
   readonly part: string | WatchRangeOptions
   readonly limit?: number | undefined
 }
 
-/** What a component has drawn of one range or entry, and from what. */
-interface Drawn<Value, State> {
+/** What a component has last shown of one range or entry, and from what. */
+interface LastShown<Value, State> {
   readonly rendered: Rendered<Value> | undefined
   collection?: CollectionReads<Value> | undefined
   state?: State
@@ -221,37 +221,37 @@ interface Drawn<Value, State> {
 
 function useRead<Value, State extends Read>(
   collection: CollectionReads<Value> | undefined,
-  { part, limit, initial, suspend = false }: Asked,
+  { part, limit, initial, suspend = false }: ReadRequest,
   open: (collection: CollectionReads<Value>, rendered?: Rendered<Value>) => Live<State>,
   unknown: State
 ): State {
   const name = JSON.stringify([collection?.list, part])
   // This outlasts a change of the limit. A collection remembers what it has decoded, so the first
   // one stays in use.
-  const drawn = useMemo(
-    (): Drawn<Value, State> => ({
+  const lastShown = useMemo(
+    (): LastShown<Value, State> => ({
       rendered: fitting(initial, collection, part) as Rendered<Value> | undefined
     }),
     [collection?.peer ?? initial, name]
   )
-  const { rendered } = drawn
+  const { rendered } = lastShown
   const opened = useMemo((): Opened<Value, State> | undefined => {
-    const used = drawn.collection ?? collection
+    const used = lastShown.collection ?? collection
     if (used === undefined) return undefined
-    return suspend && drawn.state === undefined && rendered === undefined
+    return suspend && lastShown.state === undefined && rendered === undefined
       ? firstRead(used, `${name}${limit}`, open)
       : { collection: used, live: open(used, rendered) }
-  }, [drawn, limit, suspend])
+  }, [lastShown, limit, suspend])
   if (opened?.done !== undefined) use(opened.done)
   const state = useLive(opened?.live, unknown)
   // A live value knows nothing until React has subscribed to it, which is after this render. Its
   // rendered rows lack the edits that were made before the peer was there.
   const isFirst = rendered !== undefined && Object.is(state, firstValue(rendered))
-  const read = isRead(state) && !isFirst ? state : drawn.state
+  const read = isRead(state) && !isFirst ? state : lastShown.state
   const early = useEarlyRows(fitting(initial, collection, part), read !== undefined)
   useEffect(() => {
-    drawn.collection = opened?.collection
-    if (read !== undefined) drawn.state = read
+    lastShown.collection = opened?.collection
+    if (read !== undefined) lastShown.state = read
   })
   return read ?? (early as State | undefined) ?? state
 }

@@ -1,9 +1,9 @@
 /**
- * The peers that the components of this page share, by cluster and storage.
+ * Reference-counted peers that the components of this page share, by cluster and storage.
  *
- * A `ticket` function usually goes by the login of the moment. So a peer may call one only while a
- * component uses that peer: after an account switch, the peer of the former user would get the
- * ticket of the next.
+ * A `ticket` function usually uses the current login. So a peer may call one only while a component
+ * uses that peer: after an account switch, the peer of the former user would get the ticket of the
+ * next.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { PeerOptions } from '../../store/api/options.ts'

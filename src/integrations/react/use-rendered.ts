@@ -4,7 +4,12 @@ import { firstValue, outdatedRows, type LiveRows } from '../../store/api/first-v
 import type { Peer } from '../../store/api/peer.ts'
 import type { Rendered } from '../../store/api/rendered.ts'
 import { earlyRows } from '../../app/rendered/early-rows.ts'
-import { editsOn, type CollectionOf, type EditParts, type Edits } from '../../app/rendered/edits.ts'
+import {
+  editsOn,
+  type CollectionOf,
+  type EditDependencies,
+  type Edits
+} from '../../app/rendered/edits.ts'
 import { makeWaitingEdits } from '../../app/rendered/waiting-edits.ts'
 import { neverChanges } from './use-live.ts'
 
@@ -47,9 +52,13 @@ export function useEdits<Value>(
   collectionOf: CollectionOf<Value>,
   initial: Rendered<Value> | null | undefined
 ): Edits<Value> {
-  const parts: EditParts<Value> = { peer, collectionOf, rendered: initial ?? undefined }
-  const latest = useRef(parts)
-  useInsertionEffect(() => void (latest.current = parts))
+  const dependencies: EditDependencies<Value> = {
+    peer,
+    collectionOf,
+    rendered: initial ?? undefined
+  }
+  const latest = useRef(dependencies)
+  useInsertionEffect(() => void (latest.current = dependencies))
   useEffect(() => peer && makeWaitingEdits(peer), [peer])
   return useState(() => editsOn(() => latest.current))[0]
 }

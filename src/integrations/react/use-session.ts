@@ -2,7 +2,7 @@
 import { useEffect, useState } from 'react'
 import type { ActionDefinitions } from '../../app/actions/definition.ts'
 import { useLive } from './use-live.ts'
-import { appUrlOf } from '../../app/session/neighbours.ts'
+import { appUrlOf } from '../../app/session/app-namespaces.ts'
 import { PageSession, type SessionView } from '../../app/session/page-session.ts'
 import { mustBeValid } from '../../app/session/session.ts'
 import type { Session, PageOptions, SessionProblem } from '../../app/session/types.ts'

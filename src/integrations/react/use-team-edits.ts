@@ -4,11 +4,11 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 import type { DataTypeCollection } from '../../store/api/collections.ts'
 import type { Rendered } from '../../store/api/rendered.ts'
 import type { Asking, TeamCollections } from '../../app/model/types.ts'
-import { editsOn, type EditParts } from '../../app/rendered/edits.ts'
+import { editsOn, type EditDependencies } from '../../app/rendered/edits.ts'
 import { makeWaitingEdits } from '../../app/rendered/waiting-edits.ts'
 import { listOf } from '../../app/model/ids.ts'
 import type { AppRules } from '../../app/model/rules.ts'
-import { partsOfTeam } from '../../app/teams/team.ts'
+import { dependenciesOfTeam } from '../../app/teams/team.ts'
 import type { Team } from '../../app/members/types.ts'
 
 type Calls = 'put' | 'update' | 'delete' | 'can'
@@ -31,12 +31,12 @@ export function useTeamEdits<Rules extends AppRules>(
   team: Team<Rules>,
   initial?: { readonly [Name in keyof TeamCollections<Rules>]?: Rendered | undefined } | null
 ): TeamEdits<Rules> {
-  const { rules, opened } = partsOfTeam.get(team) ?? {}
+  const { rules, opened } = dependenciesOfTeam.get(team) ?? {}
   const model = rules?.model
   if (model === undefined)
     throw new StoreError('ERR_OPTIONS', 'useTeamEdits needs a team of useTeams(session, model).')
   const peer = opened?.peer
-  const partsOf = (name: string): EditParts<unknown> => {
+  const dependenciesOf = (name: string): EditDependencies<unknown> => {
     const rendered = (initial as Rows | null | undefined)?.[name]
     return {
       peer,
@@ -46,8 +46,8 @@ export function useTeamEdits<Rules extends AppRules>(
     }
   }
   // An event handler may be older than the session.
-  const latest = useRef(partsOf)
-  useInsertionEffect(() => void (latest.current = partsOf))
+  const latest = useRef(dependenciesOf)
+  useInsertionEffect(() => void (latest.current = dependenciesOf))
   useEffect(() => peer && makeWaitingEdits(peer), [peer])
   const [edits] = useState(() =>
     [...model.collections.values()]

@@ -7,7 +7,7 @@ import { unknownSpace } from '../../app/quota/page.ts'
 import type { SpaceState } from '../../app/model/quota-types.ts'
 import { teamsOf, type TeamSession } from '../../app/teams/page.ts'
 import { checkedRules, type AppRules, type TeamRules } from '../../app/model/rules.ts'
-import { canOutsideTeams, questionOf, teamOf, type TeamParts } from '../../app/teams/team.ts'
+import { canOutsideTeams, questionOf, teamOf, type TeamDependencies } from '../../app/teams/team.ts'
 import type {
   EarlyTeamOf,
   MembersState,
@@ -75,7 +75,8 @@ export function useTeams<Rules extends AppRules>(
   // Another user may have logged in since the page was rendered.
   const own = session === undefined || session.user === initial?.user ? initial : undefined
   const early = useMemo(
-    () => beforeKnown(rules, own as UseTeamsOptions['initial'], teams as TeamParts | undefined),
+    () =>
+      beforeKnown(rules, own as UseTeamsOptions['initial'], teams as TeamDependencies | undefined),
     [rules, own, teams]
   )
   const state = useLive<TeamsState>(teams?.live(), early)
@@ -97,7 +98,7 @@ export function useMembers<Rules extends AppRules>(
 }
 
 /**
- * The bytes that a team takes, and its bound. For the user's private data, give it the result of
+ * The bytes that a team takes, and its quota. For the user's private data, give it the result of
  * `teamsOf`. With `undefined`, nothing is known.
  *
  * @example const { bytes, bytesMax, isKnown } = useSpace(team)
@@ -110,11 +111,11 @@ export function useSpace(owner: { space(): Live<SpaceState> } | undefined): Spac
 function beforeKnown(
   rules: AppRules,
   initial: UseTeamsOptions['initial'],
-  opened: TeamParts | undefined
+  opened: TeamDependencies | undefined
 ): TeamsState & TeamCalls {
   const members = cell<MembersState>(noMembers)
   const space = cell(unknownSpace)
-  const parts: TeamParts = opened ?? {
+  const dependencies: TeamDependencies = opened ?? {
     rules: checkedRules(rules),
     user: initial?.user ?? '',
     ask: noSession,
@@ -123,7 +124,7 @@ function beforeKnown(
   }
   return {
     teams: (initial?.teams ?? []).map(team =>
-      teamOf(parts, { ...team, isNew: false, isBeyondLimit: false })
+      teamOf(dependencies, { ...team, isNew: false, isBeyondLimit: false })
     ),
     isKnown: initial !== undefined,
     isFull: false,
@@ -131,6 +132,7 @@ function beforeKnown(
     found: noSession,
     join: noSession,
     can: (verb, collection, entry, field) =>
-      initial !== undefined && canOutsideTeams(parts, collection, questionOf(verb, entry, field))
+      initial !== undefined &&
+      canOutsideTeams(dependencies, collection, questionOf(verb, entry, field))
   }
 }

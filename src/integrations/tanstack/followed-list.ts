@@ -1,6 +1,6 @@
 /**
- * One live list as a source of rows: it tells what differs between the entries that TanStack DB has
- * and those that the list shows now.
+ * Diffs one live list into row changes: it compares the entries that TanStack DB has with those
+ * that the list shows now.
  */
 import type { ChangeMessageOrDeleteKeyMessage } from '@tanstack/db'
 import type { StoreError } from '../../dynamo/core/errors.ts'
@@ -19,7 +19,7 @@ export class FollowedList {
   /** The ids of the entries that have been handed out. */
   readonly #ids = new Set<string>()
   /** Those of them that cannot be rows, and why. */
-  readonly #misfits = new Map<string, StoreError>()
+  readonly #shapeErrors = new Map<string, StoreError>()
   #given: Shown = unknownEntries
   #latest: Shown = unknownEntries
   #changes: Iterator<RowChange, undefined> | undefined
@@ -43,7 +43,7 @@ export class FollowedList {
     const group = this.#group
     return [
       ...errorsOf(group, this.#given),
-      ...Array.from(this.#misfits, ([id, error]) => ({ group, id, error }))
+      ...Array.from(this.#shapeErrors, ([id, error]) => ({ group, id, error }))
     ]
   }
 
@@ -55,7 +55,7 @@ export class FollowedList {
   }
 
   /** Ends the watch. The changes that follow delete all rows. */
-  leave(): void {
+  unfollow(): void {
     this.#unsubscribe?.()
     this.#unsubscribe = undefined
     this.#latest = unknownEntries
@@ -82,23 +82,23 @@ export class FollowedList {
   *#changesUpTo(shown: Shown): Generator<RowChange, undefined> {
     const before = this.#given.entries
     const now = shown.entries
-    for (let [at, to] = [0, 0]; at < before.length || to < now.length;) {
-      const old = before[at]
-      const entry = now[to]
+    for (let oldIndex = 0, newIndex = 0; oldIndex < before.length || newIndex < now.length;) {
+      const old = before[oldIndex]
+      const entry = now[newIndex]
       if (old === entry) {
-        const same = sameCount(before, at, now, to)
-        at += same
-        to += same
+        const same = sameCount(before, oldIndex, now, newIndex)
+        oldIndex += same
+        newIndex += same
       } else if (old?.id === entry?.id) {
         yield* this.#set(entry as Entry<unknown>)
-        at++
-        to++
+        oldIndex++
+        newIndex++
       } else if (entry !== undefined && !this.#ids.has(entry.id)) {
         yield* this.#set(entry)
-        to++
+        newIndex++
       } else {
         yield* this.#delete((old as Entry<unknown>).id)
-        at++
+        oldIndex++
       }
     }
     this.#given = shown
@@ -107,18 +107,18 @@ export class FollowedList {
 
   #set(entry: Entry<unknown>): readonly RowChange[] {
     const { id } = entry
-    const wasRow = this.#ids.has(id) && !this.#misfits.delete(id)
+    const wasRow = this.#ids.has(id) && !this.#shapeErrors.delete(id)
     this.#ids.add(id)
-    const misfit = this.#shape.misfit(entry.value)
-    if (misfit === undefined)
+    const shapeError = this.#shape.shapeError(entry.value)
+    if (shapeError === undefined)
       return [{ type: wasRow ? 'update' : 'insert', value: this.#shape.rowOf(this.#group, entry) }]
-    this.#misfits.set(id, misfit)
+    this.#shapeErrors.set(id, shapeError)
     return wasRow ? [{ type: 'delete', key: this.#shape.key(this.#group, id) }] : []
   }
 
   #delete(id: string): readonly RowChange[] {
     this.#ids.delete(id)
-    return this.#misfits.delete(id)
+    return this.#shapeErrors.delete(id)
       ? []
       : [{ type: 'delete', key: this.#shape.key(this.#group, id) }]
   }
@@ -140,11 +140,12 @@ export function errorsOf(
  */
 function sameCount(
   before: Shown['entries'],
-  at: number,
+  oldIndex: number,
   now: Shown['entries'],
-  to: number
+  newIndex: number
 ): number {
   let count = 0
-  while (at + count < before.length && before[at + count] === now[to + count]) count++
+  while (oldIndex + count < before.length && before[oldIndex + count] === now[newIndex + count])
+    count++
   return count
 }

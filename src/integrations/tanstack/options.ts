@@ -51,7 +51,7 @@ export function dynameshOptions<Value, const Options extends RowOptions = RowOpt
 
   let state = notRunning
   let publish: ((state: RowsState) => void) | undefined
-  const tell = (next: RowsState): void => {
+  const onState = (next: RowsState): void => {
     if (isSameState(state, next)) return
     state = next
     publish?.(state)
@@ -103,13 +103,13 @@ export function dynameshOptions<Value, const Options extends RowOptions = RowOpt
     sync: {
       rowUpdateMode: 'full',
       sync: sink => {
-        const run = new SyncRun(sink, { shape, listOf, tell })
+        const run = new SyncRun(sink, { shape, listOf, onState })
         runs.add(run)
         run.follow(groups)
         return () => {
           run.stop()
           runs.delete(run)
-          if (runs.size === 0) tell(notRunning)
+          if (runs.size === 0) onState(notRunning)
         }
       }
     },
@@ -133,8 +133,8 @@ function writeInOrder(peer: Peer, mutations: Mutations): Promise<void> {
     try {
       await writeAll(peer, mutations, { until })
     } finally {
-      // TanStack DB drops its own picture of the edit next. The row would flicker if it lacked ours
-      // then, or still had its picture of an earlier edit.
+      // TanStack DB drops its optimistic state of the edit next. The row would flicker if it lacked
+      // ours then, or still had the optimistic state of an earlier edit.
       await Promise.allSettled(earlier)
       await Promise.all(written.flatMap(({ runs }) => Array.from(runs, run => run.caughtUp())))
       for (const table of written.filter(({ lastWrite }) => lastWrite === writing)) {

@@ -47,7 +47,7 @@ export class RowShape {
   }
 
   /** Why a value cannot be a row. */
-  misfit(value: unknown): StoreError | undefined {
+  shapeError(value: unknown): StoreError | undefined {
     if (this.#field !== undefined) return undefined
     const taken = this.#keyFields.find(name => Object.hasOwn(Object(value) as object, name))
     if (kindOf(value) === 'an object' && taken === undefined) return undefined
@@ -64,8 +64,8 @@ export class RowShape {
    * that begins as `null` shows nothing.
    */
   checkFits(type: DataType<unknown> | undefined): void {
-    const misfit = this.misfit(type?.read({ values: [], children: new Map() }) ?? {})
-    if (misfit !== undefined) throw misfit
+    const shapeError = this.shapeError(type?.read({ values: [], children: new Map() }) ?? {})
+    if (shapeError !== undefined) throw shapeError
   }
 
   rowOf(group: string | undefined, { id, value }: Entry<unknown>): AnyRow {

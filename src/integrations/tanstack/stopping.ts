@@ -1,6 +1,7 @@
 /**
- * A transaction can settle before a server has it (`options.ts`). A script that awaits its
- * transactions and stops would lose those rows, so the stop sends them first.
+ * Flushes the outbox before the peer stops. A transaction can settle before a server has it
+ * (`options.ts`). A script that awaits its transactions and stops would lose those rows, so the
+ * stop sends them first.
  */
 import type { Peer } from '../../store/api/peer.ts'
 import { actionsName } from '../../app/keys/action-keys.ts'
@@ -32,9 +33,13 @@ async function sent(peer: Peer, { timeoutMs, logger }: Parameters<BeforeStop>[0]
   let unsent = await writesOf(peer)
   // An app that goes on writing must not keep its peer from stopping.
   const due = new Set(unsent.map(({ id }) => id))
-  for (let [before, quietMs] = [due.size, 0]; ; quietMs += checkEveryMs) {
+  let before = due.size
+  for (let quietMs = 0; ; quietMs += checkEveryMs) {
     const left = unsent.filter(({ id, state }) => state === 'waiting' && due.has(id)).length
-    if (left < before) [before, quietMs] = [left, 0]
+    if (left < before) {
+      before = left
+      quietMs = 0
+    }
     if (left === 0 || quietMs >= timeoutMs || peer.status().connections.length === 0) break
     await pause(realSurroundings, checkEveryMs)
     unsent = await writesOf(peer)

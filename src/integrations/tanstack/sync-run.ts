@@ -14,10 +14,10 @@ export type Sink = Parameters<SyncConfig<AnyRow, string>['sync']>[0]
 export type Group = string | undefined
 export type Groups = readonly Group[] | Pick<CollectionReads<unknown>, 'live'>
 
-interface RunDeps {
+interface RunDependencies {
   readonly shape: RowShape
   listOf(group: Group): Pick<CollectionReads<unknown>, 'live'>
-  tell(state: RowsState): void
+  onState(state: RowsState): void
 }
 
 /**
@@ -25,39 +25,39 @@ interface RunDeps {
  * again.
  */
 const commitChangesMax = 250
-/** After this time the page gets a turn to draw and take input. */
+/** Time slicing: after this time the run yields, so that the page can render and take input. */
 const sliceMs = 10
 
 export class SyncRun {
   readonly #sink: Sink
-  readonly #deps: RunDeps
+  readonly #dependencies: RunDependencies
   readonly #lists = new Map<Group, FollowedList>()
   /** The lists that may have changes to hand over. */
   readonly #behind = new Map<Group, FollowedList>()
   readonly #waiting: (() => void)[] = []
   /** What the collection that names the groups shows, if there is one. */
   #names: LiveEntries<unknown> | undefined
-  #leaveNames: (() => void) | undefined
+  #unsubscribeNames: (() => void) | undefined
   #nextSlice: ReturnType<typeof setTimeout> | undefined
   /** A commit calls the app's listeners, which may write and so change a list. */
   #isBusy = false
   #isStarting = true
   #isStopped = false
 
-  constructor(sink: Sink, deps: RunDeps) {
+  constructor(sink: Sink, dependencies: RunDependencies) {
     this.#sink = sink
-    this.#deps = deps
-    // A query that was drawn lazily starts its collection first, and listens to its status
+    this.#dependencies = dependencies
+    // A query that was rendered lazily starts its collection first, and listens to its status
     // afterwards. It would stay "not ready" for ever.
     queueMicrotask(() => {
       this.#isStarting = false
-      this.#handOver()
+      this.#flush()
     })
   }
 
   follow(groups: Groups): void {
     if (!('live' in groups)) return this.#followOnly(groups)
-    this.#leaveNames = groups.live().subscribe(names => {
+    this.#unsubscribeNames = groups.live().subscribe(names => {
       this.#names = names
       this.#followOnly(names.entries.map(({ id }) => id))
     })
@@ -71,8 +71,8 @@ export class SyncRun {
   stop(): void {
     this.#isStopped = true
     clearTimeout(this.#nextSlice)
-    this.#leaveNames?.()
-    for (const list of this.#lists.values()) list.leave()
+    this.#unsubscribeNames?.()
+    for (const list of this.#lists.values()) list.unfollow()
     this.#lists.clear()
     this.#behind.clear()
     for (const resolve of this.#waiting.splice(0)) resolve()
@@ -86,23 +86,23 @@ export class SyncRun {
     this.#isBusy = true
     for (const [group, list] of this.#lists) {
       if (wanted.has(group)) continue
-      list.leave()
+      list.unfollow()
       this.#behind.set(group, list)
     }
     for (const group of wanted) {
-      const list = this.#lists.get(group) ?? new FollowedList(group, this.#deps.shape)
+      const list = this.#lists.get(group) ?? new FollowedList(group, this.#dependencies.shape)
       this.#lists.set(group, list)
       if (list.isFollowed) continue
-      list.follow(this.#deps.listOf(group).live(), () => {
+      list.follow(this.#dependencies.listOf(group).live(), () => {
         this.#behind.set(group, list)
-        this.#handOver()
+        this.#flush()
       })
     }
     this.#isBusy = wasBusy
-    this.#handOver()
+    this.#flush()
   }
 
-  #handOver(): void {
+  #flush(): void {
     if (this.#isBusy || this.#isStopped || this.#nextSlice !== undefined) return
     this.#isBusy = true
     const startMs = performance.now()
@@ -112,7 +112,7 @@ export class SyncRun {
     if (this.#behind.size === 0) return this.#report()
     this.#nextSlice = setTimeout(() => {
       this.#nextSlice = undefined
-      this.#handOver()
+      this.#flush()
     })
   }
 
@@ -140,7 +140,7 @@ export class SyncRun {
     const lists = [...this.#lists.values()]
     const names = this.#names
     const all = [...(names === undefined ? [] : [names]), ...lists.map(({ given }) => given)]
-    this.#deps.tell({
+    this.#dependencies.onState({
       from: all.every(({ from }) => from === 'owners') ? 'owners' : 'kept',
       isWhole: all.every(({ isWhole }) => isWhole),
       errors: [

@@ -1,6 +1,6 @@
 /**
- * Shares an `Awareness` of y-protocols through a room of presence. Editors keep each user's name
- * and cursor in it.
+ * Shares an `Awareness` of y-protocols through a presence room. Editors keep each user's name and
+ * cursor in it.
  *
  * A visitor's state is `[client id, state]`. The room knows who is there and has each one's latest
  * state, so the clocks and timeouts of Yjs's own protocol are not needed.
@@ -11,7 +11,7 @@ import type { StoreError } from '../../dynamo/core/errors.ts'
 import { sha256 } from '../../dynamo/core/bytes/hash.ts'
 import type { Visitor } from '../../store/api/presence.ts'
 import { listenerThrew } from './failures.ts'
-import type { DocDeps } from './parts.ts'
+import type { DocDependencies } from './dependencies.ts'
 import { checkedState, isCount } from './visitor-state.ts'
 
 /**
@@ -29,12 +29,13 @@ export interface DocAwareness {
 
 /** Runs until the sync is stopped. The others' states are then removed. */
 export function shareAwareness(
-  { peer, log, doc, failures, signal }: DocDeps,
+  { peer, log, doc, failures, signal }: DocDependencies,
   awareness: DocAwareness
 ): void {
   const room = peer.presence<unknown>(roomOf(log))
   let shown = new Map<number, object>()
-  let [ownError, roomError]: (StoreError | undefined)[] = []
+  let ownError: StoreError | undefined
+  let roomError: StoreError | undefined
 
   const publish = (): void => {
     const own = awareness.states.get(awareness.clientID)
@@ -43,7 +44,7 @@ export function shareAwareness(
       room.set(own && { name: '', state: [awareness.clientID, JSON.parse(JSON.stringify(own))] })
       ownError = undefined
     } catch (error) {
-      if (ownError === undefined) failures.tell(error)
+      if (ownError === undefined) failures.report(error)
       ownError = error as StoreError
     }
   }
@@ -72,21 +73,22 @@ export function shareAwareness(
       for (const event of ['change', 'update'] as const)
         awareness.emit(event, [{ added, updated, removed }, room])
     } catch (cause) {
-      failures.tell(listenerThrew('awareness', cause))
+      failures.report(listenerThrew('awareness', cause))
     }
     for (const client of removed) awareness.meta.delete(client)
   }
 
   publish()
   awareness.on('update', publish)
-  const leave = room.subscribe(visitors => {
-    if (visitors.error !== undefined && visitors.error !== roomError) failures.tell(visitors.error)
+  const unsubscribe = room.subscribe(visitors => {
+    if (visitors.error !== undefined && visitors.error !== roomError)
+      failures.report(visitors.error)
     roomError = visitors.error
     show(visitors)
   })
   signal.addEventListener('abort', () => {
     awareness.off('update', publish)
-    leave()
+    unsubscribe()
     show([])
   })
 }
@@ -106,8 +108,8 @@ function stateOf({
   state,
   self
 }: Visitor<unknown>): readonly (readonly [client: number, state: object])[] {
-  const [client, said] = Array.isArray(state) ? (state as readonly unknown[]) : []
-  return !self && isCount(client) && typeof said === 'object' && said !== null
-    ? [[client, said]]
+  const [client, received] = Array.isArray(state) ? (state as readonly unknown[]) : []
+  return !self && isCount(client) && typeof received === 'object' && received !== null
+    ? [[client, received]]
     : []
 }

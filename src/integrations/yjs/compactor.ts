@@ -13,7 +13,7 @@ import type { RangeEntry } from '../../store/api/requests.ts'
 import { pause } from '../../store/support/pause.ts'
 import { hasCode } from './failures.ts'
 import { inLikelyOrder, timeOf, updatesOf, type Item, type LogRecord } from './log-items.ts'
-import { retryMs, type DocDeps } from './parts.ts'
+import { retryMs, type DocDependencies } from './dependencies.ts'
 import type { Reader } from './reader.ts'
 import { merged, stateAfter } from './updates.ts'
 
@@ -30,19 +30,19 @@ const smallBytes = 1024
  */
 const waitMs = { shortest: 100, longest: 4000, afterFailure: 10_000 } as const
 const deletesAtOnce = 128
-/** How often a sync that has ended looks whether its writes are sent, at the shortest wait. */
-const looksAfterEnd = 20
+/** How often a sync that has ended polls whether its writes are sent, at the shortest wait. */
+const pollsAfterEnd = 20
 
 export interface CompactorEvents {
   /** True if the records are the owners', and a snapshot of this sync would count. */
   readonly mayCompact: () => boolean
-  readonly madeRoom: () => void
+  readonly freedSpace: () => void
 }
 
 export class Compactor {
-  readonly #deps: DocDeps
+  readonly #dependencies: DocDependencies
   readonly #reader: Reader
-  readonly #madeRoom: () => void
+  readonly #freedSpace: () => void
   readonly #mayCompact: () => boolean
   /** Only a writer compacts. A mere reader may have no grant for it. */
   #isWriter = false
@@ -51,10 +51,14 @@ export class Compactor {
   #deleted = new Set<string>()
   #running: Promise<void> | undefined
 
-  constructor(deps: DocDeps, reader: Reader, { mayCompact, madeRoom }: CompactorEvents) {
-    this.#deps = deps
+  constructor(
+    dependencies: DocDependencies,
+    reader: Reader,
+    { mayCompact, freedSpace }: CompactorEvents
+  ) {
+    this.#dependencies = dependencies
     this.#reader = reader
-    this.#madeRoom = madeRoom
+    this.#freedSpace = freedSpace
     this.#mayCompact = mayCompact
   }
 
@@ -79,39 +83,39 @@ export class Compactor {
 
   #ended(): void {
     this.#running = undefined
-    if (!this.#deps.signal.aborted) this.consider()
+    if (!this.#dependencies.signal.aborted) this.consider()
   }
 
   async #run(): Promise<void> {
-    const { surroundings, failures, signal } = this.#deps
+    const { environment, failures, signal } = this.#dependencies
     const { records } = this.#reader
-    const share =
-      this.#isLogFull || records.length >= 3 * surroundings.recordsPerCompaction
+    const jitter =
+      this.#isLogFull || records.length >= 3 * environment.recordsPerCompaction
         ? 0
-        : (surroundings.randomBytes(1)[0] ?? 0) / 255
+        : (environment.randomBytes(1)[0] ?? 0) / 255
     // A sync that is stopped waits no longer. Otherwise a document that is only ever opened for a
     // moment would grow without end.
-    await pause(surroundings, waitMs.shortest + share * waitMs.longest, signal)
+    await pause(environment, waitMs.shortest + jitter * waitMs.longest, signal)
     const chosen = this.#chosen()
     const isOvertaken = generationOf(this.#reader.records) > generationOf(records)
     if (chosen.length === 0 || isOvertaken) return
     try {
       if (!(await this.#replace(chosen)))
-        return await pause(surroundings, waitMs.afterFailure, signal)
-      failures.passed('compacting')
-      if (this.#isLogFull) this.#madeRoom()
+        return await pause(environment, waitMs.afterFailure, signal)
+      failures.clear('compacting')
+      if (this.#isLogFull) this.#freedSpace()
       this.#isLogFull = false
     } catch (error) {
       this.#isWriter = false
-      if (!hasCode(error, 'ERR_CLOSED')) failures.began('compacting', error)
-      await pause(surroundings, waitMs.afterFailure, signal)
+      if (!hasCode(error, 'ERR_CLOSED')) failures.raise('compacting', error)
+      await pause(environment, waitMs.afterFailure, signal)
     }
   }
 
   /**
-   * The records to compact now, if any. A large one is among them only once the smaller ones
-   * together have its size. So the log stays short, and yet an edit is written again only a few
-   * times, however large the document is.
+   * Size-tiered selection of the records to compact now, if any. A large one is among them only
+   * once the smaller ones together have its size. So the log stays short, and yet an edit is
+   * written again only a few times, however large the document is.
    */
   #chosen(): readonly LogRecord[] {
     if (!this.#isWriter || !this.#mayCompact()) return []
@@ -124,10 +128,13 @@ export class Compactor {
     let smallerBytes = 0
     let sum = 0
     for (const [index, { bytes }] of records.entries()) {
-      if (bytes <= Math.max(sum, smallBytes)) [count, smallerBytes] = [index + 1, sum]
+      if (bytes <= Math.max(sum, smallBytes)) {
+        count = index + 1
+        smallerBytes = sum
+      }
       sum += bytes
     }
-    const { recordsPerCompaction } = this.#deps.surroundings
+    const { recordsPerCompaction } = this.#dependencies.environment
     return count + leftovers >= recordsPerCompaction || smallerBytes >= dueBytes
       ? records.slice(0, count)
       : []
@@ -146,7 +153,7 @@ export class Compactor {
 
   /** False if the snapshot has not become safe. Nothing is deleted then. */
   async #replace(chosen: readonly LogRecord[]): Promise<boolean> {
-    const { doc, items, key } = this.#deps
+    const { doc, items, key } = this.#dependencies
     const { records, keyValues } = this.#reader
     const leftovers = this.#leftovers()
     const updates = inLikelyOrder(chosen).flatMap(updatesOf)
@@ -173,7 +180,7 @@ export class Compactor {
     snapshot: readonly Item[],
     chosen: readonly LogRecord[]
   ): Promise<readonly RangeEntry[] | undefined> {
-    const { peer, log } = this.#deps
+    const { peer, log } = this.#dependencies
     const entries = chosen.flatMap(record => record.entries)
     const stored: string[] = []
     try {
@@ -217,7 +224,7 @@ export class Compactor {
    * unless that was because it was discarded.
    */
   async #putSafely(item: Item, context: ContextInput, stored: string[]): Promise<boolean> {
-    const { peer, log } = this.#deps
+    const { peer, log } = this.#dependencies
     const key = keyBytes([log, item.name])
     const { durable, requestId } = await peer.put(key, context, item.value)
     stored.push(item.name)
@@ -231,21 +238,21 @@ export class Compactor {
    * The end itself may write the document's key, and must not make every compaction fail.
    */
   async #leavesOutbox(key: Uint8Array): Promise<boolean> {
-    const { peer, surroundings, signal } = this.#deps
-    for (let looksLeft = looksAfterEnd; ;) {
+    const { peer, environment, signal } = this.#dependencies
+    for (let pollsLeft = pollsAfterEnd; ;) {
       const unsent = (await peer.outbox()).find(({ keys }) =>
         keys.some(each => equalBytes(each, key))
       )
       if (unsent === undefined) return true
-      if (unsent.state === 'refused' || (signal.aborted && looksLeft-- === 0)) return false
+      if (unsent.state === 'refused' || (signal.aborted && pollsLeft-- === 0)) return false
       await (signal.aborted
-        ? pause(surroundings, waitMs.shortest)
-        : pause(surroundings, retryMs, signal))
+        ? pause(environment, waitMs.shortest)
+        : pause(environment, retryMs, signal))
     }
   }
 
   async #delete(entries: readonly RangeEntry[]): Promise<void> {
-    const { peer } = this.#deps
+    const { peer } = this.#dependencies
     for (let start = 0; start < entries.length; start += deletesAtOnce) {
       const deletes = entries
         .slice(start, start + deletesAtOnce)

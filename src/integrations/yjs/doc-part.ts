@@ -1,19 +1,20 @@
 /**
- * Makes a document a part of its peer. The outbox counts the edits that it has taken, so the part
- * has only those that are on no disk: for some milliseconds after a keystroke, and while saves fail.
+ * Reports a document's unsaved edits to its peer as a `DevicePart`. The outbox counts the edits
+ * that it has taken, so the part has only those that are on no disk: for some milliseconds after a
+ * keystroke, and while saves fail.
  */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import type { StoreError } from '../../dynamo/core/errors.ts'
 import type { PartWork } from '../../store/api/parts.ts'
 import { cell } from '../../store/support/live.ts'
 import { noWork, reasonFor, type DocumentProblem } from '../../app/runtime/work.ts'
-import type { DocDeps } from './parts.ts'
+import type { DocDependencies } from './dependencies.ts'
 import type { Saver } from './saver.ts'
 
 const saving: PartWork = { ...noWork, state: 'saving', unsent: 1 }
 
 export class DocPart {
-  readonly #deps: DocDeps
+  readonly #dependencies: DocDependencies
   readonly #saver: Saver
   readonly #stop: () => void
   readonly #id: string
@@ -21,21 +22,21 @@ export class DocPart {
   readonly #remove: () => void
 
   /** `stop` ends the sync of the document. */
-  constructor(deps: DocDeps, saver: Saver, stop: () => void) {
-    this.#deps = deps
+  constructor(dependencies: DocDependencies, saver: Saver, stop: () => void) {
+    this.#dependencies = dependencies
     this.#saver = saver
     this.#stop = stop
-    this.#id = `document ${toHex(deps.key)} ${deps.doc.clientID}`
-    this.#remove = deps.peer.addPart({
+    this.#id = `document ${toHex(dependencies.key)} ${dependencies.doc.clientID}`
+    this.#remove = dependencies.peer.addPart({
       kind: 'document',
       work: this.#work,
-      sent: () => saver.handedOver()
+      sent: () => saver.flushed()
     })
-    deps.signal.addEventListener('abort', () => this.changed())
+    dependencies.signal.addEventListener('abort', () => this.changed())
   }
 
   changed(): void {
-    const { failures, signal } = this.#deps
+    const { failures, signal } = this.#dependencies
     const error = failures.of('saving')
     if (error === undefined) this.#work.set(this.#saver.hasUnsaved ? saving : noWork)
     else if (this.#work.snapshot().problems[0]?.error !== error) this.#work.set(this.#failed(error))
@@ -47,7 +48,7 @@ export class DocPart {
     const problem: DocumentProblem = {
       id: this.#id,
       kind: 'document',
-      key: this.#deps.key,
+      key: this.#dependencies.key,
       reason: reasonFor('Some text was not saved.', error),
       error,
       retry: async (): Promise<void> => this.#saver.retry(),

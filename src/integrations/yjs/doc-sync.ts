@@ -1,6 +1,6 @@
 /**
- * The sync of one document. It connects the `Doc` to a reader, a saver and a compactor, and says
- * how they are doing.
+ * The sync of one document. It connects the `Doc` to a reader, a saver and a compactor, and
+ * publishes their status.
  */
 import type { Doc, Transaction } from 'yjs'
 import { equalBytes } from '../../dynamo/core/bytes/bytes.ts'
@@ -17,26 +17,26 @@ import { Compactor } from './compactor.ts'
 import { DocPart } from './doc-part.ts'
 import { Edits } from './edits.ts'
 import { Failures, hasCode } from './failures.ts'
-import { Listing } from './listing.ts'
+import { Manifest } from './manifest.ts'
 import { ItemMaker } from './log-items.ts'
-import type { DocDeps } from './parts.ts'
+import type { DocDependencies } from './dependencies.ts'
 import { Progress } from './progress.ts'
 import { Reader } from './reader.ts'
 import { Refusals } from './refusals.ts'
 import { Saver } from './saver.ts'
-import type { DocEnvironment } from './surroundings.ts'
+import type { DocEnvironment } from './environment.ts'
 import type { DocOptions, DocStatus, SyncedDoc } from './synced-doc.ts'
 import { merged } from './updates.ts'
 
 export class DocSync implements SyncedDoc {
   readonly loaded: Promise<void>
   readonly status: Live<DocStatus>
-  readonly #deps: DocDeps
+  readonly #dependencies: DocDependencies
   readonly #stopped = new AbortController()
   readonly #progress: Progress
   readonly #reader: Reader
   readonly #saver: Saver
-  readonly #listing: Listing
+  readonly #manifest: Manifest
   readonly #edits: Edits
   readonly #compactor: Compactor
   readonly #refusals: Refusals
@@ -57,33 +57,34 @@ export class DocSync implements SyncedDoc {
     given: KeyInput,
     doc: Doc,
     { onError, awareness }: DocOptions,
-    surroundings: DocEnvironment
+    environment: DocEnvironment
   ) {
     const key = keyBytes(given)
     const stopReason = peer.stopped().snapshot()
     if (stopReason !== undefined) throw stopReason
     const log = logOf(key)
-    const deps: DocDeps = {
+    const dependencies: DocDependencies = {
       peer,
       key,
       log,
       isOwnKey: each => equalBytes(each, key) || equalBytes(partsOf(each)?.[0] ?? key, log),
       doc,
-      items: new ItemMaker(surroundings),
+      items: new ItemMaker(environment),
       failures: new Failures(onError, this.#changed),
-      surroundings,
+      environment,
       signal: this.#stopped.signal
     }
     const loaded = Promise.withResolvers<void>()
-    this.#deps = deps
-    this.#cleanUps = cleanUpsOf(doc, deps.signal)
-    const progress = (this.#progress = new Progress(deps))
+    this.#dependencies = dependencies
+    this.#cleanUps = cleanUpsOf(doc, dependencies.signal)
+    const progress = new Progress(dependencies)
+    this.#progress = progress
     this.loaded = loaded.promise
     // An application need not wait for it, since `onError` is told too.
     this.loaded.catch(() => undefined)
-    deps.signal.addEventListener('abort', peer.stopped().subscribe(this.#peerStopped))
-    deps.signal.addEventListener('abort', () => this.#endCatchingUp(this.#endedError()))
-    const reader: Reader = (this.#reader = new Reader(deps, {
+    dependencies.signal.addEventListener('abort', peer.stopped().subscribe(this.#peerStopped))
+    dependencies.signal.addEventListener('abort', () => this.#endCatchingUp(this.#endedError()))
+    const reader: Reader = new Reader(dependencies, {
       changed: () => {
         this.#read()
         if (reader.isLoaded) loaded.resolve()
@@ -96,30 +97,33 @@ export class DocSync implements SyncedDoc {
         loaded.resolve()
         this.#stopped.abort()
       }
-    }))
-    const saver = (this.#saver = new Saver(deps, {
+    })
+    this.#reader = reader
+    const saver = new Saver(dependencies, {
       isOffline: () => progress.state === 'waiting for the network',
       contextOf: (item, requestId) => reader.contextOf(item, requestId),
       ended: error => this.#saveEnded(error)
-    }))
-    const listing = (this.#listing = new Listing(deps, reader, saver))
-    this.#edits = new Edits(deps, { reader, saver, listing, progress })
-    this.#compactor = new Compactor(deps, reader, {
-      mayCompact: () => reader.isCurrent && listing.isListed,
-      madeRoom: () => {
+    })
+    this.#saver = saver
+    const manifest = new Manifest(dependencies, reader, saver)
+    this.#manifest = manifest
+    this.#edits = new Edits(dependencies, { reader, saver, manifest, progress })
+    this.#compactor = new Compactor(dependencies, reader, {
+      mayCompact: () => reader.isCurrent && manifest.isListed,
+      freedSpace: () => {
         this.#refusals.retry('ERR_LIST_FULL')
         saver.retry()
       }
     })
-    this.#refusals = new Refusals(deps, {
-      hasMet: name => reader.hasMet(name),
+    this.#refusals = new Refusals(dependencies, {
+      hasApplied: name => reader.hasApplied(name),
       saveWhole: () => this.#edits.saveWhole(),
-      keyIsRefused: () => listing.refused(),
+      keyIsRefused: () => manifest.refused(),
       logIsFull: () => this.#compactor.wrote(true)
     })
-    this.#part = new DocPart(deps, saver, () => this.#end())
+    this.#part = new DocPart(dependencies, saver, () => this.#end())
     this.status = this.#liveStatus()
-    if (awareness !== undefined) shareAwareness(deps, awareness)
+    if (awareness !== undefined) shareAwareness(dependencies, awareness)
     doc.on('update', this.#edited)
     doc.on('destroy', this.#destroyed)
     if (doc.store.clients.size > 0) {
@@ -130,27 +134,27 @@ export class DocSync implements SyncedDoc {
   }
 
   readonly caughtUp = async (): Promise<void> => {
-    if (this.#deps.signal.aborted) throw this.#endedError()
+    if (this.#dependencies.signal.aborted) throw this.#endedError()
     if (!this.#reader.isCurrent) await (this.#catchingUp ??= Promise.withResolvers()).promise
   }
 
   readonly saved = async (): Promise<void> => {
     await this.#saver.saved()
-    await this.#listing.idle()
+    await this.#manifest.idle()
     if (this.#edits.mayBeUnsent) await this.#progress.answered()
     const refusal = this.#refusals.error
     if (refusal !== undefined) throw refusal
   }
 
   readonly stop = async (): Promise<void> => {
-    if (!this.#deps.signal.aborted) this.#edits.closing()
+    if (!this.#dependencies.signal.aborted) this.#edits.closing()
     this.#end()
     await this.saved()
     await this.#compactor.idle()
   }
 
   #end(): void {
-    const { doc } = this.#deps
+    const { doc } = this.#dependencies
     doc.off('update', this.#edited)
     doc.off('destroy', this.#destroyed)
     this.#stopped.abort()
@@ -161,7 +165,7 @@ export class DocSync implements SyncedDoc {
     if (reason === undefined) return
     // `stop()` and `leave()` are no failures. The status says it all the same.
     if (reason.code !== 'ERR_CLOSED' || reason.details['isForgotten'] === true)
-      this.#deps.failures.tell(reason)
+      this.#dependencies.failures.report(reason)
     this.#stopped.abort()
     this.#changed()
   }
@@ -183,7 +187,7 @@ export class DocSync implements SyncedDoc {
   }
 
   #read(): void {
-    this.#listing.changed()
+    this.#manifest.changed()
     this.#edits.read()
     this.#compactor.consider()
     if (this.#reader.isCurrent) this.#endCatchingUp(undefined)
@@ -198,12 +202,12 @@ export class DocSync implements SyncedDoc {
 
   #endedError(): StoreError {
     const message = 'The sync of this document has ended. Call syncDoc again to follow it.'
-    return this.#deps.peer.stopped().snapshot() ?? new StoreError('ERR_CLOSED', message)
+    return this.#dependencies.peer.stopped().snapshot() ?? new StoreError('ERR_CLOSED', message)
   }
 
   #saveEnded(error: unknown): void {
     this.#edits.progressed()
-    if (error === undefined) this.#deps.failures.passed('compacting')
+    if (error === undefined) this.#dependencies.failures.clear('compacting')
     if (error === undefined || hasCode(error, 'ERR_LIST_FULL'))
       this.#compactor.wrote(error !== undefined)
     this.#changed()
@@ -226,15 +230,19 @@ export class DocSync implements SyncedDoc {
     this.#show?.(this.#currentStatus())
   }
 
+  #stateOfEdits(): DocStatus['sync'] {
+    return this.#saver.hasUnsaved ? 'saving' : this.#progress.state
+  }
+
   #currentStatus(): DocStatus {
-    const { peer, failures, signal } = this.#deps
+    const { peer, failures, signal } = this.#dependencies
     const known = this.#status
     const error = peer.stopped().snapshot() ?? failures.error
     const status: DocStatus = {
       isLoaded: this.#reader.isLoaded,
       isCaughtUp: this.#reader.isCurrent && !signal.aborted,
-      isDeleted: this.#listing.isDeleted,
-      sync: error ? 'refused' : this.#saver.hasUnsaved ? 'saving' : this.#progress.state,
+      isDeleted: this.#manifest.isDeleted,
+      sync: error ? 'refused' : this.#stateOfEdits(),
       error
     }
     const isSame = Object.entries(status).every(

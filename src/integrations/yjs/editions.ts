@@ -1,5 +1,6 @@
 /**
- * Which records of a log belong to the document that its key has now.
+ * Incarnation numbers, which say which records of a log belong to the document that its key has
+ * now.
  *
  * Somebody deletes the key `monday`, and later a new note gets that name. The log may still have
  * the old text. So each time a document is begun it gets an *edition*, a random number. The key's

@@ -9,37 +9,40 @@
  */
 import { encodeStateAsUpdate } from 'yjs'
 import { strandedError } from './gaps.ts'
-import type { Listing } from './listing.ts'
+import type { Manifest } from './manifest.ts'
 import { inLikelyOrder, updatesOf, type LogRecord } from './log-items.ts'
-import type { DocDeps } from './parts.ts'
+import type { DocDependencies } from './dependencies.ts'
 import type { Progress } from './progress.ts'
 import type { Reader } from './reader.ts'
 import type { Saver } from './saver.ts'
 import { isUpdate } from './updates.ts'
 
-/** A larger document is not sent again for each tunnel, only because it might have been deleted. */
+/**
+ * A larger document is not sent again at each short outage, only because it might have been
+ * deleted.
+ */
 const wholeBytesMax = 128 * 1024
 
-interface Others {
+interface Components {
   readonly reader: Reader
   readonly saver: Saver
-  readonly listing: Listing
+  readonly manifest: Manifest
   readonly progress: Progress
 }
 
 export class Edits {
-  readonly #deps: DocDeps
-  readonly #others: Others
+  readonly #dependencies: DocDependencies
+  readonly #components: Components
   /** Is set from an edit until all are on the server. It ends the subscription to their state. */
   #stopFollowing: (() => void) | undefined
   /** True once the key was written for the edits that cannot be sent. */
   #isRenewed = false
   #wasCurrent = false
 
-  constructor(deps: DocDeps, others: Others) {
-    this.#deps = deps
-    this.#others = others
-    deps.signal.addEventListener('abort', () => this.#stopFollowing?.())
+  constructor(dependencies: DocDependencies, components: Components) {
+    this.#dependencies = dependencies
+    this.#components = components
+    dependencies.signal.addEventListener('abort', () => this.#stopFollowing?.())
   }
 
   get mayBeUnsent(): boolean {
@@ -52,63 +55,66 @@ export class Edits {
    * it has stored it.
    */
   get #buildsOnLostEdits(): boolean {
-    const { failures } = this.#deps
+    const { failures } = this.#dependencies
     // An edit that is refused or has failed is missing from the log too, but is not gone.
     const isStoring = (failures.of('refusal') ?? failures.of('saving')) === undefined
-    return isStoring && this.#others.reader.hasLostEdits
+    return isStoring && this.#components.reader.hasLostEdits
   }
 
   save(update: Uint8Array): void {
-    const { saver, listing } = this.#others
-    if (listing.isDeleted || this.#buildsOnLostEdits) return this.saveWhole()
-    listing.list()
+    const { saver, manifest } = this.#components
+    if (manifest.isDeleted || this.#buildsOnLostEdits) return this.saveWhole()
+    manifest.list()
     saver.add(update)
     this.#follow()
   }
 
   saveWhole(): void {
-    const { reader, saver, listing } = this.#others
+    const { reader, saver, manifest } = this.#components
     reader.savedWhole()
-    listing.renew()
-    saver.add(encodeStateAsUpdate(this.#deps.doc))
+    manifest.renew()
+    saver.add(encodeStateAsUpdate(this.#dependencies.doc))
     this.#follow()
   }
 
   /** The sync ends, and cannot see any more whether its last edits meet a delete. */
   closing(): void {
-    const { reader, saver, listing, progress } = this.#others
-    if (this.mayBeUnsent && listing.isListed && progress.state !== 'on the server') {
-      if (!reader.isCurrent) this.#secure()
-      else if (!this.#isRenewed) listing.renewInTurn()
+    const { reader, saver, manifest, progress } = this.#components
+    if (this.mayBeUnsent && manifest.isListed && progress.state !== 'on the server') {
+      if (!reader.isCurrent) this.#protectFromDelete()
+      else if (!this.#isRenewed) manifest.renewInOrder()
     }
     saver.flush()
   }
 
   /** The reader has an update. */
   read(): void {
-    const { isCurrent } = this.#others.reader
+    const { isCurrent } = this.#components.reader
     const hasCaughtUp = isCurrent && !this.#wasCurrent
     this.#wasCurrent = isCurrent
     if (hasCaughtUp) this.#isRenewed = false
-    if (hasCaughtUp || (isCurrent && this.#deps.failures.of('stranded edits') !== undefined))
-      this.#mendOrTell()
-    else if (this.mayBeUnsent && this.#others.listing.isListed && this.#buildsOnLostEdits)
+    if (
+      hasCaughtUp ||
+      (isCurrent && this.#dependencies.failures.of('stranded edits') !== undefined)
+    )
+      this.#repairOrReport()
+    else if (this.mayBeUnsent && this.#components.manifest.isListed && this.#buildsOnLostEdits)
       this.saveWhole()
   }
 
   #follow(): void {
-    const { failures, signal } = this.#deps
-    failures.passed('stranded edits')
+    const { failures, signal } = this.#dependencies
+    failures.clear('stranded edits')
     if (this.#stopFollowing !== undefined || signal.aborted) return
     // The first call of the listener comes from within `subscribe`.
     this.#stopFollowing = () => undefined
-    this.#stopFollowing = this.#others.progress.subscribe(() => this.progressed())
+    this.#stopFollowing = this.#components.progress.subscribe(() => this.progressed())
   }
 
   /** The edits may have come further. */
   progressed(): void {
-    const { saver, progress } = this.#others
-    if (!this.mayBeUnsent || this.#deps.signal.aborted) return
+    const { saver, progress } = this.#components
+    if (!this.mayBeUnsent || this.#dependencies.signal.aborted) return
     if (progress.state === 'on the server' && !saver.hasUnsaved) {
       this.#stopFollowing?.()
       this.#stopFollowing = undefined
@@ -117,23 +123,23 @@ export class Edits {
     // With full replication, a member who is away may delete the document at any time.
     const mayMeetDelete =
       this.mayBeUnsent && progress.state === 'saved here' && progress.isPeerToPeer
-    if (progress.state === 'waiting for the network' || mayMeetDelete) this.#secure()
+    if (progress.state === 'waiting for the network' || mayMeetDelete) this.#protectFromDelete()
   }
 
   /** The edits cannot be sent, so the document may be deleted before they arrive. */
-  #secure(): void {
-    const { reader, listing } = this.#others
-    if (this.#isRenewed || !reader.isLoaded || !listing.isListed) return
+  #protectFromDelete(): void {
+    const { reader, manifest } = this.#components
+    if (this.#isRenewed || !reader.isLoaded || !manifest.isListed) return
     this.#isRenewed = true
     const stored = [...reader.keyValues, ...reader.records.flatMap(updatesOf)]
     if (stored.reduce((bytes, { length }) => bytes + length, 0) <= wholeBytesMax) this.saveWhole()
-    else listing.renew()
+    else manifest.renew()
   }
 
   /** Looks for edits of this device that build on deleted text. */
-  #mendOrTell(): void {
-    const { reader, listing } = this.#others
-    const { peer, doc, failures } = this.#deps
+  #repairOrReport(): void {
+    const { reader, manifest } = this.#components
+    const { peer, doc, failures } = this.#dependencies
     const isOwn = ({ name, entries }: LogRecord): boolean =>
       name?.generation === 0 &&
       entries.some(({ siblings }) => siblings.some(it => it.writerReplica === peer.replicaId))
@@ -147,8 +153,8 @@ export class Edits {
       own.length === 0 || failures.of('refusal') !== undefined
         ? undefined
         : strandedError(own, [...reader.keyValues, ...inLikelyOrder(readable).flatMap(updatesOf)])
-    if (error === undefined) failures.passed('stranded edits')
-    else if (isDocWhole && listing.isListed && reader.hasLostEdits) this.saveWhole()
-    else failures.began('stranded edits', error)
+    if (error === undefined) failures.clear('stranded edits')
+    else if (isDocWhole && manifest.isListed && reader.hasLostEdits) this.saveWhole()
+    else failures.raise('stranded edits', error)
   }
 }

@@ -1,6 +1,6 @@
 /**
- * What is wrong with the sync of one document at the moment. Each failure is told once, and lasts
- * until its cause has passed.
+ * The active errors of one document's sync. Each is reported once, and lasts until its cause has
+ * passed.
  */
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 
@@ -19,7 +19,7 @@ const sources = [
 export type Source = (typeof sources)[number]
 
 export class Failures {
-  readonly #lasting = new Map<Source, StoreError>()
+  readonly #active = new Map<Source, StoreError>()
   readonly #onError: ((error: StoreError) => void) | undefined
   readonly #changed: () => void
 
@@ -30,36 +30,36 @@ export class Failures {
 
   /** The most important of those that last. */
   get error(): StoreError | undefined {
-    return sources.map(source => this.#lasting.get(source)).find(error => error !== undefined)
+    return sources.map(source => this.#active.get(source)).find(error => error !== undefined)
   }
 
   of(source: Source): StoreError | undefined {
-    return this.#lasting.get(source)
+    return this.#active.get(source)
   }
 
   /**
-   * One cause, such as a lost grant, makes several parts fail again and again. It is told only the
-   * first time.
+   * One cause, such as a lost grant, makes several parts fail again and again. It is reported only
+   * the first time.
    */
-  began(source: Source, cause: unknown): StoreError {
+  raise(source: Source, cause: unknown): StoreError {
     const error = typed(cause)
-    if (this.#lasting.get(source)?.code === error.code) return error
-    const isTold = [...this.#lasting.values()].some(({ code }) => code === error.code)
-    this.#lasting.set(source, error)
+    if (this.#active.get(source)?.code === error.code) return error
+    const isReported = [...this.#active.values()].some(({ code }) => code === error.code)
+    this.#active.set(source, error)
     this.#changed()
-    if (!isTold) this.tell(error)
+    if (!isReported) this.report(error)
     return error
   }
 
-  passed(source: Source): void {
-    if (this.#lasting.delete(source)) this.#changed()
+  clear(source: Source): void {
+    if (this.#active.delete(source)) this.#changed()
   }
 
   /**
-   * Tells of a failure that does not bear on what is stored. An exception in `onError` goes to the
+   * Reports a failure that does not affect what is stored. An exception in `onError` goes to the
    * platform, and stops nothing here.
    */
-  tell(cause: unknown): void {
+  report(cause: unknown): void {
     queueMicrotask(() => this.#onError?.(typed(cause)))
   }
 }

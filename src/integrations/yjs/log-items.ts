@@ -1,5 +1,5 @@
 /**
- * How updates lie in the items of a log. A *record* is one update: a save, or a snapshot that
+ * The storage format of a document's log. A *record* is one update: a save, or a snapshot that
  * stands for other records.
  *
  * An item is named `generation.writer.number`. A record that is too large for one is cut into
@@ -12,7 +12,7 @@
  */
 import { concatBytes, toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
-import type { DocEnvironment } from './surroundings.ts'
+import type { DocEnvironment } from './environment.ts'
 
 export interface Item {
   readonly name: string
@@ -47,10 +47,10 @@ export class ItemMaker {
   readonly #partBytesMax: number
   #count = 0
 
-  constructor(surroundings: DocEnvironment) {
-    this.writer = toBase64Url(surroundings.randomBytes(6))
-    this.edition = surroundings.randomBytes(3).reduce((number, byte) => 256 * number + byte)
-    this.#partBytesMax = surroundings.partBytesMax
+  constructor(environment: DocEnvironment) {
+    this.writer = toBase64Url(environment.randomBytes(6))
+    this.edition = environment.randomBytes(3).reduce((number, byte) => 256 * number + byte)
+    this.#partBytesMax = environment.partBytesMax
   }
 
   itemsOf(update: Uint8Array, generation: number): readonly Item[] {
@@ -67,6 +67,10 @@ export class ItemMaker {
   }
 }
 
+/**
+ * The groups are the record, with its generation, edition, writer and number, and then the part and
+ * the count of parts. The first digit is the length of the generation.
+ */
 const namePattern =
   /^(\d(\d{0,9})\.(?:([\da-z]{5})(?=[\w-]{8}\.))?([\w-]+)\.(\d+))(?:\.(\d+)\.(\d+))?$/
 

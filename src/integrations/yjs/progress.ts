@@ -2,20 +2,20 @@
 import type { OutboxWrite, SyncState } from '../../store/api/sync.ts'
 import type { Live } from '../../store/support/live.ts'
 import { pause } from '../../store/support/pause.ts'
-import type { DocDeps } from './parts.ts'
+import type { DocDependencies } from './dependencies.ts'
 import { isFullyReplicated } from '../../dynamo/core/ring/full-replication.ts'
 
 /** As long as a put waits for the owners by default, before it resolves from the disk. */
 const answerWaitMs = 2500
-const askEveryMs = 50
+const pollMs = 50
 
 export class Progress {
-  readonly #deps: DocDeps
+  readonly #dependencies: DocDependencies
   readonly #scopes: readonly Live<SyncState>[]
 
-  constructor(deps: DocDeps) {
-    const { peer, log, key } = deps
-    this.#deps = deps
+  constructor(dependencies: DocDependencies) {
+    const { peer, log, key } = dependencies
+    this.#dependencies = dependencies
     this.#scopes = [peer.sync({ list: log }), peer.sync({ key })]
   }
 
@@ -27,7 +27,7 @@ export class Progress {
 
   /** True with full replication and no server, where edits never get further than `'saved here'`. */
   get isPeerToPeer(): boolean {
-    const { peer } = this.#deps
+    const { peer } = this.#dependencies
     return (
       isFullyReplicated(peer.ring()) &&
       !peer.members().some(({ durable, connection }) => durable && connection !== undefined)
@@ -36,24 +36,24 @@ export class Progress {
 
   /** Calls `listener` whenever `state` may have changed. Returns a function that unsubscribes. */
   subscribe(listener: () => void): () => void {
-    const ends = this.#scopes.map(scope => scope.subscribe(listener))
-    return () => ends.forEach(end => end())
+    const unsubscribes = this.#scopes.map(scope => scope.subscribe(listener))
+    return () => unsubscribes.forEach(end => end())
   }
 
   /** Resolves when the owners have answered, or when it is clear that they do not. */
   async answered(): Promise<void> {
-    for (let waitedMs = 0; waitedMs < answerWaitMs && (await this.#isOnItsWay());) {
+    for (let waitedMs = 0; waitedMs < answerWaitMs && (await this.#isInFlight());) {
       const changed = new AbortController()
       const { state } = this
       const unsubscribe = this.subscribe(() => this.state !== state && changed.abort())
-      await pause(this.#deps.surroundings, askEveryMs, changed.signal)
+      await pause(this.#dependencies.environment, pollMs, changed.signal)
       unsubscribe()
-      waitedMs += askEveryMs
+      waitedMs += pollMs
     }
   }
 
-  async #isOnItsWay(): Promise<boolean> {
-    const { peer, isOwnKey } = this.#deps
+  async #isInFlight(): Promise<boolean> {
+    const { peer, isOwnKey } = this.#dependencies
     const { state } = this
     const isOwn = ({ keys }: OutboxWrite): boolean => keys.some(isOwnKey)
     if (peer.stopped().snapshot() !== undefined) return false

@@ -14,7 +14,7 @@ import { allEditions, counts, editionsOf, type Editions } from './editions.ts'
 import { hasCode, listenerThrew } from './failures.ts'
 import { clocksOf } from './gaps.ts'
 import { inLikelyOrder, recordsOf, updatesOf, type ItemName, type LogRecord } from './log-items.ts'
-import { retryMs, type DocDeps } from './parts.ts'
+import { retryMs, type DocDependencies } from './dependencies.ts'
 import { spansOf, type Span } from './updates.ts'
 
 /** What a watch has shown of the key or of the log. */
@@ -25,7 +25,7 @@ interface Shown {
 }
 
 /** What has come of applying a value or a record. */
-interface Verdict {
+interface ApplyResult {
   readonly spans: readonly Span[]
   /** Why it cannot be read. */
   readonly error: StoreError | undefined
@@ -51,35 +51,35 @@ export class Reader {
   /** The same for the values of the key. */
   keyValues: readonly Uint8Array[] = []
   isLoaded = false
-  readonly #deps: DocDeps
+  readonly #dependencies: DocDependencies
   readonly #events: ReaderEvents
   readonly #shown: { key?: Shown; log?: Shown } = {}
-  #keyVerdicts: readonly Verdict[] = []
+  #keyOutcomes: readonly ApplyResult[] = []
   /** For each version of a record that counts. */
-  #verdicts = new Map<string, Verdict>()
+  #outcomes = new Map<string, ApplyResult>()
   /** For each writer, the highest number among its records that were applied. */
   readonly #reached = new Map<string, number>()
   /** For each client of Yjs, the highest clock that was applied since the last whole save. */
   readonly #applied = new Map<number, number>()
   #isAsking = false
 
-  constructor(deps: DocDeps, events: ReaderEvents) {
-    const { peer, key, log, signal } = deps
-    this.#deps = deps
+  constructor(dependencies: DocDependencies, events: ReaderEvents) {
+    const { peer, key, log, signal } = dependencies
+    this.#dependencies = dependencies
     this.#events = events
     const ofKey = (): AsyncIterable<WatchChange> => peer.watch(key, { signal })
     const ofLog = (): AsyncIterable<RangeChange> =>
       peer.watchRange(log, { limit: Infinity, signal })
     void Promise.all([
-      this.#follow('reading the key', ofKey, change => this.#takeKey(change)),
-      this.#follow('reading the log', ofLog, change => this.#takeLog(change))
+      this.#follow('reading the key', ofKey, change => this.#onKeyChange(change)),
+      this.#follow('reading the log', ofLog, change => this.#onLogChange(change))
     ]).then(() => events.ended())
   }
 
   /** True while the key and the records are those that the owners have. */
   get isCurrent(): boolean {
     const { key, log } = this.#shown
-    const { failures } = this.#deps
+    const { failures } = this.#dependencies
     const failure = failures.of('reading the key') ?? failures.of('reading the log')
     return key?.from === 'owners' && log?.from === 'owners' && failure === undefined
   }
@@ -91,9 +91,9 @@ export class Reader {
 
   /** True if the `Doc` has edits that were stored once, and are no longer. */
   get hasLostEdits(): boolean {
-    const verdicts = [...this.#keyVerdicts, ...this.#verdicts.values()]
-    const clocks = clocksOf(verdicts.flatMap(({ spans }) => spans))
-    const { store } = this.#deps.doc
+    const outcomes = [...this.#keyOutcomes, ...this.#outcomes.values()]
+    const clocks = clocksOf(outcomes.flatMap(({ spans }) => spans))
+    const { store } = this.#dependencies.doc
     return [...this.#applied].some(
       ([client, clock]) => (clocks.get(client) ?? 0) < Math.min(clock, getState(store, client))
     )
@@ -105,7 +105,7 @@ export class Reader {
   }
 
   /** True if the `Doc` may have the edits of this record. */
-  hasMet({ writer, number }: ItemName): boolean {
+  hasApplied({ writer, number }: ItemName): boolean {
     return number <= (this.#reached.get(writer) ?? -1)
   }
 
@@ -123,43 +123,43 @@ export class Reader {
   async #follow<Change>(
     source: 'reading the key' | 'reading the log',
     watch: () => AsyncIterable<Change>,
-    take: (change: Change) => void
+    onChange: (change: Change) => void
   ): Promise<void> {
-    const { failures, surroundings, signal } = this.#deps
+    const { failures, environment, signal } = this.#dependencies
     while (!signal.aborted) {
       try {
         for await (const change of watch()) {
-          if (isOver(signal)) return
-          take(change)
-          failures.passed(source)
-          this.#judgeLoaded()
+          if (isAborted(signal)) return
+          onChange(change)
+          failures.clear(source)
+          this.#updateLoaded()
           this.#events.changed()
         }
         return
       } catch (cause) {
-        if (hasCode(cause, 'ERR_CLOSED') || isOver(signal)) return
-        const error = failures.began(source, cause)
+        if (hasCode(cause, 'ERR_CLOSED') || isAborted(signal)) return
+        const error = failures.raise(source, cause)
         if (!error.retryable) this.#events.refused(error)
-        await pause(surroundings, retryMs, signal)
+        await pause(environment, retryMs, signal)
       }
     }
   }
 
-  #takeKey(change: WatchChange): void {
+  #onKeyChange(change: WatchChange): void {
     const { key, values, from } = change
-    const verdicts = this.#applying(
-      () => (this.#keyVerdicts = values.map(value => this.#apply(key, [value])))
+    const outcomes = this.#applying(
+      () => (this.#keyOutcomes = values.map(value => this.#apply(key, [value])))
     )
     this.key = change
-    this.keyValues = values.filter((_, index) => verdicts[index]?.error === undefined)
+    this.keyValues = values.filter((_, index) => outcomes[index]?.error === undefined)
     // A key that only lists the document says nothing of its text, which is in the log.
-    const isEmpty = verdicts.every(({ spans, error }) => spans.length === 0 && error === undefined)
+    const isEmpty = outcomes.every(({ spans, error }) => spans.length === 0 && error === undefined)
     this.#shown.key = { from, isWhole: true, isEmpty }
-    this.#report('key value', verdicts)
+    this.#report('key value', outcomes)
     this.#applyLog()
   }
 
-  #takeLog({ entries, from, isWhole }: RangeChange): void {
+  #onLogChange({ entries, from, isWhole }: RangeChange): void {
     this.stored = recordsOf(entries)
     this.#shown.log = { from, isWhole, isEmpty: entries.length === 0 }
     this.#applyLog()
@@ -170,22 +170,22 @@ export class Reader {
     if (this.key === undefined && !this.isLoaded) return
     this.editions = this.key ? editionsOf(this.key.siblings, this.stored) : allEditions
     const records = this.stored.filter(record => counts(this.editions, record))
-    const known = this.#verdicts
-    const verdicts = new Map<string, Verdict>()
+    const known = this.#outcomes
+    const outcomes = new Map<string, ApplyResult>()
     const fresh: LogRecord[] = []
     for (const record of records) {
-      const verdict = known.get(record.version)
-      if (verdict === undefined) fresh.push(record)
-      else verdicts.set(record.version, verdict)
+      const outcome = known.get(record.version)
+      if (outcome === undefined) fresh.push(record)
+      else outcomes.set(record.version, outcome)
     }
     // An observer may edit the `Doc`, and its save asks what is stored.
-    this.#verdicts = verdicts
+    this.#outcomes = outcomes
     if (fresh.length > 0)
       this.#applying(() =>
-        inLikelyOrder(fresh).map(record => verdicts.set(record.version, this.#applyRecord(record)))
+        inLikelyOrder(fresh).map(record => outcomes.set(record.version, this.#applyRecord(record)))
       )
-    this.records = records.filter(({ version }) => verdicts.get(version)?.error === undefined)
-    this.#report('log value', [...verdicts.values()])
+    this.records = records.filter(({ version }) => outcomes.get(version)?.error === undefined)
+    this.#report('log value', [...outcomes.values()])
   }
 
   /**
@@ -195,31 +195,31 @@ export class Reader {
   #applying<Result>(apply: () => readonly Result[]): readonly Result[] {
     let results: readonly Result[] = []
     try {
-      transact(this.#deps.doc, () => (results = apply()), this, false)
+      transact(this.#dependencies.doc, () => (results = apply()), this, false)
     } catch (cause) {
-      this.#deps.failures.tell(listenerThrew('Yjs document', cause))
+      this.#dependencies.failures.report(listenerThrew('Yjs document', cause))
     }
     return results
   }
 
-  #applyRecord(record: LogRecord): Verdict {
+  #applyRecord(record: LogRecord): ApplyResult {
     const { name, entries } = record
     if (name === undefined) {
       const cause = new RangeError('The name of the item is not that of a record.')
       return { spans: [], error: unreadable(entries[0]?.key, cause) }
     }
-    if (!this.hasMet(name)) this.#reached.set(name.writer, name.number)
+    if (!this.hasApplied(name)) this.#reached.set(name.writer, name.number)
     return this.#apply(entries[0]?.key, updatesOf(record))
   }
 
   /** Applies the values that can be read. */
-  #apply(key: Uint8Array | undefined, values: readonly Uint8Array[]): Verdict {
+  #apply(key: Uint8Array | undefined, values: readonly Uint8Array[]): ApplyResult {
     const applied: (readonly Span[])[] = []
     let error: StoreError | undefined
     for (const value of values) {
       try {
         const spans = spansOf(value)
-        applyUpdate(this.#deps.doc, value, this)
+        applyUpdate(this.#dependencies.doc, value, this)
         applied.push(spans)
       } catch (cause) {
         error = unreadable(key, cause)
@@ -231,20 +231,20 @@ export class Reader {
     return { spans, error }
   }
 
-  #report(source: 'key value' | 'log value', verdicts: readonly Verdict[]): void {
-    const error = verdicts.find(verdict => verdict.error !== undefined)?.error
-    if (error === undefined) this.#deps.failures.passed(source)
-    else this.#deps.failures.began(source, error)
+  #report(source: 'key value' | 'log value', outcomes: readonly ApplyResult[]): void {
+    const error = outcomes.find(outcome => outcome.error !== undefined)?.error
+    if (error === undefined) this.#dependencies.failures.clear(source)
+    else this.#dependencies.failures.raise(source, error)
   }
 
-  #judgeLoaded(): void {
+  #updateLoaded(): void {
     if (this.isLoaded) return
     const { key, log } = this.#shown
     // Owners that have never received the log cannot call it whole, and have no more to give.
     if (key?.isWhole === true && (log?.isWhole === true || log?.from === 'owners'))
       this.isLoaded = true
     else if (!this.#isAsking && [key, log].some(shown => shown?.from === 'kept' && !shown.isEmpty))
-      void this.#settleForKept()
+      void this.#fallBackToCache()
   }
 
   /**
@@ -252,8 +252,8 @@ export class Reader {
    * because the document was made offline. A watch of what it does not know waits in silence. So
    * reads find out whether more can come, and if not, the document is what the device has.
    */
-  async #settleForKept(): Promise<void> {
-    const { peer, key, log, surroundings, signal } = this.#deps
+  async #fallBackToCache(): Promise<void> {
+    const { peer, key, log, environment, signal } = this.#dependencies
     const hasAllThereIs = async (
       which: 'key' | 'log',
       read: () => Promise<{ readonly from: Source }>
@@ -275,7 +275,7 @@ export class Reader {
         hasAllThereIs('log', async () => peer.range(log, { limit: 1, signal }))
       ])
       const waitMs = backoffMs(attempt, { firstMs: 50, longestMs: retryMs })
-      if (answers.includes(false)) await pause(surroundings, waitMs, signal)
+      if (answers.includes(false)) await pause(environment, waitMs, signal)
       else this.#setLoaded()
     }
   }
@@ -288,7 +288,7 @@ export class Reader {
 }
 
 /** A function, because the compiler takes a signal that it has checked once for unchanged. */
-function isOver(signal: AbortSignal): boolean {
+function isAborted(signal: AbortSignal): boolean {
   return signal.aborted
 }
 

@@ -9,34 +9,34 @@ import { equalBytes } from '../../dynamo/core/bytes/bytes.ts'
 import type { StoreError } from '../../dynamo/core/errors.ts'
 import type { RefusedWrite } from '../../store/api/sync.ts'
 import { parsedName, type ItemName } from './log-items.ts'
-import type { DocDeps } from './parts.ts'
+import type { DocDependencies } from './dependencies.ts'
 
-/** The servers do not tell when they have room for more keys. */
+/** The servers do not tell when they have space for more keys. */
 const fullRetryMs = 16_000
 
 export interface RefusalEvents {
   /** True if the `Doc` may have the edits of this record. */
-  hasMet(name: ItemName): boolean
+  hasApplied(name: ItemName): boolean
   saveWhole(): void
   keyIsRefused(): void
   logIsFull(): void
 }
 
 export class Refusals {
-  readonly #deps: DocDeps
+  readonly #dependencies: DocDependencies
   #isWholeDue = false
   #cancelRetry: (() => void) | undefined
 
-  constructor(deps: DocDeps, events: RefusalEvents) {
-    const { peer, key, items, failures, signal } = deps
-    this.#deps = deps
+  constructor(dependencies: DocDependencies, events: RefusalEvents) {
+    const { peer, key, items, failures, signal } = dependencies
+    this.#dependencies = dependencies
     const isOfKey = ({ keys }: RefusedWrite): boolean => keys.some(each => equalBytes(each, key))
     const isInDoc = ({ item, values }: RefusedWrite): boolean => {
       const name = parsedName(item)
       return (
         values[0] !== undefined &&
         name?.generation === 0 &&
-        (name.writer === items.writer || events.hasMet(name))
+        (name.writer === items.writer || events.hasApplied(name))
       )
     }
     const unsubscribe = peer.refused().subscribe(() => {
@@ -46,10 +46,10 @@ export class Refusals {
       this.#isWholeDue ||= writes.some(write => isOfKey(write) || isInDoc(write))
       if (this.#refusedWith('ERR_LIST_FULL').length > 0) events.logIsFull()
       if (this.#refusedWith('ERR_MAX_KEYS').length > 0) this.#retryLater()
-      if (first !== undefined) return void failures.began('refusal', first.error)
+      if (first !== undefined) return void failures.raise('refusal', first.error)
       if (this.#isWholeDue) events.saveWhole()
       this.#isWholeDue = false
-      failures.passed('refusal')
+      failures.clear('refusal')
     })
     signal.addEventListener('abort', () => {
       unsubscribe()
@@ -68,14 +68,14 @@ export class Refusals {
   }
 
   #retryLater(): void {
-    this.#cancelRetry ??= this.#deps.surroundings.schedule(fullRetryMs, () => {
+    this.#cancelRetry ??= this.#dependencies.environment.schedule(fullRetryMs, () => {
       this.#cancelRetry = undefined
       this.retry('ERR_MAX_KEYS')
     })
   }
 
   #writes(): readonly RefusedWrite[] {
-    const { peer, isOwnKey } = this.#deps
+    const { peer, isOwnKey } = this.#dependencies
     return peer
       .refused()
       .snapshot()

@@ -3,8 +3,8 @@
  * network. From there on the outbox has it.
  *
  * An edit is added to the item of the edits before it, until that item is full. So typing costs one
- * key for a few words. Offline an item takes much more, because the outbox folds the unsent writes
- * of one key into one.
+ * key for a few words. Offline an item takes much more, because the outbox coalesces the unsent
+ * writes of one key into one.
  */
 import { backoffMs } from '../../dynamo/core/backoff.ts'
 import { equalBytes } from '../../dynamo/core/bytes/bytes.ts'
@@ -13,7 +13,7 @@ import type { Context } from '../../store/api/keys.ts'
 import type { PutResult } from '../../store/api/requests.ts'
 import { keyBytes } from '../../store/support/key-input.ts'
 import { hasCode } from './failures.ts'
-import { retryMs, type DocDeps } from './parts.ts'
+import { retryMs, type DocDependencies } from './dependencies.ts'
 import { joined, merged } from './updates.ts'
 
 /** Online, each edit sends its whole item again, to the servers and to every reader. */
@@ -45,9 +45,9 @@ export interface SaverEvents {
 }
 
 export class Saver {
-  readonly #deps: DocDeps
+  readonly #dependencies: DocDependencies
   readonly #events: SaverEvents
-  readonly #underWay = new Map<Put, Promise<unknown>>()
+  readonly #inFlight = new Map<Put, Promise<unknown>>()
   /** Puts that the peer has not taken, as on a full disk. Their edits are only in the `Doc`. */
   readonly #failed = new Set<Put>()
   /** The latest item, and how many more saves it takes. */
@@ -58,21 +58,24 @@ export class Saver {
   #retries = 0
   #cancelRetry: (() => void) | undefined
 
-  constructor(deps: DocDeps, events: SaverEvents) {
-    this.#deps = deps
+  constructor(dependencies: DocDependencies, events: SaverEvents) {
+    this.#dependencies = dependencies
     this.#events = events
-    deps.signal.addEventListener('abort', () => this.#cancelRetry?.())
+    dependencies.signal.addEventListener('abort', () => this.#cancelRetry?.())
   }
 
   /** True while some edits are on no disk. */
   get hasUnsaved(): boolean {
-    return this.#underWay.size + this.#failed.size > 0
+    return this.#inFlight.size + this.#failed.size > 0
   }
 
   add(update: Uint8Array): void {
     this.#edits.push(update)
-    if (this.#open === undefined || !this.#underWay.has(this.#open.put)) this.flush()
-    else this.#cancelWait ??= this.#deps.surroundings.schedule(contextWaitMs, () => this.flush())
+    if (this.#open === undefined || !this.#inFlight.has(this.#open.put)) this.flush()
+    else
+      this.#cancelWait ??= this.#dependencies.environment.schedule(contextWaitMs, () =>
+        this.flush()
+      )
   }
 
   /** Hands over the edits that wait. */
@@ -83,7 +86,7 @@ export class Saver {
     const update = merged(this.#edits)
     this.#edits = []
     const open = this.#open
-    if (open !== undefined && this.#hasRoom(open.put, open.savesLeft, update)) {
+    if (open !== undefined && this.#fits(open.put, open.savesLeft, update)) {
       const { key, value, context, storedAs = '' } = open.put
       open.put.value = joined(merged([value, update]))
       // A put's context names up to eight writes, at 40 bytes each. That of the log has fewer.
@@ -92,27 +95,26 @@ export class Saver {
       open.savesLeft -= 1
       return void this.put(open.put)
     }
-    const { items, log, surroundings } = this.#deps
+    const { items, log, environment } = this.#dependencies
     const parts = items.itemsOf(update, 0)
     for (const { name, value } of parts) {
       const put = { key: keyBytes([log, name]), value }
-      this.#open =
-        parts.length === 1 ? { put, savesLeft: surroundings.savesPerItem - 1 } : undefined
+      this.#open = parts.length === 1 ? { put, savesLeft: environment.savesPerItem - 1 } : undefined
       void this.put(put)
     }
   }
 
-  /** Resolves without a result if the put has failed. It is then told, and tried again. */
+  /** Resolves without a result if the put has failed. It is then reported, and tried again. */
   put(put: Put): Promise<PutResult | undefined> {
     this.#failed.delete(put)
     const { key, context, value, requestId, expiresAt } = put
-    const ended = this.#deps.peer
+    const ended = this.#dependencies.peer
       .put(key, context, value, { until: 'saved here', requestId, expiresAt })
       .then(
         result => this.#stored(put, result),
         (error: unknown) => this.#notStored(put, error)
       )
-    this.#underWay.set(put, ended)
+    this.#inFlight.set(put, ended)
     return ended
   }
 
@@ -123,23 +125,23 @@ export class Saver {
   }
 
   /** Resolves when the edits so far are in the outbox, or have failed. */
-  async handedOver(): Promise<void> {
+  async flushed(): Promise<void> {
     this.flush()
-    await Promise.all(this.#underWay.values())
+    await Promise.all(this.#inFlight.values())
   }
 
   /** Resolves when the edits so far are on a disk, however many more follow. */
   async saved(): Promise<void> {
     this.retry()
     const isWaiting = this.#edits.length > 0
-    await Promise.all(this.#underWay.values())
-    if (isWaiting) await Promise.all(this.#underWay.values())
-    const failure = this.#deps.failures.of('saving')
+    await Promise.all(this.#inFlight.values())
+    if (isWaiting) await Promise.all(this.#inFlight.values())
+    const failure = this.#dependencies.failures.of('saving')
     if (failure !== undefined) throw failure
   }
 
-  #hasRoom(put: Put, savesLeft: number, update: Uint8Array): boolean {
-    if (this.#underWay.has(put)) return false
+  #fits(put: Put, savesLeft: number, update: Uint8Array): boolean {
+    if (this.#inFlight.has(put)) return false
     const bytes = put.value.length + update.length
     return this.#events.isOffline()
       ? bytes <= itemBytesMax.offline
@@ -147,7 +149,7 @@ export class Saver {
   }
 
   #stored(put: Put, result: PutResult): PutResult {
-    const { peer, key, failures } = this.#deps
+    const { peer, key, failures } = this.#dependencies
     put.context = result.context
     put.storedAs = result.requestId
     // This value has all edits of the item's earlier ones, so the user sees one refused write.
@@ -156,26 +158,26 @@ export class Saver {
       if (isEarlier && !equalBytes(put.key, key) && write.keys.some(k => equalBytes(k, put.key)))
         write.discard().catch(() => undefined)
     }
-    this.#underWay.delete(put)
+    this.#inFlight.delete(put)
     if (this.#failed.size === 0) {
       this.#retries = 0
-      failures.passed('saving')
+      failures.clear('saving')
     }
     this.#ended(put, undefined)
     return result
   }
 
   #notStored(put: Put, cause: unknown): undefined {
-    const { failures, surroundings, signal } = this.#deps
+    const { failures, environment, signal } = this.#dependencies
     if (isStoreError(cause) && cause.outcome !== 'none')
       put.requestId ??= cause.details['requestId'] as string | undefined
-    this.#underWay.delete(put)
+    this.#inFlight.delete(put)
     this.#failed.add(put)
     if (this.#cancelRetry === undefined && !signal.aborted && !hasCode(cause, 'ERR_CLOSED')) {
       const delayMs = backoffMs(++this.#retries, backoff)
-      this.#cancelRetry = surroundings.schedule(delayMs, () => this.retry())
+      this.#cancelRetry = environment.schedule(delayMs, () => this.retry())
     }
-    this.#ended(put, failures.began('saving', cause))
+    this.#ended(put, failures.raise('saving', cause))
     return undefined
   }
 

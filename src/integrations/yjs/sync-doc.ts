@@ -11,7 +11,7 @@ import type { Source } from '../../store/api/requests.ts'
 import { keyBytes } from '../../store/support/key-input.ts'
 import { DocSync } from './doc-sync.ts'
 import { hasCode } from './failures.ts'
-import { realEnvironment } from './surroundings.ts'
+import { realEnvironment } from './environment.ts'
 import type { DocOptions, SyncedDoc } from './synced-doc.ts'
 
 /**

@@ -90,7 +90,7 @@ export function joined(update: Uint8Array): Uint8Array {
   const runs: ReturnType<typeof decodeUpdate>['structs'] = []
   for (const struct of decodeUpdate(update).structs) {
     const last = runs.at(-1)
-    if (last instanceof Item && struct instanceof Item && goesOn(last, struct)) {
+    if (last instanceof Item && struct instanceof Item && isContinuation(last, struct)) {
       last.content.mergeWith(struct.content)
       last.length += struct.length
     } else if (!(struct instanceof Skip)) runs.push(struct)
@@ -109,7 +109,7 @@ export function joined(update: Uint8Array): Uint8Array {
   return merged([...insertions, deletes])
 }
 
-function goesOn(left: Item, right: Item): boolean {
+function isContinuation(left: Item, right: Item): boolean {
   return (
     left.content instanceof ContentString &&
     right.content instanceof ContentString &&

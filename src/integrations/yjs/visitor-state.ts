@@ -1,5 +1,5 @@
 /**
- * Checks the awareness state of another user. The bindings of CodeMirror, ProseMirror, Quill and
+ * Sanitises the awareness state of another user. The bindings of CodeMirror, ProseMirror, Quill and
  * Monaco trust four parts of it: they write the user's colours into `style` attributes, make a text
  * of the name, and throw on a cursor that is no pair of positions. All other fields pass unchanged.
  */
@@ -14,12 +14,12 @@ const colour = /^(#[\da-f]+|[a-z]+|(rgba?|hsla?|hwb|(ok)?l(ab|ch)|color|var)\([\
 /** Yjs adds a type to the `Doc` for each unknown name in a position, and never removes it. */
 const rootTypesMax = 256
 
-export function checkedState(said: object, doc: Doc): object {
-  if (!isFields(said)) return said
-  const state = { ...said }
-  if (isFields(said['user'])) state['user'] = checkedUser(said['user'])
+export function checkedState(received: object, doc: Doc): object {
+  if (!isFields(received)) return received
+  const state = { ...received }
+  if (isFields(received['user'])) state['user'] = checkedUser(received['user'])
   for (const field of ['cursor', 'selection'])
-    if (hasBothEnds(said[field])) state[field] = checkedRange(said[field], doc)
+    if (hasBothEnds(received[field])) state[field] = checkedRange(received[field], doc)
   const { cursor, user } = state
   if (isAbsent(cursor) || (hasBothEnds(cursor) && (isAbsent(user) || isFields(user)))) return state
   // A whiteboard may have the cursor `{ x, y }`, on which only ProseMirror throws. That editor is

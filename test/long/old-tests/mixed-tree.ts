@@ -17,6 +17,10 @@ import { projectFolder } from '../../setup/project.ts'
 
 /** Private functions that earlier tests import and that are gone, as text to append to a module. */
 const removedFunctions = {
+  'src/app/actions/cached-result.ts': 'export { CachedResult as KeptResult }',
+  'src/app/http/admission-semaphore.ts': 'export { AdmissionSemaphore as Gate }',
+  'src/app/rendered/page-logins.ts': 'export { recordLogin as noteLogin }',
+  'src/cli/access/secrets.ts': 'export { credentialOptions as entryOptions }',
   'src/adapters/libp2p/admission/pending-connections.ts':
     'export { PendingConnections as Strangers }',
   'src/app/files/server/download-limiter.ts': 'export { DownloadLimiter as DownloadTurns }',
@@ -27,7 +31,7 @@ const removedFunctions = {
   'src/app/validation/server-check.ts': 'export { modelValidatorOf as judgeOf }',
   'src/cli/console/bearer-token.ts': 'export { requireToken as behindPass }',
   'src/dynamo/protocol/membership/hello.ts': 'export { validateHello as judgeHello }',
-  'src/integrations/yjs/surroundings.ts': 'export { realEnvironment as realSurroundings }',
+  'src/integrations/yjs/environment.ts': 'export { realEnvironment as realSurroundings }',
   'src/store/sync/local/cached-copies.ts': 'export { CachedCopies as KeptCopies }',
   'src/support/backed-up.ts': `import { hooksOf } from '../store/extension/hooks.ts'
     export const backedUp = peer => hooksOf(peer).awaitBackup?.()

@@ -6,7 +6,7 @@ import { mkdir, readdir, writeFile } from 'node:fs/promises'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { entryOptions } from '../../../src/cli/access/secrets.ts'
+import { credentialOptions } from '../../../src/cli/access/secrets.ts'
 import { startCommand } from '../../../src/cli/commands/start.ts'
 import { parseInvocation } from '../../../src/cli/shell/invocation/arguments.ts'
 import { readConfigFile } from '../../../src/cli/start/config-file.ts'
@@ -55,8 +55,8 @@ async function terminalWith(
   return { folder, environment, note: (text: string) => void notes.push(text) } as Terminal
 }
 
-function entry(terminal: Terminal, ...words: string[]): ReturnType<typeof entryOptions> {
-  return entryOptions(parseInvocation(startCommand, words), terminal)
+function entry(terminal: Terminal, ...words: string[]): ReturnType<typeof credentialOptions> {
+  return credentialOptions(parseInvocation(startCommand, words), terminal)
 }
 
 async function secretsOf(content: string | Buffer): Promise<PeerOptions['secret']> {

@@ -5,7 +5,7 @@ import { act, createElement, type ReactNode } from 'react'
 import { hydrateRoot } from 'react-dom/client'
 import { renderToString } from 'react-dom/server'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { noteLogin, pageLogins } from '../../../src/app/rendered/page-logins.ts'
+import { recordLogin, pageLogins } from '../../../src/app/rendered/page-logins.ts'
 import { useEdits, useEntry } from '../../../src/entry/react.ts'
 import { counter, encrypted, json, record, text } from '../../../src/entry/public.ts'
 import {
@@ -292,7 +292,7 @@ describe('edits before the page has a peer', () => {
     const list = liveRendered(initial, tasksOf)
     const before = pageLogins.snapshot()
     onTestFinished(() => pageLogins.set(before))
-    noteLogin(initial.cluster, undefined)
+    recordLogin(initial.cluster, undefined)
     await expect(list.put('d', task('d'))).rejects.toMatchObject({ code: 'ERR_CLOSED' })
   })
 

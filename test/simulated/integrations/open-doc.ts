@@ -1,7 +1,7 @@
 /** Opens Yjs documents on simulated peers, with virtual time and seeded chance. */
 import { Doc } from 'yjs'
 import { DocSync } from '../../../src/integrations/yjs/doc-sync.ts'
-import { realEnvironment, type DocEnvironment } from '../../../src/integrations/yjs/surroundings.ts'
+import { realEnvironment, type DocEnvironment } from '../../../src/integrations/yjs/environment.ts'
 import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import type { KeyInput, Peer, StoreError } from '../../../src/entry/public.ts'
 import type { DocOptions, SyncedDoc } from '../../../src/entry/yjs.ts'

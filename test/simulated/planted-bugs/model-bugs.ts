@@ -6,8 +6,8 @@ const bugs: readonly PlantedBug[] = [
     name: 'restated-field-is-no-change',
     breaks: "a limited role dates a closed field later, and undoes another's offline edit of it",
     file: 'app/model/validate.ts',
-    find: 'statedFields(write.peerId).find(isClosed)',
-    replace: 'statedFields(write.peerId).slice(0, 0).find(isClosed)',
+    find: 'statedFields(write.peerId).find(isReadOnly)',
+    replace: 'statedFields(write.peerId).slice(0, 0).find(isReadOnly)',
     check: 'LET-IN'
   },
   {

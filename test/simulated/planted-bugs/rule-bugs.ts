@@ -149,7 +149,7 @@ export const ruleBugs: readonly PlantedBug[] = [
     name: 'crashes-are-not-counted',
     breaks: 'one action crashes all back ends for ever',
     file: 'app/actions/deciding.ts',
-    find: 'rounds <= roundsWithoutNotes',
+    find: 'rounds <= roundsWithoutMarkers',
     replace: 'rounds <= Infinity',
     foundBy: foundByMishap
   },
@@ -157,8 +157,8 @@ export const ruleBugs: readonly PlantedBug[] = [
     name: 'slow-decide-counts-as-crash',
     breaks: 'an action is refused because many back ends are deciding it',
     file: 'app/actions/deciding.ts',
-    find: 'history.unendedSinceMs > actionStepMsMax',
-    replace: 'history.unendedSinceMs >= 0',
+    find: 'retryState.unendedSinceMs > actionStepMsMax',
+    replace: 'retryState.unendedSinceMs >= 0',
     foundBy: foundByMishap
   },
   {
@@ -230,15 +230,15 @@ export const ruleBugs: readonly PlantedBug[] = [
     breaks: 'a repeated step sends its email again',
     file: 'app/actions/steps.ts',
     find: 'name => this.#optionsOf(name)',
-    replace: 'name => this.#optionsOf(name, this.#deps.surroundings.monotonicMs())',
+    replace: 'name => this.#optionsOf(name, this.#dependencies.surroundings.monotonicMs())',
     foundBy
   },
   {
     name: 'action-decided-without-end',
     breaks: 'an action whose decide keeps throwing holds up its device',
     file: 'app/actions/deciding.ts',
-    find: 'history.decideFailures += 1',
-    replace: 'history.decideFailures += 0',
+    find: 'retryState.decideFailures += 1',
+    replace: 'retryState.decideFailures += 0',
     foundBy
   },
   {
@@ -252,7 +252,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'slow-runner-counts-as-gone',
     breaks: 'two healthy back ends both send a slow mail',
-    file: 'app/actions/room.ts',
+    file: 'app/actions/back-end-group.ts',
     find: 'if (this.#present.has(id)) return Infinity',
     replace: '',
     foundBy
@@ -284,7 +284,7 @@ export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'unseen-answer-expires',
     breaks: 'a device that returns after months has its payment made again',
-    file: 'app/actions/tidying.ts',
+    file: 'app/actions/garbage-collector.ts',
     find: '.filter(\n      id => listed?.has(id) !== true\n    )',
     replace: '',
     foundBy: foundByKeeping

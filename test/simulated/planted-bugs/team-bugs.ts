@@ -6,8 +6,8 @@ const bugs: readonly PlantedBug[] = [
     name: 'removal-ends-no-ticket',
     breaks: 'a removed member goes on with her old ticket',
     file: 'app/members/memberships.ts',
-    find: '[ofUser, renew, saved, ofTeam]',
-    replace: '[ofUser, saved, ofTeam]',
+    find: '[writeUserRow, renew, awaitBackup, writeTeamRow]',
+    replace: '[writeUserRow, awaitBackup, writeTeamRow]',
     check: 'NO-RIGHT'
   },
   {
@@ -87,8 +87,8 @@ const bugs: readonly PlantedBug[] = [
     name: 'loss-skips-the-own-list',
     breaks: 'a removed member keeps the team in her list',
     file: 'app/members/memberships.ts',
-    find: '[ofUser, renew, saved, ofTeam]',
-    replace: '[renew, saved, ofTeam]',
+    find: '[writeUserRow, renew, awaitBackup, writeTeamRow]',
+    replace: '[renew, awaitBackup, writeTeamRow]',
     check: 'DISAGREE'
   },
   {

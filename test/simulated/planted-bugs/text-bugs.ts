@@ -10,7 +10,7 @@ export const textBugs: readonly PlantedBug[] = [
     file: 'integrations/yjs/saver.ts',
     find: 'if (this.#edits.length === 0) return',
     replace:
-      "if (this.#edits.length === 0 || this.#deps.peer.sync().snapshot() === 'saved here') return",
+      "if (this.#edits.length === 0 || this.#dependencies.peer.sync().snapshot() === 'saved here') return",
     foundBy
   },
   {
@@ -49,15 +49,15 @@ export const textBugs: readonly PlantedBug[] = [
     name: 'open-doc-mends-nothing',
     breaks: 'an open document stays broken after its edit has met a delete',
     file: 'integrations/yjs/edits.ts',
-    find: 'isDocWhole && listing.isListed &&',
-    replace: 'isDocWhole && listing.isDeleted &&',
+    find: 'isDocWhole && manifest.isListed &&',
+    replace: 'isDocWhole && manifest.isDeleted &&',
     foundBy: 'simulated/integrations/yjs.test.ts'
   },
   {
     name: 'stranded-edit-not-told',
     breaks: 'an edit that has lost to a delete vanishes in silence',
     file: 'integrations/yjs/edits.ts',
-    find: "else failures.began('stranded edits', error)",
+    find: "else failures.raise('stranded edits', error)",
     replace: '',
     foundBy
   },
@@ -65,8 +65,8 @@ export const textBugs: readonly PlantedBug[] = [
     name: 'closing-undoes-own-delete',
     breaks: 'a document comes back that its user has deleted just after the last letter',
     file: 'integrations/yjs/edits.ts',
-    find: 'listing.renewInTurn()',
-    replace: 'listing.renew()',
+    find: 'manifest.renewInOrder()',
+    replace: 'manifest.renew()',
     foundBy: 'simulated/integrations/yjs.test.ts'
   },
   {

@@ -1,7 +1,7 @@
 /** A later run gets the true result of a step from its record, or fails. */
 import { EventEmitter } from 'node:events'
 import { expect, test } from 'vitest'
-import { KeptResult } from '../../../src/app/actions/kept-result.ts'
+import { CachedResult } from '../../../src/app/actions/cached-result.ts'
 import { recordOf, resultOf } from '../../../src/app/actions/step-record.ts'
 
 const lacking = new Error('The record lacks that.')
@@ -100,7 +100,7 @@ test.for<[string, boolean, (result: ReturnType<typeof response>) => unknown]>([
   ['a field is replaced', false, ({ data }) => (data.ids = [])]
 ])('after %s, that a result in memory serves a later run is %s', ([, isTrue, change]) => {
   const result = response()
-  const kept = new KeptResult(result, 'record')
+  const kept = new CachedResult(result, 'record')
   change(result)
   expect([kept.isTrueFor('record'), kept.isTrueFor('another')]).toEqual([isTrue, false])
 })

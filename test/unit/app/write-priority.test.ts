@@ -1,6 +1,6 @@
 /** The priority of each kind of write on a full disk. Only a mark at its own place raises it. */
 import { expect, test } from 'vitest'
-import { pageCodec, stubsOf, tidyingCodec } from '../../../src/app/actions/inbox-value.ts'
+import { pageCodec, stubsOf, removalCodec } from '../../../src/app/actions/inbox-value.ts'
 import { reserveShareOf } from '../../../src/app/policy/write-priority.ts'
 import { keyBytes } from '../../../src/store/support/key-input.ts'
 import { utf8 } from '../../../src/store/support/text.ts'
@@ -30,7 +30,7 @@ test.each<[string, string | string[], string | Uint8Array, number]>([
   ],
   ['an inbox with a removal', inbox, pageCodec.encode(actions(removal)), 5],
   ['an inbox with an answered removal', inbox, stubsOf(actions(removal)), 5],
-  ['an inbox that only gets shorter', inbox, tidyingCodec.encode(actions(other)), 5],
+  ['an inbox that only gets shorter', inbox, removalCodec.encode(actions(other)), 5],
   ['an inbox with the mark in an input', inbox, pageCodec.encode(actions(other, removal)), 0],
   ['an inbox that is no JSON', inbox, `[${removal}`, 0],
   ['the decision on a removal', `@actions:decision:ada:peer:${removal}`, '{}', 5],

@@ -3,11 +3,11 @@
  * permit, because a page asks for all its pictures at once, and an `<img>` never tries again.
  *
  * A program that packs an album may ask for all files before it reads the first. It would wait for
- * itself, so it is refused once all its open downloads stand still.
+ * itself, so it is refused once all its open downloads have stalled.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { Semaphore, type Release } from '../../../store/support/semaphore.ts'
-import { Refusal } from '../../http/failures.ts'
+import { HttpError } from '../../http/failures.ts'
 
 /** Who downloads. All who fetch public files without a login are `undefined`. */
 export type Reader = string | undefined
@@ -21,7 +21,7 @@ export interface DownloadPermit {
 
 interface ReaderDownloads {
   readonly semaphore: Semaphore
-  movedAtMs: number
+  progressAtMs: number
 }
 
 const limits = {
@@ -37,23 +37,23 @@ export class DownloadLimiter {
   readonly #readers = new Map<Reader, ReaderDownloads>()
   readonly #stallMs: number
 
-  /** After `silenceMs`, a download that stands still is broken off. */
-  constructor(silenceMs: number) {
-    this.#stallMs = Math.min(stallMsMax, silenceMs / 2)
+  /** After `idleTimeoutMs`, a download that has stalled is aborted. */
+  constructor(idleTimeoutMs: number) {
+    this.#stallMs = Math.min(stallMsMax, idleTimeoutMs / 2)
   }
 
   async take(reader: Reader, request: Request): Promise<DownloadPermit> {
     const limit = reader === undefined ? limits.ofPublic : limits.ofUser
     const downloads = this.#readers.get(reader) ?? {
       semaphore: new Semaphore(limit.open),
-      movedAtMs: 0
+      progressAtMs: 0
     }
     this.#readers.set(reader, downloads)
     const { semaphore } = downloads
     if (semaphore.waiting >= limit.waiting)
       throw overloaded(`${limit.open} downloads are open, and ${limit.waiting} wait.`)
     const release = semaphore.tryAcquire() ?? (await this.#wait(downloads, request))
-    const moved = (): void => void (downloads.movedAtMs = performance.now())
+    const moved = (): void => void (downloads.progressAtMs = performance.now())
     const end = (): void => {
       release()
       if (semaphore.held === 0) this.#readers.delete(reader)
@@ -68,7 +68,7 @@ export class DownloadLimiter {
     let timer: ReturnType<typeof setTimeout> | undefined
     const leave = (): void => waiting.abort(new StoreError('ERR_ABORTED', 'The client has left.'))
     const watch = (): void => {
-      const leftMs = downloads.movedAtMs + this.#stallMs - performance.now()
+      const leftMs = downloads.progressAtMs + this.#stallMs - performance.now()
       if (leftMs > 0) timer = setTimeout(watch, leftMs)
       else
         waiting.abort(
@@ -88,5 +88,5 @@ export class DownloadLimiter {
   }
 }
 
-const overloaded = (why: string): Refusal =>
-  new Refusal(429, 'ERR_OVERLOADED', `${why} Try again later.`, { 'retry-after': '1' })
+const overloaded = (why: string): HttpError =>
+  new HttpError(429, 'ERR_OVERLOADED', `${why} Try again later.`, { 'retry-after': '1' })

@@ -1,6 +1,6 @@
 /** Serves files, with the conditional and range requests of RFC 9110, and limits open responses. */
 import { StoreError } from '../../../dynamo/core/errors.ts'
-import { Refusal } from '../../http/failures.ts'
+import { HttpError } from '../../http/failures.ts'
 import { DownloadLimiter, type Reader, type DownloadPermit } from './download-limiter.ts'
 import type { StoredFiles } from './stored-files.ts'
 import { wraps } from './wrapped-storage.ts'
@@ -9,13 +9,13 @@ export const plainType = 'application/octet-stream'
 
 export class Downloads {
   readonly #files: StoredFiles
-  readonly #silenceMs: number
+  readonly #idleTimeoutMs: number
   readonly #limiter: DownloadLimiter
 
-  constructor(files: StoredFiles, silenceMs: number) {
+  constructor(files: StoredFiles, idleTimeoutMs: number) {
     this.#files = files
-    this.#silenceMs = silenceMs
-    this.#limiter = new DownloadLimiter(silenceMs)
+    this.#idleTimeoutMs = idleTimeoutMs
+    this.#limiter = new DownloadLimiter(idleTimeoutMs)
   }
 
   /** What a device gets: the bytes, or the URL at which S3 has them. */
@@ -31,15 +31,21 @@ export class Downloads {
     try {
       found = await this.#files.read(path)
       // After a redirect, a browser would send the cookies' mode and the app's headers on to S3.
-      if (found instanceof URL) return (permit.end(), Response.json({ url: found.href }))
-      // A device goes on where its download broke off, and `read` always begins at the start.
+      if (found instanceof URL) {
+        permit.end()
+        return Response.json({ url: found.href })
+      }
+      // A device resumes where its download broke off, and `read` always begins at the start.
       const bytes = request.headers.has('range') ? await storage.extended?.sizeOf(path) : undefined
       const range = bytes === undefined ? undefined : rangeOf(request, etagOf(path), bytes)
       const wanted = range === undefined ? found : found.pipeThrough(slicing(...range))
-      const body = watched(wanted, request.signal, this.#silenceMs, permit)
+      const body = withIdleTimeout(wanted, request.signal, this.#idleTimeoutMs, permit)
       if (range === undefined) return new Response(body, { headers })
-      const told = `bytes ${range[0]}-${range[1] - 1}/${bytes}`
-      return new Response(body, { status: 206, headers: { ...headers, 'content-range': told } })
+      const contentRange = `bytes ${range[0]}-${range[1] - 1}/${bytes}`
+      return new Response(body, {
+        status: 206,
+        headers: { ...headers, 'content-range': contentRange }
+      })
     } catch (error) {
       permit.end()
       if (!(found instanceof URL)) await found?.cancel().catch(() => {})
@@ -57,9 +63,9 @@ export class Downloads {
     await this.#files.mustBeGiven(path)
     const etag = etagOf(path)
     const headers = new Headers({ ...given, etag, 'accept-ranges': 'bytes' })
-    if (names(request.headers.get('if-match'), [etag]) === false)
-      throw new Refusal(412, 'ERR_CONFLICT', 'The file has another ETag than If-Match names.')
-    if (names(request.headers.get('if-none-match'), [etag, `W/${etag}`]) === true)
+    if (matchesEtag(request.headers.get('if-match'), [etag]) === false)
+      throw new HttpError(412, 'ERR_CONFLICT', 'The file has another ETag than If-Match names.')
+    if (matchesEtag(request.headers.get('if-none-match'), [etag, `W/${etag}`]) === true)
       return new Response(null, { status: 304, headers })
     const range = rangeOf(request, etag, bytes)
     const [start, end] = range ?? [0, bytes]
@@ -68,7 +74,7 @@ export class Downloads {
     const read = (): Promise<ReadableStream<Uint8Array>> =>
       this.#files.extended.readRange(path, start, end)
     const isEmpty = request.method === 'HEAD' || bytes === 0
-    const body = isEmpty ? null : await this.#bounded(request, reader, read)
+    const body = isEmpty ? null : await this.#withPermit(request, reader, read)
     return new Response(body, { status: range === undefined ? 200 : 206, headers })
   }
 
@@ -76,14 +82,14 @@ export class Downloads {
    * Holds a permit while the stream is open, and releases it when its client leaves or stops
    * reading.
    */
-  async #bounded(
+  async #withPermit(
     request: Request,
     reader: Reader,
     open: () => Promise<ReadableStream<Uint8Array>>
   ): Promise<ReadableStream<Uint8Array>> {
     const permit = await this.#limiter.take(reader, request)
     try {
-      return watched(await open(), request.signal, this.#silenceMs, permit)
+      return withIdleTimeout(await open(), request.signal, this.#idleTimeoutMs, permit)
     } catch (error) {
       permit.end()
       throw error
@@ -106,8 +112,8 @@ function slicing(start: number, end: number): TransformStream<Uint8Array, Uint8A
   })
 }
 
-/** `undefined` without the header. */
-function names(header: string | null, tags: readonly string[]): boolean | undefined {
+/** Whether a conditional header lists one of the tags. `undefined` without the header. */
+function matchesEtag(header: string | null, tags: readonly string[]): boolean | undefined {
   return header?.split(',').some(tag => tag.trim() === '*' || tags.includes(tag.trim()))
 }
 
@@ -117,22 +123,23 @@ function rangeOf(
   etag: string,
   bytes: number
 ): readonly [start: number, end: number] | undefined {
+  // `bytes=10-19`, `bytes=10-` for all from there, or `bytes=-10` for the last ten.
   const [, first = '', last = ''] = /^bytes=(\d*)-(\d*)$/i.exec(headers.get('range') ?? '') ?? []
   const isMalformed = first === '' ? last === '' : last !== '' && Number(last) < Number(first)
   const isOfOther = (headers.get('if-range') ?? etag) !== etag
   if (method !== 'GET' || isMalformed || isOfOther || bytes === 0) return undefined
   const start = first === '' ? Math.max(bytes - Number(last), 0) : Number(first)
   if (start >= bytes)
-    throw new Refusal(416, 'ERR_USAGE', `The file has ${bytes} bytes.`, {
+    throw new HttpError(416, 'ERR_USAGE', `The file has ${bytes} bytes.`, {
       'content-range': `bytes */${bytes}`
     })
   return [start, first === '' || last === '' ? bytes : Math.min(Number(last) + 1, bytes)]
 }
 
-function watched(
+function withIdleTimeout(
   source: ReadableStream<Uint8Array>,
-  left: AbortSignal,
-  silenceMs: number,
+  disconnected: AbortSignal,
+  idleTimeoutMs: number,
   permit: DownloadPermit
 ): ReadableStream<Uint8Array> {
   const parts = source.getReader()
@@ -153,7 +160,7 @@ function watched(
   const moved = (controller: ReadableStreamDefaultController): void => {
     permit.moved()
     clearTimeout(timer)
-    timer = setTimeout(() => fail(controller), silenceMs)
+    timer = setTimeout(() => fail(controller), idleTimeoutMs)
     // An answer that nobody reads must not keep a process alive.
     if (typeof timer === 'object') timer.unref()
   }
@@ -161,8 +168,8 @@ function watched(
     {
       start: controller => {
         moved(controller)
-        if (left.aborted) fail(controller, left.reason)
-        left.addEventListener('abort', () => fail(controller, left.reason), ended)
+        if (disconnected.aborted) fail(controller, disconnected.reason)
+        disconnected.addEventListener('abort', () => fail(controller, disconnected.reason), ended)
       },
       pull: async controller => {
         const part = await parts.read().catch((error: unknown) => fail(controller, error))

@@ -1,4 +1,4 @@
-/** Where the handler keeps files. A path is `user/group/id`, and is written once. */
+/** The port for the server's file storage. A path is `user/group/id`, and is written once. */
 import { unfolded } from '../reference.ts'
 import type { SignedPart } from '../remote.ts'
 
@@ -35,7 +35,7 @@ export interface FileStorage {
           file: Announced
         ) => Promise<{ url: string; headers: Record<string, string> }>
       }
-  /** Deletes the files of all users in a group, and leaves no marks. */
+  /** Deletes the files of all users in a group, and leaves no tombstones. */
   readonly deleteGroup: (group: string) => Promise<void>
   /** Without these calls, a storage only takes and gives whole files. */
   readonly extended?: ExtendedStorage
@@ -85,12 +85,15 @@ export interface ExtendedStorage {
   /** In the order of the paths. */
   readonly list: (selection: Selection) => AsyncIterable<StoredFile>
   readonly copy: (from: string, to: string) => Promise<void>
-  /** Leaves a mark for good, and then takes the bytes away. */
+  /** Leaves a permanent tombstone, and then takes the bytes away. */
   readonly delete: (path: string) => Promise<void>
   readonly isDeleted: (path: string) => Promise<boolean>
   /** Takes away the deleted files of a user that the storage has kept for an undo. */
   readonly eraseDeleted?: (user: string) => Promise<void>
-  /** The marks of uploads. A restore takes one back with its file, and a removal by hand does not. */
+  /**
+   * The markers of finished uploads. A restore rolls one back with its file, and a removal by hand
+   * does not.
+   */
   readonly arrivals?: {
     readonly has: (path: string) => Promise<boolean>
     readonly add: (path: string) => Promise<void>
@@ -103,17 +106,18 @@ export interface ExtendedStorage {
 }
 
 /** An upload must begin within this time of its announcement. */
-export const permitMs: number = 15 * 60_000
+export const signedUrlMs: number = 15 * 60_000
 /** The least part that S3 takes. A file of 4 GiB then has fewer than 1,000. */
 export const s3PartBytes: number = 5 * 2 ** 20
 /** No user's folder has a name with a dot. */
-export const marksFolder = '.deleted'
+export const tombstonesFolder = '.deleted'
 export const arrivalsFolder = '.arrived'
 
 /** As with grants, `board:4` has the subgroups `board:4/a` and `board:4:b`, and not `board:42`. */
 export function isSelected({ group, hasSubgroups }: Selection, segment: string): boolean {
   if (segment === group) return true
   const whole = unfolded(group)
+  // `_2f` and `_3a` are the escapes of `/` and `:`.
   const starts = /_(2f|3a)$/.test(whole) ? [whole] : [`${whole}_2f`, `${whole}_3a`]
   return hasSubgroups && starts.some(start => unfolded(segment).startsWith(start))
 }

@@ -1,6 +1,6 @@
 /**
  * Resumable uploads into a folder. What has arrived of a file lies below `.parts`, and its length
- * is the offset at which the device goes on. It is flushed and checked only when it is whole, so a
+ * is the offset at which the device resumes. It is flushed and checked only when it is whole, so a
  * power failure can cost an upload its beginning, and cannot store a wrong file.
  */
 import { createHash } from 'node:crypto'
@@ -15,8 +15,8 @@ import {
   syncFolder
 } from '../../../adapters/filesystem/make-folder.ts'
 import type { StoreError } from '../../../dynamo/core/errors.ts'
-import { Refusal } from '../../http/failures.ts'
-import { pieceBytes } from '../pieces.ts'
+import { HttpError } from '../../http/failures.ts'
+import { chunkBytes } from '../chunks.ts'
 import type { Announced, Appending, ExtendedStorage } from './file-storage.ts'
 import { fileAt, filesIn, publishOnce } from './folder-tree.ts'
 
@@ -32,12 +32,12 @@ export function folderParts(
     await makePrivateFolder(dirname(draft))
     // Written at its offset, a part that two processes take at once does no harm.
     const handle = await open(draft, constants.O_WRONLY | constants.O_CREAT, 0o600)
-    const writing = handle.createWriteStream({ start: offset, highWaterMark: pieceBytes })
+    const writing = handle.createWriteStream({ start: offset, highWaterMark: chunkBytes })
     await pipeline(atMost(file.bytes - offset, body), writing)
     const reached = offset + writing.bytesWritten
     if (reached < file.bytes) return reached
     try {
-      await (write === undefined ? publish(file, draft) : write(piecesOf(draft)))
+      await (write === undefined ? publish(file, draft) : write(chunksOf(draft)))
     } finally {
       await abandon(file.path)
     }
@@ -45,7 +45,7 @@ export function folderParts(
   }
 
   async function publish(file: Announced, draft: string): Promise<void> {
-    const read = checked(file, piecesOf(draft))
+    const read = checked(file, chunksOf(draft))
     const nowhere = new Writable({ write: (_part, _encoding, done) => done() })
     await Promise.all([pipeline(read, nowhere), flush(draft)])
     const target = join(root, file.path)
@@ -57,8 +57,8 @@ export function folderParts(
   return { resume: { offsetOf, append }, unfinished: user => filesIn(parts, { user }), abandon }
 }
 
-export async function* piecesOf(path: string): AsyncGenerator<Uint8Array> {
-  yield* createReadStream(path, { highWaterMark: pieceBytes })
+export async function* chunksOf(path: string): AsyncGenerator<Uint8Array> {
+  yield* createReadStream(path, { highWaterMark: chunkBytes })
 }
 
 async function flush(path: string): Promise<void> {
@@ -79,31 +79,31 @@ async function* atMost(bytes: number, body: AsyncIterable<Uint8Array>): AsyncGen
   }
 }
 
-/** Passes the body on, and throws unless it has the size and the hash that `pieces.ts` gives. */
+/** Passes the body on, and throws unless it has the size and the hash that `chunks.ts` gives. */
 export async function* checked(
   { bytes, hash }: Announced,
   body: AsyncIterable<Uint8Array>
 ): AsyncGenerator<Uint8Array> {
   const whole = createHash('sha256')
-  let piece = createHash('sha256')
+  let chunk = createHash('sha256')
   let received = 0
   for await (const part of atMost(bytes, body)) {
     for (let rest = part; rest.length > 0;) {
-      const taken = rest.subarray(0, pieceBytes - (received % pieceBytes))
-      piece.update(taken)
+      const taken = rest.subarray(0, chunkBytes - (received % chunkBytes))
+      chunk.update(taken)
       received += taken.length
       rest = rest.subarray(taken.length)
-      if (received % pieceBytes === 0 || received === bytes) {
-        whole.update(piece.digest())
-        piece = createHash('sha256')
+      if (received % chunkBytes === 0 || received === bytes) {
+        whole.update(chunk.digest())
+        chunk = createHash('sha256')
       }
     }
     yield part
   }
-  if (received < bytes) throw new Refusal(400, 'ERR_ABORTED', 'The file did not arrive whole.')
+  if (received < bytes) throw new HttpError(400, 'ERR_ABORTED', 'The file did not arrive whole.')
   if (whole.digest('hex') !== hash) throw mismatch()
 }
 
 function mismatch(): StoreError {
-  return new Refusal(422, 'ERR_VALUE_MALFORMED', 'The bytes do not match their size and hash.')
+  return new HttpError(422, 'ERR_VALUE_MALFORMED', 'The bytes do not match their size and hash.')
 }

@@ -3,13 +3,13 @@ import { open, rm, writeFile, type FileHandle } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { makePrivateFolder, syncFolder } from '../../../adapters/filesystem/make-folder.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
-import { pieceBytes } from '../pieces.ts'
+import { chunkBytes } from '../chunks.ts'
 import { isUserSegment, missingError } from '../reference.ts'
-import { deleteOldDrafts, namesIn, unlessMissing, atomicWriteIn } from '../whole-file.ts'
-import { arrivalsFolder, isSelected, marksFolder, type FileStorage } from './file-storage.ts'
-import { checked, folderParts, piecesOf } from './folder-parts.ts'
+import { deleteOldDrafts, namesIn, unlessMissing, atomicWriteIn } from '../atomic-files.ts'
+import { arrivalsFolder, isSelected, tombstonesFolder, type FileStorage } from './file-storage.ts'
+import { checked, folderParts, chunksOf } from './folder-parts.ts'
 import { fileAt, filesIn, publishOnce } from './folder-tree.ts'
-import { asMade } from './wrapped-storage.ts'
+import { registerOriginal } from './wrapped-storage.ts'
 
 /**
  * Keeps files in a folder, which is made if it is missing.
@@ -20,7 +20,7 @@ export function folderStorage(folder: string): FileStorage {
   if (typeof folder !== 'string' || folder === '')
     throw new StoreError('ERR_OPTIONS', 'folderStorage needs the path of a folder.')
   const root = resolve(folder)
-  const marks = join(root, marksFolder)
+  const tombstones = join(root, tombstonesFolder)
   const arrivals = join(root, arrivalsFolder)
   const sizeOf = async (path: string): Promise<number | undefined> =>
     (await fileAt(root, path))?.bytes
@@ -30,7 +30,7 @@ export function folderStorage(folder: string): FileStorage {
     if (file === undefined) throw missingError(false)
     return streamOf(file, start, end)
   }
-  return asMade({
+  return registerOriginal({
     has: async path => {
       if ((await sizeOf(path)) === undefined) return false
       // The process that wrote the file may have died before it flushed the name.
@@ -65,26 +65,26 @@ export function folderStorage(folder: string): FileStorage {
         filesIn(root, { isWanted: group => isSelected(selection, group), after: selection.after }),
       // A hard link would have the time of its source, and a sweep would take it for an old file.
       copy: (from, to) =>
-        atomicWriteIn(root, join(root, to), piecesOf(join(root, from)), publishOnce),
+        atomicWriteIn(root, join(root, to), chunksOf(join(root, from)), publishOnce),
       delete: async path => {
-        const mark = join(marks, path)
-        const makeMark = async (): Promise<void> => {
-          await makePrivateFolder(dirname(mark))
-          await writeFile(mark, '', { mode: 0o600 })
-          await syncFolder(dirname(mark))
+        const tombstone = join(tombstones, path)
+        const writeTombstone = async (): Promise<void> => {
+          await makePrivateFolder(dirname(tombstone))
+          await writeFile(tombstone, '', { mode: 0o600 })
+          await syncFolder(dirname(tombstone))
         }
         const removeBytes = (): Promise<void> => rm(join(root, path), { force: true })
-        await makeMark().catch(async (error: unknown) => {
+        await writeTombstone().catch(async (error: unknown) => {
           const { code } = error as NodeJS.ErrnoException
           if (code !== 'ENOSPC' && code !== 'EDQUOT') throw error
-          // On a full disk, only the file itself can make room for its mark.
+          // On a full disk, only the file itself can free the space for its tombstone.
           await removeBytes()
-          await makeMark()
+          await writeTombstone()
         })
         await removeBytes()
         await rm(join(arrivals, path), { force: true })
       },
-      isDeleted: async path => (await fileAt(marks, path)) !== undefined,
+      isDeleted: async path => (await fileAt(tombstones, path)) !== undefined,
       arrivals: {
         has: async path => (await fileAt(arrivals, path)) !== undefined,
         add: async path => {
@@ -101,7 +101,7 @@ function streamOf(file: FileHandle, start: number, end: number): ReadableStream<
   let position = start
   const pull = async (controller: ReadableStreamDefaultController<Uint8Array>): Promise<void> => {
     try {
-      const buffer = Buffer.allocUnsafe(Math.min(pieceBytes / 4, end - position))
+      const buffer = Buffer.allocUnsafe(Math.min(chunkBytes / 4, end - position))
       const { bytesRead } = await file.read(buffer, 0, buffer.length, position)
       if (bytesRead === 0 && position < end) throw new Error('The file has become shorter.')
       position += bytesRead

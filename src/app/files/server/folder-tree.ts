@@ -1,8 +1,8 @@
-/** A folder with the layout `user/group/id`. Whatever else lies in it is passed over. */
+/** Walks a folder with the layout `user/group/id`, and skips whatever else lies in it. */
 import { link, rename, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isPath, isUserSegment, nameOf } from '../reference.ts'
-import { namesIn, unlessMissing } from '../whole-file.ts'
+import { namesIn, unlessMissing } from '../atomic-files.ts'
 import type { StoredFile } from './file-storage.ts'
 
 interface Walk {
@@ -14,7 +14,7 @@ interface Walk {
 const NO_LINKS = ['EPERM', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS', 'EINVAL', 'EISDIR']
 
 /** True for a folder that has only a part of a long group's name. */
-const goesOn = (name: string): boolean => /^[a-z\d_-]{240}_$/.test(name)
+const isContinued = (name: string): boolean => /^[a-z\d_-]{240}_$/.test(name)
 
 export async function fileAt(root: string, path: string): Promise<StoredFile | undefined> {
   const found = await stat(join(root, path)).catch(unlessMissing)
@@ -34,10 +34,13 @@ export async function* filesIn(
       .map(name => `${parent}${name}/`)
       .filter(folder => folder >= after.slice(0, folder.length))
       .sort()
-  async function* groupsIn(ofUser: string, begun: string): AsyncGenerator<string> {
+  async function* groupsIn(ofUser: string, groupPrefix: string): AsyncGenerator<string> {
     const isGroup = (name: string): boolean =>
-      nameOf(begun + name) !== undefined && isWanted(begun + name)
-    for (const folder of await foldersIn(ofUser + begun, name => goesOn(name) || isGroup(name)))
+      nameOf(groupPrefix + name) !== undefined && isWanted(groupPrefix + name)
+    for (const folder of await foldersIn(
+      ofUser + groupPrefix,
+      name => isContinued(name) || isGroup(name)
+    ))
       if (folder.endsWith('_/')) yield* groupsIn(ofUser, folder.slice(ofUser.length))
       else yield folder
   }

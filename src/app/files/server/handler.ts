@@ -6,7 +6,7 @@ import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import { grantsAdding, grantsKey } from '../../../dynamo/core/members/grants.ts'
 import { utf8 } from '../../../store/support/text.ts'
-import { failureOf, Refusal } from '../../http/failures.ts'
+import { failureOf, HttpError } from '../../http/failures.ts'
 import { loggedIn, mustGrantKey, type Login } from '../../http/login.ts'
 import type { HttpHandler } from '../../http/options.ts'
 import { mustBeOwnSite } from '../../http/origins.ts'
@@ -36,7 +36,7 @@ import {
   type GroupOptions
 } from './stored-files.ts'
 import { Uploads } from './uploads.ts'
-import type { Spaces } from './usage.ts'
+import type { TeamQuotas } from './usage.ts'
 
 /** `deleteGroup` resolved to `void` in 0.3.0, and still does where a program expects that. */
 type DeletedOrVoid<Wanted> = Wanted extends void ? Wanted : DeletedFiles
@@ -45,7 +45,7 @@ type DeletedOrVoid<Wanted> = Wanted extends void ? Wanted : DeletedFiles
 export interface FilesHandler<Extra = void> {
   (request: Request, extra: Extra): Promise<Response>
   /**
-   * Deletes a file for good, also one that is not uploaded yet. Its room is free at once.
+   * Deletes a file for good, also one that is not uploaded yet. Its space is free at once.
    *
    * @example await handle.delete(photo)
    */
@@ -79,7 +79,7 @@ export interface FilesHandler<Extra = void> {
    */
   list(group: string, options?: FileListOptions): Promise<FilePage>
   /**
-   * Copies a file to a group. The copy belongs to the same user, whose bound does not refuse it.
+   * Copies a file to a group. The copy belongs to the same user, whose quota does not refuse it.
    * Throws `ERR_NOT_FOUND` if the file is not uploaded yet, or is deleted.
    *
    * @example const shown = await handle.copy(photo, 'news')
@@ -107,8 +107,13 @@ export interface FilesHandler<Extra = void> {
 export interface InnerFilesHandler extends FilesHandler {
   filesOf(user: string): Promise<readonly string[]>
   eraseDeleted(user: string): Promise<void>
-  /** From now on, uploads ask `spaces`. The result lists the bytes of a user's files by group. */
-  shareWith(this: void, spaces: Spaces): (user: string) => Promise<ReadonlyMap<string, number>>
+  /**
+   * From now on, uploads ask `teamQuotas`. The result lists the bytes of a user's files by group.
+   */
+  shareWith(
+    this: void,
+    teamQuotas: TeamQuotas
+  ): (user: string) => Promise<ReadonlyMap<string, number>>
 }
 
 /** The file that a request is about. */
@@ -119,7 +124,7 @@ interface Target {
 }
 
 /** Anybody who may write can store a page, so no answer may be shown as one. */
-const USUAL = {
+const SECURITY_HEADERS = {
   'cache-control': 'no-store',
   'content-disposition': 'attachment',
   'content-security-policy': "default-src 'none'; sandbox",
@@ -129,7 +134,7 @@ const USUAL = {
 const METHODS = 'GET, HEAD, POST, PUT, PATCH, DELETE'
 /** So long can a shared cache still show a public file that was deleted. */
 const publicSeconds = 3600
-/** A delete leaves a mark, which takes none of the user's room. */
+/** Deletes are rate-limited, because each leaves a tombstone, which counts against no quota. */
 const deletesMax = { count: 10_000, everyMs: 3_600_000, users: 4096 } as const
 
 /**
@@ -159,7 +164,7 @@ export function filesHandler<Extra = void>(
     const target = targetOf(url, settings.path)
     if (method === 'OPTIONS') return preflight(request, METHODS)
     if (!METHODS.split(', ').includes(method))
-      throw new Refusal(405, 'ERR_USAGE', `This route takes ${METHODS}.`, { allow: METHODS })
+      throw new HttpError(405, 'ERR_USAGE', `This route takes ${METHODS}.`, { allow: METHODS })
     const caller = await who()
     const { path, query } = target
     if (method === 'DELETE' && !query.has('upload')) return remove(target, caller)
@@ -203,7 +208,7 @@ export function filesHandler<Extra = void>(
     if (method !== 'POST') return uploads.resume(file, request, method)
     if (from === null) return Response.json(await uploads.announce(file, query.has('upload')))
     const source = isPath(from) ? nameOf(groupOf(from)) : undefined
-    if (source === undefined) throw new Refusal(400, 'ERR_USAGE', 'from is no path of a file.')
+    if (source === undefined) throw new HttpError(400, 'ERR_USAGE', 'from is no path of a file.')
     // A copy whose answer was lost is made, whatever has become of the grant since.
     const state = await files.stateOfUpload(path)
     if (state.isStored) return Response.json(state)
@@ -240,14 +245,14 @@ export function filesHandler<Extra = void>(
     const hour = isOver ? { count: 0, sinceMs: nowMs } : last
     deletes.set(user, hour)
     if (++hour.count > deletesMax.count)
-      throw new Refusal(
+      throw new HttpError(
         429,
         'ERR_OVERLOADED',
         `A user may delete ${deletesMax.count} files an hour.`
       )
   }
 
-  /** The URL of a file. Its type is the caller's word, so only a harmless one is taken. */
+  /** The URL of a file. Its type comes from the caller, so only a harmless one is taken. */
   async function show(
     request: Request,
     { path, group, query }: Target,
@@ -276,14 +281,14 @@ export function filesHandler<Extra = void>(
   async function showToAnybody(request: Request, file: unknown): Promise<Response> {
     const { path, type, key } = checkedReference(file)
     if (key !== undefined)
-      throw new Refusal(400, 'ERR_USAGE', 'An encrypted file cannot be served. Use files.get.')
+      throw new HttpError(400, 'ERR_USAGE', 'An encrypted file cannot be served. Use files.get.')
     return downloads.serve(request, path, undefined, headersToShow(type, 'private, no-store'))
   }
 
   const answered = answering<Extra>(
     (request, extra) => answer(request, extra).catch((error: unknown) => failed(request, error)),
     settings,
-    USUAL
+    SECURITY_HEADERS
   )
   const handle: HttpHandler<Extra> = async (request, extra) => {
     const response = await answered(request, extra)
@@ -302,8 +307,8 @@ export function filesHandler<Extra = void>(
       files.deleteGroup(group, typeof given === 'number' ? undefined : given),
     filesOf: (user: string) => files.pathsOf(user),
     eraseDeleted: (user: string) => files.eraseDeleted(user),
-    shareWith: (spaces: Spaces) => {
-      files.usage.spaces = spaces
+    shareWith: (teamQuotas: TeamQuotas) => {
+      files.usage.teamQuotas = teamQuotas
       return (user: string) => files.usage.groupsOf(user)
     },
     list: (group: unknown, given?: unknown) => files.list(group, given),
@@ -313,7 +318,7 @@ export function filesHandler<Extra = void>(
       (request, file) =>
         showToAnybody(request, file).catch((error: unknown) => deletedAnswer(error, 410)),
       settings,
-      USUAL
+      SECURITY_HEADERS
     )
   })
 }
@@ -338,7 +343,7 @@ function targetOf({ pathname, searchParams }: URL, mountedAt: string): Target {
   const path = pathname.slice(mountedAt.length + 1)
   const group = isPath(path) && isUserSegment(userOf(path)) ? nameOf(groupOf(path)) : undefined
   if (!pathname.startsWith(`${mountedAt}/`) || group === undefined)
-    throw new Refusal(400, 'ERR_USAGE', 'This is no path of a file. Check the option path.')
+    throw new HttpError(400, 'ERR_USAGE', 'This is no path of a file. Check the option path.')
   return { path, group, query: searchParams }
 }
 
@@ -346,8 +351,8 @@ const isNamedBy = ({ user }: Login, segment: string | null): boolean =>
   user.isWellFormed() && segmentOfUser(user) === segment
 
 /**
- * Back shows what a browser has stored, and asks nobody. A program that sends a token has no such
- * button, so its cache may keep a private file if it asks again each time.
+ * The Back button shows what a browser has stored, and asks nobody. A program that sends a token
+ * has no such button, so its cache may keep a private file if it asks again each time.
  */
 function privateCaching({ headers }: Request): string {
   const isBrowser = headers.has('sec-fetch-mode') || headers.has('cookie')
@@ -358,7 +363,7 @@ function announced(path: string, query: URLSearchParams, bytesMax: number): Anno
   const bytes = query.get('bytes') ?? ''
   const hash = query.get('hash')
   if (!/^\d{1,15}$/.test(bytes) || !isHash(hash))
-    throw new Refusal(400, 'ERR_USAGE', 'An upload needs bytes and hash in its query.')
+    throw new HttpError(400, 'ERR_USAGE', 'An upload needs bytes and hash in its query.')
   if (Number(bytes) > bytesMax)
     throw new StoreError('ERR_VALUE_TOO_LARGE', `A file may have at most ${bytesMax} bytes.`)
   return { path, bytes: Number(bytes), hash }

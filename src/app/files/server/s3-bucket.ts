@@ -1,14 +1,14 @@
 /**
- * Requests to a bucket of S3. An answer counts only if it has the form that S3's reference gives,
+ * An S3 client for one bucket. An answer counts only if it has the form that S3's reference gives,
  * because a proxy's maintenance page and a login page have the status 200 too.
  */
 import { hash } from 'node:crypto'
 import { AwsClient } from 'aws4fetch'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { BucketCalls, type Attempt } from '../../../store/support/bucket-calls.ts'
-import { mediaTypeOf, s3CodeOf, shortText } from '../answers.ts'
+import { mediaTypeOf, s3CodeOf, shortText } from '../responses.ts'
 import { missingError } from '../reference.ts'
-import { permitMs } from './file-storage.ts'
+import { signedUrlMs } from './file-storage.ts'
 import type { S3Credentials, S3Keys } from './s3-keys.ts'
 import {
   fetchOnce,
@@ -26,7 +26,7 @@ export interface S3Answer {
   readonly text: string
 }
 
-interface Sent {
+interface SendOptions {
   readonly query?: Fields
   readonly headers?: Fields
   readonly body?: string
@@ -41,7 +41,7 @@ interface S3Request {
 }
 
 /** The URL of the bucket itself, and the folder in it that `bucketUrl` ends in. */
-interface Place {
+interface BucketLocation {
   readonly root: string
   readonly folder: string
   /** The name of the bucket, as its listing tells it. */
@@ -54,9 +54,9 @@ const deleteMsPerKey = 30
 const deletesMax = 1000
 /** A page of a listing has 1,000 keys of at most 1,024 bytes. */
 const answerBytesMax = 4 * 2 ** 20
-/** Errors that say nothing of what the key may do. */
-const passingCodes = /^(?:SlowDown|TooManyRequests|RequestTime)/
-/** The key has ended, or was replaced before its end. */
+/** Transient errors, which say nothing about the key's permissions. */
+const transientCodes = /^(?:SlowDown|TooManyRequests|RequestTime)/
+/** The credentials have expired, or were rotated. */
 const staleKeyCodes =
   /^(?:ExpiredToken|TokenRefreshRequired|Invalid(?:Token|AccessKeyId)|SignatureD)/
 const ENTITIES: Fields = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" }
@@ -67,7 +67,7 @@ export class S3Bucket {
   readonly #keys: S3Keys
   readonly #clients = new WeakMap<S3Credentials, AwsClient>()
   readonly #calls = new BucketCalls()
-  #place: Place | undefined
+  #location: BucketLocation | undefined
 
   constructor(url: string, region: string, keys: S3Keys) {
     this.#url = withoutPlus(url)
@@ -109,7 +109,7 @@ export class S3Bucket {
 
   /** The key in an element of a listing, without the folder of `bucketUrl`. */
   keyOf(element: string, tag = 'Key'): string {
-    return (textOf(element, tag) ?? '').slice(this.#place?.folder.length)
+    return (textOf(element, tag) ?? '').slice(this.#location?.folder.length)
   }
 
   /** A device drops its only copy for this answer, so no page of a proxy may pass for the object. */
@@ -123,8 +123,9 @@ export class S3Bucket {
   }
 
   /**
-   * Asks for the first byte. That costs as much as `HEAD` and a tenth of a listing, and unlike `HEAD`
-   * its answers have a form. Any other answer is left to a listing, which also names an error.
+   * Asks for the first byte. That costs as much as `HEAD` and a tenth of a listing, and unlike
+   * `HEAD` its answers have a recognisable format. Any other answer is left to a listing, which
+   * also names an error.
    */
   async #sizeOf(key: string, takesWhole: boolean): Promise<number | undefined> {
     const request = { headers: { range: 'bytes=0-0' } }
@@ -135,8 +136,8 @@ export class S3Bucket {
     const isBytes = mediaTypeOf({ headers }) === 'application/octet-stream'
     const [, ofRange] = /^bytes 0-0\/(\d+)$/.exec(headers.get('content-range') ?? '') ?? []
     const ofWhole = status === 200 && takesWhole ? headers.get('content-length') : undefined
-    const told = status === 206 ? ofRange : ofWhole
-    if (isBytes && told) return Number(told)
+    const size = status === 206 ? ofRange : ofWhole
+    if (isBytes && size) return Number(size)
     const [first] = elementsOf(await this.#page(key, { 'max-keys': '1' }), 'Contents')
     return first !== undefined && this.keyOf(first) === key
       ? Number(textOf(first, 'Size'))
@@ -148,7 +149,7 @@ export class S3Bucket {
    * the key or the server does not allow such a listing.
    */
   async uploads(prefix: string): Promise<string[] | undefined> {
-    const { root, folder } = await this.#knownPlace()
+    const { root, folder } = await this.#knownLocation()
     const found: string[] = []
     for (let more: Fields = {}; ;) {
       const query = { uploads: '', prefix: folder + prefix, ...more }
@@ -169,7 +170,7 @@ export class S3Bucket {
     if (![200, 404].includes(answer.status) || (await this.has(key))) throw unexpected(answer)
   }
 
-  /** The answer to `PUT` has no form, so another request confirms it. */
+  /** The answer to `PUT` has no body to check, so another request confirms it. */
   async putEmpty(key: string): Promise<void> {
     const answer = await this.send('PUT', key, { body: '' })
     if (answer.status !== 200 || !(await this.has(key))) throw unexpected(answer)
@@ -208,7 +209,7 @@ export class S3Bucket {
   /** S3 answers 200 also where it has deleted nothing, and lists the failures. */
   async deleteAll(keys: readonly string[]): Promise<void> {
     for (let from = 0; from < keys.length; from += deletesMax) {
-      const { root, folder } = await this.#knownPlace()
+      const { root, folder } = await this.#knownLocation()
       const objects = keys
         .slice(from, from + deletesMax)
         .map(key => (folder + key).replaceAll(/[&<>]/g, sign => `&#${sign.charCodeAt(0)};`))
@@ -226,7 +227,7 @@ export class S3Bucket {
   }
 
   async copy(from: string, to: string): Promise<void> {
-    const { root, folder, name = root.split('/').at(-1) ?? '' } = await this.#knownPlace()
+    const { root, folder, name = root.split('/').at(-1) ?? '' } = await this.#knownLocation()
     const headers = { 'x-amz-copy-source': withoutPlus(encodeURI(`/${name}/${folder}${from}`)) }
     await this.document('PUT', to, 'CopyObjectResult', { headers, body: '', extraMs: moveMs })
   }
@@ -246,14 +247,14 @@ export class S3Bucket {
     })
   }
 
-  /** The XML of an answer that must have this root. S3 can tell an error with the status 200. */
-  async document(method: string, key: string, root: string, sent: Sent): Promise<string> {
+  /** The XML of an answer that must have this root. S3 can report an error with the status 200. */
+  async document(method: string, key: string, root: string, sent: SendOptions): Promise<string> {
     const answer = await this.send(method, key, sent)
     if (!isDocument(answer, root)) throw unexpected(answer)
     return answer.text
   }
 
-  send(method: string, key: string, sent: Sent = {}): Promise<S3Answer> {
+  send(method: string, key: string, sent: SendOptions = {}): Promise<S3Answer> {
     return this.#send(method, `${this.#url}/${key}`, sent)
   }
 
@@ -265,40 +266,43 @@ export class S3Bucket {
   ): Promise<string> {
     const url = withQuery(`${this.#url}/${key}`, {
       ...query,
-      'X-Amz-Expires': `${permitMs / 1000}`
+      'X-Amz-Expires': `${signedUrlMs / 1000}`
     })
     const aws = { signQuery: true, allHeaders: true }
     const client = this.#clientOf(await this.#keys.current())
     return (await client.sign(url, { method, headers, aws })).url
   }
 
-  async #knownPlace(): Promise<Place> {
-    if (this.#place === undefined) await this.#page('', { 'max-keys': '1' })
-    return this.#place as Place
+  async #knownLocation(): Promise<BucketLocation> {
+    if (this.#location === undefined) await this.#page('', { 'max-keys': '1' })
+    return this.#location as BucketLocation
   }
 
-  /** A URL does not say where the bucket's name ends, so the first listing tries each place. */
+  /**
+   * A URL does not say where the bucket's name ends, so the first listing tries each split of the
+   * URL.
+   */
   async #page(prefix: string, given: Fields): Promise<string> {
     let first: S3Answer | undefined
-    for (const place of this.#place ? [this.#place] : placesOf(this.#url)) {
+    for (const location of this.#location ? [this.#location] : possibleLocationsOf(this.#url)) {
       const { after = '', ...rest } = given
       const query = {
         ...rest,
         'list-type': '2',
-        prefix: place.folder + prefix,
+        prefix: location.folder + prefix,
         // SeaweedFS lists nothing if the start lies outside the prefix.
-        ...(after !== '' && after.startsWith(prefix) && { 'start-after': place.folder + after })
+        ...(after !== '' && after.startsWith(prefix) && { 'start-after': location.folder + after })
       }
-      const answer = await this.#send('GET', `${place.root}/`, { query })
+      const answer = await this.#send('GET', `${location.root}/`, { query })
       first ??= answer
       if (!isDocument(answer, 'ListBucketResult')) continue
-      this.#place ??= { ...place, name: textOf(answer.text, 'Name') }
+      this.#location ??= { ...location, name: textOf(answer.text, 'Name') }
       return answer.text
     }
     throw unexpected(first as S3Answer)
   }
 
-  #send(method: string, url: string, { query = {}, ...rest }: Sent): Promise<S3Answer> {
+  #send(method: string, url: string, { query = {}, ...rest }: SendOptions): Promise<S3Answer> {
     return this.#call(withQuery(url, query), { ...rest, method }, async (response, attempt) => {
       const text = await shortText(response, answerBytesMax).catch(unreachable)
       mustHaveNoLateError(text, attempt)
@@ -306,11 +310,11 @@ export class S3Bucket {
     })
   }
 
-  /** `take` reads the body inside the attempt, so an answer that breaks off is asked for again. */
+  /** `readBody` reads the body inside the attempt, so an answer that breaks off is asked for again. */
   async #call<Result>(
     url: string,
     { method = 'GET', headers = {}, body, extraMs = 0 }: S3Request,
-    take: (response: Response, attempt: Attempt) => Promise<Result>
+    readBody: (response: Response, attempt: Attempt) => Promise<Result>
   ): Promise<Result> {
     const send = async (key: S3Credentials, attempt: Attempt): Promise<Response> => {
       // The signature of S3 leaves the body out.
@@ -324,7 +328,10 @@ export class S3Bucket {
         const isRefused = response.status === 400 || response.status === 403
         const code = isRefused ? s3CodeOf(await response.clone().text()) : undefined
         const hasNewKey = staleKeyCodes.test(code ?? '') && (await this.#keys.replace(key))
-        return take(hasNewKey ? await send(await this.#keys.current(), attempt) : response, attempt)
+        return readBody(
+          hasNewKey ? await send(await this.#keys.current(), attempt) : response,
+          attempt
+        )
       },
       { sentBytes: body?.length ?? 0, extraMs }
     )
@@ -360,7 +367,7 @@ async function withText(
   return { status, headers, text: await shortText(response).catch(unreachable) }
 }
 
-function placesOf(url: string): Place[] {
+function possibleLocationsOf(url: string): BucketLocation[] {
   const { origin, pathname } = new URL(url)
   const names = pathname.split('/').filter(name => name !== '')
   return Array.from({ length: names.length + 1 }, (_, folders) => ({
@@ -371,6 +378,7 @@ function placesOf(url: string): Place[] {
 
 /** True for a whole XML document with this root. */
 function isDocument({ status, text }: S3Answer, root: string): boolean {
+  // After the XML declaration comes the root, which has a closing tag or is self-closing.
   const body = text.replace(/^\s*<\?xml[^>]*>/, '').trim()
   const isWhole = body.endsWith(`</${root}>`) || /^<[^>]*\/>$/.test(body)
   return status === 200 && new RegExp(`^<${root}[\\s/>]`).test(body) && isWhole
@@ -380,7 +388,7 @@ function isDocument({ status, text }: S3Answer, root: string): boolean {
 function refusesUploads(answer: S3Answer): boolean {
   const { status, text } = answer
   const code = s3CodeOf(text)
-  const isDenied = status >= 400 && status < 500 && code !== undefined && !passingCodes.test(code)
+  const isDenied = status >= 400 && status < 500 && code !== undefined && !transientCodes.test(code)
   return isDenied || status === 405 || status === 501 || isDocument(answer, 'ListBucketResult')
 }
 
@@ -411,6 +419,7 @@ export function elementsOf(xml: string, tag: string): string[] {
 
 /** The text of the first element with this tag. */
 export function textOf(xml: string, tag: string): string | undefined {
+  // Decodes entities such as `&amp;`, `&#38;` and `&#x26;`. The leading 0 makes `x26` a hex number.
   return elementsOf(xml, tag)[0]?.replace(/&(#?)(\w{1,6});/g, (all, isNumber, name: string) =>
     isNumber ? String.fromCharCode(Number(`0${name}`)) : (ENTITIES[name] ?? all)
   )

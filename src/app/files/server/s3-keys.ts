@@ -1,6 +1,9 @@
-/** The key that signs requests to S3. That of a role changes every few hours. */
+/**
+ * Caches and refreshes the credentials that sign requests to S3. Those of a role rotate every few
+ * hours.
+ */
 import { StoreError } from '../../../dynamo/core/errors.ts'
-import { permitMs } from './file-storage.ts'
+import { signedUrlMs } from './file-storage.ts'
 
 /** A key, in the form that the credential providers of AWS's SDK give. */
 export interface S3Credentials {
@@ -14,60 +17,63 @@ export interface S3Credentials {
   readonly expiration?: Date | undefined
 }
 
-interface Held {
+interface CachedKey {
   readonly key: S3Credentials
   readonly renewAt: number
 }
 
 /** A signed URL ends with its key, so a key is renewed while it still outlasts a URL. */
-const renewBeforeMs = permitMs + 60_000
+const renewBeforeMs = signedUrlMs + 60_000
 /** A provider keeps its key until minutes before the end, and a key may not say when it ends. */
-const askEveryMs = 60_000
-const answerMs = 10_000
+const refreshEveryMs = 60_000
+const providerTimeoutMs = 10_000
 
 export class S3Keys {
-  readonly #give: () => unknown
-  #held: Held | undefined
-  #asked: Promise<S3Credentials> | undefined
+  readonly #provider: () => unknown
+  #cached: CachedKey | undefined
+  #refreshing: Promise<S3Credentials> | undefined
 
-  constructor(give: () => unknown) {
-    this.#give = give
+  constructor(provider: () => unknown) {
+    this.#provider = provider
   }
 
   async current(): Promise<S3Credentials> {
-    return this.#held !== undefined && Date.now() < this.#held.renewAt
-      ? this.#held.key
+    return this.#cached !== undefined && Date.now() < this.#cached.renewAt
+      ? this.#cached.key
       : this.#renewed()
   }
 
   /** S3 has refused this key. Resolves to true if there is another one by now. */
   async replace(refused: S3Credentials): Promise<boolean> {
-    const key = await (this.#held?.key === refused ? this.#renewed() : this.current())
+    const key = await (this.#cached?.key === refused ? this.#renewed() : this.current())
     const parts = ['accessKeyId', 'secretAccessKey', 'sessionToken'] as const
     return parts.some(part => key[part] !== refused[part])
   }
 
   #renewed(): Promise<S3Credentials> {
-    return (this.#asked ??= this.#ask()
+    return (this.#refreshing ??= this.#callProvider()
       .catch((error: unknown) => {
-        // The provider is away, and the last key is still good.
-        const last = this.#held?.key
+        // The provider is unreachable, and the last key is still good.
+        const last = this.#cached?.key
         if (last === undefined || leftMsOf(last) <= 0) throw error
         return last
       })
       .then(key => {
         const leftMs = leftMsOf(key)
-        const keptMs = Math.max(leftMs - renewBeforeMs, Math.min(leftMs / 2, askEveryMs))
-        this.#held = { key, renewAt: Date.now() + (key.expiration ? keptMs : askEveryMs) }
+        const keptMs = Math.max(leftMs - renewBeforeMs, Math.min(leftMs / 2, refreshEveryMs))
+        this.#cached = { key, renewAt: Date.now() + (key.expiration ? keptMs : refreshEveryMs) }
         return key
       })
-      .finally(() => (this.#asked = undefined)))
+      .finally(() => (this.#refreshing = undefined)))
   }
 
-  async #ask(): Promise<S3Credentials> {
-    const { promise: late, reject } = Promise.withResolvers<never>()
-    const timer = setTimeout(() => reject(new Error(`No answer in ${answerMs} ms.`)), answerMs)
-    const given = await Promise.race([(async () => this.#give())(), late])
+  async #callProvider(): Promise<S3Credentials> {
+    const { promise: timeout, reject } = Promise.withResolvers<never>()
+    const timer = setTimeout(
+      () => reject(new Error(`No answer in ${providerTimeoutMs} ms.`)),
+      providerTimeoutMs
+    )
+    const given = await Promise.race([(async () => this.#provider())(), timeout])
       .catch((cause: unknown) => {
         const message = 'The function credentials of s3Storage gave no key. See the cause.'
         throw new StoreError('ERR_IO', message, { cause })

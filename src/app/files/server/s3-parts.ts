@@ -1,9 +1,9 @@
 /**
  * Multipart uploads of S3. The bucket is asked which parts it has, so neither a device nor a server
- * has to remember an upload, and any server can go on with it.
+ * has to remember an upload, and any server can resume it.
  */
 import { isStoreError } from '../../../dynamo/core/errors.ts'
-import { s3CodeOf } from '../answers.ts'
+import { s3CodeOf } from '../responses.ts'
 import { isPath } from '../reference.ts'
 import { s3PartBytes, type ExtendedStorage, type Multipart } from './file-storage.ts'
 import { elementsOf, moveMs, textOf, timeOf, unexpected, type S3Bucket } from './s3-bucket.ts'
@@ -50,13 +50,14 @@ export function s3Parts(
     if (uploads === undefined) return 'not allowed'
     const query = { uploadId: uploads[0]?.uploadId ?? (await begin(path)) }
     const listed = await bucket.document('GET', path, 'ListPartsResult', { query })
-    const there = new Map(
+    const uploaded = new Map(
       elementsOf(listed, 'Part').map(part => [textOf(part, 'PartNumber'), part])
     )
     const all = Array.from({ length: Math.ceil(bytes / s3PartBytes) }, (_, index) => {
       const partNumber = `${index + 1}`
       const offset = index * s3PartBytes
-      const [part = '', size] = [there.get(partNumber), Math.min(s3PartBytes, bytes - offset)]
+      const part = uploaded.get(partNumber) ?? ''
+      const size = Math.min(s3PartBytes, bytes - offset)
       const etag = textOf(part, 'Size') === `${size}` ? elementsOf(part, 'ETag')[0] : undefined
       return { partNumber, offset, bytes: size, etag }
     })

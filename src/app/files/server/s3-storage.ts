@@ -4,7 +4,7 @@ import { groupOf, isPath } from '../reference.ts'
 import {
   arrivalsFolder,
   isSelected,
-  marksFolder,
+  tombstonesFolder,
   type FileStorage,
   type Selection,
   type StoredFile
@@ -12,7 +12,7 @@ import {
 import { S3Bucket, textOf, timeOf } from './s3-bucket.ts'
 import { fitsHeader, S3Keys, type S3Credentials } from './s3-keys.ts'
 import { s3Parts } from './s3-parts.ts'
-import { asMade } from './wrapped-storage.ts'
+import { registerOriginal } from './wrapped-storage.ts'
 
 /** The options of `s3Storage`. Nothing is taken from the environment. */
 export interface S3Options {
@@ -88,7 +88,7 @@ export function s3Storage(options: S3Options | S3RoleOptions): FileStorage {
         if (file.path > after && isSelected(selection, groupOf(file.path))) yield file
     }
   }
-  return asMade({
+  return registerOriginal({
     has: path => bucket.has(path),
     sizes: async user => {
       const sizes = new Map<string, number>()
@@ -117,11 +117,11 @@ export function s3Storage(options: S3Options | S3RoleOptions): FileStorage {
       list,
       copy: (from, to) => bucket.copy(from, to),
       delete: async path => {
-        await bucket.putEmpty(`${marksFolder}/${path}`)
+        await bucket.putEmpty(`${tombstonesFolder}/${path}`)
         await bucket.delete(path)
         await bucket.delete(`${arrivalsFolder}/${path}`)
       },
-      isDeleted: path => bucket.has(`${marksFolder}/${path}`),
+      isDeleted: path => bucket.has(`${tombstonesFolder}/${path}`),
       arrivals: {
         has: path => bucket.has(`${arrivalsFolder}/${path}`),
         add: path => bucket.putEmpty(`${arrivalsFolder}/${path}`)

@@ -1,7 +1,7 @@
 /** What the routes and the app do with stored files: look them up, read, list, copy and delete them. */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { OptionReader } from '../../../store/support/option-reader.ts'
-import { decrypt, hashOf, randomHex, storedBytes } from '../pieces.ts'
+import { decrypt, hashOf, randomHex, storedBytes } from '../chunks.ts'
 import {
   checkedPath,
   checkedReference,
@@ -88,7 +88,9 @@ export class StoredFiles {
     return this.#unlessDeleted(path, await this.storage.has(path))
   }
 
-  /** The mark is read last, so a file that is being deleted is never taken for a missing one. */
+  /**
+   * The tombstone is read last, so a file that is being deleted is never taken for a missing one.
+   */
   async #unlessDeleted(path: string, isStored: boolean): Promise<FileState> {
     if ((await this.storage.extended?.isDeleted(path)) !== true) return { isStored }
     // An upload was under way during the delete, or a backup has brought the bytes back.
@@ -104,7 +106,8 @@ export class StoredFiles {
   async stateOfUpload(path: string): Promise<FileState> {
     const { arrivals } = this.storage.extended ?? {}
     const [state, hasArrived] = await Promise.all([this.#sureStateOf(path), arrivals?.has(path)])
-    // A full disk takes no mark, and the file is stored all the same. The next question tries again.
+    // A full disk takes no marker, and the file is stored all the same. The next request tries
+    // again.
     if (state.isStored && !state.isDeleted && !hasArrived) await arrivals?.add(path).catch(() => {})
     return hasArrived === true ? { ...state, isStored: true } : state
   }
@@ -229,7 +232,10 @@ export class StoredFiles {
     return deleted
   }
 
-  /** The wrapper comes first, since it may archive the files or keep some. The others get marks. */
+  /**
+   * The wrapper comes first, since it may archive the files or keep some. The others get
+   * tombstones.
+   */
   async *#deletedByWrapper(selection: Selection): AsyncGenerator<StoredFile> {
     const files: StoredFile[] = []
     for await (const file of this.extended.list(selection)) files.push(file)

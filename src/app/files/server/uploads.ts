@@ -1,41 +1,41 @@
 /**
- * Takes files. A folder takes one whole, or in parts by the core protocol of tus 1.0. For S3 the
- * handler signs a URL for the whole file, or one for each part of a multipart upload.
+ * Receives uploads. A folder takes one whole, or in parts by the core protocol of tus 1.0. For S3
+ * the handler signs a URL for the whole file, or one for each part of a multipart upload.
  */
 import { Counts } from '../../../dynamo/core/containers/counts.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { readBefore } from '../../http/body.ts'
-import { Refusal } from '../../http/failures.ts'
-import { mediaTypeOf } from '../answers.ts'
+import { HttpError } from '../../http/failures.ts'
+import { mediaTypeOf } from '../responses.ts'
 import { missingError, userOf } from '../reference.ts'
-import { tusHeaders, type Permit } from '../remote.ts'
-import { permitMs, s3PartBytes, type Announced, type Appending } from './file-storage.ts'
+import { tusHeaders, type UploadPlan } from '../remote.ts'
+import { signedUrlMs, s3PartBytes, type Announced, type Appending } from './file-storage.ts'
 import type { StoredFiles } from './stored-files.ts'
 import { wrapsUpload } from './wrapped-storage.ts'
 
 const uploadsOfUserMax = 8
-/** Between two of its requests, an upload keeps its room for so long. */
-const pauseMs = 30_000
-/** The parts of an upload are dropped when it has stood still for so long. */
+/** Between two of its requests, an upload keeps its reservation for so long. */
+const reservationMs = 30_000
+/** The parts of an upload are dropped when it has been idle for so long. */
 const unfinishedMs = 7 * 86_400_000
 const cleanEveryMs = 3_600_000
 
 export class Uploads {
   readonly #files: StoredFiles
-  readonly #silenceMs: number
+  readonly #idleTimeoutMs: number
   readonly #report: (error: unknown) => void
   readonly #running = new Counts<string>()
   #cleanedAt = -Infinity
   #hasReportedParts = false
 
-  constructor(files: StoredFiles, silenceMs: number, report: (error: unknown) => void) {
+  constructor(files: StoredFiles, idleTimeoutMs: number, report: (error: unknown) => void) {
     this.#files = files
-    this.#silenceMs = silenceMs
+    this.#idleTimeoutMs = idleTimeoutMs
     this.#report = report
   }
 
   /** Says where the bytes go. `takesParts` is false for a device that can only send them whole. */
-  announce(file: Announced, takesParts: boolean): Promise<Permit> {
+  announce(file: Announced, takesParts: boolean): Promise<UploadPlan> {
     return this.#unlessStored(file, async () => {
       const { storage, usage } = this.#files
       const resume = takesParts ? storage.extended?.resume : undefined
@@ -44,7 +44,7 @@ export class Uploads {
         const isResumable = resume !== undefined && 'offsetOf' in resume
         return { isStored: false, ...(isResumable && { offset: await this.#offsetOf(file) }) }
       }
-      await usage.reserve(file, permitMs)
+      await usage.reserve(file, signedUrlMs)
       const isInParts = file.bytes > s3PartBytes && !wrapsUpload(storage)
       if (resume !== undefined && 'signParts' in resume && isInParts) {
         const signed = await resume.signParts(file)
@@ -55,11 +55,11 @@ export class Uploads {
     })
   }
 
-  copy(file: Announced, from: string): Promise<Permit> {
+  copy(file: Announced, from: string): Promise<UploadPlan> {
     return this.#unlessStored(file, async () => {
       const files = this.#files
       if ((await files.sizeOf(from)) !== file.bytes)
-        throw new Refusal(
+        throw new HttpError(
           422,
           'ERR_VALUE_MALFORMED',
           'The file has another size than its reference.'
@@ -72,14 +72,14 @@ export class Uploads {
     })
   }
 
-  put(file: Announced, request: Request): Promise<Permit> {
+  put(file: Announced, request: Request): Promise<UploadPlan> {
     const { storage, usage } = this.#files
-    const way = storage.upload
-    if ('sign' in way) return this.announce(file, false)
+    const upload = storage.upload
+    if ('sign' in upload) return this.announce(file, false)
     return this.#unlessStored(file, async overtaken => {
       await usage.reserve(file, Infinity)
-      const body = partsOf(request, this.#silenceMs, overtaken)
-      await this.#counted(file, () => way.write(file, body)).catch((error: unknown) =>
+      const body = partsOf(request, this.#idleTimeoutMs, overtaken)
+      await this.#counted(file, () => upload.write(file, body)).catch((error: unknown) =>
         this.#failed(file, error)
       )
       // An earlier attempt may have left parts.
@@ -96,13 +96,13 @@ export class Uploads {
       const known = await this.#offsetOf(file)
       if (given === undefined) return { isStored: false, offset: known }
       if (given !== known)
-        throw new Refusal(409, 'ERR_CONFLICT', `The upload goes on at the byte ${known}.`)
+        throw new HttpError(409, 'ERR_CONFLICT', `The upload goes on at the byte ${known}.`)
       await usage.reserve(file, Infinity)
-      const body = partsOf(request, this.#silenceMs, overtaken)
+      const body = partsOf(request, this.#idleTimeoutMs, overtaken)
       const reached = await this.#counted(file, () => this.#append(file, known, body))
-        // Only an upload that has bytes here needs its room.
-        .finally(() => usage.hold(file.path, known > 0 ? pauseMs : 0))
-      if (reached > 0) usage.hold(file.path, pauseMs)
+        // Only an upload that has bytes here needs its reservation.
+        .finally(() => usage.hold(file.path, known > 0 ? reservationMs : 0))
+      if (reached > 0) usage.hold(file.path, reservationMs)
       return reached === file.bytes ? this.#stored(file) : { isStored: false, offset: reached }
     })
     if (isDeleted) throw missingError(true)
@@ -130,7 +130,7 @@ export class Uploads {
   get #appending(): Appending {
     const { resume } = this.#files.extended
     if ('append' in resume) return resume
-    throw new Refusal(400, 'ERR_USAGE', 'The bytes go to the URLs that POST names.')
+    throw new HttpError(400, 'ERR_USAGE', 'The bytes go to the URLs that POST names.')
   }
 
   /** More bytes than the file has were announced as another file. */
@@ -143,8 +143,8 @@ export class Uploads {
 
   #unlessStored(
     { path }: Announced,
-    work: (overtaken: AbortSignal) => Promise<Permit>
-  ): Promise<Permit> {
+    work: (overtaken: AbortSignal) => Promise<UploadPlan>
+  ): Promise<UploadPlan> {
     this.#cleanIfDue()
     const files = this.#files
     return files.mutex.run(path, async overtaken => {
@@ -155,7 +155,7 @@ export class Uploads {
   }
 
   /** Another server may have deleted the file while it arrived. */
-  #stored({ path }: Announced): Promise<Permit> {
+  #stored({ path }: Announced): Promise<UploadPlan> {
     this.#files.usage.stored(path)
     return this.#files.stateOfUpload(path)
   }
@@ -168,7 +168,11 @@ export class Uploads {
   async #counted<Result>({ path }: Announced, work: () => Promise<Result>): Promise<Result> {
     const user = userOf(path)
     if ((this.#running.get(user) ?? 0) >= uploadsOfUserMax)
-      throw new Refusal(429, 'ERR_OVERLOADED', `A user may send ${uploadsOfUserMax} files at once.`)
+      throw new HttpError(
+        429,
+        'ERR_OVERLOADED',
+        `A user may send ${uploadsOfUserMax} files at once.`
+      )
     this.#running.add(user, 1)
     return work().finally(() => this.#running.add(user, -1))
   }
@@ -199,13 +203,14 @@ export class Uploads {
 function offsetIn(request: Request): number {
   const { headers } = request
   if (headers.get('tus-resumable') !== tusHeaders['tus-resumable'])
-    throw new Refusal(412, 'ERR_USAGE', 'A part needs Tus-Resumable: 1.0.0.', {
+    throw new HttpError(412, 'ERR_USAGE', 'A part needs Tus-Resumable: 1.0.0.', {
       'tus-version': tusHeaders['tus-resumable']
     })
   if (mediaTypeOf(request) !== tusHeaders['content-type'])
-    throw new Refusal(415, 'ERR_USAGE', `A part has the type ${tusHeaders['content-type']}.`)
+    throw new HttpError(415, 'ERR_USAGE', `A part has the type ${tusHeaders['content-type']}.`)
   const offset = headers.get('upload-offset') ?? ''
-  if (!/^\d{1,15}$/.test(offset)) throw new Refusal(400, 'ERR_USAGE', 'A part needs Upload-Offset.')
+  if (!/^\d{1,15}$/.test(offset))
+    throw new HttpError(400, 'ERR_USAGE', 'A part needs Upload-Offset.')
   return Number(offset)
 }
 
@@ -215,7 +220,7 @@ function offsetIn(request: Request): number {
  */
 async function* partsOf(
   { body, bodyUsed, signal }: Request,
-  silenceMs: number,
+  idleTimeoutMs: number,
   overtaken: AbortSignal
 ): AsyncGenerator<Uint8Array> {
   if (bodyUsed) throw readBefore()
@@ -229,7 +234,7 @@ async function* partsOf(
   overtaken.addEventListener('abort', giveUp)
   try {
     while (!overtaken.aborted) {
-      const timer = setTimeout(giveUp, silenceMs)
+      const timer = setTimeout(giveUp, idleTimeoutMs)
       const part = await reader
         .read()
         .catch(unlessBrokenOff)

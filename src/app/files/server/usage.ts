@@ -7,16 +7,16 @@
  */
 import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
-import { Refusal } from '../../http/failures.ts'
+import { HttpError } from '../../http/failures.ts'
 import { countedBytes, groupOf, nameOf, userOf } from '../reference.ts'
-import { permitMs, type Announced, type FileStorage } from './file-storage.ts'
+import { signedUrlMs, type Announced, type FileStorage } from './file-storage.ts'
 
-/** The bound of a team, which its entries and the files of all users share. */
-export interface SharedBound {
+/** The quota of a team, which its entries and the files of all users share. */
+export interface TeamQuota {
   readonly name: string
   readonly bytesMax: number
   bytes(): number
-  /** Notes a refusal, and returns its reason. */
+  /** Records a refusal, and returns its reason. */
   refuse(): string
 }
 
@@ -24,20 +24,20 @@ export interface SharedBound {
 type Groups = ReadonlyMap<string, number>
 
 /** What the teams of an app know of groups. A user is the first segment of a path. */
-export interface Spaces {
-  /** Resolves when `boundOf` knows the group. */
+export interface TeamQuotas {
+  /** Resolves when `quotaOfGroup` knows the group. */
   prepare(group: string): Promise<void>
-  boundOf(group: string): SharedBound | undefined
-  note(user: string, groups: Groups): void
+  quotaOfGroup(group: string): TeamQuota | undefined
+  recordUsage(user: string, groups: Groups): void
   /** A file has come or gone, and the user's others are not listed. */
-  doubt(user: string, group: string): void
+  invalidate(user: string, group: string): void
   /** The bytes that she cannot delete, because she has left their team or lost her role there. */
-  closedBytes(user: string, groups: Groups): Promise<number>
+  inaccessibleBytes(user: string, groups: Groups): Promise<number>
 }
 
 interface Unfinished {
   readonly bytes: number
-  /** When its room may be taken. */
+  /** When its reservation may be taken. */
   readonly idleAt: number
 }
 
@@ -45,12 +45,15 @@ type Uploading = readonly (readonly [path: string, upload: Unfinished])[]
 
 const usersMax = 4096
 const listingMs = 60_000
-/** So many times her bound may a user have in past teams, or joining and leaving would have no end. */
-const closedTimesMax = 3
+/**
+ * A user may have this multiple of her quota in past teams. Without a limit, she could store any
+ * amount by joining and leaving.
+ */
+const inaccessibleFactorMax = 3
 
 const groupNameOf = (path: string): string => nameOf(groupOf(path)) ?? ''
 
-class Account {
+class UserUsage {
   readonly unfinished = new Map<string, Unfinished>()
   /** Signed URLs of uploads that were cancelled. Nobody can revoke them. */
   revoked: (readonly [path: string, upload: Unfinished])[] = []
@@ -65,8 +68,9 @@ class Account {
 
   set(path: string, bytes: number | undefined): void {
     const before = this.sizes.get(path)
-    const [less, more] = [before, bytes].map(each => (each === undefined ? 0 : countedBytes(each)))
-    const added = (more ?? 0) - (less ?? 0)
+    const countedBefore = before === undefined ? 0 : countedBytes(before)
+    const countedAfter = bytes === undefined ? 0 : countedBytes(bytes)
+    const added = countedAfter - countedBefore
     const group = groupNameOf(path)
     if (added !== 0) this.groups.set(group, (this.groups.get(group) ?? 0) + added)
     if (bytes === undefined) this.sizes.delete(path)
@@ -77,10 +81,10 @@ class Account {
 }
 
 export class Usage {
-  spaces: Spaces | undefined
+  teamQuotas: TeamQuotas | undefined
   readonly #storage: FileStorage
   readonly #bytesMax: number
-  #accounts = new RecentMap<string, Account>(usersMax)
+  #users = new RecentMap<string, UserUsage>(usersMax)
 
   constructor(storage: FileStorage, bytesMax: number) {
     this.#storage = storage
@@ -88,44 +92,45 @@ export class Usage {
   }
 
   /**
-   * Throws `ERR_QUOTA` if the user or the team has no room for the file, and `ERR_OVERLOADED` if other uploads
-   * have that room for now. Without `holdMs` it only checks.
+   * Throws `ERR_QUOTA` if the user or the team has no space for the file, and `ERR_OVERLOADED` if
+   * other uploads have reserved that space for now. Without `holdMs` it only checks.
    */
   async reserve({ path, bytes }: Announced, holdMs?: number): Promise<void> {
     const user = userOf(path)
     const group = groupNameOf(path)
-    await this.spaces?.prepare(group)
-    const account = this.#open(user)
-    const shared = this.spaces?.boundOf(group)
+    await this.teamQuotas?.prepare(group)
+    const usage = this.#open(user)
+    const shared = this.teamQuotas?.quotaOfGroup(group)
     const bytesMax = shared?.bytesMax ?? this.#bytesMax
-    const sharesBound = ([other]: readonly [string, Unfinished]): boolean =>
-      this.spaces?.boundOf(groupNameOf(other))?.name === shared?.name
-    let closed = 0
-    const used = (): number => shared?.bytes() ?? sumOfGroups(this.#ownGroups(account)) - closed
-    const { unfinished } = account
+    const sharesQuota = ([other]: readonly [string, Unfinished]): boolean =>
+      this.teamQuotas?.quotaOfGroup(groupNameOf(other))?.name === shared?.name
+    let inaccessible = 0
+    const used = (): number => shared?.bytes() ?? sumOfGroups(this.#ownGroups(usage)) - inaccessible
+    const { unfinished } = usage
     // A URL that was signed for more bytes is still valid.
     const needed = (): number => countedBytes(Math.max(bytes, unfinished.get(path)?.bytes ?? 0))
     const isFull = (): boolean => used() + needed() > bytesMax
-    // Another server may have deleted a file. Refusals spend a tenth of the time on looking.
-    const freshMs = isFull() ? 10 * account.listingTookMs : listingMs
-    if (performance.now() - account.listedAt >= freshMs) await this.#listed(user, account)
-    this.spaces?.note(user, account.groups)
-    if (shared === undefined && isFull()) closed = await this.#closedBytes(user, account)
+    // Another server may have deleted a file. Refusals spend a tenth of the time on listing.
+    const freshMs = isFull() ? 10 * usage.listingTookMs : listingMs
+    if (performance.now() - usage.listedAt >= freshMs) await this.#listed(user, usage)
+    this.teamQuotas?.recordUsage(user, usage.groups)
+    if (shared === undefined && isFull()) inaccessible = await this.#inaccessibleBytes(user, usage)
     for (;;) {
       if (isFull())
         throw new StoreError(
           'ERR_QUOTA',
           shared?.refuse() ?? `The files of a user may have ${bytesMax} bytes.`
         )
-      const others = [...unfinished].filter(upload => upload[0] !== path && sharesBound(upload))
-      account.revoked = account.revoked.filter(([, upload]) => isActive(upload))
-      // Cancelling frees the room at once, until the URLs that are still valid could fill it twice.
-      const revoked = Math.max(sumOf(account.revoked.filter(sharesBound)) - bytesMax, 0)
-      const ofTeam = shared === undefined ? [] : this.#activeBeside(account).filter(sharesBound)
+      const others = [...unfinished].filter(upload => upload[0] !== path && sharesQuota(upload))
+      usage.revoked = usage.revoked.filter(([, upload]) => isActive(upload))
+      // Cancelling frees the space at once, until the URLs that are still valid could fill it
+      // twice.
+      const revoked = Math.max(sumOf(usage.revoked.filter(sharesQuota)) - bytesMax, 0)
+      const ofTeam = shared === undefined ? [] : this.#activeBeside(usage).filter(sharesQuota)
       if (used() + needed() + sumOf(others) + sumOf(ofTeam) + revoked <= bytesMax) break
       const [idle] = others.find(([, upload]) => !isActive(upload)) ?? []
       if (idle === undefined)
-        throw new Refusal(429, 'ERR_OVERLOADED', 'Other uploads take the room for now.')
+        throw new HttpError(429, 'ERR_OVERLOADED', 'Other uploads take the room for now.')
       await this.#storage.extended?.abandon(idle)
       unfinished.delete(idle)
     }
@@ -133,9 +138,9 @@ export class Usage {
       unfinished.set(path, { bytes: needed(), idleAt: performance.now() + holdMs })
   }
 
-  /** The upload keeps its room for this long from now. */
+  /** The upload keeps its reservation for this long from now. */
   hold(path: string, holdMs: number): void {
-    const { unfinished } = this.#accounts.get(userOf(path)) ?? {}
+    const { unfinished } = this.#users.get(userOf(path)) ?? {}
     const upload = unfinished?.get(path)
     if (upload !== undefined)
       unfinished?.set(path, { ...upload, idleAt: performance.now() + holdMs })
@@ -143,83 +148,84 @@ export class Usage {
 
   /** Without `bytes`, the file has as many as were reserved. */
   stored(path: string, bytes?: number): void {
-    const account = this.#accounts.get(userOf(path))
-    const size = bytes ?? account?.unfinished.get(path)?.bytes
-    if (size !== undefined) account?.set(path, size)
-    this.#tell(path)
+    const usage = this.#users.get(userOf(path))
+    const size = bytes ?? usage?.unfinished.get(path)?.bytes
+    if (size !== undefined) usage?.set(path, size)
+    this.#notifyTeam(path)
   }
 
   /** The upload has ended without a file. */
   release(path: string): void {
-    const account = this.#accounts.get(userOf(path))
-    const upload = account?.unfinished.get(path)
-    if (upload !== undefined && 'sign' in this.#storage.upload)
-      account?.revoked.push([path, upload])
-    account?.unfinished.delete(path)
+    const usage = this.#users.get(userOf(path))
+    const upload = usage?.unfinished.get(path)
+    if (upload !== undefined && 'sign' in this.#storage.upload) usage?.revoked.push([path, upload])
+    usage?.unfinished.delete(path)
   }
 
   deleted(path: string): void {
     this.release(path)
-    this.#accounts.get(userOf(path))?.set(path, undefined)
-    this.#tell(path)
+    this.#users.get(userOf(path))?.set(path, undefined)
+    this.#notifyTeam(path)
   }
 
   /** Counts anew. */
   reset(): void {
-    this.#accounts = new RecentMap(usersMax)
+    this.#users = new RecentMap(usersMax)
   }
 
   /** Lists the storage. */
   async groupsOf(user: string): Promise<Groups> {
-    const account = this.#open(user)
-    await this.#listed(user, account)
-    return account.groups
+    const usage = this.#open(user)
+    await this.#listed(user, usage)
+    return usage.groups
   }
 
-  #open(user: string): Account {
-    const account = this.#accounts.get(user) ?? new Account()
-    this.#accounts.set(user, account)
-    return account
+  #open(user: string): UserUsage {
+    const usage = this.#users.get(user) ?? new UserUsage()
+    this.#users.set(user, usage)
+    return usage
   }
 
-  /** Those that count against the user's own bound. */
-  #ownGroups({ groups }: Account): Groups {
-    return new Map([...groups].filter(([group]) => this.spaces?.boundOf(group) === undefined))
-  }
-
-  async #closedBytes(user: string, account: Account): Promise<number> {
-    const all = (await this.spaces?.closedBytes(user, this.#ownGroups(account))) ?? 0
-    return Math.min(all, closedTimesMax * this.#bytesMax)
-  }
-
-  /** The uploads of other users that are under way. */
-  #activeBeside(account: Account): Uploading {
-    return [...this.#accounts.entries()].flatMap(([, other]) =>
-      other === account ? [] : [...other.unfinished].filter(([, upload]) => isActive(upload))
+  /** Those that count against the user's own quota. */
+  #ownGroups({ groups }: UserUsage): Groups {
+    return new Map(
+      [...groups].filter(([group]) => this.teamQuotas?.quotaOfGroup(group) === undefined)
     )
   }
 
-  #tell(path: string): void {
-    const user = userOf(path)
-    const account = this.#accounts.get(user)
-    if (account === undefined || performance.now() - account.listedAt > listingMs)
-      this.spaces?.doubt(user, groupNameOf(path))
-    if (account !== undefined && account.listedAt > -Infinity)
-      this.spaces?.note(user, account.groups)
+  async #inaccessibleBytes(user: string, usage: UserUsage): Promise<number> {
+    const all = (await this.teamQuotas?.inaccessibleBytes(user, this.#ownGroups(usage))) ?? 0
+    return Math.min(all, inaccessibleFactorMax * this.#bytesMax)
   }
 
-  #listed(user: string, account: Account): Promise<void> {
-    return (account.listing ??= this.#list(user, account).finally(() => {
-      account.listing = undefined
+  /** The uploads of other users that are under way. */
+  #activeBeside(usage: UserUsage): Uploading {
+    return [...this.#users.entries()].flatMap(([, other]) =>
+      other === usage ? [] : [...other.unfinished].filter(([, upload]) => isActive(upload))
+    )
+  }
+
+  #notifyTeam(path: string): void {
+    const user = userOf(path)
+    const usage = this.#users.get(user)
+    if (usage === undefined || performance.now() - usage.listedAt > listingMs)
+      this.teamQuotas?.invalidate(user, groupNameOf(path))
+    if (usage !== undefined && usage.listedAt > -Infinity)
+      this.teamQuotas?.recordUsage(user, usage.groups)
+  }
+
+  #listed(user: string, usage: UserUsage): Promise<void> {
+    return (usage.listing ??= this.#list(user, usage).finally(() => {
+      usage.listing = undefined
     }))
   }
 
-  async #list(user: string, account: Account): Promise<void> {
+  async #list(user: string, usage: UserUsage): Promise<void> {
     const startedAt = performance.now()
-    const { unfinished, changes } = account
+    const { unfinished, changes } = usage
     changes.clear()
     // These are of another server, or of this one before its start.
-    const holdMs = 'sign' in this.#storage.upload ? permitMs : listingMs
+    const holdMs = 'sign' in this.#storage.upload ? signedUrlMs : listingMs
     for await (const { path, bytes, storedAt } of this.#storage.extended?.unfinished(user) ?? []) {
       const leftMs = Math.min(storedAt + holdMs - Date.now(), holdMs)
       if (!unfinished.has(path) && !changes.has(path))
@@ -227,10 +233,10 @@ export class Usage {
     }
     const sizes = await this.#storage.sizes(user)
     const later = [...changes]
-    Object.assign(account, { sizes: new Map(), groups: new Map(), listing: undefined })
-    for (const [path, bytes] of [...sizes, ...later]) account.set(path, bytes)
-    account.listedAt = performance.now()
-    account.listingTookMs = account.listedAt - startedAt
+    Object.assign(usage, { sizes: new Map(), groups: new Map(), listing: undefined })
+    for (const [path, bytes] of [...sizes, ...later]) usage.set(path, bytes)
+    usage.listedAt = performance.now()
+    usage.listingTookMs = usage.listedAt - startedAt
   }
 }
 

@@ -1,7 +1,8 @@
 /**
- * An app may wrap the plain calls of a storage, say so that `upload.write` lets a scanner see each
- * file. A spread, a prototype or a proxy brings `extended` along, whose calls would pass the wrapper
- * by. So the handler takes those short cuts only beside the very calls that the storage was made with.
+ * Detects an app's decorators around a storage. An app may wrap the plain calls of a storage, say
+ * so that `upload.write` lets a scanner see each file. A spread, a prototype or a proxy brings
+ * `extended` along, whose calls would bypass the wrapper. So the handler takes those fast paths
+ * only while the storage has its original calls.
  */
 import type { FileStorage } from './file-storage.ts'
 
@@ -13,8 +14,8 @@ const plainCalls = ((globalThis as { [plainCallsKey]?: WeakSet<object> })[plainC
 const uploadOf = ({ upload }: Pick<FileStorage, 'upload'>): object =>
   'sign' in upload ? upload.sign : upload.write
 
-/** Notes the calls of a storage that has just been made. */
-export function asMade(storage: FileStorage): FileStorage {
+/** Registers the calls of a storage that has just been made. */
+export function registerOriginal(storage: FileStorage): FileStorage {
   plainCalls.add(storage.has).add(storage.read).add(storage.deleteGroup).add(uploadOf(storage))
   return storage
 }

@@ -9,7 +9,7 @@ import type { Attempt } from '../../../store/support/bucket-calls.ts'
 import { Semaphore } from '../../../store/support/semaphore.ts'
 import { reasonOf } from '../../../store/support/text.ts'
 import { publishOnce } from '../../files/server/folder-tree.ts'
-import { deleteOldDrafts, unlessMissing, atomicWriteIn } from '../../files/whole-file.ts'
+import { deleteOldDrafts, unlessMissing, atomicWriteIn } from '../../files/atomic-files.ts'
 
 const listingsMax = 5
 /**
@@ -75,7 +75,7 @@ export function folderBucket(root: string): Bucket {
   }
 }
 
-/** Reads in parts, so that a large object on a slow disk does not count as silence. */
+/** Reads in parts, so that a large object on a slow disk does not hit the idle timeout. */
 async function bytesOf(path: string, { signal, progressed }: Attempt): Promise<Buffer> {
   const parts: Buffer[] = []
   for await (const part of (await open(path)).createReadStream({ highWaterMark: 2 ** 18 })) {
@@ -98,7 +98,7 @@ async function objectsIn(
     const name = prefix + path.replaceAll(sep, '/')
     const found = await stat(join(root, name)).catch(unlessMissing)
     progressed()
-    // The pieces have been merged meanwhile, into an object that this listing may lack.
+    // The segments have been compacted meanwhile, into an object that this listing may lack.
     if (found === undefined && attempt < listingsMax)
       return objectsIn(root, prefix, progressed, attempt + 1)
     if (found?.isFile() === true)

@@ -99,26 +99,27 @@ export function backupSettingsOf(
     delayMs: number('delayMs', streamTimesDefault.delayMs, 10, 600_000),
     takeoverMs: number('takeoverMs', streamTimesDefault.takeoverMs, 1000, 3_600_000)
   }
+  // A scheme has two or more characters, so that `D:` is a path.
   const isUrl = /^[a-z][a-z\d+]+:/i.test(to)
   const { bucket, asOptions } = isUrl ? inS3(to, reader, variable) : inFolder(to, reader, data)
   reader.finish()
   return { ...times, bucket, secret, asOptions: async () => ({ ...(await asOptions()), secret }) }
 }
 
-interface Place {
+interface Destination {
   readonly bucket: Bucket
   readonly asOptions: () => Promise<BackupOptions>
 }
 
-function inFolder(path: string, reader: OptionReader, data: string): Place {
+function inFolder(path: string, reader: OptionReader, data: string): Destination {
   const to = resolve(path)
   if ((to + sep).startsWith(data + sep))
     reader.problem('ERR_OPTIONS', `a backup in ${data} would be lost with it: name another disk`)
   return { bucket: folderBucket(to), asOptions: async () => ({ to }) }
 }
 
-function inS3(given: string, reader: OptionReader, variable: Variable): Place {
-  const { to, location, region, keys } = s3PlaceOf(
+function inS3(given: string, reader: OptionReader, variable: Variable): Destination {
+  const { to, location, region, keys } = s3LocationOf(
     given,
     reader,
     variable,
@@ -132,7 +133,7 @@ function inS3(given: string, reader: OptionReader, variable: Variable): Place {
 }
 
 /** What the options leave out comes from the variables of AWS. `form` is the problem of a bad URL. */
-export function s3PlaceOf(
+export function s3LocationOf(
   given: string,
   reader: OptionReader,
   variable: Variable,

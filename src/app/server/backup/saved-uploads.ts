@@ -1,12 +1,16 @@
 /** Tells the backup of each change in the folder of uploads. */
-import { arrivalsFolder, marksFolder, type FileStorage } from '../../files/server/file-storage.ts'
-import { asMade } from '../../files/server/wrapped-storage.ts'
+import {
+  arrivalsFolder,
+  tombstonesFolder,
+  type FileStorage
+} from '../../files/server/file-storage.ts'
+import { registerOriginal } from '../../files/server/wrapped-storage.ts'
 
 /** Paths are below the folder of uploads. Neither call rejects. */
 export interface UploadsBackup {
-  /** Resolves when the next piece has what has become of these paths. */
+  /** Resolves when the next segment has what has become of these paths. */
   changed(paths: readonly string[]): Promise<void>
-  /** Resolves when the bucket has this file, or counts as away. */
+  /** Resolves when the bucket has this file, or counts as unreachable. */
   saved(path: string): Promise<void>
 }
 
@@ -15,7 +19,7 @@ export function withBackup(storage: FileStorage, backup: UploadsBackup | undefin
   const { extended } = storage
   if (backup === undefined || extended?.arrivals === undefined) return storage
   const { arrivals } = extended
-  return asMade({
+  return registerOriginal({
     ...storage,
     has: async path => (await storage.has(path)) && backup.saved(path).then(() => true),
     extended: {
@@ -23,7 +27,7 @@ export function withBackup(storage: FileStorage, backup: UploadsBackup | undefin
       copy: (from, to) => extended.copy(from, to).then(() => backup.saved(to)),
       delete: async path => {
         await extended.delete(path)
-        await backup.changed([`${marksFolder}/${path}`, path, `${arrivalsFolder}/${path}`])
+        await backup.changed([`${tombstonesFolder}/${path}`, path, `${arrivalsFolder}/${path}`])
       },
       arrivals: {
         ...arrivals,

@@ -1,7 +1,8 @@
 /**
  * One request on the control socket. If a write is interrupted, the command asks the peer to cancel
  * it and briefly waits for the answer, which says whether the write happened. An interrupted read
- * just closes the connection. If the peer hangs, an interruption, or a long silence, ends the wait.
+ * just closes the connection. If the peer hangs, an interruption, or an idle timeout, ends the
+ * wait.
  */
 import { randomUUID } from 'node:crypto'
 import { existsSync } from 'node:fs'
@@ -208,7 +209,7 @@ async function send(
       { ...where, timeout: timerDelay(silenceMs), ...(signal === undefined ? {} : { signal }) },
       resolve
     )
-    request.on('timeout', () => request.destroy(silent(socket, operation, silenceMs)))
+    request.on('timeout', () => request.destroy(timeoutError(socket, operation, silenceMs)))
     request.on('error', error =>
       reject(isStoreError(error) ? error : connectionError(socket, operation, error))
     )
@@ -246,7 +247,7 @@ async function readAll(response: IncomingMessage): Promise<Uint8Array> {
   return Buffer.concat(parts)
 }
 
-function silent({ folder }: ControlSocket, operation: string, silenceMs: number): StoreError {
+function timeoutError({ folder }: ControlSocket, operation: string, silenceMs: number): StoreError {
   const message = `The peer on ${folder} has not answered for ${Math.ceil(silenceMs / 1000)} s. Is its process stopped, or its disk stuck?`
   return new StoreError('ERR_NETWORK', message, { outcome: outcomeOf(operation) })
 }

@@ -25,7 +25,7 @@ export interface ControlClientOptions {
 /** The peer that runs on `folder`. Nothing is sent before the first call. */
 export async function controlClient(
   folder: string,
-  { signal: over, silenceMs }: ControlClientOptions = {}
+  { signal: closed, silenceMs }: ControlClientOptions = {}
 ): Promise<LocalAccess> {
   const socket: ControlSocket = {
     path: await findEndpoint(folder),
@@ -60,32 +60,32 @@ export async function controlClient(
       }
       return { durable }
     },
-    lists: (after, _signal, kind) => ask('lists', over, after, kind),
-    keys: range => ask('keys', over, range),
+    lists: (after, _signal, kind) => ask('lists', closed, after, kind),
+    keys: range => ask('keys', closed, range),
     range: (list, range) => ask('range', range.signal, list, range),
     changes: (list, { cursor, signal }) => ask('changes', signal, list, cursor),
-    top: options => ask('top', over, options),
+    top: options => ask('top', closed, options),
     repair: (range, signal) => ask('repair', signal, range),
     compact: async signal => {
       for await (const _ of ask('compact', signal));
     },
     backup: async damaged => {
-      for await (const access of ask('backup', over, damaged)) return access
+      for await (const access of ask('backup', closed, damaged)) return access
       return undefined
     },
-    export: () => ask('export', over),
-    import: (backup, stale) => ask('import', over, backup, stale),
-    members: () => ask('members', over),
-    ring: () => ask('ring', over),
-    place: key => ask('place', over, key),
-    status: () => ask('status', over),
-    holdStill: forMs => ask('holdStill', over, forMs),
-    planChange: change => ask('plan', over, change),
+    export: () => ask('export', closed),
+    import: (backup, stale) => ask('import', closed, backup, stale),
+    members: () => ask('members', closed),
+    ring: () => ask('ring', closed),
+    place: key => ask('place', closed, key),
+    status: () => ask('status', closed),
+    holdStill: forMs => ask('holdStill', closed, forMs),
+    planChange: change => ask('plan', closed, change),
     evict: (peer, { force, signal }) => ask('evict', signal, peer, force === true),
     expireTickets: (peer, signal) => ask('expireTickets', signal, peer),
     revoke: (peer, signal) => ask('revoke', signal, peer),
-    leave: async (tell, signal) => {
-      for await (const progress of ask('leave', signal)) tell(progress)
+    leave: async (onProgress, signal) => {
+      for await (const progress of ask('leave', signal)) onProgress(progress)
     },
     close: async () => {}
   }

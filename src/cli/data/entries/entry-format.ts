@@ -31,7 +31,7 @@ export type Siblings = readonly SiblingInfo[]
 export type EntryName = readonly [list: string, id: string]
 
 let unused: Uint8Array = new Uint8Array()
-/** A call to the system for each entry would take a tenth of an import's time. */
+/** A pool of random bytes. A system call for each entry would take a tenth of an import's time. */
 const random = {
   bytes: (length: number): Uint8Array => {
     if (unused.length < length) unused = randomBytes(Math.max(length, 4096))

@@ -1,4 +1,7 @@
-/** What erasures have taken. An older backup or export still has it, and must not bring it back. */
+/**
+ * Recognises the data of erased users. An older backup or export still has it, and must not bring
+ * it back.
+ */
 import { nameOf, userOf } from '../../../app/files/reference.ts'
 import { authorOf } from '../../../app/model/ids.ts'
 import {
@@ -14,7 +17,7 @@ import type { Access } from '../../access/access.ts'
 import { partsOfList } from '../model/list-name.ts'
 import { currentKeys } from './current-items.ts'
 import { valuesOf } from './entry-format.ts'
-import { placeOf } from './selection.ts'
+import { listAndIdOf } from './selection.ts'
 
 const locksMax = 50_000
 
@@ -36,7 +39,7 @@ export class ErasedUsers {
   /** For each key, whether it is in a private collection of such a user, or her own entry. */
   async had(keys: readonly Uint8Array[]): Promise<readonly boolean[]> {
     const places = keys.map(key => {
-      const [list = '', id = ''] = placeOf(key)
+      const [list = '', id = ''] = listAndIdOf(key)
       const [collection, group] = partsOfList(list.split('/', 1)[0] ?? '')
       const author = authorOf(id)
       return {

@@ -3,7 +3,10 @@ import { faultsIn, type JsonFault } from '../../../app/runtime/json-faults.ts'
 
 export type Parsed = { readonly value: unknown } | { readonly why: string; readonly offset: number }
 
-/** Only a text with one of these can have a number that `JSON.parse` rounds, or -0. */
+/**
+ * Only a text with 16 digits in a row, an exponent or `-0` can have a number that `JSON.parse`
+ * rounds, or -0.
+ */
 const oddNumber = /[\d.]{16}|\d[eE]|\B-0/
 
 export function parseJson(text: string): Parsed {

@@ -125,12 +125,12 @@ function noRules(flag: string): never {
  * `notes:7/readme`, which a grant for the list `notes:7` covers too.
  */
 export function isSelected({ has, hasEntry }: Selection, key: Uint8Array): boolean {
-  const [list, id = ''] = placeOf(key)
+  const [list, id = ''] = listAndIdOf(key)
   return list !== undefined && has(list) && hasEntry?.(list, id) !== false
 }
 
 /** The list and the id of a key, or of the document that it is an edit of. */
-export function placeOf(key: Uint8Array): readonly (string | undefined)[] {
+export function listAndIdOf(key: Uint8Array): readonly (string | undefined)[] {
   const owner = documentOf(key) ?? key
   return partsOf(owner)?.map(decodeUtf8) ?? decodeUtf8(owner)?.split('/', 1) ?? []
 }
@@ -148,7 +148,7 @@ export async function* selectedLists(
   do {
     const { names, next, isWhole } = await access.lists(after, signal)
     if (!isWhole) throw ownersAwayError()
-    yield* names.filter(name => selection.has(placeOf(someKeyOf(name))[0] ?? ''))
+    yield* names.filter(name => selection.has(listAndIdOf(someKeyOf(name))[0] ?? ''))
     after = next
   } while (after !== undefined)
 }

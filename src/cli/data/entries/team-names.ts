@@ -22,11 +22,11 @@ export async function adviceFor(access: Access, list: string): Promise<string | 
     : undefined
 }
 
-/** Throws unless `--team` and `--list` name what pages read. `wayOut` is for an unknown team. */
+/** Throws unless `--team` and `--list` name what pages read. `remedy` is for an unknown team. */
 export async function mustNameTeamRightly(
   access: Access,
   invocation: Invocation,
-  wayOut = ''
+  remedy = ''
 ): Promise<void> {
   const team = invocation.text('team')
   const advice = await adviceFor(access, invocation.text('list') ?? '')
@@ -34,6 +34,6 @@ export async function mustNameTeamRightly(
   if (team === undefined || (await teamExists(access, team))) return
   throw new StoreError(
     'ERR_NOT_FOUND',
-    `No team has the id ${team}. Give its id, and not its name: dynamesh browse shows both. ${wayOut}`.trim()
+    `No team has the id ${team}. Give its id, and not its name: dynamesh browse shows both. ${remedy}`.trim()
   )
 }

@@ -11,7 +11,7 @@ export interface Declaration {
   readonly options: CollectionOptions<unknown>
 }
 
-/** Stands for any group. No name of an app has this character. */
+/** The wildcard for any group. No name of an app has this character. */
 export const anyText = '\u{10FFFF}'
 
 /** The results of `defineModel`, under any names. */

@@ -4,6 +4,7 @@
 export function partsOfList(list: string): readonly [name: string, ...groups: string[]] {
   const end = list.indexOf(':')
   if (end < 0) return [list]
+  // Each group follows a colon, and runs to the next colon that no backslash escapes.
   const groups = list.slice(end).matchAll(/:((?:\\.|[^:])*)/gs)
   return [
     list.slice(0, end),

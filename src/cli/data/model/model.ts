@@ -17,7 +17,7 @@ export class Model {
   readonly #declarations: readonly Declaration[]
 
   constructor(file: string, declarations: readonly Declaration[], rules?: CheckedRules) {
-    // An undo must not take back the lines that tell of a mistake.
+    // An undo must not roll back the history records of a mistake.
     this.teamCollections = rules && [...rules.teamCollections].filter(name => !isHistory(name))
     this.privateCollections = rules && [...rules.private.keys()].filter(name => !isHistory(name))
     this.#defined = rules?.model
@@ -63,7 +63,7 @@ export class Model {
       .toSorted(
         (a, b) =>
           b.parts.length - a.parts.length ||
-          openParts(a) - openParts(b) ||
+          wildcardCount(a) - wildcardCount(b) ||
           (b.options.version ?? 1) - (a.options.version ?? 1)
       )
     return closest?.options
@@ -87,7 +87,7 @@ export class Model {
   }
 }
 
-const openParts = ({ parts }: Declaration): number =>
+const wildcardCount = ({ parts }: Declaration): number =>
   parts.filter(part => part.includes(anyText)).length
 
 function covers(declared: readonly string[], parts: readonly string[]): boolean {

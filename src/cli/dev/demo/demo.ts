@@ -54,7 +54,7 @@ export class Demo {
     this.#options = options
     this.#secret = secret
     this.#cluster = options.cluster
-    const surroundings = {
+    const environment = {
       cluster: options.cluster,
       secret,
       joinOf: (plan: EdgePlan) => plans.filter(other => other !== plan).flatMap(joinAddress),
@@ -62,12 +62,12 @@ export class Demo {
       note: options.note,
       ready: layoutSaver(options.folder, plans)
     }
-    this.edges = plans.map(plan => new EdgeProcess(plan, surroundings))
+    this.edges = plans.map(plan => new EdgeProcess(plan, environment))
   }
 
   /** Starts a demo; what was already started is stopped again when something fails. */
   static async start(options: DemoOptions): Promise<Demo> {
-    await refuseSecond(options.folder, options.signal)
+    await refuseIfRunning(options.folder, options.signal)
     const plans = await planEdges(options.folder, options.peers)
     // A run without servers keeps their ports for the next run with servers.
     if (plans.length > 0) await saveLayout(options.folder, plans)
@@ -194,7 +194,7 @@ function joinAddress({ port, peerId }: EdgePlan): readonly string[] {
   return peerId === undefined ? [] : [`/ip4/${demoHost}/tcp/${port}/p2p/${peerId}`]
 }
 
-async function refuseSecond(folder: string, signal: AbortSignal): Promise<void> {
+async function refuseIfRunning(folder: string, signal: AbortSignal): Promise<void> {
   const client = await controlClient(join(folder, 'edge-1'), { signal })
   const isRunning = await client.status().then(
     () => true,

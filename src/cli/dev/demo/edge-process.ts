@@ -1,7 +1,6 @@
 /**
- * One server of the demo as a process of its own: started, watched, started again when it dies,
- * stopped. It stops by itself when the demo dies, because it notices that the channel to its parent
- * is closed.
+ * Supervises one server of the demo as a child process, and restarts it when it dies. It stops by
+ * itself when the demo dies, because it notices that the channel to its parent is closed.
  */
 import { fork, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
@@ -21,7 +20,7 @@ const reminderMs = 30_000
 const stopWaitMs = 10_000
 /**
  * Exponential backoff for restarting a dead peer. It resets once the peer has run for longer than
- * `last`.
+ * `longestMs`.
  */
 const restartBackoff = { firstMs: 500, longestMs: 30_000 } as const
 /** Attempts with new ports when a peer finds its port taken at startup. */
@@ -47,16 +46,16 @@ export interface EdgeEnvironment {
 export class EdgeProcess {
   readonly plan: EdgePlan
   addresses: readonly string[] = []
-  readonly #surroundings: EdgeEnvironment
+  readonly #environment: EdgeEnvironment
   #child: ChildProcess | undefined
   #restart: NodeJS.Timeout | undefined
   #deaths = 0
   #readyAtMs = 0
   #isStopping = false
 
-  constructor(plan: EdgePlan, surroundings: EdgeEnvironment) {
+  constructor(plan: EdgePlan, environment: EdgeEnvironment) {
     this.plan = plan
-    this.#surroundings = surroundings
+    this.#environment = environment
   }
 
   /** Process id while it runs. */
@@ -67,7 +66,7 @@ export class EdgeProcess {
   /** Starts the peer; resolves when it serves, rejects with its own error when it cannot. */
   async start(): Promise<void> {
     await this.#launchWhereFree()
-    await this.#surroundings.ready(this.plan)
+    await this.#environment.ready(this.plan)
   }
 
   async #launchWhereFree(): Promise<void> {
@@ -108,47 +107,47 @@ export class EdgeProcess {
       throw new StoreError('ERR_ABORTED', `${this.plan.name} was stopped before it had started.`)
     const env = {
       ...process.env,
-      [secretVariable]: this.#surroundings.secret,
+      [secretVariable]: this.#environment.secret,
       [inspectorVariable]: `${this.plan.data}.coordinators.json`
     }
-    const child = fork(programFile(), this.#words(), {
+    const child = fork(programFile(), this.#arguments(), {
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
       env
     })
     this.#child = child
-    this.#relayNotes(child)
+    this.#forwardStderr(child)
     child.once('exit', () => {
       if (this.#child === child) this.#child = undefined
     })
-    const ready = await firstMessage(child, this.plan.name, this.#surroundings.note)
+    const ready = await firstMessage(child, this.plan.name, this.#environment.note)
     this.plan.peerId = ready.peerId
     this.addresses = ready.addresses
     this.#readyAtMs = Date.now()
     child.once('exit', (code, signal) => this.#died(signal ?? `exit code ${code}`))
   }
 
-  #words(): string[] {
+  #arguments(): string[] {
     const { data, port, webSocketPort } = this.plan
-    const join = this.#surroundings.joinOf(this.plan).flatMap(address => ['--join', address])
+    const join = this.#environment.joinOf(this.plan).flatMap(address => ['--join', address])
     const ports = ['--host', demoHost, '--port', String(port), '--ws-port', String(webSocketPort)]
-    const relay = this.#surroundings.relay?.()
+    const relay = this.#environment.relay?.()
     return [
       'start',
       '--quiet',
       '--data',
       data,
       '--cluster',
-      this.#surroundings.cluster,
+      this.#environment.cluster,
       ...ports,
       ...join,
       ...(relay === undefined ? [] : ['--relay', relay])
     ]
   }
 
-  #relayNotes(child: ChildProcess): void {
+  #forwardStderr(child: ChildProcess): void {
     if (child.stderr === null) return
     createInterface({ input: child.stderr, crlfDelay: Number.POSITIVE_INFINITY }).on('line', line =>
-      this.#surroundings.note(`${this.plan.name}: ${line}`)
+      this.#environment.note(`${this.plan.name}: ${line}`)
     )
   }
 
@@ -156,9 +155,7 @@ export class EdgeProcess {
     if (this.#isStopping) return
     if (Date.now() - this.#readyAtMs > restartBackoff.longestMs) this.#deaths = 0
     const waitMs = backoffMs(++this.#deaths, restartBackoff)
-    this.#surroundings.note(
-      `${this.plan.name} died (${how}); it starts again in ${waitMs / 1000} s`
-    )
+    this.#environment.note(`${this.plan.name} died (${how}); it starts again in ${waitMs / 1000} s`)
     this.#restart = setTimeout(() => void this.#startAgain(), waitMs)
   }
 
@@ -172,10 +169,10 @@ export class EdgeProcess {
     const runs = `${this.plan.name} runs again, as process ${this.pid ?? '-'}`
     // Whatever fails from here on, the peer itself runs: a second process on its data must not
     // start.
-    await this.#surroundings.ready(this.plan).then(
-      () => this.#surroundings.note(runs),
+    await this.#environment.ready(this.plan).then(
+      () => this.#environment.note(runs),
       (error: unknown) =>
-        this.#surroundings.note(`${runs}, but that could not be saved: ${messageOf(error)}`)
+        this.#environment.note(`${runs}, but that could not be saved: ${messageOf(error)}`)
     )
   }
 }

@@ -10,7 +10,9 @@ export interface Lan {
   readonly pem: string
 }
 
+/** The ranges of RFC 1918: 10/8, 192.168/16 and 172.16/12. */
 const privateAddress = /^(10|192\.168|172\.(1[6-9]|2\d|3[01]))\./
+/** How the names of the interfaces of containers, VMs and VPNs begin. */
 const virtualBridge =
   /^(docker|br-|bridge|virbr|vmnet|vbox|vEthernet|VirtualBox|VMware|lx[cd]br|podman|zt|ZeroTier|feth|tap)/
 

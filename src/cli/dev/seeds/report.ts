@@ -23,7 +23,7 @@ export function progressText(
   return `${totals.seeds} seeds, ${failures.length} failed${seeds && ` (${seeds})`}, ${speed(totals, elapsedMs)}`
 }
 
-/** Traces that were asked for, the story of each failure, and the sums. */
+/** Traces that were asked for, the story of each failure, and the totals. */
 export function reportText(
   totals: SimulationTotals,
   failures: readonly ReportedRun[],

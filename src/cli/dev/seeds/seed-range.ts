@@ -47,13 +47,13 @@ export async function runSeeds(options: SeedRangeOptions): Promise<SeedRangeResu
   const failures: ReportedRun[] = []
   const traced: ReportedRun[] = []
   let next = range.first
-  const goesOn = (): boolean =>
+  const shouldContinue = (): boolean =>
     next <= range.last &&
     failures.length < failuresMax &&
     performance.now() < untilMs &&
     !signal.aborted
   const loop = async (): Promise<void> => {
-    while (goesOn()) {
+    while (shouldContinue()) {
       const first = next
       next = Math.min(first + seedsPerJob, range.last + 1)
       const runs = Array.from({ length: next - first }, (_, index) => ({

@@ -24,7 +24,8 @@ export async function applyPlan(
   const deletes: KeyWrite[] = []
   for (const { writes } of changes)
     for (const [index, write] of writes.entries())
-      (write.value === undefined ? deletes : (puts[index] ??= [])).push(write)
+      if (write.value === undefined) deletes.push(write)
+      else (puts[index] ??= []).push(write)
   const rounds = [logWrites, ...puts, deletes, ...(team?.rounds ?? [])]
   const total = rounds.reduce((sum, { length }) => sum + length, 0)
   let done = 0

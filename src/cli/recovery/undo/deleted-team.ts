@@ -75,7 +75,8 @@ export async function returningTeam(
       'ERR_NOT_FOUND',
       'All members of this team are erased, so it stays deleted. Nothing was changed.'
     )
-  // Only a back end knows the roles, and so who follows an erased admin. She is locked out meanwhile.
+  // Only a back end knows the roles, and so who succeeds an erased admin. She is locked out
+  // meanwhile.
   const sweeps = (
     await read(gone.map(user => keyBytes([ordersList, `${hashOf(user)}:${team}`])))
   ).map(({ key, context }, at) => {
@@ -92,8 +93,11 @@ export async function returningTeam(
     (highest, { siblings }) => Math.max(highest, (newestRowOf(siblings)?.version ?? 0) + 1),
     Date.now()
   )
-  const writes = (nows: readonly Current[], rowAt: (at: number) => object): readonly KeyWrite[] =>
-    nows.map(({ key, context }, at) => ({
+  const writes = (
+    current: readonly Current[],
+    rowAt: (at: number) => object
+  ): readonly KeyWrite[] =>
+    current.map(({ key, context }, at) => ({
       key,
       context,
       value: utf8(JSON.stringify({ version, ...rowAt(at) }))

@@ -16,7 +16,10 @@ export function inferredOptions(
   return other === undefined ? { of: typeOf(stores.map(({ root }) => root)), version } : undefined
 }
 
-/** The first character of a child's name says what it is (`dot-store.ts`). */
+/**
+ * The first character of a child's name says what it is (`dot-store.ts`): `.` a field of a record,
+ * `/` a key of a map, `+` an element of a set, and `#` a part of a counter.
+ */
 function typeOf(nodes: readonly DotNode[]): DataType<unknown> {
   const children = nodes.flatMap(node => [...node.children])
   const ofKind = (kind: string) => children.filter(([name]) => name.startsWith(kind))

@@ -1,4 +1,7 @@
-/** Counts the values of a backup that the cluster does not have after a restore. */
+/**
+ * Counts the values of a backup that later writes or deletes supersede, so that a restore has not
+ * brought them back.
+ */
 import { equalBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError } from '../../../dynamo/core/errors.ts'
 import { partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
@@ -10,8 +13,11 @@ import { bytesOf } from '../../shell/terminal/backup-file.ts'
 import type { Terminal } from '../../shell/terminal/terminal.ts'
 import { lastingValuesOf, siblingsIn } from './saved-data.ts'
 
-/** The library's own keys begin with `@`. It tidies them up all the time, and no user misses them. */
-const isOwn = (key: Uint8Array): boolean => (partsOf(key)?.[0] ?? key)[0] === 0x40
+/**
+ * The library's own keys begin with `@`. It deletes some of them all the time, and no user misses
+ * them.
+ */
+const isReserved = (key: Uint8Array): boolean => (partsOf(key)?.[0] ?? key)[0] === 0x40
 
 /** `undefined` if the owners cannot be read. A restore needs no quorum, and has succeeded anyway. */
 export async function countKeptOut(
@@ -26,7 +32,7 @@ export async function countKeptOut(
     for await (const { head, entries } of readBackup(bytesOf(file))) {
       const saved = entries
         .filter(
-          ({ key, kind }) => !isOwn(key) && (onlyUnsent ? kind === 'unsent' : kind !== 'kept')
+          ({ key, kind }) => !isReserved(key) && (onlyUnsent ? kind === 'unsent' : kind !== 'kept')
         )
         .map(({ key, record }) => ({ key, values: lastingValuesOf(siblingsIn(record)) }))
         .filter(({ values }) => values.length > 0)

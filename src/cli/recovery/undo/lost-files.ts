@@ -1,9 +1,9 @@
 /**
  * The files that the entries of a backup name, and that the app's folder or bucket no longer has.
  *
- * A deleted file stays deleted: the folder has a mark, and devices remember it. So its bytes come
- * back under a new path, which the entry then names. That path follows from the old one, so a second
- * undo finds the file of the first.
+ * A deleted file stays deleted: the folder has a tombstone, and devices remember it. So its bytes
+ * come back under a new path, which the entry then names. That path follows from the old one, so a
+ * second undo finds the file of the first.
  */
 import { hash as hashOf } from 'node:crypto'
 import { createReadStream } from 'node:fs'
@@ -22,7 +22,7 @@ import type { ErasedUsers } from '../../data/entries/erased-users.ts'
 import { reason } from '../../shell/terminal/named-file.ts'
 import type { Terminal } from '../../shell/terminal/terminal.ts'
 
-export interface FilePlaces {
+export interface FileLocations {
   /** With it, the app's files are there, and only pass through its folder. */
   readonly bucket?: FilesBucket | undefined
   /** The folder of the running app. */
@@ -47,19 +47,19 @@ export class LostFiles {
   readonly missing: Set<string> = new Set()
   /** The paths that went with the erasure of their user. */
   readonly erased: Set<string> = new Set()
-  readonly #places: FilePlaces
+  readonly #locations: FileLocations
   readonly #erasedUsers: ErasedUsers
   readonly #storage: FileStorage | undefined
   /** For each file that the bucket has kept, the path under which it was last deleted. */
   readonly #inTrash = new Map<string, string>()
 
-  constructor(places: FilePlaces, erasedUsers: ErasedUsers) {
+  constructor(locations: FileLocations, erasedUsers: ErasedUsers) {
     this.#erasedUsers = erasedUsers
-    this.#places = places
-    this.#storage = places.uploads === undefined ? undefined : folderStorage(places.uploads)
+    this.#locations = locations
+    this.#storage = locations.uploads === undefined ? undefined : folderStorage(locations.uploads)
   }
 
-  /** Notes the lost files that `value` names. Gives the new path of each file that needs one. */
+  /** Records the lost files that `value` names. Gives the new path of each file that needs one. */
   async movesIn(value: unknown): Promise<ReadonlyMap<string, string>> {
     const moves = new Map<string, string>()
     for (const file of referencesIn(value)) {
@@ -70,7 +70,7 @@ export class LostFiles {
   }
 
   async bringBack(terminal: Terminal): Promise<void> {
-    const { archived, streamed, savedUploads = '', bucket, uploads = '' } = this.#places
+    const { archived, streamed, savedUploads = '', bucket, uploads = '' } = this.#locations
     const paths = [...this.coming.keys()].filter(path => !this.#inTrash.has(path))
     const total = this.coming.size
     let done = 0
@@ -100,7 +100,7 @@ export class LostFiles {
   }
 
   async #pathOf({ path: saved, hash }: Reference): Promise<string> {
-    const { bucket } = this.#places
+    const { bucket } = this.#locations
     const stored = (bucket ?? this.#storage)?.extended
     let path = saved
     while ((await stored?.isDeleted(path)) === true) {
@@ -120,7 +120,7 @@ export class LostFiles {
   }
 
   async #isSaved(path: string): Promise<boolean> {
-    const { archived, streamed, savedUploads } = this.#places
+    const { archived, streamed, savedUploads } = this.#locations
     if (archived.has(path) || streamed.has(path)) return true
     if (savedUploads === undefined) return false
     return (await unlessMissing(stat(join(savedUploads, path))))?.isFile() === true
@@ -132,7 +132,7 @@ export class LostFiles {
     if (file === undefined || upload === undefined || !('write' in upload)) return
     try {
       await upload.write({ ...file, bytes }, body)
-      await this.#handOver(file.path)
+      await this.#chownToApp(file.path)
     } catch (cause) {
       // Whoever may write an entry may put any hash there, and must not keep the others from coming.
       if (isStoreError(cause) && cause.code === 'ERR_VALUE_MALFORMED') {
@@ -146,8 +146,8 @@ export class LostFiles {
   }
 
   /** After an undo by root, the app must be able to read the file, and to add others beside it. */
-  async #handOver(path: string): Promise<void> {
-    const { uploads = '' } = this.#places
+  async #chownToApp(path: string): Promise<void> {
+    const { uploads = '' } = this.#locations
     if (process.getuid?.() !== 0) return
     let owner = await stat(uploads)
     if (owner.uid === 0) owner = await stat(dirname(uploads))

@@ -1,5 +1,5 @@
 /**
- * Compares a backup with what the cluster has now, and makes the writes that lead back. Each has the
+ * Compares a backup with what the cluster has now, and plans the compensating writes. Each has the
  * context of this comparison, so what a user writes after it is not replaced unseen.
  */
 import { restoredKey } from '../../../store/support/restore-mark.ts'
@@ -101,7 +101,10 @@ export async function planUndo(planning: Planning): Promise<Plan> {
   return plan
 }
 
-/** An old row would give a removed member her place again, and `renew` needs each note of a device. */
+/**
+ * An old row would give a removed member her place again, and `renew` needs each record of a
+ * device.
+ */
 function mustBeAppData(key: Uint8Array): void {
   const name = reservedNameOf(key) ?? ''
   if (isKeyOfRights(key) || name.startsWith(reservedKeys.devices) || name === restoredKey)

@@ -78,7 +78,7 @@ export class SavedData {
     }
   }
 
-  async readMoment(found: FoundBackup): Promise<void> {
+  async readRestorePoint(found: FoundBackup): Promise<void> {
     const { cluster, moment } = found
     await this.#readStore(moment.asBackup(cluster, moment.blocks())).finally(() =>
       this.#terminal.redraw('')
@@ -88,9 +88,10 @@ export class SavedData {
         this.streamed.set(name.slice(appNames.uploads.length + 1), file)
   }
 
-  /** Counts one more key towards the bound. */
+  /** Counts one more key towards the memory limit. */
   hold(bytes: number): void {
-    if ((this.#bytes += bytesPerKey + 3 * bytes) <= memoryBytesMax) return
+    this.#bytes += bytesPerKey + 3 * bytes
+    if (this.#bytes <= memoryBytesMax) return
     throw new StoreError(
       'ERR_BATCH_TOO_LARGE',
       'That is too much for one undo. Take a list at a time, or a part of it with --from and --to. Nothing was changed.'

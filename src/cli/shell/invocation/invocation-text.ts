@@ -26,7 +26,8 @@ export function invocationText(
 /** A folder as a person would type it from `folder`. */
 export function typedPath(folder: string, path: string): string {
   const short = relative(folder, path)
-  return short === '' ? '.' : short.startsWith('..') ? path : short
+  if (short === '') return '.'
+  return short.startsWith('..') ? path : short
 }
 
 /** `text` as one word of a POSIX shell. */

@@ -55,12 +55,12 @@ const PHRASES: readonly (readonly [ofPrograms: RegExp, ofCommands: string])[] = 
 
 /** Rewrites `message` in terms of flags and commands. */
 export function commandWords(message: string): string {
-  const told = PHRASES.reduce(
+  const rewritten = PHRASES.reduce(
     (text, [ofPrograms, ofCommands]) => text.replace(ofPrograms, ofCommands),
     message
   )
   // Problems of options begin with the option's name.
-  return told.replace(
+  return rewritten.replace(
     new RegExp(`(^|; )(${NAMED})(?= (must|has no)\\b)`, 'g'),
     (_all, before: string, name: string) => `${before}--${FLAGS[name] ?? name}`
   )

@@ -51,7 +51,7 @@ export class MoveLines {
   readonly #nowMs: () => number
   #bytes = new MoveRate()
   #partitions = new MoveRate()
-  #linedMs = Number.NEGATIVE_INFINITY
+  #lastLineAtMs = Number.NEGATIVE_INFINITY
   #last = ''
 
   constructor(terminal: MoveTerminal, nowMs: () => number = () => performance.now()) {
@@ -72,8 +72,8 @@ export class MoveLines {
       this.#terminal.redraw(
         `[${bar(share, BAR_WIDTH)}] ${String(Math.floor(share * 100)).padStart(3)} %  ${text}`
       )
-    } else if (now - this.#linedMs >= lineEveryMs && movesText(moves) !== this.#last) {
-      this.#linedMs = now
+    } else if (now - this.#lastLineAtMs >= lineEveryMs && movesText(moves) !== this.#last) {
+      this.#lastLineAtMs = now
       this.#last = movesText(moves)
       this.#terminal.note([movesText(moves), ...rate].join('; '))
     }
@@ -84,7 +84,7 @@ export class MoveLines {
     this.#terminal.redraw('')
     this.#bytes = new MoveRate()
     this.#partitions = new MoveRate()
-    this.#linedMs = Number.NEGATIVE_INFINITY
+    this.#lastLineAtMs = Number.NEGATIVE_INFINITY
     this.#last = ''
   }
 

@@ -17,7 +17,7 @@ export interface TerminalLogger {
 }
 
 /** Where warnings go; the default is a line on standard error. */
-export type TellWarning = (text: string, message: string, details: Details) => void
+export type WarningSink = (text: string, message: string, details: Details) => void
 
 /**
  * Different warnings that are remembered; past it the oldest is forgotten, and may be printed
@@ -28,7 +28,7 @@ const warningsMax = 256
 export function terminalLogger(
   terminal: Terminal,
   isVerbose: boolean,
-  tell: TellWarning = text => terminal.note(text)
+  sink: WarningSink = text => terminal.note(text)
 ): TerminalLogger {
   if (isVerbose) {
     const write =
@@ -39,15 +39,15 @@ export function terminalLogger(
         )
     return { debug: write('debug'), info: write('info'), warn: write('warning') }
   }
-  const told = new Set<string>()
+  const printed = new Set<string>()
   const quiet = (): void => {}
   const warn = (message: string, details: Details = {}): void => {
     const text = warningText(message, details)
-    if (told.has(text)) return
-    const [oldest] = told
-    if (told.size >= warningsMax && oldest !== undefined) told.delete(oldest)
-    told.add(text)
-    tell(text, message, details)
+    if (printed.has(text)) return
+    const [oldest] = printed
+    if (printed.size >= warningsMax && oldest !== undefined) printed.delete(oldest)
+    printed.add(text)
+    sink(text, message, details)
   }
   return { debug: quiet, info: quiet, warn }
 }

@@ -3,25 +3,25 @@ import { open, stat } from 'node:fs/promises'
 import { pipeline } from 'node:stream'
 import { createGunzip } from 'node:zlib'
 
-const gzipStart = Uint8Array.of(0x1f, 0x8b)
+const gzipMagic = Uint8Array.of(0x1f, 0x8b)
 /** Where the first header of a tar archive says "ustar". */
-const tarMarkAt = 257
+const tarMagicAt = 257
 
 export async function* bytesOf(
   file: string,
-  tell?: (bytes: number) => void
+  onChunk?: (bytes: number) => void
 ): AsyncGenerator<Uint8Array> {
   await using handle = await open(file, 'r')
-  const { buffer, bytesRead } = await handle.read(Buffer.alloc(gzipStart.length))
+  const { buffer, bytesRead } = await handle.read(Buffer.alloc(gzipMagic.length))
   const start = buffer.subarray(0, bytesRead)
   const stream = handle.createReadStream({ autoClose: false })
   stream.unshift(start)
   // A failure of the pipeline reaches the loop below, which reads its last stream.
-  const chunks = start.equals(gzipStart)
+  const chunks = start.equals(gzipMagic)
     ? pipeline(stream, createGunzip(), () => undefined)
     : stream
   for await (const chunk of chunks as AsyncIterable<Uint8Array>) {
-    tell?.(chunk.length)
+    onChunk?.(chunk.length)
     yield chunk
   }
 }
@@ -33,10 +33,12 @@ export async function isOfApp(file: string): Promise<boolean> {
     let start = Buffer.alloc(0)
     for await (const chunk of bytesOf(file)) {
       start = Buffer.concat([start, chunk])
-      if (start.length >= 2 * tarMarkAt) break
+      if (start.length >= 2 * tarMagicAt) break
     }
     // A peer's backup begins with its name, and may have any text after it.
-    return start.indexOf('ustar', tarMarkAt) === tarMarkAt && start.indexOf('dynamesh backup') !== 0
+    return (
+      start.indexOf('ustar', tarMagicAt) === tarMagicAt && start.indexOf('dynamesh backup') !== 0
+    )
   } catch {
     // The check of a peer's backup says what is wrong with the file.
   }

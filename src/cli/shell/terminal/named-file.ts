@@ -14,7 +14,7 @@ import type { Terminal } from './terminal.ts'
 /**
  * The absolute path of a file or folder that a person named. A name that exists as it is written
  * means just that, however odd it is: a peer may have its data there. Otherwise `~/` is the home
- * folder, and a name that seems to be a slip is refused with `ERR_USAGE`.
+ * folder, and a name that seems to be a mistake is refused with `ERR_USAGE`.
  */
 export function namedPath(terminal: Terminal, name: string): string {
   if (name === '')
@@ -27,16 +27,17 @@ export function namedPath(terminal: Terminal, name: string): string {
     )
   const path = resolve(terminal.folder, name)
   if (existsSync(path)) return path
-  const slip = slipIn(name)
-  if (slip === undefined) return /^~([\\/]|$)/.test(name) ? join(homedir(), name.slice(1)) : path
-  const message = `The path ${JSON.stringify(name)} has ${slip}. Correct it, or, if that is really its name, create it first.`
+  const mistake = mistakeIn(name)
+  if (mistake === undefined) return /^~([\\/]|$)/.test(name) ? join(homedir(), name.slice(1)) : path
+  const message = `The path ${JSON.stringify(name)} has ${mistake}. Correct it, or, if that is really its name, create it first.`
   // The cause does not quote the name, so it can be shown where a secret may have been given in
   // place of a name.
-  throw new StoreError('ERR_USAGE', message, { cause: new Error(`its name has ${slip}`) })
+  throw new StoreError('ERR_USAGE', message, { cause: new Error(`its name has ${mistake}`) })
 }
 
-function slipIn(name: string): string | undefined {
+function mistakeIn(name: string): string | undefined {
   if (name === '-') return 'only a dash, which does not stand for standard input or output here'
+  // `~ada/` at the start, or a segment that begins like `$HOME`, `${HOME}` or `%APPDATA%`.
   if (/^~[\w-]+[\\/]|(^|[\\/])(\$\{?[A-Za-z_]|%\w+%)/.test(name))
     return 'a variable or ~user in it, which only a shell expands'
   return strayCharacters(name)

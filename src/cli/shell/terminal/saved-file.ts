@@ -1,4 +1,4 @@
-/** Writes a file that only its owner may read. It gets its name when it is whole and on the disk. */
+/** Writes a file atomically and durably, so that only its owner may read it. */
 import { atomicWrite } from '../../../adapters/filesystem/atomic-write.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import { reason } from './named-file.ts'

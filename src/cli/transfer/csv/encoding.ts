@@ -1,4 +1,4 @@
-/** The text of a file of CSV, which does not name its encoding. */
+/** Detects the encoding of a CSV file, which names none, and decodes it. */
 import { encodingOf } from '../../shell/terminal/text-file.ts'
 import { readableStart } from '../record-texts.ts'
 import { badFile } from '../faults.ts'

@@ -1,6 +1,6 @@
 /** Finds the header of a table, below any title, and with it the separator. */
 import { parse, type Options } from 'csv-parse/sync'
-import { columnsMax } from '../bounds.ts'
+import { columnsMax } from '../limits.ts'
 import { separators } from '../choices.ts'
 import { badFile, quoted } from '../faults.ts'
 import { unguarded } from '../../../app/csv/formulas.ts'
@@ -12,7 +12,7 @@ export interface Header {
   readonly line: number
   /** The characters before it. */
   readonly offset: number
-  /** True if a program has put its texts in quotes, so that a space in an id is no slip. */
+  /** True if a program has put its texts in quotes, so that a space in an id is no mistake. */
   readonly isQuoted: boolean
   readonly options: Options
 }

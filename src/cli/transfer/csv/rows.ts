@@ -1,7 +1,7 @@
-/** The rows below a header. */
+/** Parses and validates the rows below the header of a CSV file. */
 import { CsvError, parse } from 'csv-parse'
 import { counted } from '../../../dynamo/core/text/counted.ts'
-import { recordCharactersMax } from '../bounds.ts'
+import { recordCharactersMax } from '../limits.ts'
 import { ownColumns, type Columns } from '../columns.ts'
 import { bad, badFile, listed, quoted } from '../faults.ts'
 import { lineBreaksIn } from './encoding.ts'
@@ -26,7 +26,8 @@ export async function* csvRows(chunks: AsyncIterable<string>, header: Header): A
     for (const row of rows) {
       if (row.line === header.line || !row.cells.some(isFilled)) continue
       if (last !== undefined) mustBeEven(last, row, header)
-      ;[count, last] = [count + 1, row]
+      count = count + 1
+      last = row
       yield row
     }
   if (
@@ -46,10 +47,11 @@ function mustBeEven(one: Row, other: Row, { names }: Header): void {
   const { cells, line } = one.cells.length > other.cells.length ? one : other
   if (one.cells.length === other.cells.length || cells.length <= names.length) return
   // `cellsByColumn` refuses a filled cell beyond the header.
-  if (!cells.slice(names.length).some(isFilled)) throw badFile(misfit(cells, names.length), line)
+  if (!cells.slice(names.length).some(isFilled))
+    throw badFile(wrongWidthMessage(cells, names.length), line)
 }
 
-const misfit = (cells: readonly string[], width: number): string =>
+const wrongWidthMessage = (cells: readonly string[], width: number): string =>
   `the row has ${counted(cells.length, 'cell', 'cells')}, and the header has ${width}; give each column a cell, and put a cell that has the separator in quotes`
 
 async function* parsed(
@@ -74,7 +76,8 @@ async function* parsed(
   for await (const chunk of chunks) {
     const text = chunk.slice(above)
     above -= chunk.length - text.length
-    if ((openCharacters += text.length) > recordCharactersMax)
+    openCharacters += text.length
+    if (openCharacters > recordCharactersMax)
       throw badFile('this row does not end; is a closing quote missing?', line)
     fault = await new Promise(resolve => parser.write(text, resolve))
     if (fault instanceof Error) break
@@ -108,7 +111,7 @@ export function cellsByColumn(
 ): Map<string, string> {
   const width = names.findLastIndex(isFilled) + 1
   if (cells.length < width || cells.slice(names.length).some(isFilled))
-    throw bad(misfit(cells, width))
+    throw bad(wrongWidthMessage(cells, width))
   if (names.every((name, index) => name === cells[index]?.trim()))
     throw bad('the header is here again; delete this row')
   const row = new Map<string, string>()
@@ -116,6 +119,7 @@ export function cellsByColumn(
     const cell = cells[index] ?? ''
     if (name === id && !isFilled(cell) && (cell === '' || !isQuoted))
       throw bad(`the row has no id in the column ${quoted(id)}`)
+    // Scientific notation, such as `4.00638E+12`.
     if (name === id && /^\d([.,]\d+)?E\+\d\d$/.test(cell))
       throw bad(`a spreadsheet has cut the id ${cell} short; format that column as text`)
     if (name !== '') row.set(name, unguarded(name === id && !isQuoted ? cell.trim() : cell))

@@ -6,7 +6,7 @@ import { open } from 'node:fs/promises'
 import { csvLines } from '../../../app/csv/write.ts'
 import { printableJson } from '../../../store/support/escape.ts'
 import { isSameData } from '../../../store/support/same-data.ts'
-import { columnsMax } from '../bounds.ts'
+import { columnsMax } from '../limits.ts'
 import type { FileChoices } from '../choices.ts'
 import { ownColumns } from '../columns.ts'
 import { listed } from '../faults.ts'
@@ -19,7 +19,7 @@ type Cells = readonly (readonly [column: string, value: unknown])[]
 type Rules = Pick<RecordRules, 'list' | 'fieldOf'>
 
 const own: readonly string[] = Object.values(ownColumns)
-const charactersPerPiece = 65_536
+const charactersPerChunk = 65_536
 
 export class Table {
   readonly #rules: Rules
@@ -47,11 +47,11 @@ export class Table {
     const isSpread =
       isPlainObject(value) &&
       (entry.isRecord || entry.type === undefined) &&
-      this.#hasRoomFor(Object.keys(value))
+      this.#canAddColumns(Object.keys(value))
     const fields: Cells = isSpread ? Object.entries(value) : [[ownColumns.value, value]]
     for (const [column, part] of fields) {
       this.#columns.add(column)
-      if (!this.#comesBack(part, column, isSpread ? entry.part(column) : entry))
+      if (!this.#roundTrips(part, column, isSpread ? entry.part(column) : entry))
         this.#inexact.add(column)
     }
     if (list !== this.#rules.list) this.#columns.add(ownColumns.list)
@@ -65,7 +65,7 @@ export class Table {
   }
 
   /** The text of the table, from the file that has those lines. */
-  async *pieces(file: string): AsyncIterable<string> {
+  async *chunks(file: string): AsyncIterable<string> {
     const first = this.#columns.has(ownColumns.list)
       ? [ownColumns.list, ownColumns.id]
       : [ownColumns.id]
@@ -77,15 +77,17 @@ export class Table {
     for await (const line of handle.readLines({ autoClose: false })) {
       const cells = new Map(JSON.parse(line) as Cells)
       rows.push(columns.map(name => cells.get(name)))
-      if ((characters += line.length + columns.length) < charactersPerPiece) continue
+      characters += line.length + columns.length
+      if (characters < charactersPerChunk) continue
       yield csvLines(rows, this.#choices)
-      ;[rows, characters] = [[], 0]
+      rows = []
+      characters = 0
     }
     yield csvLines(rows, this.#choices)
   }
 
   /** Plain JSON may have any names. An entry with odd ones, or too many, goes into one cell. */
-  #hasRoomFor(names: readonly string[]): boolean {
+  #canAddColumns(names: readonly string[]): boolean {
     const added = names.filter(name => !this.#columns.has(name))
     return (
       this.#columns.size + added.length + own.length <= columnsMax &&
@@ -93,12 +95,13 @@ export class Table {
     )
   }
 
-  #comesBack(value: unknown, column: string, field: Field): boolean {
+  #roundTrips(value: unknown, column: string, field: Field): boolean {
     // UTF-8 cannot hold half of an emoji, which `slice` may leave.
     if (typeof value === 'string' && !value.isWellFormed()) return false
     if (value !== '' && typeof value !== 'object' && typeof value === typeof field.fallback)
       return true
-    const text = value === null ? '' : typeof value === 'string' ? value : JSON.stringify(value)
+    const cell = value === null ? '' : value
+    const text = typeof cell === 'string' ? cell : JSON.stringify(cell)
     try {
       return isSameData(this.#reader.fromCell(text, { column, field }), value)
     } catch {

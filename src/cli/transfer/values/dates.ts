@@ -17,6 +17,10 @@ const charactersMax = 64
 const dayMs = 86_400_000
 const months =
   'january february march april may june july august september october november december'.split(' ')
+/**
+ * The end of a date, as in `T14:30:05.250+01:00` or `, 2:30 pm`. The groups are the hours, the
+ * minutes, and optional seconds, fraction, am or pm, and zone.
+ */
 const timePattern =
   /(?:T|,?\s+)(\d\d?):([0-5]\d)(?::([0-5]\d)(?:\.(\d+))?)?\s*([ap]m)?\s*(Z|UTC|GMT|[+-][01]\d(?::?[0-5]\d)?)?$/i
 
@@ -62,8 +66,8 @@ const isoOf = (day: Day): string => day.map(part => part.padStart(2, '0')).join(
 const isInCalendar = (day: string): boolean =>
   /^\d{4}-\d\d-\d\d$/.test(day) && new Date(day).getUTCDate() === Number(day.slice(-2))
 
-/** The moments at which a zone's clocks show a time: none or two in the hour when they change. */
-export function momentsMs(local: string, zone: Intl.DateTimeFormat): readonly number[] {
+/** The instants at which a zone's clocks show a time: none or two in the hour when they change. */
+export function instantsMs(local: string, zone: Intl.DateTimeFormat): readonly number[] {
   const offsetMsAt = (timeMs: number): number => {
     const [, sign, hours = 0, minutes = 0, seconds = 0] =
       /GMT([+-])(\d+):(\d+)(?::(\d+))?/.exec(zone.format(timeMs)) ?? []

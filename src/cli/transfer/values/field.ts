@@ -1,6 +1,6 @@
 /**
  * What a model takes as an entry, or as a part of one. Neither a data type nor a Standard Schema
- * describes itself, so they are asked about values.
+ * describes itself, so they are probed with sample values.
  */
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
@@ -8,7 +8,7 @@ import type { DataType, Edit } from '../../../store/api/data-types.ts'
 import { emptyNode } from '../../../store/crdt/dot-store.ts'
 import { plain } from '../../../store/peer/collections/formats.ts'
 import type { Model } from '../../data/model/model.ts'
-import { columnsMax } from '../bounds.ts'
+import { columnsMax } from '../limits.ts'
 
 const listsMax = 1024
 const trial: Edit = {

@@ -4,7 +4,10 @@ import type { Readings } from './spellings.ts'
 
 const charactersMax = 400
 
-/** India groups by two digits above the thousands. */
+/**
+ * The groups are the sign, the whole part, the fraction and the exponent. The whole part is plain,
+ * grouped by thousands, or grouped as in India, by two digits above the thousands: `12,34,567`.
+ */
 const patternOf = (mark: string, group: string): RegExp =>
   new RegExp(
     String.raw`^([+-]?)(?=[${mark}]?\d)(\d*|[1-9]\d{0,2}(?:[${group} '’]\d{3})+|[1-9]\d?(?:,\d\d)+[${group}](?<=,)\d{3})(?:[${mark}](\d+))?(e[+-]?\d+)?$`,

@@ -1,8 +1,8 @@
 /**
- * Settles how `1.234` and `01/02/2027` are meant: by a flag, or by the other values of the column.
- * Those may come later, so the first doubt asks for a survey of the whole file.
+ * Disambiguates `1.234` and `01/02/2027`: by a flag, or by the other values of the column. Those
+ * may come later, so the first ambiguous value asks for a *survey*, an extra pass over the file.
  */
-import { columnsMax } from '../bounds.ts'
+import { columnsMax } from '../limits.ts'
 
 /** What a text means in each spelling that it fits. */
 export type Readings<Spelling extends string> = ReadonlyMap<Spelling, string>
@@ -12,7 +12,7 @@ export class Spellings {
   /** By column, the spellings of the values that can be read in one way only. */
   readonly #proven = new Map<string, Set<string>>()
 
-  /** `undefined` if the doubt remains. */
+  /** `undefined` if the value stays ambiguous. */
   choose(column: string, readings: Readings<string>): string | undefined {
     const [first, second] = readings
     if (first === undefined) return undefined

@@ -1,13 +1,13 @@
 /**
- * Makes the value of a field from a cell, or from JSON of another type. What cannot be converted
- * is passed on, so that the model refuses it in its own words.
+ * Type coercion: makes the value of a field from a cell, or from JSON of another type. What cannot
+ * be converted is passed on, so that the model refuses it in its own words.
  */
 import type { StoreError } from '../../../dynamo/core/errors.ts'
 import { parseJson } from '../../data/entries/json-value.ts'
 import { shellQuoted } from '../../shell/invocation/invocation-text.ts'
 import type { ImportChoices, Kind } from '../choices.ts'
 import { bad, quoted } from '../faults.ts'
-import { momentsMs, writtenDate, type WrittenDate } from './dates.ts'
+import { instantsMs, writtenDate, type WrittenDate } from './dates.ts'
 import type { Field } from './field.ts'
 import { digitsOf, isPlainObject, LongNumber, textOf } from './foreign.ts'
 import { lacksDigits, numberReadings } from './numbers.ts'
@@ -30,7 +30,7 @@ interface Cell extends Target {
 
 type Choices = Partial<Pick<ImportChoices, 'decimal' | 'dates' | 'timeZone' | 'rounds'>>
 
-/** A spreadsheet writes its flags in the language of its user. */
+/** A spreadsheet writes its booleans in the language of its user. */
 const yes = /^(true|t|yes|y|1|x|checked|wahr|ja|vrai|oui|verdadero|sí|vero|waar|verdadeiro)$/i
 const no = /^(false|f|no|n|0|unchecked|falsch|nein|faux|non|falso|onwaar)$/i
 /** A smaller number is more likely a count of seconds or days. */
@@ -210,10 +210,10 @@ export class ValueReader {
           : `is ambiguous: ${[...date.days.values()].join(' or ')}; say which with --dates day-first or --dates month-first`
       )
     if (date.time === undefined && !wantsNumber && field.takes(day)) return day
-    return this.#moment(cell, day, date)
+    return this.#instant(cell, day, date)
   }
 
-  #moment(cell: Cell, day: string, date: WrittenDate): string | number {
+  #instant(cell: Cell, day: string, date: WrittenDate): string | number {
     const { field } = cell
     const { timeZone } = this.#choices
     const local = `${day}T${date.time ?? '00:00'}`
@@ -221,16 +221,16 @@ export class ValueReader {
       throw misread(cell, 'is ambiguous without a time zone; name one, like --time-zone UTC')
     const [timeMs, otherMs] =
       date.offset === undefined && timeZone !== undefined
-        ? momentsMs(local, timeZone)
+        ? instantsMs(local, timeZone)
         : [Date.parse(local + (date.offset ?? 'Z'))]
     if (timeMs === undefined || otherMs !== undefined)
       throw misread(cell, 'is ambiguous, because the clocks change then; add an offset like +01:00')
-    const moment = new Date(timeMs).toISOString()
+    const instant = new Date(timeMs).toISOString()
     // A database without a type for days gives each the time of midnight.
-    const forms = [moment, timeMs, ...(date.time === '00:00:00.000' ? [day] : [])]
+    const forms = [instant, timeMs, ...(date.time === '00:00:00.000' ? [day] : [])]
     return typeof field.fallback === 'number'
       ? timeMs
-      : (forms.find(form => field.takes(form)) ?? moment)
+      : (forms.find(form => field.takes(form)) ?? instant)
   }
 
   #json(cell: Cell): unknown {

@@ -7,7 +7,7 @@ import {
   heldBytesMax,
   smallBytesMax
 } from '../../../../src/app/http/request-limiter.ts'
-import { Gate } from '../../../../src/app/http/gate.ts'
+import { AdmissionSemaphore } from '../../../../src/app/http/admission-semaphore.ts'
 import { itemRow } from '../../../../src/app/http/items.ts'
 import { valueBytesMax } from '../../../../src/dynamo/core/limits.ts'
 import { json, type Codec, type RangeEntry } from '../../../../src/entry/nodejs.ts'
@@ -190,7 +190,7 @@ describe('bytes on their way', () => {
 })
 
 test('heavy work waits in order, light work passes it, and a wait has an end', async () => {
-  const gate = new Gate(2048, 60_000)
+  const gate = new AdmissionSemaphore(2048, 60_000)
   const entered: string[] = []
   const enter = (name: string, weight: number): Promise<() => void> =>
     gate.enter(weight).finally(() => entered.push(name))
@@ -204,7 +204,7 @@ test('heavy work waits in order, light work passes it, and a wait has an end', a
   leaveHeaviest()
   await middle
 
-  const impatient = new Gate(1, 1)
+  const impatient = new AdmissionSemaphore(1, 1)
   await impatient.enter(1)
   expect(await errorOf(() => impatient.enter(1))).toMatchObject({
     code: 'ERR_OVERLOADED',

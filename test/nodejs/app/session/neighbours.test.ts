@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import type { Account } from '../../../../src/app/session/app-server.ts'
 import { LoginMemory } from '../../../../src/app/session/login-memory.ts'
-import { storageOf } from '../../../../src/app/session/neighbours.ts'
+import { storageOf } from '../../../../src/app/session/app-namespaces.ts'
 import { isSigningOut } from '../../../../src/app/session/signing-out-cookie.ts'
 
 const account = (cluster: string, authority: string) => ({ user: 'ada', cluster, authority })

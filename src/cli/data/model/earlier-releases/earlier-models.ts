@@ -1,7 +1,7 @@
 /**
- * Guesses the collections of a module that has no `defineModel`. A function such as
- * `(peer, board) => peer.collection('cards', { of: card }).in(board)` is called with a stand-in for
- * the peer, which notes what it is asked for, and can neither read nor write.
+ * Guesses the collections of a module that has no `defineModel`. A function such as `(peer, board)
+ * => peer.collection('cards', { of: card }).in(board)` is called with a stub for the peer, which
+ * records what it is asked for, and can neither read nor write.
  */
 import { checkedRules, type CheckedRules, type AppRules } from '../../../../app/model/rules.ts'
 import { anyText, isOptions, type Declaration } from '../declarations.ts'
@@ -59,7 +59,7 @@ function openedBy(source: string, open: Opener): readonly Declaration[] {
     const result = open(peer, ...Array.from({ length: open.length - 1 }, () => anyText))
     if (result instanceof Promise) result.catch(() => undefined)
   } catch {
-    // It wants more than the stand-in has, or a key for `encrypted`. What it has opened counts.
+    // It wants more than the stub has, or a key for `encrypted`. What it has opened counts.
   }
   return [...found]
 }

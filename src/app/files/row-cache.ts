@@ -6,11 +6,12 @@
 import { Mutex } from '../../store/support/mutex.ts'
 import { closedError, type Device, type Row } from './device.ts'
 
-export class KnownRows {
+export class RowCache {
   readonly #device: Device
   readonly #onChange: (before: Row | undefined, after: Row | undefined) => void
   readonly #rows: Map<string, Row>
   readonly #reading = new Mutex()
+  /** Changes since all rows were read. `Infinity` after a failed read forces the next full read. */
   #changes = 0
   #isCleared = false
 

@@ -7,7 +7,7 @@ import { Lanes, type Lane } from './lanes.ts'
 import { isSameData } from '../../store/support/same-data.ts'
 import { realSurroundings } from '../../store/support/surroundings.ts'
 
-export interface LeftWork<Row> {
+export interface DurableQueue<Row> {
   readonly list: CodecCollection<Row>
   readonly begin?: (id: string) => Promise<void>
   /** The time from `begin` to `finish`. An entry that leaves the list meanwhile needs no more. */
@@ -22,11 +22,11 @@ export interface Worker {
 }
 
 /** The list shows an entry for a moment after its delete. */
-export const shownMs = 2000
+export const deleteLagMs = 2000
 
 /** Runs until the signal aborts. An entry that fails holds up no other. */
-export function finishLeftWork<Row>(
-  { list, begin, waitMs = 0, finish }: LeftWork<Row>,
+export function processQueue<Row>(
+  { list, begin, waitMs = 0, finish }: DurableQueue<Row>,
   { signal, onError }: Worker
 ): void {
   let rows = new Map<string, Row>()
@@ -39,11 +39,11 @@ export function finishLeftWork<Row>(
       begun.add(lane)
       return waitMs
     }
-    const againMs = await finish(id, rows.get(id) as Row)
-    if (againMs !== undefined) return againMs
+    const retryMs = await finish(id, rows.get(id) as Row)
+    if (retryMs !== undefined) return retryMs
     await list.delete(id, null, { force: true })
     begun.delete(lane)
-    return shownMs
+    return deleteLagMs
   }
 
   const backoff = { firstMs: 2000, longestMs: 300_000 }

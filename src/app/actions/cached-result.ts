@@ -1,12 +1,13 @@
 /**
- * A step's result that its record does not have whole, kept in memory for later runs.
+ * Caches a step's result in memory for later runs, if its record cannot hold all of it.
  *
  * The run that got the result may change it, as when it takes each user off a list before it mails
  * her. A later run must not go on with what is left of that list. An instance cannot be copied, so
- * this file notes what each object of the result holds, and gives only a result that is unchanged.
+ * this file takes a shallow snapshot of each object in the result, and gives only a result that is
+ * unchanged.
  */
 
-export class KeptResult {
+export class CachedResult {
   readonly result: unknown
   readonly #record: string
   readonly #contents = new Map<object, readonly unknown[]>()
@@ -14,9 +15,10 @@ export class KeptResult {
   constructor(result: unknown, record: string) {
     this.result = result
     this.#record = record
-    this.#note(result)
+    this.#snapshot(result)
     // The iterator also visits the objects that are added meanwhile.
-    for (const contents of this.#contents.values()) for (const part of contents) this.#note(part)
+    for (const contents of this.#contents.values())
+      for (const part of contents) this.#snapshot(part)
   }
 
   /** True if it is the result of this record, and is as its step has returned it. */
@@ -30,7 +32,7 @@ export class KeptResult {
     return true
   }
 
-  #note(value: unknown): void {
+  #snapshot(value: unknown): void {
     if (typeof value === 'object' && value !== null && !this.#contents.has(value))
       this.#contents.set(value, contentsOf(value))
   }

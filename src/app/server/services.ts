@@ -1,4 +1,7 @@
-/** The parts of a back end that run the app's code. An edit in development replaces them all. */
+/**
+ * The services of a back end that run the app's code: sessions, files, teams, users, actions and
+ * jobs. A hot reload in development replaces them all.
+ */
 import type { Peer } from '../../store/api/peer.ts'
 import { serveActions } from '../actions/calls.ts'
 import type { ActionServer } from '../actions/types.ts'
@@ -21,12 +24,12 @@ import type { ServerOptions } from './types.ts'
 
 export type AnyServerOptions = ServerOptions<unknown, AppRules | undefined>
 
-/** What the rules need of their platform. */
-export interface RulesHost extends Signer {
+/** What the services need of their platform. */
+export interface ServicesHost extends Signer {
   readonly namesUnder: NamesUnder
 }
 
-export interface Rules {
+export interface Services {
   readonly sessions: SessionHandler<unknown>
   readonly files: FilesHandler<unknown>
   readonly teams: InnerTeamServer | undefined
@@ -37,8 +40,8 @@ export interface Rules {
   readonly paths: { readonly sessions: string; readonly files: string }
 }
 
-export function startRules(
-  host: RulesHost,
+export function startServices(
+  host: ServicesHost,
   {
     peer,
     key,
@@ -51,7 +54,7 @@ export function startRules(
     readonly backup?: { readonly uploads: UploadsBackup | undefined } | undefined
   },
   options: AnyServerOptions
-): Rules {
+): Services {
   const { origins, onError, onErase, model, teams: declared = model } = options
   const work = declaredIn(options, declared)
   const paths = {

@@ -1,8 +1,10 @@
-/** Admission control for requests: a weighted semaphore with a timeout, which light work passes. */
+/**
+ * Admission control for requests: a weighted semaphore with a timeout, which light work bypasses.
+ */
 import { Semaphore, type Release } from '../../store/support/semaphore.ts'
 import { overloaded } from './request-limiter.ts'
 
-export class Gate {
+export class AdmissionSemaphore {
   readonly #weightMax: number
   readonly #waitMs: number
   /** It has no more waiters than there are requests and streams. */
@@ -11,17 +13,17 @@ export class Gate {
   constructor(weightMax: number, waitMs: number) {
     this.#weightMax = weightMax
     this.#waitMs = waitMs
-    // Light work may never pause, and must not keep the heaviest work out for ever.
+    // Light work may never pause, and must not starve the heaviest work.
     this.#semaphore = new Semaphore(weightMax, weightMax / 8)
   }
 
   /**
-   * Resolves with the function by which the work leaves, which may be called twice. Work that is
+   * Resolves with the function that releases the permit, which may be called twice. Work that is
    * heavier than the total enters alone. Throws `ERR_OVERLOADED` after a wait of `waitMs`.
    */
   async enter(given: number): Promise<Release> {
     const weight = Math.min(given, this.#weightMax)
-    // Work of a thousandth of the total passes the queue: all requests together are no heavier.
+    // Work of a thousandth of the total skips the queue: all requests together are no heavier.
     if (weight <= this.#weightMax / 1024) return this.#semaphore.forceAcquire(weight)
     return this.#semaphore.tryAcquire(weight) ?? (await this.#wait(weight))
   }

@@ -1,6 +1,6 @@
 /**
- * The calls that queue uploads, copies and deletes on a device, and those that retry or discard
- * them. Each changes rows.
+ * The durable queue of a device's uploads, copies and deletes. These calls add, retry and discard
+ * its rows, and `sender.ts` sends them.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { Mutex } from '../../store/support/mutex.ts'
@@ -16,8 +16,8 @@ import {
   type Row
 } from './device.ts'
 import type { Fetcher } from './fetcher.ts'
-import type { KnownRows } from './known-rows.ts'
-import { encrypt, hashOf, randomHex, storedBytes } from './pieces.ts'
+import type { RowCache } from './row-cache.ts'
+import { encrypt, hashOf, randomHex, storedBytes } from './chunks.ts'
 import {
   checkedPath,
   checkedReference,
@@ -30,10 +30,10 @@ import {
 import type { Remote } from './remote.ts'
 import { dropParts } from './spool.ts'
 
-export interface WorkDeps {
+export interface FileQueueDependencies {
   readonly user: string
   readonly fileBytesMax: number
-  readonly rows: KnownRows
+  readonly rows: RowCache
   readonly cache: Cache
   readonly fetcher: Fetcher
   readonly remote: Remote
@@ -47,15 +47,15 @@ type NewRow = Pick<
 
 const earlierSourcesMax = 8
 
-export class Work {
-  readonly #deps: WorkDeps
+export class FileQueue {
+  readonly #dependencies: FileQueueDependencies
   /** A copy and the delete of its source are taken in the order of their calls, awaited or not. */
   readonly #mutex = new Mutex()
   #lastMs: number
 
-  constructor(deps: WorkDeps) {
-    this.#deps = deps
-    const unsent = deps.rows.all().filter(({ isSent }) => !isSent)
+  constructor(dependencies: FileQueueDependencies) {
+    this.#dependencies = dependencies
+    const unsent = dependencies.rows.all().filter(({ isSent }) => !isSent)
     this.#lastMs = unsent.reduce((latest, { usedAt }) => Math.max(latest, usedAt), 0)
   }
 
@@ -65,7 +65,7 @@ export class Work {
     reader.finish()
     if (typeof blob?.arrayBuffer !== 'function' || typeof blob.size !== 'number')
       throw new StoreError('ERR_VALUE_TYPE', 'A file must be a Blob or a File.')
-    mustFit(blob.size, this.#deps.fileBytesMax)
+    mustFit(blob.size, this.#dependencies.fileBytesMax)
     const path = this.#newPath(group)
     const stored = key === undefined ? blob : await encrypt(blob, key)
     const hash = await hashOf(stored)
@@ -76,7 +76,7 @@ export class Work {
   /** The copy gets the bytes if they are here, so that it is shown offline and outlasts a restore. */
   copy(given: unknown, group: unknown): Promise<FileReference> {
     return this.#mutex.run(async () => {
-      const { rows, fetcher } = this.#deps
+      const { rows, fetcher } = this.#dependencies
       const file = checkedReference(given)
       const path = this.#newPath(group)
       const source = rows.get(file.path)
@@ -104,7 +104,7 @@ export class Work {
 
   delete(file: unknown): Promise<void> {
     return this.#mutex.run(async () => {
-      const { rows } = this.#deps
+      const { rows } = this.#dependencies
       const path = checkedPath(file)
       // Another tab may put the file into the cache between the two steps.
       do {
@@ -116,7 +116,7 @@ export class Work {
   }
 
   retry({ path }: { readonly path: string }): Promise<void> {
-    return this.#deps.rows.change(path, row => {
+    return this.#dependencies.rows.change(path, row => {
       // The source of the copy is deleted, and the user wants this device's bytes to be sent.
       const isUpload = row.refusal?.code === 'ERR_NOT_FOUND' && row.kind === undefined
       return { ...row, refusal: undefined, ...(isUpload && { from: undefined }) }
@@ -125,7 +125,7 @@ export class Work {
 
   discard(file: { readonly path: string }): Promise<void> {
     return this.#mutex.run(async () => {
-      const { rows, remote, closed } = this.#deps
+      const { rows, remote, closed } = this.#dependencies
       const { path } = file
       await rows.current()
       const row = rows.get(path)
@@ -142,12 +142,12 @@ export class Work {
    * there, it is sent now, with the bytes of the copy.
    */
   async #keepSourceOf(copy: Row): Promise<void> {
-    const { rows } = this.#deps
+    const { rows } = this.#dependencies
     const { bytes, hash, kind, unsentSources = [] } = copy
     const path = unsentSources.at(-1) ?? copy.from
-    const isHeld = (row: Row | undefined): boolean => isDelete(row) && row?.isSent === false
-    if (path === undefined || !isHeld(rows.get(path))) return
-    await rows.change(path, source => (isHeld(source) ? undefined : source))
+    const isUnsentDelete = (row: Row | undefined): boolean => isDelete(row) && row?.isSent === false
+    if (path === undefined || !isUnsentDelete(rows.get(path))) return
+    await rows.change(path, source => (isUnsentDelete(source) ? undefined : source))
     const from = path === copy.from ? undefined : copy.from
     if (unsentSources.length === 0 || (kind === 'copy' && from === undefined)) return
     // A copy whose bytes the disk has lost can still be discarded.
@@ -157,14 +157,15 @@ export class Work {
   }
 
   #newPath(group: unknown): string {
-    return `${segmentOfUser(this.#deps.user)}/${segmentOf(group, 'group')}/${randomHex(16)}`
+    return `${segmentOfUser(this.#dependencies.user)}/${segmentOf(group, 'group')}/${randomHex(16)}`
   }
 
   /** Work keeps its order when the clock is put back. */
   async #store(row: NewRow, blob: Blob): Promise<void> {
-    if (this.#deps.closed.aborted) throw closedError()
-    const usedAt = (this.#lastMs = Math.max(Date.now(), this.#lastMs + 1))
-    await this.#deps.cache.store({ ...row, usedAt, isSent: false, isKept: false }, blob)
+    if (this.#dependencies.closed.aborted) throw closedError()
+    const usedAt = Math.max(Date.now(), this.#lastMs + 1)
+    this.#lastMs = usedAt
+    await this.#dependencies.cache.store({ ...row, usedAt, isSent: false, isKept: false }, blob)
   }
 }
 

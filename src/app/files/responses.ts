@@ -6,7 +6,7 @@ export function mediaTypeOf({ headers }: Pick<Response, 'headers'>): string {
   return type.trim().toLowerCase()
 }
 
-/** The start of the body. The rest is not read, so a text that was cut fails its form. */
+/** The start of the body. The rest is not read, so a text that was cut does not parse. */
 export async function shortText({ body }: Response, bytesMax = 16_384): Promise<string> {
   if (body === null) return ''
   const reader = body.getReader()
@@ -23,11 +23,12 @@ export async function shortText({ body }: Response, bytesMax = 16_384): Promise<
 }
 
 /**
- * True for the answer at the end of a redirect that has led away from `url`, as a guard leads to its
- * login page. A redirect that only changes the host, a prefix or the last slash stays with `url`.
- * Nor is it a login that has ended if the page there says that the site is down.
+ * True for the answer at the end of a redirect that has led away from `url`, as an authentication
+ * middleware leads to its login page. A redirect that only changes the host, a prefix or the last
+ * slash stays with `url`. Nor is it a login that has ended if the page there says that the site is
+ * down.
  */
-export function isLedAway(response: Response, url: string): boolean {
+export function isRedirectedAway(response: Response, url: string): boolean {
   return response.redirected && !isOutage(response) && isOtherPage(response, response.url, url)
 }
 

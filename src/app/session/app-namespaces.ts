@@ -52,7 +52,7 @@ export async function storageOf(
   return plain + suffix
 }
 
-/** An app without neighbours leaves nothing behind after a sign-out. */
+/** The only app of an origin leaves nothing behind after a sign-out. */
 export function forgetLoneApp(url: string, cluster: string): void {
   if (appsOf(cluster).every(app => app.url === url && app.suffix === ''))
     writeItem(keyOf(cluster), undefined)

@@ -3,9 +3,9 @@ import type { Doc } from 'yjs'
 import type { Peer } from '../../store/api/peer.ts'
 import type { Failures } from './failures.ts'
 import type { ItemMaker } from './log-items.ts'
-import type { DocEnvironment } from './surroundings.ts'
+import type { DocEnvironment } from './environment.ts'
 
-export interface DocDeps {
+export interface DocDependencies {
   readonly peer: Peer
   readonly key: Uint8Array
   /** The name of the list that has the edits. */
@@ -15,7 +15,7 @@ export interface DocDeps {
   readonly doc: Doc
   readonly items: ItemMaker
   readonly failures: Failures
-  readonly surroundings: DocEnvironment
+  readonly environment: DocEnvironment
   /** Aborts when the sync or the peer has stopped. */
   readonly signal: AbortSignal
 }

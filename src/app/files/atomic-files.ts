@@ -1,13 +1,16 @@
-/** A folder of files under Node.js, whose atomic writes keep their drafts in `.drafts`. */
+/** A folder of files under Node.js, whose atomic writes keep their temporary files in `.drafts`. */
 import { readdir, rm, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { atomicWrite } from '../../adapters/filesystem/atomic-write.ts'
 import { makePrivateFolder } from '../../adapters/filesystem/make-folder.ts'
-import { randomHex } from './pieces.ts'
+import { randomHex } from './chunks.ts'
 
 const dayMs = 86_400_000
 
-/** Flushes the parts to a draft in `root`, and then has `publish` link or rename it to `target`. */
+/**
+ * Flushes the parts to a temporary file in `root`, and then has `publish` link or rename it to
+ * `target`.
+ */
 export async function atomicWriteIn(
   root: string,
   target: string,

@@ -1,11 +1,12 @@
 /**
- * Writes the key of a document. Its value makes `range` and `keys` find the document, and says
- * which editions count (`editions.ts`). A document is there for as long as its key has a value.
+ * Writes the key of a document, which is the manifest of its log. Its value makes `range` and
+ * `keys` find the document, and says which editions count (`editions.ts`). A document is there for
+ * as long as its key has a value.
  */
 import { equalBytes } from '../../dynamo/core/bytes/bytes.ts'
 import type { PutResult, UpdateChange, WatchChange } from '../../store/api/requests.ts'
 import { editionsOf, hasEdition, listIn, valueOf } from './editions.ts'
-import type { DocDeps } from './parts.ts'
+import type { DocDependencies } from './dependencies.ts'
 import type { Reader } from './reader.ts'
 import type { Put, Saver } from './saver.ts'
 import { emptyUpdate } from './updates.ts'
@@ -15,8 +16,8 @@ const latestEditions = 64
 
 type Shown = Pick<WatchChange, 'values' | 'siblings' | 'context'>
 
-export class Listing {
-  readonly #deps: DocDeps
+export class Manifest {
+  readonly #dependencies: DocDependencies
   readonly #reader: Reader
   readonly #saver: Saver
   /**
@@ -27,8 +28,8 @@ export class Listing {
   #stage: 'unlisted' | 'written' | 'listed' | 'deleted' | 'refused' = 'unlisted'
   #merging: Promise<unknown> | undefined
 
-  constructor(deps: DocDeps, reader: Reader, saver: Saver) {
-    this.#deps = deps
+  constructor(dependencies: DocDependencies, reader: Reader, saver: Saver) {
+    this.#dependencies = dependencies
     this.#reader = reader
     this.#saver = saver
   }
@@ -44,7 +45,7 @@ export class Listing {
 
   /** The reader has an update. */
   changed(): void {
-    const { items } = this.#deps
+    const { items } = this.#dependencies
     const { key, editions } = this.#reader
     if (key === undefined) return
     if (this.#stage === 'unlisted' && editions.counted !== 'all')
@@ -61,7 +62,8 @@ export class Listing {
   /** Makes the edits of this sync count, unless they do. */
   list(): void {
     // The application may have discarded the refused write.
-    const isDue = this.#stage === 'refused' && this.#deps.failures.of('refusal') === undefined
+    const isDue =
+      this.#stage === 'refused' && this.#dependencies.failures.of('refusal') === undefined
     if (isDue || this.#stage === 'unlisted' || this.#stage === 'deleted') this.#write()
   }
 
@@ -77,8 +79,8 @@ export class Listing {
    * Like {@link renew}, but after this device's calls for the key. A user types, presses "delete",
    * and the editor closes before the watch shows that delete. The document must not come back.
    */
-  renewInTurn(): void {
-    const { peer, key } = this.#deps
+  renewInOrder(): void {
+    const { peer, key } = this.#dependencies
     const renewed: UpdateChange = (values, siblings) => {
       if (values.length === 0) return undefined
       const value = this.#valueOver({ values, siblings }, [])
@@ -91,19 +93,21 @@ export class Listing {
     this.#merging = Promise.allSettled([this.#merging, renewing])
   }
 
-  /** Resolves when the key has been put in order. It never fails. */
+  /** Resolves when the key's siblings have been merged. It never fails. */
   async idle(): Promise<void> {
     await this.#merging
   }
 
   #write(): void {
     const { key, isCurrent, stored } = this.#reader
-    const { edition } = this.#deps.items
+    const { edition } = this.#dependencies.items
     // A stale key and a fresh log look like a deleted document.
     const put = key && this.#putOver(key, isCurrent ? stored : [])
     const isBegun = this.#stage !== 'listed'
     if (isBegun) this.#stage = 'written'
-    const written = this.#saver.put(put ?? { key: this.#deps.key, value: valueOf([edition], 0) })
+    const written = this.#saver.put(
+      put ?? { key: this.#dependencies.key, value: valueOf([edition], 0) }
+    )
     if (isBegun)
       this.#merging = written.then(result => result && this.#merge(result)).catch(() => undefined)
   }
@@ -113,7 +117,7 @@ export class Listing {
    * like that, the values would pile up, and this one would lift the document's expiry.
    */
   async #merge(own: PutResult): Promise<void> {
-    const { peer, key } = this.#deps
+    const { peer, key } = this.#dependencies
     const found = await peer.get(key)
     const others = found.siblings.filter(({ requestId }) => requestId !== own.requestId)
     if (found.values.length < 2) return
@@ -126,7 +130,7 @@ export class Listing {
   #putOver(shown: Shown, records: Reader['stored']): Put | undefined {
     const { siblings, context } = shown
     const value = this.#valueOver(shown, records)
-    return value && { key: this.#deps.key, context, value, expiresAt: expiryOf(siblings) }
+    return value && { key: this.#dependencies.key, context, value, expiresAt: expiryOf(siblings) }
   }
 
   /**
@@ -137,7 +141,7 @@ export class Listing {
     { values, siblings }: Omit<Shown, 'context'>,
     records: Reader['stored']
   ): Uint8Array | undefined {
-    const { items } = this.#deps
+    const { items } = this.#dependencies
     const { counted, deletedUntil } = editionsOf(siblings, records)
     const [foreign = emptyUpdate, ...more] = values.filter(
       value => listIn(value) === undefined && !equalBytes(value, emptyUpdate)

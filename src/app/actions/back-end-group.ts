@@ -1,0 +1,113 @@
+/**
+ * Group membership and failure detection for back ends, built on a presence room. It shards the
+ * devices, and tells whether the back end that runs an action is still alive. Safety does not
+ * depend on it: two back ends that suspect each other still carry out one agreed decision.
+ */
+import { toHex } from '../../dynamo/core/bytes/bytes.ts'
+import { md5 } from '../../dynamo/core/bytes/hash.ts'
+import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
+import { visitorsMax } from '../../dynamo/core/limits.ts'
+import type { Presence, Visitors } from '../../store/api/presence.ts'
+import { actionsName } from '../keys/action-keys.ts'
+import { utf8 } from '../../store/support/text.ts'
+import type { ProposerDependencies } from '../agree/paxos.ts'
+
+/** What a back end publishes. A back end of 0.3.0 publishes no state. */
+interface MemberState {
+  readonly id: string
+  readonly isStopping: boolean
+}
+
+/**
+ * How long a back end must be absent to count as gone. One that has just started needs a moment to
+ * appear. And a back end that does not see itself has not heard from the room's host, and knows little.
+ */
+const absenceMs = { heard: 1500, unheard: 8000 } as const
+const name = 'back end'
+const legacyId = ''
+
+/** `Extra` is what a back end publishes beside its id. */
+export class BackEndGroup<Extra extends object = object> {
+  /** New at each start. */
+  readonly id: string
+  readonly #dependencies: ProposerDependencies
+  readonly #own: Presence<MemberState>
+  readonly #absentSinceMs = new RecentMap<string, number>(visitorsMax)
+  #state: MemberState
+  #visitors: Visitors<MemberState> = []
+  #present: ReadonlySet<string> = new Set()
+  #heardSinceMs: number | undefined
+
+  constructor(
+    dependencies: ProposerDependencies,
+    onChange: () => void,
+    roomName: string = actionsName
+  ) {
+    const { peer, surroundings, signal } = dependencies
+    this.#dependencies = dependencies
+    this.id = toHex(surroundings.randomBytes(8))
+    this.#own = peer.presence(roomName)
+    this.#state = { id: this.id, isStopping: false }
+    this.show({})
+    // A presence handle lists its own state at once. A second handle lists only what the host has
+    // confirmed.
+    const observer = peer.presence<MemberState>(roomName)
+    const unsubscribes = [
+      this.#own.subscribe(() => undefined),
+      observer.subscribe(visitors => {
+        this.#onVisitors(visitors)
+        onChange()
+      })
+    ]
+    for (const unsubscribe of unsubscribes) signal.addEventListener('abort', unsubscribe)
+  }
+
+  /** As the room's host reports them, so this back end may be missing. */
+  get backEnds(): readonly (MemberState & Partial<Extra>)[] {
+    return this.#visitors.flatMap(({ state }) => state ?? []) as (MemberState & Partial<Extra>)[]
+  }
+
+  show(changed: Extra | Partial<MemberState>): void {
+    this.#state = { ...this.#state, ...changed }
+    this.#own.set({ name, state: this.#state })
+  }
+
+  /** The others take this back end's shard, and still wait for what it runs. */
+  announceStop(): void {
+    this.show({ isStopping: true })
+  }
+
+  /** Rendezvous hashing, so a back end that comes or goes moves only its own shard. */
+  isPrimaryFor(sender: string): boolean {
+    const scoreOf = (peerId: string): string => toHex(md5(utf8(`${peerId} ${sender}`)))
+    const own = scoreOf(this.#dependencies.peer.peerId)
+    return this.#visitors.every(
+      ({ peerId, state }) => state?.isStopping === true || scoreOf(peerId) <= own
+    )
+  }
+
+  /**
+   * The time until a back end counts as gone, which is `Infinity` while it is here. Without an id,
+   * the question is about all back ends of 0.3.0.
+   */
+  goneInMs(id = legacyId): number {
+    if (this.#present.has(id)) return Infinity
+    const nowMs = this.#dependencies.surroundings.monotonicMs()
+    const sinceMs = this.#absentSinceMs.get(id) ?? nowMs
+    this.#absentSinceMs.set(id, sinceMs)
+    const goneMs =
+      this.#heardSinceMs === undefined
+        ? sinceMs + absenceMs.unheard
+        : Math.max(sinceMs, this.#heardSinceMs) + absenceMs.heard
+    return Math.max(goneMs - nowMs, 0)
+  }
+
+  #onVisitors(visitors: Visitors<MemberState>): void {
+    const nowMs = this.#dependencies.surroundings.monotonicMs()
+    const present = new Set(visitors.map(({ state }) => state?.id ?? legacyId))
+    for (const id of this.#present) if (!present.has(id)) this.#absentSinceMs.set(id, nowMs)
+    this.#heardSinceMs = present.has(this.id) ? (this.#heardSinceMs ?? nowMs) : undefined
+    this.#visitors = visitors
+    this.#present = present
+  }
+}

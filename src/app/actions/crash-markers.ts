@@ -1,0 +1,57 @@
+/**
+ * Detects a poison message. An input can make `decide` end its process, or keep it busy until it is
+ * killed. The next back end would take the same action and end too, and no user would get an
+ * answer. A count in memory does not survive that, so a back end writes a marker before it calls
+ * `decide`, and deletes it afterwards.
+ */
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { crashMarkersKey } from '../keys/action-keys.ts'
+import { majorityOf, type ProposerDependencies } from '../agree/paxos.ts'
+
+/** Markers cost three requests, so they begin only when an action has needed that many rounds. */
+export const roundsWithoutMarkers = 3
+const markersMax = 5
+
+export class CrashMarkers {
+  readonly #dependencies: ProposerDependencies
+  readonly #key: string
+  readonly #expiresAt: number
+
+  constructor(dependencies: ProposerDependencies, action: string, expiresAt: number) {
+    this.#dependencies = dependencies
+    this.#key = crashMarkersKey(action)
+    this.#expiresAt = expiresAt
+  }
+
+  /**
+   * True if so many calls have not ended that no further one may begin. Each marker is a sibling.
+   */
+  async areTooMany(): Promise<boolean> {
+    const { peer, signal } = this.#dependencies
+    const { values } = await peer.get(this.#key, { ...majorityOf(peer).read, signal })
+    return values.length >= markersMax
+  }
+
+  async around<Result>(call: () => Promise<Result>): Promise<Result> {
+    const { peer } = this.#dependencies
+    const { write } = majorityOf(peer)
+    // Without a signal, because a back end that is being stopped must delete its marker too.
+    const { context } = await peer.put(this.#key, null, '', {
+      ...write,
+      expiresAt: this.#expiresAt
+    })
+    try {
+      return await call()
+    } finally {
+      await peer.delete(this.#key, context, write)
+    }
+  }
+}
+
+export function suspectedCrashError(): StoreError {
+  return new StoreError(
+    'ERR_USAGE',
+    `${markersMax} calls of decide have not ended. This action may be what crashes the back ends, ` +
+      'and it is refused unless one of those calls ends.'
+  )
+}

@@ -1,0 +1,272 @@
+/**
+ * Garbage collection of answered actions: sets the expiry of answers, and compacts inboxes.
+ *
+ * An answer has no expiry while its action is in the inbox, so a device that returns after months
+ * still finds it. A device shows that it has seen an answer by removing the action, and the answer
+ * then gets its expiry. If the device has left, its answered actions are replaced by stubs
+ * (`inbox-value.ts`), so that no later start reads their inputs.
+ */
+import { isStoreError } from '../../dynamo/core/errors.ts'
+import { actionsBytesMax, tombstoneGraceMsDefault } from '../../dynamo/core/limits.ts'
+import type { RangeEntry } from '../../store/api/requests.ts'
+import { answersList, inboxGroupOf, inboxList } from '../keys/action-keys.ts'
+import { majorityOf } from '../agree/paxos.ts'
+import type { WrittenAnswer } from './action-run.ts'
+import { recordExpiry, type RunDependencies, type Sender } from './attempt.ts'
+import { stubsOf, type InboxValue } from './inbox-value.ts'
+import { readAnswers } from './read-answers.ts'
+import { anyJson, type StoredAnswer } from './stored.ts'
+import type { FairSemaphore } from './fair-semaphore.ts'
+
+export interface GarbageCollectorDependencies extends RunDependencies {
+  readonly semaphore: FairSemaphore
+  /** True while this sender, or any, has actions without an answer. */
+  isBusy(sender?: string): boolean
+}
+
+/** The pending cleanup of one sender. */
+interface Cleanup {
+  readonly sender: Sender
+  inbox: InboxValue | undefined
+  /** When the inbox last changed, or its last action was answered, by the monotonic clock. */
+  changedMs: number
+  /** How often in a row the cleanup has been postponed for running actions. */
+  postponements: number
+  /** The ids that have left the inbox. */
+  readonly removed: Set<string>
+  /** The answers of this back end, which it can rewrite without a read. */
+  readonly written: Map<string, WrittenAnswer>
+  cancel: (() => void) | undefined
+  work: Promise<void> | undefined
+}
+
+/**
+ * An open page removes its actions within `primary`. A back end that is not the sender's primary
+ * waits for `secondary`, and `retry` follows a failure.
+ */
+const waitMs = { primary: 3000, secondary: 20_000, retry: 30_000 } as const
+/** Cleanup yields to a burst of actions, but sustained load must not starve it. */
+const postponementsMax = 5
+const writesAtOnce = 8
+/**
+ * How long a device retains the write of its inbox, unless stubs replace that write. After a
+ * restore, that write is all that is left of a refused action.
+ */
+const retainedMs = tombstoneGraceMsDefault / 2
+
+export class GarbageCollector {
+  readonly #dependencies: GarbageCollectorDependencies
+  /** The ids in each inbox that has any. */
+  readonly #inboxIds = new Map<string, ReadonlySet<string>>()
+  readonly #cleanups = new Map<string, Cleanup>()
+  #isStopping = false
+
+  constructor(dependencies: GarbageCollectorDependencies) {
+    this.#dependencies = dependencies
+    dependencies.signal.addEventListener('abort', () => {
+      for (const { cancel } of this.#cleanups.values()) cancel?.()
+    })
+  }
+
+  /** The actions of a sender that this back end has answered lately. */
+  answeredOf(sender: string): Iterable<string> {
+    return this.#cleanups.get(sender)?.written.keys() ?? []
+  }
+
+  onInbox(sender: Sender, inbox: InboxValue): void {
+    const ids = new Set(inbox.actions.map(({ id }) => id))
+    const removed = [...(this.#inboxIds.get(sender.name) ?? [])].filter(id => !ids.has(id))
+    if (ids.size === 0) this.#inboxIds.delete(sender.name)
+    else this.#inboxIds.set(sender.name, ids)
+    if (removed.length === 0 && !hasInputs(inbox) && !this.#cleanups.has(sender.name)) return
+    const cleanup = this.#touch(sender)
+    cleanup.inbox = inbox
+    if (this.#dependencies.group.isPrimaryFor(sender.name))
+      for (const id of removed) cleanup.removed.add(id)
+  }
+
+  onAnswer(sender: Sender, id: string, written: WrittenAnswer): void {
+    this.#touch(sender).written.set(id, written)
+  }
+
+  /** The sender's last action has its answer. */
+  onDrained(sender: string): void {
+    const cleanup = this.#cleanups.get(sender)
+    if (cleanup !== undefined) this.#touch(cleanup.sender)
+  }
+
+  /**
+   * Expires the answers that devices have seen, since no other back end knows which those are. The
+   * stubs are left to the next back end.
+   */
+  async stop(): Promise<void> {
+    this.#isStopping = true
+    const ending = [...this.#cleanups.values()].map(async cleanup => {
+      cleanup.cancel?.()
+      await cleanup.work
+      await this.#dependencies.semaphore.run(cleanup.sender.user, '', () =>
+        this.#expireSeen(cleanup)
+      )
+    })
+    await Promise.allSettled(ending)
+  }
+
+  #touch(sender: Sender): Cleanup {
+    const cleanup = this.#cleanups.get(sender.name) ?? {
+      sender,
+      inbox: undefined,
+      changedMs: 0,
+      postponements: 0,
+      removed: new Set<string>(),
+      written: new Map<string, WrittenAnswer>(),
+      cancel: undefined,
+      work: undefined
+    }
+    this.#cleanups.set(sender.name, cleanup)
+    cleanup.changedMs = this.#dependencies.surroundings.monotonicMs()
+    if (cleanup.cancel === undefined && cleanup.work === undefined)
+      this.#schedule(cleanup, waitMs.primary)
+    return cleanup
+  }
+
+  #schedule(cleanup: Cleanup, delayMs: number): void {
+    const { surroundings, signal } = this.#dependencies
+    if (this.#isStopping || signal.aborted) return
+    cleanup.cancel = surroundings.schedule(delayMs, () => {
+      cleanup.cancel = undefined
+      if (this.#dependencies.isBusy() && cleanup.postponements++ < postponementsMax)
+        return this.#schedule(cleanup, waitMs.primary)
+      cleanup.postponements = 0
+      cleanup.work = this.#run(cleanup)
+    })
+  }
+
+  async #run(cleanup: Cleanup): Promise<void> {
+    const { sender, changedMs } = cleanup
+    let retryMs: number | undefined
+    try {
+      await this.#dependencies.semaphore.run(sender.user, '', async () => {
+        retryMs = await this.#collect(cleanup)
+      })
+    } catch (error) {
+      retryMs = waitMs.retry
+      const isOutage = this.#dependencies.signal.aborted || (isStoreError(error) && error.retryable)
+      if (!isOutage) this.#dependencies.failed({ stage: 'store', action: undefined, error })
+    }
+    cleanup.work = undefined
+    if (retryMs !== undefined || cleanup.changedMs !== changedMs)
+      this.#schedule(cleanup, retryMs ?? waitMs.primary)
+    else if (!this.#dependencies.isBusy(sender.name)) this.#cleanups.delete(sender.name)
+  }
+
+  /** Returns the delay until the next attempt, if it is too early for the stubs. */
+  async #collect(cleanup: Cleanup): Promise<number | undefined> {
+    const { group, surroundings } = this.#dependencies
+    await this.#expireSeen(cleanup)
+    const { sender, inbox, changedMs } = cleanup
+    if (inbox === undefined || !hasInputs(inbox) || this.#dependencies.isBusy(sender.name))
+      return undefined
+    const quietMs = group.isPrimaryFor(sender.name) ? waitMs.primary : waitMs.secondary
+    const leftMs = changedMs + quietMs - surroundings.monotonicMs()
+    if (leftMs > 0) return Math.min(Math.ceil(leftMs), waitMs.primary)
+    await this.#replaceByStubs(cleanup, inbox)
+    return undefined
+  }
+
+  async #expireSeen({ sender, inbox, removed, written }: Cleanup): Promise<void> {
+    const listed = this.#inboxIds.get(sender.name)
+    for (const id of removed) if (listed?.has(id) === true) removed.delete(id)
+    const seen = [...new Set([...removed, ...written.keys()])].filter(
+      id => listed?.has(id) !== true
+    )
+    const unread = seen.filter(id => !written.has(id))
+    const read = await readAnswers(this.#dependencies, sender.name, unread)
+    const expiresAt = recordExpiry(this.#dependencies.surroundings, inbox?.writtenMs ?? 0)
+    await inBatches(seen, async id => {
+      const entry = read.get(id)
+      const known = written.get(id) ?? (entry && !expires(entry) ? answerIn(entry) : undefined)
+      if (known !== undefined)
+        await this.#rewrite(sender, id, known, { ...known.answer, moved: undefined }, expiresAt)
+      removed.delete(id)
+      written.delete(id)
+    })
+  }
+
+  /** A refusal is shown with its input, which therefore moves to its answer. */
+  async #replaceByStubs({ sender, written }: Cleanup, inbox: InboxValue): Promise<void> {
+    const { peer, signal, surroundings } = this.#dependencies
+    const ids = inbox.actions.map(({ id }) => id)
+    const read = await readAnswers(this.#dependencies, sender.name, ids)
+    const answered = inbox.actions.flatMap(action => {
+      const entry = read.get(action.id)
+      if (entry === undefined) return []
+      const known = answerIn(entry)
+      const isMoving = known.answer.refusal !== undefined && action.stub === undefined
+      const moved = isMoving ? { input: action.input } : known.answer.moved
+      return { id: action.id, known, moved, isMoving, isExpiring: expires(entry) }
+    })
+    const isYoung = surroundings.wallMs() - inbox.writtenMs < retainedMs
+    const mustKeepRefusals =
+      (inbox.isOfOldPage || isYoung) && answered.some(({ isMoving }) => isMoving)
+    const mayCompact =
+      inbox.isWhole &&
+      inbox.actions.every(({ id, stub }) => stub !== undefined || read.has(id)) &&
+      !mustKeepRefusals &&
+      fitInInbox(answered.flatMap(({ moved }) => moved ?? []))
+    await inBatches(answered, async ({ id, known, moved, isMoving, isExpiring }) => {
+      // An answer of 0.3.0 expires, and so does one whose action a merge has brought back.
+      if (!isExpiring && !(mayCompact && isMoving)) return
+      const answer = mayCompact ? { ...known.answer, moved } : known.answer
+      await this.#rewrite(sender, id, known, answer, Infinity)
+      written.delete(id)
+    })
+    if (!mayCompact) return
+    const key = [inboxList(inboxGroupOf(sender.name)), sender.name] as const
+    await peer.put(key, inbox.context, stubsOf(inbox.actions), {
+      ...majorityOf(peer).write,
+      signal
+    })
+  }
+
+  async #rewrite(
+    sender: Sender,
+    id: string,
+    { context }: WrittenAnswer,
+    answer: StoredAnswer,
+    expiresAt: number
+  ): Promise<void> {
+    const { peer, signal } = this.#dependencies
+    const options = { ...majorityOf(peer).write, expiresAt, signal }
+    await peer.put([answersList(sender.name), id], context, anyJson.encode(answer), options)
+  }
+}
+
+function hasInputs({ actions }: InboxValue): boolean {
+  return actions.some(({ stub }) => stub === undefined)
+}
+
+function expires({ siblings }: RangeEntry): boolean {
+  return siblings.every(({ value, expiresAt }) => value === undefined || expiresAt !== undefined)
+}
+
+function answerIn({ values, context }: RangeEntry): WrittenAnswer {
+  const answers = values.map(bytes => anyJson.decode(bytes) as StoredAnswer)
+  return { answer: answers.find(({ moved }) => moved) ?? (answers[0] as StoredAnswer), context }
+}
+
+/** The answers of a device hold no more inputs than its inbox could. */
+function fitInInbox(inputs: readonly unknown[]): boolean {
+  try {
+    return anyJson.encode(inputs).length <= actionsBytesMax
+  } catch {
+    return false
+  }
+}
+
+async function inBatches<Item>(
+  items: readonly Item[],
+  work: (item: Item) => Promise<void>
+): Promise<void> {
+  for (let at = 0; at < items.length; at += writesAtOnce)
+    await Promise.all(items.slice(at, at + writesAtOnce).map(work))
+}
