@@ -310,7 +310,7 @@ export class S3Bucket {
     })
   }
 
-  /** `readBody` reads the body inside the attempt, so an answer that breaks off is asked for again. */
+  /** `readBody` reads the body inside the attempt, so an answer that breaks off is retried. */
   async #call<Result>(
     url: string,
     { method = 'GET', headers = {}, body, extraMs = 0 }: S3Request,

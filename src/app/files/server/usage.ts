@@ -37,7 +37,7 @@ export interface TeamQuotas {
 
 interface Unfinished {
   readonly bytes: number
-  /** When its reservation may be taken. */
+  /** When its reservation expires. */
   readonly idleAt: number
 }
 
