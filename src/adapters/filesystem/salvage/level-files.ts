@@ -13,6 +13,7 @@ import { readShutdownMarker } from '../shutdown-marker.ts'
 import { readLog } from './level-log.ts'
 import { readManifest, type Manifest } from './level-manifest.ts'
 import { isTableSound } from './level-table.ts'
+import { ReusedBuffer } from './reused-buffer.ts'
 
 /** The file that names the manifest. */
 export const currentFile = 'CURRENT'
@@ -44,8 +45,9 @@ export async function findLevelFiles(path: string, isThorough = false): Promise<
   const found = await compareWithManifest(path, sizes)
   const lengths = await readShutdownMarker(path)
   const damaged: string[] = []
+  const reader = new ReusedBuffer()
   for (const name of found.names.filter(file => isThorough || isLog(file))) {
-    const bytes = await unlessMissing(readFile(join(path, name)))
+    const bytes = await unlessMissing(reader.readFile(join(path, name)))
     if (
       bytes !== undefined &&
       (isLog(name) ? readLog(bytes, lengths.get(name)).isDamaged : !isTableSound(bytes))
