@@ -1,22 +1,48 @@
 /**
  * A disk invariant: each stored partition sum equals the sum of that partition's index rows.
- * Partitions that are marked as outdated or have an unreadable row are skipped.
+ * Partitions that are marked as outdated or have an unreadable row are skipped. Each saved tally
+ * equals that of its list's rows.
  */
 import { MerkleTrie } from '../../dynamo/core/merkle/merkle-trie.ts'
 import { positionBytes } from '../../dynamo/core/ring/position.ts'
 import { equalSums, noSum } from '../../dynamo/core/merkle/trie-sum.ts'
+import { isDeleted } from '../../dynamo/core/versions/record.ts'
+import { checkOf, plus, sumOf } from '../../dynamo/protocol/feed/list-sums.ts'
+import { copiesIn } from '../../dynamo/protocol/feed/list-tally.ts'
+import { savedTalliesIn, type SavedTally } from '../../dynamo/protocol/feed/saved-tallies.ts'
 import { partitionOfSumKey, sumOfRow } from '../../dynamo/protocol/partition/partition-sums.ts'
-import { prefixes, summedKey } from '../../dynamo/protocol/machine/storage-layout.ts'
+import { prefixes, rowKey, summedKey } from '../../dynamo/protocol/machine/storage-layout.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { SimulatedStorage } from '../cluster/simulated-storage.ts'
 
 /** A sentence for each peer and partition whose sum on disk is wrong. */
 export function wrongSums(cluster: Cluster): readonly string[] {
   const { partitions } = cluster.configuration
-  return cluster.peers.flatMap(peer =>
-    wrongPartitions(cluster.peer(peer).storage, partitions).map(
+  return cluster.peers.flatMap(peer => {
+    const { storage } = cluster.peer(peer)
+    const sums = wrongPartitions(storage, partitions).map(
       partition => `${peer} keeps a wrong sum of partition ${partition}`
     )
+    const isStale = savedTalliesOf(storage).some(tally => isWrongTally(storage, tally))
+    return isStale ? [...sums, `${peer} keeps a wrong sum of a list`] : sums
+  })
+}
+
+export function savedTalliesOf(storage: SimulatedStorage): readonly SavedTally[] {
+  const isComplete = storage.get(summedKey) !== undefined
+  return savedTalliesIn({ isComplete, rows: storage.rows(prefixes.sum) })
+}
+
+function isWrongTally(storage: SimulatedStorage, tally: SavedTally): boolean {
+  if (storage.damagedKeys(rowKey(tally.prefix)).length > 0) return false
+  const copies = copiesIn(storage.rows(rowKey(tally.prefix)))
+  const total = (hashOf: typeof sumOf): number =>
+    copies.reduce((sum, { key, record }) => plus(sum, hashOf(key, record)), 0)
+  return (
+    tally.sum !== total(sumOf) ||
+    tally.check !== total(checkOf) ||
+    tally.items !== copies.length ||
+    tally.itemsWithValue !== copies.filter(({ record }) => !isDeleted(record)).length
   )
 }
 

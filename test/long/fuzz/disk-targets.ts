@@ -27,7 +27,13 @@ import { hintKey, parseHintKey } from '../../../src/dynamo/protocol/handoff/hint
 import { checkpointRow } from '../../../src/dynamo/protocol/membership/contact-checkpoint.ts'
 import { leftRow } from '../../../src/dynamo/protocol/membership/minting-id.ts'
 import { graveTimesRow } from '../../../src/dynamo/protocol/replica/grave-keys.ts'
-import { encodeSum, sumOfRow } from '../../../src/dynamo/protocol/partition/partition-sums.ts'
+import type { TrieSum } from '../../../src/dynamo/core/merkle/trie-sum.ts'
+import { trailerCodec } from '../../../src/dynamo/protocol/feed/saved-tallies.ts'
+import {
+  encodeSum,
+  sumOfRow,
+  trailerOfRow
+} from '../../../src/dynamo/protocol/partition/partition-sums.ts'
 import {
   parseTombstoneKey,
   tombstoneKey
@@ -138,7 +144,20 @@ export const targets: readonly Target[] = [
       vouchers: [{ owner: peerId, partitions }]
     }
   ]),
-  rows('sum', { encode: encodeSum, decode: sumOfRow }, [{ high: 1, low: 2, count: 3 }]),
+  rows<readonly [TrieSum, Uint8Array]>(
+    'sum',
+    {
+      encode: ([sum, trailer]) => Buffer.concat([encodeSum(sum), trailer]),
+      decode: row => {
+        const sum = sumOfRow(row)
+        return sum && [sum, trailerOfRow(row)]
+      }
+    },
+    [[{ high: 1, low: 2, count: 3 }, new Uint8Array()]]
+  ),
+  rows('tallies', trailerCodec, [
+    { tallies: [{ prefix: key, sum: 1, check: 2, items: 4, itemsWithValue: 3, room: 5 }] }
+  ]),
   rows('closing note', { encode: encodeShutdownMarker, decode: decodeShutdownMarker }, [
     new Map([['000003.log', 77]])
   ]),

@@ -25,6 +25,7 @@ import { Machine, storageRetryMs, type Io } from '../machine/io.ts'
 import { Semaphore, spawn, wait, type Task } from '../machine/task.ts'
 import type { ClusterTime } from '../membership/cluster-time.ts'
 import { ownersInBoth } from '../membership/rings.ts'
+import type { PartitionSums, StoredSums, Trailers } from '../partition/partition-sums.ts'
 import { partitionOfList, type Routing } from '../partition/routing.ts'
 import type { Replica, RowLog } from '../replica/replica.ts'
 import { minus, sumOf } from './list-sums.ts'
@@ -40,6 +41,7 @@ import {
   unbrokenKey,
   type LogHead
 } from './log-rows.ts'
+import { encodeTallies, savedItemsMin, savedTalliesIn, type SavedTally } from './saved-tallies.ts'
 
 /**
  * The numbers of changes that each run has for itself. The epoch lease counts the runs, so no
@@ -57,11 +59,11 @@ export class ListLog {
   readonly name: string
   readonly partition: number
   head: LogHead
-  /** From the first request of a run on, and until the rows are in doubt. */
+  /** Saved by the last run, or counted at the first request. It goes when the rows are in doubt. */
   tally: ListTally | undefined
   /**
-   * Rows that may be added until the log is cut. The length of a stored log is unknown, so the
-   * first change of a run cuts it.
+   * Rows that may be added until the log is cut. Without a saved tally the length of a stored log
+   * is unknown, so the first change of a run cuts it.
    */
   room = 0
   /** Another owner has had this sum, and more changes since. */
@@ -81,18 +83,21 @@ export interface ListLogsParts {
   readonly routing: Routing
   readonly time: ClusterTime
   readonly replica: Pick<Replica, 'beforeOpenWrites'>
+  readonly index: { readonly sums: Pick<PartitionSums, 'trailerChanged'> }
   readonly livePages: {
     changed(log: ListLog, key: Uint8Array, record: StoredRecord): void
     interrupt(log: ListLog): void
   }
 }
 
-export class ListLogs extends Machine<ListLogsParts> {
+export class ListLogs extends Machine<ListLogsParts> implements Trailers {
   /** The number of the latest change that is durable. */
   durable: number
   #numbered: number
   /** By the name of the list, the least recently followed first. */
   readonly #logs = new Map<string, ListLog>()
+  /** By the name of the list, until the heads are read. A write before that outdates the tally. */
+  readonly #savedTallies: Map<string, SavedTally>
   #unbroken = { sinceMs: 0, untilMs: Number.NEGATIVE_INFINITY }
   /** Requests that wait until the heads are read; `undefined` from then on. */
   #waiting: (() => void)[] | undefined = []
@@ -101,8 +106,9 @@ export class ListLogs extends Machine<ListLogsParts> {
   readonly #scans = new Semaphore(rangeScansMax)
 
   /** `epochLease` is the first epoch that was never leased. */
-  constructor(parts: ListLogsParts, epochLease: number) {
+  constructor(parts: ListLogsParts, epochLease: number, sums: StoredSums) {
     super(parts)
+    this.#savedTallies = new Map(savedTalliesIn(sums).map(each => [toMapKey(each.prefix), each]))
     this.#numbered = Math.floor(epochLease / epochLeaseSize) * numbersPerRun
     this.durable = this.#numbered
   }
@@ -113,6 +119,7 @@ export class ListLogs extends Machine<ListLogsParts> {
 
   *run(): Task {
     while (!(yield* this.#load())) yield* this.io.sleep(storageRetryMs)
+    this.#restoreTallies()
     const waiting = this.#waiting ?? []
     this.#waiting = undefined
     for (const resume of waiting) resume()
@@ -144,13 +151,16 @@ export class ListLogs extends Machine<ListLogsParts> {
     if (known === undefined || this.#clusterMs - log.head.followedMs > headEveryMs)
       yield* this.#save(log, { followedMs: this.#clusterMs })
     if (this.#logs.get(log.name) !== log) return undefined
+    const earlier = log.tally
     if (log.tally?.hasFailed !== false)
-      log.tally = new ListTally(
+      log.tally = ListTally.fromRows(
         { io: this.io, replica: this.parts.replica, scans: this.#scans },
         log.prefix
       )
     const { tally } = log
     if (!(yield* tally.counted()) || log.tally !== tally) return undefined
+    if (tally !== earlier && tally.items >= savedItemsMin)
+      this.parts.index.sums.trailerChanged(log.partition)
     if (tally.items > Math.max(log.head.items, logRowsMin))
       spawn(this.#save(log, { items: tally.items }))
     else log.head = { ...log.head, items: tally.items }
@@ -196,6 +206,7 @@ export class ListLogs extends Machine<ListLogsParts> {
   written: RowLog['written'] = (key, before, after, number = 0) => {
     assert(number <= this.#numbered, 'a change became durable that no log had numbered')
     this.durable = Math.max(this.durable, number)
+    this.#dropSavedTally(key)
     const log = this.#logOf(key)
     if (log === undefined) return
     if (isLoss(before, after)) return this.doubt(key)
@@ -208,15 +219,50 @@ export class ListLogs extends Machine<ListLogsParts> {
 
   /** The copy on the disk may not be the one that was counted. */
   doubt(key: Uint8Array): void {
+    this.#dropSavedTally(key)
     const log = this.#logOf(key)
-    if (log === undefined) return
+    if (log !== undefined) this.#dropTally(log)
+  }
+
+  trailersOf(partitions: ReadonlySet<number>): ReadonlyMap<number, Uint8Array> {
+    const tallies = new Map<number, SavedTally[]>()
+    for (const { partition, prefix, tally, room } of this.#logs.values()) {
+      const totals = partitions.has(partition) ? tally?.totals : undefined
+      if (totals === undefined || totals.items < savedItemsMin) continue
+      const ofPartition = tallies.get(partition) ?? []
+      ofPartition.push({ ...totals, prefix, room: Math.max(room, 0) })
+      tallies.set(partition, ofPartition)
+    }
+    return new Map([...tallies].map(([partition, each]) => [partition, encodeTallies(each)]))
+  }
+
+  distrustTrailer(partition: number): void {
+    this.#savedTallies.clear()
+    for (const log of this.#logs.values())
+      if (log.partition === partition && log.tally?.isRestored === true) this.#dropTally(log)
+  }
+
+  #restoreTallies(): void {
+    for (const [name, saved] of this.#savedTallies) {
+      const log = this.#logs.get(name)
+      if (log === undefined) continue
+      log.tally = ListTally.fromTotals(saved)
+      log.room = saved.room
+    }
+    this.#savedTallies.clear()
+  }
+
+  #dropSavedTally(key: Uint8Array): void {
+    if (this.#savedTallies.size > 0) this.#savedTallies.delete(listNameOf(key))
+  }
+
+  #dropTally(log: ListLog): void {
     log.tally = undefined
     this.parts.livePages.interrupt(log)
   }
 
   #logOf(key: Uint8Array): ListLog | undefined {
-    const item = this.#logs.size === 0 ? undefined : partsOf(key)?.[1]
-    return item && this.#logs.get(toMapKey(key.subarray(0, key.length - item.length)))
+    return this.#logs.size === 0 ? undefined : this.#logs.get(listNameOf(key))
   }
 
   #begin(prefix: Uint8Array): ListLog {
@@ -321,8 +367,7 @@ export class ListLogs extends Machine<ListLogsParts> {
 
   #drop(log: ListLog): void {
     this.#logs.delete(log.name)
-    log.tally = undefined
-    this.parts.livePages.interrupt(log)
+    this.#dropTally(log)
     spawn(this.#upkeep.run(this.#erase(log)))
   }
 
@@ -352,6 +397,12 @@ export class ListLogs extends Machine<ListLogsParts> {
  */
 function isLoss(before: StoredRecord | undefined, after: StoredRecord | undefined): boolean {
   return after === undefined && before !== undefined && !isDeleted(before)
+}
+
+/** Empty for a key that is in no list. */
+function listNameOf(key: Uint8Array): string {
+  const item = partsOf(key)?.[1]
+  return item === undefined ? '' : toMapKey(key.subarray(0, key.length - item.length))
 }
 
 function deletionOf({ key }: { readonly key: Uint8Array }): BatchOperation {

@@ -1,6 +1,6 @@
 /**
- * Counts the sums of a list from its rows, while writes go on. They are never stored, because an
- * older release would not update them.
+ * Counts the sums of a list from its rows, while writes go on. Those of a long list are saved for
+ * the next run (`saved-tallies.ts`).
  */
 import { equalBytes, toMapKey } from '../../core/bytes/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
@@ -23,6 +23,8 @@ export interface TallyParts {
   readonly scans: Semaphore
 }
 
+export type Totals = Readonly<Pick<ListTally, 'sum' | 'check' | 'items' | 'itemsWithValue'>>
+
 export class ListTally {
   sum = 0
   check = 0
@@ -31,23 +33,40 @@ export class ListTally {
   itemsWithValue = 0
   /** Changes since the count began. */
   changes = 0
+  /** True if an earlier run has counted the rows. */
+  isRestored = false
   #state: 'counting' | 'counted' | 'failed' = 'counting'
   readonly #waiting: (() => void)[] = []
   /** The last key that has been counted, by `toMapKey`. */
-  #reached: string
+  #reached = ''
   /**
    * Later keys that changed since the current page was asked for. The page may have either state of
    * them.
    */
   readonly #changed = new Map<string, Copy>()
 
-  constructor(parts: TallyParts, prefix: Uint8Array) {
-    this.#reached = toMapKey(prefix)
-    spawn(this.#count(parts, prefix), isCounted => {
-      this.#state = isCounted ? 'counted' : 'failed'
-      this.#changed.clear()
-      for (const resume of this.#waiting.splice(0)) resume()
+  static fromRows(parts: TallyParts, prefix: Uint8Array): ListTally {
+    const tally = new ListTally()
+    tally.#reached = toMapKey(prefix)
+    spawn(tally.#count(parts, prefix), isCounted => {
+      tally.#state = isCounted ? 'counted' : 'failed'
+      tally.#changed.clear()
+      for (const resume of tally.#waiting.splice(0)) resume()
     })
+    return tally
+  }
+
+  static fromTotals({ sum, check, items, itemsWithValue }: Totals): ListTally {
+    const tally = new ListTally()
+    tally.#state = 'counted'
+    tally.isRestored = true
+    return Object.assign(tally, { sum, check, items, itemsWithValue })
+  }
+
+  /** `undefined` until all rows are counted. */
+  get totals(): Totals | undefined {
+    const { sum, check, items, itemsWithValue } = this
+    return this.#state === 'counted' ? { sum, check, items, itemsWithValue } : undefined
   }
 
   get hasFailed(): boolean {

@@ -42,7 +42,7 @@ const fields = {
   }
 }
 
-type RowCodec<Row> = {
+export type RowCodec<Row> = {
   encode(row: Row): Uint8Array
   decode(stored: Uint8Array | undefined): Row | undefined
 }

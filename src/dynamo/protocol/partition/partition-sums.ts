@@ -7,8 +7,12 @@
  * partition has been quiet for a while. So a crash, a failed write or a full disk leaves a mark and
  * never a wrong sum. The next start recounts the index rows of marked partitions.
  *
+ * A *trailer* may follow the sum in its row, with other totals that hold until the partition's next
+ * write. Releases up to 0.6.0 take such a row for a mark.
+ *
  * Batches may fail, but must become durable in the order in which they were issued.
  */
+import { concatBytes } from '../../core/bytes/bytes.ts'
 import { sumRowsMax } from '../../core/limits.ts'
 import type { MerkleTrie } from '../../core/merkle/merkle-trie.ts'
 import { noSum, type TrieSum } from '../../core/merkle/trie-sum.ts'
@@ -34,6 +38,13 @@ export interface StoredSums {
   readonly damaged: readonly Uint8Array[]
 }
 
+export interface Trailers {
+  /** By partition. It is asked only while no write to these partitions is under way. */
+  trailersOf(partitions: ReadonlySet<number>): ReadonlyMap<number, Uint8Array>
+  /** The partition's sum was wrong, so its trailer may have been wrong too. */
+  distrustTrailer(partition: number): void
+}
+
 /** A partition whose row may not hold its sum. */
 interface OpenPartition {
   /** Writes that are not durable yet. */
@@ -55,6 +66,7 @@ export class PartitionSums extends Machine<{
   readonly trie: MerkleTrie
   recount(partition: number): Task<boolean>
 }> {
+  trailers: Trailers | undefined
   readonly #trie = this.parts.trie
   readonly #open = new Map<number, OpenPartition>()
   /**
@@ -77,7 +89,7 @@ export class PartitionSums extends Machine<{
     for (const key of damaged) unknown.set(partitionOfSumKey(key), 0)
     for (const { key, value } of rows) {
       const partition = partitionOfSumKey(key)
-      if (isComplete && value.length === SUM_BYTES && partition < this.#trie.partitions)
+      if (isComplete && value.length >= SUM_BYTES && partition < this.#trie.partitions)
         this.#trie.know(partition, readSum(value))
       else unknown.set(partition, value.length === MARK_BYTES ? wordOf(value, 0) : 0)
     }
@@ -127,6 +139,7 @@ export class PartitionSums extends Machine<{
 
   /** The partition's index rows were counted. `isRight` is false when that changed the sum. */
   counted(partition: number, isRight: boolean): void {
+    if (!isRight) this.trailers?.distrustTrailer(partition)
     const open = isRight ? this.#open.get(partition) : this.#opened(partition)
     if (open === undefined) return
     open.isSure = true
@@ -138,6 +151,13 @@ export class PartitionSums extends Machine<{
     const open = this.#opened(partition)
     open.isSure = false
     this.#lookLater(open, this.nowMs + waitMs)
+  }
+
+  /** Schedules a save of the partition's row, also if an earlier save is under way. */
+  trailerChanged(partition: number): void {
+    const open = this.#opened(partition)
+    open.changes = ++this.#changes
+    this.#lookLater(open, Math.min(open.quietAtMs, this.nowMs + quietMs))
   }
 
   /** Schedules the rewrite of a damaged sum row. False when the key names no partition. */
@@ -202,6 +222,8 @@ export class PartitionSums extends Machine<{
    * again.
    */
   #save(partitions: readonly number[]): void {
+    if (partitions.length === 0) return
+    const trailers = this.trailers?.trailersOf(new Set(partitions))
     for (let from = 0; from < partitions.length; from += sumRowsMax) {
       const saved = new Map<number, number>()
       const batch = partitions.slice(from, from + sumRowsMax).map(partition => {
@@ -209,7 +231,7 @@ export class PartitionSums extends Machine<{
         open.isMarked = false
         open.quietAtMs = Number.POSITIVE_INFINITY
         saved.set(partition, open.changes)
-        return sumOperation(partition, this.#sumOf(partition))
+        return sumOperation(partition, this.#sumOf(partition), trailers?.get(partition))
       })
       this.io.emit({
         kind: 'write',
@@ -266,7 +288,12 @@ export function sumKey(partition: number): Uint8Array {
 
 /** The sum that a row holds; `undefined` for a mark. */
 export function sumOfRow(value: Uint8Array): TrieSum | undefined {
-  return value.length === SUM_BYTES ? readSum(value) : undefined
+  return value.length >= SUM_BYTES ? readSum(value) : undefined
+}
+
+/** Empty for a mark, and for a sum without a trailer. */
+export function trailerOfRow(value: Uint8Array): Uint8Array {
+  return value.subarray(SUM_BYTES)
 }
 
 /** `Infinity` for a malformed key. */
@@ -286,9 +313,14 @@ function markOperation(partition: number, count: number): BatchOperation {
   }
 }
 
-function sumOperation(partition: number, sum: TrieSum): BatchOperation {
+function sumOperation(
+  partition: number,
+  sum: TrieSum,
+  trailer: Uint8Array | undefined
+): BatchOperation {
   if (sum.count <= 0) return { type: 'delete', key: sumKey(partition) }
-  return { type: 'put', key: sumKey(partition), value: encodeSum(sum) }
+  const value = trailer === undefined ? encodeSum(sum) : concatBytes(encodeSum(sum), trailer)
+  return { type: 'put', key: sumKey(partition), value }
 }
 
 export function encodeSum({ high, low, count }: TrieSum): Uint8Array {

@@ -145,7 +145,8 @@ export class MemberPeer extends CommonPeer {
     this.coordinator = new PutCoordinator(this)
     this.checked = new CheckedPuts(this)
     this.deferredCopies = new DeferredCopies(this)
-    this.logs = new ListLogs(this, options.epochLease)
+    this.logs = new ListLogs(this, options.epochLease, options.sums)
+    this.index.sums.trailers = this.logs
     this.listSizes = new ListSizes(this)
     this.livePages = new LivePages(this)
     this.departure = new Departure(this)

@@ -1,0 +1,53 @@
+/**
+ * The tallies of long lists on disk, which spare a start the reading of those lists.
+ *
+ * They are the trailer of their partition's sum row (`partition/partition-sums.ts`). Every release
+ * overwrites that row in the same batch as its first write to the partition, and distrusts the row
+ * after a salvage. So a tally that is on the disk is never stale.
+ */
+import { keyBytesMax, scanPageRows } from '../../core/limits.ts'
+import { trailerOfRow, type StoredSums } from '../partition/partition-sums.ts'
+import { bytes, codecOf, list, needed, part, rowCodec, uint } from '../wire/fields.ts'
+import { sumModulus } from './list-sums.ts'
+import type { Totals } from './list-tally.ts'
+import type { RowCodec } from './log-rows.ts'
+
+export interface SavedTally extends Totals {
+  readonly prefix: Uint8Array
+  /** See `ListLog.room`. Without it, the first change of a run would read the whole log. */
+  readonly room: number
+}
+
+/** A shorter list is counted by a single scan. */
+export const savedItemsMin: number = scanPageRows
+/** Bounds a sum row. The longest lists of the partition are saved. */
+const savedListsMax = 64
+
+const tallyCodec = codecOf('the tally of a list', {
+  prefix: needed(bytes(1, keyBytesMax)),
+  sum: uint(2, sumModulus - 1),
+  check: uint(3, sumModulus - 1),
+  items: uint(4),
+  itemsWithValue: uint(5),
+  room: uint(6)
+})
+export const trailerCodec: RowCodec<{ readonly tallies: readonly SavedTally[] }> = rowCodec(
+  'the tallies of a partition',
+  {
+    tallies: list(part(1, 'Tally', tallyCodec), savedListsMax)
+  }
+)
+
+export function encodeTallies(tallies: readonly SavedTally[]): Uint8Array {
+  const longestFirst = tallies.toSorted((one, other) => other.items - one.items)
+  return trailerCodec.encode({ tallies: longestFirst.slice(0, savedListsMax) })
+}
+
+/** A trailer that cannot be decoded has no tallies, so its lists are counted. */
+export function savedTalliesIn({
+  isComplete,
+  rows
+}: Omit<StoredSums, 'damaged'>): readonly SavedTally[] {
+  if (!isComplete) return []
+  return rows.flatMap(({ value }) => trailerCodec.decode(trailerOfRow(value))?.tallies ?? [])
+}
