@@ -25,9 +25,9 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 import {
   damagedRowsMax,
   diskReserveBytesDefault,
+  indexPageRows,
   rowSizesMax,
-  scanPageBytes,
-  scanPageRows
+  scanPageBytes
 } from '../../dynamo/core/limits.ts'
 import { mapped } from '../../dynamo/core/containers/short-list.ts'
 import type {
@@ -386,10 +386,10 @@ function bytesOf(operation: StorageOperation): number {
   return operation.key.length + (operation.type === 'put' ? operation.value.length : 0)
 }
 
-/** Pages grow while their rows are small. */
+/** Pages grow while their rows are small, because each page costs a new iterator. */
 function nextPageRows(rowsMax: number, meanRowBytes: number): number {
   return Math.max(
     1,
-    Math.min(rowsMax * 4, scanPageRows, Math.floor(scanPageBytes / 4 / Math.max(1, meanRowBytes)))
+    Math.min(rowsMax * 16, indexPageRows, Math.floor(scanPageBytes / 4 / Math.max(1, meanRowBytes)))
   )
 }

@@ -187,7 +187,7 @@ export class LevelEngine {
       { ...bounds, reverse: range.isBackwards },
       range.rowsMax
     )
-    return rows.map(([key, row]) => [plain(key).subarray(1), plain(row)] as const)
+    return rows.map(([key, row]) => [withoutSpace(key), plain(row)] as const)
   }
 
   /**
@@ -311,6 +311,10 @@ function inSpace(space: number, key: Uint8Array): Uint8Array {
   spaced[0] = space
   spaced.set(key, 1)
   return spaced
+}
+
+function withoutSpace(stored: Uint8Array): Uint8Array {
+  return new Uint8Array(stored.buffer, stored.byteOffset + 1, stored.length - 1)
 }
 
 function encodeTotal(total: number): Uint8Array {

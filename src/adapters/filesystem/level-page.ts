@@ -17,7 +17,7 @@ interface EngineIterator {
 }
 
 /** An iterator also keeps 64 bytes for each row that it was asked for at once. */
-const rowsAtOnce = 128
+const rowsAtOnce = 256
 
 /** Reads until it has `rowsMax` rows, or `scanPageBytes`. */
 export async function readPage(

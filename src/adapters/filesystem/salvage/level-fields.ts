@@ -31,7 +31,9 @@ export class FieldReader {
   numbers(count: 2): [number, number]
   numbers(count: 3): [number, number, number]
   numbers(count: number): number[] {
-    return Array.from({ length: count }, () => this.number())
+    const numbers: number[] = []
+    while (numbers.length < count) numbers.push(this.number())
+    return numbers
   }
 
   bytes(count: number): Uint8Array {

@@ -23,7 +23,6 @@ export async function* intactRows(
             : { after: reached }
       const rest = { ...range, ...from, limit: left }
       for await (const row of storage.scan(rest)) {
-        reached = row.key.slice()
         left -= 1
         yield row
       }
