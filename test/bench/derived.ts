@@ -4,7 +4,7 @@
  * With `--every 100`, one visit in 100 has a row. `--beside` adds another build, such as `5009066`.
  */
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
@@ -28,13 +28,20 @@ const folder = mkdtempSync(join(tmpdir(), 'dynamesh-derived-'))
 const data = join(folder, 'data')
 const results = new Map<string, Usage>()
 
-function runApp(task: Run['task'], derived: Run['derived'], build = projectFolder): Usage {
+function runApp(
+  task: Run['task'],
+  derived: Run['derived'],
+  build = projectFolder,
+  dataFolder = data
+): Usage {
   const size = { visits: Number(values.visits), every: Number(values.every) }
-  const run: Run = { build, data, task, derived, ...size }
+  const run: Run = { build, data: dataFolder, task, derived, ...size }
   const flags = values['heap-mb'] ? [`--max-old-space-size=${values['heap-mb']}`] : []
   const script = join(import.meta.dirname, 'derived', 'app.ts')
   const output = execFileSync(process.execPath, [...flags, script, JSON.stringify(run)])
-  return JSON.parse(output.toString().trim().split('\n').at(-1) ?? '') as Usage
+  const usage = output.toString().trim().split('\n').at(-1) ?? ''
+  console.error(`${task}, ${derived}: ${usage}`)
+  return JSON.parse(usage) as Usage
 }
 
 try {
@@ -46,9 +53,14 @@ try {
   runApp('start', 'none')
   results.set('a start without the option, rows on disk', runApp('start', 'none'))
   results.set('a start with the same version', runApp('start', 'with a version'))
+  if (other) {
+    // An earlier release drops the saved tallies, which the starts below would have to count again.
+    const copy = join(folder, 'copy')
+    cpSync(data, copy, { recursive: true })
+    results.set(`a start of ${values.beside}`, runApp('start', 'without a version', other, copy))
+  }
   results.set('a start with changed code', runApp('start', 'without a version'))
   results.set('a start without a version', runApp('start', 'without a version'))
-  if (other) results.set(`a start of ${values.beside}`, runApp('start', 'without a version', other))
 } finally {
   rmSync(folder, { recursive: true, force: true })
   const [base] = results.values()

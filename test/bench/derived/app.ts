@@ -68,13 +68,16 @@ async function fill(): Promise<void> {
   for (const carer of carers) await mesh.teams.add('firm', carer, 'carer')
   let next = 0
   const write = async (): Promise<void> => {
-    for (let at = next++; at < run.visits; at = next++)
-      await visits.put(String(at).padStart(8, '0'), {
+    for (let at = next++; at < run.visits; at = next++) {
+      const value = {
         carer: `carer${Math.floor(at / run.every) % carers.length}`,
         client: `Client ${at % 500}`,
         notes: `Visit ${at}: all is well, and the medication was taken.`,
         done: at % run.every !== 0
-      })
+      }
+      // The disk of a busy machine can stall for longer than the default.
+      await visits.put(String(at).padStart(8, '0'), value, { timeoutMs: 60_000 })
+    }
   }
   await Promise.all(Array.from({ length: 128 }, write))
 }
