@@ -8,11 +8,9 @@
  */
 import { keyBytesMax } from '../../dynamo/core/limits.ts'
 import type { CodecCollection } from '../../store/api/collections.ts'
-import { json } from '../../store/peer/collections/json-codec.ts'
 import { utf8Bytes } from '../../store/support/text.ts'
-import { reservedKeys } from '../keys/reserved-keys.ts'
-import { hashOf } from '../model/ids.ts'
 import type { FollowedLists } from './followed-lists.ts'
+import { indexEntriesOf } from './index-entries.ts'
 import { hasCode, type Lifetime } from './lifetime.ts'
 import type { Range, Reads } from './reads.ts'
 import { hasTargetGroups, ownList, type SourcePath, type View } from './view.ts'
@@ -40,12 +38,7 @@ export class ReverseIndex {
     this.#view = view
     this.#reads = reads
     this.#lists = lists
-    this.#entries = peer
-      .collection(`${reservedKeys.derived}index`, {
-        codec: json<readonly string[]>(),
-        merge: all => [...new Set(all.flat())].sort()
-      })
-      .in(hashOf(view.into.list))
+    this.#entries = indexEntriesOf(peer, view.into.list)
   }
 
   /** The groups that may have rows of these sources, if the index is not used for them. */

@@ -8,6 +8,7 @@ import { textOf, utf8 } from '../../store/support/text.ts'
 import { writingAs } from '../../store/extension/write-author.ts'
 import { eraseActionsOf, stuckActionsOf } from '../actions/erasing.ts'
 import { majorityOf } from '../agree/paxos.ts'
+import { eraseFromIndex } from '../derive/index-entries.ts'
 import { groupOf, nameOf } from '../files/reference.ts'
 import type { InnerFilesHandler } from '../files/server/handler.ts'
 import { isHistory } from '../keys/history-names.ts'
@@ -107,6 +108,8 @@ export class UserData {
     await forEachConcurrently((await this.#files()).erased, async path => files?.delete({ path }))
     await files?.eraseDeleted(user)
     await peer.deleteList(devicesListOf(user), options)
+    for (const name of memberships?.rules.private.keys() ?? [])
+      await eraseFromIndex(this.#dependencies, name, user)
     // Her quota counter has her name, and goes when it is 0.
     await this.#dependencies.counts?.recount(`user:${userGroup(user)}`)
   }

@@ -2,6 +2,7 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { indexEntriesOf } from '../../../../src/app/derive/index-entries.ts'
 import { derive } from '../../../../src/entry/derive.ts'
 import { httpHandler } from '../../../../src/entry/http.ts'
 import {
@@ -78,6 +79,18 @@ test('erasing a user takes the histories of his private and his own entries', as
   })
   await until(() => mesh.jobs.metrics()['jobs.waiting'] === 0)
   expect(await counts()).toEqual([1, 0, 0])
+})
+
+test('an erased user leaves the index of a list that is no longer derived', async () => {
+  const rows = (value: string) => value.split(' ').map(user => ({ user, value }))
+  const { mesh, prices, reload } = await firm({ derived: { myJobs: { from: 'prices', rows } } })
+  await Promise.all([prices.put('1', 'ben'), prices.put('2', 'ada ben')])
+  const index = indexEntriesOf(mesh.peer, 'myJobs')
+  const users = async () => (await index.entries()).entries.map(({ value }) => value)
+  await eventually(async () => expect(await users()).toEqual([['ben'], ['ada', 'ben']]))
+  await reload({ derived: {} })
+  await mesh.users.erase('ben')
+  expect(await users()).toEqual([['ada']])
 })
 
 test('a reload replaces hooks and derived lists, and clears the list of a user without rows', async () => {

@@ -1,0 +1,60 @@
+/** The stored entries of a reverse index (`reverse-index.ts`), and how an erased user leaves them. */
+import type { CodecCollection } from '../../store/api/collections.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { json } from '../../store/peer/collections/json-codec.ts'
+import { forEachConcurrently } from '../../store/support/semaphore.ts'
+import { majorityOf } from '../agree/paxos.ts'
+import { reservedKeys } from '../keys/reserved-keys.ts'
+import { hashOf, userGroup } from '../model/ids.ts'
+import { hasCode } from './lifetime.ts'
+
+const page = { limit: 1000, bytesMax: 1024 * 1024 }
+const entriesAtOnce = 32
+
+export const indexEntriesOf = (peer: Peer, into: string): CodecCollection<readonly string[]> =>
+  peer
+    .collection(`${reservedKeys.derived}index`, {
+      codec: json<readonly string[]>(),
+      merge: all => [...new Set(all.flat())].sort()
+    })
+    .in(hashOf(into))
+
+/**
+ * Call it when the user's rows in the private collection `into` are deleted. A running derivation
+ * then updates its index itself, but the app may have removed the list from `derived`.
+ */
+export async function eraseFromIndex(
+  { peer, signal }: { readonly peer: Peer; readonly signal: AbortSignal },
+  into: string,
+  user: string
+): Promise<void> {
+  const index = indexEntriesOf(peer, into)
+  const group = userGroup(user)
+  const read = { ...majorityOf(peer).read, signal }
+  const write = { w: majorityOf(peer).write.w, signal }
+
+  /** The entry is read before the row, so a row that a derivation has written again stays indexed. */
+  async function removeFrom(id: string): Promise<void> {
+    const { value = [], context } = await index.get(id, read)
+    if ((await peer.get([`${into}:${group}`, id], read)).values.length > 0) return
+    const others = value.filter(each => each !== group)
+    if (others.length === 0) await index.delete(id, context, write)
+    // A full server takes only deletes, and must still finish the erasure. The sweep tries again.
+    else await index.put(id, context, others, write).catch(ignoring(/^ERR_QUOTA/))
+  }
+
+  let from: Uint8Array | undefined
+  do {
+    // A back end whose ticket covers only the app's lists keeps no index.
+    const found = await index.entries({ ...read, ...page, from }).catch(ignoring(/^ERR_FORBIDDEN/))
+    const ids = found?.entries.filter(({ value }) => value.includes(group)).map(({ id }) => id)
+    await forEachConcurrently(ids ?? [], entriesAtOnce, removeFrom)
+    from = found?.next
+  } while (from !== undefined)
+}
+
+function ignoring(codes: RegExp): (error: unknown) => undefined {
+  return error => {
+    if (!hasCode(error, codes)) throw error
+  }
+}
