@@ -13,6 +13,7 @@ import * as migration from '../store/engine/disk/earlier-releases/migration/migr
 import * as storedOutbox from '../store/sync/outbox/stored-overlay.ts'
 import * as engine from '../platforms/browser/browser-engine.ts'
 import * as member from '../platforms/browser/browser-member.ts'
+import * as secret from '../platforms/browser/browser-secret.ts'
 import { startInBrowser } from '../platforms/browser/browser-start.ts'
 import {
   releasedPlatform,
@@ -35,6 +36,7 @@ export function createPeer(options: PeerOptions): Promise<Peer> {
   return startInBrowser(options, {
     engine: async () => engine,
     member: async () => member,
+    secret: async () => secret,
     outbox: async () => storedOutbox
   })
 }

@@ -1,11 +1,11 @@
 /**
  * `npm run bench -- mesh [--items 500] [--browsers 4] [--rounds 3] [--round-trip-ms 0]
- * [--only dynamesh,y-webrtc] [--beside COMMIT] [--trace]`: browsers that share a list by a link,
- * with no server that stores it, beside y-webrtc. It needs Linux and root.
+ * [--only dynamesh,y-webrtc] [--beside COMMIT] [--trace] [--rest]`: browsers that share a list by a
+ * link, with no server that stores it, beside y-webrtc. It needs Linux and root.
  *
  * `--beside` adds the page of another commit of dynamesh. `--trace` also measures the longest task
- * of any main thread, which slows the pages down. The contenders take turns, and each figure is the
- * median of its rounds.
+ * of any main thread, which slows the pages down. `--rest` also measures a later idle minute. The
+ * contenders take turns, and each figure is the median of its rounds.
  */
 import { runInNamespaces } from '../long/networks/namespaces.ts'
 import { ensurePrograms } from '../setup/debian.ts'

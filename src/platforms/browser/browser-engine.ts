@@ -12,6 +12,7 @@ import { needsMemberTransport } from '../../adapters/libp2p/transport-on-demand.
 import { browserTransports } from '../../adapters/libp2p/transports.browser.ts'
 import type { LogReader } from '../../adapters/indexeddb/log-reader.ts'
 import { storagesOfTabs } from '../../adapters/indexeddb/storages-of-tabs.ts'
+import { afterTurn } from '../../adapters/system/after-turn.ts'
 import { systemClock } from '../../adapters/system/system-clock.ts'
 import type { workerClock } from '../../adapters/system/worker-clock.ts'
 import { leasedStorage } from '../../adapters/indexeddb/indexeddb-storage.ts'
@@ -40,7 +41,12 @@ export function browserPlatform(
   clock?: ReturnType<typeof workerClock>
 ): PeerPlatform {
   const page = pageParts(clock)
-  return { ...page, ...engineParts(page, loadMember), offeredBytes }
+  return { ...page, ...engineParts(page, loadMember), offeredBytes, nextTask }
+}
+
+/** jsdom draws nothing, and the channel of `afterTurn` would keep its process alive. */
+async function nextTask(): Promise<void> {
+  if ('indexedDB' in globalThis) await new Promise<void>(afterTurn)
 }
 
 /** Some private windows and web views give no estimate. */
@@ -82,23 +88,33 @@ function isTcp(address: string): boolean {
   return parsed?.transport === 'tcp' && !parsed.relayed
 }
 
-/**
- * Gets ready to run the peer that all tabs share, on the database `name`. The slow key
- * derivation is done now, not in a takeover.
- */
+/** What a page has made before its engine has loaded. */
+interface Prepared {
+  /** Of the database. */
+  readonly name: string
+  readonly logReader: LogReader
+  /** The seed of each secret's key. That slow derivation is not left to a takeover. */
+  readonly seeds: readonly Uint8Array[]
+}
+
+/** Gets ready to run the peer that all tabs share. */
 export function prepareToLead(
   loadMember: LoadMember,
-  { name, logReader }: { readonly name: string; readonly logReader: LogReader },
+  { name, logReader, seeds }: Prepared,
   clock: ReturnType<typeof workerClock>,
   options: PeerOptions,
   checked: CheckedPeerOptions
 ): (term: Term) => Promise<Leader> {
   const { secrets, cluster } = checked
   const { clusterKey, ...others } = browserPlatform(loadMember, clock)
-  const keys = new Map(secrets.map(secret => [secret, clusterKey(secret, cluster)]))
   const platform: PeerPlatform = {
     ...others,
-    clusterKey: secret => keys.get(secret) ?? clusterKey(secret, cluster),
+    clusterKey: async secret => {
+      const seed = seeds[secrets.indexOf(secret)]
+      // The first key pair builds the curve's tables, which takes a task of its own.
+      await nextTask()
+      return seed === undefined ? clusterKey(secret, cluster) : ed25519Identity(seed)
+    },
     // In the first release each further tab had a database of its own, which may still hold writes.
     // The shared one has the number 1.
     otherTabs: otherTabs(loadMember, options, 2)

@@ -16,11 +16,13 @@ import { TabLink } from '../../store/peer/tabs/tab-link.ts'
 import { Tab, type TabPlatform } from '../../store/peer/tabs/tab.ts'
 import { browserDefaults } from './browser-defaults.ts'
 import type * as Engine from './browser-engine.ts'
+import type * as Secret from './browser-secret.ts'
 
 /** The parts of the code that a page may fetch later. */
 export interface Scripts {
   readonly engine: () => Promise<typeof Engine>
   readonly member: Engine.LoadMember
+  readonly secret: () => Promise<typeof Secret>
   readonly outbox: TabPlatform['loadOutbox']
 }
 
@@ -60,9 +62,14 @@ export async function startInBrowser(given: PeerOptions, scripts: Scripts): Prom
   const logReader = new LogReader()
   const started = Promise.withResolvers<Peer>()
   const load: TabPlatform['load'] = async () => {
-    const { prepareToLead, fetchWhatMayBeNeeded } = await engine()
+    const stretch = async (secret: string): Promise<Uint8Array> =>
+      (await scripts.secret().catch(notLoaded)).stretchedSecret(secret, checked.cluster)
+    const [seeds, { prepareToLead, fetchWhatMayBeNeeded }] = await Promise.all([
+      Promise.all(checked.secrets.map(stretch)),
+      engine()
+    ])
     void started.promise.then(peer => fetchWhatMayBeNeeded(member, peer, checked))
-    return prepareToLead(member, { name, logReader }, clock, options, checked)
+    return prepareToLead(member, { name, logReader, seeds }, clock, options, checked)
   }
   const platform: TabPlatform = {
     name,

@@ -15,6 +15,7 @@ const { values } = parseArgs({
     only: { type: 'string', default: 'dynamesh,y-webrtc' },
     beside: { type: 'string' },
     trace: { type: 'boolean', default: false },
+    rest: { type: 'boolean', default: false },
     install: { type: 'boolean' }
   }
 })
@@ -30,7 +31,13 @@ for (let round = 1; round <= Number(values.rounds); round++) {
     const page = { name: `../mesh/${name}`, ...(commit !== undefined && { commit }) }
     const site = await serveSite(page, Number(values.items), server)
     const link = `http://127.0.0.1:${site.port}/${server.fragment}`
-    rounds.push(await measure(link, Number(values.browsers), values.trace))
+    rounds.push(
+      await measure(link, {
+        browsers: Number(values.browsers),
+        isTraced: values.trace,
+        hasLongRest: values.rest
+      })
+    )
     console.error(`round ${round}, ${commit ?? name}: ${JSON.stringify(rounds.at(-1))}`)
     site.close()
     await server.stop()

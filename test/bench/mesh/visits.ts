@@ -17,9 +17,10 @@ export const figures = {
   storedMs: 'ms until that browser holds it for others',
   joinCpuMs: 'CPU ms of a join',
   editMs: 'ms until all have seen an edit',
-  editCpuMs: 'CPU ms of an edit',
+  editCpuMs: 'CPU ms of an edit and half an idle second',
   writerCpuMs: "of these, the writer's",
-  idleCpuMs: 'CPU ms of an idle second',
+  idleCpuMs: 'CPU ms of an idle second, just after the joins',
+  restCpuMs: 'CPU ms of an idle second, in the long run',
   longestTaskMs: 'CPU ms of the longest task'
 } as const
 export type Figures = Partial<Record<keyof typeof figures, number>>
@@ -29,10 +30,27 @@ interface Tab {
   readonly session: CDPSession
 }
 
-const restMs = { afterJoin: 3000, beforeIdle: 5000, idle: 10_000, afterEdit: 500 } as const
+const restMs = {
+  newWindow: 2000,
+  afterJoin: 3000,
+  beforeIdle: 5000,
+  idle: 10_000,
+  afterEdit: 500
+} as const
+/** V8 collects the garbage of a start within the first time. The second has every periodic task. */
+const longRunMs = { before: 30_000, idle: 60_000 } as const
 const edits = 40
 
-export async function measure(link: string, browsers: number, isTraced: boolean): Promise<Figures> {
+export interface Round {
+  readonly browsers: number
+  readonly isTraced: boolean
+  readonly hasLongRest: boolean
+}
+
+export async function measure(
+  link: string,
+  { browsers, isTraced, hasLongRest }: Round
+): Promise<Figures> {
   await using browser = await chromium.launch({
     executablePath: ensureBrowser(),
     args: [...chromiumFlags, '--disable-features=WebRtcHideLocalIpsWithMdns']
@@ -46,8 +64,10 @@ export async function measure(link: string, browsers: number, isTraced: boolean)
   const visit = async (): Promise<void> => {
     Object.assign(found, await measureJoins(tabs, browsers, () => open(browser, link)))
     for (const tab of tabs) await until(tab, `observed.app.directLinks() === ${browsers - 1}`)
-    found.idleCpuMs = await measureIdleSecond(tabs)
-    Object.assign(found, await measureEdits(tabs, found.idleCpuMs))
+    found.idleCpuMs = await measureIdleSecond(tabs, restMs.beforeIdle, restMs.idle)
+    Object.assign(found, await measureEdits(tabs))
+    if (hasLongRest)
+      found.restCpuMs = await measureIdleSecond(tabs, longRunMs.before, longRunMs.idle)
   }
   if (isTraced) {
     const traced = (await browser.newBrowserCDPSession()) as TracedBrowser
@@ -80,16 +100,18 @@ async function measureJoins(
   }
 }
 
-async function measureIdleSecond(tabs: readonly Tab[]): Promise<number> {
-  await pause(restMs.beforeIdle)
+async function measureIdleSecond(
+  tabs: readonly Tab[],
+  waitMs: number,
+  forMs: number
+): Promise<number> {
+  await pause(waitMs)
   const beforeMs = await cpuMsOf(tabs)
-  await pause(restMs.idle)
-  return ((await cpuMsOf(tabs)) - beforeMs) / (restMs.idle / 1000)
+  await pause(forMs)
+  return ((await cpuMsOf(tabs)) - beforeMs) / (forMs / 1000)
 }
 
-/** The CPU times leave out what the tabs would have spent on idling. */
-async function measureEdits(tabs: readonly Tab[], idleCpuMs: number): Promise<Figures> {
-  const idlingMs = (idleCpuMs * restMs.afterEdit) / 1000
+async function measureEdits(tabs: readonly Tab[]): Promise<Figures> {
   const beforeMs = await cpuMsOf(tabs)
   const made = []
   for (let number = 0; number < edits; number++) {
@@ -104,13 +126,13 @@ async function measureEdits(tabs: readonly Tab[], idleCpuMs: number): Promise<Fi
     await pause(restMs.afterEdit)
     made.push({ title, atMs, cpuMs: (await cpuMsOf([writer])) - writerBeforeMs })
   }
-  const editCpuMs = ((await cpuMsOf(tabs)) - beforeMs) / edits - idlingMs
+  const editCpuMs = ((await cpuMsOf(tabs)) - beforeMs) / edits
   const seen = await Promise.all(tabs.map(({ page }) => page.evaluate(() => observed.seenAtMs)))
   const delaysMs = made.map(
     ({ title, atMs }) => Math.max(...seen.map(times => times[title] ?? Infinity)) - atMs
   )
   if (delaysMs.includes(Infinity)) throw new Error('Some edits were not shown in every browser.')
-  const writerCpuMs = median(made.map(({ cpuMs }) => cpuMs)) - idlingMs / tabs.length
+  const writerCpuMs = median(made.map(({ cpuMs }) => cpuMs))
   return { editMs: median(delaysMs), editCpuMs, writerCpuMs }
 }
 
@@ -119,6 +141,8 @@ async function open(browser: Browser, link: string): Promise<Tab> {
   page.on('pageerror', error => console.error(error.message))
   const session = await page.context().newCDPSession(page)
   await session.send('Performance.enable')
+  // Chromium spends a second of CPU time on each new window. A user's browser is already open.
+  await pause(restMs.newWindow)
   await page.goto(link)
   return { page, session }
 }

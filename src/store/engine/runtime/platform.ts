@@ -141,6 +141,8 @@ export interface Platform {
   readonly searchLan?: (lan: LanCluster, self: PeerId) => Promise<readonly string[]>
   /** How many bytes the platform offers to a storage with a name. It never rejects. */
   readonly offeredBytes?: () => Promise<number | undefined>
+  /** Lets a page draw between two steps of a start. @default the next step follows at once */
+  readonly nextTask?: () => Promise<void>
   /** Makes the part that serves operators. A page does without it. */
   readonly inspector?: (member: MemberPeer) => MemberPeer['inspector']
   /** @default no write depends on others */

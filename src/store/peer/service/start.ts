@@ -280,6 +280,7 @@ async function startOn(
     issuers,
     tickets
   )
+  if (platform.nextTask !== undefined) await platform.nextTask()
   const join = await addressesToJoin(platform, options, storage, added)
   const roleOf = isClient || memberCode === undefined ? clientRole : memberCode.memberRole
   const network = createNetwork(
