@@ -45,6 +45,7 @@ import { damagedError } from './indexeddb-error.ts'
 import { keyText } from '../rows/key-text.ts'
 import { Lifecycle, lockedError } from '../rows/lifecycle.ts'
 import type { LogReader } from './log-reader.ts'
+import { keysToReadAhead } from './read-ahead.ts'
 import { ReadGroup } from './read-group.ts'
 import { decodeRow, valueBytesOf } from '../rows/row-checksum.ts'
 import { RowSizes } from '../rows/row-sizes.ts'
@@ -306,6 +307,8 @@ class IndexedDbStorage implements Storage {
     const commits: ReadonlyMap<string, unknown>[] = []
     this.#overtaken.add(commits)
     try {
+      const ahead = keysToReadAhead(keys)
+      if (ahead.length > 0) await this.#whileOpen('read', database => database.read(ahead))
       const rows = await this.#whileOpen('read', database => database.read(keys))
       for (const [index, key] of keys.entries()) {
         const text = keyText(key)

@@ -60,8 +60,13 @@ export class SessionTable {
     return [...this.#open.values()].flat()
   }
 
+  /**
+   * A new session gets its bulk lane a round trip late. A transfer goes on over the replaced session
+   * meanwhile, as when WebRTC takes over from a relay.
+   */
   send(peer: PeerId, lane: Lane, encode: (out: Writer) => void): boolean {
-    return this.#open.get(peer)?.[0]?.send(lane, encode) ?? false
+    const session = this.#open.get(peer)?.find(each => each.hasLane(lane))
+    return session?.send(lane, encode) ?? false
   }
 
   /**

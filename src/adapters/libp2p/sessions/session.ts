@@ -174,6 +174,10 @@ export class Session {
     }
   }
 
+  hasLane(lane: LaneName): boolean {
+    return this.#lanes[lane] !== undefined
+  }
+
   send(lane: LaneName, encode: (out: Writer) => void): boolean {
     if (this.#state !== 'open') return false
     if (this.#options.isClient?.() !== true) this.#heartbeat?.sending()

@@ -192,7 +192,9 @@ export class Delivery extends Machine<DeliveryParts> {
     const sentAtMs = this.nowMs
     // In a hurry the window alone sets the pace.
     if (!this.#mayHurry) admission.spend(workOf(entries.length, bytes))
-    const reply = yield* hints.offer(this.#target, entries)
+    // On a slow link, a pipelined slice must not time out while it waits behind the others.
+    const slicesAhead = isFullyReplicated(routing.ring()) ? this.#open - 1 : 0
+    const reply = yield* hints.offer(this.#target, entries, slicesAhead)
     const stored = new Set(typeof reply === 'string' ? [] : reply.stored)
     if (stored.size === 0) this.isTaking = false
     else this.storedAtMs = this.nowMs

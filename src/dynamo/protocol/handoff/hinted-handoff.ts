@@ -139,13 +139,14 @@ export class HintedHandoff extends HintBook<HintedHandoffParts> {
   /** Sends one batch of copies. */
   offer(
     target: PeerId,
-    entries: readonly KeyCopy[]
+    entries: readonly KeyCopy[],
+    messagesAhead = 0
   ): Task<MessageOf<'handed-off'> | 'silent' | 'unsent'> {
     return this.parts.rpc.call(
       target,
       id => ({ type: 'handoff', id, entries }),
       'handed-off',
-      storingMs
+      storingMs * (1 + messagesAhead)
     )
   }
 

@@ -18,12 +18,14 @@ import {
   transferPageRows
 } from '../../core/limits.ts'
 import type { TrieSum } from '../../core/merkle/trie-sum.ts'
+import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 import { Machine, storageRetryMs, Timer } from '../machine/io.ts'
 import { all, Semaphore, spawn, wait, type Task } from '../machine/task.ts'
 import type { Comparisons, Difference } from '../partition/comparison.ts'
-import { indexedKeys, indexRange, type IndexRange } from '../partition/index-rows.ts'
+import { indexedKeys, indexRange } from '../partition/index-rows.ts'
 import type { KeyIndex } from '../partition/key-index.ts'
 import { Delivery, type DeliveryParts, type Missing } from './delivery.ts'
+import { listDensely, type MissingRange } from './dense-listing.ts'
 
 const senderMs = {
   /**
@@ -53,6 +55,8 @@ const senderMs = {
 } as const
 /** Ranges of the index that are read at the same time. */
 const scansMax = 16
+/** Keys that are sorted together, and the ranges from which one scan over all of them pays. */
+const inKeyOrder = { keysMax: 65_536, denseRangesMin: 256 } as const
 /**
  * One comparison has at most this share of all partitions, so that several givers divide the work.
  */
@@ -127,7 +131,7 @@ class Handover extends Machine<SenderParts> {
   readonly #turns: Semaphore
   readonly #delivery: Delivery
   /** Index rows of copies that the target lacks, and that have not been read yet. */
-  readonly #ranges: (IndexRange & Pick<Difference, 'isVersion'>)[] = []
+  readonly #ranges: MissingRange[] = []
   #heardAtMs = this.nowMs
   #isGivenUp = false
   readonly #beganAtMs = this.nowMs
@@ -276,11 +280,35 @@ class Handover extends Machine<SenderParts> {
     while (this.#ranges.length + missing.length > 0) {
       yield* this.#delivery.room()
       yield* this.#pace()
-      if (missing.length >= transferPageRows || this.#ranges.length === 0)
+      const isSorted = isFullyReplicated(this.parts.routing.ring())
+      if (isSorted && missing.length === 0) yield* this.#listInKeyOrder(missing)
+      else if (isSorted || missing.length >= transferPageRows || this.#ranges.length === 0)
         yield* this.#turns.run(this.#delivery.begin(missing))
       else if (!(yield* this.#turns.run(this.#list(missing)))) yield* this.io.sleep(storageRetryMs)
     }
     yield* this.#delivery.ended()
+  }
+
+  /**
+   * The index has the order of hashes. A tab is far quicker in the order of keys: it then reads and
+   * writes each page of its storage once, and appends to the list on its screen.
+   */
+  *#listInKeyOrder(missing: Missing[]): Task {
+    while (this.#ranges.length > 0 && missing.length < inKeyOrder.keysMax) {
+      const isDense = this.#ranges.length >= inKeyOrder.denseRangesMin
+      const isRead = yield* this.#turns.run(
+        isDense ? this.#listDensely(missing) : this.#list(missing)
+      )
+      if (!isRead) yield* this.io.sleep(storageRetryMs)
+      // This merges the page into the sorted keys. One sort of them all would be a long task.
+      missing.sort((a, b) => compareBytes(a.key, b.key))
+    }
+  }
+
+  *#listDensely(missing: Missing[]): Task<boolean> {
+    const found = yield* listDensely(this.io, this.#ranges)
+    missing.push(...(found ?? []))
+    return found !== undefined
   }
 
   /** Adds the keys of the next index rows to `missing`. False when a page has to be read again. */

@@ -6,8 +6,9 @@
  * every member that is online.
  */
 import type { PeerId } from '../../core/identifiers.ts'
+import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 import { Machine } from '../machine/io.ts'
-import { isFullReplica, type Routing } from '../partition/routing.ts'
+import type { Neighbourhood } from './neighbourhood.ts'
 
 /** The time between a client's own comparisons. */
 const compareEveryMs = 60_000
@@ -20,9 +21,9 @@ export interface ViewPollingParts {
     readonly knowsMembers: boolean
     readonly view: { readonly digest: string }
   }
-  readonly routing: Routing
+  readonly self: PeerId
   readonly time: { readonly graceMs: number }
-  readonly neighbourhood: { needsDialling(peer: PeerId): boolean }
+  readonly neighbourhood: Pick<Neighbourhood, 'needsDialling' | 'rings'>
 }
 
 export class ViewPolling extends Machine<ViewPollingParts> {
@@ -41,8 +42,9 @@ export class ViewPolling extends Machine<ViewPollingParts> {
   }
 
   #isQuietFullReplica(): boolean {
-    const { routing, membership } = this.parts
-    if (!isFullReplica(routing)) return false
+    const { self, neighbourhood, membership } = this.parts
+    const ring = neighbourhood.rings.next
+    if (!isFullyReplicated(ring) || !ring.isMember(self)) return false
     const { digest } = membership.view
     if (digest !== this.#lastChange.digest) this.#lastChange = { digest, atMs: this.nowMs }
     return this.nowMs - this.#lastChange.atMs >= fullReplicaMs.afterChange

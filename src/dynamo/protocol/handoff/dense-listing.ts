@@ -1,0 +1,50 @@
+/**
+ * Lists the keys of many index ranges by one scan over them and the gaps between them (a merge
+ * join). When a transfer goes on after a break, every second key may be missing, and a scan for
+ * each would cost far more than the rows that are passed over.
+ */
+import { compareBytes } from '../../core/bytes/bytes.ts'
+import { indexPageRows } from '../../core/limits.ts'
+import type { Io } from '../machine/io.ts'
+import type { Task } from '../machine/task.ts'
+import { indexedKeys, type IndexRange } from '../partition/index-rows.ts'
+import type { Missing } from './delivery.ts'
+
+/** Index rows of copies that a target lacks, or holds in another version. */
+export type MissingRange = IndexRange & Pick<Missing, 'isVersion'>
+
+/**
+ * Reads one page, from the start of the first range. Takes the ranges that the page has covered out
+ * of `ranges`, and returns their keys. `undefined` if the storage has failed.
+ */
+export function* listDensely(io: Io, ranges: MissingRange[]): Task<readonly Missing[] | undefined> {
+  const [first] = ranges
+  if (first === undefined) return []
+  const rows = yield* io.scan({ prefix: first.prefix, after: first.after, limit: indexPageRows })
+  if (rows === undefined) return undefined
+  const pageEnd = rows[indexPageRows - 1]?.key
+  const found: Missing[] = []
+  let reached: Uint8Array | undefined = first.after
+  let nextRow = 0
+  let covered = 0
+  for (const range of ranges) {
+    // The ranges of one comparison ascend. Those of the next one may lie behind this page.
+    if (isBefore(range.after, reached) || !isBefore(range.after, pageEnd)) break
+    for (let row = rows[nextRow]; row && isBefore(row.key, range.before); row = rows[++nextRow])
+      if (isBefore(range.after, row.key))
+        for (const key of indexedKeys([row])) found.push({ key, isVersion: range.isVersion })
+    if (pageEnd !== undefined && isBefore(pageEnd, range.before)) {
+      ranges[covered] = { ...range, after: pageEnd }
+      break
+    }
+    reached = range.before
+    covered += 1
+  }
+  ranges.splice(0, covered)
+  return found
+}
+
+/** A bound that is `undefined` lies after all keys. */
+function isBefore(key: Uint8Array, bound: Uint8Array | undefined): boolean {
+  return bound === undefined || compareBytes(key, bound) < 0
+}
