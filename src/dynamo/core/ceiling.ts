@@ -1,9 +1,10 @@
 /**
- * A ceiling for numbers that peers adopt from each other and then count on from: stamps,
- * incarnations, the cluster time.
+ * An upper bound for the logical clocks that peers adopt from each other and then increment:
+ * stamps, incarnations and the cluster time.
  *
- * A liar could jump to any fixed limit, and leave no room to count on. So the ceiling rises with
- * the wall clock. Honest numbers stay below its lowest value, so without a lie no clock matters.
+ * A malicious peer could jump to any fixed limit, so that nobody could increment the clock again.
+ * The ceiling therefore rises with the wall clock. Honest values stay below its minimum, so the
+ * wall clock matters only after such an attack.
  */
 
 /** The ceiling of a clock that is at 1970 or before: 35 years of milliseconds. */

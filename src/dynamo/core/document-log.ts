@@ -2,8 +2,8 @@
  * The edits of a Yjs document are the items of a list, its *log*. This file names that list after
  * the document's key.
  *
- * The name is the key's path and a colon, followed by a mark. So every grant that covers the key
- * covers the log too. The keys `'a/b'` and `['a', 'b']` have the same path, so the mark of a
+ * The name is the key's path and a colon, followed by a marker. So every grant that covers the key
+ * covers the log too. The keys `'a/b'` and `['a', 'b']` have the same path, so the marker of a
  * two-part key ends with the length of its first part: `a/b:@yjs` and `a/b:@yjs.1`.
  */
 import { concatBytes, toHex, toMapKey } from './bytes/bytes.ts'
@@ -11,10 +11,10 @@ import { encodeUtf8 } from './bytes/codec.ts'
 import { sha256 } from './bytes/hash.ts'
 import { itemKey, partsOf } from './ring/two-part-key.ts'
 
-const mark = ':@yjs'
+const marker = ':@yjs'
 /**
- * A longer path would leave no room for the names of the items. It is cut, and a hash of the key
- * stands for the rest.
+ * A longer path would leave too few bytes of a key for the item's id. Such a path is truncated, and
+ * a hash of the key replaces the rest.
  */
 const pathBytesMax = 920
 
@@ -22,32 +22,28 @@ const pathBytesMax = 920
 export function logOf(key: Uint8Array): Uint8Array {
   const parts = partsOf(key)
   const path = parts === undefined ? key : concatBytes(parts[0], encodeUtf8('/'), parts[1])
-  const ending =
-    path.length > pathBytesMax
-      ? `#${toHex(sha256(key)).slice(0, 32)}`
-      : parts === undefined
-        ? ''
-        : `.${parts[0].length}`
-  return concatBytes(path.subarray(0, pathBytesMax), encodeUtf8(mark + ending))
+  let suffix = parts === undefined ? '' : `.${parts[0].length}`
+if (path.length > pathBytesMax) suffix = `#${toHex(sha256(key)).slice(0, 32)}`
+  return concatBytes(path.subarray(0, pathBytesMax), encodeUtf8(marker + suffix))
 }
 
-/** True for a name that {@link logOf} gives. */
+/** True for a name that {@link logOf} gives. It ends in `:@yjs`, `:@yjs.LENGTH` or `:@yjs#HASH`. */
 export function isLogName(list: string): boolean {
   return /:@yjs(\.\d+|#\w+)?$/.test(list)
 }
 
-/** True for the bytes that {@link logOf} puts after a path that it has not cut. */
+/** True for the bytes that {@link logOf} puts after a path that it has not truncated. */
 export function isLogEnding(bytes: Uint8Array): boolean {
   return /^:@yjs(\.\d+)?$/.test(toMapKey(bytes))
 }
 
 /**
  * The key of the document whose log has this item. It is `undefined` for any other key, and if the
- * path was cut.
+ * path was truncated.
  */
 export function documentOf(key: Uint8Array): Uint8Array | undefined {
   const list = partsOf(key)?.[0]
-  // Every write of a device asks, and few lists have this character.
+  // A fast path: this runs for every write of a device, and few list names contain `@` (0x40).
   const found = list?.includes(0x40) !== true ? null : /:@yjs(?:\.(\d+))?$/.exec(toMapKey(list))
   if (list === undefined || found === null) return undefined
   const path = list.subarray(0, found.index)
@@ -60,18 +56,18 @@ export function documentOf(key: Uint8Array): Uint8Array | undefined {
 
 /**
  * The id of the entry that a write of this key changes. For an item of a log, that is the id of its
- * document. It is `undefined` for a key of one part, and in a log whose path was cut.
+ * document. It is `undefined` for a key of one part, and in a log whose path was truncated.
  */
 export function entryOfWrite(key: Uint8Array): Uint8Array | undefined {
   const [list, item] = partsOf(key) ?? []
-  if (list === undefined || !toMapKey(list).includes(mark)) return item
+  if (list === undefined || !toMapKey(list).includes(marker)) return item
   const document = documentOf(key)
   return document && partsOf(document)?.[1]
 }
 
 /** The same as {@link documentOf} for a key that is given by {@link toMapKey}. */
 export function documentNamed(name: string): string | undefined {
-  const document = name.includes(mark)
+  const document = name.includes(marker)
     ? documentOf(Uint8Array.from(name, character => character.charCodeAt(0)))
     : undefined
   return document && toMapKey(document)

@@ -1,7 +1,7 @@
 /**
  * Shares capacity among holders: each may hold as much as is still free (the dynamic threshold of
- * shared switch buffers, Choudhury and Hahne 1998). A single holder gets half, and a newcomer finds
- * room however much the others ask for.
+ * shared switch buffers, Choudhury and Hahne 1998). A single holder gets half, and a newcomer gets
+ * a share however much the others ask for.
  */
 import { Counts } from './containers/counts.ts'
 export class FairShare<Holder> {

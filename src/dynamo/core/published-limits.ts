@@ -1,6 +1,6 @@
 /**
- * The namespace `limits` of `dynamesh/core`: the bounds that the preview release published. Its
- * names stay for the programs that read them, and new bounds are not added.
+ * The namespace `limits` of `dynamesh/core`: the limits that the preview release published. Its
+ * names stay for the programs that read them, and new limits are not added.
  */
 export {
   addressBytesMax,
@@ -94,7 +94,7 @@ export {
   weightMax
 } from './limits.ts'
 
-// These bounds have other names now.
+// These limits have other names now.
 export {
   heldSiblingsMax as recordSiblingsMax,
   comparisonsMax as exchangesMax,
@@ -104,7 +104,7 @@ export {
   replicaWorkMax as requestsInFlightPerPeerMax
 } from './limits.ts'
 
-// These bounded mechanisms that no longer exist. They keep their last values.
+// These limited mechanisms that no longer exist. They keep their last values.
 export const clockDriftMsMax = 300_000
 export const contextBytesMax = 53_248
 export const exchangeBytesMax = 65_536

@@ -24,7 +24,7 @@ export function quorumTally(needed: number): QuorumTally {
 }
 
 /**
- * Notes that `peer` was asked; asking again after a failure gives it another chance, an
+ * Records that `peer` was asked; asking again after a failure gives it another chance, an
  * acknowledgement stands.
  */
 export function ask(tally: QuorumTally, peer: PeerId): QuorumTally {
@@ -56,7 +56,7 @@ export function acknowledge(tally: QuorumTally, peer: PeerId): QuorumTally {
   }
 }
 
-/** Notes that `peer` said no or stayed silent; an acknowledgement stands. */
+/** Records that `peer` said no or stayed silent; an acknowledgement stands. */
 export function fail(tally: QuorumTally, peer: PeerId): QuorumTally {
   if (tally.acknowledged.includes(peer) || tally.failed.includes(peer)) return tally
   const { needed, pending, acknowledged, failed } = tally

@@ -1,10 +1,11 @@
 /**
  * Request ids are idempotency keys. This file turns the id that a caller gives into the stored one.
  *
- * A stored id is a name of 24 digits and the CRC-32 of the value (`identifiers.ts`). A caller's id
- * has 32 digits that all count, so its last 8 are folded into the name. Two kinds of ids have their
- * name already, and must not be folded again: a stored id that comes back with the same value, and
- * a *retry id*, which stands for a name whatever the value is.
+ * A stored id has 24 hexadecimal digits that identify the request (its *name*), followed by the
+ * CRC-32 of the value (`identifiers.ts`). All 32 digits of a caller's id are significant, so its
+ * last 8 are XOR-folded into the name. Two kinds of ids have their name already, and must not be
+ * folded again: a stored id that comes back with the same value, and a *retry id*, which stands for
+ * a name whatever the value is.
  *
  * Peers of release 0.1.0 take the first 24 digits of every id as its name. So they understand both
  * kinds too.
@@ -14,23 +15,23 @@ import { requestOf, withoutValue, type RequestId } from './identifiers.ts'
 import { mix } from './ring/token.ts'
 
 /**
- * The end of a retry id. It is an arbitrary number, which no counter or clock of a caller is likely
- * to show.
+ * The suffix of a retry id. It is an arbitrary number, which a caller's counter or clock is
+ * unlikely to produce.
  */
-const retryMark = 'd1a3e5c7'
+const retrySuffix = 'd1a3e5c7'
 
 /** The retry id of a write that has this stored id. */
 export function retryIdOf(stored: RequestId): RequestId {
-  return `${withoutValue(stored)}${retryMark}` as RequestId
+  return `${withoutValue(stored)}${retrySuffix}` as RequestId
 }
 
 /** The retry id of the write with this number, of a peer with this replica id. */
 export function numberedRequest(replica: string, number: number): RequestId {
-  return `${replica}${wordAsHex(number)}${retryMark}` as RequestId
+  return `${replica}${wordAsHex(number)}${retrySuffix}` as RequestId
 }
 
 export function isRetryId(id: string): boolean {
-  return id.endsWith(retryMark)
+  return id.endsWith(retrySuffix)
 }
 
 /**
@@ -39,12 +40,11 @@ export function isRetryId(id: string): boolean {
  * name. A retry id stays as it is.
  */
 export function folded(id: string): RequestId {
-  const [middle = 0, last = 0] = [id.slice(16, 24), id.slice(24)].map(digits =>
-    Number.parseInt(digits, 16)
-  )
+  const middle = Number.parseInt(id.slice(16, 24), 16)
+const last = Number.parseInt(id.slice(24), 16)
   return numberedRequest(
     id.slice(0, 16),
-    (middle ^ mix(last ^ Number.parseInt(retryMark, 16))) >>> 0
+    (middle ^ mix(last ^ Number.parseInt(retrySuffix, 16))) >>> 0
   )
 }
 

@@ -39,9 +39,9 @@ export type Validator = (write: CheckedWrite) => Verdict | undefined
 /** A write that is about to be stored. That of a member has no grants. */
 export interface TakenWrite extends Pick<CheckedWrite, 'key' | 'client' | 'written'> {
   readonly grants: readonly Grant[] | undefined
-  /** What a member says of its own write. */
+  /** On whose behalf a member writes, as that member states it. */
   readonly author: Uint8Array | undefined
-  /** They lack a large value only if a read has failed. */
+  /** The record before and after the write. A large value is missing only if a read has failed. */
   readonly before: StoredRecord
   readonly after: StoredRecord
   readonly wallMs: number

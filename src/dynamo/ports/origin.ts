@@ -6,7 +6,7 @@
 export interface Channel<Message> {
   /**
    * Sends a copy to every other open channel of this name, in order. Does nothing once the channel
-   * is closed. A page that stands in a debugger may miss it.
+   * is closed. A page that is paused in a debugger may miss it.
    *
    * @throws if the message is not plain data
    */

@@ -17,7 +17,7 @@
 import { toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
 import { crc32 } from '../../dynamo/core/bytes/crc32.ts'
 import {
-  attemptNotesBytesMax,
+  attemptAnnotationsBytesMax,
   namedAttemptsMax,
   unnamedAttemptsMax
 } from '../../dynamo/core/limits.ts'
@@ -241,7 +241,7 @@ function duplicatesBy<Item>(
 
 /** The latest notes that fit into the room. The very latest stays in any case. */
 function newest(notes: readonly Dotted[], countMax: number): readonly Dotted[] {
-  let room = attemptNotesBytesMax
+  let room = attemptAnnotationsBytesMax
   return notes
     .toSorted((a, b) => byTime(b, a))
     .slice(0, countMax)

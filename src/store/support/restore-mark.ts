@@ -2,7 +2,7 @@
  * Keys that say when a backup was last restored, and how far back that went. A backup lacks the later
  * changes of users' rights, so what was given out before the restore must end.
  */
-import { restoresToldMax, spareCopyMsMin } from '../../dynamo/core/limits.ts'
+import { restoresToldMax, retainedWriteMsMin } from '../../dynamo/core/limits.ts'
 
 export const restoredKey = '@restored'
 /** Release 0.5.0 writes only the first key, so this one counts while both name the same time. */
@@ -41,7 +41,7 @@ export async function markRestored(
   const last = await lastRestore(peer)
   const atMs = Date.now()
   // A device that has been away since before the last restore hears only of this one.
-  const isSoonAfter = last.backupAtMs > 0 && atMs - last.atMs < spareCopyMsMin
+  const isSoonAfter = last.backupAtMs > 0 && atMs - last.atMs < retainedWriteMsMin
   const earlier = isSoonAfter ? [...(last.lostSpansMs ?? [last.backupAtMs]), last.atMs] : []
   const mark: RestoreMark = {
     atMs,

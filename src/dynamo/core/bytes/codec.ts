@@ -195,15 +195,15 @@ export class Writer {
       if (point > 0xffff) index++
       this.#reserve(4)
       if (point < 0x80) this.#buffer[this.#length++] = point
-      else if (point < 0x800) this.#continued(0xc0 | (point >> 6), point, 1)
-      else if (point < 0x10000) this.#continued(0xe0 | (point >> 12), point, 2)
-      else this.#continued(0xf0 | (point >> 18), point, 3)
+      else if (point < 0x800) this.#multiByte(0xc0 | (point >> 6), point, 1)
+      else if (point < 0x10000) this.#multiByte(0xe0 | (point >> 12), point, 2)
+      else this.#multiByte(0xf0 | (point >> 18), point, 3)
     }
   }
 
-  #continued(lead: number, point: number, followers: number): void {
+  #multiByte(lead: number, point: number, continuations: number): void {
     this.#buffer[this.#length++] = lead
-    for (let left = followers - 1; left >= 0; left--)
+    for (let left = continuations - 1; left >= 0; left--)
       this.#buffer[this.#length++] = 0x80 | ((point >> (6 * left)) & 0x3f)
   }
 
@@ -374,22 +374,15 @@ function decodeBeyondAscii(bytes: Uint8Array): string | undefined {
       points.push(lead)
       continue
     }
-    const followers =
-      lead >= 0xc2 && lead < 0xe0
-        ? 1
-        : lead >= 0xe0 && lead < 0xf0
-          ? 2
-          : lead >= 0xf0 && lead < 0xf5
-            ? 3
-            : 0
-    if (followers === 0 || index + followers > bytes.length) return undefined
-    let point = lead & (0x3f >> followers)
-    for (let left = followers; left > 0; left--) {
+    const continuations = continuationBytesAfter(lead)
+    if (continuations === 0 || index + continuations > bytes.length) return undefined
+    let point = lead & (0x3f >> continuations)
+    for (let left = continuations; left > 0; left--) {
       const byte = bytes[index++] as number
       if ((byte & 0xc0) !== 0x80) return undefined
       point = (point << 6) | (byte & 0x3f)
     }
-    const smallest = followers === 1 ? 0x80 : followers === 2 ? 0x800 : 0x10000
+    const smallest = smallestPoints[continuations] as number
     if (point < smallest || point > 0x10ffff || (point >= 0xd800 && point < 0xe000))
       return undefined
     points.push(point)
@@ -397,7 +390,17 @@ function decodeBeyondAscii(bytes: Uint8Array): string | undefined {
   return text + String.fromCodePoint(...points)
 }
 
-/** Characters that are made into text at a time. */
+/** 0 for a byte that cannot begin a multi-byte sequence (RFC 3629, section 4). */
+function continuationBytesAfter(lead: number): number {
+if (lead < 0xc2 || lead >= 0xf5) return 0
+if (lead < 0xe0) return 1
+return lead < 0xf0 ? 2 : 3
+}
+
+/** By the number of continuation bytes. A smaller code point is an overlong encoding. */
+const smallestPoints = [0, 0x80, 0x800, 0x10000]
+
+/** Code points that are converted to a string in one call. */
 const pointsMax = 2048
 
 /** UTF-8 bytes of a well-formed text. */

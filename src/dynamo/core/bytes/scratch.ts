@@ -11,7 +11,7 @@ import { scratchBuffersMax, scratchBytesMax } from '../limits.ts'
 
 const idle: Writer[] = []
 
-/** An empty writer. One that is never given back is only not used again. */
+/** An empty writer. Returning it to the pool is optional: otherwise it is garbage-collected. */
 export function borrowWriter(): Writer {
   return idle.pop() ?? new Writer()
 }

@@ -41,12 +41,12 @@ export class DeadlineQueue<Item> {
     const item = this.#items[0]
     const lastMs = this.#times.pop() as number
     const last = this.#items.pop() as Item
-    if (this.#times.length > 0) this.#sink(lastMs, last)
+    if (this.#times.length > 0) this.#siftDown(lastMs, last)
     return item
   }
 
   /** Sifts an entry down from the empty root. */
-  #sink(atMs: number, item: Item): void {
+  #siftDown(atMs: number, item: Item): void {
     const times = this.#times
     let index = 0
     for (let child = 1; child < times.length; child = index * 2 + 1) {

@@ -23,7 +23,7 @@ export class RecentMap<Key, Value> {
   /** Remembers `value` as the newest. */
   set(key: Key, value: Value): void {
     this.#entries.delete(key)
-    if (this.#entries.size >= this.#entriesMax) this.#makeRoom()
+    if (this.#entries.size >= this.#entriesMax) this.#evictOldest()
     this.#entries.set(key, value)
   }
 
@@ -35,10 +35,10 @@ export class RecentMap<Key, Value> {
   }
 
   /**
-   * Forgets a sixteenth at a time: to find its oldest entry, a `Map` walks over all that were
+   * Evicts a sixteenth at a time: to find its oldest entry, a `Map` walks over all that were
    * deleted before it.
    */
-  #makeRoom(): void {
+  #evictOldest(): void {
     for (const oldest of this.#entries.keys()) {
       if (this.#entries.size <= (this.#entriesMax * 15) / 16) return
       this.#entries.delete(oldest)

@@ -1,7 +1,7 @@
 /**
  * Lists of a few items that are made for every request. `push`, spread and `filter` would reserve
- * room for sixteen more each time. And `map` and `filter` make another kind of array once V8 has
- * optimized them, so it has to compile all their users a second time.
+ * capacity for sixteen more each time. And `map` and `filter` make another kind of array once V8
+ * has optimized them, so it has to compile all their users a second time.
  */
 
 export const none: readonly never[] = []

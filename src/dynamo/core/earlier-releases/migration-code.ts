@@ -1,7 +1,7 @@
 /**
- * The code of a migration, which few peers need. The entry of the package says how to get it: most
- * load it by `import()`. `dynamesh/unsplit` has it at hand, and must not reach any `import()`,
- * because bundlers then split an app into several files.
+ * Lazy loading of a migration's code, which few peers need. The entry of the package says how to
+ * get it: most load it by `import()`. `dynamesh/unsplit` imports it statically, and must not reach
+ * any `import()`, because bundlers then split an app into several files.
  */
 import { StoreError } from '../errors.ts'
 

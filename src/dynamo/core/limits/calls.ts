@@ -1,11 +1,11 @@
-/** The bounds of options, calls and values. A page has them before its engine has loaded. */
+/** The limits of options, calls and values. A page has them before its engine has loaded. */
 
 /** Longest key in bytes; a longer one is refused with `ERR_KEY_TOO_LARGE`. (*wire*) */
 export const keyBytesMax = 1024
 /** Longest value in bytes; a larger one is refused with `ERR_VALUE_TOO_LARGE`. (*wire*) */
 export const valueBytesMax: number = 1024 * 1024
 /**
- * Most siblings that a put may leave; at the bound the put is refused with `ERR_TOO_MANY_SIBLINGS`.
+ * Most siblings that a put may leave; at the limit the put is refused with `ERR_TOO_MANY_SIBLINGS`.
  * Repair and handoff are not refused by it, and neither are offline writes: all those of a member,
  * and one of each client.
  */
@@ -167,12 +167,12 @@ export const movingMsMax = 600_000
 export const cancelledCountsMax = 128
 /**
  * Actors of one device that a counter, set or map keeps apart. Each start of a page or process that
- * edits it is one. Older ones are added up.
+ * edits it is one. Older ones are retired into one sum.
  */
 export const deviceActorsMax = 64
 /**
  * The same while `refused()` lists a write. Its edit counts only if it is retried before its actor
- * is added up.
+ * is retired.
  */
 export const deviceActorsBesideRefusedMax = 512
 /**
@@ -186,10 +186,10 @@ export const namedAttemptsMax = 64
  */
 export const unnamedAttemptsMax = 20
 /**
- * Bytes of the notes on each of these kinds of edits. A note takes about 110, and for each counter
- * that it changed 15 more than its keys.
+ * Bytes of the annotations on each of these kinds of edits. An annotation takes about 110, and for
+ * each counter that it changed 15 more than its keys.
  */
-export const attemptNotesBytesMax = 65_536
+export const attemptAnnotationsBytesMax = 65_536
 /**
  * Earlier edits with a `requestId` that a value still knows, so that a repetition does nothing.
  * Each takes 10 bytes; the oldest are forgotten.

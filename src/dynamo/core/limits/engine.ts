@@ -1,4 +1,4 @@
-/** The bounds of the engine that every peer runs: its outbox, copies, connections and storage. */
+/** The limits of the engine that every peer runs: its outbox, copies, connections and storage. */
 import { keyBytesMax } from './calls.ts'
 
 /** Characters of the reason for which a model refuses a write; a longer one is cut. (*wire*) */
@@ -39,7 +39,7 @@ export const misconductReportsMax = 64
 /** Latest writes whose coordinator is remembered, as evidence against one that uses a dot twice. */
 export const claimsMax = 256
 /**
- * Bytes of all values of a key that a put may leave; at the bound the put is refused with
+ * Bytes of all values of a key that a put may leave; at the limit the put is refused with
  * `ERR_TOO_MANY_SIBLINGS`. It has the same exceptions as `siblingsMax`.
  */
 export const recordBytesMax: number = 8 * 1024 * 1024
@@ -74,9 +74,9 @@ export const feedUnpackedBytesMax: number = 4 * 1024 * 1024
  */
 export const feedLeaseBytes: number = 512 * 1024
 /** Bytes that a cached copy is charged beside its key and its record. */
-export const keptRowExtraBytes = 64
+export const cachedRowExtraBytes = 64
 /** Cached copies, each of which has an entry in memory; past it some are evicted. */
-export const keptRowsMax = 1_000_000
+export const cachedRowsMax = 1_000_000
 /** Lists that a device keeps offline; past it `keepOffline` fails with `ERR_OVERLOADED`. */
 export const offlineListsMax = 1024
 /**
@@ -89,8 +89,8 @@ export const outboxBytesMax: number = 64 * 1024 * 1024
 /** Writes of the outbox that are being sent at the same time; further ones wait. */
 export const outboxInFlightMax = 256
 /**
- * Unacknowledged writes that a write of the outbox can name as those just before it; past it the
- * write is sent when they are acknowledged.
+ * Unacknowledged writes that a pipelined write can name as its predecessors; past it the write is
+ * sent when they are acknowledged.
  */
 export const turnsBeforeMax = 64
 /**
@@ -99,29 +99,29 @@ export const turnsBeforeMax = 64
  */
 export const outboxBytesInFlightMax: number = 4 * 1024 * 1024
 /**
- * Acknowledged writes that a device keeps, to send them again if the owners lose them; past it the
- * oldest is forgotten.
+ * Acknowledged writes that a device retains, to send them again if the owners lose them; past it
+ * the oldest is forgotten.
  */
-export const keptWritesMax = 4096
-/** Bytes of the keys and values of those kept writes; past it the oldest is forgotten. */
-export const keptWriteBytesMax: number = 8 * 1024 * 1024
+export const retainedWritesMax = 4096
+/** Bytes of the keys and values of those retained writes; past it the oldest is forgotten. */
+export const retainedWriteBytesMax: number = 8 * 1024 * 1024
 /**
  * Unsent writes of one key that a model must validate one by one. Further ones are coalesced, and
  * are listed as refused if the rules forbid them as one write.
  */
 export const unsentStepsMax = 256
 /** Such writes of one key that are retained one by one. The oldest two are then squashed. */
-export const keptStepsMax = 16
+export const retainedStepsMax = 16
 /**
  * Elements and keys of one entry that a retained write remembers as its user's own change. A
  * rebase after a restore leaves out older removals.
  */
-export const keptChangeLeavesMax = 512
+export const retainedChangeLeavesMax = 512
 /**
- * How long a client keeps those writes for a restore. It forgets an older one when it next reaches a
- * server.
+ * How long a client retains its acknowledged writes for a restore. It forgets an older one when it
+ * next reaches a server.
  */
-export const spareCopyMsMin: number = 2 * 86_400_000
+export const retainedWriteMsMin: number = 2 * 86_400_000
 /**
  * Sent actions that a device keeps, to list them if a restore takes their effects; past it, or past
  * half of `actionsBytesMax`, the oldest is forgotten.
@@ -336,9 +336,9 @@ export const commitQueueBytesMax: number = 256 * 1024 * 1024
  */
 export const commitRetryFailuresMax = 8
 /**
- * Bytes by which deletes and a peer's own notes may exceed `storageBytesMax`, or an eighth of it if
- * that is more. The tombstone of a small value is larger than that value. The steps and answers of
- * running actions may use half of it, and the last eighth stays for taking rights away.
+ * Bytes by which deletes and a peer's own metadata may exceed `storageBytesMax`, or an eighth of it
+ * if that is more. The tombstone of a small value is larger than that value. The steps and answers
+ * of running actions may use half of it, and the last eighth stays for taking rights away.
  */
 export const limitReserveBytesMin: number = 1024 * 1024
 /**

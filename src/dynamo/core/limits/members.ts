@@ -1,4 +1,4 @@
-/** The bounds that the engine of a client does without: those of members, servers and apps. */
+/** The limits of members, servers and apps. The engine of a client does not load them. */
 
 /** Keys by which the orders to erase a user, and the rows of members, may exceed `keysMax`. */
 export const spareKeysMax = 4096
@@ -24,13 +24,13 @@ export const stepBytesMax: number = 256 * 1024
 /** Time for one call of `decide` or `apply`, in milliseconds. A slower one counts as failed. */
 export const actionStepMsMax = 60_000
 /**
- * Devices whose actions one back end runs at a time. The others wait for their turn. A turn that has
- * lasted a second counts only among the actions of its name, of which there are as many at most.
+ * Devices whose actions one back end runs concurrently; the others are queued. After a second, a
+ * running action counts only towards a separate limit of the same size for actions of its name.
  */
 export const actionTurnsMax = 128
 /** Devices of one user among them. */
 export const actionTurnsOfUserMax = 4
-/** Bytes of a line of a history, as JSON. A larger one names its fields, and lacks their values. */
+/** Bytes of a history record, as JSON. A larger one names its fields, and lacks their values. */
 export const historyLineBytesMax: number = 500 * 1024
 /** Hooks in a row, each called for a write of the one before. The next one is stuck instead. */
 export const hookDepthMax = 10
@@ -63,7 +63,7 @@ export const feedPageBytes: number = 256 * 1024
  */
 export const feedRequestsMax = 4096
 /**
- * Places in logs at which an owner remembers that a reader will go on; for a forgotten one it
+ * Positions in logs at which an owner remembers that a reader will go on; for a forgotten one it
  * searches the log again.
  */
 export const feedPlacesMax = 1024
@@ -148,13 +148,22 @@ export const transferPageRows = 256
  * delivered.
  */
 export const transferHintsMax = 512
-/** Changes in memory while a continuous backup's bucket is away; past it a new base is sent later. */
+/**
+ * Changes in memory while a continuous backup's bucket is unreachable; past it a new snapshot is
+ * sent later.
+ */
 export const streamUnsentBytesMax: number = 64 * 1024 * 1024
-/** Changes after a continuous backup's base, which a restore puts into a temporary file; then a new base is sent. */
+/**
+ * Changes after a continuous backup's snapshot, which a restore puts into a temporary file; then a
+ * new snapshot is sent.
+ */
 export const streamLogBytesMax: number = 512 * 1024 * 1024
 /** Bytes from which an object of a continuous backup is merged no further. */
 export const streamObjectBytes: number = 4 * 1024 * 1024
-/** How long an action or a number waits for the continuous backup; then its bucket counts as away. */
+/**
+ * How long an action or a number waits for the continuous backup; then its bucket counts as
+ * unreachable.
+ */
 export const streamWaitMs = 5000
 /** Partitions handed off to one peer at the same time; the others wait. */
 export const givenPartitionsMax = 256
@@ -167,14 +176,14 @@ export const givenKeysMax = 8192
 export const transferSlicesMax = 6
 /** Peers that receive handoff at the same time after a ring change; the others wait. */
 export const givesMax = 8
-/** Keys whose requests are counted in one minute. At the bound the rarest are forgotten. */
+/** Keys whose requests are counted in one minute. At the limit the rarest are forgotten. */
 export const hotKeysMax = 1024
 /**
  * Requests of `dynamesh top` and `dynamesh repair` that a peer serves at once. Further ones are
  * refused.
  */
 export const inspectionsMax = 4
-/** Open requests whose times are measured for metrics. At the bound the oldest are not measured. */
+/** Open requests whose times are measured for metrics. At the limit the oldest are not measured. */
 export const timedRequestsMax = 16_384
 /** Dropped rows that trigger a compaction; fewer are not worth the work. */
 export const reclaimAfterRows = 4096
@@ -207,7 +216,7 @@ export const indexPageRows = 1024
 export const partitionLoadsMax = 8
 /**
  * Merkle trie entries kept in memory; past it partitions that are not being compared keep only
- * their sums.
+ * their Merkle hashes.
  */
 export const trieEntriesMax = 262_144
 /**
@@ -217,7 +226,7 @@ export const trieEntriesMax = 262_144
 export const triePinnedEntriesMax = 1_048_576
 /** Trie entries loaded for one comparison request; the rest must be requested later. */
 export const comparedEntriesMax = 32_768
-/** Partition sums written in one batch. */
+/** Merkle hashes of partitions written in one batch. */
 export const sumRowsMax = 1024
 /**
  * Handshakes that a peer makes in a second that do not end with an admitted peer; further

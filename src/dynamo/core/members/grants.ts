@@ -1,5 +1,5 @@
 /**
- * Which keys a client may read and write.
+ * Access control by key prefix: which keys a client may read and write.
  *
  * A grant names a prefix of paths. The path of a plain key is the key, and that of `[list, item]`
  * is `list/item`. A prefix ends only at a separator, `/` or `:`, so `user:4` covers `user:4/cart`
@@ -22,14 +22,15 @@ export interface Grant {
   /** Items that each list under the prefix may have. */
   readonly itemsMax?: number
   /**
-   * Then `prefix` is a whole key and no path, because `a/b` and `['a', 'b']` have the same path.
+   * If set, `prefix` is a whole key rather than a path, because `a/b` and `['a', 'b']` have the
+   * same path.
    */
   readonly exact?: true
-  /** Then `write` counts only for the items that end in these bytes, such as `~ada`. */
+  /** If set, `write` covers only the items whose ids have this author suffix, such as `~ada`. */
   readonly ending?: Uint8Array
   /**
-   * Only on a grant without `write`. It tells the application's check (`write-check.ts`) who the
-   * holder is. A server without a check takes no write under a ticket that has a label.
+   * Only on a grant without `write`. It tells the application's validator (`write-check.ts`) who
+   * the holder is. A server without a validator takes no write under a ticket that has a label.
    */
   readonly label?: Uint8Array
 }
@@ -63,18 +64,19 @@ export function grantsAdding(grants: readonly Grant[], key: Uint8Array): boolean
 
 function isOwn(key: Uint8Array, ending: Uint8Array): boolean {
   const id = entryOfWrite(key)
-  const endsWell = (name: Uint8Array): boolean => equalBytes(name.subarray(-ending.length), ending)
-  // A log can be read as a list, in which an item with another's ending would pass for her entry.
+  const hasSuffix = (name: Uint8Array): boolean => equalBytes(name.subarray(-ending.length), ending)
+  // A Yjs log can be read as a list, in which an item with another user's suffix would pass for
+  // that user's entry.
   const item = partsOf(key)?.[1] ?? key
-  return id !== undefined && endsWell(id) && (!item.includes(TILDE) || endsWell(item))
+  return id !== undefined && hasSuffix(id) && (!item.includes(TILDE) || hasSuffix(item))
 }
 
 /**
- * The bound on the list that this key is an item of, if any. Of the grants that name one, that with
- * the longest prefix counts.
+ * The item limit of the list that contains this key, if any. Of the grants that set a limit, the
+ * one with the longest prefix counts.
  */
 export function itemsMaxOf(grants: readonly Grant[], key: Uint8Array): number | undefined {
-  if (!indexOf(grants).boundsLists || partsOf(key) === undefined) return undefined
+  if (!indexOf(grants).hasItemLimits || partsOf(key) === undefined) return undefined
   return grantsOverKey(grants, key).findLast(({ itemsMax }) => itemsMax !== undefined)?.itemsMax
 }
 
@@ -152,7 +154,7 @@ interface Index {
    * The lengths of the prefixes. A key that is full of separators must not cost a lookup for each.
    */
   readonly lengths: ReadonlySet<number>
-  readonly boundsLists: boolean
+  readonly hasItemLimits: boolean
   readonly hasLabels: boolean
 }
 
@@ -172,7 +174,7 @@ function indexOf(grants: readonly Grant[]): Index {
     byPrefix,
     byKey,
     lengths: new Set(grants.map(({ prefix }) => prefix.length)),
-    boundsLists: grants.some(({ itemsMax }) => itemsMax !== undefined),
+    hasItemLimits: grants.some(({ itemsMax }) => itemsMax !== undefined),
     hasLabels: grants.some(({ label }) => label !== undefined)
   }
   indexes.set(grants, index)

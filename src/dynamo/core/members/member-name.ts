@@ -27,15 +27,16 @@ export function memberNamed<Member extends Named>(
 ): Member {
   const exact = members.find(({ peerId }) => peerId === name)
   if (exact !== undefined) return exact
+  // A peer id that was copied from a table begins with an ellipsis.
   const part = bareToken(name).replace(/^(…|\.{3})/, '')
-  const meant =
+  const matches =
     part.length < memberNameMin
       ? []
       : members.filter(({ peerId }) => peerId.startsWith(part) || peerId.endsWith(part))
-  const present = meant.filter(({ status }) => !isGone(status))
-  const [found, another] = present.length > 0 ? present : meant
+  const present = matches.filter(({ status }) => !isGone(status))
+  const [found, another] = present.length > 0 ? present : matches
   if (found === undefined) throw unknown(name)
-  if (another !== undefined) throw ambiguous(name, present.length > 0 ? present : meant)
+  if (another !== undefined) throw ambiguous(name, present.length > 0 ? present : matches)
   return found
 }
 
@@ -54,12 +55,12 @@ function unknown(name: string): StoreError {
   )
 }
 
-function ambiguous(name: string, meant: readonly Named[]): StoreError {
-  const candidates = meant.slice(0, candidatesMax).map(({ peerId }) => peerId)
-  const rest = meant.length > candidatesMax ? ` and ${meant.length - candidatesMax} more` : ''
+function ambiguous(name: string, matches: readonly Named[]): StoreError {
+  const candidates = matches.slice(0, candidatesMax).map(({ peerId }) => peerId)
+  const rest = matches.length > candidatesMax ? ` and ${matches.length - candidatesMax} more` : ''
   return new StoreError(
     'ERR_MEMBER_AMBIGUOUS',
-    `${JSON.stringify(name)} may mean ${meant.length} members: ` +
+    `${JSON.stringify(name)} may mean ${matches.length} members: ` +
       `${candidates.join(', ')}${rest}. Give more of the peer id.`,
     { details: { name, candidates } }
   )

@@ -81,9 +81,11 @@ export interface MemberVerifier {
 const STATUSES: readonly MemberStatus[] = ['joining', 'up', 'leaving', 'left', 'evicted']
 const ADDRESSES = 9
 /** Highest departure number. All later departures share it, and are ordered by peer id. */
-const endingMax = 2 ** 40
+const departureNumberMax = 2 ** 40
 const TEXT_BYTES_MAX = 64 * 1024
+/** Base58, which leaves out 0, I, O and l. */
 const PEER_ID = /^[1-9A-HJ-NP-Za-km-z]+$/
+/** A slash, and then printable ASCII without spaces. */
 const ADDRESS = /^\/[\x21-\x7e]+$/
 
 /** Sequence of every eviction, above all that the peer itself can say in the same incarnation. */
@@ -99,7 +101,7 @@ export const signatureBytesMax = 512
 
 /** The bytes that the issuer signs: bound to their purpose and to the cluster. */
 export function memberSigningBytes(member: UnsignedMember, cluster: string): Uint8Array {
-  const out = emptied()
+  const out = resetWriter()
   out.string(1, 'dynamesh member record 1')
   out.string(2, cluster)
   out.message(3, nested => writeUnsigned(nested, member))
@@ -173,7 +175,7 @@ export function isPassing(member: UnsignedMember): boolean {
 
 /** The departure number after `last`. */
 export function nextEnding(last: number): number {
-  return Math.min(last + 1, endingMax)
+  return Math.min(last + 1, departureNumberMax)
 }
 
 /** The unsigned record that evicts `member` by ending its incarnation. */
@@ -320,7 +322,7 @@ export function readMember(reader: Reader): MemberRecord {
 
 /** 8-byte hash of a record's content, independent of its issuer. */
 export function memberContentHash(record: MemberRecord): Uint8Array {
-  const out = emptied()
+  const out = resetWriter()
   writeUnsigned(out, { ...record, issuer: record.peerId })
   return sha256(out.view()).slice(0, 8)
 }
@@ -346,7 +348,7 @@ function writeUnsigned(out: Writer, member: UnsignedMember): void {
 export function encodeMember(record: MemberRecord): Uint8Array {
   const known = encoded.get(record)
   if (known !== undefined) return known
-  const out = emptied()
+  const out = resetWriter()
   writeUnsigned(out, record)
   out.bytes(12, record.signature)
   if (record.ticket !== undefined) out.bytes(13, record.ticket)
@@ -360,7 +362,7 @@ const encoded = new WeakMap<MemberRecord, Uint8Array>()
 /** One shared buffer: records are small, and a large cluster encodes many. */
 const writer = new Writer()
 
-function emptied(): Writer {
+function resetWriter(): Writer {
   writer.reset()
   return writer
 }
@@ -383,8 +385,8 @@ function checkFields(member: UnsignedMember): void {
 function checkAuthority(member: UnsignedMember): void {
   const isEviction = member.status === 'evicted'
   if (!isEviction && member.issuer !== member.peerId) throw invalid('it speaks for another peer')
-  const isEnding = isCount(member.ending) && member.ending >= 1 && member.ending <= endingMax
-  if (isGone(member.status) ? !isEnding : member.ending !== 0)
+  const isDepartureNumber = isCount(member.ending) && member.ending >= 1 && member.ending <= departureNumberMax
+  if (isGone(member.status) ? !isDepartureNumber : member.ending !== 0)
     throw invalid('a departure number is required for left and evicted, and only for them')
   if (isEviction !== (member.sequence === evictedSequence))
     throw invalid('an eviction, and nothing else, has the highest sequence')

@@ -1,6 +1,6 @@
 /**
- * Who is in the cluster, as one peer knows it: the newest member record of every peer it has heard
- * of.
+ * The membership list as one peer knows it (the paper, section 4.8.1): the newest member record of
+ * every peer that it has heard of.
  *
  * A view only grows, record by record, and the newest record of a peer wins wherever it came from.
  * That makes views a join semilattice: peers that have merged the same records, in any order and
@@ -30,7 +30,7 @@ import { branchOf, isBranchIn, ViewSums } from './view-branches.ts'
  */
 export class MembershipView {
   readonly #sorted: readonly MemberRecord[]
-  /** Sums over all records except those of transient clients. */
+  /** Incremental hashes over all records except those of transient clients. */
   readonly #sums: ViewSums
   #digest: string | undefined
   #replicas: ReadonlyMap<ReplicaId, MemberRecord> | undefined
@@ -43,7 +43,7 @@ export class MembershipView {
   /** @param sorted in ascending order of peer ids */
   constructor(
     sorted: readonly MemberRecord[],
-    sums: ViewSums = new ViewSums().changed(lasting(sorted))
+    sums: ViewSums = new ViewSums().changed(withoutTransients(sorted))
   ) {
     this.#sorted = sorted
     this.#sums = sums
@@ -56,7 +56,7 @@ export class MembershipView {
 
   /** Newest record of a peer. */
   get(peer: PeerId): MemberRecord | undefined {
-    const record = this.#sorted[placeOf(this.#sorted, peer)]
+    const record = this.#sorted[indexOfPeer(this.#sorted, peer)]
     return record?.peerId === peer ? record : undefined
   }
 
@@ -110,7 +110,7 @@ export class MembershipView {
   }
 
   /** The departed member to forget first, if any. */
-  get firstEnding(): MemberRecord | undefined {
+  get oldestDeparture(): MemberRecord | undefined {
     let first: MemberRecord | undefined
     for (const record of this.#sorted)
       if (isGone(record.status) && (first === undefined || isForgottenBefore(record, first)))
@@ -131,13 +131,13 @@ export class MembershipView {
 
   /** The view with `record` replacing its peer's previous record. */
   with(record: MemberRecord): MembershipView {
-    const place = placeOf(this.#sorted, record.peerId)
+    const place = indexOfPeer(this.#sorted, record.peerId)
     const before = this.get(record.peerId)
     const sorted = this.#sorted.slice()
     sorted.splice(place, before === undefined ? 0 : 1, record)
     const view = new MembershipView(
       sorted,
-      this.#sums.changed(lasting([record]), lasting(before === undefined ? [] : [before]))
+      this.#sums.changed(withoutTransients([record]), withoutTransients(before === undefined ? [] : [before]))
     )
     view.#staying = this.#stayingWith(before, record)
     view.#present = this.#presentWith(before, record)
@@ -147,18 +147,18 @@ export class MembershipView {
 
   /** The view without any record of `peer`. */
   without(peer: PeerId): MembershipView {
-    const place = placeOf(this.#sorted, peer)
+    const place = indexOfPeer(this.#sorted, peer)
     const record = this.get(peer)
     if (record === undefined) return this
     return new MembershipView(
       this.#sorted.toSpliced(place, 1),
-      this.#sums.changed([], lasting([record]))
+      this.#sums.changed([], withoutTransients([record]))
     )
   }
 
   /** The view without a member that has gone. */
   forgetting(gone: MemberRecord): MembershipView {
-    const sorted = this.#sorted.toSpliced(placeOf(this.#sorted, gone.peerId), 1)
+    const sorted = this.#sorted.toSpliced(indexOfPeer(this.#sorted, gone.peerId), 1)
     const view = new MembershipView(sorted, this.#sums.changed([], [gone]))
     view.#staying = this.#staying
     view.#present = this.#present
@@ -173,7 +173,7 @@ export class MembershipView {
     if (known === undefined || isSameInRing(before, after)) return known
     const isIn = before !== undefined && isInRing(before)
     return known.toSpliced(
-      placeOf(known, after.peerId),
+      indexOfPeer(known, after.peerId),
       isIn ? 1 : 0,
       ...(isInRing(after) ? [ringMemberOf(after)] : [])
     )
@@ -186,7 +186,7 @@ export class MembershipView {
     const known = this.#present
     const isIn = before !== undefined && !isGone(before.status)
     if (known === undefined || isIn === !isGone(status)) return known
-    const place = firstPlace(known.length, index => (known[index] as PeerId) < peerId)
+    const place = lowerBound(known.length, index => (known[index] as PeerId) < peerId)
     return isIn ? known.toSpliced(place, 1) : known.toSpliced(place, 0, peerId)
   }
 }
@@ -220,7 +220,7 @@ export function mergeMember(view: MembershipView, record: MemberRecord): MergedV
     return { view, changed: false, forgotten: undefined }
   const after = view.with(record)
   const first =
-    after.size > membersMax || after.goneCount > goneMembersMax ? after.firstEnding : undefined
+    after.size > membersMax || after.goneCount > goneMembersMax ? after.oldestDeparture : undefined
   if (first === undefined) return { view: after, changed: true, forgotten: undefined }
   if (first === record && known === undefined) return { view, changed: false, forgotten: undefined }
   return { view: after.forgetting(first), changed: true, forgotten: first.peerId }
@@ -282,7 +282,7 @@ function isSameInRing(before: MemberRecord | undefined, after: MemberRecord): bo
 }
 
 /** Leaves out transient clients, whose records other peers do not keep. */
-function lasting(records: readonly MemberRecord[]): readonly MemberRecord[] {
+function withoutTransients(records: readonly MemberRecord[]): readonly MemberRecord[] {
   return records.filter(record => !isPassing(record))
 }
 
@@ -297,15 +297,15 @@ function ringMemberOf(record: MemberRecord): RingMember {
 const inRing = new WeakMap<MemberRecord, RingMember>()
 
 /** Where the entry of `peer` is in a list in ascending order of peer ids, or would be. */
-function placeOf(sorted: readonly { readonly peerId: PeerId }[], peer: PeerId): number {
-  return firstPlace(
+function indexOfPeer(sorted: readonly { readonly peerId: PeerId }[], peer: PeerId): number {
+  return lowerBound(
     sorted.length,
     index => (sorted[index] as { readonly peerId: PeerId }).peerId < peer
   )
 }
 
 /** Binary search for the first index at which `isBefore` is false. */
-function firstPlace(length: number, isBefore: (place: number) => boolean): number {
+function lowerBound(length: number, isBefore: (place: number) => boolean): number {
   let low = 0
   let high = length
   while (low < high) {

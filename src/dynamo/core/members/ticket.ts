@@ -1,6 +1,6 @@
 /**
- * A ticket admits a peer. It is a statement, signed by the cluster's key, that this peer id may
- * take part.
+ * A ticket is a certificate that admits a peer: a statement, signed by the cluster's key, that this
+ * peer id may take part.
  *
  * There is one format for both ways of issuing. With a *secret*, everybody who knows it derives the
  * cluster's key and signs a ticket for their own peer. With an *authority*, only an operator holds
@@ -40,10 +40,10 @@ export interface TicketTerms {
   readonly expiresMs: number
   /** Milliseconds since 1970; 0 for those that peers issue themselves. */
   readonly issuedMs: number
-  /** Those that the issuer has named. Release 0.1.0 reads only tickets without any. */
+  /** The limits that the issuer has set. Release 0.1.0 reads only tickets without any. */
   readonly limits?: Partial<Limits>
   /**
-   * A server of 0.5.0 would pass over the labels of the grants, and take every write unchecked. It
+   * A server of 0.5.0 would ignore the labels of the grants, and take every write unchecked. It
    * cannot read a ticket with this field, and neither can a page of 0.5.0.
    */
   readonly barsOlderPeers?: true
@@ -200,7 +200,7 @@ function writeLaterTerms(out: Writer, { limits, barsOlderPeers }: TicketTerms): 
 
 function writeTerms(out: Writer, { role, grants, expiresMs, issuedMs }: TicketTerms): void {
   out.uint(1, roles.indexOf(role) + 1)
-  let lastEnding: Uint8Array = new Uint8Array()
+  let lastSuffix: Uint8Array = new Uint8Array()
   for (const { prefix, read, write, itemsMax = 0, exact = false, label, ending = label } of grants)
     out.message(GRANTS, nested => {
       nested.bytes(1, prefix, true)
@@ -210,10 +210,11 @@ function writeTerms(out: Writer, { role, grants, expiresMs, issuedMs }: TicketTe
       // Earlier releases refuse a ticket with this field, so none takes the key for a prefix.
       nested.bool(5, exact)
       if (ending === undefined) return
-      // They refuse this one too. It is empty for a repetition, so a long name takes its room once.
-      // A label has the same field, which 0.5.0 ignores in a grant without `write`.
-      nested.bytes(6, equalBytes(ending, lastEnding) ? new Uint8Array() : ending, true)
-      lastEnding = ending
+      // Earlier releases refuse this field too. It is empty if it repeats the previous one, so a
+      // long user name is encoded once. A label uses the same field, which 0.5.0 ignores in a grant
+      // without `write`.
+      nested.bytes(6, equalBytes(ending, lastSuffix) ? new Uint8Array() : ending, true)
+      lastSuffix = ending
     })
   out.uint(3, expiresMs)
   out.uint(4, issuedMs)
@@ -230,7 +231,7 @@ export function readTicket(bytes: Uint8Array): {
   let barsOlderPeers = false
   const limits: Partial<Record<keyof Limits, number>> = {}
   const grants: Grant[] = []
-  let lastEnding: Uint8Array | undefined
+  let lastSuffix: Uint8Array | undefined
   const signatures: Uint8Array[] = []
   for (
     let field = reader.field([GRANTS, SIGNATURES]);
@@ -240,8 +241,8 @@ export function readTicket(bytes: Uint8Array): {
     const limit = limitNames[field - FIRST_LIMIT]
     if (field === 1) role = reader.uint(roles.length)
     else if (field === GRANTS) {
-      const grant = readGrant(reader.message(2 * keyBytesMax + 24), lastEnding)
-      lastEnding = grant.ending ?? grant.label ?? lastEnding
+      const grant = readGrant(reader.message(2 * keyBytesMax + 24), lastSuffix)
+      lastSuffix = grant.ending ?? grant.label ?? lastSuffix
       append(grants, grant, grantsMax)
     } else if (field === 3) expiresMs = reader.uint()
     else if (field === 4) issuedMs = reader.uint()
@@ -268,7 +269,7 @@ export function readTicket(bytes: Uint8Array): {
   }
 }
 
-function readGrant(reader: Reader, lastEnding: Uint8Array | undefined): Grant {
+function readGrant(reader: Reader, lastSuffix: Uint8Array | undefined): Grant {
   let prefix: Uint8Array | undefined
   let ending: Uint8Array | undefined
   let read = false
@@ -281,7 +282,7 @@ function readGrant(reader: Reader, lastEnding: Uint8Array | undefined): Grant {
     else if (field === 3) read = reader.bool()
     else if (field === 4) itemsMax = reader.uint()
     else if (field === 5) exact = reader.bool()
-    else if (field === 6) ending = readEnding(reader, lastEnding)
+    else if (field === 6) ending = readSuffix(reader, lastSuffix)
     else reader.unknown(field)
   }
   if (prefix === undefined) throw new StoreError('ERR_WIRE_MALFORMED', 'A grant has no prefix.')
@@ -295,9 +296,9 @@ function readGrant(reader: Reader, lastEnding: Uint8Array | undefined): Grant {
   }
 }
 
-function readEnding(reader: Reader, lastEnding: Uint8Array | undefined): Uint8Array {
+function readSuffix(reader: Reader, lastSuffix: Uint8Array | undefined): Uint8Array {
   const bytes = reader.bytes(keyBytesMax)
-  const ending = bytes.length > 0 ? bytes.slice() : lastEnding
+  const ending = bytes.length > 0 ? bytes.slice() : lastSuffix
   if (ending === undefined) throw new StoreError('ERR_WIRE_MALFORMED', 'A grant names no author.')
   return ending
 }

@@ -1,9 +1,10 @@
 /**
- * Hash sums over a view. One sum identifies the whole view. Members are also grouped into branches
- * by a hash of their ids; the branch sums tell two peers with large views which members to compare.
+ * A two-level Merkle tree over a membership view. The root hash identifies the whole view. Members
+ * are grouped into branches by a hash of their ids, and the branch hashes tell two peers with large
+ * views which members to compare.
  *
- * Sums are incremental (`trie-sum.ts`), so the cost of an update does not grow with the number of
- * members.
+ * Each hash is the sum of its records' hashes (`trie-sum.ts`), so the cost of an update does not
+ * grow with the number of members.
  */
 import { encodeUtf8 } from '../bytes/codec.ts'
 import { sha256 } from '../bytes/hash.ts'
@@ -16,7 +17,7 @@ const BRANCH_MEMBERS = 16
 /** Bytes of a branch's digest. */
 export const branchDigestBytes = 8
 
-/** A record as the sums see it. */
+/** A record's hash and its branch. */
 interface Summand extends Readonly<SumWords> {
   /** Its branch at the maximum branch count. */
   readonly branch: number
@@ -25,7 +26,7 @@ interface Summand extends Readonly<SumWords> {
 const summands = new WeakMap<MemberRecord, Summand>()
 
 /** A delta: the previous sums, and the records added and removed since. */
-interface Derivation {
+interface Delta {
   readonly before: ViewSums
   readonly added: readonly MemberRecord[]
   readonly removed: readonly MemberRecord[]
@@ -34,7 +35,7 @@ interface Derivation {
 }
 
 /** Deltas after which branch sums are computed even if unused. Bounds the chain held in memory. */
-const DERIVATIONS_MAX = 64
+const DELTAS_MAX = 64
 
 /**
  * Immutable sums over member records. The total is updated eagerly. Branch sums are lazy, because
@@ -44,12 +45,12 @@ export class ViewSums {
   readonly #total: Readonly<SumWords>
   /** Two words per branch at the maximum branch count. They are added up for smaller counts. */
   #words: Uint32Array | undefined
-  #derivation: Derivation | undefined
+  #delta: Delta | undefined
 
-  constructor(total: Readonly<SumWords> = { high: 0, low: 0 }, derivation?: Derivation) {
+  constructor(total: Readonly<SumWords> = { high: 0, low: 0 }, delta?: Delta) {
     this.#total = total
-    this.#derivation = derivation
-    if (derivation === undefined || derivation.length > DERIVATIONS_MAX) this.#branchWords()
+    this.#delta = delta
+    if (delta === undefined || delta.length > DELTAS_MAX) this.#branchWords()
   }
 
   /** The sums after adding and removing records. */
@@ -61,7 +62,7 @@ export class ViewSums {
       before: this,
       added,
       removed,
-      length: 1 + (this.#derivation?.length ?? 0)
+      length: 1 + (this.#delta?.length ?? 0)
     })
   }
 
@@ -76,7 +77,8 @@ export class ViewSums {
     const words = this.#branchWords()
     const sums = new Uint32Array(count * 2)
     for (let branch = 0; branch < viewBranchesMax; branch++) {
-      const [high = 0, low = 0] = [words[branch * 2], words[branch * 2 + 1]]
+      const high = words[branch * 2] ?? 0
+const low = words[branch * 2 + 1] ?? 0
       if (high !== 0 || low !== 0)
         change(sums, { branch: branch & (count - 1), high, low }, addWords)
     }
@@ -88,9 +90,9 @@ export class ViewSums {
 
   #branchWords(): Uint32Array {
     if (this.#words !== undefined) return this.#words
-    const steps: Derivation[] = []
+    const steps: Delta[] = []
     let known: Uint32Array | undefined
-    for (let step = this.#derivation; step !== undefined; step = step.before.#derivation) {
+    for (let step = this.#delta; step !== undefined; step = step.before.#delta) {
       steps.push(step)
       known = step.before.#words
     }
@@ -100,7 +102,7 @@ export class ViewSums {
       for (const record of removed) change(words, summandOf(record), subtractWords)
     }
     this.#words = words
-    this.#derivation = undefined
+    this.#delta = undefined
     return words
   }
 }

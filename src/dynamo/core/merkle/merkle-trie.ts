@@ -3,10 +3,10 @@
  * without looking at what they share.
  *
  * It maps the first 64 bits of a key's position to the hash of its record. Below each partition the
- * next 4 bits choose one of 16 children, and so on; a node with few entries is a leaf. A node's sum
- * is the sum modulo 2^64 of its entries' hashes, so that a write adds a difference along one path
- * and looks at no sibling, and so that the trie depends on its entries alone: equal sets have equal
- * sums, in whatever order they were written and deleted.
+ * next 4 bits choose one of 16 children, and so on; a node with few entries is a leaf. A node's
+ * Merkle hash (`TrieSum`) is the sum modulo 2^64 of its entries' hashes, so that a write adds a
+ * difference along one path and looks at no sibling, and so that the trie depends on its entries
+ * alone: equal sets have equal sums, in whatever order they were written and deleted.
  *
  * Because sums add up, a partition may be known by its sum alone: a write changes it by the key's
  * old and new hash, and the entries are loaded only when a comparison descends into the partition.
@@ -34,13 +34,13 @@ import {
 import { noSum, type TrieSum } from './trie-sum.ts'
 
 /** What is known of a partition: all its entries, their sum alone, or nothing. */
-type Knowledge = 'entries' | 'sum' | 'nothing'
+type LoadState = 'entries' | 'sum' | 'nothing'
 
 export class MerkleTrie {
   /** log2 of the number of partitions: where the trie below a partition begins. */
   readonly partitionBits: number
   readonly #roots: (TrieNode | undefined)[]
-  readonly #knowledge: Knowledge[]
+  readonly #loadStates: LoadState[]
   /**
    * Partitions whose entries are being loaded: what was loaded so far, and what changed meanwhile.
    */
@@ -54,7 +54,7 @@ export class MerkleTrie {
       throw new StoreError('ERR_OPTIONS', `partitions must be a power of two, got ${partitions}`)
     this.partitionBits = 31 - Math.clz32(partitions)
     this.#roots = Array.from({ length: partitions }, () => undefined)
-    this.#knowledge = Array.from({ length: partitions }, () => 'entries')
+    this.#loadStates = Array.from({ length: partitions }, () => 'entries')
   }
 
   get partitions(): number {
@@ -106,9 +106,9 @@ export class MerkleTrie {
     const partition = this.partitionOf(position)
     const staged = this.#loading.get(partition)
     if (staged !== undefined) change(staged, this.partitionBits, position, after)
-    if (this.#knowledge[partition] === 'nothing') return
+    if (this.#loadStates[partition] === 'nothing') return
     const root = (this.#roots[partition] ??= leaf())
-    const isHeld = this.#knowledge[partition] === 'entries'
+    const isHeld = this.#loadStates[partition] === 'entries'
     const grown = isHeld
       ? change(root, this.partitionBits, position, after)
       : addDifference(root, position, before, after)
@@ -123,7 +123,7 @@ export class MerkleTrie {
 
   /** True when the entries of a partition are in memory. */
   isHeld(partition: number): boolean {
-    return this.#knowledge[partition] === 'entries'
+    return this.#loadStates[partition] === 'entries'
   }
 
   /**
@@ -138,7 +138,7 @@ export class MerkleTrie {
 
   /** True when the sum of a partition is known. */
   isKnown(partition: number): boolean {
-    return this.#knowledge[partition] !== 'nothing'
+    return this.#loadStates[partition] !== 'nothing'
   }
 
   /** Sets a partition's sum without loading its entries. An empty partition is then fully known. */
@@ -231,13 +231,13 @@ export class MerkleTrie {
     return { node, depth: reached, partition }
   }
 
-  #put(partition: number, knowledge: Knowledge, root: TrieNode | undefined): void {
+  #put(partition: number, loadState: LoadState, root: TrieNode | undefined): void {
     const before = this.#roots[partition]?.count ?? 0
     const count = root?.count ?? 0
     this.#size += count - before
     this.#entriesHeld +=
-      (knowledge === 'entries' ? count : 0) - (this.isHeld(partition) ? before : 0)
+      (loadState === 'entries' ? count : 0) - (this.isHeld(partition) ? before : 0)
     this.#roots[partition] = root
-    this.#knowledge[partition] = knowledge
+    this.#loadStates[partition] = loadState
   }
 }

@@ -12,7 +12,7 @@ import type { RingMember, RingOptions } from './ring-options.ts'
 import { tokenSeeds } from './token.ts'
 import { zonesOf } from './zones.ts'
 
-/** The outcome: who owns what, and everybody's walk. */
+/** The owners of each partition, and the order in which it prefers the peers. */
 export interface Assignment {
   readonly placement: Placement
   readonly walk: Walk
@@ -61,7 +61,7 @@ function placeable(
   const durable = members.map(member => member.durable)
   const durableOwners = Math.min(options.durableOwners, owners, durable.filter(Boolean).length)
   const zones = zonesOf(members, owners)
-  const question = {
+  const input = {
     partitions: options.partitions,
     owners,
     durableOwners,
@@ -69,7 +69,7 @@ function placeable(
     durable,
     zones
   }
-  return { ...question, capacities: capacities(question, bounds) }
+  return { ...input, capacities: capacities(input, bounds) }
 }
 
 /**

@@ -1,11 +1,11 @@
 /**
- * When no peer with room suits a partition, finds it an owner by moving other partitions
+ * When no peer with spare capacity suits a partition, finds it an owner by moving other partitions
  * (augmenting paths, as in bipartite matching).
  *
  * In tiny rings, or with few zones, a partition may have been rejected by every peer that it could
- * still use. Then some peer y that it can use hands one of its partitions to a peer x with room,
- * perhaps over several such steps, and takes the starved partition instead. The search is breadth
- * first in a fixed order, so the shortest chain is found and every peer finds the same one.
+ * still use. Then some peer y that it can use hands one of its partitions to a peer x with spare
+ * capacity, perhaps over several such steps, and takes the starved partition instead. The search is
+ * breadth first in a fixed order, so the shortest chain is found and every peer finds the same one.
  */
 import type { Placement, Places } from './placement.ts'
 import type { Walk } from './preference-list.ts'
@@ -36,7 +36,7 @@ class Search {
   readonly #placement: Placement
   readonly #walk: Walk
   readonly #completion: Completion
-  /** Peers from which no chain leads to room. */
+  /** Peers from which no chain leads to spare capacity. */
   readonly #exhausted = new Set<number>()
 
   constructor(placement: Placement, walk: Walk, completion: Completion) {
@@ -59,11 +59,11 @@ class Search {
       peer,
       partition
     }))
-    const direct = queue.find(step => this.#hasRoom(step))
+    const direct = queue.find(step => this.#hasCapacity(step))
     if (direct !== undefined) return this.#apply(direct)
     for (const step of queue) {
       for (const next of this.#handovers(step, seen)) {
-        if (this.#hasRoom(next)) return this.#apply(next)
+        if (this.#hasCapacity(next)) return this.#apply(next)
         queue.push(next)
       }
     }
@@ -71,8 +71,8 @@ class Search {
     return false
   }
 
-  #hasRoom({ peer }: Step): boolean {
-    return this.#placement.room(peer) > 0
+  #hasCapacity({ peer }: Step): boolean {
+    return this.#placement.spareCapacity(peer) > 0
   }
 
   /** Peers that the partition could use, in walk order; marks them as seen. */
@@ -124,14 +124,18 @@ class Search {
 
   #staysSpread(partition: number, giver: number, taker: number): boolean {
     const { of, complete } = this.#placement.peers.zones
-    const [from, to] = [of[giver], of[taker]] as [number, number]
+    const from = of[giver] as number
+const to = of[taker] as number
     if (from === to) return true
     const left = this.#placement.countInZone(partition, from) - 1
     const there = this.#placement.countInZone(partition, to)
     return there <= left && (left > 0 || !complete.has(from) || complete.has(to))
   }
 
-  /** Moves partitions along the chain, from the peer with room back to the starved partition. */
+  /**
+   * Moves partitions along the chain, from the peer with spare capacity back to the starved
+   * partition.
+   */
   #apply(last: Step): boolean {
     for (let step: Step | undefined = last; step !== undefined; step = step.previous) {
       if (step.previous !== undefined) this.#placement.remove(step.previous.peer, step.partition)

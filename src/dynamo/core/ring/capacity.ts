@@ -3,12 +3,12 @@
  *
  * A peer's share is in proportion to its weight; nobody can own more than every partition, so what
  * a heavy peer cannot take goes to the others. Two goals adjust the shares. Durable peers must have
- * room for the durable copies of all partitions. Zones that should hold every partition must have
- * room for that, but no zone gets room that it could only use by holding a partition twice. The
- * zone adjustment gives no peer more than 1.67 times its share.
+ * capacity for the durable copies of all partitions. Zones that should hold every partition must
+ * have capacity for that, but no zone gets capacity that it could only use by holding a partition
+ * twice. The zone adjustment gives no peer more than 1.67 times its share.
  *
  * The slack makes changes cheap. At exact shares any change pushes replicas around among peers that
- * have nothing to do with it; with some room nearly all moves of a change go to or from the peer
+ * have nothing to do with it; with some slack nearly all moves of a change go to or from the peer
  * that came or went.
  */
 
@@ -17,15 +17,17 @@ import type { Zones } from './zones.ts'
 
 /** Shares are counted in 16ths of a replica, so that all products stay exact integers. */
 const UNIT = 16
-/** However small the share, a peer has room for this many replicas more. */
-const SLACK_LEAST = 3
+/** However small the share, a peer has capacity for this many replicas more. */
+const SLACK_MIN = 3
 
 /**
  * How far a peer's capacity may exceed its share, in thousandths. `npm run bench -- claim` shows
  * what other choices would cost.
  */
 export interface CapacityBounds {
-  /** Room above the share. With 48 or more replicas a peer stays within 1.07 times its share. */
+  /**
+   * Capacity above the share. With 48 or more replicas a peer stays within 1.07 times its share.
+   */
   readonly slackPerMille: number
   /**
    * Slack when there are more zones than a partition needs and zones are large. Which peer is
@@ -40,7 +42,7 @@ export interface CapacityBounds {
   readonly fewZonesSlackPerMille: number
   /**
    * Slack of durable peers in a ring that also has non-durable ones. They have to take the durable
-   * copies of everything; with less room each tab that joins would push copies around among them,
+   * copies of everything; with less slack each tab that joins would push copies around among them,
    * and move up to 1.6 times the minimum.
    */
   readonly durableSlackPerMille: number
@@ -61,7 +63,7 @@ export const capacityBounds: CapacityBounds = {
 }
 
 /** Input of the capacity calculation; one entry per peer in each list. */
-export interface CapacityQuestion {
+export interface CapacityInput {
   readonly partitions: number
   /** Owners that each partition gets: N, or all peers where they are fewer. */
   readonly owners: number
@@ -77,21 +79,21 @@ export interface CapacityQuestion {
 
 /** The most partitions that each peer may own; in sum enough for every partition's owners. */
 export function capacities(
-  question: CapacityQuestion,
+  input: CapacityInput,
   bounds: CapacityBounds = capacityBounds
 ): number[] {
-  const { partitions, owners, weights, zones } = question
+  const { partitions, owners, weights, zones } = input
   const everything = partitions * UNIT
   const fair = proportionalShares(
     owners * everything,
     weights,
     weights.map(() => everything)
   )
-  const lasting = durableShares(question)
+  const durableMinima = durableShares(input)
   const most = fair.map((share, peer) =>
-    mostOf(Math.max(share, at(lasting, peer)), everything, bounds)
+    shareMaxOf(Math.max(share, at(durableMinima, peer)), everything, bounds)
   )
-  const reserved = reservedShares(question, lasting, most)
+  const reserved = reservedShares(input, durableMinima, most)
   const shares = proportionalShares(
     owners * everything,
     weights,
@@ -99,11 +101,11 @@ export function capacities(
     reserved
   )
   const zoned = zonedShares({ zones, everything, owners, shares, most, least: reserved })
-  const slack = slackPerMille(question, zoned, bounds)
+  const slack = slackPerMille(input, zoned, bounds)
   return zoned.map((share, peer) => {
     const perMille = at(reserved, peer) > 0 ? Math.max(slack, bounds.durableSlackPerMille) : slack
-    const room = Math.max(Math.floor((share * perMille) / 1000), SLACK_LEAST * UNIT)
-    return Math.floor(Math.min(share + room, at(most, peer)) / UNIT)
+    const headroom = Math.max(Math.floor((share * perMille) / 1000), SLACK_MIN * UNIT)
+    return Math.floor(Math.min(share + headroom, at(most, peer)) / UNIT)
   })
 }
 
@@ -116,25 +118,25 @@ function durableShares({
   durableOwners,
   weights,
   durable
-}: CapacityQuestion): number[] {
+}: CapacityInput): number[] {
   const everything = partitions * UNIT
   const needed = durable.includes(false) ? durableOwners * everything : 0
   return proportionalShares(
     needed,
     weights,
-    durable.map(lasts => (lasts ? everything : 0))
+    durable.map(isDurable => (isDurable ? everything : 0))
   )
 }
 
 /** The same, with the durable owners of a partition in different zones. */
 function reservedShares(
-  { partitions, durableOwners, durable, zones }: CapacityQuestion,
+  { partitions, durableOwners, durable, zones }: CapacityInput,
   shares: readonly number[],
   most: readonly number[]
 ): number[] {
-  const lasting = new Set(zones.of.filter((_, peer) => durable[peer]))
+  const durableZones = new Set(zones.of.filter((_, peer) => durable[peer]))
   return zonedShares({
-    zones: { of: zones.of, complete: lasting.size <= durableOwners ? lasting : new Set() },
+    zones: { of: zones.of, complete: durableZones.size <= durableOwners ? durableZones : new Set() },
     everything: partitions * UNIT,
     owners: durableOwners,
     shares,
@@ -144,10 +146,10 @@ function reservedShares(
 }
 
 /** The most that a peer may own, however small its zone is. */
-function mostOf(share: number, everything: number, { stretchPerMille }: CapacityBounds): number {
+function shareMaxOf(share: number, everything: number, { stretchPerMille }: CapacityBounds): number {
   const roundedUp = share + 1
   return Math.min(
-    Math.max(Math.floor((roundedUp * stretchPerMille) / 1000), share + SLACK_LEAST * UNIT),
+    Math.max(Math.floor((roundedUp * stretchPerMille) / 1000), share + SLACK_MIN * UNIT),
     everything
   )
 }
@@ -157,7 +159,7 @@ function mostOf(share: number, everything: number, { stretchPerMille }: Capacity
  * quarter to three quarters of all partitions.
  */
 function slackPerMille(
-  { zones, partitions, owners }: CapacityQuestion,
+  { zones, partitions, owners }: CapacityInput,
   shares: readonly number[],
   bounds: CapacityBounds
 ): number {
@@ -174,7 +176,7 @@ function slackPerMille(
 }
 
 /** Input of the zone adjustment; one entry per peer in each list. */
-interface ZonedQuestion {
+interface ZoneInput {
   readonly zones: Zones
   /** The share of a peer that owns every partition. */
   readonly everything: number
@@ -189,41 +191,36 @@ interface ZonedQuestion {
  * Shares in which a zone has a copy of everything if it should, and no zone has a second copy that
  * others could take. Any part that would push a peer past its maximum stays with the other zones.
  */
-function zonedShares(question: ZonedQuestion): number[] {
-  const { zones, everything, owners, shares, most, least } = question
-  const [wanted, possible, reserved] = [shares, most, least].map(numbers =>
-    zoneTotals(zones, numbers)
-  ) as [number[], number[], number[]]
+function zonedShares(input: ZoneInput): number[] {
+  const { zones, everything, owners, shares, most, least } = input
+  const wanted = zoneTotals(zones, shares)
+const possible = zoneTotals(zones, most)
+const reserved = zoneTotals(zones, least)
   const copies = Math.ceil(owners / Math.max(1, wanted.filter(total => total > 0).length))
   const due = possible.map((total, zone) =>
     zones.complete.has(zone) ? Math.min(total, everything) : 0
   )
   const usable = possible.map(total => Math.min(total, copies * everything))
-  const [lowest, highest] = [due, usable].map(totals =>
-    totals.map((total, zone) => Math.max(total, at(reserved, zone)))
-  ) as [number[], number[]]
+  const lowest = due.map((total, zone) => Math.max(total, at(reserved, zone)))
+const highest = usable.map((total, zone) => Math.max(total, at(reserved, zone)))
   const apart = proportionalShares(sum(shares), wanted, highest, lowest)
-  return dividedInZones(question, proportionalShares(sum(shares), wanted, possible, apart))
+  return dividedInZones(input, proportionalShares(sum(shares), wanted, possible, apart))
 }
 
 /** Divides the total of each zone among its peers. */
 function dividedInZones(
-  { zones, shares, most, least }: ZonedQuestion,
+  { zones, shares, most, least }: ZoneInput,
   totals: readonly number[]
 ): number[] {
   const peersOf = totals.map((): number[] => [])
   for (const [peer, zone] of zones.of.entries()) (peersOf[zone] as number[]).push(peer)
   const divided = [...shares]
   for (const [zone, peers] of peersOf.entries()) {
-    const [weights, maxima, minima] = [shares, most, least].map(numbers =>
-      peers.map(peer => at(numbers, peer))
-    ) as [number[], number[], number[]]
-    for (const [index, share] of proportionalShares(
-      at(totals, zone),
-      weights,
-      maxima,
-      minima
-    ).entries()) {
+    const weights = peers.map(peer => at(shares, peer))
+const maxima = peers.map(peer => at(most, peer))
+const minima = peers.map(peer => at(least, peer))
+const zoneShares = proportionalShares(at(totals, zone), weights, maxima, minima)
+for (const [index, share] of zoneShares.entries()) {
       divided[peers[index] as number] = Math.max(share, at(minima, index))
     }
   }

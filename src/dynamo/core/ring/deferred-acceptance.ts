@@ -22,8 +22,8 @@ export interface Round extends Places {
 
 /** Runs one round to its stable end. */
 export function deferAcceptance(placement: Placement, walk: Walk, round: Round): void {
-  const books = placement.peers.capacities.map((_, peer) => new ProposalBook(placement.room(peer)))
-  const rejections = new Rejections(placement.peers.partitions, books.length)
+  const heaps = placement.peers.capacities.map((_, peer) => new ProposalHeap(placement.spareCapacity(peer)))
+  const rejections = new Rejections(placement.peers.partitions, heaps.length)
   const waiting = Array.from({ length: placement.peers.partitions }, (_, partition) => partition)
   for (let partition = waiting.pop(); partition !== undefined; partition = waiting.pop()) {
     const proposer = partition
@@ -34,7 +34,7 @@ export function deferAcceptance(placement: Placement, walk: Walk, round: Round):
     while (placement.lacks(partition, round)) {
       const peer = walk.nearest(partition, isWilling)
       if (peer === undefined) break
-      const rejected = (books[peer] as ProposalBook).propose(
+      const rejected = (heaps[peer] as ProposalHeap).propose(
         partition,
         walk.distance(partition, peer)
       )
@@ -71,13 +71,13 @@ class Rejections {
 }
 
 /** The proposals that a peer holds: a binary heap with the farthest on top. */
-class ProposalBook {
-  readonly #room: number
+class ProposalHeap {
+  readonly #capacity: number
   readonly #partitions: number[] = []
   readonly #distances: number[] = []
 
-  constructor(room: number) {
-    this.#room = room
+  constructor(spareCapacity: number) {
+    this.#capacity = spareCapacity
   }
 
   /**
@@ -85,13 +85,13 @@ class ProposalBook {
    * `undefined`.
    */
   propose(partition: number, distance: number): number | undefined {
-    if (this.#partitions.length < this.#room) {
-      this.#raise(this.#partitions.length, partition, distance)
+    if (this.#partitions.length < this.#capacity) {
+      this.#siftUp(this.#partitions.length, partition, distance)
       return undefined
     }
-    if (this.#room <= 0 || this.#isNearer(0, partition, distance)) return partition
+    if (this.#capacity <= 0 || this.#isNearer(0, partition, distance)) return partition
     const farthest = this.#partitions[0]
-    this.#sink(partition, distance)
+    this.#siftDown(partition, distance)
     return farthest
   }
 
@@ -101,7 +101,7 @@ class ProposalBook {
     return held < distance || (held === distance && (this.#partitions[slot] as number) < partition)
   }
 
-  #raise(from: number, partition: number, distance: number): void {
+  #siftUp(from: number, partition: number, distance: number): void {
     let slot = from
     while (slot > 0) {
       const parent = (slot - 1) >> 1
@@ -112,7 +112,7 @@ class ProposalBook {
     this.#set(slot, partition, distance)
   }
 
-  #sink(partition: number, distance: number): void {
+  #siftDown(partition: number, distance: number): void {
     let slot = 0
     for (;;) {
       let child = slot * 2 + 1

@@ -1,11 +1,12 @@
 /**
- * Shortens the distances of heavy peers, so that their load follows their weight.
+ * Weight correction for rendezvous hashing with N owners. A heavy peer's distances are multiplied
+ * by a factor below 1, its *head start*, so that its load follows its weight.
  *
- * A peer of weight 4 has four tokens, so it is the nearest four times as often as a peer of
- * weight 1. But a partition needs N distinct peers, and the first cannot be chosen again. Among
- * twelve peers of weight 1 it would be one of three owners only three times as often. For all
- * places but the first, this is the coupon collector's problem: getting m of Q partitions takes
- * Q/Q + Q/(Q-1) + ... + Q/(Q-m+1) draws. The head start compensates for the extra draws.
+ * A peer of weight 4 has four tokens, so it is the nearest four times as often as a peer of weight
+ * 1. But a partition needs N distinct peers, and the first cannot be chosen again. Among twelve
+ * peers of weight 1 it would be one of three owners only three times as often. For all places but
+ * the first, this is the coupon collector's problem: getting m of Q partitions takes Q/Q + Q/(Q-1)
+ * + ... + Q/(Q-m+1) draws. The head start compensates for the extra draws.
  *
  * The lightest peers get none, so rings of equal peers are unaffected. Nor does a peer that shares
  * its zone: it competes within the zone for one place, where tokens alone are fair.
@@ -13,7 +14,7 @@
 import { proportionalShares } from './proportional-shares.ts'
 
 /** Input of the head start calculation; one entry per peer in each list. */
-export interface HeadStartQuestion {
+export interface HeadStartInput {
   readonly partitions: number
   /** Owners that each partition gets. */
   readonly owners: number
@@ -25,14 +26,14 @@ export interface HeadStartQuestion {
 /**
  * Fixed-point scale of head starts and draws. At this precision all products stay exact integers.
  */
-const PARTS = 2 ** 12
+const SCALE = 2 ** 12
 const PRECISION = 2 ** 26
 
 /**
  * What each peer's distances are multiplied by: 1, or less for a heavy peer; a whole number of
  * 4,096ths.
  */
-export function headStarts({ partitions, owners, weights, zones }: HeadStartQuestion): number[] {
+export function headStarts({ partitions, owners, weights, zones }: HeadStartInput): number[] {
   const lightest = Math.min(...weights)
   if (weights.every(weight => weight === lightest)) return weights.map(() => 1)
   const everything = weights.map(() => partitions)
@@ -43,8 +44,8 @@ export function headStarts({ partitions, owners, weights, zones }: HeadStartQues
   return weights.map((weight, peer) => {
     if (weight === lightest || !isAlone(peer)) return 1
     return (
-      Math.min(PARTS, Math.floor((PARTS * weight * usual) / (lightest * (needs[peer] as number)))) /
-      PARTS
+      Math.min(SCALE, Math.floor((SCALE * weight * usual) / (lightest * (needs[peer] as number)))) /
+      SCALE
     )
   })
 }

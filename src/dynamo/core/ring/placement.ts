@@ -48,7 +48,7 @@ export class Placement {
   }
 
   /** Partitions that the peer may still take. */
-  room(peer: number): number {
+  spareCapacity(peer: number): number {
     return (this.peers.capacities[peer] as number) - (this.#loads[peer] as number)
   }
 

@@ -7,41 +7,41 @@
  * that cannot reach an owner goes to the next in the list, so that all coordinators with the same
  * view pick the same fallback.
  *
- * The first few places of every walk are kept, the rest is computed when asked for: a ring of 1,000
- * peers looks at about N places of each.
+ * The first few places of every walk are cached, the rest is computed when asked for: a ring of
+ * 1,000 peers looks at about N places of each.
  */
 import { membersMax, walksCachedMax } from '../limits.ts'
 import { tokenDistance, type TokenSeeds } from './token.ts'
 
-const PLACES_KEPT = 12
+const FRONT_LENGTH = 12
 
 /** The walks of all partitions over the peers `0 .. peers - 1`. */
 export class Walk {
   readonly #seeds: readonly TokenSeeds[]
   readonly #headStarts: readonly number[]
-  readonly #kept: number
+  readonly #frontLength: number
   readonly #front: Uint16Array
   readonly #distances: Float64Array
-  readonly #whole = new Map<number, Uint16Array>()
+  readonly #fullWalks = new Map<number, Uint16Array>()
 
   constructor(seeds: readonly TokenSeeds[], partitions: number, headStarts: readonly number[]) {
     this.#seeds = seeds
     this.#headStarts = headStarts
-    this.#kept = Math.min(seeds.length, PLACES_KEPT)
-    this.#front = new Uint16Array(partitions * this.#kept)
+    this.#frontLength = Math.min(seeds.length, FRONT_LENGTH)
+    this.#front = new Uint16Array(partitions * this.#frontLength)
     this.#distances = new Float64Array(seeds.length)
-    const nearest = new Float64Array(this.#kept)
-    for (let partition = 0; partition < partitions; partition++) this.#keepFront(partition, nearest)
+    const nearest = new Float64Array(this.#frontLength)
+    for (let partition = 0; partition < partitions; partition++) this.#cacheFront(partition, nearest)
   }
 
   /** The nearest peer that `suits`, if any. Checks the cached front of the walk first. */
   nearest(partition: number, suits: (peer: number) => boolean): number | undefined {
-    const start = partition * this.#kept
-    for (let place = start; place < start + this.#kept; place++) {
+    const start = partition * this.#frontLength
+    for (let place = start; place < start + this.#frontLength; place++) {
       const peer = this.#front[place] as number
       if (suits(peer)) return peer
     }
-    if (this.#kept === this.#seeds.length) return undefined
+    if (this.#frontLength === this.#seeds.length) return undefined
     let nearest = Number.MAX_SAFE_INTEGER
     for (let peer = 0; peer < this.#seeds.length; peer++)
       if (suits(peer)) nearest = Math.min(nearest, this.distance(partition, peer))
@@ -57,11 +57,11 @@ export class Walk {
 
   /** All peers in the partition's walk order. */
   order(partition: number): Uint16Array {
-    const known = this.#whole.get(partition)
+    const known = this.#fullWalks.get(partition)
     if (known !== undefined) return known
     const order = this.#sort(partition)
-    if (this.#whole.size >= walksCachedMax) this.#whole.clear()
-    this.#whole.set(partition, order)
+    if (this.#fullWalks.size >= walksCachedMax) this.#fullWalks.clear()
+    this.#fullWalks.set(partition, order)
     return order
   }
 
@@ -73,10 +73,10 @@ export class Walk {
   }
 
   /**
-   * Keeps the nearest peers of one partition, sorted by insertion: most peers are farther than all
-   * kept ones.
+   * Caches the nearest peers of one partition, sorted by insertion: most peers are farther than all
+   * cached ones.
    */
-  #keepFront(partition: number, nearest: Float64Array): void {
+  #cacheFront(partition: number, nearest: Float64Array): void {
     nearest.fill(Number.MAX_SAFE_INTEGER)
     const last = nearest.length - 1
     for (let peer = 0; peer < this.#seeds.length; peer++) {
@@ -88,6 +88,6 @@ export class Walk {
       nearest[place] = distance
     }
     for (let place = 0; place <= last; place++)
-      this.#front[partition * this.#kept + place] = (nearest[place] as number) % membersMax
+      this.#front[partition * this.#frontLength + place] = (nearest[place] as number) % membersMax
   }
 }

@@ -14,28 +14,28 @@ export function proportionalShares(
   maxima: readonly number[],
   minima: readonly number[] = weights.map(() => 0)
 ): number[] {
+  // -1 marks a share that is not clamped yet.
   const fixed = weights.map(() => -1)
   let rest = total
   for (;;) {
-    const open = weights.reduce(
+    const openWeight = weights.reduce(
       (sum, weight, taker) => (at(fixed, taker) < 0 ? sum + weight : sum),
       0
     )
-    if (open === 0) return fixed.map((share, taker) => (share < 0 ? at(minima, taker) : share))
+    if (openWeight === 0) return fixed.map((share, taker) => (share < 0 ? at(minima, taker) : share))
     const takers = fixed.map((_, taker) => taker).filter(taker => at(fixed, taker) < 0)
-    const over = (taker: number): number => at(weights, taker) * rest - at(maxima, taker) * open
-    const under = (taker: number): number => at(minima, taker) * open - at(weights, taker) * rest
+    const over = (taker: number): number => at(weights, taker) * rest - at(maxima, taker) * openWeight
+    const under = (taker: number): number => at(minima, taker) * openWeight - at(weights, taker) * rest
     const excess = takers.reduce((sum, taker) => sum + Math.max(0, over(taker)), 0)
-    const want = takers.reduce((sum, taker) => sum + Math.max(0, under(taker)), 0)
-    const [bounds, bounded] =
-      want > excess
-        ? [minima, takers.filter(taker => under(taker) > 0)]
-        : [maxima, takers.filter(taker => over(taker) >= 0)]
-    if (bounded.length === 0)
+    const shortfall = takers.reduce((sum, taker) => sum + Math.max(0, under(taker)), 0)
+    const clampsToMinima = shortfall > excess
+const bounds = clampsToMinima ? minima : maxima
+const clamped = takers.filter(taker => (clampsToMinima ? under(taker) > 0 : over(taker) >= 0))
+    if (clamped.length === 0)
       return fixed.map((share, taker) =>
-        share < 0 ? Math.floor((at(weights, taker) * rest) / open) : share
+        share < 0 ? Math.floor((at(weights, taker) * rest) / openWeight) : share
       )
-    for (const taker of bounded) {
+    for (const taker of clamped) {
       fixed[taker] = at(bounds, taker)
       rest = Math.max(0, rest - at(bounds, taker))
     }

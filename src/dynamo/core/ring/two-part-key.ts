@@ -1,11 +1,10 @@
 /**
- * Keys of two parts, `[list, item]`: the first decides the partition, the second orders the items
- * within it, so that a list is read with one quorum.
+ * Composite keys, `[list, item]`. The list is the partition key and the item is the sort key, so a
+ * list is read with one quorum.
  *
- * Such a key is one byte string like any other:
- * `0xff · length of the list's name (2 bytes, big-endian) · the name · the item`. No text begins
- * with 0xff, and so the items of a list lie side by side, in their own byte order, in every
- * storage.
+ * Such a key is one byte string like any other: `0xff · length of the list's name (2 bytes,
+ * big-endian) · the name · the item`. No text begins with 0xff, and so the items of a list lie side
+ * by side, in their own byte order, in every storage.
  */
 import { concatBytes } from '../bytes/bytes.ts'
 
@@ -38,14 +37,14 @@ export function partsOf(
     : [key.subarray(headBytes, end), key.subarray(end)]
 }
 
-/** The first part of a key that is given as a name (`toMapKey`), as a name too. */
+/** The list of a key, where both are map keys (`toMapKey`). */
 export function listNameOf(name: string): string | undefined {
   if (name.charCodeAt(0) !== MARK || name.length <= headBytes) return undefined
   const end = headBytes + (name.charCodeAt(1) << 8) + name.charCodeAt(2)
   return end === headBytes || end >= name.length ? undefined : name.slice(headBytes, end)
 }
 
-/** {@link listPrefix} for names. */
+/** {@link listPrefix} for map keys. */
 export function prefixName(list: string): string {
   return String.fromCharCode(MARK, list.length >> 8, list.length & 0xff) + list
 }

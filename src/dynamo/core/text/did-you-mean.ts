@@ -12,7 +12,10 @@ export function didYouMean(typed: string, names: readonly string[]): string | un
   let bestDistance = near + 1
   for (const name of names) {
     const distance = editDistance(lower, name.toLowerCase())
-    if (distance < bestDistance) [best, bestDistance] = [name, distance]
+    if (distance < bestDistance) {
+best = name
+bestDistance = distance
+}
   }
   return best
 }

@@ -1,6 +1,7 @@
 /**
- * An address as errors and logs may show it: bounded, and without the parts of a URL that may be
- * secret, as in an invite link. A key can have been put into the wrong variable.
+ * Redacts an address for errors and logs. It is truncated, and loses the parts that may be secret:
+ * a private key that was put into the wrong variable, the query and the fragment (as in an invite
+ * link), and `user:password@`.
  */
 export function shownAddress(address: string): string {
   const shown = address

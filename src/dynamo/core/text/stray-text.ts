@@ -6,8 +6,9 @@ import { COMMENT_AT_END, exactMark, isCommentLine, QUOTE, SHELL_WORDS } from './
 
 const QUOTED = new RegExp(`^${QUOTE}.*${QUOTE}[,;]?$`, 's')
 /**
- * A generated password may have `=` in it by chance, so only names that people give to variables
- * count.
+ * Matches the start of `export NAME=value`, `SOME_NAME=value`, YAML's `name: value`, or a JSON
+ * object. A generated password may have `=` in it by chance, so only names that people give to
+ * variables count.
  */
 const ASSIGNMENT = new RegExp(
   String.raw`^(?:${SHELL_WORDS}\w+|[A-Z][A-Z\d_]{3,}|[\w.-]*(?:[Ss]ecret|[Pp]assword|[Zz]one))\s*=\s*[^=\s]|^[\w-]+:\s|^\{\s*"`

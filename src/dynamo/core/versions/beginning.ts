@@ -1,11 +1,12 @@
 /**
- * Tells a renewed value from a new one. Both may outlast a concurrent value, but only the renewed
- * one keeps it alive (`overdue.ts`).
+ * The creation marker of a value that expires. It tells a renewed value from a new one under the
+ * same key. Both may outlive a concurrent value, but only the renewed one keeps that value alive
+ * (`overdue.ts`).
  *
- * So whoever changes a value that expires passes on its {@link Beginning}, and whoever finds no
- * value makes a new one. It travels as a name among the superseded writes, which peers of every
- * release store and pass on. Those lists are cut short, so each writer puts the name first again.
- * Keys that never had an expiry have no such name.
+ * A writer who changes an expiring value passes its {@link Beginning} on, and a writer who finds no
+ * value makes a new one. The marker is encoded as a request id in the list of superseded writes,
+ * because peers of every release store and forward that list. The list is truncated, so each writer
+ * moves the marker to the front again. Keys that never had an expiry have no marker.
  */
 import type { Actor, RequestId } from '../identifiers.ts'
 import { seenWritesMax } from '../limits.ts'
@@ -20,14 +21,14 @@ import {
 } from './record.ts'
 
 /**
- * The dot of a name that no context covers. A feed leaves out all other names of a lone sibling. No
- * replica has the id 0.
+ * A placeholder dot that no context covers, because no replica has the id 0. Of a lone sibling's
+ * superseded writes, a feed sends only those with this dot.
  */
 export const unconfirmedDot: Dot = { actor: '2'.padStart(24, '0') as Actor, counter: 1 }
 
 /**
- * What a caller has seen who may write next. `shown` is a record without overdue values, and
- * `wallMs` the time by the servers' clocks.
+ * The context for a caller who may write next, with its creation marker. `shown` is a record
+ * without expired values, and `wallMs` the time by the servers' clocks.
  */
 export function seenByWriter(shown: StoredRecord, wallMs: number, earlier?: Seen): Seen {
   const seen = seenOf(shown, earlier)
@@ -38,29 +39,29 @@ export function seenByWriter(shown: StoredRecord, wallMs: number, earlier?: Seen
     )
   )
     return seen
-  // A merged value goes on with all its parts, so it is as old as the oldest.
+  // A merged value continues all its siblings, so it is as old as the oldest.
   const [oldest] = maximalSiblings(shown)
     .filter(({ value }) => value !== undefined)
-    .map(sibling => nameOf(beginningOf(sibling), sibling.expiresAtMs))
+    .map(sibling => encodeMarker(beginningOf(sibling), sibling.expiresAtMs))
     .toSorted()
-  if (oldest !== undefined) return named(seen, oldest)
-  // Whatever the clocks say, a new value is begun after the time of the one that has expired.
-  const begunMs = Math.max(wallMs, ...siblings.map(({ expiresAtMs = 0 }) => expiresAtMs))
-  return named(
+  if (oldest !== undefined) return withMarker(seen, oldest)
+  // Whatever the clocks say, a new value is created after its predecessor has expired.
+  const createdMs = Math.max(wallMs, ...siblings.map(({ expiresAtMs = 0 }) => expiresAtMs))
+  return withMarker(
     seen,
-    nameOf([Math.max(...siblings.map(sibling => beginningOf(sibling)[0])) + 1, begunMs])
+    encodeMarker([Math.max(...siblings.map(sibling => beginningOf(sibling)[0])) + 1, createdMs])
   )
 }
 
 /**
- * Completes the context of a put. One that gives a key its first expiry has read no beginning, and
- * makes it. A page that is still starting cannot make one: where it shows no value, its context
- * names the old beginning and no write (`store/peer/tabs/early-reads.ts`).
+ * Adds the creation marker to the context of a put. A put that gives a key its first expiry has
+ * read no marker, and makes one. A page that is still starting cannot make one: where it shows no
+ * value, its context has the old marker and no write (`store/peer/tabs/early-reads.ts`).
  */
 export function seenByPut(seen: Seen, wallMs: number, expiresAtMs: number): Seen {
   if (seen.writes.some(isBeginning))
     return seen.writes.every(isBeginning) ? afterEnd(seen, wallMs) : seen
-  return expiresAtMs > 0 ? named(seen, nameOf([0, wallMs], expiresAtMs)) : seen
+  return expiresAtMs > 0 ? withMarker(seen, encodeMarker([0, wallMs], expiresAtMs)) : seen
 }
 
 /**
@@ -69,12 +70,12 @@ export function seenByPut(seen: Seen, wallMs: number, expiresAtMs: number): Seen
 export function afterEnd(seen: Seen, wallMs: number): Seen {
   if (!seen.writes.some(isBeginning)) return seen
   const [generation] = beginningOf({ superseded: seen.writes, wallTime: 0 })
-  return named(seen, nameOf([generation + 1, wallMs]))
+  return withMarker(seen, encodeMarker([generation + 1, wallMs]))
 }
 
 /**
- * Moves the writer's own beginning to the front of a list that is about to be cut short, and drops
- * those of earlier writers.
+ * Moves the writer's own marker to the front of a list that is about to be truncated, and drops the
+ * markers of earlier writers.
  */
 export function beginningFirst(writes: readonly SupersededWrite[]): readonly SupersededWrite[] {
   const own = writes.find(isBeginning)
@@ -82,17 +83,17 @@ export function beginningFirst(writes: readonly SupersededWrite[]): readonly Sup
 }
 
 /**
- * Whatever the clocks say, a value was begun before its own time. The generation starts again when
- * its five digits are used up.
+ * Whatever the clocks say, a value was created before it expires. The generation wraps around after
+ * five hexadecimal digits.
  */
-function nameOf([generation, wallMs]: Beginning, expiresAtMs = Infinity): string {
+function encodeMarker([generation, wallMs]: Beginning, expiresAtMs = Infinity): string {
   const digits = (number: number, count: number): string =>
     Math.floor(number).toString(16).padStart(count, '0').slice(-count)
   return beginningPrefix + digits(generation, 5) + digits(Math.min(wallMs, expiresAtMs - 1), 11)
 }
 
-function named({ context, writes }: Seen, name: string): Seen {
-  const beginning = { request: name as RequestId, dot: unconfirmedDot }
+function withMarker({ context, writes }: Seen, marker: string): Seen {
+  const beginning = { request: marker as RequestId, dot: unconfirmedDot }
   return {
     context,
     writes: [beginning, ...writes.filter(write => !isBeginning(write))].slice(0, seenWritesMax)

@@ -117,15 +117,15 @@ export function withDots(
       loose: NO_DOTS
     }
   const older = dots.filter(({ actor }) => stampOf(context, actor) < stamp)
-  const news = dots.filter(dot => !covers(context, dot))
-  if (older.length === 0 && news.length === 0) return context
+  const unseen = dots.filter(dot => !covers(context, dot))
+  if (older.length === 0 && unseen.length === 0) return context
   const vector = joinVectors(
     context.vector,
     vectorOf(older.map(({ actor }) => [actor, { counter: 0, stamp }]))
   )
   return normalised(
     vector,
-    news.length === 0 ? context.loose : [...context.loose, ...news].sort(compareDots)
+    unseen.length === 0 ? context.loose : [...context.loose, ...unseen].sort(compareDots)
   )
 }
 
@@ -148,11 +148,11 @@ export function truncated(
     for (const [actor] of [...vector].sort(byStamp).slice(actorsMax)) kept.delete(actor)
   const seen = loose.filter(({ actor }) => kept.has(actor)).sort((a, b) => b.counter - a.counter)
   const others = current.filter(({ actor }) => !kept.has(actor))
-  const outlines = vectorOf(
+  const emptyEntries = vectorOf(
     others.map(({ actor }) => [actor, { counter: 0, stamp: stampOf(context, actor) }])
   )
   return normalised(
-    joinVectors(kept, outlines),
+    joinVectors(kept, emptyEntries),
     [...seen.slice(0, dotsMax), ...current].sort(compareDots)
   )
 }

@@ -1,4 +1,7 @@
-/** How a dot shows that it is a client's own, or that only a client's word stands for it. */
+/**
+ * Dots of untrusted clients. A client's actor id is bound to its peer id by a hash, so owners can
+ * verify whose dot it is. A write that a client only claims to have read gets a placeholder dot.
+ */
 import { toHex } from '../bytes/bytes.ts'
 import { encodeUtf8 } from '../bytes/codec.ts'
 import { sha256 } from '../bytes/hash.ts'
@@ -30,7 +33,7 @@ export function isMintedBy(client: PeerId, actor: Actor): boolean {
 
 /**
  * The dot of an unsent write in every backup of its device. It is the device's own, because owners
- * believe a client no other dot that they lack.
+ * accept no other unknown dot from a client.
  */
 export function backupDot(device: PeerId, request: RequestId): Dot {
   const hash = toHex(sha256(encodeUtf8(`dynamesh backup ${request}`)))

@@ -1,6 +1,6 @@
 /**
- * Makes the tokens that `context-token.ts` describes and opens. A page loads this file before the
- * engine.
+ * Encodes a context as a token and authenticates it with an HMAC. `context-token.ts` describes the
+ * format and verifies it. This half is separate, because a page loads it before the engine.
  */
 import { concatBytes } from '../bytes/bytes.ts'
 import { truncated } from './causal-context.ts'

@@ -1,5 +1,6 @@
 /**
- * What only the coordinator of a put does with contexts. `puts.ts` has what its caller does too.
+ * The coordinator's checks of causal contexts before it mints a dot: no reused counter, and no
+ * forged stamp. The operations that callers need too are in `puts.ts`.
  */
 import { counterOf, covers, highestStamp, withDots, type CausalContext } from './causal-context.ts'
 import type { Dot } from './dot.ts'

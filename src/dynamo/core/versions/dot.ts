@@ -34,5 +34,5 @@ export function parseDot(text: string): Dot {
   return { actor: actor as Actor, counter: Number(counter) }
 }
 
-/** No replica has the id 0. */
+/** A placeholder for a write that is known only by its request id. No replica has the id 0. */
 export const unknownDot: Dot = { actor: '1'.padStart(24, '0') as Actor, counter: 1 }

@@ -1,4 +1,7 @@
-/** What only a replica does with records that lack some values (`record-parts.ts`). */
+/**
+ * A replica's operations on partial records, in which some values are only sizes: merging a
+ * received part (`record-parts.ts`), serving an excerpt, and dropping a damaged sibling.
+ */
 import { mergeRecords, type Sibling, type StoredRecord, valueBytes } from './record.ts'
 import { isAtHand, isWhole, withValues, siblingsAlone, siblingsFrom } from './record-values.ts'
 import { compareDots, type Dot } from './dot.ts'
@@ -11,13 +14,13 @@ export function mergeHeld(copy: StoredRecord, record: StoredRecord): StoredRecor
   const merged = mergeRecords(copy, record)
   if (merged === copy || isWhole(merged)) return merged
   const filled = withValues(merged, copy.siblings)
-  const held = new Set(copy.siblings.filter(other => !isAtHand(other)).map(nameOf))
-  return filled.siblings.every(other => isAtHand(other) || held.has(nameOf(other)))
+  const held = new Set(copy.siblings.filter(other => !isAtHand(other)).map(siblingKey))
+  return filled.siblings.every(other => isAtHand(other) || held.has(siblingKey(other)))
     ? filled
     : undefined
 }
 
-function nameOf({ dot, request, value }: Sibling): string {
+function siblingKey({ dot, request, value }: Sibling): string {
   return `${dot.actor}:${dot.counter}:${request}:${value?.length}`
 }
 

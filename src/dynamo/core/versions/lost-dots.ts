@@ -1,13 +1,15 @@
 /**
- * Keeps the causal order of writes that a restore has lost. Ada adds tea to a cart, Ben takes it out,
- * and Cleo adds milk. Their devices send the three writes again, in any order, and each gets a new
- * dot. Cleo's write must still supersede Ada's, or the tea is back. But her context has only the lost
- * dots, which no owner takes from a client (`dynamo/protocol/access/client-writes.ts`).
+ * Keeps the causal order of writes that a restore has lost. Ada adds tea to a cart, Ben takes it
+ * out, and Cleo adds milk. Their devices send the three writes again, in any order, and each gets a
+ * new dot. Cleo's write must still supersede Ada's, or the tea is back. But her context has only
+ * the lost dots, which no owner takes from a client (`dynamo/protocol/access/client-writes.ts`).
  *
- * So two kinds of names travel among the superseded writes, which peers of every release store and
- * pass on. Each is a mark, the checksum of an actor, a counter, and eight further digits:
+ * So two kinds of markers are encoded as request ids in the list of superseded writes, which peers
+ * of every release store and pass on. Each is a tag, the checksum of an actor, a counter, and eight
+ * further digits:
  *
- * - The *former dot* of a write that is sent again. It ends in the checksum of that write's request.
+ * - The *former dot* of a write that is sent again. It ends in the checksum of that write's
+ *   request.
  * - A *watermark*: the writer had seen all dots of the actor up to the counter.
  */
 import { wordAsHex } from '../bytes/bytes.ts'
@@ -20,37 +22,37 @@ import type { Seen, Sibling, StoredRecord, SupersededWrite } from './record.ts'
 import { isSeries } from './series.ts'
 
 /** "form" and "lost" in ASCII. */
-const marks = { formerDot: '666f726d', watermark: '6c6f7374' } as const
+const tags = { formerDot: '666f726d', watermark: '6c6f7374' } as const
 
 const checksumOf = (text: string): string => wordAsHex(crc32(encodeUtf8(text)))
 const digitsOf = ({ actor, counter }: Dot): string => checksumOf(actor) + wordAsHex(counter >>> 0)
-const actorIn = (name: RequestId): string => name.slice(8, 16)
-const counterIn = (name: RequestId): number => Number.parseInt(name.slice(16, 24), 16)
+const actorIn = (marker: RequestId): string => marker.slice(8, 16)
+const counterIn = (marker: RequestId): number => Number.parseInt(marker.slice(16, 24), 16)
 
 export const nameOfFormerDot = (request: RequestId, dot: Dot): RequestId =>
-  (marks.formerDot + digitsOf(dot) + checksumOf(request)) as RequestId
+  (tags.formerDot + digitsOf(dot) + checksumOf(request)) as RequestId
 
 export const nameOfWatermark = (last: Dot): RequestId =>
-  (marks.watermark + digitsOf(last) + marks.watermark) as RequestId
+  (tags.watermark + digitsOf(last) + tags.watermark) as RequestId
 
-/** The name of the former dot of this request, if it is among these names. */
+/** The marker with the former dot of this request, if the list has one. */
 export function formerDotAmong(
   names: readonly SupersededWrite[],
   request: RequestId
 ): SupersededWrite | undefined {
   return names.find(
-    ({ request: name }) => name.startsWith(marks.formerDot) && name.endsWith(checksumOf(request))
+    ({ request: marker }) => marker.startsWith(tags.formerDot) && marker.endsWith(checksumOf(request))
   )
 }
 
-/** True if the record's writers had seen this lost dot, or the former dot of this name. */
+/** True if the record's writers had seen this lost dot, or the former dot in this marker. */
 export function isUnderWatermark({ siblings }: StoredRecord, lost: Dot | RequestId): boolean {
   return siblings.some(({ superseded }) =>
     superseded.some(({ request: watermark }) => {
-      if (!watermark.startsWith(marks.watermark) || !watermark.endsWith(marks.watermark))
+      if (!watermark.startsWith(tags.watermark) || !watermark.endsWith(tags.watermark))
         return false
-      const name = typeof lost === 'string' ? lost : nameOfWatermark(lost)
-      return actorIn(name) === actorIn(watermark) && counterIn(name) <= counterIn(watermark)
+      const marker = typeof lost === 'string' ? lost : nameOfWatermark(lost)
+      return actorIn(marker) === actorIn(watermark) && counterIn(marker) <= counterIn(watermark)
     })
   )
 }
@@ -58,10 +60,10 @@ export function isUnderWatermark({ siblings }: StoredRecord, lost: Dot | Request
 /** The siblings that were sent again, and whose lost former dots the context covers. */
 export function resentSiblingsIn(record: StoredRecord, context: CausalContext): readonly Sibling[] {
   return record.siblings.filter(({ superseded, request }) => {
-    const name = formerDotAmong(superseded, request)?.request
+    const marker = formerDotAmong(superseded, request)?.request
     const actor =
-      name && [...context.vector.keys()].find(each => checksumOf(each) === actorIn(name))
-    const dot = name && actor && { actor, counter: counterIn(name) }
+      marker && [...context.vector.keys()].find(each => checksumOf(each) === actorIn(marker))
+    const dot = marker && actor && { actor, counter: counterIn(marker) }
     return dot !== undefined && covers(context, dot) && !covers(record.context, dot)
   })
 }
@@ -72,7 +74,7 @@ export function writesOfOthers(
   own: RequestId
 ): readonly SupersededWrite[] {
   return writes.filter(({ request, dot }) => {
-    const isWrite = !isSeries(request) && !request.startsWith(marks.formerDot)
+    const isWrite = !isSeries(request) && !request.startsWith(tags.formerDot)
     return isWrite && writerOf(request) !== writerOf(own) && covers(context, dot)
   })
 }

@@ -32,7 +32,8 @@ export function compareRecords(
 ): 'equal' | 'newer' | 'older' | 'concurrent' {
   if (equalRecords(a, b)) return 'equal'
   const merged = mergeRecords(a, b)
-  return merged === a ? 'newer' : merged === b ? 'older' : 'concurrent'
+  if (merged === a) return 'newer'
+return merged === b ? 'older' : 'concurrent'
 }
 
 /** What a request has written. */

@@ -12,17 +12,17 @@ import {
 } from './record.ts'
 
 /**
- * When a value was begun, and how many values of its key had been deleted or had expired before, as
- * far as its writer knew.
+ * A value's creation marker. The generation counts the values of its key that had been deleted or
+ * had expired before, as far as its writer knew. `wallMs` is the creation time.
  */
 export type Beginning = readonly [generation: number, wallMs: number]
 
 /**
- * The record with deletes in place of its overdue values, or the record itself if it has none. The
- * dots stay, so a write that has read the result supersedes the overdue values. The result is only
+ * The record with deletes in place of its expired values, or the record itself if it has none. The
+ * dots stay, so a write that has read the result supersedes the expired values. The result is only
  * for showing: never store it, merge it or send it.
  *
- * A value outlasts its own time while a concurrent one {@link renews} it.
+ * A value outlives its expiry while a concurrent one {@link renews} it.
  */
 export function withoutOverdue<Value extends ValueSize>(
   record: StoredRecord<Value>,
@@ -30,55 +30,55 @@ export function withoutOverdue<Value extends ValueSize>(
 ): StoredRecord<Value> {
   const isAlive = ({ value, expiresAtMs = Infinity }: Sibling): boolean =>
     value !== undefined && expiresAtMs > wallMs
-  const isOverdue = (sibling: Sibling): boolean =>
+  const isExpired = (sibling: Sibling): boolean =>
     sibling.value !== undefined &&
     !isAlive(sibling) &&
     !maximalSiblings(record).some(other => isAlive(other) && renews(other, sibling))
   const { context, siblings } = record
-  if (!siblings.some(isOverdue)) return record
+  if (!siblings.some(isExpired)) return record
   return {
     context,
     siblings: siblings.map(sibling =>
-      isOverdue(sibling) ? { ...sibling, value: undefined } : sibling
+      isExpired(sibling) ? { ...sibling, value: undefined } : sibling
     )
   }
 }
 
 /**
- * Concurrent values expire together, unless the lasting one was begun after the other had expired
- * or was deleted.
+ * Concurrent values expire together, unless the live one was created after the other had expired or
+ * was deleted.
  */
-function renews(lasting: Sibling, due: Sibling): boolean {
-  const [generation, begunMs] = beginningOf(lasting)
-  const [dueGeneration, dueBegunMs] = beginningOf(due)
+function renews(live: Sibling, due: Sibling): boolean {
+  const [generation, createdMs] = beginningOf(live)
+  const [dueGeneration, dueCreatedMs] = beginningOf(due)
   return (
-    begunMs < (due.expiresAtMs as number) && (generation <= dueGeneration || begunMs <= dueBegunMs)
+    createdMs < (due.expiresAtMs as number) && (generation <= dueGeneration || createdMs <= dueCreatedMs)
   )
 }
 
 /**
- * The first half of a name that stands for a beginning (`beginning.ts`): "begun at" in ASCII. Five
- * digits of generation and a time follow.
+ * The first half of an encoded creation marker (`beginning.ts`): "begun at" in ASCII. Five digits
+ * of generation and eleven of time follow.
  */
 export const beginningPrefix = '626567756e206174'
 
-/** True for a name that stands for a beginning, and not for a write. */
+/** True for an entry that is a creation marker rather than a write. */
 export function isBeginning({ request }: SupersededWrite): boolean {
   return request.startsWith(beginningPrefix)
 }
 
 /**
- * The first such name is that of the sibling's own writer. A sibling that has none counts as begun
- * by its own write.
+ * The first marker is that of the sibling's own writer. A sibling without a marker counts as
+ * created by its own write.
  */
 export function beginningOf({
   superseded,
   wallTime
 }: Pick<Sibling, 'superseded' | 'wallTime'>): Beginning {
-  const name = superseded.find(isBeginning)?.request
-  return name === undefined
+  const marker = superseded.find(isBeginning)?.request
+  return marker === undefined
     ? [0, wallTimeMs(wallTime)]
-    : [Number.parseInt(name.slice(16, 21), 16), Number.parseInt(name.slice(21), 16)]
+    : [Number.parseInt(marker.slice(16, 21), 16), Number.parseInt(marker.slice(21), 16)]
 }
 
 /**

@@ -1,5 +1,6 @@
 /**
- * What a put makes of a record (`record.ts`) and of its caller's context.
+ * The update operation of dotted version vectors: applies a put to a record (`record.ts`), and
+ * advances its caller's context.
  */
 import { assert } from '../errors.ts'
 import { contextActorsMax, seenWritesMax } from '../limits.ts'

@@ -5,7 +5,7 @@
 import { mergeRecords, type Sibling, type StoredRecord } from './record.ts'
 import { withValues } from './record-values.ts'
 
-/** The sibling without its value. An empty value takes no room. */
+/** The sibling without its value. An empty value stays, because it has no bytes. */
 export function sizeOnly(sibling: Sibling): Sibling {
   const { value } = sibling
   return value instanceof Uint8Array && value.length > 0

@@ -2,7 +2,7 @@
  * The hash of a record: 64 bits over its context, and the dot, size and CRC-32 of each sibling.
  * Replicas are compared by it. It reads no value: the CRC is the end of the request id.
  *
- * Like the sums of a Merkle trie (`merkle-trie.ts`), it resists accidents and not a member that
+ * Like the hashes of a Merkle trie (`merkle-trie.ts`), it resists accidents and not a member that
  * chooses its dots. Every replica computes it for every write, so it is made without encoding the
  * record. `simulation/lies/README.md` says what a collision can do.
  */

@@ -82,7 +82,8 @@ export function siblingsAlone<Value extends ValueSize>(
     dot,
     ...superseded.map(write => write.dot)
   ])
-  // A write that is listed by name alone is no event. One owner's context would keep it for good.
+  // A write that is listed by its request id alone is no event. One owner's context would keep it
+  // for good.
   const events = seen.filter(({ actor }) => actor !== unknownDot.actor)
   return { context: withDots(emptyContext, events), siblings }
 }

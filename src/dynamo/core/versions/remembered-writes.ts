@@ -1,16 +1,17 @@
 /**
  * The deduplication window of a key: which of its past writes it remembers. A write that turns up
- * again is recognised only by its name among the superseded writes of a sibling (`record.ts`), and
- * that list is bounded. So it keeps the names that may still be needed, and not merely the latest.
+ * again is recognised only by its request id among the superseded writes of a sibling
+ * (`record.ts`), and that list is bounded. So it keeps the ids that may still be needed, and not
+ * merely the latest.
  *
- * A caller retries soon, so the latest names stay. A device that has missed an acknowledgement may
+ * A caller retries soon, so the latest ids stay. A device that has missed an acknowledgement may
  * return after weeks. But it has one write of a key under way at a time, so only its last write can
- * be in doubt, or the one before if it crashed before storing that answer. So the last names of
- * each writer stay too, and those of offline series (`series.ts`), which a copy of a device's
- * folder may bring again.
+ * be in doubt, or the one before if it crashed before storing that answer. So the last ids of each
+ * writer stay too, and those of offline series (`series.ts`), which a copy of a device's folder may
+ * bring again.
  *
- * Only a coordinator makes such a list, and it never changes. So peers that choose other names
- * still agree on all records.
+ * Only a coordinator makes such a list, and it never changes. So peers that choose other ids still
+ * agree on all records.
  */
 import { writerOf } from '../identifiers.ts'
 import { latestWritesMin, seriesMax, supersededWritesMax } from '../limits.ts'
@@ -18,31 +19,31 @@ import type { SupersededWrite } from './record.ts'
 import { isSeries } from './series.ts'
 
 /**
- * The names that are worth looking at. The bound keeps a write quick that supersedes very many
+ * How many request ids are considered. The limit keeps a write fast even if it supersedes very many
  * siblings.
  */
 export const candidatesMax: number = 4 * supersededWritesMax
 
-type IsSpare = (write: SupersededWrite, at: number, writes: readonly SupersededWrite[]) => boolean
+type EvictionRule = (write: SupersededWrite, at: number, writes: readonly SupersededWrite[]) => boolean
 
-/** The kinds of names in the order in which they go. Of each kind the oldest go first. */
-const spareKinds: readonly IsSpare[] = [followedBy(2), followedBy(1), hasEnoughLikeIt, () => true]
+/** The eviction rules, in the order in which they apply. Each evicts its oldest matches first. */
+const evictionRules: readonly EvictionRule[] = [followedBy(2), followedBy(1), exceedsFairShare, () => true]
 
-/** Shortens a list of names, latest first, to what a sibling can hold. */
+/** Shortens a list of ids, latest first, to what a sibling can hold. */
 export function remembered(writes: readonly SupersededWrite[]): readonly SupersededWrite[] {
   if (writes.length <= supersededWritesMax) return writes
   const kept = writes.slice(0, candidatesMax)
-  // Request ids that callers choose look like so many writers. Searching the list for each of them
-  // would cost ten times the write.
+  // Each request id that a caller has chosen looks like a writer of its own. Searching the list for
+  // each of them would cost ten times as much as the write.
   if (areUnrelated(kept)) return kept.slice(0, supersededWritesMax)
-  for (const isSpare of spareKinds) {
+  for (const isEvictable of evictionRules) {
     for (let at = kept.length - 1; at >= latestWritesMin && kept.length > supersededWritesMax; at--)
-      if (isSpare(kept[at] as SupersededWrite, at, kept)) kept.splice(at, 1)
+      if (isEvictable(kept[at] as SupersededWrite, at, kept)) kept.splice(at, 1)
   }
   return kept
 }
 
-/** True if no name is a series, and no two have the same writer. */
+/** True if no request id is a series, and no two have the same writer. */
 function areUnrelated(writes: readonly SupersededWrite[]): boolean {
   const writers = new Set<string>()
   return writes.every(
@@ -51,10 +52,10 @@ function areUnrelated(writes: readonly SupersededWrite[]): boolean {
 }
 
 /**
- * The names whose writer is known to have made so many later writes. The order of a merged list is
- * only a guess, so dots decide.
+ * Evicts the ids whose writer is known to have made `count` later writes. The order of a merged
+ * list is only a guess, so dots decide.
  */
-function followedBy(count: number): IsSpare {
+function followedBy(count: number): EvictionRule {
   return ({ request, dot }, at, writes) => {
     const writer = writerOf(request)
     let left = count
@@ -71,7 +72,7 @@ function followedBy(count: number): IsSpare {
 /**
  * One writer, or the series of one that is often offline, must not take the places of all others.
  */
-function hasEnoughLikeIt(
+function exceedsFairShare(
   { request }: SupersededWrite,
   at: number,
   writes: readonly SupersededWrite[]

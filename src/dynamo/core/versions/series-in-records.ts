@@ -1,10 +1,15 @@
-/** What a coordinator makes of the series (`series.ts`) that a put names. */
+/**
+ * Deduplicates coalesced offline edits at their coordinator, by the series markers (`series.ts`)
+ * that a put carries.
+ */
 import { writerOf, type RequestId } from '../identifiers.ts'
 import type { Seen, Sibling, StoredRecord, SupersededWrite } from './record.ts'
 import { unknownDot } from './dot.ts'
 import { isSeries } from './series.ts'
 
-/** What a coordinator takes for seen by a write that stands for these series. */
+/**
+ * Adds a put's series markers to the writes that it supersedes, so that the record remembers them.
+ */
 export function withSeries(seen: Seen, series: readonly RequestId[]): Seen {
   if (series.length === 0) return seen
   return {

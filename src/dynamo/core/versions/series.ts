@@ -1,12 +1,14 @@
 /**
- * A *series* is the offline edits of one key that replace each other in the outbox, in one run of a
- * device. Only the last one is sent, but a copy of the device's folder may hold any of them as
- * unsent. Their request ids are too many to remember, so one name stands for them all.
+ * Deduplication of coalesced writes. A *series* is the offline edits of one key that replace each
+ * other in the outbox, in one run of a device. Only the last edit is sent, but a copy of the
+ * device's folder may hold any of them as unsent. Their request ids are too many to remember, so
+ * one high-water mark stands for them all.
  *
- * That name has the form of a request id: 16 digits for the series, 8 for a place in it, and a
- * mark. It travels among the superseded writes, which peers of every release store and pass on. A
- * write has arrived if a record names its series at the same or a later place. A series ends when
- * it is sent, so no other writer can name a place that is yet to come.
+ * That marker is encoded as a request id: 16 digits for the series, 8 for a sequence number, and a
+ * tag. It is put into the list of superseded writes, which peers of every release store and
+ * forward. A write has arrived if a record lists its series with the same or a higher sequence
+ * number. A series ends when it is sent, so no other writer can list a number that is yet to be
+ * used.
  */
 import { toHex, wordAsHex } from '../bytes/bytes.ts'
 import { encodeUtf8 } from '../bytes/codec.ts'
@@ -14,28 +16,28 @@ import { sha256 } from '../bytes/hash.ts'
 import { writerOf, type RequestId } from '../identifiers.ts'
 
 /** "seri" in ASCII. */
-const mark = '73657269'
-const placeMax = 0xffff_ffff
+const tag = '73657269'
+const sequenceMax = 0xffff_ffff
 
-export function isSeries(name: RequestId): boolean {
-  return name.endsWith(mark)
+export function isSeries(marker: RequestId): boolean {
+  return marker.endsWith(tag)
 }
 
-/** The name of the series that begins with this request. */
+/** The first marker of the series that begins with this request. */
 export function seriesOf(request: RequestId): RequestId {
-  return nameAt(toHex(sha256(encodeUtf8(`dynamesh series ${request}`)).subarray(0, 8)), 0)
+  return markerOf(toHex(sha256(encodeUtf8(`dynamesh series ${request}`)).subarray(0, 8)), 0)
 }
 
 /**
- * The name of the edit that follows after `laterMs`, or `undefined` if the series has no place
- * left. Places count time and not edits, so a machine that resumes from a snapshot of its memory
- * does not take the places that it has used in its other life.
+ * The marker of the edit that follows after `laterMs`, or `undefined` if the sequence numbers are
+ * used up. They count time rather than edits, so a machine that resumes from a memory snapshot does
+ * not reuse the numbers that it had used after that snapshot.
  */
-export function nextInSeries(name: RequestId, laterMs: number): RequestId | undefined {
-  const place = Number.parseInt(name.slice(16, 24), 16) + Math.max(laterMs, 1)
-  return place > placeMax ? undefined : nameAt(writerOf(name), place)
+export function nextInSeries(marker: RequestId, laterMs: number): RequestId | undefined {
+  const sequence = Number.parseInt(marker.slice(16, 24), 16) + Math.max(laterMs, 1)
+  return sequence > sequenceMax ? undefined : markerOf(writerOf(marker), sequence)
 }
 
-function nameAt(series: string, place: number): RequestId {
-  return `${series}${wordAsHex(place)}${mark}` as RequestId
+function markerOf(series: string, sequence: number): RequestId {
+  return `${series}${wordAsHex(sequence)}${tag}` as RequestId
 }

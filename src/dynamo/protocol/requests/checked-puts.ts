@@ -31,9 +31,9 @@ import type { Admits } from '../replica/replica-operation.ts'
 import { type PutCall, nothingWritten } from '../wire/messages.ts'
 import { verdictsSince, type WireVersions } from '../wire/versions.ts'
 import type { OpenReads } from './open-reads.ts'
-import type { PutAnswer, PutCoordinatorParts } from './put-coordinator.ts'
+import type { PutAnswer, PutCoordinatorDependencies } from './put-coordinator.ts'
 
-export interface CheckedPutsParts extends PutCoordinatorParts {
+export interface CheckedPutsDependencies extends PutCoordinatorDependencies {
   readonly writeCheck: WriteCheck
   readonly reads: OpenReads
   readonly islands: Islands
@@ -51,7 +51,7 @@ interface ClientPut {
   readonly reply: (answer: PutAnswer) => void
 }
 
-/** What so many owners have answered. */
+/** The merged record of a quorum read, and the size of that quorum. */
 interface Read {
   readonly record: WholeRecord
   readonly owners: number
@@ -60,14 +60,14 @@ interface Read {
 const captureReadMsMax = 500
 const unread: Read = { record: emptyRecord, owners: 0 }
 const deferred = (reason: string): Verdict => ({ status: 'deferred', reason })
-const noCheck = deferred(
+const noValidator = deferred(
   "A server lacks the app's model, so it cannot check this write. Start it with --model."
 )
 const noQuorum = deferred('Too few servers answer to check this write.')
-/** A device of 0.5.0 lists a write as refused after the first, and keeps trying after the second. */
+/** A device of 0.5.0 lists a write as refused after `forbidden`, and retries after `overloaded`. */
 const earlierStatuses = { rejected: 'forbidden', deferred: 'overloaded' } as const
 
-export class CheckedPuts extends Machine<CheckedPutsParts> {
+export class CheckedPuts extends Machine<CheckedPutsDependencies> {
   /** `grants` are those that the put has arrived under. A member has none, and is trusted. */
   start(
     client: PeerId,
@@ -79,15 +79,15 @@ export class CheckedPuts extends Machine<CheckedPutsParts> {
     const validator = grants && writeCheck.validator
     const capture = writeCheck.capture?.covers(put.key) === true ? writeCheck.capture : undefined
     if (validator === undefined && grants !== undefined && hasLabels(grants))
-      reply(this.#answerOf(client, noCheck))
+      reply(this.#answerOf(client, noValidator))
     else if (validator !== undefined || capture !== undefined) {
       const deadlineMs = this.nowMs + put.timeoutMs
       this.#coordinate({ client, grants, put, validator, capture, deadlineMs, reply }, unread)
     } else this.parts.coordinator.start(client, put, reply)
   }
 
-  #coordinate(asked: ClientPut, read: Read): void {
-    const { client, grants, put, validator, capture, reply } = asked
+  #coordinate(call: ClientPut, read: Read): void {
+    const { client, grants, put, validator, capture, reply } = call
     const { routing, coordinator } = this.parts
     const owners = ownersOf(routing, put.key)
     const { serving, next } = routing.rings()
@@ -103,7 +103,7 @@ export class CheckedPuts extends Machine<CheckedPutsParts> {
       if (capture !== undefined && writeOf(read.record, put.request) === undefined) {
         const lacksSome =
           !isWhole(before) || (!isAlone && !descends(before.context, put.seen.context))
-        isBehind = lacksSome && read === unread && asked.hasReadForCapture !== true
+        isBehind = lacksSome && read === unread && call.hasReadForCapture !== true
         if (isBehind) return false
         const { key, author, seen } = put
         const { wallMs } = this.io.now
@@ -136,17 +136,17 @@ export class CheckedPuts extends Machine<CheckedPutsParts> {
     }
     const answered = (answer: PutAnswer): void => {
       if (answer.status !== 'rejected') reply(answer)
-      else if (isBehind) this.#readForCapture(asked, this.#quorumOf(owners))
+      else if (isBehind) this.#readForCapture(call, this.#quorumOf(owners))
       // This is a retry. Its first attempt goes on here with its read, or other owners have stored
       // that attempt. It must not be validated as a change of its own result.
       else if (verdict === undefined || writeOf(read.record, put.request) !== undefined)
         reply({ ...nothingWritten, status: 'overloaded' })
-      else if (needed > read.owners) this.#readAndCoordinate(asked, needed)
+      else if (needed > read.owners) this.#readAndCoordinate(call, needed)
       else reply(this.#answerOf(client, verdict))
     }
     const companions = (): readonly CompanionWrite[] =>
       (taken && capture?.companionsOf(taken)) ?? []
-    coordinator.start(client, { ...put, timeoutMs: this.#leftMs(asked) }, answered, {
+    coordinator.start(client, { ...put, timeoutMs: this.#leftMs(call) }, answered, {
       admits,
       companions
     })
@@ -160,22 +160,22 @@ export class CheckedPuts extends Machine<CheckedPutsParts> {
     return this.parts.islands.mode.state === 'island' ? 1 : Math.floor(owners.length / 2) + 1
   }
 
-  #readForCapture(asked: ClientPut, owners: number): void {
-    const timeoutMs = Math.min(Math.ceil(this.#leftMs(asked) / 4), captureReadMsMax)
-    this.parts.reads.get({ key: asked.put.key, r: owners, sloppy: false, timeoutMs }, outcome => {
+  #readForCapture(call: ClientPut, owners: number): void {
+    const timeoutMs = Math.min(Math.ceil(this.#leftMs(call) / 4), captureReadMsMax)
+    this.parts.reads.get({ key: call.put.key, r: owners, sloppy: false, timeoutMs }, outcome => {
       if (this.parts.routing.isClosed())
-        return asked.reply({ ...nothingWritten, status: 'not-owner' })
+        return call.reply({ ...nothingWritten, status: 'not-owner' })
       const read = outcome.status === 'ok' ? { record: outcome.record, owners } : unread
-      this.#coordinate({ ...asked, hasReadForCapture: true }, read)
+      this.#coordinate({ ...call, hasReadForCapture: true }, read)
     })
   }
 
-  #readAndCoordinate(asked: ClientPut, owners: number): void {
-    const timeoutMs = Math.ceil(this.#leftMs(asked) / 2)
-    this.parts.reads.get({ key: asked.put.key, r: owners, sloppy: false, timeoutMs }, outcome => {
+  #readAndCoordinate(call: ClientPut, owners: number): void {
+    const timeoutMs = Math.ceil(this.#leftMs(call) / 2)
+    this.parts.reads.get({ key: call.put.key, r: owners, sloppy: false, timeoutMs }, outcome => {
       if (outcome.status === 'ok' && !this.parts.routing.isClosed())
-        this.#coordinate(asked, { record: outcome.record, owners })
-      else asked.reply(this.#answerOf(asked.client, noQuorum))
+        this.#coordinate(call, { record: outcome.record, owners })
+      else call.reply(this.#answerOf(call.client, noQuorum))
     })
   }
 

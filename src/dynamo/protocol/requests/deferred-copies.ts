@@ -14,7 +14,10 @@ import { Machine, Timer, type Io } from '../machine/io.ts'
 import type { FailureDetector } from '../membership/failure-detector.ts'
 import { lingerMsMax } from './affinity.ts'
 
-/** Up to that, the pause between two batches is this many reply times of their peer. */
+/**
+ * The pause between two batches, as a multiple of the peer's usual reply time. It is capped at
+ * {@link lingerMsMax}.
+ */
 const lingerInReplyTimes = 4
 
 interface Batch {

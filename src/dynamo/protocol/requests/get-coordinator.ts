@@ -1,6 +1,6 @@
 /**
- * A get: merges the copies of a read quorum, answers, waits for the other replies, and repairs
- * stale owners.
+ * Coordinates a get (the paper, section 4.5): merges the copies of a read quorum, answers, waits
+ * for the other replies, and then starts read repair.
  *
  * One owner is asked for the values: this peer, or the fastest. The others send digests: the
  * context and the dots. Values that are still missing then, as all of a large record are, are
@@ -66,7 +66,7 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
 
   override finish(): void {
     super.finish()
-    // Owners take only its own writes from a client.
+    // A client does no read repair, because owners accept only its own writes from it.
     if (this.parts.gate.isClient) return
     this.parts.member?.readRepair.send(this.asked.key, this.partition, this.#merged, this.#copies)
   }
@@ -81,7 +81,7 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
     )
   }
 
-  protected take(from: PeerId, { record }: Pick<MessageOf<'fetched'>, 'record'>): void {
+  protected addReply(from: PeerId, { record }: Pick<MessageOf<'fetched'>, 'record'>): void {
     if (this.#discounted.includes(from)) return
     if (record !== undefined)
       this.parts.equivocations.check(
@@ -104,16 +104,16 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
     return copy !== undefined && !isDeleted(copy)
   }
 
-  protected outcome({ status: ofQuorum, replied, r, n }: QuorumOutcome): GetOutcome {
-    const isUnfinished = ofQuorum !== 'ok' && this.#firstMissing() !== undefined
+  protected outcome({ status: quorumStatus, replied, r, n }: QuorumOutcome): GetOutcome {
+    const isUnfinished = quorumStatus !== 'ok' && this.#firstMissing() !== undefined
     const siblings = siblingsFrom(this.#merged, undefined, readBytesMax)
     const isAll = siblings.length === this.#merged.siblings.length
-    const isPart = !isAll || mayHaveRefused(siblings.length, this.parts.heldSiblingsMax)
-    const status = isUnfinished
-      ? 'unfinished'
-      : ofQuorum === 'ok' && isPart
+    const isTruncated = !isAll || mayHaveRefused(siblings.length, this.parts.heldSiblingsMax)
+    let status: GetOutcome['status'] = quorumStatus
+if (isUnfinished) status = 'unfinished'
+else if (quorumStatus === 'ok' && isTruncated) status = 'too-large' === 'ok' && isTruncated
         ? 'too-large'
-        : ofQuorum
+        : quorumStatus
     const isHere = hasAll(this.#copies.get(this.parts.routing.self), this.#merged)
     return {
       kind: 'get',
@@ -223,9 +223,9 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
         )
       if ((record === undefined && reply?.status !== 'ok') || isWithheld)
         this.#failedSources.push(peer)
-      else this.take(peer, { record })
+      else this.addReply(peer, { record })
       if (this.#source === source) this.#source = undefined
-      this.judge()
+      this.checkQuorum()
     }
     const id = this.expect({
       replyType: 'fetched',

@@ -1,25 +1,28 @@
-/** The gets and ranges of this peer's callers that have not ended. */
+/**
+ * The table of in-flight gets and range reads. A read stays in it after its answer, while it
+ * collects the remaining replies for read repair.
+ */
 import { InFlightMap } from '../../core/containers/in-flight-map.ts'
 import { listeningGetsMax } from '../../core/limits.ts'
 import type { CallOutcome, GetOutcome } from '../machine/effect.ts'
 import { Machine } from '../machine/io.ts'
 import { partitionOfKey, partitionOfList } from '../partition/routing.ts'
 import { GetCoordinator, type GetCall } from './get-coordinator.ts'
-import type { ReadParts } from './quorum-read.ts'
+import type { ReadDependencies } from './quorum-read.ts'
 import { RangeCoordinator, type RangeCall } from './range-coordinator.ts'
 
-export class OpenReads extends Machine<ReadParts> {
+export class OpenReads extends Machine<ReadDependencies> {
   readonly byCall: InFlightMap<number, GetCoordinator | RangeCoordinator> = new InFlightMap()
   /** Calls that were answered and wait for the remaining replies, oldest first. */
   readonly #listening = new Set<number>()
   /** The gets that the protocol makes for itself. Their numbers are below those of the callers. */
-  readonly #own = new Map<number, (outcome: GetOutcome) => void>()
-  #lastOwn = 0
+  readonly #internal = new Map<number, (outcome: GetOutcome) => void>()
+  #lastInternalCall = 0
 
   /** A get whose outcome goes to `done`, and not to a caller. */
   get(asked: GetCall, done: (outcome: GetOutcome) => void): void {
-    this.#own.set(--this.#lastOwn, done)
-    this.start(this.#lastOwn, asked)
+    this.#internal.set(--this.#lastInternalCall, done)
+    this.start(this.#lastInternalCall, asked)
   }
 
   /** The outcome comes as a `settle` effect with the number of the call. */
@@ -33,7 +36,10 @@ export class OpenReads extends Machine<ReadParts> {
     read.start()
   }
 
-  /** This peer doubts its copies. No read may count one, or repair others with it. */
+  /**
+   * Called when this peer's copies may be stale after a long absence. No read may count such a
+   * copy, or repair other owners with it.
+   */
   restart(): void {
     for (const [call] of [...this.byCall]) this.again(call)
   }
@@ -46,8 +52,8 @@ export class OpenReads extends Machine<ReadParts> {
   }
 
   answered(call: number, outcome: CallOutcome): void {
-    const done = this.#own.get(call)
-    if (this.#own.delete(call)) done?.(outcome as GetOutcome)
+    const done = this.#internal.get(call)
+    if (this.#internal.delete(call)) done?.(outcome as GetOutcome)
     else this.io.emit({ kind: 'settle', call, outcome })
     if (this.#listening.add(call).size <= listeningGetsMax) return
     const [oldest = call] = this.#listening

@@ -37,7 +37,7 @@ import type {
 } from '../replica/replica-operation.ts'
 import type { RowWrite } from '../replica/row-operation.ts'
 import { type MessageOf, type PutCall, type PutStatus, nothingWritten } from '../wire/messages.ts'
-import { quorumIn, QuorumRequest, type RequestParts } from './quorum-request.ts'
+import { quorumIn, QuorumRequest, type RequestDependencies } from './quorum-request.ts'
 import { sendingPlan, type SendingPlan } from './sending-plan.ts'
 import { lingerMsMax } from './affinity.ts'
 import type { DeferredCopies } from './deferred-copies.ts'
@@ -54,7 +54,7 @@ const companionTimeoutMs = 10_000
 
 export interface PutCheck {
   readonly admits: Admits
-  /** Those of the write that was admitted last (`dynamo/core/write-check.ts`). */
+  /** The companion writes of the write that was admitted last (`dynamo/core/write-check.ts`). */
   readonly companions: () => readonly CompanionWrite[]
 }
 
@@ -62,7 +62,7 @@ const unchecked: PutCheck = { admits: () => true, companions: () => none }
 
 export type PutAnswer = Omit<MessageOf<'put-result'>, 'type' | 'id'>
 
-export interface PutCoordinatorParts extends RequestParts {
+export interface PutCoordinatorDependencies extends RequestDependencies {
   readonly inspector: { wrote(key: Uint8Array, siblings: number): void } | undefined
   readonly time: ClusterTime
   readonly admission: AdmissionControl
@@ -75,7 +75,7 @@ export interface PutCoordinatorParts extends RequestParts {
 }
 
 /** All puts that are coordinated here. */
-export class PutCoordinator extends Machine<PutCoordinatorParts> {
+export class PutCoordinator extends Machine<PutCoordinatorDependencies> {
   /** By message id. */
   readonly open: InFlightMap<number, Coordination> = new InFlightMap()
   /** Answers of acknowledged puts, by request and key. */
@@ -119,14 +119,14 @@ export class PutCoordinator extends Machine<PutCoordinatorParts> {
     const name = put.request + toMapKey(put.key)
     const remembered = this.remembered.get(name)
     const underway = this.#byName.get(name)
-    const enoughOf = (n: number): number =>
+    const quorumFor = (n: number): number =>
       Math.max(quorumIn(ring, partition, put.w), Math.min(put.w, n))
     const repeated = (answer: PutAnswer): void => done({ ...answer, wallTime: 0 })
-    if (remembered !== undefined && remembered.acknowledged.length >= enoughOf(remembered.n))
+    if (remembered !== undefined && remembered.acknowledged.length >= quorumFor(remembered.n))
       return repeated(remembered)
     if (
       underway?.isSettled === false &&
-      underway.tally.needed === enoughOf(underway.firstOwners.length)
+      underway.tally.needed === quorumFor(underway.firstOwners.length)
     )
       return void underway.callers.push(repeated)
     const coordination = new Coordination(this.parts, from, put, name, partition)
@@ -138,7 +138,8 @@ export class PutCoordinator extends Machine<PutCoordinatorParts> {
   }
 
   /**
-   * A companion is a put that nobody waits for. Its rows go into the commit of the write `beside`.
+   * A companion, such as a history record, is a put that nobody waits for. Its rows go into the
+   * commit of the write `beside`.
    */
   startCompanion(companion: CompanionWrite, beside: Dot, request: RequestId): RowWrite | undefined {
     const { routing } = this.parts
@@ -171,7 +172,7 @@ export class PutCoordinator extends Machine<PutCoordinatorParts> {
 }
 
 /** One put, from its start until every owner has the write or a hint for it exists. */
-class Coordination extends QuorumRequest<PutCoordinatorParts> {
+class Coordination extends QuorumRequest<PutCoordinatorDependencies> {
   readonly replyType = 'replicated'
   readonly callers: ((answer: PutAnswer) => void)[] = []
   readonly startedClusterMs: number = this.parts.time.at(this.io.now)
@@ -195,7 +196,7 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
   #hasOwnValue: boolean
 
   constructor(
-    parts: PutCoordinatorParts,
+    parts: PutCoordinatorDependencies,
     from: PeerId,
     put: PutCall,
     name: string,
@@ -281,7 +282,7 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
   replied(from: PeerId, { status }: MessageOf<'replicated'>): void {
     const { routing, admission, coordinator, deferredCopies } = this.parts
     if (!wasAsked(this.tally, from)) return
-    this.heard(from, status === 'ok')
+    this.recordReply(from, status === 'ok')
     // The caller has waited for this reply, so the peer's copies are not deferred: a faster owner
     // may hang or refuse.
     if (!this.isSettled) deferredCopies.release(from)
@@ -318,7 +319,7 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
       if (!this.#isReplicating) this.#replicate()
       this.reviewBy(this.nowMs + waits.replyMs)
     } else this.parts.unshared.acknowledged(this.id, from)
-    this.judge()
+    this.checkQuorum()
   }
 
   /** A put that still waits is sent to an owner that does not have it. */
@@ -340,7 +341,7 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
   ringChanged(): void {
     this.#everOwners = [...new Set([...this.#everOwners, ...this.owners])]
     for (const owner of this.owners) if (!wasAsked(this.tally, owner)) this.reachable(owner)
-    this.judge()
+    this.checkQuorum()
   }
 
   override end(): void {
@@ -349,13 +350,13 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
     this.parts.coordinator.ended(this, this.#name)
   }
 
-  protected judge(): void {
+  protected checkQuorum(): void {
     const { acknowledged, pending } = this.tally
     const isDurable = (peer: PeerId): boolean => this.parts.routing.isDurable(peer)
-    if (this.isSettled || this.#isHeld()) {
+    if (this.isSettled || this.#hasQuorum()) {
       if (!this.isBeingWritten && (acknowledged.some(isDurable) || !pending.some(isDurable)))
         this.#settle('ok')
-    } else if (pending.length === 0 && !this.waitsOn()) this.#settle('quorum')
+    } else if (pending.length === 0 && !this.keepsWaiting()) this.#settle('quorum')
     if (pending.length === 0 && this.isSettled) this.end()
   }
 
@@ -389,7 +390,7 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
 
   protected expire(): void {
     for (const peer of this.tally.pending) this.#keepHints(this.#plan.recipients.get(peer) ?? [])
-    this.#settle(this.#isHeld() ? 'ok' : 'quorum')
+    this.#settle(this.#hasQuorum() ? 'ok' : 'quorum')
     if (!this.isBeingWritten) this.end()
   }
 
@@ -406,13 +407,13 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
    * rings, former owners in neither. Once no other owner can reply, any W peers make a sloppy
    * quorum.
    */
-  #isHeld(): boolean {
+  #hasQuorum(): boolean {
     const { acknowledged, pending, needed } = this.tally
     const rings = this.parts.routing.rings()
     const mayReply = (owner: PeerId): boolean =>
       this.nowMs < this.deadlineMs &&
-      (pending.includes(owner) || (this.nowMs < this.waitUntilMs && this.isUnmet(owner)))
-    const isHeldIn = (ring: Ring): boolean => {
+      (pending.includes(owner) || (this.nowMs < this.waitUntilMs && this.mayStillConnect(owner)))
+    const hasQuorumIn = (ring: Ring): boolean => {
       const owners = ring.owners(this.partition)
       const held = acknowledged.filter(
         peer => owners.includes(peer) || !this.#everOwners.includes(peer)
@@ -423,8 +424,8 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
     }
     return (
       acknowledged.length >= needed &&
-      isHeldIn(rings.next) &&
-      (rings.serving === rings.next || isHeldIn(rings.serving))
+      hasQuorumIn(rings.next) &&
+      (rings.serving === rings.next || hasQuorumIn(rings.serving))
     )
   }
 
@@ -491,7 +492,7 @@ class Coordination extends QuorumRequest<PutCoordinatorParts> {
     if (this.isSettled) return
     this.isSettled = true
     const { dot, stamp, wallTime, siblings } = this.#write ?? nothingWritten
-    // A copy without spare room, because the answer is remembered.
+    // A copy without spare capacity, because the answer is remembered.
     const acknowledged = this.tally.acknowledged.slice()
     if (status === 'ok') assertQuorum(this.tally)
     const hinted = filtered(acknowledged, peer => !this.#everOwners.includes(peer))

@@ -1,7 +1,7 @@
 /**
- * A put at its caller's peer. A durable owner coordinates it itself. Any other peer forwards it to
- * the first reachable durable peer of the preference list, but a tab's stream of puts goes to one
- * durable owner (`affinity.ts`).
+ * Routes a put from its caller's peer to a coordinator, with failover. A durable owner coordinates
+ * it itself. Any other peer forwards it to the first reachable durable peer of the preference list,
+ * but a tab's stream of puts goes to one durable owner (`affinity.ts`).
  *
  * A silent coordinator may or may not have written. The next one gets the same request id, so the
  * write counts and is shown once.
@@ -23,9 +23,9 @@ import { type PutCall, nothingWritten } from '../wire/messages.ts'
 import { turnsSince, type WireVersions } from '../wire/versions.ts'
 import type { CheckedPuts } from './checked-puts.ts'
 import type { PutAnswer, PutCoordinator } from './put-coordinator.ts'
-import type { RequestParts } from './quorum-request.ts'
+import type { RequestDependencies } from './quorum-request.ts'
 
-export interface PutRequestParts extends RequestParts {
+export interface PutRequestDependencies extends RequestDependencies {
   readonly member:
     | {
         readonly coordinator: PutCoordinator
@@ -47,7 +47,7 @@ interface Forward {
   readonly timer: Timer
 }
 
-export class PutRequest extends Machine<PutRequestParts> {
+export class PutRequest extends Machine<PutRequestDependencies> {
   readonly put: PutCall
   readonly #call: number
   readonly #startedMs = this.nowMs
@@ -59,15 +59,15 @@ export class PutRequest extends Machine<PutRequestParts> {
   /** The latest refusal. The caller gets it when nobody is left to ask. */
   #refusal: Pick<PutAnswer, 'status' | 'reason'> = { status: 'quorum', reason: undefined }
   /** A coordinator vanished without an answer, or replicated before its own disk failed. */
-  #isLost = false
+  #mayHaveWritten = false
   /**
-   * A refusal that would end the put. A second owner is asked first, so that one liar cannot block
-   * it.
+   * A refusal that would end the put. A second owner is asked first, so that one malicious owner
+   * cannot block it.
    */
-  #doubted: { readonly from: PeerId; readonly answer: PutAnswer } | undefined
+  #unconfirmedRefusal: { readonly from: PeerId; readonly answer: PutAnswer } | undefined
   #state: 'waiting' | 'coordinating' | 'ended' = 'waiting'
 
-  constructor(parts: PutRequestParts, call: number, put: PutCall) {
+  constructor(parts: PutRequestDependencies, call: number, put: PutCall) {
     super(parts)
     this.#call = call
     this.put = put
@@ -88,7 +88,7 @@ export class PutRequest extends Machine<PutRequestParts> {
   unreachable(peer: PeerId): void {
     for (const forward of this.#forwards.filter(({ to }) => to === peer)) {
       if (!this.parts.detector.isConnected(peer)) {
-        this.#isLost = true
+        this.#mayHaveWritten = true
         this.#close(forward)
       }
       this.#next()
@@ -144,8 +144,8 @@ export class PutRequest extends Machine<PutRequestParts> {
   }
 
   /**
-   * A peer that doubts its copies prefers any other coordinator. A peer whose disk hangs prefers
-   * any other that is as durable.
+   * A peer whose copies may be stale after a long absence prefers any other coordinator. A peer
+   * whose disk hangs prefers any other that is as durable.
    */
   #chooseCoordinator(): PeerId | undefined {
     const { routing, member, affinity, puts } = this.parts
@@ -191,7 +191,7 @@ export class PutRequest extends Machine<PutRequestParts> {
     if (
       this.nowMs >= waitUntilMs ||
       this.#refusal.status !== 'quorum' ||
-      this.#doubted !== undefined
+      this.#unconfirmedRefusal !== undefined
     )
       return this.#fail()
     this.#tried.clear()
@@ -251,12 +251,12 @@ export class PutRequest extends Machine<PutRequestParts> {
   #answered(from: PeerId, answer: PutAnswer): void {
     const { status, reason } = answer
     if (status === 'ok') return this.#settle(from, answer, true)
-    this.#isLost ||= status === 'quorum' || answer.dot !== undefined
+    this.#mayHaveWritten ||= status === 'quorum' || answer.dot !== undefined
     // Another owner may not have the list's latest items yet, and would take one too many.
     // A coordinator that rejects a write has asked the other owners itself.
-    if (status === 'list-full' || status === 'rejected') this.#doubted = { from, answer }
-    if (this.#doubted !== undefined) return this.#fail()
-    if (status === 'quorum' || status === 'too-many-siblings') return this.#doubt(from, answer)
+    if (status === 'list-full' || status === 'rejected') this.#unconfirmedRefusal = { from, answer }
+    if (this.#unconfirmedRefusal !== undefined) return this.#fail()
+    if (status === 'quorum' || status === 'too-many-siblings') return this.#confirmRefusal(from, answer)
     const isOverloadedAgain = status === 'overloaded' && this.#refusal.status === 'overloaded'
     this.#refusal = { status, reason }
     // Asking every peer of an overloaded cluster would keep it overloaded.
@@ -264,9 +264,9 @@ export class PutRequest extends Machine<PutRequestParts> {
     else this.#next()
   }
 
-  #doubt(from: PeerId, answer: PutAnswer): void {
+  #confirmRefusal(from: PeerId, answer: PutAnswer): void {
     const { routing } = this.parts
-    this.#doubted = { from, answer }
+    this.#unconfirmedRefusal = { from, answer }
     if (from === routing.self) return this.#fail()
     if (this.#forwards.length > 0) return
     const next = this.#state === 'waiting' ? this.#chooseCoordinator() : undefined
@@ -280,13 +280,13 @@ export class PutRequest extends Machine<PutRequestParts> {
   }
 
   get #isUncertain(): boolean {
-    return this.#isLost || this.#forwards.length > 0
+    return this.#mayHaveWritten || this.#forwards.length > 0
   }
 
   #fail(): void {
     this.#settle(
-      this.#doubted?.from,
-      this.#doubted?.answer ?? { ...nothingWritten, ...this.#refusal },
+      this.#unconfirmedRefusal?.from,
+      this.#unconfirmedRefusal?.answer ?? { ...nothingWritten, ...this.#refusal },
       this.#isUncertain
     )
   }

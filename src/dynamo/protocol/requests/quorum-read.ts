@@ -17,7 +17,7 @@ import type { CallOutcome, QuorumOutcome } from '../machine/effect.ts'
 import type { Membership } from '../membership/membership.ts'
 import { areUnproven, firstReachable, isFullReplica, waits } from '../partition/routing.ts'
 import type { Message, MessageOf } from '../wire/messages.ts'
-import { quorumIn, QuorumRequest, type RequestParts } from './quorum-request.ts'
+import { quorumIn, QuorumRequest, type RequestDependencies } from './quorum-request.ts'
 import type { Witness } from '../machine/witness.ts'
 import type { ReadRepair } from './read-repair.ts'
 import type { Equivocations } from '../replica/equivocations.ts'
@@ -29,7 +29,7 @@ export interface ReadCall {
   readonly timeoutMs: number
 }
 
-export interface ReadParts extends RequestParts {
+export interface ReadDependencies extends RequestDependencies {
   readonly membership: Pick<Membership, 'compare'>
   readonly neighbourhood: { isBehindGateway(peer: PeerId): boolean }
   readonly partBytesMax: number
@@ -51,25 +51,25 @@ export interface ReadParts extends RequestParts {
  * How a peer replied: as an owner with all copies or with gaps, as an owner that denies being one,
  * or as a fallback.
  */
-type Standing = 'complete' | 'gaps' | 'not-owner' | 'fallback'
+type ReplyKind = 'complete' | 'gaps' | 'not-owner' | 'fallback'
 type ReadReply = MessageOf<'fetched' | 'fetched-range'>
 
 export abstract class QuorumRead<
   Call extends ReadCall,
   Answer extends ReadReply
-> extends QuorumRequest<ReadParts> {
+> extends QuorumRequest<ReadDependencies> {
   abstract readonly replyType: ReadReply['type']
   readonly asked: Call
   readonly #call: number
   readonly #id = this.expect<ReadReply['type']>(this)
   /** The unanswered request to each peer, and whether that peer was an owner when it was sent. */
   readonly #open = new Map<PeerId, { readonly id: number; readonly isOwner: boolean }>()
-  readonly #standings = new Map<PeerId, Standing>()
+  readonly #replyKinds = new Map<PeerId, ReplyKind>()
   #retryAtMs = Number.POSITIVE_INFINITY
   #retryPauseMs: number = waits.disagreementMs
   #isOverloaded = false
 
-  constructor(parts: ReadParts, call: number, asked: Call, partition: number) {
+  constructor(parts: ReadDependencies, call: number, asked: Call, partition: number) {
     super(parts, partition, asked.r, asked.timeoutMs)
     this.#call = call
     this.asked = asked
@@ -81,24 +81,24 @@ export abstract class QuorumRead<
     this.#askNext(quorumIn(routing.ring(), this.partition, replicasMax))
     for (const owner of this.owners)
       if (routing.isReachable(owner) && !wasAsked(this.tally, owner)) this.#ask(owner)
-    this.judge()
+    this.checkQuorum()
   }
 
   replied(from: PeerId, reply: ReadReply): void {
     const request = this.#open.get(from)
     if (request?.id !== reply.id) return
     const isServed = reply.status === 'ok' || reply.status === 'not-owner'
-    this.heard(from, isServed)
+    this.recordReply(from, isServed)
     this.#isOverloaded ||= reply.status === 'overloaded'
     if (!isServed) return this.giveUp(from)
     this.#open.delete(from)
-    const standing = standingOf(reply, request.isOwner || this.owners.includes(from))
-    this.#standings.set(from, standing)
-    this.take(from, reply as Answer)
-    if (standing === 'not-owner' && from !== this.parts.routing.self)
+    const kind = replyKindOf(reply, request.isOwner || this.owners.includes(from))
+    this.#replyKinds.set(from, kind)
+    this.addReply(from, reply as Answer)
+    if (kind === 'not-owner' && from !== this.parts.routing.self)
       this.parts.membership.compare(from)
     if (this.#mayCountSoon(from)) this.#retryLater()
-    this.judge()
+    this.checkQuorum()
   }
 
   reachable(peer: PeerId): void {
@@ -110,7 +110,7 @@ export abstract class QuorumRead<
   ringChanged(): void {
     this.#retryAtMs = this.nowMs
     this.retry()
-    this.judge()
+    this.checkQuorum()
   }
 
   /** The read has all replies that it waits for. */
@@ -129,16 +129,16 @@ export abstract class QuorumRead<
     const others = (ring: Ring): number =>
       ring
         .owners(this.partition)
-        .filter(owner => owner !== peer && this.#standings.get(owner) === 'complete').length
+        .filter(owner => owner !== peer && this.#replyKinds.get(owner) === 'complete').length
     return (
-      [serving, next].every(ring => others(ring) >= this.asked.r) && this.#standings.delete(peer)
+      [serving, next].every(ring => others(ring) >= this.asked.r) && this.#replyKinds.delete(peer)
     )
   }
 
   /** An owner has lost copies since it replied. Its reply counts again once it has them back. */
   protected foundGaps(peer: PeerId): void {
-    if (this.#standings.get(peer) !== 'complete') return
-    this.#standings.set(peer, 'gaps')
+    if (this.#replyKinds.get(peer) !== 'complete') return
+    this.#replyKinds.set(peer, 'gaps')
     this.#retryLater()
   }
 
@@ -147,14 +147,14 @@ export abstract class QuorumRead<
   }
 
   protected abstract request(id: number, peer: PeerId): Message
-  protected abstract take(from: PeerId, reply: Answer): void
+  protected abstract addReply(from: PeerId, reply: Answer): void
   /** True when the peer's reply is worth something even if the peer is no owner. */
   protected abstract holdsValue(peer: PeerId): boolean
   /** Asks for values that the replies left out. False when none are missing. */
   protected abstract fetchesValues(): boolean
   protected abstract outcome(quorum: QuorumOutcome): CallOutcome
 
-  protected judge(): void {
+  protected checkQuorum(): void {
     if (!this.isSettled && this.#isAnswered()) {
       if (this.fetchesValues()) return
       this.#settle('ok')
@@ -166,7 +166,7 @@ export abstract class QuorumRead<
     if (this.#isOverloaded) return this.expire()
     // Without a quorum the caller is shown what there is, and that needs its values too.
     if (this.nowMs >= this.waitUntilMs && this.fetchesValues()) return
-    if (this.waitsOn()) this.#retryLater()
+    if (this.keepsWaiting()) this.#retryLater()
     else this.expire()
   }
 
@@ -184,7 +184,7 @@ export abstract class QuorumRead<
       const isOpen = this.tally.pending.includes(owner) || this.tally.failed.includes(owner)
       if (
         !isOpen &&
-        this.#standings.get(owner) !== 'complete' &&
+        this.#replyKinds.get(owner) !== 'complete' &&
         this.parts.routing.isReachable(owner)
       )
         this.#ask(owner)
@@ -207,23 +207,23 @@ export abstract class QuorumRead<
   #isAnswered(): boolean {
     const { partition, owners } = this
     const { serving, next } = this.parts.routing.rings()
-    if (this.#standings.size < quorumIn(next, partition, this.asked.r)) return false
+    if (this.#replyKinds.size < quorumIn(next, partition, this.asked.r)) return false
     if (this.#needsPendingReply()) return false
     const isLate = this.nowMs >= this.waitUntilMs
     const isAwaited = !isLate && owners.some(owner => this.#isAwaited(owner))
     const countedIn = (ring: Ring): number =>
-      [...this.#standings.keys()].filter(peer => {
-        const standing = this.#standings.get(peer)
+      [...this.#replyKinds.keys()].filter(peer => {
+        const kind = this.#replyKinds.get(peer)
         if (ring.isOwner(peer, partition))
-          return standing === 'complete' || (standing === 'gaps' && ring !== serving)
+          return kind === 'complete' || (kind === 'gaps' && ring !== serving)
         return (
-          standing === 'fallback' && !owners.includes(peer) && !isAwaited && this.holdsValue(peer)
+          kind === 'fallback' && !owners.includes(peer) && !isAwaited && this.holdsValue(peer)
         )
       }).length
     const hasQuorum = (ring: Ring): boolean =>
       countedIn(ring) >= quorumIn(ring, partition, this.asked.r)
     if (hasQuorum(serving) && (serving === next || hasQuorum(next))) return true
-    const isHeld = isLate && [...this.#standings.keys()].some(peer => this.holdsValue(peer))
+    const isHeld = isLate && [...this.#replyKinds.keys()].some(peer => this.holdsValue(peer))
     if (!this.asked.sloppy) return false
     if (countedIn(serving) === 0 && !isHeld) return false
     return (
@@ -240,12 +240,12 @@ export abstract class QuorumRead<
     const { routing } = this.parts
     const { pending } = this.tally
     if (isFullReplica(routing)) return pending.includes(routing.self)
-    const own = this.#standings.get(routing.self)
+    const own = this.#replyKinds.get(routing.self)
     if (this.asked.r === 1 || own === undefined || routing.isDurable(routing.self)) return false
     const holdsCopies = (): boolean => own === 'complete' && !routing.isJoining(routing.self)
     return (
       this.owners.some(owner => pending.includes(owner)) &&
-      areUnproven(routing, this.partition, [...this.#standings.keys()], holdsCopies)
+      areUnproven(routing, this.partition, [...this.#replyKinds.keys()], holdsCopies)
     )
   }
 
@@ -256,17 +256,17 @@ export abstract class QuorumRead<
    */
   #isAwaited(owner: PeerId): boolean {
     const { routing, detector } = this.parts
-    if (this.tally.failed.includes(owner) || this.#standings.has(owner)) return false
-    if (this.isUnmet(owner)) return true
+    if (this.tally.failed.includes(owner) || this.#replyKinds.has(owner)) return false
+    if (this.mayStillConnect(owner)) return true
     if (!routing.isJoining(owner) && !routing.isJoining(routing.self)) return false
     return routing.isReachable(owner) || detector.opinion(owner) === 'unknown'
   }
 
   #mayCountSoon(owner: PeerId): boolean {
-    const standing = this.#standings.get(owner)
+    const kind = this.#replyKinds.get(owner)
     return (
-      standing === 'not-owner' ||
-      (standing === 'gaps' && this.parts.routing.rings().serving.isOwner(owner, this.partition))
+      kind === 'not-owner' ||
+      (kind === 'gaps' && this.parts.routing.rings().serving.isOwner(owner, this.partition))
     )
   }
 
@@ -332,16 +332,16 @@ export abstract class QuorumRead<
     const r = quorumIn(ring, this.partition, this.asked.r)
     const n = ring.owners(this.partition).length
     assert(
-      status !== 'ok' || this.#standings.size >= r,
+      status !== 'ok' || this.#replyKinds.size >= r,
       'a read succeeded with fewer replies than R'
     )
     this.isSettled = true
-    const replied = [...this.#standings.keys()]
+    const replied = [...this.#replyKinds.keys()]
     this.parts.reads.answered(this.#call, this.outcome({ status, replied, r, n }))
   }
 }
 
-function standingOf({ status, hasGaps }: ReadReply, isAskedAsOwner: boolean): Standing {
+function replyKindOf({ status, hasGaps }: ReadReply, isAskedAsOwner: boolean): ReplyKind {
   if (status === 'not-owner') return isAskedAsOwner ? 'not-owner' : 'fallback'
   return hasGaps ? 'gaps' : 'complete'
 }

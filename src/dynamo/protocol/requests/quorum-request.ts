@@ -1,6 +1,7 @@
 /**
- * What the coordinators of reads and writes share: they ask several peers, and give up on each that
- * refuses, becomes unreachable or is overdue. A late reply still counts.
+ * The base class of read and write coordinators: a scatter-gather request with a deadline. It asks
+ * several peers, and replaces each one that refuses, becomes unreachable or times out. A late reply
+ * still counts.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { acknowledge, fail, quorumTally, type QuorumTally } from '../../core/quorum-tally.ts'
@@ -12,7 +13,7 @@ import type { Rpc, Waiter } from '../membership/rpc.ts'
 import { waits, type Routing } from '../partition/routing.ts'
 import type { Message, Reply } from '../wire/messages.ts'
 
-export interface RequestParts {
+export interface RequestDependencies {
   readonly io: Io
   readonly rpc: Rpc
   readonly gate: { readonly isClient: boolean }
@@ -20,7 +21,7 @@ export interface RequestParts {
   readonly detector: FailureDetector
 }
 
-export abstract class QuorumRequest<Parts extends RequestParts> extends Machine<Parts> {
+export abstract class QuorumRequest<Dependencies extends RequestDependencies> extends Machine<Dependencies> {
   readonly startedMs: number = this.nowMs
   readonly deadlineMs: number
   tally: QuorumTally
@@ -36,7 +37,7 @@ export abstract class QuorumRequest<Parts extends RequestParts> extends Machine<
   readonly #timer = new Timer(this.io, () => this.#review())
   #hasEnded = false
 
-  constructor(parts: Parts, partition: number, quorum: number, timeoutMs: number) {
+  constructor(parts: Dependencies, partition: number, quorum: number, timeoutMs: number) {
     super(parts)
     this.partition = partition
     this.tally = quorumTally(quorumIn(parts.routing.ring(), partition, quorum))
@@ -61,7 +62,7 @@ export abstract class QuorumRequest<Parts extends RequestParts> extends Machine<
   }
 
   /** Answers the caller or ends the request, if the replies allow it. */
-  protected abstract judge(): void
+  protected abstract checkQuorum(): void
   /** Asks another peer in the place of this one. */
   protected abstract replace(peer: PeerId): void
   /** Asks owners again whose replies did not count. */
@@ -86,8 +87,8 @@ export abstract class QuorumRequest<Parts extends RequestParts> extends Machine<
     this.io.send(peer, message)
   }
 
-  /** Notes a reply. Only the time of one that `isServed` says something about the peer. */
-  protected heard(peer: PeerId, isServed: boolean): void {
+  /** Only a reply that `isServed` counts for the quorum, and for the peer's round-trip estimate. */
+  protected recordReply(peer: PeerId, isServed: boolean): void {
     const { routing, detector } = this.parts
     this.#late?.delete(peer)
     if (!isServed) return
@@ -99,7 +100,7 @@ export abstract class QuorumRequest<Parts extends RequestParts> extends Machine<
   protected giveUp(peer: PeerId): void {
     this.tally = fail(this.tally, peer)
     this.replace(peer)
-    this.judge()
+    this.checkQuorum()
   }
 
   protected overdueAtMs(peer: PeerId, sentAtMs: number): number {
@@ -112,12 +113,14 @@ export abstract class QuorumRequest<Parts extends RequestParts> extends Machine<
   }
 
   /** True for a peer that this one, which has just started, may still connect to. */
-  protected isUnmet(peer: PeerId): boolean {
+  protected mayStillConnect(peer: PeerId): boolean {
     return peer !== this.parts.routing.self && this.parts.detector.isAwaited(peer)
   }
 
-  /** With nobody left to ask: waits on, unless no further reply can come. */
-  protected waitsOn(): boolean {
+  /**
+   * With nobody left to ask: schedules the next check, and returns true if a reply may still come.
+   */
+  protected keepsWaiting(): boolean {
     const isEarly = this.nowMs < this.waitUntilMs
     this.reviewBy(isEarly ? this.waitUntilMs : this.nowMs + waits.replyMs)
     return (
@@ -125,7 +128,7 @@ export abstract class QuorumRequest<Parts extends RequestParts> extends Machine<
       [...(this.#late ?? [])].some(
         peer => peer === this.parts.routing.self || this.parts.detector.isConnected(peer)
       ) ||
-      this.owners.some(peer => this.isUnmet(peer))
+      this.owners.some(peer => this.mayStillConnect(peer))
     )
   }
 
@@ -139,7 +142,7 @@ export abstract class QuorumRequest<Parts extends RequestParts> extends Machine<
       this.parts.detector.missed(peer, sentMs(peer))
       this.unreachable(peer)
     }
-    if (overdue.length === 0) this.judge()
+    if (overdue.length === 0) this.checkQuorum()
     this.reviewBy(
       Math.min(
         this.nowMs < this.waitUntilMs ? this.waitUntilMs : this.deadlineMs,

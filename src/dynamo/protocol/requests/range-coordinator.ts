@@ -35,7 +35,7 @@ export class RangeCoordinator extends QuorumRead<RangeCall, MessageOf<'fetched-r
     if (page.status === 'ok' || page.status === 'not-owner') return super.replied(from, page)
     if (from !== this.#valuesFrom) return
     this.#hasGatewayRefused = true
-    this.judge()
+    this.checkQuorum()
   }
 
   protected request(id: number, peer: PeerId): Message {
@@ -44,7 +44,7 @@ export class RangeCoordinator extends QuorumRead<RangeCall, MessageOf<'fetched-r
     return { type: 'fetch-range', id, list, from, before, limit, isBackwards, isDigest }
   }
 
-  protected take(from: PeerId, page: MessageOf<'fetched-range'>): void {
+  protected addReply(from: PeerId, page: MessageOf<'fetched-range'>): void {
     if (!this.isSettled) this.#pages.set(from, page)
   }
 

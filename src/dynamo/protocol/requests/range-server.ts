@@ -1,6 +1,6 @@
 /**
  * Serves a page of a list: this peer's rows in order, up to the size of a message. Only a few pages
- * are read at a time, because each is held in memory and a crowd of readers must leave room for
+ * are read at a time, because each is held in memory and a crowd of readers must leave capacity for
  * other requests.
  */
 import { FairShare } from '../../core/fair-share.ts'
@@ -16,13 +16,13 @@ import { partitionOfList } from '../partition/routing.ts'
 import type { KeyCopy, MessageOf } from '../wire/messages.ts'
 import { refusalOf } from '../wire/refusals.ts'
 import { firstReplyBytesMax } from './get-coordinator.ts'
-import type { ReplicaServerParts } from './replica-server.ts'
+import type { ReplicaServerDependencies } from './replica-server.ts'
 
 /** Larger replies take the bulk lane. */
 const requestBytesMax = 64 * 1024
 
 export class RangeServer extends Machine<
-  Pick<ReplicaServerParts, 'routing' | 'gaps' | 'lineage' | 'replica'>
+  Pick<ReplicaServerDependencies, 'routing' | 'gaps' | 'lineage' | 'replica'>
 > {
   readonly #scans = new Semaphore(rangeScansMax)
   readonly #asked = new FairShare<PeerId>()
@@ -42,7 +42,8 @@ export class RangeServer extends Machine<
     const wasOwner = gaps.isOwner(partition)
     const hadGaps = gaps.isIn(partition)
     const wasOrphaned = lineage.isOrphaned(partition)
-    const [from, before] = [fetch.from, fetch.before].map(key => key && rowKey(key))
+    const from = fetch.from && rowKey(fetch.from)
+const before = fetch.before && rowKey(fetch.before)
     const bytesMax = Math.min(replica.partBytesMax, rangeBytesMax)
     this.#asked.take(to, 1)
     this.#open.add(`${to}/${id}`)
@@ -62,11 +63,11 @@ export class RangeServer extends Machine<
         bytes += key.length + bytesAtHand(record)
         return index === 0 || bytes <= replica.partBytesMax
       })
-    const isCut =
+    const isTruncated =
       entries.length < rows.length ||
       rows.reduce((sum, { value }) => sum + value.length, 0) >= bytesMax
     const status = wasOwner && gaps.isOwner(partition) ? 'ok' : 'not-owner'
-    const isEnd = rows.length < limit && !isCut
+    const isEnd = rows.length < limit && !isTruncated
     const hasGaps = hadGaps || gaps.isIn(partition)
     const isOrphaned = wasOrphaned || lineage.isOrphaned(partition)
     this.io.send(

@@ -25,14 +25,14 @@ import type { ReplicaFailure } from '../replica/row-operation.ts'
 import type { ValueReader } from '../replica/value-reader.ts'
 import { type MessageOf, type ReplicaStatus, nothingWritten } from '../wire/messages.ts'
 import { refusalOf } from '../wire/refusals.ts'
-import type { CheckedPuts, CheckedPutsParts } from './checked-puts.ts'
+import type { CheckedPuts, CheckedPutsDependencies } from './checked-puts.ts'
 import { firstReplyBytesMax } from './get-coordinator.ts'
 import { acknowledgement, type PutAnswer } from './put-coordinator.ts'
-import type { PutRequestParts } from './put-request.ts'
+import type { PutRequestDependencies } from './put-request.ts'
 import { PutSequencer } from './put-sequencer.ts'
 import type { Lineage } from '../serverless/lineage.ts'
 
-export interface ReplicaServerParts extends CheckedPutsParts, PutRequestParts {
+export interface ReplicaServerDependencies extends CheckedPutsDependencies, PutRequestDependencies {
   readonly replica: Replica
   readonly values: ValueReader
   readonly checked: CheckedPuts
@@ -43,8 +43,8 @@ export interface ReplicaServerParts extends CheckedPutsParts, PutRequestParts {
   readonly listSizes: ListPlaces
 }
 
-export class ReplicaServer extends Machine<ReplicaServerParts> {
-  /** Forwards that were taken up, by sender and id. */
+export class ReplicaServer extends Machine<ReplicaServerDependencies> {
+  /** Deduplicates forwarded puts, by sender and message id. */
   readonly #forwards = new RecentMap<string, true>(rememberedRequestsMax)
   readonly #sequencer = new PutSequencer(this.parts)
 
@@ -135,7 +135,7 @@ export class ReplicaServer extends Machine<ReplicaServerParts> {
     )
   }
 
-  /** A value for a list whose size is bounded needs a place there first. */
+  /** A put into a list with an item limit needs a reservation first. */
   #start(
     from: PeerId,
     grants: readonly Grant[] | undefined,
@@ -148,10 +148,10 @@ export class ReplicaServer extends Machine<ReplicaServerParts> {
     if (!replica.takesNew(from)) return reply({ ...nothingWritten, status: 'overloaded' })
     const itemsMax = put.value === undefined ? undefined : rights.itemsMax(from, put.key)
     if (itemsMax === undefined) return checked.start(from, grants, put, reply)
-    spawn(listSizes.reserve(put.key, itemsMax), place => {
-      if (typeof place === 'string') return reply({ ...nothingWritten, status: place })
+    spawn(listSizes.reserve(put.key, itemsMax), reservation => {
+      if (typeof reservation === 'string') return reply({ ...nothingWritten, status: reservation })
       checked.start(from, grants, put, answer => {
-        place.release()
+        reservation.release()
         reply(answer)
       })
     })

@@ -1,14 +1,14 @@
 /**
- * The watcher's side of a watch: it holds a lease at one owner, which replies when its copy
- * changes. An idle key costs one renewal every 40 seconds. An owner that goes away or loses the key
- * is replaced by the next. An owner needs no lease, because it gets the writes.
+ * The watcher's side of a watch, by long polling: it holds a lease at one owner, which replies when
+ * its copy changes. An idle key costs one renewal every 40 seconds. An owner that goes away or
+ * loses the key is replaced by the next. An owner needs no lease, because it gets the writes.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { watchMsMax } from '../../core/limits.ts'
 import { Machine, Timer } from '../machine/io.ts'
 import { firstReachable } from '../partition/routing.ts'
 import { fetchOf, type MessageOf } from '../wire/messages.ts'
-import type { RequestParts } from './quorum-request.ts'
+import type { RequestDependencies } from './quorum-request.ts'
 import { watchedPartition, watchName, watchNamesOf, type Watched } from './watched.ts'
 
 /**
@@ -23,7 +23,7 @@ const renewMs = {
   changed: 100
 } as const
 
-export class WatchRequests extends Machine<RequestParts> {
+export class WatchRequests extends Machine<RequestDependencies> {
   readonly leases: Map<string, Lease> = new Map()
 
   /** From now on, the event `watched-changed` reports its changes. */
@@ -55,7 +55,7 @@ export class WatchRequests extends Machine<RequestParts> {
   }
 }
 
-class Lease extends Machine<RequestParts> {
+class Lease extends Machine<RequestDependencies> {
   readonly replyType = 'fetched'
   readonly #watched: Watched
   readonly #partition: number
@@ -68,7 +68,7 @@ class Lease extends Machine<RequestParts> {
   #version = 0
   #isRefused = false
 
-  constructor(parts: RequestParts, watched: Watched) {
+  constructor(parts: RequestDependencies, watched: Watched) {
     super(parts)
     this.#watched = watched
     this.#partition = watchedPartition(parts.routing.ring(), watched)

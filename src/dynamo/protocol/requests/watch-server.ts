@@ -26,12 +26,12 @@ interface Watcher {
   untilMs: number
   version: number
   /** Notifications since the last renewal. */
-  notices: number
+  notifications: number
 }
 
 export class WatchServer extends Machine<{ readonly routing: Routing; readonly rights: Rights }> {
   readonly #watchers = new Map<string, Map<PeerId, Watcher>>()
-  readonly #held = new Counts<PeerId>()
+  readonly #leasesByPeer = new Counts<PeerId>()
   #count = 0
 
   renew(from: PeerId, fetch: MessageOf<'fetch'>): void {
@@ -45,7 +45,7 @@ export class WatchServer extends Machine<{ readonly routing: Routing; readonly r
     if (watcher === undefined) return this.io.send(from, refusalOf(fetch, 'overloaded'))
     watcher.id = fetch.id
     watcher.untilMs = this.nowMs + fetch.waitMs
-    watcher.notices = 0
+    watcher.notifications = 0
     if (fetch.version === watcher.version) watcher.timer.at(watcher.untilMs)
     else this.#notify(watcher)
   }
@@ -57,7 +57,7 @@ export class WatchServer extends Machine<{ readonly routing: Routing; readonly r
       for (const watcher of this.#watchers.get(name)?.values() ?? []) {
         watcher.version = this.io.nextId()
         if (!this.parts.rights.mayRead(watcher.from, key)) watcher.untilMs = 0
-        else if (watcher.notices === 0) this.#notify(watcher)
+        else if (watcher.notifications === 0) this.#notify(watcher)
       }
   }
 
@@ -83,14 +83,14 @@ export class WatchServer extends Machine<{ readonly routing: Routing; readonly r
   #add(name: string, from: PeerId, partition: number): Watcher | undefined {
     if (
       this.#count >= watchersMax ||
-      (this.#held.get(from) ?? 0) >= this.parts.rights.leasesMax(from)
+      (this.#leasesByPeer.get(from) ?? 0) >= this.parts.rights.leasesMax(from)
     )
       return undefined
     const watchers = this.#watchers.get(name) ?? new Map<PeerId, Watcher>()
     const timer = new Timer(this.io, () => {
       if (this.nowMs < watcher.untilMs) return this.#notify(watcher)
       this.#count -= 1
-      this.#held.add(from, -1)
+      this.#leasesByPeer.add(from, -1)
       watchers.delete(from)
       if (watchers.size === 0) this.#watchers.delete(name)
     })
@@ -101,11 +101,11 @@ export class WatchServer extends Machine<{ readonly routing: Routing; readonly r
       id: 0,
       untilMs: 0,
       version: this.io.nextId(),
-      notices: 0
+      notifications: 0
     }
     this.#watchers.set(name, watchers.set(from, watcher))
     this.#count += 1
-    this.#held.add(from, 1)
+    this.#leasesByPeer.add(from, 1)
     return watcher
   }
 
@@ -119,6 +119,6 @@ export class WatchServer extends Machine<{ readonly routing: Routing; readonly r
       hasGaps: this.#isCutOff(watcher),
       version
     })
-    watcher.timer.at(Math.min(this.nowMs + repeatMs * 2 ** watcher.notices++, untilMs))
+    watcher.timer.at(Math.min(this.nowMs + repeatMs * 2 ** watcher.notifications++, untilMs))
   }
 }

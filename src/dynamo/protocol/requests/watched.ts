@@ -1,4 +1,4 @@
-/** What a watch is about, for the watcher and for the owner. */
+/** The target of a watch, and the map key under which both the watcher and the owner index it. */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { Ring } from '../../core/ring/ring.ts'
 import { listPrefix, partsOf } from '../../core/ring/two-part-key.ts'

@@ -46,8 +46,8 @@ import { Equivocations } from '../replica/equivocations.ts'
 import { forgeryIn } from '../replica/forged-messages.ts'
 import { Affinity } from '../requests/affinity.ts'
 import { OpenReads } from '../requests/open-reads.ts'
-import { PutRequest, type PutRequestParts } from '../requests/put-request.ts'
-import type { ReadParts } from '../requests/quorum-read.ts'
+import { PutRequest, type PutRequestDependencies } from '../requests/put-request.ts'
+import type { ReadDependencies } from '../requests/quorum-read.ts'
 import { WatchRequests } from '../requests/watch-requests.ts'
 import {
   isReply,
@@ -132,8 +132,8 @@ type CommonParts = AbsenceParts &
   DamagedRowsParts &
   VisitedParts &
   MembershipParts &
-  PutRequestParts &
-  ReadParts
+  PutRequestDependencies &
+  ReadDependencies
 
 export abstract class CommonPeer implements Routing {
   /** The machines that only a member has. */

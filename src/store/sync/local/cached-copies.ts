@@ -15,7 +15,7 @@
 import { equalBytes, fromMapKey, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError } from '../../../dynamo/core/errors.ts'
 import { InFlightMap } from '../../../dynamo/core/containers/in-flight-map.ts'
-import { keptRowExtraBytes, keptRowsMax } from '../../../dynamo/core/limits.ts'
+import { cachedRowExtraBytes, cachedRowsMax } from '../../../dynamo/core/limits.ts'
 import { itemKey, listNameOf, partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
 import {
   emptyRecord,
@@ -294,7 +294,7 @@ export class CachedCopies {
 
   /** Evicts what is too much, as far as offline lists allow. */
   evictOverLimit(): void {
-    const isOver = this.#index.bytes > this.#bytesMax || this.#index.size > keptRowsMax
+    const isOver = this.#index.bytes > this.#bytesMax || this.#index.size > cachedRowsMax
     if (isOver && this.#isBounded) this.evict(this.#index.bytes - this.#bytesMax)
   }
 
@@ -341,7 +341,7 @@ export class CachedCopies {
   hasRoom(key: Uint8Array, bytes: number): boolean {
     const [list] = partsOf(key) ?? []
     if (list !== undefined && this.#index.needs.offlineLists.has(toMapKey(list))) return true
-    return this.#index.bytes + bytes + keptRowExtraBytes <= this.#bytesMax
+    return this.#index.bytes + bytes + cachedRowExtraBytes <= this.#bytesMax
   }
 
   /** Removes a copy, because the replica now holds the key or its state is unknown. */
@@ -534,7 +534,7 @@ export class CachedCopies {
   evict(bytes: number): void {
     const bytesLeft = this.#index.bytes - bytes
     const victims = this.#index.victims(key => this.isInCompleteSpan(key))
-    while (this.#index.bytes > bytesLeft || this.#index.size > keptRowsMax) {
+    while (this.#index.bytes > bytesLeft || this.#index.size > cachedRowsMax) {
       const victim = victims.next()
       if (victim.done === true) return
       this.#evictOne(victim.value)
@@ -610,7 +610,7 @@ function isSameChange(a: StorageOperation, b: StorageOperation | undefined): boo
 
 /** The size charged against the limit. */
 function chargedBytes(key: Uint8Array, value: Uint8Array): number {
-  return key.length + value.length + keptRowExtraBytes
+  return key.length + value.length + cachedRowExtraBytes
 }
 
 function isFull(error: unknown): boolean {

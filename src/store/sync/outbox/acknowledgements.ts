@@ -2,7 +2,7 @@
  * Handles the acknowledgement of a write: the entry gets its receipt, its callers get their answer,
  * and the later entries of its key get its dot.
  */
-import { keptStepsMax, siblingsMax } from '../../../dynamo/core/limits.ts'
+import { retainedStepsMax, siblingsMax } from '../../../dynamo/core/limits.ts'
 import { hybridTime } from '../../../dynamo/core/versions/hybrid-clock.ts'
 import { emptyRecord, nothingSeen } from '../../../dynamo/core/versions/record.ts'
 import { isRoomKey } from '../../../dynamo/core/room-key.ts'
@@ -146,7 +146,7 @@ export class Acknowledgements {
   #squashOldestStep({ name }: OutboxEntry): void {
     const steps = this.#steps.entries.of(name).filter(isRetainedStep)
     const [oldest, next] = steps
-    if (steps.length <= keptStepsMax || oldest === undefined || next?.hasSeen(oldest) !== true)
+    if (steps.length <= retainedStepsMax || oldest === undefined || next?.hasSeen(oldest) !== true)
       return
     this.#steps.replace(oldest, next)
     this.#steps.rows.update(next)

@@ -4,7 +4,7 @@
  */
 import { isStoreError } from '../../../dynamo/core/errors.ts'
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
-import { keptChangeLeavesMax } from '../../../dynamo/core/limits.ts'
+import { retainedChangeLeavesMax } from '../../../dynamo/core/limits.ts'
 import { keptExpiryMs } from '../../../dynamo/core/versions/overdue.ts'
 import { textOf } from '../../support/text.ts'
 import { deviceOf } from '../../crdt/actors.ts'
@@ -60,7 +60,7 @@ export function passOnChange(peerId: PeerId, earlier: OutboxEntry, later: Outbox
     earlier.change ?? (isFirstWrite(earlier) ? changeFrom([], peerId, earlier) : undefined)
   const isUnsent = earlier.receipt === undefined
   if (change?.version === later.change.version)
-    later.change = squashed(change, later.change, isUnsent ? Infinity : keptChangeLeavesMax)
+    later.change = squashed(change, later.change, isUnsent ? Infinity : retainedChangeLeavesMax)
   // A rebase would drop the earlier edit in silence.
   else if (isUnsent) later.change = undefined
 }

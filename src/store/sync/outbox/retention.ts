@@ -3,11 +3,11 @@
  * device retains them so that it can send them again if the owners lose them.
  */
 import {
-  keptWriteBytesMax,
-  keptWritesMax,
+  retainedWriteBytesMax,
+  retainedWritesMax,
   recentWriteBytesMax,
   recentWritesMax,
-  spareCopyMsMin,
+  retainedWriteMsMin,
   tombstoneGraceMsMin
 } from '../../../dynamo/core/limits.ts'
 import type { Run } from '../../engine/driver/run.ts'
@@ -69,7 +69,7 @@ export function mayNotBeBackedUp(deps: Deps, entry: OutboxEntry): boolean {
 /** True if a retained write is older than any backup that should be restored. */
 export function isOutlived(deps: Deps, entry: OutboxEntry): boolean {
   const ageMs = Math.abs(deps.clock.wallMs() - (entry.receipt?.wallMs ?? 0))
-  return ageMs >= spareCopyMsMin && mayHaveBeenReaped(deps, entry)
+  return ageMs >= retainedWriteMsMin && mayHaveBeenReaped(deps, entry)
 }
 
 /**
@@ -92,8 +92,8 @@ export function forgetOldest(
   isDevice: boolean,
   forget: (entry: OutboxEntry) => void
 ): void {
-  const countMax = isDevice ? keptWritesMax : recentWritesMax
-  const bytesMax = isDevice ? keptWriteBytesMax : recentWriteBytesMax
+  const countMax = isDevice ? retainedWritesMax : recentWritesMax
+  const bytesMax = isDevice ? retainedWriteBytesMax : recentWriteBytesMax
   if (delivered.size <= countMax && delivered.bytes <= bytesMax) return
   for (const oldest of delivered.entries.values()) {
     if (delivered.size <= (countMax * 15) / 16 && delivered.bytes <= (bytesMax * 15) / 16) return

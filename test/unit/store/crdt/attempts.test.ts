@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest'
 import {
-  attemptNotesBytesMax,
+  attemptAnnotationsBytesMax,
   deviceActorsMax,
   namedAttemptsMax
 } from '../../../../src/dynamo/core/limits.ts'
@@ -141,7 +141,7 @@ test('the notes of edits that change very many counters take bounded room', () =
       page.put(polls, siblingsOf(bytes), votes(job + 1), { request: requestOf(`${job}`) }),
     first
   )
-  expect(last.length).toBeLessThan(first.length + attemptNotesBytesMax)
+  expect(last.length).toBeLessThan(first.length + attemptAnnotationsBytesMax)
 })
 
 test(

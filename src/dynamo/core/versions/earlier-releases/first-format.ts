@@ -24,7 +24,8 @@ export const COLON = 0x3a
  * @throws `ERR_WIRE_*` when the bytes are not such a context
  */
 export function readFirstContext(reader: Reader): CausalContext {
-  const [entries, loose]: [Dot[], Dot[]] = [[], []]
+  const entries: Dot[] = []
+const loose: Dot[] = []
   for (let field = reader.field(REPEATED_DOTS); field !== 0; field = reader.field(REPEATED_DOTS)) {
     if (field > 2) reader.unknown(field)
     const dots = field === 1 ? entries : loose
