@@ -1,8 +1,8 @@
 /**
- * An *actor* is the author of edits of a counter, a set or a map. A counter stores one count for
- * each actor, and an actor's next edit replaces its count. So an actor may continue only from its
- * own last edit. If it counted 5, then read a value that still has its 3 and added 1, it would
- * store 4.
+ * Allocates the replica ids of the CRDTs. An *actor* is the author of edits of a counter, a set or
+ * a map. A counter stores one count for each actor, and an actor's next edit replaces its count. So
+ * an actor may continue only from its own last edit. If it counted 5, then read a value that still
+ * has its 3 and added 1, it would store 4.
  *
  * A disk cannot tell what the last edit was, because it may have been restored or copied. So an
  * actor lives in memory, and ends with its page or process. It also ends in two more cases, and the
@@ -32,7 +32,7 @@ export interface EditDot {
   readonly counter: number
 }
 
-/** The circumstances of one write. */
+/** Who makes one write, when, and under which dot. */
 export interface Writer {
   /** How the names of this device's actors begin. */
   readonly device: string
@@ -53,11 +53,11 @@ export interface Writer {
   /** True for an edit whose call is known to have succeeded, so that nobody will repeat it. */
   hasSucceeded(dot: EditDot): boolean
   /** Says that the call of this edit has succeeded. */
-  noteSuccess(): void
+  markSuccess(): void
 }
 
 /** What the edit of a store needs of its writer. */
-export type EditWriter = Omit<Writer, 'device' | 'actorsMax' | 'noteSuccess'>
+export type EditWriter = Omit<Writer, 'device' | 'actorsMax' | 'markSuccess'>
 
 /** An actor after one of its edits. */
 interface ActorState extends EditDot {
@@ -75,7 +75,7 @@ export interface Origin {
  * An actor ends long before it can be retired. It also ends after a pause, because a page that has
  * slept may not know of newer actors.
  */
-const usable = { pauseMs: 3_600_000, newestActors: (deviceActorsMax * 2) / 3 } as const
+const reuseLimits = { pauseMs: 3_600_000, newestActors: (deviceActorsMax * 2) / 3 } as const
 
 /** The device, a full stop, the time in base 36, and four random characters. */
 const actorName = /^([\w-]{6})\.([\da-z]{1,10})[\w-]{4}$/
@@ -149,7 +149,7 @@ export class Actors {
     }
     const hasSucceeded = ({ actor, counter }: EditDot): boolean =>
       this.#succeeded.get(actor + counter) === true
-    const noteSuccess = (): void => {
+    const markSuccess = (): void => {
       if (from !== undefined) this.#succeeded.set(from.actor + (from.counter + 1), true)
     }
     const actorsMax = this.#peer.hasRefused ? deviceActorsBesideRefusedMax : deviceActorsMax
@@ -162,7 +162,7 @@ export class Actors {
       nextDot,
       expectTrace,
       hasSucceeded,
-      noteSuccess
+      markSuccess
     }
   }
 }
@@ -186,11 +186,11 @@ function isStillUsable(
   if (
     origin === undefined ||
     seen.get(actor) !== counter ||
-    Math.abs(nowMs - atMs) >= usable.pauseMs
+    Math.abs(nowMs - atMs) >= reuseLimits.pauseMs
   )
     return false
   const rank = startTimesOf(origin.device, seen).indexOf(origin.beganMs)
-  return rank >= 0 && rank < usable.newestActors
+  return rank >= 0 && rank < reuseLimits.newestActors
 }
 
 /** `undefined` for the actors of upgrades and of release 0.1.0, which have plain random names. */

@@ -34,7 +34,7 @@ export function aligned(
 ): DotStore {
   const upgraders = upgradersOf(store)
 
-  const counts = (
+  const alignCounter = (
     current: DotNode,
     original: DotNode,
     siblingNodes: readonly DotNode[]
@@ -53,22 +53,22 @@ export function aligned(
     )
   }
 
-  const below = (
+  const alignNode = (
     current: DotNode,
     node: DotNode,
     siblingNodes: readonly DotNode[],
     isAligned: boolean
   ): DotNode => {
-    const next = (name: string): DotNode => {
+    const alignChild = (name: string): DotNode => {
       const child = childOf(current, name)
       const original = childOf(node, name)
       const others = siblingNodes.map(side => childOf(side, name))
-      if (isAligned && name === '#') return counts(child, original, others)
+      if (isAligned && name === '#') return alignCounter(child, original, others)
       if (isAligned && name === '=')
         return leafOf(
           ...original.values.filter(value => child.values.some(each => each[2] >= value[2]))
         )
-      if (!isEntry(name)) return below(child, original, others, isAligned)
+      if (!isEntry(name)) return alignNode(child, original, others, isAligned)
       if (child === emptyNode) return original
       // Any other key may be one that the upgrade has renamed, so that the value lacks what the
       // original must keep.
@@ -77,7 +77,7 @@ export function aligned(
         original === emptyNode && isUpgraded
           ? (others.find(side => side.values.some(([actor]) => !upgraders.has(actor))) ?? original)
           : original
-      return below(
+      return alignNode(
         child,
         entry,
         others,
@@ -88,11 +88,11 @@ export function aligned(
       node,
       [...new Set([...current.children.keys(), ...node.children.keys()])].map(name => [
         name,
-        next(name)
+        alignChild(name)
       ])
     )
   }
 
   const roots = originals.map(({ root }) => root)
-  return { ...merged, root: below(store.root, merged.root, roots, false) }
+  return { ...merged, root: alignNode(store.root, merged.root, roots, false) }
 }

@@ -3,16 +3,16 @@
  * adds 1, gets a timeout, and repeats the request at owners that have not seen the first *attempt*.
  * Both attempts are stored, under two dots, and a plain merge would show 2.
  *
- * So a value has a note on each of its latest attempts: the request, the dot, and what it added to
- * each counter. An edit that finds its request there does nothing. Where a counter has several
- * attempts of one request, the one whose note has the lowest name counts, and each of the others
- * gets a count that undoes it. Both the notes and these counts follow from the attempts alone, so
- * every merge agrees. A note that is pushed out by later ones leaves a fingerprint of its request,
- * if the caller had named that (`fingerprints.ts`).
+ * So a value has an annotation on each of its latest attempts: the request, the dot, and what it
+ * added to each counter. An edit that finds its request there does nothing. Where a counter has
+ * several attempts of one request, the one whose annotation has the lowest name counts, and each of
+ * the others gets a count that undoes it. Both the annotations and these counts follow from the
+ * attempts alone, so every merge agrees. An annotation that is pushed out by later ones leaves a
+ * fingerprint of its request, if the caller had named that (`fingerprints.ts`).
  *
  * A caller may learn the request id only from the error of its first attempt. That attempt is made
- * before it has an id, so its note has no request in its name, and readers put in that of the
- * sibling. The note is dropped when the call has succeeded.
+ * before it has an id, so its annotation has no request in its name, and readers put in that of the
+ * sibling. The annotation is dropped when the call has succeeded.
  */
 import { toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
 import { crc32 } from '../../dynamo/core/bytes/crc32.ts'
@@ -41,8 +41,8 @@ import { withoutSummed } from './retirement.ts'
 import { snapshotsOf, withoutSnapshots, withSnapshots } from './snapshots.ts'
 
 /**
- * What an attempt added to a counter, and the names of the nodes that lead to it. A note's value is
- * the actor and all its additions.
+ * What an attempt added to a counter, and the names of the nodes that lead to it. An annotation's
+ * value is the actor and all its additions.
  */
 type StoredAddition = readonly [amount: number, ...path: string[]]
 
@@ -53,41 +53,41 @@ interface AttemptAddition extends EditDot {
 }
 
 /**
- * The name of a note is `@`, the 24 digits that name its request, and the actor if the caller had
- * named the request.
+ * The name of an annotation is `@`, the 24 digits that name its request, and the actor if the
+ * caller had named the request.
  */
 const requestEnd = 25
 
 /** True if the store has an attempt of the request with this name. */
 export function hasAttempt({ root }: DotStore, request: string): boolean {
-  return notesOf(root).some(note => requestOf(note) === request) || hasFingerprint(root, request)
+  return annotationsOf(root).some(annotation => requestOf(annotation) === request) || hasFingerprint(root, request)
 }
 
 /**
- * Puts the request of a sibling into the note that still lacks it. The request is empty for a tab's
- * own edit, which has none yet.
+ * Puts the request of a sibling into the annotation that still lacks it. The request is empty for a
+ * tab's own edit, which has none yet.
  */
 export function writtenBy(request: string, store: DotStore): DotStore {
-  const notes = notesOf(store.root)
-  if (request === '' || !notes.some(lacksRequest)) return store
-  // A page of release 0.1.0 passes on the note of the write before its own, also when it repeats a
-  // request.
+  const annotations = annotationsOf(store.root)
+  if (request === '' || !annotations.some(lacksRequest)) return store
+  // A page of release 0.1.0 passes on the annotation of the write before its own, also when it
+  // repeats a request.
   if (hasAttempt(store, request))
-    return withNotes(
+    return withAnnotations(
       store,
-      notes.filter(note => !lacksRequest(note))
+      annotations.filter(annotation => !lacksRequest(annotation))
     )
-  return withNotes(
+  return withAnnotations(
     store,
-    notes.map((note): Dotted =>
-      lacksRequest(note) ? [`@${request}`, note[1], note[2], note[3]] : note
+    annotations.map((annotation): Dotted =>
+      lacksRequest(annotation) ? [`@${request}`, annotation[1], annotation[2], annotation[3]] : annotation
     )
   )
 }
 
 /**
- * The store that the edit with this dot has made of `before`, with a note on that edit, and without
- * the oldest notes.
+ * The store that the edit with this dot has made of `before`, with an annotation on that edit, and
+ * without the oldest annotations.
  */
 export function withAttempt(
   before: DotStore,
@@ -96,44 +96,44 @@ export function withAttempt(
   { request, wallMs, hasSucceeded }: EditWriter
 ): DotStore {
   const additions = additionsOf(dot.actor, before.root, after.root, [])
-  const hasCallersId = (note: Dotted): boolean => note[0].length > requestEnd
-  const notes = notesOf(before.root).filter(
-    note =>
-      hasCallersId(note) ||
-      !(lacksRequest(note) || hasSucceeded({ actor: actorOfAttempt(note), counter: note[1] }))
+  const hasCallersId = (annotation: Dotted): boolean => annotation[0].length > requestEnd
+  const annotations = annotationsOf(before.root).filter(
+    annotation =>
+      hasCallersId(annotation) ||
+      !(lacksRequest(annotation) || hasSucceeded({ actor: actorOfAttempt(annotation), counter: annotation[1] }))
   )
   // A put is made on top of its own draft, and finds its request there. Both are one attempt.
   if (request === undefined ? additions.length > 0 : !hasAttempt(before, request)) {
     const timeMs = Math.min(
-      Math.max(wallMs, ...notes.map(note => note[2] + 1)),
+      Math.max(wallMs, ...annotations.map(annotation => annotation[2] + 1)),
       Number.MAX_SAFE_INTEGER
     )
     const name = request === undefined ? '@' : `@${request} ${dot.actor}`
-    notes.push([name, Math.max(dot.counter, 1), timeMs, JSON.stringify([dot.actor, additions])])
+    annotations.push([name, Math.max(dot.counter, 1), timeMs, JSON.stringify([dot.actor, additions])])
   }
-  if (notes.length <= 1)
-    return withNotes({ ...after, root: withFingerprints(after.root, new Map()) }, notes)
-  // Each kind has room of its own, so that the frequent ones do not push out the rare ones.
-  const repeated = new Set(duplicatesBy(notes, requestOf).flatMap(([, attempts]) => attempts))
-  const single = notes.filter(note => !repeated.has(note))
+  if (annotations.length <= 1)
+    return withAnnotations({ ...after, root: withFingerprints(after.root, new Map()) }, annotations)
+  // Each kind has its own limit, so that the frequent ones do not push out the rare ones.
+  const repeated = new Set(duplicatesBy(annotations, requestOf).flatMap(([, attempts]) => attempts))
+  const single = annotations.filter(annotation => !repeated.has(annotation))
   const remaining = [
     ...newest([...repeated], 2 * namedAttemptsMax),
     ...newest(single.filter(hasCallersId), namedAttemptsMax),
     ...newest(
-      single.filter(note => !hasCallersId(note)),
+      single.filter(annotation => !hasCallersId(annotation)),
       unnamedAttemptsMax
     )
   ]
-  const dropped = new Map(notes.filter(hasCallersId).map(note => [requestOf(note), note[2]]))
-  for (const note of remaining.filter(hasCallersId)) dropped.delete(requestOf(note))
-  return withNotes({ ...after, root: withFingerprints(after.root, dropped) }, remaining)
+  const dropped = new Map(annotations.filter(hasCallersId).map(annotation => [requestOf(annotation), annotation[2]]))
+  for (const annotation of remaining.filter(hasCallersId)) dropped.delete(requestOf(annotation))
+  return withAnnotations({ ...after, root: withFingerprints(after.root, dropped) }, remaining)
 }
 
 /** The store in which no counter counts a request more than once. */
 export function withRepeatsUndone(store: DotStore): DotStore {
-  const inOrder = notesOf(store.root).toSorted((a, b) => compare(a[0], b[0]))
+  const inOrder = annotationsOf(store.root).toSorted((a, b) => compare(a[0], b[0]))
   const root = duplicatesBy(inOrder, requestOf).reduce(
-    (node, [, notes]) => undoneBelow(node, notes.flatMap(additionsInNote), 0),
+    (node, [, annotations]) => undoneBelow(node, annotations.flatMap(additionsInAnnotation), 0),
     store.root
   )
   return root === store.root ? store : { ...store, root }
@@ -215,13 +215,13 @@ function additionsOf(
   })
 }
 
-function additionsInNote(note: Dotted): readonly AttemptAddition[] {
-  const [actor, additions] = list(parsed(note[3]), 2)
+function additionsInAnnotation(annotation: Dotted): readonly AttemptAddition[] {
+  const [actor, additions] = list(parsed(annotation[3]), 2)
   return list(additions).map(addition => {
     const [amount, ...path] = list(addition)
     return {
       actor: string(actor),
-      counter: note[1],
+      counter: annotation[1],
       amount: Number(amount),
       path: path.map(string)
     }
@@ -239,31 +239,31 @@ function duplicatesBy<Item>(
   return [...groups].filter(([, group]) => group.length > 1)
 }
 
-/** The latest notes that fit into the room. The very latest stays in any case. */
-function newest(notes: readonly Dotted[], countMax: number): readonly Dotted[] {
-  let room = attemptAnnotationsBytesMax
-  return notes
+/** The latest annotations that fit within the limits. The very latest stays in any case. */
+function newest(annotations: readonly Dotted[], countMax: number): readonly Dotted[] {
+  let bytesLeft = attemptAnnotationsBytesMax
+  return annotations
     .toSorted((a, b) => byTime(b, a))
     .slice(0, countMax)
-    .filter((note, index) => {
-      const bytes = JSON.stringify(note).length
-      if (bytes > room) return index === 0
-      room -= bytes
+    .filter((annotation, index) => {
+      const bytes = JSON.stringify(annotation).length
+      if (bytes > bytesLeft) return index === 0
+      bytesLeft -= bytes
       return true
     })
 }
 
-function notesOf(root: DotNode): readonly Dotted[] {
+function annotationsOf(root: DotNode): readonly Dotted[] {
   return childOf(root, '@').values
 }
 
-function withNotes(store: DotStore, notes: readonly Dotted[]): DotStore {
-  return notes.length + notesOf(store.root).length === 0
+function withAnnotations(store: DotStore, annotations: readonly Dotted[]): DotStore {
+  return annotations.length + annotationsOf(store.root).length === 0
     ? store
-    : { ...store, root: withChildren(store.root, [['@', leafOf(...notes)]]) }
+    : { ...store, root: withChildren(store.root, [['@', leafOf(...annotations)]]) }
 }
 
-/** True for the note of the write that has stored this value, while it lacks its request. */
+/** True for the annotation of the write that has stored this value, while it lacks its request. */
 function lacksRequest([name]: Dotted): boolean {
   return name === '@'
 }
@@ -272,6 +272,6 @@ function requestOf([name]: Dotted): string {
   return name.slice(1, requestEnd)
 }
 
-export function actorOfAttempt(note: Dotted): string {
-  return string(list(parsed(note[3]), 2)[0])
+export function actorOfAttempt(annotation: Dotted): string {
+  return string(list(parsed(annotation[3]), 2)[0])
 }

@@ -1,7 +1,7 @@
 /**
  * Inspects the raw CRDT state of a value, for validation: what it has beside the value that its
- * type reads. A reader passes over a field that it does not know, shows the fallback for a number
- * in a text, and sees no times and no dots. A check of a write must look at all of these.
+ * type reads. A reader ignores a field that it does not know, shows the fallback for a number in a
+ * text, and sees no times and no dots. A check of a write must look at all of these.
  */
 import type { DataType, DotNode, Dotted } from '../api/data-types.ts'
 import type { Misfit } from '../api/write-effect.ts'
@@ -29,7 +29,8 @@ export interface Audited {
   readonly mayUpgrade: boolean
 }
 
-const isNote = (name: string): boolean => /^[-?!%^<@~]/.test(name)
+/** By the first character of a node's name: see the table in `dot-store.ts`. */
+const isAnnotation = (name: string): boolean => /^[-?!%^<@~]/.test(name)
 const fieldsOfTypes = new WeakMap<DataType<unknown>, ReadonlyMap<string, string>>()
 
 /** The fields of a record by the names of their nodes. Any other type has none. */
@@ -45,30 +46,30 @@ function fieldsOf(type: DataType<unknown>): ReadonlyMap<string, string> {
   return fields
 }
 
-/** The misfits of `node` that `before` does not have in the same way. */
+/** The type errors of `node`, without those that `before` already had. */
 export function typeErrorsIn(
   type: DataType<unknown>,
   node: DotNode,
   before: DotNode = emptyNode,
   path: readonly string[] = []
 ): readonly Misfit[] {
-  const misfits: Misfit[] = []
+  const errors: Misfit[] = []
   for (const [name, child] of node.children) {
     const key = fieldsOf(type).get(name) ?? name.slice(1)
     const isInner = type.fallbackOf === undefined ? name[0] === '/' : fieldsOf(type).has(name)
     const inner = isInner ? type.typeOf?.(key) : undefined
     const earlier = childOf(before, name)
-    if (inner !== undefined) misfits.push(...typeErrorsIn(inner, child, earlier, [...path, key]))
-    else if (!isNote(name)) {
+    if (inner !== undefined) errors.push(...typeErrorsIn(inner, child, earlier, [...path, key]))
+    else if (!isAnnotation(name)) {
       const fits = leafFits(type, node, name)
       if (fits !== true && !isSameJson(contentOf(child), contentOf(earlier)))
-        misfits.push({
+        errors.push({
           isUnknown: fits === undefined,
           path: name[0] === '.' ? [...path, key] : path
         })
     }
   }
-  return misfits
+  return errors
 }
 
 /** `undefined` if the type has no child of this name. */
@@ -114,20 +115,20 @@ export function statedFields(
     return (
       node.values.some(isNew) ||
       [...node.children].some(
-        ([below, child]) => !isNote(below) && isStated(child, childOf(earlier, below), below)
+        ([below, child]) => !isAnnotation(below) && isStated(child, childOf(earlier, below), below)
       )
     )
   }
   return [...after.root.children].flatMap(([name, child]) =>
-    !isNote(name) && isStated(child, childOf(before.root, name), name)
+    !isAnnotation(name) && isStated(child, childOf(before.root, name), name)
       ? (fieldsOf(type).get(name) ?? name.slice(1))
       : []
   )
 }
 
 /**
- * True if `after` speaks of edits of other devices that `before` lacks. A merge would take their
- * real edits for removed, or for repeats.
+ * Detects a forged causal context: true if `after` claims edits of other devices that `before`
+ * lacks. A merge would take the real edits of those devices for removed, or for repeats.
  */
 export function speaksForOthers({ before, after, device, mayUpgrade }: Audited): boolean {
   const isForeign = (actor: string, counter: number): boolean => {
@@ -148,7 +149,10 @@ export function speaksForOthers({ before, after, device, mayUpgrade }: Audited):
   )
 }
 
-/** The bytes of the notes on upgrades and repeats, which a write takes over from earlier writes. */
+/**
+ * The bytes of the annotations on upgrades and repeats, which a write takes over from earlier
+ * writes.
+ */
 export function metadataBytes({ root }: DotStore): number {
   return JSON.stringify(['^', '<', '@', '~'].map(name => plainOf(childOf(root, name)))).length
 }

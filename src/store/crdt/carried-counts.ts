@@ -1,7 +1,8 @@
 /**
- * Counts that a new counter takes from an earlier one (`known-counts.ts`). They are plain counts
- * under derived actors. Every device derives the same, so each merge has them once, also that of an
- * older page. A derived actor has the start time of its model, so the two are retired together.
+ * Transfers counts from an earlier counter to a new one, after a move or an undo
+ * (`known-counts.ts`). They become ordinary counts under derived actors. Every device derives the
+ * same actors, so a merge counts them once, also in a page of an earlier release. A derived actor
+ * has the start time of the actor that it is derived from, so the two are retired together.
  */
 import { fromBase64Url, toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
 import { crc32 } from '../../dynamo/core/bytes/crc32.ts'
@@ -15,8 +16,8 @@ export function cancelling([actor, counter, time, amount]: Dotted): Dotted {
 }
 
 /**
- * The counts of one counter, for another. They get other actors there, because their own may count
- * in both, and would replace them. Moved back, they have their own again.
+ * Re-keys the counts of one counter for another counter. The original actors may also count in the
+ * target, and would overwrite the moved counts. Moving them back restores the original actors.
  */
 export function moved(counts: readonly Dotted[], from: string, to: string): readonly Dotted[] {
   const mask = crc32(utf8(from)) ^ crc32(utf8(to))

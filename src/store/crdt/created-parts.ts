@@ -1,9 +1,12 @@
-/** The records and maps that a page has created lately. A delete may yet show that one was moved. */
+/**
+ * A bounded cache of the records and maps that a page has created recently. A later delete may show
+ * that one of them was the target of a move (`moves.ts`).
+ */
 import { createdKeysMax, createdPartsMax } from '../../dynamo/core/limits.ts'
 import { isRecent, type Place } from './moves.ts'
 
-/** So many lists can have their own part under one id. */
-export const namesakesMax = 16
+/** How many records or maps are remembered under one id, each at another path. */
+export const pathsPerIdMax = 16
 
 export class CreatedParts<Part extends { readonly place: Place; readonly atMs: number }> {
   /** By key or id, the latest last. */
@@ -19,7 +22,7 @@ export class CreatedParts<Part extends { readonly place: Place; readonly atMs: n
     const { key, path } = part.place
     const others = this.#take(key).filter(({ place }) => place.path !== path)
     if (this.#exceeds(1) || !isRecent(this.#trimmedAtMs, part.atMs)) this.#trim(part.atMs)
-    const parts = [...others, part].slice(-namesakesMax)
+    const parts = [...others, part].slice(-pathsPerIdMax)
     this.#byKey.set(key, parts)
     this.#count += parts.length
   }

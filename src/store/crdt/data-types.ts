@@ -31,9 +31,10 @@ import { issuesOf } from './schema.ts'
 import { withoutSnapshots } from './snapshots.ts'
 
 /**
- * Any JSON value, replaced as a whole. An edit wins over all that it has seen; of concurrent edits,
- * the later by the writers' clocks wins. `fallback` is shown while the field is missing or does not
- * fit `schema`. The stored value is then kept until the field is changed.
+ * A last-write-wins register: any JSON value, replaced as a whole. An edit wins over all that it
+ * has seen; of concurrent edits, the later by the writers' clocks wins. `fallback` is shown while
+ * the field is missing or does not fit `schema`. The stored value is then kept until the field is
+ * changed.
  *
  * @example register<'kg' | 'l'>('kg', z.enum(['kg', 'l']))
  */
@@ -113,8 +114,8 @@ function registerOf<Value>(
 }
 
 /**
- * An integer that counts up and down. Concurrent changes add up, so two devices that both lower 3
- * to 0 leave -3. For an amount that people set, see {@link number}.
+ * An integer that counts up and down (a PN-counter). Concurrent changes add up, so two devices that
+ * both lower 3 to 0 leave -3. For an amount that people set, see {@link number}.
  *
  * @example await peer.collection('likes', { of: counter() }).update('post', (likes = 0) => likes + 1)
  */
@@ -138,38 +139,38 @@ export function counter(): DataType<number> {
           '#',
           leafOf(...others, [edit.actor, edit.counter, 0, JSON.stringify(value - sumOf(others))])
         ],
-        ['%', noteOfTaken(node, value, edit)]
+        ['%', annotationOfTaken(node, value, edit)]
       ])
     }
   }
 }
 
 /**
- * For a counter that an upgrade has filled, notes the most that a writer has taken from that count,
- * and the count itself (`withoutOverdraft` in `upgrades.ts`). The amount is stored in the place of
- * the note's time, because every merge keeps the note with the highest time.
+ * For a counter that an upgrade has filled, records the most that a writer has taken from that
+ * count, and the count itself (`withoutOverdraft` in `upgrades.ts`). The amount is stored in the
+ * place of the annotation's time, because every merge keeps the annotation with the highest time.
  */
-function noteOfTaken(node: DotNode, value: number, { kind, upgraders }: Edit): DotNode {
+function annotationOfTaken(node: DotNode, value: number, { kind, upgraders }: Edit): DotNode {
   const { values } = childOf(node, '#')
-  const note = childOf(node, '%')
+  const annotation = childOf(node, '%')
   const [base, second] = values.filter(([actor]) => upgraders.has(actor))
   // A counter that was converted in place has old counts beside that of the upgrade.
   if (
     kind === 'upgrade' ||
     base === undefined ||
     second !== undefined ||
-    (values.length > 1 && note === emptyNode)
+    (values.length > 1 && annotation === emptyNode)
   )
-    return note
+    return annotation
   const taken = value < 0 ? 0 : Math.max(sumOf([base]) - value, 0)
-  return taken > (note.values[0]?.[2] ?? -1)
+  return taken > (annotation.values[0]?.[2] ?? -1)
     ? leafOf(['', 0, taken, JSON.stringify([base[0], base[3]])])
-    : note
+    : annotation
 }
 
 /**
- * A set of strings or numbers, shown as a sorted array. An add wins over a concurrent removal.
- * Appending an element that is already there counts as an add.
+ * A set of strings or numbers, shown as a sorted array. An add wins over a concurrent removal (an
+ * observed-remove set). Appending an element that is already there counts as an add.
  *
  * @example await peer.collection('tags', { of: set() }).update('post', (tags = []) => [...tags, 'new'])
  */

@@ -12,17 +12,17 @@
  * | `#`     | a counter                | the count of each actor                              |
  * | `+json` | an element of a set      | the edits that added it                              |
  * | `/key`  | an entry of a map        | its last edits                                       |
- * | `-`     | a note in a map's entry  | what was removed inside the entry (`removals.ts`)    |
- * | `?`     | a note in a map's entry  | what each concurrent edit left (`snapshots.ts`)      |
- * | `!name` | a note beside `+` or `/` | that it was removed after an upgrade (`removals.ts`) |
- * | `%`     | a note beside a counter  | the most that was taken from an upgrade's count      |
- * | `^`     | a note at the root       | the upgrades that were made (`upgrades.ts`)          |
- * | `<`     | a note at the root       | the entry as it was before them (`originals.ts`)     |
- * | `@`     | a note at the root       | the latest edits, to find repeats (`attempts.ts`)    |
- * | `~`     | a note at the root       | the requests of earlier edits (`fingerprints.ts`)    |
+ * | `-`     | metadata of a map entry  | what was removed inside the entry (`removals.ts`)    |
+ * | `?`     | metadata of a map entry  | what each concurrent edit left (`snapshots.ts`)      |
+ * | `!name` | metadata of `+` or `/`   | that it was removed after an upgrade (`removals.ts`) |
+ * | `%`     | metadata of a counter    | the most that was taken from an upgrade's count      |
+ * | `^`     | metadata at the root     | the upgrades that were made (`upgrades.ts`)          |
+ * | `<`     | metadata at the root     | the entry as it was before them (`originals.ts`)     |
+ * | `@`     | metadata at the root     | the latest edits, to find repeats (`attempts.ts`)    |
+ * | `~`     | metadata at the root     | the requests of earlier edits (`fingerprints.ts`)    |
  *
- * A *note* is a metadata node, which callers never see. Release 0.1.0 knows no notes. It keeps them
- * all the same, because it takes their values for edits that it has not seen.
+ * An *annotation* is a metadata node, which callers never see. Release 0.1.0 knows no annotations.
+ * It keeps them all the same, because it takes their values for edits that it has not seen.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { jsonDepthMax } from '../../dynamo/core/limits.ts'
@@ -41,8 +41,8 @@ export interface DotStore {
 }
 
 /**
- * The store that was last read or written. One edit needs its value several times, and decoding a
- * large one takes most of its time.
+ * A one-entry cache of the store that was last decoded or encoded. One edit needs its value several
+ * times, and decoding a large value takes most of the edit's time.
  */
 let lastCoded: { readonly text: string; readonly store: DotStore } | undefined
 
@@ -116,6 +116,7 @@ export function isEntry(name: string): boolean {
   return name.startsWith('/')
 }
 
+/** Orders by time, and breaks ties by JSON, actor and counter. */
 export function byTime(a: Dotted, b: Dotted): number {
   return a[2] - b[2] || compare(a[3], b[3]) || compare(a[0], b[0]) || a[1] - b[1]
 }
@@ -152,17 +153,19 @@ export function decodeStore(bytes: Uint8Array): DotStore {
   return lastCoded.store
 }
 
-/** The values of the store that was decoded last, as their check has parsed them. */
-let checked = new Map<Dotted, unknown>()
+/**
+ * The JSON values that were parsed to validate the last decoded store, cached for their first read.
+ */
+let parsedValues = new Map<Dotted, unknown>()
 
 /** The parsed JSON of a value. Each caller gets an object of its own. */
 export function jsonOf(value: Dotted): unknown {
-  const json = checked.get(value)
-  return checked.delete(value) ? json : parsed(value[3])
+  const json = parsedValues.get(value)
+  return parsedValues.delete(value) ? json : parsed(value[3])
 }
 
 export function storeOf(text: string): DotStore {
-  checked = new Map()
+  parsedValues = new Map()
   const [version, seen, root] = list(parsed(text), 3)
   return { version: count(version), seen: new Map(pairs(seen, count)), root: nodeOf(root) }
 }
@@ -180,7 +183,7 @@ function mustBeDotted(plain: unknown): void {
   string(value[0])
   count(value[1])
   count(value[2])
-  if (value[3] !== '0') checked.set(value as Dotted, parsed(string(value[3])))
+  if (value[3] !== '0') parsedValues.set(value as Dotted, parsed(string(value[3])))
 }
 
 function childrenOf(plain: readonly unknown[], depth: number): DotNode['children'] {

@@ -6,10 +6,13 @@ import type { DataType, Edit } from '../api/data-types.ts'
 import type { EditWriter } from './actors.ts'
 import { withAttempt } from './attempts.ts'
 import { emptyNode, type DotStore } from './dot-store.ts'
-import { traceOf, withRemovalsNoted } from './removals.ts'
+import { traceOf, withRemovalsRecorded } from './removals.ts'
 import { upgradersOf } from './upgrades.ts'
 
-/** A type checks a value by writing it. Nothing is kept of this edit. */
+/**
+ * A dry run: a data type validates a value by writing it with this edit, and the result is
+ * discarded.
+ */
 export const trial: Edit = {
   kind: 'put',
   actor: '',
@@ -47,7 +50,7 @@ export function edited<Value>(
     upgraders
   }
   const written = type.write(before.root, value, edit)
-  const root = withRemovalsNoted(before, written, upgraders)
+  const root = withRemovalsRecorded(before, written, upgraders)
   // The trace includes the keys that this edit has removed. The next edit then finds a smaller
   // trace, and begins a new actor.
   if (type.needsDots) writer.expectTrace(traceOf(dot.actor, before.root, root))

@@ -1,4 +1,4 @@
-/** What an edit does to a key of a map, whatever the type of the key's value. */
+/** Gives a map's key the dot of an edit, so that the key wins over a concurrent removal. */
 import type { DotNode, Edit } from '../api/data-types.ts'
 import { childOf, latest, leafOf, namesIn, withChildren } from './dot-store.ts'
 import { editOfEntry } from './removals.ts'

@@ -1,7 +1,7 @@
 /**
- * The evidence that a new counter is a moved one: the whole value that was removed has been written
- * again, under the same id or key. An equal sum proves nothing, because Cara and Dan may each have
- * had two beers at table 7.
+ * Move detection by content digests. A new counter counts as moved if the whole value that was
+ * removed has been written again, under the same id or key. An equal sum proves nothing, because
+ * Cara and Dan may each have had two beers at table 7.
  */
 import { toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../dynamo/core/bytes/hash.ts'

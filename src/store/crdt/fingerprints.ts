@@ -1,7 +1,7 @@
 /**
- * Remembers thousands of requests whose notes a value has dropped (`attempts.ts`). A *fingerprint*
- * tells a repeated edit that the value has it already. It cannot undo an attempt, because it does
- * not say what that added.
+ * A compact deduplication set, for thousands of requests whose annotations a value has dropped
+ * (`attempts.ts`). A *fingerprint* tells a repeated edit that the value has it already. It cannot
+ * undo an attempt, because it does not say what that added.
  *
  * Fingerprints are stored in *blocks*: a name made of the content, the times of the first and the
  * last edit, and the fingerprints as one string. A merge only unites the blocks, of which siblings
@@ -16,12 +16,12 @@ import { utf8 } from '../support/text.ts'
 import { byTime, childOf, leafOf, withChildren } from './dot-store.ts'
 
 /**
- * That is 60 bits, and they may match at any place of a block. So a full memory mistakes a new
- * request once in 28 trillion edits.
+ * That is 60 bits, and they may match at any place of a block. So a full set mistakes a new request
+ * once in 28 trillion edits.
  */
-const printLength = 10
-const eachPrint = /.{10}/g
-const blockLengthMax = 128 * printLength
+const fingerprintLength = 10
+const eachFingerprint = /.{10}/g
+const blockLengthMax = 128 * fingerprintLength
 
 export function hasFingerprint(root: DotNode, request: string): boolean {
   const { values } = childOf(root, '~')
@@ -39,11 +39,11 @@ export function withFingerprints(root: DotNode, timesMs: ReadonlyMap<string, num
   ]
   if (blocks.length === 0) return root
   const remaining: Dotted[] = []
-  let room = requestFingerprintsMax * printLength
+  let lengthLeft = requestFingerprintsMax * fingerprintLength
   for (const block of blocks.sort(byTime).reverse()) {
     const rest = without(remaining, block)
-    if (room > 0 && printsOf(rest) !== '') remaining.unshift(rest)
-    room -= printsOf(rest).length
+    if (lengthLeft > 0 && fingerprintsOf(rest) !== '') remaining.unshift(rest)
+    lengthLeft -= fingerprintsOf(rest).length
   }
   return withChildren(root, [['~', leafOf(...joined(remaining))]])
 }
@@ -58,7 +58,7 @@ function without(later: readonly Dotted[], block: Dotted): Dotted {
   return overlapping.length === 0
     ? block
     : blockOf(
-        printsOf(block).replace(eachPrint, print => (isIn(overlapping, print) ? '' : print)),
+        fingerprintsOf(block).replace(eachFingerprint, fingerprint => (isIn(overlapping, fingerprint) ? '' : fingerprint)),
         fromMs,
         untilMs
       )
@@ -71,11 +71,11 @@ function joined(blocks: readonly Dotted[]): readonly Dotted[] {
   const all: Dotted[] = []
   for (const block of blocks) {
     const last = all.at(-1)
-    if (last === undefined || printsOf(last).length + printsOf(block).length > blockLengthMax)
+    if (last === undefined || fingerprintsOf(last).length + fingerprintsOf(block).length > blockLengthMax)
       all.push(block)
     else
       all[all.length - 1] = blockOf(
-        printsOf(last) + printsOf(block),
+        fingerprintsOf(last) + fingerprintsOf(block),
         Math.min(last[1], block[1]),
         block[2]
       )
@@ -83,19 +83,19 @@ function joined(blocks: readonly Dotted[]): readonly Dotted[] {
   return all
 }
 
-function blockOf(prints: string, fromMs: number, untilMs: number): Dotted {
-  return [`~${crc32(utf8(prints))}`, fromMs, untilMs, `"${prints}"`]
+function blockOf(fingerprints: string, fromMs: number, untilMs: number): Dotted {
+  return [`~${crc32(utf8(fingerprints))}`, fromMs, untilMs, `"${fingerprints}"`]
 }
 
-function printsOf(block: Dotted): string {
+function fingerprintsOf(block: Dotted): string {
   return block[3].slice(1, -1)
 }
 
-function isIn(blocks: readonly Dotted[], print: string): boolean {
-  return blocks.some(block => block[3].includes(print))
+function isIn(blocks: readonly Dotted[], fingerprint: string): boolean {
+  return blocks.some(block => block[3].includes(fingerprint))
 }
 
 /** Callers may number their ids, so a part of the name itself would not do. */
 function fingerprintOf(request: string): string {
-  return toBase64Url(sha256(utf8(request))).slice(0, printLength)
+  return toBase64Url(sha256(utf8(request))).slice(0, fingerprintLength)
 }

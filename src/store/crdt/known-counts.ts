@@ -1,7 +1,7 @@
 /**
- * Lets a counter that is put back count once. Ada deletes "3 milk" and taps "Undo", while Ben ticks
- * the milk off. His edit wins over her delete, and brings the old counts back. If her put counted 3
- * anew, the merge would have 6.
+ * Prevents double counting after an undo or a move. Ada deletes "3 milk" and taps "Undo", while Ben
+ * ticks the milk off. His edit wins over her delete, and brings the old counts back. If her put
+ * counted 3 anew, the merge would have 6.
  *
  * No merge can tell which of Ben's counts her 3 stands for. So a page or process remembers the
  * counts that it has read, and a counter that it puts back or moves begins with them (`README.md`).
@@ -30,13 +30,13 @@ import {
 import { lastCounts } from './merge.ts'
 import { isFieldOrKey, isRecent, topOf, type Amendment, type Place, type Site } from './moves.ts'
 
-/** What the format of one entry tells the memory, and asks of it. */
+/** The cache of counts, as the format of one entry uses it. */
 export interface EntryCounts {
   /**
    * A value is being deleted, or it was read. A read gives the hybrid time at which the owners took
    * the value, or `Infinity` if they have not yet.
    */
-  note(type: DataType<unknown>, root: DotNode, how: number | 'delete'): void
+  track(type: DataType<unknown>, root: DotNode, how: number | 'delete'): void
   /** The store `after` an edit, with the counts that its new counters begin with. */
   carriedInto(
     type: DataType<unknown>,
@@ -53,7 +53,7 @@ interface CountsEdit {
 }
 
 /** The hybrid time of the value in which a counter was read, or how this page has removed it. */
-type Sighting = number | CountsEdit | 'delete'
+type Observation = number | CountsEdit | 'delete'
 
 interface Counter {
   readonly counts: readonly Dotted[]
@@ -62,7 +62,7 @@ interface Counter {
 }
 
 interface KnownCounter extends Counter {
-  readonly last: Sighting
+  readonly last: Observation
   /** When this page has removed it. */
   readonly removedAtMs: number | undefined
 }
@@ -76,7 +76,7 @@ interface NewCounter extends Counter {
 
 export class KnownCounts {
   readonly #byPath = new RecentMap<string, KnownCounter>(knownCountersMax)
-  // These only find the candidates for a move. A name is no evidence of one.
+  // Indexes of the candidates for a move. An equal index key alone does not prove a move.
   readonly #read = new RecentMap<string, KnownCounter>(knownCountersMax)
   readonly #removed = new RecentMap<string, KnownCounter>(knownCountersMax)
   readonly #created = new RecentMap<string, NewCounter>(knownCountersMax)
@@ -84,11 +84,11 @@ export class KnownCounts {
   of(site: Site): EntryCounts {
     const top = topOf(site)
     return {
-      note: (type, root, how) => this.#note(root, cursorAt(top, type, root), how, site.nowMs()),
+      track: (type, root, how) => this.#track(root, cursorAt(top, type, root), how, site.nowMs()),
       carriedInto: (type, before, after, edit) => {
         const atMs = site.nowMs()
         if (before !== undefined)
-          this.#note(before.root, cursorAt(top, type, before.root), edit, atMs, after.root)
+          this.#track(before.root, cursorAt(top, type, before.root), edit, atMs, after.root)
         const carried: Dotted[] = []
         const visit = (old: DotNode | undefined, node: DotNode, cursor: Cursor): DotNode =>
           withEachChild(node, (child, name) => {
@@ -107,7 +107,7 @@ export class KnownCounts {
             )
             const rest = sum - sumOf(counts)
             if (edit.isPut && rest === sum)
-              for (const each of namesOf(counter)) this.#created.set(each, counter)
+              for (const each of indexKeysOf(counter)) this.#created.set(each, counter)
             for (const count of counts) carried.push(count)
             if (rest !== 0) counts.push([own[0], own[1], own[2], JSON.stringify(rest)])
             return leafOf(...counts)
@@ -121,7 +121,7 @@ export class KnownCounts {
   }
 
   /** This page has deleted all entries of the list. */
-  noteCleared(list: string, nowMs: number): void {
+  markCleared(list: string, nowMs: number): void {
     for (const [, known] of [...this.#byPath.entries()])
       if (known.place.list === list && isRead(known.last)) this.#remember(known, 'delete', nowMs)
   }
@@ -142,42 +142,43 @@ export class KnownCounts {
       enclosing.filter(({ key }) => key === place.key)
     const isRekeyed = (removed: KnownCounter): boolean =>
       removed.last === edit && isSameValue(underKey(removed), underKey(counter))
-    const left = namesOf(counter)
+    const removedSource = indexKeysOf(counter)
       .map(name => this.#removed.get(name))
       .findLast(
         removed => removed !== undefined && (isSourceOf(counter, removed) || isRekeyed(removed))
       )
-    const isMove = left?.last === edit
+    const isMove = removedSource?.last === edit
     const isHere = !isMove && here !== undefined && sumOf(here.counts) === sum
     const isGone = here !== undefined && isRemoved(here, before, edit)
     // An update that moves no key may be an increment, so its own count always counts. If it is an
     // undo, the counts that were removed must not come back beside it.
     if (!edit.isPut && !isMove)
-      return cancelled(isHere && !isGone ? [] : countsOf(isHere ? here : left))
+      return cancelled(isHere && !isGone ? [] : countsOf(isHere ? here : removedSource))
     // A put states a count, so it takes the place of an equal one that it has not been shown.
     const gone = isGone || isHere ? countsOf(here) : []
     const isPutBack = isHere && (isSourceOf(counter, here) || isOfThisPut(here, own))
     // A counter with counts from this place has been moved away from here, and is on its way back.
-    const read = this.#read.get(nameOf(counter))
+    const read = this.#read.get(indexKeyOf(counter))
     const isReturning =
       read !== here && countsOf(read).some(([actor]) => gone.some(count => count[0] === actor))
     // Two devices that put back or move the same counter count once. Any other is a new one.
-    const counts = countsOf(isPutBack ? here : (left ?? (isReturning ? read : undefined)))
+    const movedFrom = removedSource ?? (isReturning ? read : undefined)
+const counts = countsOf(isPutBack ? here : movedFrom)
     const actors = new Set(counts.map(([actor]) => actor))
     const later = gone.filter(([actor]) => actors.has(actor))
     const others = gone.filter(([actor]) => !actors.has(actor))
     return lastCounts([...counts, ...later, ...cancelled(others)])
   }
 
-  /** Notes the counters below `node`, except those that are `staying`. */
-  #note(node: DotNode, cursor: Cursor, how: Sighting, nowMs: number, staying?: DotNode): void {
+  /** Remembers the counters below `node`, except those that are `staying`. */
+  #track(node: DotNode, cursor: Cursor, how: Observation, nowMs: number, staying?: DotNode): void {
     for (const [name, child] of node.children) {
       const next = counterpartIn(staying, name)
       if (next === child) continue
       if (isFieldOrKey(name)) {
         const inner = cursorBelow(cursor, name, child, staying !== undefined)
-        // Reads are frequent, and serve only `noteCleared`, which removes whole entries.
-        this.#note(child, isRead(how) ? { ...cursor, place: inner.place } : inner, how, nowMs, next)
+        // Reads are frequent, and serve only `markCleared`, which removes whole entries.
+        this.#track(child, isRead(how) ? { ...cursor, place: inner.place } : inner, how, nowMs, next)
       } else if (name === '#' && staying?.children.has(name) !== true)
         this.#remember(
           { counts: child.values, place: cursor.place, enclosing: cursor.enclosing() },
@@ -187,32 +188,31 @@ export class KnownCounts {
     }
   }
 
-  #remember(seen: Counter, how: Sighting, nowMs: number): void {
+  #remember(seen: Counter, how: Observation, nowMs: number): void {
     const { counts, place } = seen
     const known = this.#byPath.get(place.path)
     if (known !== undefined) {
       // A screen may read a value once more while its delete is under way.
       if (isRead(how) && !isRead(known.last) && String(known.counts) === String(counts)) return
-      const [byName, names] = isRead(known.last)
-        ? [this.#read, [nameOf(known)]]
-        : [this.#removed, namesOf(known)]
-      for (const name of names) if (byName.get(name) === known) byName.take(name)
+      const index = isRead(known.last) ? this.#read : this.#removed
+const names = isRead(known.last) ? [indexKeyOf(known)] : indexKeysOf(known)
+      for (const name of names) if (index.get(name) === known) index.take(name)
     }
     const counter = { ...seen, last: how, removedAtMs: isRead(how) ? undefined : nowMs }
     this.#byPath.set(place.path, counter)
-    if (isRead(how)) return this.#read.set(nameOf(counter), counter)
-    for (const name of namesOf(counter)) {
+    if (isRead(how)) return this.#read.set(indexKeyOf(counter), counter)
+    for (const name of indexKeysOf(counter)) {
       this.#removed.set(name, counter)
       const created = this.#created.get(name)
       if (created === undefined || !isSourceOf(created, counter)) continue
       this.#created.take(name)
-      if (created.place.path !== place.path) created.site.amend(exchange(created, counter))
+      if (created.place.path !== place.path) created.site.amend(moveAmendment(created, counter))
     }
   }
 }
 
 /** The put has turned out to be a move. Its own count gives way to those that were deleted. */
-function exchange({ own, place }: NewCounter, source: KnownCounter): Amendment {
+function moveAmendment({ own, place }: NewCounter, source: KnownCounter): Amendment {
   const counts = [cancelling(own), ...moved(source.counts, source.place.home, place.home)]
   const actors = new Set(counts.map(([actor]) => actor))
   return {
@@ -244,8 +244,8 @@ function counterpartIn(other: DotNode | undefined, name: string): DotNode | unde
   return isEntry(name) ? other?.children.get(name) : other && childOf(other, name)
 }
 
-function isRead(sighting: Sighting | undefined): sighting is number {
-  return typeof sighting === 'number'
+function isRead(observation: Observation | undefined): observation is number {
+  return typeof observation === 'number'
 }
 
 /**
@@ -268,11 +268,11 @@ function cancelled(counts: readonly Dotted[]): readonly Dotted[] {
   return both.length > 2 * cancelledCountsMax ? [] : both
 }
 
-function nameOf({ place: { key, field }, counts }: Counter): string {
+function indexKeyOf({ place: { key, field }, counts }: Counter): string {
   return `${sumOf(counts)} ${field.length} ${field}${key}`
 }
 
 /** One for each id or key around it, since a batch may move many expenses with an equal share. */
-function namesOf(counter: Counter): readonly string[] {
-  return counter.enclosing.map(({ key }) => `${key.length} ${key}${nameOf(counter)}`)
+function indexKeysOf(counter: Counter): readonly string[] {
+  return counter.enclosing.map(({ key }) => `${key.length} ${key}${indexKeyOf(counter)}`)
 }

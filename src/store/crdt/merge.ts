@@ -25,7 +25,7 @@ import {
   withEachChild,
   type DotStore
 } from './dot-store.ts'
-import { hasAllRemovalNotes, removedAtVersion, removedInside } from './removals.ts'
+import { hasAllRemovalAnnotations, removedAtVersion, removedInside } from './removals.ts'
 import { withoutSummed } from './retirement.ts'
 import { plus, snapshotsOf, withSnapshots } from './snapshots.ts'
 import { upgradersOf, withOneUpgrade, withUpgradesRecognised } from './upgrades.ts'
@@ -79,7 +79,7 @@ function mergedChildren(sides: readonly Side[], upgraders: Upgraders): DotNode {
       return { ...mergedChildren(below, upgraders), values: mergedValues(name, below, upgraders) }
     const removedAt = Math.max(...sides.map(({ node }) => removedAtVersion(node, name)))
     const isUndone = (actor: string): boolean => (upgraders.get(actor) ?? Infinity) < removedAt
-    const values = staying(below, (side, value) => hasSeen(side.removed, value)).filter(
+    const values = survivors(below, (side, value) => hasSeen(side.removed, value)).filter(
       ([actor]) => !isUndone(actor)
     )
     if (values.length === 0 || !isEntry(name)) return { ...emptyNode, values }
@@ -116,8 +116,8 @@ function mergedEntry(
       side => upgraders.size > 0 && !isEditor(side) && [...actorsIn(side.node)].some(isNewUpgrade)
     )
     .map(({ node }) => ({ node: onlyBy(isNewUpgrade, node), seen: nothing, removed: nothing }))
-  // Where all have just these edits, they also have the same snapshots, and their note on them
-  // stays as it is.
+  // Where all have just these edits, they also have the same snapshots, and their annotation on
+  // them stays as it is.
   const isSame = editors.every(
     ({ node }) => node.values.length === edits.length && edits.every(edit => hasDot(node, edit))
   )
@@ -131,7 +131,7 @@ function mergedEntry(
     )
     .filter(isEditor)
   const merged = { ...mergedChildren([...snapshots, ...upgrades], upgraders), values: edits }
-  if (isSame || edits.length < 2 || !hasAllRemovalNotes(merged, upgraders)) return merged
+  if (isSame || edits.length < 2 || !hasAllRemovalAnnotations(merged, upgraders)) return merged
   // The upgrade that wins belongs to every snapshot, because it takes the place of the one that the
   // writer had.
   const upgraded = { ...onlyBy(actor => upgraders.has(actor), merged), values: [] }
@@ -161,11 +161,11 @@ function mergedValues(
     value[0] !== '' &&
     hasSeen(removed, value) &&
     node.values.some(own => own[2] >= value[2] && !upgraders.has(own[0]))
-  return staying(sides, hasReplaced)
+  return survivors(sides, hasReplaced)
 }
 
 /** The latest value of each actor, of those that no side has dropped. */
-function staying(
+function survivors(
   sides: readonly Side[],
   drops: (side: Side, value: Dotted) => boolean
 ): readonly Dotted[] {

@@ -19,7 +19,7 @@ export interface Site {
   readonly list: string
   readonly id: string
   nowMs(): number
-  /** Has the entry written again. */
+  /** Schedules a follow-up write of the entry. */
   amend(amendment: Amendment): void
 }
 
@@ -38,8 +38,9 @@ export interface Place {
   /** The last edits of that key. An entry's id has none. */
   readonly keyEdits: readonly Dotted[]
   /**
-   * Counts keep their actors while they stay in one home. A new entry has no actors of its own yet,
-   * so the same field of all entries is one home. A new key comes into an entry that has some.
+   * The namespace of actors: counts keep their actors while they stay in one home. A new entry has
+   * no actors of its own yet, so the same field of all entries is one home. A new key of a map is a
+   * home of its own, because its entry has actors already.
    */
   readonly home: string
 }
@@ -77,7 +78,10 @@ export function isFieldOrKey(name: string): boolean {
   return name.startsWith('.') || isEntry(name)
 }
 
-/** Ada has bought the milk and deleted it. Tomorrow's milk is another one. */
+/**
+ * True within the time window of a move. Ada has bought the milk and deleted it, and tomorrow's
+ * milk is another one.
+ */
 export function isRecent(atMs: number | undefined, nowMs: number): boolean {
   return atMs !== undefined && Math.abs(nowMs - atMs) < movingMsMax
 }
@@ -91,12 +95,12 @@ export function withAmendments(
   const carried: Dotted[] = []
   let { root, version } = store
   for (const amendment of amendments) {
-    const at = (node: DotNode, depth: number, inner: Edit): DotNode | undefined => {
+    const amendAt = (node: DotNode, depth: number, inner: Edit): DotNode | undefined => {
       const name = amendment.place.names[depth]
       if (name === undefined) return amendment.change(node, inner, carried)
       const child = childOf(node, name)
       if (child === emptyNode) return undefined
-      const next = at(
+      const next = amendAt(
         child,
         depth + 1,
         isEntry(name) ? { ...inner, registerActor: undefined } : inner
@@ -104,9 +108,12 @@ export function withAmendments(
       if (next === undefined || next === child) return next && node
       return withChildren(node, [[name, isEntry(name) ? editedKey(next, edit) : next]])
     }
-    const changed = at(root, 0, edit)
+    const changed = amendAt(root, 0, edit)
     if (changed !== undefined)
-      [root, version] = [changed, Math.max(version, amendment.version ?? 0)]
+      {
+root = changed
+version = Math.max(version, amendment.version ?? 0)
+}
   }
   return root === store.root && version === store.version
     ? store

@@ -1,9 +1,10 @@
 /**
- * An upgrade is derived from the entry's *original*: all that was written before the entry had its
- * version. An upgraded entry keeps the original in a note, and every merge adds to it what an older
- * sibling or another original has. When that has changed it, a reader who has the application's
- * `upgrade` makes the upgrade again. The new one wins over the others, and later edits stay on top
- * of it (`upgrades.ts`).
+ * Lets a schema upgrade include the late edits of an old app. An upgrade is derived from the
+ * entry's *original*: all that was written before the entry had its version. An upgraded entry
+ * keeps the original in an annotation, and every merge adds to it what an older sibling or another
+ * original has. When that has changed it, a reader who has the application's `upgrade` makes the
+ * upgrade again. The new one wins over the others, and later edits stay on top of it
+ * (`upgrades.ts`).
  *
  * If the original of one sibling is unknown, then so is that of the merge, and the best of the
  * stored upgrades counts.
@@ -46,17 +47,17 @@ export function upgradeOf<Value>(
   version: number,
   rival = noOriginal
 ): DotStore {
-  const noted = withOriginal({ ...original, version }, original)
-  return upgraded(type, { ...noted, version: original.version }, value, version, rival)
+  const annotated = withOriginal({ ...original, version }, original)
+  return upgraded(type, { ...annotated, version: original.version }, value, version, rival)
 }
 
 /** The merge of these stores, with the merge of their originals. */
 export function mergeWithOriginals(stores: readonly DotStore[]): DotStore {
   const store = mergeStores(stores)
-  const notes = childOf(store.root, '<').values
+  const annotations = childOf(store.root, '<').values
   const hasCurrentUpgrade = (each: DotStore): boolean =>
     each.version === store.version && each.root.children.has('<') && !hasOutdatedUpgrade(each)
-  if (notes.length === 0 || (notes.length === 1 && stores.every(hasCurrentUpgrade))) return store
+  if (annotations.length === 0 || (annotations.length === 1 && stores.every(hasCurrentUpgrade))) return store
   const ofEach = stores.map(each => (each.version < store.version ? [each] : originalsIn(each)))
   const originals = ofEach.flat().filter(({ version }) => version > 0)
   // Originals of two versions have different units, and `upgrade` cannot lead from one to the
@@ -67,8 +68,8 @@ export function mergeWithOriginals(stores: readonly DotStore[]): DotStore {
   )
     return withOriginal(store)
   const original = aligned(store, mergeStores([noOriginal, ...originals]), originals)
-  const noted = withOriginal(store, original)
-  return hasOutdatedUpgrade(noted) ? noted : withOneUpgrade(noted, original)
+  const annotated = withOriginal(store, original)
+  return hasOutdatedUpgrade(annotated) ? annotated : withOneUpgrade(annotated, original)
 }
 
 /**
@@ -91,10 +92,10 @@ export function mergeUpgraded(
   try {
     const again = upgrade(original, store)
     const known = stores.find(each => each.version === version && hasUpToDateUpgrade(each)) ?? again
-    const isRepeatable = originalsIn(known).every(
+    const isDeterministic = originalsIn(known).every(
       each => winnerOf(upgrade(each)) === winnerOf(known)
     )
-    return isRepeatable || winnerOf(store) === undefined
+    return isDeterministic || winnerOf(store) === undefined
       ? mergeWithOriginals([...stores, again])
       : withOriginal(store)
   } catch {
@@ -105,8 +106,8 @@ export function mergeUpgraded(
 }
 
 /**
- * The store with the note on this original, or with none. A note has the version of its store as
- * counter, and that of the original as time.
+ * The store with the annotation on this original, or with none. An annotation has the version of
+ * its store as counter, and that of the original as time.
  */
 export function withOriginal(store: DotStore, original?: DotStore): DotStore {
   const text =
@@ -118,17 +119,17 @@ export function withOriginal(store: DotStore, original?: DotStore): DotStore {
         ['~', emptyNode]
       ])
     })
-  const note =
+  const annotation =
     text === undefined || text.length > originalLengthMax
       ? emptyNode
       : leafOf([`^${hashOf(text).slice(0, 8)}`, store.version, original?.version ?? 0, text])
-  return { ...store, root: withChildren(store.root, [['<', note]]) }
+  return { ...store, root: withChildren(store.root, [['<', annotation]]) }
 }
 
 /**
- * A page of release 0.1.0 leaves several notes when it merges, and one of an earlier version when
- * it upgrades.
+ * A page of release 0.1.0 leaves several annotations when it merges, and one of an earlier version
+ * when it upgrades.
  */
 export function originalsIn({ root, version }: DotStore): readonly DotStore[] {
-  return childOf(root, '<').values.flatMap(note => (note[1] === version ? storeOf(note[3]) : []))
+  return childOf(root, '<').values.flatMap(annotation => (annotation[1] === version ? storeOf(annotation[3]) : []))
 }

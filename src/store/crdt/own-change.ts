@@ -90,7 +90,7 @@ function changedRegister(was: DotNode, is: DotNode): readonly Dotted[] | undefin
     : undefined
 }
 
-/** What a reader sees of a node, without its dots, times and notes. */
+/** What a reader sees of a node, without its dots, times and annotations. */
 function contentOf(name: string, { values, children }: DotNode): string {
   if (name === '=') return latest(values)?.[3] ?? ''
   if (name === '#') return String(sumOf(values))

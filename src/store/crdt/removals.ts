@@ -1,15 +1,15 @@
 /**
- * Tombstones inside a CRDT value. Most removals need no note: if a store has seen a dot and does
- * not have it, it was removed. This file has the notes for the two cases in which that is not
- * enough.
+ * Tombstones inside a CRDT value. Most removals need no annotation: if a store has seen a dot and
+ * does not have it, it was removed. This file has the annotations for the two cases in which that
+ * is not enough.
  *
  * - Ann removes a key of a map, while Bob adds a tag to the set under that key. Bob's edit wins,
  *   and the set must keep the tags that he saw, although Ann's store has seen them and lacks them.
- *   So each entry notes the last edit of each actor that was removed *inside* it, and inside an
- *   entry the merge goes by this note.
+ *   So each entry records the last edit of each actor that was removed *inside* it, and inside an
+ *   entry the merge goes by this annotation.
  * - Ann and Bob both upgrade a value, and both upgrades add the same tag, each under its own dot.
- *   When Ann removes the tag, Bob's dot would bring it back. So that removal is noted by the tag's
- *   name.
+ *   When Ann removes the tag, Bob's dot would bring it back. So that removal is recorded by the
+ *   tag's name.
  */
 import type { DotNode, Dotted, Edit } from '../api/data-types.ts'
 import { originOf } from './actors.ts'
@@ -28,13 +28,13 @@ type Upgraders = Edit['upgraders']
 
 /**
  * The dot with which an edit keeps an entry alive. Its time is 1 if a page of release 0.1.0, which
- * notes nothing, has ever edited it.
+ * records no removals, has ever edited it.
  */
 export function editOfEntry(entry: DotNode, { actor, counter, upgraders }: Edit): Dotted {
-  return [actor, counter, hasAllRemovalNotes(entry, upgraders) ? 0 : 1, '0']
+  return [actor, counter, hasAllRemovalAnnotations(entry, upgraders) ? 0 : 1, '0']
 }
 
-export function hasAllRemovalNotes({ values }: DotNode, upgraders: Upgraders): boolean {
+export function hasAllRemovalAnnotations({ values }: DotNode, upgraders: Upgraders): boolean {
   return values.every(
     ([actor, , time]) => time === 0 && (originOf(actor) !== undefined || upgraders.has(actor))
   )
@@ -42,13 +42,13 @@ export function hasAllRemovalNotes({ values }: DotNode, upgraders: Upgraders): b
 
 /**
  * For each actor, its last edit that was removed inside the entry. `undefined` if not every writer
- * has noted that.
+ * has recorded that.
  */
 export function removedInside(
   entry: DotNode,
   upgraders: Upgraders
 ): ReadonlyMap<string, number> | undefined {
-  return hasAllRemovalNotes(entry, upgraders) ? removalsOf(childOf(entry, '-')) : undefined
+  return hasAllRemovalAnnotations(entry, upgraders) ? removalsOf(childOf(entry, '-')) : undefined
 }
 
 export function removalsOf({ values }: DotNode): Map<string, number> {
@@ -59,15 +59,15 @@ export function removalsOf({ values }: DotNode): Map<string, number> {
  * The counter is stored in the place of the time, because every merge keeps the value with the
  * highest time for each actor.
  */
-export function noteOfRemovals(removals: ReadonlyMap<string, number>): DotNode {
+export function annotationOfRemovals(removals: ReadonlyMap<string, number>): DotNode {
   return leafOf(...[...removals].map(([actor, counter]): Dotted => [`-${actor}`, 1, counter, '0']))
 }
 
 /**
  * The *trace* of an actor tells how much of its work is in the entries of maps. It is the sum, over
  * all entries in these trees, of the counter of the actor's last edit there, also if that edit is
- * only noted as removed inside the entry. Only the removal of a key makes the trace smaller, which
- * is how an actor notices such a removal (`actors.ts`).
+ * only recorded as removed inside the entry. Only the removal of a key makes the trace smaller,
+ * which is how an actor notices such a removal (`actors.ts`).
  */
 export function traceOf(actor: string, ...roots: readonly DotNode[]): number {
   const lastEdits = new Map<string, number>()
@@ -98,15 +98,15 @@ export function removedAtVersion(node: DotNode, name: string): number {
   return childOf(node, `!${name}`).values[0]?.[2] ?? 0
 }
 
-/** The root that a write has made of `stored`, with the notes on what it removed. */
-export function withRemovalsNoted(stored: DotStore, root: DotNode, upgraders: Upgraders): DotNode {
-  const noted = (before: DotNode, after: DotNode, removals: Map<string, number>): DotNode => {
+/** The root that a write has made of `stored`, with the annotations on what it removed. */
+export function withRemovalsRecorded(stored: DotStore, root: DotNode, upgraders: Upgraders): DotNode {
+  const annotate = (before: DotNode, after: DotNode, removals: Map<string, number>): DotNode => {
     const changed: [string, DotNode][] = []
     for (const [name, old] of before.children) {
       const next = childOf(after, name)
       if (next === old) continue
       if (!isRemovable(name)) {
-        changed.push([name, noted(old, next, removals)])
+        changed.push([name, annotate(old, next, removals)])
         continue
       }
       const gone = old.values.filter(value => !hasDot(next, value))
@@ -117,10 +117,10 @@ export function withRemovalsNoted(stored: DotStore, root: DotNode, upgraders: Up
         changed.push([`!${name}`, leafOf(['', 0, stored.version, '0'])])
       if (!isEntry(name) || old.values.length === 0 || next.values.length === 0) continue
       const inside = removalsOf(childOf(next, '-'))
-      const entry = noted(old, next, inside)
-      changed.push([name, withChildren(entry, [['-', noteOfRemovals(inside)]])])
+      const entry = annotate(old, next, inside)
+      changed.push([name, withChildren(entry, [['-', annotationOfRemovals(inside)]])])
     }
     return changed.length === 0 ? after : withChildren(after, changed)
   }
-  return noted(stored.root, root, new Map())
+  return annotate(stored.root, root, new Map())
 }

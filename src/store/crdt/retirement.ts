@@ -15,14 +15,15 @@
 import type { DotNode, Dotted } from '../api/data-types.ts'
 import { startTimesOf, isRetired, originOf, type Writer } from './actors.ts'
 import { actorsIn, compare, leafOf, sumOf, withEachChild, type DotStore } from './dot-store.ts'
-import { noteOfRemovals, removalsOf } from './removals.ts'
+import { annotationOfRemovals, removalsOf } from './removals.ts'
 
 /**
- * How many names of a device stay when nothing else is left of them. `sinceMin` is a time in
- * seconds that is above every real counter.
+ * How many retired actors of a device stay in `seen` after their last value is gone. `sinceMin` is
+ * a time in seconds that is above every real counter.
  */
 const idle = { namesMax: 8, namesBesideEarlierMax: 64, sinceMin: 1_000_000_000 } as const
 
+/** An actor of release 0.1.0: 16 hexadecimal digits. */
 const earlierActorName = /^[\da-f]{16}$/
 
 interface StartTimes {
@@ -79,22 +80,25 @@ function retiredUntil(store: DotStore, device: string, untilMs: number): DotStor
       JSON.stringify(sumOf(old))
     ])
   }
-  const shortened = (note: DotNode): DotNode => {
-    const removals = removalsOf(note)
+  const shortened = (annotation: DotNode): DotNode => {
+    const removals = removalsOf(annotation)
     for (const actor of [...removals.keys()].filter(each => isRetired(each, until))) {
       removals.delete(actor)
       removals.set(device, Math.max(removals.get(device) ?? 0, originOf(actor)?.beganMs ?? 0))
     }
-    return noteOfRemovals(removals)
+    return annotationOfRemovals(removals)
   }
-  const below = (node: DotNode): DotNode =>
+  const retireBelow = (node: DotNode): DotNode =>
     withEachChild(node, (child, name) =>
-      name === '#' ? summed(child) : name === '-' ? shortened(child) : below(child)
+      {
+if (name === '#') return summed(child)
+return name === '-' ? shortened(child) : retireBelow(child)
+}
     )
   return {
     version: store.version,
     seen: new Map([...store.seen, ...until]),
-    root: below(store.root)
+    root: retireBelow(store.root)
   }
 }
 

@@ -1,6 +1,6 @@
 /**
- * Validation by a Standard Schema that answers at once: values are merged and read without waiting.
- * Its output is not used: a schema that strips unknown fields would drop a newer client's data.
+ * Validation by a synchronous Standard Schema: values are merged and read without waiting. Its
+ * output is not used: a schema that strips unknown fields would drop a newer client's data.
  */
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { StoreError } from '../../dynamo/core/errors.ts'
@@ -22,7 +22,7 @@ export function issuesOf(
   )
 }
 
-/** A value of 1 MiB may have 500,000 faults, each below the same long name. */
+/** A value of 1 MiB may have 500,000 issues, each below the same long name. */
 const pathsMax = 100
 const stepLengthMax = 256
 

@@ -4,12 +4,12 @@
  *
  * Say that Ann and Bob both edit an entry, and a reader stores the merge. Then a removal by Cem
  * arrives, who had seen only Ann's edit. It must take away what Ann's edit brought, and leave the
- * entry as Bob left it. So until its next edit, the entry has a note from which each snapshot can
- * be made again.
+ * entry as Bob left it. So until its next edit, the entry has an annotation from which each
+ * snapshot can be made again.
  *
- * The note says how each snapshot differs from the one before it, and the first from the merge.
- * Concurrent edits mostly differ from each other in little, so that keeps the note small however
- * many they are.
+ * The annotation is delta-encoded: it says how each snapshot differs from the one before it, and
+ * the first from the merge. Concurrent edits mostly differ from each other in little, so that keeps
+ * the annotation small however many they are.
  */
 import type { DotNode, Dotted } from '../api/data-types.ts'
 import {
@@ -25,24 +25,24 @@ import {
 } from './dot-store.ts'
 
 /**
- * One entry for each edit. Without a note that fits, as after a merge by a page of release 0.1.0,
- * it is the entry as a whole.
+ * One entry for each edit. Without an annotation that fits, as after a merge by a page of release
+ * 0.1.0, it is the entry as a whole.
  */
 export function snapshotsOf(entry: DotNode): readonly DotNode[] {
-  const [note] = childOf(entry, '?').values
+  const [annotation] = childOf(entry, '?').values
   const whole = withoutSnapshots(entry)
-  if (note === undefined) return [whole]
+  if (annotation === undefined) return [whole]
   let snapshot = whole
-  const snapshots = list(parsed(note[3])).map(step => {
-    const [lacks, has] = list(step, 2)
-    return (snapshot = plus(minus(snapshot, nodeOf(lacks)), nodeOf(has)))
+  const snapshots = list(parsed(annotation[3])).map(step => {
+    const [removed, has] = list(step, 2)
+    return (snapshot = plus(minus(snapshot, nodeOf(removed)), nodeOf(has)))
   })
   const edits = (nodes: readonly DotNode[]): string =>
     String(nodes.flatMap(({ values }) => values.map(String)).sort())
   return edits(snapshots) === edits([whole]) ? snapshots : [whole]
 }
 
-/** The merged entry with the note on these snapshots. */
+/** The merged entry with the annotation on these snapshots. */
 export function withSnapshots(merged: DotNode, snapshots: readonly DotNode[]): DotNode {
   const steps = snapshots.map((snapshot, index) => {
     const previous = snapshots[index - 1] ?? merged
@@ -62,7 +62,7 @@ export function plus(node: DotNode, more: DotNode): DotNode {
   )
   return {
     ...withChildren(node, children),
-    values: [...unlike(node.values, more.values), ...more.values]
+    values: [...difference(node.values, more.values), ...more.values]
   }
 }
 
@@ -71,11 +71,11 @@ function minus(node: DotNode, less: DotNode): DotNode {
   if (less === node) return emptyNode
   return {
     ...withEachChild(node, (child, name) => minus(child, childOf(less, name))),
-    values: unlike(node.values, less.values)
+    values: difference(node.values, less.values)
   }
 }
 
-function unlike(values: readonly Dotted[], others: readonly Dotted[]): readonly Dotted[] {
+function difference(values: readonly Dotted[], others: readonly Dotted[]): readonly Dotted[] {
   const texts = new Set(others.map(String))
   return values.filter(value => !texts.has(String(value)))
 }

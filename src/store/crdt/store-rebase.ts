@@ -80,11 +80,11 @@ function withChange(rebase: Rebase, onto: DotStore): DotStore | undefined {
       const path = pathTo(parent, name)
       if (isField(name)) return visit(was, is, path)
       if (isLeaf(name)) return leafAfter(rebase, onto, { name, path, was, merged: is })
-      // The note that an upgrade's element was removed goes with that removal.
+      // The annotation that an upgrade's element was removed goes with that removal.
       if (name.startsWith('!'))
         return rebase.change.leaves.has(pathTo(parent, name.slice(1))) ? is : was
-      const stays = (note: Dotted): boolean =>
-        hasDot(was, note) || isActorOf(device, actorOfAttempt(note))
+      const stays = (annotation: Dotted): boolean =>
+        hasDot(was, annotation) || isActorOf(device, actorOfAttempt(annotation))
       return name === '@' ? leafOf(...is.values.filter(stays)) : was
     }
     return withChildren(
@@ -118,15 +118,15 @@ function leafAfter(
   { seen }: DotStore,
   { name, path, was, merged }: MergedLeaf
 ): DotNode {
-  const noted = change.leaves.get(path)
+  const ownChange = change.leaves.get(path)
   if (name === '=') {
-    const inOrder = [...was.values, ...(noted ?? [])].sort(byTime)
+    const inOrder = [...was.values, ...(ownChange ?? [])].sort(byTime)
     return leafOf(...new Map(inOrder.map(value => [value[0], value])).values())
   }
   const own = merged.values.filter(([actor]) => isActorOf(device, actor))
-  const isTaken = noted !== undefined || (keepsRestated && own.some(dot => !hasSeen(seen, dot)))
+  const isTaken = ownChange !== undefined || (keepsRestated && own.some(dot => !hasSeen(seen, dot)))
   if (!isTaken) return was
-  return name === '#' ? leafOf(...lastCounts([...was.values, ...own, ...(noted ?? [])])) : merged
+  return name === '#' ? leafOf(...lastCounts([...was.values, ...own, ...(ownChange ?? [])])) : merged
 }
 
 /**

@@ -1,12 +1,13 @@
 /**
- * Lets an old page move an entry, or put it back, with the fields that it does not know. Ada sets a
- * due date. Ben's tab reads only the title, and drags the card to another list. His `put` cannot
- * state the date, so his page remembers it and adds it (`README.md`).
+ * Preserves unknown fields, as protobuf does. It lets an old page move an entry, or put it back,
+ * with the fields that it does not know. Ada sets a due date. Ben's tab reads only the title, and
+ * drags the card to another list. His `put` cannot state the date, so his page remembers it and
+ * adds it (`README.md`).
  */
 import { unknownFieldsBytesMax } from '../../dynamo/core/limits.ts'
 import type { DataType, DotNode, Dotted, Edit } from '../api/data-types.ts'
 import { moved } from './carried-counts.ts'
-import { CreatedParts, namesakesMax } from './created-parts.ts'
+import { CreatedParts, pathsPerIdMax } from './created-parts.ts'
 import { editedKey } from './edited-key.ts'
 import {
   childOf,
@@ -33,9 +34,9 @@ import {
 
 type Type = DataType<unknown>
 
-/** What the format of one entry tells the memory, and asks of it. */
+/** The cache of unknown fields, as the format of one entry uses it. */
 export interface EntryFields {
-  note(store: DotStore, how: 'read' | 'delete'): void
+  track(store: DotStore, how: 'read' | 'delete'): void
   /** False if nothing is known that a new entry under this id could take. */
   mayCarry(): boolean
   /** The store `after` an edit, in which what was moved or put back has all its fields. */
@@ -75,36 +76,36 @@ export class UnknownFields {
   of(site: Site, type: Type, ownVersion: number): EntryFields {
     const top = (): Part => ({ type, place: topOf(site) })
     return {
-      note: ({ root, version }, how) => {
+      track: ({ root, version }, how) => {
         const newer = version > ownVersion ? version : undefined
-        if (how === 'delete') this.#noteRemoved(top(), root, site.nowMs(), newer)
+        if (how === 'delete') this.#trackRemoved(top(), root, site.nowMs(), newer)
         else if (newer !== undefined || this.#sources.has(site.id) || hasUnknown(type, root))
           this.#remember(top(), root, newer, undefined)
       },
       mayCarry: () => this.#sources.has(site.id),
       carriedInto: (before, after, edit) => {
         if (before !== undefined)
-          eachLacking(top(), before.root, after.root, (part, node) =>
-            this.#noteRemoved(part, node, site.nowMs())
+          forEachMissingKey(top(), before.root, after.root, (part, node) =>
+            this.#trackRemoved(part, node, site.nowMs())
           )
         const amendments: Amendment[] = []
-        const add = (part: Part, node: DotNode): void => this.#noteNew(part, node, site, amendments)
+        const add = (part: Part, node: DotNode): void => this.#trackNew(part, node, site, amendments)
         if (before === undefined) add(top(), after.root)
-        else eachLacking(top(), after.root, before.root, add)
+        else forEachMissingKey(top(), after.root, before.root, add)
         return withAmendments(after, amendments, edit)
       }
     }
   }
 
   /** This page has deleted all entries of the list. */
-  noteCleared(list: string, nowMs: number): void {
+  markCleared(list: string, nowMs: number): void {
     for (const source of [...this.#sources.values()].flat())
       if (source.place.list === list && source.removedAtMs === undefined)
-        this.#noteRemoved(source, source.node, nowMs, source.version)
+        this.#trackRemoved(source, source.node, nowMs, source.version)
   }
 
   /** Finds the source of a new part, or else those of the parts in it. */
-  #noteNew(part: Part, node: DotNode, site: Site, amendments: Amendment[]): void {
+  #trackNew(part: Part, node: DotNode, site: Site, amendments: Amendment[]): void {
     if (part.type.shape === undefined) return
     const { key, path } = part.place
     const atMs = site.nowMs()
@@ -113,10 +114,10 @@ export class UnknownFields {
       .findLast(each => mayMove(each, part) && isEqual(each, node))
     if (source !== undefined) return void amendments.push(amendmentOf(source, part))
     this.#created.add({ ...part, site, atMs })
-    for (const [inner, child] of partsIn(part, node)) this.#noteNew(inner, child, site, amendments)
+    for (const [inner, child] of partsIn(part, node)) this.#trackNew(inner, child, site, amendments)
   }
 
-  #noteRemoved(part: Part, node: DotNode, nowMs: number, version?: number): void {
+  #trackRemoved(part: Part, node: DotNode, nowMs: number, version?: number): void {
     const source = this.#remember(part, node, version, nowMs)
     if (source === undefined) return
     const targets = this.#created
@@ -127,7 +128,7 @@ export class UnknownFields {
       )
     // Which of them equal the source shows only when they are read.
     for (const target of targets) target.site.amend(amendmentOf(source, target))
-    for (const [inner, child] of partsIn(part, node)) this.#noteRemoved(inner, child, nowMs)
+    for (const [inner, child] of partsIn(part, node)) this.#trackRemoved(inner, child, nowMs)
   }
 
   /** Returns the source, if the part is one. */
@@ -146,7 +147,7 @@ export class UnknownFields {
         ? { ...part, node, version, removedAtMs, bytes: bytesOf(node) }
         : undefined
     const others = all.filter(({ place }) => place.path !== path)
-    this.#set(key, source === undefined ? others : [...others, source].slice(-namesakesMax))
+    this.#set(key, source === undefined ? others : [...others, source].slice(-pathsPerIdMax))
     if (this.#bytes > unknownFieldsBytesMax)
       for (const oldest of this.#sources.keys())
         if (this.#bytes > unknownFieldsBytesMax / 2 && oldest !== key) this.#set(oldest, [])
@@ -171,7 +172,7 @@ function* partsIn(part: Part, node: DotNode): Iterable<readonly [Part, DotNode]>
 }
 
 /** Calls `found` for each key of a map that is below `node`, and not below `other`. */
-function eachLacking(
+function forEachMissingKey(
   part: Part,
   node: DotNode,
   other: DotNode,
@@ -179,11 +180,11 @@ function eachLacking(
 ): void {
   for (const [name, child] of node.children) {
     const type = part.type.typeAt?.(name)
-    const rival = childOf(other, name)
-    if (type?.shape === undefined || rival === child) continue
+    const counterpart = childOf(other, name)
+    if (type?.shape === undefined || counterpart === child) continue
     const inner = { ...part, type, place: below(part.place, name, child) }
-    if (isEntry(name) && rival === emptyNode) found(inner, child)
-    else eachLacking(inner, child, rival, found)
+    if (isEntry(name) && counterpart === emptyNode) found(inner, child)
+    else forEachMissingKey(inner, child, counterpart, found)
   }
 }
 
@@ -222,7 +223,7 @@ function amendmentOf(source: Source, { place }: Part): Amendment {
     version: place.names.length === 0 ? source.version : undefined,
     change: (node, edit, carried) =>
       isEqual(source, node)
-        ? completed(source.type, node, {
+        ? withUnknownFields(source.type, node, {
             old: source.node,
             from: source.place,
             to: place,
@@ -254,7 +255,7 @@ function inside({ old, from, to, edit, carried }: Copying, name: string): Copyin
 }
 
 /** The node with all that `type` cannot read of the old one. What the node has already stays. */
-function completed(type: Type, node: DotNode, copying: Copying): DotNode {
+function withUnknownFields(type: Type, node: DotNode, copying: Copying): DotNode {
   const { old, edit } = copying
   if (type.typeAt === undefined) {
     const isUnchanged =
@@ -269,17 +270,17 @@ function completed(type: Type, node: DotNode, copying: Copying): DotNode {
       const added =
         inner === undefined
           ? copied(inside(copying, name))
-          : completed(inner, child, inside(copying, name))
+          : withUnknownFields(inner, child, inside(copying, name))
       return added.children.size === 0 ? [] : [[name, added] as const]
     }
     if (inner === undefined || child === emptyNode) return []
-    const next = completed(inner, child, inside(copying, name))
+    const next = withUnknownFields(inner, child, inside(copying, name))
     return next === child ? [] : [[name, isEntry(name) ? editedKey(next, edit) : next] as const]
   })
   return changed.length === 0 ? node : withChildren(node, changed)
 }
 
-/** The values below a node, as this edit writes them. Notes stay behind. */
+/** The values below a node, as this edit writes them. Annotations stay behind. */
 function copied(copying: Copying): DotNode {
   const { old, from, to, edit, carried } = copying
   const dot: Dotted = [edit.actor, edit.counter, 0, '0']
@@ -304,7 +305,7 @@ function copied(copying: Copying): DotNode {
 function registerOf(old: DotNode, edit: Edit, earliestMs: number): DotNode {
   const value = latest(childOf(old, '=').values)
   if (value === undefined) return emptyNode
-  const [actor, counter] = edit.registerActor === undefined ? [edit.actor, edit.counter] : ['', 0]
+  const { actor, counter } = edit.registerActor === undefined ? edit : { actor: '', counter: 0 }
   return leafOf([actor, counter, Math.max(value[2], earliestMs), value[3]])
 }
 

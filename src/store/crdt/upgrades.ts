@@ -3,9 +3,9 @@
  * devices both upgrade an entry from kilograms to grams, each from the value that it has. If both
  * upgrades counted, a counter would be converted twice.
  *
- * So an upgrade writes under actors of its own, and leaves a note at the root. The upgrade to the
- * highest version wins, and among those the one from the latest value. A merge drops all that the
- * others wrote. What people edited afterwards has their dots, and stays.
+ * So an upgrade writes under actors of its own, and leaves an annotation at the root. The upgrade
+ * to the highest version wins, and among those the one from the latest value. A merge drops all
+ * that the others wrote. What people edited afterwards has their dots, and stays.
  */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../dynamo/core/bytes/hash.ts'
@@ -31,7 +31,7 @@ import {
   withEachChild,
   type DotStore
 } from './dot-store.ts'
-import { withRemovalsNoted } from './removals.ts'
+import { withRemovalsRecorded } from './removals.ts'
 
 interface Upgrade {
   /** Also the actor of the registers that it wrote outside maps. */
@@ -93,7 +93,7 @@ export function upgraded<Value>(
     (originalOf(stored) ?? '^') +
     hashOf(sortedJson([version, actor, earlier?.name, value])).slice(0, 10)
   const actors = [...(earlier?.actors ?? []), ...(additions === undefined ? [] : [actor]), name]
-  const root = withRemovalsNoted({ ...stored, root: base }, writtenBy(actor, name), upgraders)
+  const root = withRemovalsRecorded({ ...stored, root: base }, writtenBy(actor, name), upgraders)
   const seen = additions === undefined ? stored.seen : new Map(stored.seen).set(actor, 1)
   const needsSource =
     losesRemovables(base, root) || upgradesIn(stored).some(({ source }) => source.size > 0)
@@ -106,7 +106,7 @@ export function upgraded<Value>(
     Math.max(recencyOf(stored), (upgradesIn(rival)[0]?.recency ?? 0) + 1),
     recognisedRecency - 1
   )
-  return withNote(
+  return withAnnotation(
     { version, seen, root },
     { name, from: stored.version, to: version, recency, actors, source }
   )
@@ -136,7 +136,7 @@ export function winnerOf(store: DotStore): string | undefined {
 }
 
 /**
- * The name of the note on the original, with which the name of an upgrade that is made of it
+ * The name of the annotation on the original, with which the name of an upgrade that is made of it
  * begins.
  */
 function originalOf({ root }: DotStore): string | undefined {
@@ -216,16 +216,16 @@ export function withOneUpgrade(store: DotStore, original?: DotStore): DotStore {
 /**
  * Say that Ann's upgrade fills a stock counter with 10, and she takes 8. Then Bob's upgrade wins,
  * which fills it with 5. The counter would show -3, which nobody meant. So in that case the count
- * that Ann saw stays in place of the winner's. The `note` is made in `data-types.ts`.
+ * that Ann saw stays in place of the winner's. The `annotation` is made in `data-types.ts`.
  */
 function withoutOverdraft(
   upgrades: readonly Upgrade[],
   winner: Upgrade | undefined,
   rest: DotNode,
   all: DotNode,
-  note: DotNode
+  annotation: DotNode
 ): DotNode {
-  const [taken] = note.values
+  const [taken] = annotation.values
   if (taken === undefined || taken[2] === 0 || winner === undefined) return rest
   const [actor, json] = list(parsed(taken[3]), 2).map(string) as [string, string]
   const isWinner = (each: string): boolean => winner.actors.includes(each)
@@ -281,9 +281,9 @@ function convertsUnseenEdit(
 }
 
 /**
- * Adds the note that release 0.1.0 did not write. Its upgrades are known by their actors, which
- * are hashes of what they added. They win over others to the same version, because their registers
- * cannot be told from those that people wrote.
+ * Adds the annotation that release 0.1.0 did not write. Its upgrades are known by their actors,
+ * which are hashes of what they added. They win over others to the same version, because their
+ * registers cannot be told from those that people wrote.
  */
 export function withUpgradesRecognised(store: DotStore): DotStore {
   if (store.version < 2) return store
@@ -306,7 +306,7 @@ export function withUpgradesRecognised(store: DotStore): DotStore {
   const name = `^${hashOf(JSON.stringify([store.version, own])).slice(0, 10)}`
   const from = Math.min(...found.map(upgrade => upgrade.from))
   const actors = [...(upgradesIn(store).find(({ to }) => to <= from)?.actors ?? []), ...own, name]
-  return withNote(store, {
+  return withAnnotation(store, {
     name,
     from,
     to: store.version,
@@ -362,8 +362,8 @@ export function hashOf(text: string): string {
   return toHex(sha256(utf8(text)))
 }
 
-function withNote(store: DotStore, { name, from, to, recency, actors, source }: Upgrade): DotStore {
-  const note: Dotted = [
+function withAnnotation(store: DotStore, { name, from, to, recency, actors, source }: Upgrade): DotStore {
+  const annotation: Dotted = [
     name,
     from,
     recency,
@@ -375,7 +375,7 @@ function withNote(store: DotStore, { name, from, to, recency, actors, source }: 
   ]
   return {
     ...store,
-    root: withChildren(store.root, [['^', leafOf(...childOf(store.root, '^').values, note)]])
+    root: withChildren(store.root, [['^', leafOf(...childOf(store.root, '^').values, annotation)]])
   }
 }
 

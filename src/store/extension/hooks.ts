@@ -20,8 +20,8 @@ export interface PeerHooks extends WriteCheck, UserLimit {
   engine?: EngineView
   /**
    * Is absent without a continuous backup. It resolves when all that the peer has committed is in
-   * the backup, or at once while the bucket is away. It never rejects, and it never resolves on a
-   * server that another one has fenced.
+   * the backup, or at once while the bucket is unreachable. It never rejects, and it never resolves
+   * on a server that another one has fenced.
    */
   awaitBackup?: (priority?: BackupPriority) => Promise<void>
   /**

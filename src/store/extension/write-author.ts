@@ -1,6 +1,6 @@
 /**
- * Says on whose behalf a back end or a command writes, for histories and hooks. It follows the calls
- * of a function through each `await`, so an app need not pass it to each write.
+ * Says on whose behalf a back end or a command writes, for histories and hooks. `AsyncLocalStorage`
+ * carries the author through each `await`, so an app need not pass it to each write.
  */
 
 /** The way by which a change has reached the server. `'server'` is any other code of a back end. */
@@ -43,7 +43,10 @@ const shared = globalThis as {
   process?: { getBuiltinModule?(name: string): unknown }
 }
 
-/** Node.js 22 pays for that with each promise, so it is off until something needs the authors. */
+/**
+ * Node.js 22 pays for `AsyncLocalStorage` with each promise, so it is off until something needs the
+ * authors.
+ */
 export function trackAuthors(): void {
   const hooks = shared.process?.getBuiltinModule?.('node:async_hooks') as
     | { readonly AsyncLocalStorage: new () => Scopes }

@@ -63,7 +63,7 @@ import type {
 } from '../api/members.ts'
 import { planChange } from '../engine/cluster/change-plan.ts'
 import { placement, ringInfo } from '../engine/cluster/ring-view.ts'
-import { writeBatch, type BatchDeps } from './collections/batch.ts'
+import { writeBatch, type BatchDependencies } from './collections/batch.ts'
 import { Clearings } from './collections/clearing.ts'
 import { Collections } from './collections/collection.ts'
 import { Editor } from './collections/editor.ts'
@@ -116,7 +116,7 @@ export class PublicPeer extends EventTarget implements Peer {
   readonly #mirrors: Mirrors
   readonly #clearings: Clearings
   readonly #collections: Collections
-  readonly #batchDeps: BatchDeps
+  readonly #batchDeps: BatchDependencies
   readonly #parts = new TabParts(caller => this.#link.call('offerParts', caller))
   #refused: Live<RefusedWrites> | undefined
   #group: Live<GroupState> | undefined

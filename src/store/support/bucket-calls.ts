@@ -25,7 +25,7 @@ const firstDeadlineMs = 2000
 const deadlineFactors = [1, 2, 4, 15] as const
 const factorMax = Math.max(...deadlineFactors)
 export const silenceMsMax: number = firstDeadlineMs * factorMax
-/** The last attempt so succeeds on a link of 20 kB/s. */
+/** With this rate, the last attempt succeeds on a link of 20 kB/s. */
 const bytesPerMs = 300
 const requestsAtOnce = 32
 /** The pauses of a throttled call add up to over a second, since R2 takes one write a second to a key. */

@@ -13,6 +13,10 @@ import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
  */
 const UNSAFE = /[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu
 const UNSAFE_BUT_NEWLINE = /(?!\n)[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu
+/**
+ * A key that is empty, begins like another form of {@link keyText}, begins or ends with whitespace,
+ * or has an unsafe character or U+FFFD.
+ */
 const NEEDS_QUOTES = /^$|^["[\s]|^hex:|\s$|[\uFFFD\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/u
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 

@@ -61,7 +61,7 @@ export function grantOf(given: unknown): Grant {
     reader.problem('ERR_OPTIONS', 'itemsMax needs write: true')
   // A user that is undefined by mistake must not grant the entries of all users.
   const hasAuthor = Object.hasOwn(Object(given) as object, 'author')
-  const ending = hasAuthor ? endingIn(reader, grant, exact) : undefined
+  const ending = hasAuthor ? authorSuffixIn(reader, grant, exact) : undefined
   const label = reader.text('label', '', keyBytesMax)
   if (label !== '' && grant.write) reader.problem('ERR_OPTIONS', 'label cannot go with write: true')
   reader.finish()
@@ -74,7 +74,7 @@ export function grantOf(given: unknown): Grant {
   }
 }
 
-function endingIn(reader: OptionReader, grant: Grant, isExact: boolean): Uint8Array | undefined {
+function authorSuffixIn(reader: OptionReader, grant: Grant, isExact: boolean): Uint8Array | undefined {
   const author = reader.text('author', '', userBytesMax, reader.get('author') ?? '')
   if (!grant.write || isExact || isForRooms(grant))
     reader.problem('ERR_OPTIONS', 'author needs write: true, and a prefix that covers lists')

@@ -57,16 +57,16 @@ export function live<Value>(
           if (signal.aborted || (value === current && !hasShownOther)) return
           hasShownOther = false
           current = value
-          for (const tell of listeners) void tell()
+          for (const notify of listeners) void notify()
         }, signal)
       }
       // Async, so that a listener's exception is reported by the platform and stops no other
       // listener.
-      const tell = async (): Promise<void> => listener(current)
-      listeners.add(tell)
-      void tell()
+      const notify = async (): Promise<void> => listener(current)
+      listeners.add(notify)
+      void notify()
       return () => {
-        if (!listeners.delete(tell) || listeners.size > 0) return
+        if (!listeners.delete(notify) || listeners.size > 0) return
         following?.abort()
         following = undefined
       }
@@ -81,14 +81,14 @@ export interface Cell<Value> extends Live<Value> {
 
 export function cell<Value>(first: Value): Cell<Value> {
   let current = first
-  let tell: ((value: Value) => void) | undefined
-  const { subscribe } = live(first, set => (tell = set)(current))
+  let notify: ((value: Value) => void) | undefined
+  const { subscribe } = live(first, set => (notify = set)(current))
   return {
     subscribe,
     snapshot: () => current,
     set: value => {
       current = value
-      tell?.(value)
+      notify?.(value)
     }
   }
 }

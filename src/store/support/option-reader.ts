@@ -10,7 +10,7 @@ import { didYouMean } from '../../dynamo/core/text/did-you-mean.ts'
 import { StoreError, type ErrorCode } from '../../dynamo/core/errors.ts'
 import { kindOf, reasonOf, utf8Bytes } from './text.ts'
 
-/** A fault of one option. */
+/** A problem of one option. */
 interface Problem {
   readonly code: ErrorCode
   readonly message: string
@@ -152,7 +152,9 @@ export class OptionReader {
     return complete === true ? (value as Value) : undefined
   }
 
-  /** Throws one error that lists everything that is wrong; its code is that of the first fault. */
+  /**
+   * Throws one error that lists everything that is wrong; its code is that of the first problem.
+   */
   finish(): void {
     const [first] = this.#problems
     if (first === undefined) return

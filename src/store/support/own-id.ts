@@ -1,12 +1,15 @@
 /** The ids of own entries end in their author's name, such as `0mjq3k8z1-9f2c4e6a8b0d~ada`. */
 import { userInKey, userOfKey } from './user-name.ts'
 
-/** It has `~` only at its start. So the ending of `x~ada` is not an ending of `ada`'s too. */
+/**
+ * The author suffix. It has `~` only at its start, so the suffix of the user `x~ada` does not end
+ * in that of `ada`.
+ */
 export function endingOf(user: string): string {
   return `~${userInKey(user).replaceAll('~', '%7E')}`
 }
 
-/** The user whose ending the id has, if any. */
+/** The user whose suffix the id has, if any. */
 export function userOfId(id: string): string | undefined {
   const at = id.lastIndexOf('~')
   const user = at < 0 ? undefined : userOfKey(id.slice(at + 1).replaceAll('%7E', '~'))

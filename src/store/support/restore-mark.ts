@@ -8,7 +8,7 @@ export const restoredKey = '@restored'
 /** Release 0.5.0 writes only the first key, so this one counts while both name the same time. */
 const detailsKey = '@restored-from'
 
-interface Marked {
+interface KeyValueStore {
   get(key: string, options: object): Promise<{ readonly texts: readonly (string | undefined)[] }>
   update(key: string, change: () => string): Promise<unknown>
 }
@@ -28,14 +28,17 @@ export interface RestoreMark {
 }
 
 export interface RestoredBackup {
-  /** When the backup began, or the moment of the stream's last piece. */
+  /** When the backup began, or the time of a continuous backup's last segment. */
   readonly backupAtMs?: number | undefined
-  /** True for the end of a stream, which has each withdrawal. So open invitations stay valid. */
+  /**
+   * True for the latest restore point of a continuous backup, which has every revocation. So open
+   * invitations stay valid.
+   */
   readonly isEndOfStream?: boolean | undefined
 }
 
 export async function markRestored(
-  peer: Marked,
+  peer: KeyValueStore,
   { backupAtMs = 0, isEndOfStream = false }: RestoredBackup = {}
 ): Promise<void> {
   const last = await lastRestore(peer)
@@ -55,7 +58,7 @@ export async function markRestored(
 
 /** Milliseconds since 1970, and 0 if there has been no restore. */
 export async function restoredAtMs(
-  peer: Pick<Marked, 'get'>,
+  peer: Pick<KeyValueStore, 'get'>,
   quorum: object = {}
 ): Promise<number> {
   const { texts } = await peer.get(restoredKey, quorum)
@@ -63,7 +66,7 @@ export async function restoredAtMs(
 }
 
 export async function lastRestore(
-  peer: Pick<Marked, 'get'>,
+  peer: Pick<KeyValueStore, 'get'>,
   quorum: object = {}
 ): Promise<RestoreMark> {
   const atMs = await restoredAtMs(peer, quorum)

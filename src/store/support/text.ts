@@ -52,9 +52,8 @@ export function kindOf(value: unknown): string {
 /** The message of any thrown value. */
 export function reasonOf(error: unknown): string {
   try {
-    return error instanceof Error
-      ? error.message
-      : typeof error === 'string'
+    if (error instanceof Error) return error.message
+return typeof error === 'string'
         ? error
         : `${kindOf(error)} was thrown`
   } catch {

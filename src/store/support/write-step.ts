@@ -5,7 +5,7 @@
  */
 export const writeStep: unique symbol = Symbol.for('dynamesh.step')
 
-/** Under that key, the options have an object in which the check notes its answer. */
+/** Under that key, the options have an object in which the validator stores its answer. */
 export function isStep(options: unknown): true | undefined {
   return (options as { [writeStep]?: { isStep?: true } } | undefined)?.[writeStep]?.isStep
 }

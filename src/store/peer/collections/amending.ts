@@ -1,4 +1,7 @@
-/** Writes what a delete adds to the entry that a put has moved (`store/crdt/moves.ts`). */
+/**
+ * Batches the follow-up writes of moves. If the put of a move comes before its delete, the delete
+ * adds the old counts and unknown fields to the new entry (`store/crdt/moves.ts`).
+ */
 import type { Amendment } from '../../crdt/moves.ts'
 
 type Write = (amendments: readonly Amendment[]) => Promise<unknown>
@@ -18,7 +21,8 @@ export class Amending {
         this.#collected.delete(entry)
         await write(amendments)
       })
-      // The delete has gone its way. The sync state tells of this write as of any other.
+      // The delete does not fail with this write. The sync state reports the error, as for any
+      // other write.
       .catch(() => undefined)
       .finally(() => this.#writes.delete(writing))
     this.#writes.add(writing)

@@ -28,7 +28,7 @@ import type { Editor } from './editor.ts'
 import { isAtOwners, type Format } from './formats.ts'
 import { json } from './json-codec.ts'
 
-const copies = json<unknown>()
+const jsonCodec = json<unknown>()
 
 type Siblings = readonly SiblingInfo[]
 
@@ -40,7 +40,7 @@ interface Step {
   /** 0 for never. `undefined` keeps the expiry that was read. */
   readonly expiresAtMs?: number | undefined
   /** Only for the delete of an entry. */
-  readonly noteDelete?: Format<unknown>['noteDelete']
+  readonly onDelete?: Format<unknown>['onDelete']
 }
 
 /** A key of a batch, and its steps in their order. */
@@ -49,7 +49,7 @@ interface Edit {
   readonly steps: Step[]
 }
 
-export interface BatchDeps {
+export interface BatchDependencies {
   readonly link: Link
   readonly collections: Collections
   readonly editor: Editor
@@ -59,12 +59,12 @@ export interface BatchDeps {
 }
 
 export async function writeBatch(
-  deps: BatchDeps,
+  dependencies: BatchDependencies,
   fill: unknown,
   options: unknown
 ): Promise<BatchResult> {
-  const { link, edits, clearings } = deps
-  const batch = new CollectedBatch(deps)
+  const { link, edits, clearings } = dependencies
+  const batch = new CollectedBatch(dependencies)
   const request = preparing(link, undefined, () => {
     link.mustRun()
     const checked = checkRequestOptions(link.options, 'batch', options)
@@ -83,18 +83,18 @@ export async function writeBatch(
     }
     for (const [index, { siblings, plan }] of question.rounds.entries()) {
       // A card that is moved keeps its counts, also if its put comes before its delete.
-      batch.noteDeletesAt(question.from + index, siblings)
+      batch.reportDeletesAt(question.from + index, siblings)
       pending[question.from + index]?.setRequest(plan.requestId)
     }
     return question.rounds.map((round, index) => batch.writeAt(question.from + index, round))
   }
   try {
-    const result = await deps.collections.amending.after(() =>
+    const result = await dependencies.collections.amending.after(() =>
       clearings.afterClears(keys, () =>
         link.call('batch', { signal: request.signal, back }, asked, request)
       )
     )
-    batch.noteSuccess()
+    batch.markSuccess()
     await release(true)
     return result
   } finally {
@@ -103,7 +103,7 @@ export async function writeBatch(
 }
 
 class CollectedBatch {
-  readonly #deps: BatchDeps
+  readonly #dependencies: BatchDependencies
   readonly #edits: Edit[] = []
   readonly #byName = new Map<string, Edit>()
   readonly #writers: Writer[] = []
@@ -112,8 +112,8 @@ class CollectedBatch {
   /** Of the values that were copied while the application's function ran. */
   #copiedBytes = 0
 
-  constructor(deps: BatchDeps) {
-    this.#deps = deps
+  constructor(dependencies: BatchDependencies) {
+    this.#dependencies = dependencies
   }
 
   get keys(): readonly BatchKey[] {
@@ -133,22 +133,22 @@ class CollectedBatch {
       (target: unknown, ...input: readonly unknown[]): void => {
         if (!isOpen) throw notSynchronous()
         this.#steps++
-        this.#mustFit()
-        const writing = this.#deps.collections.writingOf(target)
+        this.#checkLimits()
+        const writing = this.#dependencies.collections.writingOf(target)
         const key =
           writing === undefined ? keyOf(target) : keyBytes(entryKey(writing.list, input[0]))
-        naming(key, () =>
+        withKeyInErrors(key, () =>
           writing === undefined
             ? this.#addOfKey(kind, key, input)
             : this.#addOfEntry(kind, key, writing, input)
         )
-        this.#mustFit()
+        this.#checkLimits()
       }
     try {
       const batch: Batch = { put: call('put'), update: call('update'), delete: call('delete') }
       const result = (fill as (batch: Batch) => unknown)(batch)
       // The function may have caught the error, and a part of a batch must not be written.
-      if (!(result instanceof Promise)) return this.#mustFit()
+      if (!(result instanceof Promise)) return this.#checkLimits()
       // The caller hears of the cause. A late write of that function would only repeat it.
       result.catch(() => undefined)
       throw notSynchronous()
@@ -157,36 +157,37 @@ class CollectedBatch {
     }
   }
 
-  noteDeletesAt(index: number, siblings: Siblings): void {
-    for (const step of (this.#edits[index] as Edit).steps) step.noteDelete?.(siblings)
+  reportDeletesAt(index: number, siblings: Siblings): void {
+    for (const step of (this.#edits[index] as Edit).steps) step.onDelete?.(siblings)
   }
 
   /** The write for the key with this index, of what the running peer has read of it. */
   writeAt(index: number, { siblings, plan, isKept }: UpdateRound): PlannedWrite | undefined {
     const { asked, steps } = this.#edits[index] as Edit
-    let [now, write]: [Siblings, PlannedWrite | undefined] = [siblings, undefined]
+    let current: Siblings = siblings
+let write: PlannedWrite | undefined = [siblings, undefined]
     for (const step of steps) {
-      const value = naming(asked.key, () => step.valueAfter(now, isKept))
+      const value = withKeyInErrors(asked.key, () => step.valueAfter(current, isKept))
       if (value === 'unchanged') continue
-      const expiresAtMs = step.expiresAtMs ?? keptExpiryMs(now)
+      const expiresAtMs = step.expiresAtMs ?? keptExpiryMs(current)
       write = { ...plan, value, expiresAtMs, isStep: steps.some(({ format }) => format?.isStep) }
       if (step === steps.at(-1)) break
-      const own = value && this.#deps.editor.sibling(value, now)
-      now = own === undefined ? [] : [{ ...own, expiresAt: expiresAtMs || undefined }]
+      const own = value && this.#dependencies.editor.sibling(value, current)
+      current = own === undefined ? [] : [{ ...own, expiresAt: expiresAtMs || undefined }]
     }
     const bytes = write?.value?.length ?? 0
-    naming(asked.key, () => mustFit(bytes))
+    withKeyInErrors(asked.key, () => mustFit(bytes))
     this.#bytes += asked.key.length + bytes
     if (this.#bytes > batchBytesMax) throw tooLarge()
     const mayExist = 'context' in asked || siblings.some(({ value }) => value !== undefined)
     return write?.value !== undefined || mayExist ? write : undefined
   }
 
-  noteSuccess(): void {
-    for (const writer of this.#writers) writer.noteSuccess()
+  markSuccess(): void {
+    for (const writer of this.#writers) writer.markSuccess()
   }
 
-  #mustFit(): void {
+  #checkLimits(): void {
     if (this.#steps > batchWritesMax || this.#copiedBytes > batchBytesMax) throw tooLarge()
   }
 
@@ -199,32 +200,32 @@ class CollectedBatch {
     const entry = entryKey(list, id)
     const format = formats(id as string, (options as BatchEntryOptions | undefined)?.expiresAt)
     const bytesOf = (siblings: Siblings, value: unknown, isKept?: boolean): Uint8Array => {
-      const writer = this.#deps.editor.writer(entry, kind === 'put')
+      const writer = this.#dependencies.editor.writer(entry, kind === 'put')
       this.#writers.push(writer)
       return format.write(siblings, value, writer, isKept)
     }
     // The user has acted on what a screen shows, so such a write does not wait for the owners.
     // But an update of yesterday's copy would undo what others have done since.
     const waitPolicy = (): WaitPolicy => {
-      const shown = this.#deps.edits.shown(key)
-      const isFit = shown !== undefined && (shown.isEditable || kind === 'delete')
-      return isFit && hasValue(shown.siblings) ? 'never' : 'always'
+      const shown = this.#dependencies.edits.shown(key)
+      const isUsable = shown !== undefined && (shown.isEditable || kind === 'delete')
+      return isUsable && hasValue(shown.siblings) ? 'never' : 'always'
     }
     switch (kind) {
       case 'put': {
         const expiresAtMs = this.#expiryOf(options, encode && 'batch put') ?? 0
         const { context } = (options ?? {}) as BatchEntryOptions
         // The caller may change its value before the key has been read.
-        const bytes = encode === undefined ? copies.encode(given) : encode(given)
+        const bytes = encode === undefined ? jsonCodec.encode(given) : encode(given)
         const stored = encode && (format.sealed?.(bytes) ?? valueBytes(bytes))
         const valueAfter: Step['valueAfter'] = stored
           ? constant(stored, format.check, context === undefined)
-          : siblings => bytesOf(siblings, copies.decode(bytes))
+          : siblings => bytesOf(siblings, jsonCodec.decode(bytes))
         // A data type can store a value in fewer bytes than its JSON has. `writeAt` counts those.
         this.#copiedBytes += stored?.length ?? bytes.length / 2
         const asked: BatchKey =
           context === undefined
-            ? { key, waitPolicy: this.#deps.edits.isShown(key) ? 'never' : 'if-known' }
+            ? { key, waitPolicy: this.#dependencies.edits.isShown(key) ? 'never' : 'if-known' }
             : { key, context: contextInput(context) }
         return this.#add(asked, { valueAfter, expiresAtMs, format })
       }
@@ -233,7 +234,7 @@ class CollectedBatch {
         const expiresAtMs = this.#expiryOf(options)
         const valueAfter: Step['valueAfter'] = (siblings, isKept) => {
           const value = changedValue(format, given as (value: unknown) => unknown, siblings, () =>
-            this.#deps.notices.changeNotReturned(list)
+            this.#dependencies.notices.changeNotReturned(list)
           )
           if (value === undefined) return 'unchanged'
           const bytes = bytesOf(siblings, value, isKept)
@@ -255,7 +256,7 @@ class CollectedBatch {
         }
         return this.#add(
           { key, waitPolicy: waitPolicy() },
-          { valueAfter, noteDelete: format.noteDelete, format }
+          { valueAfter, onDelete: format.onDelete, format }
         )
       }
     }
@@ -312,7 +313,7 @@ class CollectedBatch {
     options: unknown,
     kind: 'batch write' | 'batch put' = 'batch write'
   ): number | undefined {
-    return checkRequestOptions(this.#deps.link.options, kind, options).expiresAtMs
+    return checkRequestOptions(this.#dependencies.link.options, kind, options).expiresAtMs
   }
 }
 
@@ -329,7 +330,7 @@ function constant(
 }
 
 /** Among thousands of writes, an error must say which one it is about. */
-function naming<Result>(key: Uint8Array, work: () => Result): Result {
+function withKeyInErrors<Result>(key: Uint8Array, work: () => Result): Result {
   try {
     return work()
   } catch (error) {

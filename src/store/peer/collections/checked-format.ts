@@ -1,10 +1,16 @@
-/** The format of an entry whose collection has the option `check`. */
+/**
+ * Wraps an entry's format, so that the collection's option `check` validates each write on the
+ * device.
+ */
 import { writeStep } from '../../support/write-step.ts'
 import type { EntryCheck } from '../../api/collections.ts'
 import type { Writer } from '../../crdt/actors.ts'
 import type { Format } from './formats.ts'
 
-/** A put is made again on top of its own draft, and would look like an edit of that draft. */
+/**
+ * The writers whose write has passed validation. A put is applied again on top of its own draft,
+ * and a second validation would take it for an edit of that draft.
+ */
 const passed = new WeakMap<Writer, { readonly isPut: boolean }>()
 
 export function checkedFormat<Value>(
@@ -12,13 +18,13 @@ export function checkedFormat<Value>(
   check: EntryCheck,
   entry: { readonly list: string; readonly id: string; readonly expiresAt: number | undefined }
 ): Format<Value> {
-  const ask: NonNullable<Format<Value>['check']> = (siblings, value) => {
+  const validate: NonNullable<Format<Value>['check']> = (siblings, value) => {
     const answer: unknown = check({ ...entry, siblings, value })
     if (answer === writeStep) checked.isStep = true
   }
   const checked: Format<Value> = {
     ...format,
-    check: ask,
+    check: validate,
     write: (all, value, writer, isKept) => {
       // A put repairs an entry whose bytes are of no use to anybody.
       const siblings = writer.isPut
@@ -26,7 +32,7 @@ export function checkedFormat<Value>(
         : all
       const write = (isPut: boolean): Uint8Array => {
         const bytes = format.write(siblings, value, { ...writer, isPut }, isKept)
-        if (!writer.isPut || !passed.has(writer)) ask(all, bytes)
+        if (!writer.isPut || !passed.has(writer)) validate(all, bytes)
         passed.set(writer, { isPut })
         return bytes
       }
@@ -34,7 +40,8 @@ export function checkedFormat<Value>(
       try {
         return write(isPut)
       } catch (error) {
-        // A put states all fields. A user who may change only some of them states her changes.
+        // A put writes all fields. If the user may change only some, it is retried as an update,
+        // which writes only the changed fields.
         if (isPut && siblings.some(each => each.value !== undefined)) return write(false)
         throw error
       }

@@ -14,7 +14,10 @@ import type { Link } from '../service/link.ts'
 
 export class Clearings {
   readonly #link: Link
-  /** For each list that is being cleared, the end of that, and of all that waits behind it. */
+  /**
+   * For each list that is being cleared, the tail of its queue: the clear, and the writes behind
+   * it.
+   */
   readonly #queues = new Map<string, Promise<unknown>>()
 
   constructor(link: Link) {
@@ -62,7 +65,7 @@ export class Clearings {
   afterClears<Result>(keys: readonly Uint8Array[], write: () => Promise<Result>): Promise<Result> {
     if (!keys.some(key => this.holdsBack(key))) return write()
     // In an array, so that the next write waits only until this one has begun.
-    return this.#after([...new Set(keys.map(listOfKey))], async () => [write()] as const).then(
+    return this.#enqueue([...new Set(keys.map(listOfKey))], async () => [write()] as const).then(
       ([writing]) => writing
     )
   }
@@ -71,11 +74,11 @@ export class Clearings {
     const lists = given.map(partBytes)
     this.#link.mustRun()
     const request = checkRequestOptions(this.#link.options, 'delete', options)
-    return this.#after(lists.map(toMapKey), () => this.#link.call('clear', request, lists, request))
+    return this.#enqueue(lists.map(toMapKey), () => this.#link.call('clear', request, lists, request))
   }
 
   /** Takes a step after all that is queued for these lists, or at once. */
-  #after<Result>(lists: readonly string[], step: () => Promise<Result>): Promise<Result> {
+  #enqueue<Result>(lists: readonly string[], step: () => Promise<Result>): Promise<Result> {
     const before = lists.flatMap(list => this.#queues.get(list) ?? [])
     const stepping = before.length === 0 ? step() : Promise.allSettled(before).then(step)
     const ended: Promise<Result> = stepping.finally(() => {

@@ -67,8 +67,8 @@ export function checkedId(id: unknown): string {
 }
 
 /**
- * Stands for a context that covers a value which did not open. It is no valid token, so every write
- * refuses a copy of it too.
+ * Stands for a context that covers a value which could not be decrypted. It is no valid token, so
+ * every write refuses a copy of it too.
  */
 export const withheldContext: Context = Uint8Array.of(0)
 
@@ -81,7 +81,7 @@ export function usableContext(context: ContextInput): ContextInput {
   )
 }
 
-export interface ReadDeps {
+export interface ReadDependencies {
   readonly peer: Peer
   readonly mirrors: Mirrors
   /** Throws while the peer does not run. */
@@ -89,7 +89,7 @@ export interface ReadDeps {
 }
 
 export function collectionReads<Value>(
-  { peer, mirrors, mustRun }: ReadDeps,
+  { peer, mirrors, mustRun }: ReadDependencies,
   list: string,
   formats: Formats<Value>,
   isDataType = false
@@ -129,11 +129,9 @@ export function collectionReads<Value>(
     const first = checkRange(list, options, call)
     const firstPage = first.firstPage ?? { from: first.from, to: first.to }
     const read: Decoded<Entry<Value>, Unreadable>[] = []
-    let [next, from, isWhole]: [Uint8Array | undefined, Source, boolean] = [
-      undefined,
-      'owners',
-      true
-    ]
+    let next: Uint8Array | undefined
+let from: Source = 'owners'
+let isWhole = true
     do {
       const cursor: RangeOptions | undefined = next && {
         [options?.reverse === true ? 'to' : 'from']: next
@@ -143,7 +141,7 @@ export function collectionReads<Value>(
       for (const item of page.entries) read.push(entryOf(item, undefined))
       next = page.next
       if (page.from === 'kept') from = 'kept'
-      // Owners that answer again give a newer page than the kept ones before it.
+      // Owners that answer again give a newer page than the cached ones before it.
       isWhole &&= page.isWhole && page.from === from
       if (options?.limit !== undefined || options?.bytesMax !== undefined) break
     } while (next !== undefined)
@@ -155,16 +153,19 @@ export function collectionReads<Value>(
       isWhole
     }
   }
-  /** How a live value begins: with rendered rows, if they fit and nothing newer has been shown. */
-  const beginning = <State>(
+  /**
+   * Hydration: a live value begins with server-rendered rows, if they match the query and nothing
+   * newer has been shown.
+   */
+  const hydration = <State>(
     initial: Rendered<Value> | null | undefined,
     part: string | WatchRangeOptions
-  ): Beginning<State> => {
+  ): Hydration<State> => {
     const rendered = fitting(initial, { peer, list }, part)
     if (rendered !== undefined) mirrors.noteRendered(rendered)
     let last: unknown
     return {
-      noteShown: ({ rows, isKnown }) => {
+      onShown: ({ rows, isKnown }) => {
         if (last !== undefined && rows !== last) mirrors.noteChange(list)
         // The step from rendered rows to the peer's is no change.
         last = isKnown && !(rendered && isShownAlone(rendered)) ? rows : undefined
@@ -191,7 +192,7 @@ export function collectionReads<Value>(
         : watchOne(id, options)) as CollectionReads<Value>['watch'],
     changes: options => collectionChanges(peer.changes(list, options), formats),
     live: options => {
-      const { first, subjectOf, noteShown } = beginning<LiveEntries<Value>>(
+      const { first, subjectOf, onShown } = hydration<LiveEntries<Value>>(
         options?.initial,
         options ?? {}
       )
@@ -210,7 +211,7 @@ export function collectionReads<Value>(
             )
           },
           stateOf: projected => {
-            noteShown(projected)
+            onShown(projected)
             return { ...entriesOf(projected), error: undefined }
           }
         }
@@ -218,7 +219,7 @@ export function collectionReads<Value>(
     },
     liveEntry: (id, options) => {
       const initial = typeof options === 'number' ? undefined : options?.initial
-      const { first, subjectOf, noteShown } = beginning<LiveEntry<Value>>(initial, id)
+      const { first, subjectOf, onShown } = hydration<LiveEntry<Value>>(initial, id)
       return following<LiveEntry<Value>, Omit<Item<Value>, 'from'>, never>(
         peer.stopped(),
         unknownEntry,
@@ -229,13 +230,13 @@ export function collectionReads<Value>(
               subjectOf(keySubject(keyBytes(entryKey(list, id)))),
               {
                 limit: 1,
-                decode: (item, before) => ({ row: continued(before, itemOf(id, item)) })
+                decode: (item, before) => ({ row: withStableValue(before, itemOf(id, item)) })
               },
               signal,
               follower
             ),
           stateOf: projected => {
-            noteShown(projected)
+            onShown(projected)
             return { ...unknownEntry, ...projected.rows[0], from: projected.from }
           }
         }
@@ -245,10 +246,10 @@ export function collectionReads<Value>(
   }
 }
 
-interface Beginning<State> {
+interface Hydration<State> {
   readonly first: State | undefined
   readonly subjectOf: (plain: Subject) => Subject
-  readonly noteShown: (projected: Projected<unknown, unknown>) => void
+  readonly onShown: (projected: Projected<unknown, unknown>) => void
 }
 
 /** Entries that `entries()` reads and decodes at a time. */
@@ -270,17 +271,14 @@ function entryDecoder<Value>(
     const id = textOf(item.item)
     if (id === undefined) return {}
     const { value, error, newerVersion } = formats(id).read(item.siblings)
-    const row =
-      value === undefined
-        ? undefined
-        : before !== undefined &&
-            before.newerVersion === newerVersion &&
-            isSameData(before.value, value)
-          ? before
-          : { id, value, ...(newerVersion !== undefined && { newerVersion }) }
-    const turned = { row, fault: error && { id, error } }
-    decoded.set(item, turned)
-    return turned
+    let row: Entry<Value> | undefined
+if (value !== undefined) {
+const isUnchanged = before !== undefined && before.newerVersion === newerVersion && isSameData(before.value, value)
+row = isUnchanged ? before : { id, value, ...(newerVersion !== undefined && { newerVersion }) }
+}
+    const decodedItem = { row, fault: error && { id, error } }
+    decoded.set(item, decodedItem)
+    return decodedItem
   }
 }
 
@@ -298,7 +296,7 @@ function entriesOf<Value>({
  * The next state of one entry, with the same value object if that is as before. An edit keeps the
  * context that it was made to.
  */
-function continued<State extends Omit<Item<unknown>, 'from'>>(
+function withStableValue<State extends Omit<Item<unknown>, 'from'>>(
   before: State | undefined,
   now: State
 ): State {

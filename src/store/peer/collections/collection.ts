@@ -42,7 +42,7 @@ import {
   entryKey,
   usableContext,
   withheldContext,
-  type ReadDeps
+  type ReadDependencies
 } from './collection-reads.ts'
 import type { Editor, Expected } from './editor.ts'
 import { AlreadyStored } from './entry-write.ts'
@@ -62,7 +62,7 @@ import type { Random } from '../../../dynamo/ports/random.ts'
 type Key = ReturnType<typeof entryKey>
 type Updater<Value> = (value: Value | undefined) => Value | undefined
 
-interface CollectionDeps extends ReadDeps {
+interface CollectionDependencies extends ReadDependencies {
   readonly random: Random
   readonly editor: Editor
   readonly clearings: Clearings
@@ -82,15 +82,15 @@ class Unchanged extends Error {}
 
 /** The collections of one peer. */
 export class Collections {
-  readonly #deps: CollectionDeps
+  readonly #dependencies: CollectionDependencies
   /** By the `update` of each collection, which a copy of its object has too. */
   readonly #writings = new WeakMap<object, EntryWriting>()
   readonly #counts = new KnownCounts()
   readonly #fields = new UnknownFields()
   readonly amending = new Amending()
 
-  constructor(deps: CollectionDeps) {
-    this.#deps = deps
+  constructor(dependencies: CollectionDependencies) {
+    this.#dependencies = dependencies
   }
 
   open<Value>(name: string, options: CollectionOptions<Value>): Collection<Value> {
@@ -113,36 +113,36 @@ export class Collections {
     return (id, expiresAt) => {
       const plainFormat = inner(id, expiresAt)
       const format = isEncrypted(codec)
-        ? codec.wrap(plainFormat, this.#deps, [list, checkedId(id)])
+        ? codec.wrap(plainFormat, this.#dependencies, [list, checkedId(id)])
         : plainFormat
       return check === undefined ? format : checkedFormat(format, check, { list, id, expiresAt })
     }
   }
 
-  /** Asks the check about a write whose bytes do not depend on the entry. */
+  /** Validates a write whose bytes do not depend on the entry's current value. */
   #check(key: Key, { check }: Format<unknown>, value?: Uint8Array): void {
-    const { editor } = this.#deps
+    const { editor } = this.#dependencies
     if (check !== undefined) editor.preparing(key, () => check(editor.siblingsShown(key), value))
   }
 
   #clearOf(list: string, formats: Formats<unknown>): Collection<unknown>['clear'] {
     return async options => {
       formats('').check?.(undefined)
-      return this.#deps.clearings.clearCollection(list, group => groupOf(list, group), options)
+      return this.#dependencies.clearings.clearCollection(list, group => groupOf(list, group), options)
     }
   }
 
   #keyToWrite(list: string, id: string): Key {
-    return this.#deps.editor.preparing([list, id], () => entryKey(list, id))
+    return this.#dependencies.editor.preparing([list, id], () => entryKey(list, id))
   }
 
   #ofDataType<Value>(
     list: string,
     given: DataTypeCollectionOptions<Value>
   ): DataTypeCollection<Value> {
-    const { editor } = this.#deps
+    const { editor } = this.#dependencies
     const type = plain(given.of)
-    const metNewer = (newer: number): void => this.#deps.notices.newerVersion(list, newer)
+    const onNewerVersion = (newer: number): void => this.#dependencies.notices.newerVersion(list, newer)
     const formats = this.#formats(list, given, id => {
       const site: Site = {
         list,
@@ -155,13 +155,13 @@ export class Collections {
       }
       return dataTypeFormat(
         given,
-        metNewer,
+        onNewerVersion,
         type.needsDots ? this.#counts.of(site) : undefined,
         type.shape === undefined ? undefined : this.#fields.of(site, type, given.version ?? 1)
       )
     })
     return {
-      ...collectionReads(this.#deps, list, formats, true),
+      ...collectionReads(this.#dependencies, list, formats, true),
       ...(isEncrypted(given.of) && { isEncrypted: true }),
       type,
       in: group => this.#ofDataType(groupOf(list, group), given),
@@ -169,8 +169,8 @@ export class Collections {
         this.amending.after(async () => {
           const result = await this.#clearOf(list, formats)(options)
           for (const each of [list, ...(options?.groups ?? []).map(group => groupOf(list, group))])
-            for (const memory of [this.#counts, this.#fields])
-              memory.noteCleared(each, editor.nowMs)
+            for (const cache of [this.#counts, this.#fields])
+              cache.markCleared(each, editor.nowMs)
           return result
         }),
       put: async (id, value, options) => {
@@ -185,18 +185,18 @@ export class Collections {
       update: this.#updateOf(list, formats),
       delete: async (id, options) => {
         const key = this.#keyToWrite(list, id)
-        const ofEntry = formats(id)
+        const entryFormat = formats(id)
         // A check needs the entry. If that is not shown, the delete reads it first.
         const isChecked = given.check === undefined || editor.siblingsShown(key) !== undefined
-        if (isChecked) this.#check(key, ofEntry)
+        if (isChecked) this.#check(key, entryFormat)
         if (isChecked && !isEncrypted(given.of))
-          return this.amending.after(() => editor.delete(key, ofEntry, marked(options, ofEntry)))
+          return this.amending.after(() => editor.delete(key, entryFormat, withStepFlag(options, entryFormat)))
         const staying: Expected['staying'] = shown => {
-          ofEntry.noteDelete?.(shown)
-          return ofEntry.read(shown).error?.code === 'ERR_DECRYPTION' ? shown : []
+          entryFormat.onDelete?.(shown)
+          return entryFormat.read(shown).error?.code === 'ERR_DECRYPTION' ? shown : []
         }
         return this.amending.after(() =>
-          editor.showing(key, { staying }, options, () => this.#deleteOpened(key, ofEntry, options))
+          editor.showing(key, { staying }, options, () => this.#deleteAfterRead(key, entryFormat, options))
         )
       }
     }
@@ -227,7 +227,7 @@ export class Collections {
     const options = { of: given.of, check: given.check && check }
     const format = this.#formats<unknown>(list, options, () => ({ ...inner, write }))(id)
     const change = { isPut: false, isUrgent: true, valueAfter: () => undefined }
-    await this.#deps.editor
+    await this.#dependencies.editor
       .write(entryKey(list, id), format, change, {})
       .catch((error: unknown) => {
         if (!(error instanceof Unchanged)) throw error
@@ -235,28 +235,28 @@ export class Collections {
   }
 
   #ofCodec<Value>(list: string, given: CodecCollectionOptions<Value>): CodecCollection<Value> {
-    const { peer, random, editor } = this.#deps
+    const { peer, random, editor } = this.#dependencies
     const format = codecFormat(given)
     const formats = this.#formats(list, given, () => format)
     const encode = (value: unknown): Uint8Array =>
       plain(given.codec).encode(validated(given.schema, value as Value, 'ERR_VALUE_TYPE'))
     return {
-      ...collectionReads(this.#deps, list, formats),
+      ...collectionReads(this.#dependencies, list, formats),
       ...(isEncrypted(given.codec) && { isEncrypted: true }),
       in: group => this.#ofCodec(groupOf(list, group), given),
       clear: this.#clearOf(list, formats),
       put: async (id, context, value, options) => {
         const key = this.#keyToWrite(list, id)
-        const ofEntry = formats(id, options?.expiresAt)
-        const { sealed } = ofEntry
+        const entryFormat = formats(id, options?.expiresAt)
+        const { sealed } = entryFormat
         const bytes = editor.preparing(key, () => encode(value))
         const put = (stored: Uint8Array, named: typeof options): Promise<PutResult> => {
-          this.#check(key, ofEntry, stored)
+          this.#check(key, entryFormat, stored)
           return editor.showing(
             key,
             { staying: stayingBeside(context), value: stored },
             options,
-            () => peer.put(key, context, stored, marked(named, ofEntry))
+            () => peer.put(key, context, stored, withStepFlag(named, entryFormat))
           )
         }
         if (sealed === undefined) return put(bytes, options)
@@ -268,19 +268,19 @@ export class Collections {
       update: this.#updateOf(list, formats, encode),
       delete: async (id, context, options) => {
         const key = this.#keyToWrite(list, id)
-        const ofEntry = formats(id)
+        const entryFormat = formats(id)
         editor.preparing(key, () => usableContext(context))
-        this.#check(key, ofEntry)
+        this.#check(key, entryFormat)
         const staying = options?.force === true ? () => [] : stayingBeside(context)
         return editor.showing(key, { staying }, options, () =>
-          peer.delete(key, context, marked(options, ofEntry))
+          peer.delete(key, context, withStepFlag(options, entryFormat))
         )
       }
     }
   }
 
-  /** A forced delete that is refused if a value does not open, or by the check. */
-  async #deleteOpened(
+  /** A forced delete that is refused if a value cannot be decrypted, or by the check. */
+  async #deleteAfterRead(
     key: Key,
     format: Format<unknown>,
     options: WriteOptions | undefined
@@ -292,15 +292,15 @@ export class Collections {
       if (error?.code === 'ERR_DECRYPTION') throw error
       if (siblings.every(({ value }) => value === undefined)) throw new Unchanged()
       format.check?.(siblings)
-      format.noteDelete?.(siblings)
+      format.onDelete?.(siblings)
       return undefined
     }
     try {
-      const { durable, context } = await this.#deps.peer.update(key, round, marked(options, format))
+      const { durable, context } = await this.#dependencies.peer.update(key, round, withStepFlag(options, format))
       return { existed: true, durable, context }
     } catch (error) {
       if (!(error instanceof Unchanged)) throw error
-      const { values, context } = await this.#deps.peer.get(key, {
+      const { values, context } = await this.#dependencies.peer.get(key, {
         signal: options?.signal,
         timeoutMs: options?.timeoutMs
       })
@@ -341,17 +341,17 @@ export class Collections {
     change: Updater<Value>,
     options: UpdateOptions | undefined
   ): Promise<PutResult | undefined> {
-    this.#deps.editor.preparing(key, () => mustBeChange(change))
+    this.#dependencies.editor.preparing(key, () => mustBeChange(change))
     const valueAfter = (siblings: readonly SiblingInfo[]): Value => {
       const next = changedValue(format, change, siblings, () =>
-        this.#deps.notices.changeNotReturned(list)
+        this.#dependencies.notices.changeNotReturned(list)
       )
       if (next === undefined) throw new Unchanged()
       return next
     }
     try {
       return await this.amending.after(() =>
-        this.#deps.editor.write(key, format, { isPut: false, valueAfter }, options)
+        this.#dependencies.editor.write(key, format, { isPut: false, valueAfter }, options)
       )
     } catch (error) {
       if (error instanceof Unchanged) return undefined
@@ -369,7 +369,7 @@ export class Collections {
     { dot, requestId, writer }: SiblingInfo,
     options: UpdateOptions | undefined
   ): Promise<PutResult> {
-    const read = await this.#deps.peer.get(key, {
+    const read = await this.#dependencies.peer.get(key, {
       signal: options?.signal,
       timeoutMs: options?.timeoutMs
     })
@@ -394,15 +394,15 @@ export class Collections {
 
   /** For a key whose value the owners have. They may all be tabs, or peers without a disk. */
   #isOnServer(key: Key): boolean {
-    const { peer } = this.#deps
+    const { peer } = this.#dependencies
     const state = peer.sync({ key }).snapshot()
     if (state === 'saved here' || state === 'waiting for the network') return false
     return peer.members().some(({ durable }) => durable)
   }
 }
 
-/** The options of a write, with what the check says of it. */
-function marked<Options>(options: Options, format: Format<unknown>): Options {
+/** The options of a write, with the validator's decision on whether it may be coalesced. */
+function withStepFlag<Options>(options: Options, format: Format<unknown>): Options {
   return format.check ? { ...options, [writeStep]: format } : options
 }
 

@@ -3,7 +3,7 @@
  * written by a call of the running peer. This file chooses the *basis*, which is the value that the
  * edit is applied to:
  *
- * - `fit`: what this tab shows, if that is current or the device knows that it is offline.
+ * - `fresh`: what this tab shows, if that is up to date or the device knows that it is offline.
  * - `early`: what this tab shows although it may be stale, as just after a start. A text field that
  *   waited would lose the letters that are typed meanwhile. The update is sent only when the owners
  *   have answered, and is applied again to their value if it would undo a change. Only then does
@@ -45,7 +45,7 @@ export interface Expected {
   readonly value?: Uint8Array
 }
 
-/** An expiry that is further away than this comes after the end of its call. */
+/** No call lasts this long, so a later expiry needs no timer. */
 const callMsMax = 3_600_000
 
 export class Editor {
@@ -88,12 +88,12 @@ export class Editor {
     })
     // Ann adds a task, and types its title while the put still waits for the owners.
     if (change.isPut && isOptimistic) edit.makeNow = write.makeNow
-    const onScreen = write.makeToScreen(basis)
-    // Ann puts twice, and her first put will be made again. The second, as it is shown now, would
-    // not replace that one, and could even lose to it.
+    const optimisticBytes = write.applyLocally(basis)
+    // Ann puts twice, and her first put will be recomputed. The optimistic result of the second
+    // would not supersede the recomputed one, and could even lose to it.
     const asShown = this.#edits.isAnyUnfinished(edit.key)
       ? undefined
-      : shown && onScreen && shownEdit(onScreen, shown.siblings, request)
+      : shown && optimisticBytes && shownEdit(optimisticBytes, shown.siblings, request)
     const waitPolicy = waitPolicyOf(change, basis, asShown)
     const rendered = renderedAmong(write.base)
     const call = (): Promise<PutResult> =>
@@ -107,7 +107,7 @@ export class Editor {
     const result = await this.#showDuring(edit, request, () =>
       this.#clearings.afterClear(edit.key, call)
     )
-    write.noteSuccess()
+    write.markSuccess()
     return result
   }
 
@@ -138,14 +138,17 @@ export class Editor {
     return siblings !== undefined && hasValue(siblings) ? siblings : undefined
   }
 
-  /** Checks the input of a write, or encodes its value. If that fails, the sync state tells. */
+  /**
+   * Validates the input of a write, or encodes its value. A failure is also reported in the sync
+   * state.
+   */
   preparing<Value>(key: Key, prepare: () => Value): Value {
     return preparing(this.#link, key, prepare)
   }
 
   /**
-   * Deletes whatever an entry has. One that is fit for an edit is deleted without waiting, or the
-   * edits behind it would wait too.
+   * Deletes all siblings of an entry. If the entry is fresh, the delete does not wait for the
+   * owners, because the edits queued behind it would wait too.
    */
   async delete(
     key: Key,
@@ -155,12 +158,12 @@ export class Editor {
     const edit = this.#editOf(key)
     const request = this.#checkedOptions(edit, 'delete', { ...options, force: true })
     const shown = this.#shown(edit, request)
-    const isMade = shown !== undefined && hasValue(shown.siblings) && this.#isFit(shown)
+    const isMade = shown !== undefined && hasValue(shown.siblings) && this.#isFresh(shown)
     const rendered = renderedAmong(shown?.siblings ?? [])
-    format.noteDelete?.(shown?.siblings ?? [])
+    format.onDelete?.(shown?.siblings ?? [])
     const caller = {
       signal: request.signal,
-      back: async (siblings: Siblings) => format.noteDelete?.(siblings)
+      back: async (siblings: Siblings) => format.onDelete?.(siblings)
     }
     return this.showing(key, { staying: () => [] }, options, () =>
       this.#clearings.afterClear(edit.key, () =>
@@ -170,8 +173,8 @@ export class Editor {
   }
 
   /**
-   * Makes a call whose value does not depend on what is stored, and shows what it is expected to
-   * leave.
+   * Runs a blind write, whose value does not depend on what is stored, and shows its expected
+   * result optimistically.
    */
   async showing<Result>(
     key: Key,
@@ -242,9 +245,9 @@ export class Editor {
   }
 
   /**
-   * A retry is not shown ahead of the running peer, which alone knows whether its first attempt has
-   * counted. Nor is an edit of a list that is being cleared, because what is shown of it is about
-   * to go. With `isBuiltOn`, an update is about to be made to what is shown.
+   * The shown entry, or `undefined` if this edit must not be optimistic. A retry must not, because
+   * only the running peer knows whether its first attempt has counted. Nor must an edit of a list
+   * that is being cleared. `isBuiltOn` says that an update is about to be applied to the result.
    */
   #shown(
     { key }: PendingEdit,
@@ -257,30 +260,32 @@ export class Editor {
     return this.#edits.shown(key)
   }
 
-  /** What an edit is made to. It also notes in the edit whether that may be an old value. */
+  /** Chooses the basis, and records in `edit.isEarly` whether it may be stale. */
   #basisOf(edit: PendingEdit, shown: ShownEntry | undefined, isPut: boolean): Basis {
     if (shown === undefined) return 'read'
-    if (this.#isFit(shown)) {
+    if (this.#isFresh(shown)) {
       edit.isEarly = shown.edit?.isEarly === true
-      return 'fit'
+      return 'fresh'
     }
     const isTypedInto = shown.isKnown && shown.isOnScreen && !this.#isExpired(shown)
     edit.isEarly = isTypedInto && !isPut
     return edit.isEarly ? 'early' : 'read'
   }
 
-  #isFit(shown: ShownEntry): boolean {
+  #isFresh(shown: ShownEntry): boolean {
     return shown.isKnown && shown.isEditable && !this.#isExpired(shown)
   }
 
-  /** A tab that has just woken up may still show an overdue value. The running peer decides that. */
+  /**
+   * A tab that has just woken up may still show an expired value. The running peer decides that.
+   */
   #isExpired({ siblings }: ShownEntry): boolean {
     return (keptExpiryMs(siblings) || Infinity) <= this.nowMs
   }
 
   /**
-   * A value of this tab as a merge gets it. Like a stored one, it is later than the siblings beside
-   * it.
+   * Wraps an unsent value of this tab as a sibling, for a merge. Like a stored sibling, it gets a
+   * later hybrid time than those `beside` it.
    */
   sibling(value: Uint8Array, beside: Siblings): OwnSibling {
     const { peerId, replicaId, clock } = this.#link
@@ -303,7 +308,7 @@ export class Editor {
 }
 
 /**
- * When the running peer waits for the owners (`requests/edit-basis.ts`). An edit of a fit value
+ * When the running peer waits for the owners (`requests/edit-basis.ts`). An edit of a fresh value
  * gains nothing by waiting. An early one waits only if it can be stored meanwhile.
  */
 function waitPolicyOf(
@@ -311,7 +316,7 @@ function waitPolicyOf(
   basis: Basis,
   asShown: ShownEdit | undefined
 ): WaitPolicy {
-  if (isUrgent === true || basis === 'fit') return 'never'
+  if (isUrgent === true || basis === 'fresh') return 'never'
   if (basis === 'early') return asShown === undefined ? 'never' : 'drafted'
   return isPut ? 'if-known' : 'always'
 }

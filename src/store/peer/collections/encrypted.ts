@@ -1,6 +1,6 @@
 /**
- * End-to-end encryption: the peers that store these values cannot read them. Each sibling is opened
- * on the caller's device, merged there, and sealed again.
+ * End-to-end encryption: the peers that store these values cannot read them. Each sibling is
+ * decrypted on the caller's device, merged there, and encrypted again.
  *
  * A stored value is `1 · length of the key id · key id · nonce (24) · ciphertext · tag (16)`, by
  * XChaCha20-Poly1305. The cluster, the entry's key and the key id are authenticated, so a value
@@ -29,7 +29,7 @@ interface DerivedKey {
   readonly forNonces: Uint8Array
 }
 
-/** The first one seals. */
+/** The first key encrypts. */
 type Keyring = readonly [DerivedKey, ...DerivedKey[]]
 
 const formatVersion = 1
@@ -97,16 +97,16 @@ function encryptedFormat<Value>(
   const place = [peer.cluster, ...key]
   const sealed = (bytes: Uint8Array, salt = random.bytes(nonceBytes)): Uint8Array =>
     seal(keyring[0], place, bytes, salt)
-  const opened = (sibling: SiblingInfo): SiblingInfo => {
+  const decrypted = (sibling: SiblingInfo): SiblingInfo => {
     const value = sibling.value && open(keyring, place, sibling.value)
     return { ...sibling, value, text: value && textOf(value) }
   }
-  const openable = (siblings: readonly SiblingInfo[]) => {
+  const decryptEach = (siblings: readonly SiblingInfo[]) => {
     const readable: SiblingInfo[] = []
     let error: StoreError | undefined
     for (const sibling of siblings) {
       try {
-        readable.push(opened(sibling))
+        readable.push(decrypted(sibling))
       } catch (cause) {
         error = cause as StoreError
       }
@@ -117,11 +117,11 @@ function encryptedFormat<Value>(
     ...format,
     sealed,
     read: siblings => {
-      const { readable, error } = openable(siblings)
+      const { readable, error } = decryptEach(siblings)
       return { ...format.read(readable), ...(error && { error }) }
     },
     write: (siblings, value, writer, isKept = false) => {
-      const readable = siblings.map(opened)
+      const readable = siblings.map(decrypted)
       const bytes = format.write(readable, value, writer, isKept)
       // A value that stays as it is must still move to the newest key, but like an upgrade not from
       // a cached copy.
@@ -132,15 +132,15 @@ function encryptedFormat<Value>(
         ? same
         : sealed(bytes)
     },
-    noteDelete: format.noteDelete && (siblings => format.noteDelete?.(openable(siblings).readable)),
+    onDelete: format.onDelete && (siblings => format.onDelete?.(decryptEach(siblings).readable)),
     overwrites: (base, own, theirs) =>
-      format.overwrites(base.map(opened), own.map(opened), theirs.map(opened)),
+      format.overwrites(base.map(decrypted), own.map(decrypted), theirs.map(decrypted)),
     merge: siblings => {
-      const merged = format.merge(siblings.map(opened))
+      const merged = format.merge(siblings.map(decrypted))
       return merged && sealed(merged)
     },
     contains: (siblings, request) =>
-      format.statesChanges === true && format.contains(siblings.map(opened), request)
+      format.statesChanges === true && format.contains(siblings.map(decrypted), request)
   }
 }
 
@@ -154,8 +154,8 @@ export function seal(
   bytes: Uint8Array,
   salt: Uint8Array
 ): Uint8Array {
-  const bound = associatedData(id, place)
-  const nonce = hmacSha256(hmacSha256(forNonces, salt), concatBytes(bound, bytes)).subarray(
+  const associated = associatedData(id, place)
+  const nonce = hmacSha256(hmacSha256(forNonces, salt), concatBytes(associated, bytes)).subarray(
     0,
     nonceBytes
   )
@@ -163,7 +163,7 @@ export function seal(
     Uint8Array.of(formatVersion, id.length),
     utf8(id),
     nonce,
-    xchacha20poly1305(forValues, nonce, bound).encrypt(bytes)
+    xchacha20poly1305(forValues, nonce, associated).encrypt(bytes)
   )
 }
 
@@ -171,17 +171,17 @@ export function open(keyring: Keyring, place: readonly string[], bytes: Uint8Arr
   const nonceAt = 2 + (bytes[1] ?? 0)
   const keyId = keyIdOf(bytes)
   if (bytes[0] !== formatVersion || !KEY_ID.test(keyId))
-    throw unopened('is not encrypted: something else wrote it')
+    throw decryptionError('is not encrypted: something else wrote it')
   const key = keyring.find(({ id }) => id === keyId)
   if (key === undefined)
-    throw unopened(`needs the key "${keyId}". Add it to the keys of encrypted()`, keyId)
+    throw decryptionError(`needs the key "${keyId}". Add it to the keys of encrypted()`, keyId)
   try {
     const nonce = bytes.slice(nonceAt, nonceAt + nonceBytes)
     return xchacha20poly1305(key.forValues, nonce, associatedData(keyId, place)).decrypt(
       bytes.subarray(nonceAt + nonceBytes)
     )
   } catch {
-    throw unopened(
+    throw decryptionError(
       `does not open with the key "${keyId}": the key is wrong, or the value was changed or moved`,
       keyId
     )
@@ -196,7 +196,7 @@ function associatedData(keyId: string, place: readonly string[]): Uint8Array {
   return utf8(JSON.stringify([formatVersion, keyId, ...place]))
 }
 
-function unopened(why: string, keyId?: string): StoreError {
+function decryptionError(why: string, keyId?: string): StoreError {
   return new StoreError(
     'ERR_DECRYPTION',
     `A value of this entry ${why}. To give the entry up, use peer.delete with force.`,

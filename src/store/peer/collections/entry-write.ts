@@ -1,6 +1,7 @@
 /**
- * The bytes of one put or update of an entry: first for the screen, and then for each round of the
- * running peer. `editor.ts` decides which value the edit is made to.
+ * Computes the bytes of one put or update of an entry: first the optimistic result for the screen,
+ * and then the value for each read-modify-write round of the running peer. `editor.ts` chooses the
+ * basis, which is the value that the edit is applied to.
  */
 import { withoutValue } from '../../../dynamo/core/identifiers.ts'
 import { folded } from '../../../dynamo/core/request-names.ts'
@@ -17,8 +18,8 @@ import type { Writer } from '../../crdt/actors.ts'
 import { isAtOwners, unseenIn, type Format } from './formats.ts'
 
 type Siblings = readonly SiblingInfo[]
-/** An edit is made to a fit value on the screen, to another one there, or to what is read. */
-export type Basis = 'fit' | 'early' | 'read'
+/** A shown value that is up to date, a shown value that may be stale, or the result of a read. */
+export type Basis = 'fresh' | 'early' | 'read'
 export type OwnSibling = SiblingInfo & { readonly value: Uint8Array }
 
 export interface ValueChange<Value> {
@@ -31,14 +32,14 @@ export interface ValueChange<Value> {
 }
 
 /**
- * The result of the application's change (`own`), and the siblings that it was made to (`base`).
+ * The result of the application's change (`own`), and the siblings that it was applied to (`base`).
  */
-interface Made {
+interface AppliedChange {
   readonly base: Siblings
   readonly own: OwnSibling
 }
 
-interface WriteDeps<Value> {
+interface WriteDependencies<Value> {
   readonly link: Link
   readonly edits: PendingEdits
   readonly edit: PendingEdit
@@ -67,47 +68,48 @@ export class AlreadyStored extends Error {
 }
 
 export class EntryWrite<Value> {
-  readonly #deps: WriteDeps<Value>
+  readonly #dependencies: WriteDependencies<Value>
   /** The name of the caller's request id. */
-  readonly #name: string | undefined
+  readonly #requestName: string | undefined
   /**
-   * A put may be made several times: for the screen, as a draft, and for the owners. It is one edit,
-   * so it has one writer.
+   * A put may be applied several times: for the screen, as a draft, and for the owners. It is one
+   * edit, so it has one writer.
    */
   #writer: Writer | undefined
-  /** Only if the edit was made before the running peer had read the key. */
-  #made: Made | undefined
+  /** Only if the edit was applied before the running peer had read the key. */
+  #applied: AppliedChange | undefined
   #draftBase: Siblings | undefined
   #rounds = 0
 
-  constructor(deps: WriteDeps<Value>) {
-    const { requestId } = deps.request
-    this.#deps = deps
-    this.#name = requestId && withoutValue(folded(requestId))
+  constructor(dependencies: WriteDependencies<Value>) {
+    const { requestId } = dependencies.request
+    this.#dependencies = dependencies
+    this.#requestName = requestId && withoutValue(folded(requestId))
   }
 
-  /** The siblings that the edit has been made to. */
+  /** The siblings that the edit has been applied to. */
   get base(): Siblings {
-    return this.#made?.base ?? []
+    return this.#applied?.base ?? []
   }
 
   /** Returns the bytes that the screen shows within the call, if there are any. */
-  makeToScreen(basis: Basis): Uint8Array | undefined {
-    const { link, edit, change, shown, sibling } = this.#deps
+  applyLocally(basis: Basis): Uint8Array | undefined {
+    const { link, edit, change, shown, sibling } = this.#dependencies
     if (shown === undefined) return undefined
     if (basis !== 'read') {
-      this.#made = preparing(link, edit.key, () => this.#make(shown.siblings, shown.isKept))
+      this.#applied = preparing(link, edit.key, () => this.#apply(shown.siblings, shown.isKept))
       edit.previous = shown.edit
-      return this.#made.own.value
+      return this.#applied.own.value
     }
     if (!change.isPut) return undefined
     try {
-      // The put is shown now. Its bytes will be made again, of the state that the running peer reads.
+      // The put is shown now. Its bytes will be recomputed from the state that the running peer
+      // reads.
       const bytes = this.#bytesAfter(shown.siblings)
       edit.setResult([sibling(bytes, shown.siblings)], false)
       return bytes
     } catch {
-      // What is shown may be stale. If the fault is real, the second attempt reports it.
+      // What is shown may be stale. If the error is real, the second attempt reports it.
       return undefined
     }
   }
@@ -115,10 +117,10 @@ export class EntryWrite<Value> {
   /** See `PendingEdit.makeNow`. */
   readonly makeNow = (previous: PendingEdit | undefined, stored: Siblings | undefined): void => {
     const base = this.#draftBase ?? previous?.item?.siblings ?? stored
-    // Made to nothing, the put would not replace a value that is about to be loaded.
+    // Applied to nothing, the put would not replace a value that is about to be loaded.
     if (base === undefined) return
-    this.#made = this.#make(base, true)
-    this.#deps.edit.previous = previous
+    this.#applied = this.#apply(base, true)
+    this.#dependencies.edit.previous = previous
   }
 
   /**
@@ -126,9 +128,9 @@ export class EntryWrite<Value> {
    * is a *round*. A put may have one for its draft first, and later rounds only merge.
    */
   readonly answer = async (round: UpdateRound): Promise<PlannedWrite> => {
-    const { link, edit, format } = this.#deps
+    const { link, edit, format } = this.#dependencies
     const { siblings, plan, isDraft } = round
-    const name = this.#name
+    const name = this.#requestName
     // The value has an earlier attempt, which may not have reached its quorum. So it is written
     // again as it is.
     if (name !== undefined && this.#writer === undefined && format.contains(siblings, name))
@@ -144,49 +146,49 @@ export class EntryWrite<Value> {
     return this.#firstWrite(round)
   }
 
-  noteSuccess(): void {
-    this.#writer?.noteSuccess()
+  markSuccess(): void {
+    this.#writer?.markSuccess()
   }
 
   #firstWrite({ siblings, plan, isKept, standIn }: UpdateRound): PlannedWrite {
-    const { edits, edit, request, format, shown } = this.#deps
+    const { edits, edit, request, format, shown } = this.#dependencies
     // Ben has deleted "3 milk", which Ann's copy still has. She adds "1 milk" to rendered rows,
     // and a merge would make that 4. So her write neither contains that copy nor supersedes it.
     const stale = siblings.filter(
-      each => this.#made && shown?.isStale?.(each) && !this.base.some(({ dot }) => dot === each.dot)
+      each => this.#applied && shown?.isStale?.(each) && !this.base.some(({ dot }) => dot === each.dot)
     )
     const others = stale.length === 0 ? siblings : siblings.filter(each => !stale.includes(each))
-    if (this.#made !== undefined && mustBeRemade(edit, format, this.#made, others, isKept)) {
+    if (this.#applied !== undefined && mustBeReapplied(edit, format, this.#applied, others, isKept)) {
       edit.isRemade = true
-      this.#made = undefined
+      this.#applied = undefined
     }
-    const made = this.#made
+    const applied = this.#applied
     // A page that is being left edits a copy that it was offered earlier. What has reached the
     // screen since then stays there.
     const beside = standIn && edits.shown(edit.key)?.siblings
-    const value = this.#withUnseen(made ?? this.#make(others, isKept, beside), others)
+    const value = this.#withUnseen(applied ?? this.#apply(others, isKept, beside), others)
     edit.setRequest(plan.requestId)
-    if (made === undefined) edits.show(edit)
+    if (applied === undefined) edits.show(edit)
     // Others may have written or deleted since the change saw the value. The result lasts as long
     // as concurrent values would, also if this edit names an earlier time.
     const expiresAtMs =
-      made === undefined
+      applied === undefined
         ? plan.expiresAtMs
         : keptExpiryMs([
-            ...(request.expiresAtMs === undefined ? others : unseenIn(others, made.base)),
-            made.own
+            ...(request.expiresAtMs === undefined ? others : unseenIn(others, applied.base)),
+            applied.own
           ])
     const seen = leavingOut(plan.seen, stale)
     return { ...plan, seen, value, isMergedByReaders: true, expiresAtMs, isStep: format.isStep }
   }
 
   #draftAfter(siblings: Siblings): Uint8Array | undefined {
-    const { edits, edit, shown, sibling, isExpired } = this.#deps
-    if (this.#made !== undefined) return this.#withUnseen(this.#made, siblings)
+    const { edits, edit, shown, sibling, isExpired } = this.#dependencies
+    if (this.#applied !== undefined) return this.#withUnseen(this.#applied, siblings)
     this.#draftBase = siblings
     const value = this.#bytesAfter(siblings)
     // Ann adds a note in a form, and opens the list while the owners are slow to answer.
-    const isUnshown = shown === undefined && this.#name === undefined && this.#rounds === 0
+    const isUnshown = shown === undefined && this.#requestName === undefined && this.#rounds === 0
     if (isUnshown && !isExpired()) {
       edit.setResult([sibling(value, siblings)], false)
       edits.show(edit)
@@ -195,8 +197,8 @@ export class EntryWrite<Value> {
   }
 
   /** Runs the change, and gives the pending edit its final result. */
-  #make(base: Siblings, isKept: boolean | undefined, beside: Siblings = []): Made {
-    const { edit, request, format, sibling, isExpired } = this.#deps
+  #apply(base: Siblings, isKept: boolean | undefined, beside: Siblings = []): AppliedChange {
+    const { edit, request, format, sibling, isExpired } = this.#dependencies
     const bytes = this.#bytesAfter(base, isKept)
     const same = format.statesChanges && base.find(({ value }) => value === bytes)
     // A new expiry, or a `w` of its own, is a reason to write.
@@ -216,25 +218,25 @@ export class EntryWrite<Value> {
   }
 
   #bytesAfter(siblings: Siblings, isKept?: boolean): Uint8Array {
-    const { format, change, newWriter } = this.#deps
+    const { format, change, newWriter } = this.#dependencies
     const value = change.valueAfter(siblings)
-    this.#writer ??= newWriter(this.#name)
+    this.#writer ??= newWriter(this.#requestName)
     return format.write(siblings, value, this.#writer, isKept)
   }
 
   /** The write supersedes all of `siblings`, so it must contain those that the change did not see. */
-  #withUnseen({ base, own }: Made, siblings: Siblings): Uint8Array | undefined {
-    const { format, sibling } = this.#deps
+  #withUnseen({ base, own }: AppliedChange, siblings: Siblings): Uint8Array | undefined {
+    const { format, sibling } = this.#dependencies
     const unseen = siblings === base ? [] : unseenIn(siblings, base)
     return unseen.length === 0 ? own.value : format.merge([...unseen, sibling(own.value, unseen)])
   }
 }
 
 /** True if an early update would undo what others have done, or an edit contains one that would have. */
-function mustBeRemade(
+function mustBeReapplied(
   { previous, isEarly }: PendingEdit,
   format: Format<unknown>,
-  { base, own }: Made,
+  { base, own }: AppliedChange,
   theirs: Siblings,
   isKept: boolean | undefined
 ): boolean {

@@ -72,7 +72,7 @@ export interface Format<Value> {
    * Is told the siblings that are being deleted. Only a data type that may have counters or fields
    * wants to know. Never throws.
    */
-  readonly noteDelete?: ((siblings: readonly SiblingInfo[]) => void) | undefined
+  readonly onDelete?: ((siblings: readonly SiblingInfo[]) => void) | undefined
   /**
    * True if the edit that has made `own` of `base` would undo a change that `theirs` have,
    * were it merged with them.
@@ -85,7 +85,10 @@ export interface Format<Value> {
   readonly statesChanges?: true
   /** The collection's option, for a write whose bytes `write` does not make. */
   readonly check?: (siblings: readonly SiblingInfo[] | undefined, value?: Uint8Array) => void
-  /** True once the check has said that its write is a step (`store/support/write-step.ts`). */
+  /**
+   * True once the validator has said that this write must not be coalesced
+   * (`store/support/write-step.ts`).
+   */
   isStep?: true
   /** Only in an encrypted format. The same salt and bytes give the same result. */
   readonly sealed?: (bytes: Uint8Array, salt?: Uint8Array) => Uint8Array
@@ -121,12 +124,12 @@ export function plain<Inner>(given: Inner | Encrypted<Inner>): Inner {
 }
 
 /**
- * `metNewer` is called for each read of an entry of a higher version. With `counts` or `fields`,
- * it is the format of one entry.
+ * `onNewerVersion` is called for each read of an entry of a higher version. With `counts` or
+ * `fields`, it is the format of one entry.
  */
 export function dataTypeFormat<Value>(
   { of: type, schema, version = 1, upgrade }: DataTypeCollectionOptions<Value>,
-  metNewer?: (version: number) => void,
+  onNewerVersion?: (version: number) => void,
   counts?: EntryCounts,
   fields?: EntryFields
 ): Format<Value> {
@@ -143,7 +146,7 @@ export function dataTypeFormat<Value>(
   }
   const valueOf = (store: DotStore): Value =>
     store.version < version && upgrade !== undefined
-      ? fitting(of, upgrade(of.read(store.root), store.version), store.version)
+      ? validatedUpgrade(of, upgrade(of.read(store.root), store.version), store.version)
       : of.read(store.root)
   /**
    * A sibling that `upgrade` cannot take is shown as it is, because the merge can be read without
@@ -165,14 +168,14 @@ export function dataTypeFormat<Value>(
   }
   return {
     statesChanges: true,
-    noteDelete:
+    onDelete:
       (counts ?? fields) &&
       (siblings => {
         try {
           const store = upgraded(merged(siblings))
           if (store === undefined) return
-          counts?.note(of, store.root, 'delete')
-          fields?.note(store, 'delete')
+          counts?.track(of, store.root, 'delete')
+          fields?.track(store, 'delete')
         } catch {
           // Nobody can put back a value that cannot be read.
         }
@@ -181,49 +184,49 @@ export function dataTypeFormat<Value>(
       readEach(siblings, storeOf, stores => {
         const store = mergeStores(stores)
         const isNewer = store.version > version
-        if (isNewer) metNewer?.(store.version)
+        if (isNewer) onNewerVersion?.(store.version)
         const value = validated(schema, valueOf(store), 'ERR_VALUE_MALFORMED')
         // An upgrade will give the counters of an older entry other counts.
         if (store.version >= version || upgrade === undefined)
-          counts?.note(
+          counts?.track(
             of,
             store.root,
             siblings.every(isAtOwners) ? latestTimeOf(siblings) : Infinity
           )
-        fields?.note(store, 'read')
+        fields?.track(store, 'read')
         const values = stores.length === 1 ? [value] : stores.map(valueOfSibling)
         return { value, values, ...(isNewer && { newerVersion: store.version }) }
       }),
     write: (siblings, given, writer, isKept = false) => {
       const value = jsonCopy(validated(schema, given, 'ERR_VALUE_TYPE'))
-      let held = merged(siblings)
-      if (held !== undefined && held.version > version)
-        validated(schema, valueOf(held), 'ERR_VALUE_MALFORMED')
+      let current = merged(siblings)
+      if (current !== undefined && current.version > version)
+        validated(schema, valueOf(current), 'ERR_VALUE_MALFORMED')
       const [only, second] = siblings.flatMap(sibling => sibling.value ?? [])
       const mayStay = only !== undefined && second === undefined && !writer.isPut
       if (
         mayStay &&
-        held !== undefined &&
-        (isKept || held.version >= version) &&
-        isSameJson(valueOf(held), value)
+        current !== undefined &&
+        (isKept || current.version >= version) &&
+        isSameJson(valueOf(current), value)
       )
         return only
-      held = upgraded(held)
+      current = upgraded(current)
       const edit = { isPut: writer.isPut, hybridTime: latestTimeOf(siblings) }
       const written = edited(
         // A field that this version does not know may be a set, which needs a dot.
-        held === undefined && fields?.mayCarry() === true ? { ...of, needsDots: true } : of,
-        held,
+        current === undefined && fields?.mayCarry() === true ? { ...of, needsDots: true } : of,
+        current,
         version,
         value,
         writer,
         (after, dotted) => {
-          const counted = counts?.carriedInto(of, held, after, edit) ?? after
-          return fields?.carriedInto(held, counted, dotted) ?? counted
+          const counted = counts?.carriedInto(of, current, after, edit) ?? after
+          return fields?.carriedInto(current, counted, dotted) ?? counted
         }
       )
       const store =
-        held === undefined && upgrade !== undefined ? withOriginal(written, noOriginal) : written
+        current === undefined && upgrade !== undefined ? withOriginal(written, noOriginal) : written
       return encodeStore(siblings.every(isAtOwners) ? retired(store, writer) : store)
     },
     overwrites: (...sides) => {
@@ -245,7 +248,7 @@ export function asStored<Value>(type: DataType<Value>, value: Value): Value {
 }
 
 /** The result of `upgrade`, if it fits the type. */
-function fitting<Value>(type: DataType<Value>, upgraded: Value, fromVersion: number): Value {
+function validatedUpgrade<Value>(type: DataType<Value>, upgraded: Value, fromVersion: number): Value {
   try {
     type.write(emptyNode, upgraded, trial)
     return upgraded
@@ -332,7 +335,7 @@ export function codecFormat<Value>(options: CodecCollectionOptions<Value>): Form
       if (error !== undefined) throw error
       return value === undefined ? undefined : ownBytes(codec.encode(value))
     },
-    // A codec's value is one piece, so any write or delete since `base` may be undone.
+    // A codec's value is opaque, so any write or delete since `base` may be undone.
     overwrites: (base, _own, theirs) =>
       unseenIn(theirs, base).length > 0 ||
       (read(theirs).value === undefined && read(base).value !== undefined),

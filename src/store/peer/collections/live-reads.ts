@@ -32,9 +32,9 @@ export function following<State extends Known, Row, Fault>(
       const now = value.snapshot()
       // While a read is on its way there are only this tab's edits. They replace neither an earlier
       // read nor a refusal.
-      const isNoNews =
+      const keepsCurrentState =
         now.isKnown || now.error?.code === 'ERR_FORBIDDEN' || (now === unknown && rows.length === 0)
-      if (projected === shown || (!isKnown && !isUnavailable && isNoNews)) return
+      if (projected === shown || (!isKnown && !isUnavailable && keepsCurrentState)) return
       shown = projected
       set({
         ...unknown,

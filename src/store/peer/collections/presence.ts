@@ -1,6 +1,6 @@
 /**
  * `peer.presence` in the calling tab. It shows the own visitor at once, and the others as the
- * running peer tells them (`service/visit.ts`). How rooms work between peers is in
+ * running peer reports them (`service/visit.ts`). How rooms work between peers is in
  * `dynamo/protocol/presence/`.
  */
 import { equalBytes, toHex } from '../../../dynamo/core/bytes/bytes.ts'
@@ -24,18 +24,18 @@ import {
 import type { RoomUpdate, VisitAnswer, VisitQuestion } from '../service/visit.ts'
 
 /**
- * - `alive`: the time between two signs of life to the running peer.
- * - `takeover`: how long the visitors that an earlier leading tab told of are shown, while the new
+ * - `alive`: the time between two heartbeats to the running peer.
+ * - `takeover`: how long the visitors that an earlier leading tab reported are shown, while the new
  *   one connects.
  */
 const visitMs = { alive: 1000, takeover: 5000 } as const
 
-interface Somebody extends VisitorState {
+interface IdentifiedVisitor extends VisitorState {
   readonly id: string
   readonly peerId: string
 }
 
-interface VisitDeps {
+interface VisitDependencies {
   readonly peer: Pick<Peer, 'peerId' | 'stopped'>
   readonly clock: Clock
   readonly random: { bytes(count: number): Uint8Array }
@@ -43,7 +43,7 @@ interface VisitDeps {
   call(room: Uint8Array, back: (question: VisitQuestion) => Promise<VisitAnswer>): Promise<void>
 }
 
-export function presenceOf<State>(deps: VisitDeps, room: string): Presence<State> {
+export function presenceOf<State>(dependencies: VisitDependencies, room: string): Presence<State> {
   if (typeof room !== 'string')
     throw new StoreError(
       'ERR_KEY_TYPE',
@@ -54,12 +54,12 @@ export function presenceOf<State>(deps: VisitDeps, room: string): Presence<State
   let own: VisitorState | undefined
   let visit: Visit | undefined
   const running = live<Visitors<State>>([], (set, signal) => {
-    visit = new Visit(deps, room, visitors => set(visitors as Visitors<State>))
+    visit = new Visit(dependencies, room, visitors => set(visitors as Visitors<State>))
     visit.set(own)
     void visit.run(signal)
   })
   return {
-    ...untilStopped(deps.peer.stopped(), running, reason => withReason([], reason)),
+    ...untilStopped(dependencies.peer.stopped(), running, reason => withReason([], reason)),
     set: given => {
       // A pointer's position is -0 after `Math.round(-0.25)`.
       const { name, state } = copyWithoutMinusZero(given ?? { name: '', state: undefined })
@@ -82,28 +82,28 @@ export function presenceOf<State>(deps: VisitDeps, room: string): Presence<State
 
 /** One stay in a room, until its last subscriber has gone or the peer stops. */
 class Visit {
-  readonly #deps: VisitDeps
+  readonly #dependencies: VisitDependencies
   readonly #room: string
-  readonly #tell: (visitors: Visitors<unknown>) => void
-  readonly #stayId: string
+  readonly #notify: (visitors: Visitors<unknown>) => void
+  readonly #visitId: string
   #own: VisitorState | undefined
   #version = 0
   #hasLeft = false
   /** Resolves when the running peer is to be answered. */
   #due = Promise.withResolvers<void>()
-  #others = new Map<string, Somebody>()
-  /** What earlier leading tabs told, until the present one tells it too. */
-  #earlier = new Map<string, Somebody>()
+  #others = new Map<string, IdentifiedVisitor>()
+  /** The visitors that earlier leading tabs reported, until the current leader reports them too. */
+  #earlier = new Map<string, IdentifiedVisitor>()
   #earlierUntilMs = 0
   #status: RoomUpdate['status'] = 'ok'
   #shown: Visitors<unknown> | undefined
   #cancelTick: () => void = () => undefined
 
-  constructor(deps: VisitDeps, room: string, tell: (visitors: Visitors<unknown>) => void) {
-    this.#deps = deps
+  constructor(dependencies: VisitDependencies, room: string, notify: (visitors: Visitors<unknown>) => void) {
+    this.#dependencies = dependencies
     this.#room = room
-    this.#tell = tell
-    this.#stayId = toHex(deps.random.bytes(8))
+    this.#notify = notify
+    this.#visitId = toHex(dependencies.random.bytes(8))
   }
 
   set(own: VisitorState | undefined): void {
@@ -120,19 +120,19 @@ class Visit {
     signal.addEventListener('abort', () => this.#leave())
     this.#tick()
     try {
-      await this.#deps.call(utf8(this.#room), async question =>
-        'after' in question ? this.#stay(question.after) : this.#take(question)
+      await this.#dependencies.call(utf8(this.#room), async question =>
+        'after' in question ? this.#pollOwnState(question.after) : this.#applyUpdate(question)
       )
     } catch {
       // The peer does not run, so nobody is here.
     }
     this.#leave()
-    this.#tell([])
+    this.#notify([])
   }
 
   /** The same as the visitor's name in the roster. */
   get #id(): string {
-    return `${this.#deps.peer.peerId}/${this.#stayId}`
+    return `${this.#dependencies.peer.peerId}/${this.#visitId}`
   }
 
   #leave(): void {
@@ -144,7 +144,7 @@ class Visit {
   }
 
   #tick(): void {
-    const { clock } = this.#deps
+    const { clock } = this.#dependencies
     this.#cancelTick = clock.schedule(visitMs.alive, () => this.#tick())
     this.#wake()
     if (this.#earlier.size === 0 || clock.monotonicMs() < this.#earlierUntilMs) return
@@ -157,21 +157,21 @@ class Visit {
     this.#due = Promise.withResolvers()
   }
 
-  async #stay(after: number): Promise<VisitAnswer> {
+  async #pollOwnState(after: number): Promise<VisitAnswer> {
     if (this.#version <= after && !this.#hasLeft) await this.#due.promise
     return {
-      id: this.#stayId,
+      id: this.#visitId,
       version: this.#version,
       said: encodeVisitorState(this.#own),
       hasLeft: this.#hasLeft
     }
   }
 
-  #take({ isFirst, changed, gone, status }: RoomUpdate): undefined {
+  #applyUpdate({ isFirst, changed, gone, status }: RoomUpdate): undefined {
     if (this.#hasLeft) return
     if (isFirst) {
       this.#earlier = new Map([...this.#earlier, ...this.#others])
-      this.#earlierUntilMs = this.#deps.clock.monotonicMs() + visitMs.takeover
+      this.#earlierUntilMs = this.#dependencies.clock.monotonicMs() + visitMs.takeover
       this.#others = new Map()
     }
     for (const id of gone) this.#others.delete(id)
@@ -191,7 +191,7 @@ class Visit {
     const self =
       this.#own === undefined
         ? []
-        : [{ id: this.#id, peerId: this.#deps.peer.peerId, ...this.#own }]
+        : [{ id: this.#id, peerId: this.#dependencies.peer.peerId, ...this.#own }]
     const all = [...this.#earlier.values(), ...this.#others.values(), ...self]
     const before = new Map(this.#shown?.map(visitor => [visitor.id, visitor]))
     const visitors = [...new Map(all.map(each => [each.id, each])).values()]
@@ -203,7 +203,7 @@ class Visit {
       visitors.every((visitor, index) => visitor === this.#shown?.[index])
     if (isSame && error === this.#shown?.error) return
     this.#shown = error === undefined ? visitors : Object.assign(visitors, { error })
-    this.#tell(this.#shown)
+    this.#notify(this.#shown)
   }
 
   /** The same object while the reason is the same. */
@@ -215,7 +215,7 @@ class Visit {
 }
 
 function visitorOf(
-  { id, peerId, name, state }: Somebody,
+  { id, peerId, name, state }: IdentifiedVisitor,
   self: boolean,
   known: Visitor<unknown> | undefined
 ): Visitor<unknown> {

@@ -20,8 +20,8 @@ import { json } from './json-codec.ts'
 
 type Siblings = readonly SiblingInfo[]
 
-/** All notes together stay below this (`store/crdt/README.md`, "Sizes"). */
-const notesBytesMax = 160_000
+/** The CRDT metadata of a value stays below this (`store/crdt/README.md`, "Sizes"). */
+const metadataBytesMax = 160_000
 const unknownWriters = { ofReplica: () => undefined }
 const anyJson = json<unknown>()
 const wholeValue: Misfit = { isUnknown: false, path: [] }
@@ -72,7 +72,7 @@ export function effectOf(options: CollectionOptions<unknown>, change: EntryChang
     const alone = once(() => format.read([written]).values)
     return {
       ...values,
-      // A misfit that the merge passes over would still make each update of the entry fail.
+      // An invalid value that the merge ignores would still make each update of the entry fail.
       valuesToFit: () => [...alone(), values.after()],
       version: () => version,
       original: () => undefined,
@@ -85,29 +85,29 @@ export function effectOf(options: CollectionOptions<unknown>, change: EntryChang
   }
   const type = plain(of)
   const mayUpgrade = upgrade !== undefined
-  const was = once(() => {
+  const storeBefore = once(() => {
     const merged = format.merge(readable(change.before))
     return merged && decodeStore(merged)
   })
   const afterBytes = once(() => format.merge(afterSiblings()) as Uint8Array)
-  const willBe = once(() => decodeStore(afterBytes()))
+  const storeAfter = once(() => decodeStore(afterBytes()))
   const own = once(() => decodeStore(bytes))
   // What `upgrade` returns must compare as equal to what an upgrading write stores of it.
   const comparable = (value: unknown, store: () => DotStore | undefined): unknown =>
     mayUpgrade && value !== undefined && (store()?.version ?? version) < version
       ? asStored(type, value)
       : value
-  const after = once(() => comparable(values.after(), willBe))
+  const after = once(() => comparable(values.after(), storeAfter))
   return {
     isReadable: values.isReadable,
-    before: once(() => comparable(values.before(), was)),
+    before: once(() => comparable(values.before(), storeBefore)),
     after,
     valuesToFit: () => [after()],
     version: () => own().version,
     original: when => {
-      const store = upgrade && (when === 'before' ? was() : willBe())
-      const [original] =
-        store === undefined ? [] : store.version < version ? [store] : originalsIn(store)
+      const store = upgrade && (when === 'before' ? storeBefore() : storeAfter())
+      if (store === undefined) return undefined
+const [original] = store.version < version ? [store] : originalsIn(store)
       if (original === undefined || original.version === 0) return undefined
       const value = type.read(original.root)
       const upgraded = asStored(type, upgrade?.(value, original.version))
@@ -117,39 +117,39 @@ export function effectOf(options: CollectionOptions<unknown>, change: EntryChang
     misfits: once(() => [
       ...(typeErrorsIn(type, own().root).length === 0
         ? []
-        : typeErrorsIn(type, willBe().root, was()?.root)),
+        : typeErrorsIn(type, storeAfter().root, storeBefore()?.root)),
       ...(encodes(anyJson, after()) || !encodes(anyJson, values.before() ?? null)
         ? []
         : [wholeValue])
     ]),
     statedFields: peerId => {
-      const before = was()
+      const before = storeBefore()
       return before
-        ? statedFields(type, { before, after: willBe(), device: deviceOf(peerId), mayUpgrade })
+        ? statedFields(type, { before, after: storeAfter(), device: deviceOf(peerId), mayUpgrade })
         : []
     },
     speaksForOthers: peerId => {
-      const before = was()
+      const before = storeBefore()
       return (
         !!before &&
-        speaksForOthers({ before, after: willBe(), device: deviceOf(peerId), mayUpgrade })
+        speaksForOthers({ before, after: storeAfter(), device: deviceOf(peerId), mayUpgrade })
       )
     },
     bytesBefore: () => {
-      const before = was()
+      const before = storeBefore()
       return (
         largestBefore() -
-        (before === undefined ? 0 : Math.min(metadataBytes(before), notesBytesMax))
+        (before === undefined ? 0 : Math.min(metadataBytes(before), metadataBytesMax))
       )
     },
     bytesBeyond: bytesMax => {
       const all = change.after.reduce((sum, { value }) => sum + (value?.length ?? 0), 0)
       if (all <= bytesMax) return all
-      const before = was()
-      // An upgrade adds a copy of the entry to the notes.
+      const before = storeBefore()
+      // An upgrade adds a copy of the entry to the metadata.
       const isUpgrade = mayUpgrade && before !== undefined && before.version < own().version
-      const notes = before === undefined ? 0 : metadataBytes(isUpgrade ? willBe() : before)
-      const exempt = Math.min(notes, metadataBytes(willBe()), notesBytesMax)
+      const metadata = before === undefined ? 0 : metadataBytes(isUpgrade ? storeAfter() : before)
+      const exempt = Math.min(metadata, metadataBytes(storeAfter()), metadataBytesMax)
       return Math.max(afterBytes().length, bytes.length) - exempt
     }
   }
