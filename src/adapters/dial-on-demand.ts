@@ -10,7 +10,7 @@ import type { PeerId } from '../dynamo/core/identifiers.ts'
 import { dialsMax, parcelsMax } from '../dynamo/core/limits.ts'
 import type { Lane } from '../dynamo/ports/network.ts'
 
-export interface DialOnDemandDeps {
+export interface DialOnDemandDependencies {
   /** Resolves once the peer is connected; rejects when it cannot be reached. */
   dial(peer: PeerId): Promise<void>
   send(peer: PeerId, lane: Lane, encode: (out: Writer) => void): boolean
@@ -18,38 +18,38 @@ export interface DialOnDemandDeps {
   failed(peer: PeerId): void
 }
 
-interface Parcel {
+interface QueuedMessage {
   readonly lane: Lane
   readonly bytes: Uint8Array
 }
 
 export class DialOnDemand {
-  readonly #deps: DialOnDemandDeps
+  readonly #dependencies: DialOnDemandDependencies
   /** Queued messages by peer, in dial order. */
-  readonly #waiting = new Map<PeerId, Parcel[]>()
+  readonly #waiting = new Map<PeerId, QueuedMessage[]>()
   readonly #dialled = new Set<PeerId>()
 
-  constructor(deps: DialOnDemandDeps) {
-    this.#deps = deps
+  constructor(dependencies: DialOnDemandDependencies) {
+    this.#dependencies = dependencies
   }
 
-  /** Keeps one message, and dials the peer for it; false when too many wait. */
+  /** Queues one message, and dials the peer for it; false when too many wait. */
   send(peer: PeerId, lane: Lane, encode: (out: Writer) => void): boolean {
-    const parcels = this.#waiting.get(peer) ?? []
-    if (parcels.length >= parcelsMax) return false
+    const queue = this.#waiting.get(peer) ?? []
+    if (queue.length >= parcelsMax) return false
     const out = new Writer()
     encode(out)
-    parcels.push({ lane, bytes: out.finish() })
-    this.#waiting.set(peer, parcels)
+    queue.push({ lane, bytes: out.finish() })
+    this.#waiting.set(peer, queue)
     this.#dialNext()
     return true
   }
 
   /** Call when a peer connects, whichever side dialled. */
   connected(peer: PeerId): void {
-    const parcels = this.#waiting.get(peer) ?? []
+    const queue = this.#waiting.get(peer) ?? []
     this.#waiting.delete(peer)
-    for (const { lane, bytes } of parcels) this.#deps.send(peer, lane, out => out.raw(bytes))
+    for (const { lane, bytes } of queue) this.#dependencies.send(peer, lane, out => out.raw(bytes))
   }
 
   #dialNext(): void {
@@ -62,9 +62,9 @@ export class DialOnDemand {
   async #dial(peer: PeerId): Promise<void> {
     this.#dialled.add(peer)
     try {
-      await this.#deps.dial(peer)
+      await this.#dependencies.dial(peer)
     } catch {
-      if (this.#waiting.delete(peer)) this.#deps.failed(peer)
+      if (this.#waiting.delete(peer)) this.#dependencies.failed(peer)
     } finally {
       this.#dialled.delete(peer)
       this.#waiting.delete(peer)

@@ -1,4 +1,7 @@
-/** The key of a cluster by OpenSSL, in a thread, so that it does not hold up a start. */
+/**
+ * Derives the key of a cluster with OpenSSL's scrypt, in the thread pool, so that it does not block
+ * a start.
+ */
 import { scrypt } from 'node:crypto'
 import type { Identity } from '../../dynamo/ports/identity.ts'
 import { clusterKey } from './cluster-key.ts'

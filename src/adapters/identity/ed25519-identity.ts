@@ -42,7 +42,7 @@ export function peerIdOf(publicKey: Uint8Array): PeerId {
   return asPeerId(peerIdFromPublicKey(publicKeyFromRaw(publicKey)).toString())
 }
 
-/** LRU cache of public keys by peer id. */
+/** FIFO cache of public keys by peer id. */
 const decodedKeys = new Map<PeerId, Uint8Array>()
 
 /** Checks Ed25519 signatures of peers by their id alone. */

@@ -24,7 +24,7 @@ interface PreparedKey {
   readonly native: KeyObject | undefined
 }
 
-/** LRU cache of keys by peer id. */
+/** FIFO cache of keys by peer id. */
 const preparedKeys = new Map<PeerId, PreparedKey>()
 
 /** Checks Ed25519 signatures of peers by their id alone; answers as `ed25519Verifier` does. */
@@ -53,7 +53,10 @@ function preparedKeyOf(peerId: PeerId): PreparedKey | undefined {
 const yOf = (raw: Uint8Array): bigint => BigInt.asUintN(255, bytesToNumberLE(raw))
 const ysOfSmallOrder = ED25519_TORSION_SUBGROUP.map(point => yOf(hexToBytes(point)))
 
-/** Finding x would cost more than the check of a signature. If there is none, OpenSSL rejects. */
+/**
+ * True for a canonical key that is not of small order. It looks at y alone, because recovering x
+ * would cost more than verifying a signature. If there is no x, OpenSSL rejects the key.
+ */
 function isSound(raw: Uint8Array): boolean {
   const y = yOf(raw)
   return y < ed25519.Point.Fp.ORDER && !ysOfSmallOrder.includes(y)

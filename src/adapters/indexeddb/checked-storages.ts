@@ -1,58 +1,58 @@
 /**
- * The storages for which this run of the browser has already ruled out a torn log
- * (`chromium-log.ts`). A page tells the next page of its tab, so that a reload is not taken for a
- * crash.
+ * Tells a reload from a browser crash. A page that ends leaves a marker in sessionStorage, which
+ * lists the storages for which a torn log has been ruled out (`chromium-log.ts`).
  *
- * A note alone proves nothing, because a browser restores sessionStorage after a crash. Its time
- * does. The next page's navigation begins while the old page still lives, and the old page writes
- * the note only after that. So a note from within a page's own life is from the same run.
+ * The marker alone proves nothing, because a browser restores sessionStorage after a crash. Its
+ * timestamp does. The next page's navigation begins while the old page still lives, and the old
+ * page writes the marker only after that. So a marker that is dated within a page's own lifetime is
+ * from the same run of the browser.
  */
 import { encodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
 import { crc32c } from '../rows/row-checksum.ts'
 
 const KEY = 'dynamesh:checked-storages'
 
-type Note = readonly [wallMs: number, ids: readonly number[]]
+type ReloadMarker = readonly [wallMs: number, ids: readonly number[]]
 
 class CheckedStorages {
   #known: Set<number> | undefined
   /** Checks that are under way, and failures. */
-  #doubts = 0
+  #pendingOrFailed = 0
 
   constructor() {
     // A test under Node.js may have IndexedDB, and no page.
-    if ('addEventListener' in globalThis) addEventListener('pagehide', () => this.#leaveNote())
+    if ('addEventListener' in globalThis) addEventListener('pagehide', () => this.#writeMarker())
   }
 
   has(location: string): boolean {
-    return this.#doubts === 0 && this.#ids.has(idOf(location))
+    return this.#pendingOrFailed === 0 && this.#ids.has(idOf(location))
   }
 
   /** Counts from the moment at which `check` has succeeded. */
   async add(location: string, check?: Promise<void>): Promise<void> {
     if (check !== undefined) {
-      this.#doubts += 1
+      this.#pendingOrFailed += 1
       await check
-      this.#doubts -= 1
+      this.#pendingOrFailed -= 1
     }
     this.#ids.add(idOf(location))
   }
 
   /** The browser's storage has failed. A full disk tears a log as a crash does. */
-  doubt(): void {
-    this.#doubts += 1
+  invalidate(): void {
+    this.#pendingOrFailed += 1
   }
 
   /** The first use of sessionStorage blocks the page, so it does not come before the first rows. */
   get #ids(): Set<number> {
-    return (this.#known ??= takeNote())
+    return (this.#known ??= takeMarker())
   }
 
-  #leaveNote(): void {
-    const note: Note = [Date.now(), [...this.#ids]]
+  #writeMarker(): void {
+    const marker: ReloadMarker = [Date.now(), [...this.#ids]]
     try {
-      if (this.#doubts === 0 && note[1].length > 0)
-        sessionStorage.setItem(KEY, JSON.stringify(note))
+      if (this.#pendingOrFailed === 0 && marker[1].length > 0)
+        sessionStorage.setItem(KEY, JSON.stringify(marker))
     } catch {
       // Full or denied: the next page checks again.
     }
@@ -64,9 +64,9 @@ function idOf(location: string): number {
   return crc32c(encodeUtf8(location), ~0)
 }
 
-function takeNote(): Set<number> {
+function takeMarker(): Set<number> {
   try {
-    const [wallMs, ids] = JSON.parse(sessionStorage.getItem(KEY) ?? '[0]') as Note
+    const [wallMs, ids] = JSON.parse(sessionStorage.getItem(KEY) ?? '[0]') as ReloadMarker
     sessionStorage.removeItem(KEY)
     return new Set(performance.timeOrigin < wallMs && wallMs <= Date.now() ? ids : [])
   } catch {
@@ -77,7 +77,7 @@ function takeNote(): Set<number> {
 
 let ofThisPage: CheckedStorages | undefined
 
-/** From the first call on, this page passes the note on, also if it opens no storage itself. */
+/** From the first call on, this page passes the marker on, also if it opens no storage itself. */
 export function checkedStorages(): CheckedStorages {
   return (ofThisPage ??= new CheckedStorages())
 }

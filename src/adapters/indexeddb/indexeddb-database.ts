@@ -27,7 +27,7 @@ import { packedBytes } from './row-packing.ts'
 import { recover, type Recovered } from './recovery.ts'
 import { abort, completion, resultOf, unwatched } from './requests.ts'
 import { binaryKey, DamagedPage, readRows, type InMemory } from './stored-rows.ts'
-import { readStretch, type Stretch, type Wanted } from './stretches.ts'
+import { readScanChunk, type ScanChunk, type ChunkRequest } from './scan-chunks.ts'
 import { seal, type Write, type WriteAheadLog } from './write-ahead-log.ts'
 
 /** Earlier openers whose fence is kept. An older one is still refused its acknowledgement. */
@@ -37,9 +37,11 @@ const FENCES_MAX = 1024
 export const SMALL_ROW_BYTES_MAX = 2048
 
 /**
- * What stops the write of an opener that was replaced. `key`: see {@link passFence}; it nearly
- * doubles the time of a commit. `seal`: the number of its log entry is taken. `epoch`: it waits to
- * read the epoch, which needs no room.
+ * How a commit is fenced, so that it fails if another opener has taken over:
+ *
+ * - `key`: by a unique key ({@link passFence}). That nearly doubles the time of a commit.
+ * - `seal`: the new opener has taken the number of the next log entry.
+ * - `epoch`: the commit waits to read the stored epoch, which needs no free space.
  */
 type Fence = 'key' | 'seal' | 'epoch'
 
@@ -50,7 +52,7 @@ export interface RowChange {
   readonly value: Uint8Array | undefined
   /** Accounted bytes of the row so far, 0 when absent. */
   readonly bytesBefore: number
-  /** The row so far, if it was found damaged. It is kept aside. */
+  /** The row so far, if it was found damaged. It is quarantined. */
   readonly damaged: Uint8Array | undefined
 }
 
@@ -76,7 +78,7 @@ export class IndexedDbDatabase {
   readonly #location: string
   readonly #log: WriteAheadLog
   readonly #waiting = new Set<(error: DOMException) => void>()
-  /** Number of this opener: each commit checks that no later one has taken over. */
+  /** The fencing token of this opener: each commit checks that no later opener has taken over. */
   readonly epoch: number
   /** Accounted bytes when the connection was made. */
   readonly total: number
@@ -94,16 +96,16 @@ export class IndexedDbDatabase {
   private constructor(
     connection: IDBPDatabase,
     location: string,
-    entered: Entered,
+    acquired: AcquiredEpoch,
     recovered: Recovered
   ) {
     this.#wrapped = connection
     this.#connection = unwrap(connection)
     this.#location = location
     this.#log = recovered.log
-    this.epoch = entered.epoch
+    this.epoch = acquired.epoch
     this.total = recovered.total
-    this.wasLeftOpen = entered.wasLeftOpen
+    this.wasLeftOpen = acquired.wasLeftOpen
     this.hasLostRows = recovered.hasLostRows
     this.#hasReserve = recovered.hasReserve
     this.#hasLargeRows = recovered.hasLargeRows
@@ -135,15 +137,15 @@ export class IndexedDbDatabase {
     try {
       if (!STORES.every(store => connection.objectStoreNames.contains(store)))
         throw foreignError(options.name)
-      const entered = await enter(connection, options)
+      const acquired = await acquireEpoch(connection, options)
       const recovered = await recover(
         unwrap(connection),
         options.logReader ?? new LogReader(),
-        entered.sealed
+        acquired.sealed
       )
       // Only a peer that starts asks whether rows were lost.
       if (recovered.hasLostRows && options.epoch !== undefined) throw damagedPageError(options.name)
-      database = new IndexedDbDatabase(connection, options.name, entered, recovered)
+      database = new IndexedDbDatabase(connection, options.name, acquired, recovered)
       return database
     } catch (error) {
       connection.close()
@@ -162,7 +164,7 @@ export class IndexedDbDatabase {
   }
 
   /** Records that rows are missing. Openers report that until the next commit. */
-  async noteLoss(): Promise<void> {
+  async recordLoss(): Promise<void> {
     await writing(this.#wrapped, ['meta'], transaction =>
       transaction.objectStore('meta').put(0, 'lost')
     )
@@ -201,9 +203,9 @@ export class IndexedDbDatabase {
   }
 
   /** The first rows of a scan. */
-  stretch(wanted: Wanted): Promise<Stretch> {
+  chunk(wanted: ChunkRequest): Promise<ScanChunk> {
     return this.#reading(connection =>
-      readStretch(connection, this.#inMemory, wanted, keys => this.read(keys))
+      readScanChunk(connection, this.#inMemory, wanted, keys => this.read(keys))
     )
   }
 
@@ -230,17 +232,17 @@ export class IndexedDbDatabase {
     )
     try {
       const bytes = rows.reduce((sum, row) => sum + packedBytes(row), freed)
-      // Without the reserve, deletes need the room that is left. A put needs all the room that a
+      // Without the reserve, deletes need the space that is left. A put needs all the space that a
       // checkpoint can free.
       if (this.#hasReserve || !isDeleting)
-        await this.#log.makeRoom(this.#connection, this.#write, this.#hasReserve ? bytes : Infinity)
-      await this.#apply({ rows, large, total, hasRoom: true })
+        await this.#log.advanceCheckpoint(this.#connection, this.#write, this.#hasReserve ? bytes : Infinity)
+      await this.#apply({ rows, large, total, hasSpace: true })
       this.#hasReserve = true
       this.hasLostRows = false
     } catch (error) {
       if (!isQuotaExceeded(error) || !isDeleting) throw error
       await this.#releaseReserve()
-      await this.#apply({ rows: freed > 0 ? rows : undefined, large, total, hasRoom: false })
+      await this.#apply({ rows: freed > 0 ? rows : undefined, large, total, hasSpace: false })
     }
     this.#log.freed(freed)
   }
@@ -254,24 +256,24 @@ export class IndexedDbDatabase {
   async shortenLog(total: number): Promise<void> {
     if (!this.#log.isInCheckpoint) {
       // A checkpoint leaves the last entry, which may have hundreds of rows.
-      await this.#apply({ rows: [], large: [], total, hasRoom: true })
+      await this.#apply({ rows: [], large: [], total, hasSpace: true })
       this.#log.beginCheckpoint()
     }
-    await this.#log.makeRoom(this.#connection, this.#write, 0)
+    await this.#log.advanceCheckpoint(this.#connection, this.#write, 0)
   }
 
-  async #apply({ rows, large, total, hasRoom }: Commit): Promise<void> {
+  async #apply({ rows, large, total, hasSpace }: Commit): Promise<void> {
     if (this.#isDamaged) throw damagedPageError(this.#location)
     this.#hasLargeRows ||= large.length > 0
     let logged: (() => void) | undefined
     const work = (transaction: IDBTransaction): void => {
       const meta = transaction.objectStore('meta')
       // Random, because browsers compress.
-      if (hasRoom && !this.#hasReserve)
+      if (hasSpace && !this.#hasReserve)
         meta.put(systemRandom().bytes(browserReserveBytes), 'reserve')
-      if (hasRoom && this.hasLostRows) meta.delete('lost')
+      if (hasSpace && this.hasLostRows) meta.delete('lost')
       for (const [text, change] of large) {
-        if (hasRoom && change.damaged !== undefined) meta.put(change.damaged, binaryKey(text))
+        if (hasSpace && change.damaged !== undefined) meta.put(change.damaged, binaryKey(text))
         if (isLarge(bytesAfter(change)))
           transaction.objectStore('large').put(storedRow(change), binaryKey(text))
         else transaction.objectStore('large').delete(binaryKey(text))
@@ -279,7 +281,8 @@ export class IndexedDbDatabase {
       logged = rows && this.#log.append(transaction, rows, total)
     }
     const isEntryAlone = large.length === 0 && this.#hasReserve && !this.hasLostRows
-    const fence = hasRoom ? (isEntryAlone ? 'seal' : 'key') : 'epoch'
+    let fence: Fence = 'epoch'
+if (hasSpace) fence = isEntryAlone ? 'seal' : 'key'
     const committed = this.#write(large.length > 0 ? ['log', 'large'] : ['log'], work, fence).then(
       () => logged?.()
     )
@@ -367,7 +370,7 @@ interface Commit {
   readonly rows: readonly PackedRow[] | undefined
   readonly large: readonly (readonly [text: string, change: RowChange])[]
   readonly total: number
-  readonly hasRoom: boolean
+  readonly hasSpace: boolean
 }
 
 /** An absent row is neither small nor large. */
@@ -420,7 +423,7 @@ async function connectCurrent(
 }
 
 /** The state read when a connection opens. */
-interface Entered {
+interface AcquiredEpoch {
   readonly epoch: number
   readonly wasLeftOpen: boolean
   /** The last entry of the log, if this opener has sealed it. */
@@ -428,31 +431,31 @@ interface Entered {
 }
 
 /** A new opener takes the next epoch; a reconnecting opener must find its own epoch unchanged. */
-async function enter(connection: IDBPDatabase, options: DatabaseOptions): Promise<Entered> {
+async function acquireEpoch(connection: IDBPDatabase, options: DatabaseOptions): Promise<AcquiredEpoch> {
   try {
-    return await enterWith(connection, options, true)
+    return await tryAcquireEpoch(connection, options, true)
   } catch (error) {
     if (!isQuotaExceeded(error)) throw error
-    return enterWith(connection, options, false)
+    return tryAcquireEpoch(connection, options, false)
   }
 }
 
 /**
- * Where there is no room for the next epoch, a new opener shares that of the last one: then the
+ * Where there is no space for the next epoch, a new opener shares that of the last one: then the
  * lock alone keeps others out.
  */
-async function enterWith(
+async function tryAcquireEpoch(
   connection: IDBPDatabase,
   { name, epoch: own }: DatabaseOptions,
-  hasRoom: boolean
-): Promise<Entered> {
-  const { last, ...entered } = await writing(connection, ['meta', 'log'], async transaction => {
+  hasSpace: boolean
+): Promise<AcquiredEpoch> {
+  const { last, ...acquired } = await writing(connection, ['meta', 'log'], async transaction => {
     const meta = transaction.objectStore('meta')
     const [stored, open] = await Promise.all<unknown>([meta.get('epoch'), meta.get('open')])
     const before = typeof stored === 'number' ? stored : undefined
-    const epoch = own ?? (before ?? 0) + (hasRoom ? 1 : 0)
+    const epoch = own ?? (before ?? 0) + (hasSpace ? 1 : 0)
     const found = { last: before, epoch, wasLeftOpen: open !== undefined, sealed: undefined }
-    if (own !== undefined || !hasRoom) return found
+    if (own !== undefined || !hasSpace) return found
     await Promise.all([
       // Also after a clean close: an opener at the quota could not say that it is open.
       meta.put(0, epoch - 1),
@@ -464,7 +467,7 @@ async function enterWith(
   })
   if (own !== undefined && last === undefined) throw evictedError(name)
   if (own !== undefined && last !== own) throw lockedError(name, 'another tab has taken it over')
-  return entered
+  return acquired
 }
 
 function damagedPageError(location: string): StoreError {

@@ -12,7 +12,7 @@ const UNREADABLE: ReadonlySet<string> = new Set([
   'EncodingError'
 ])
 
-/** True when the browser has no room left for this origin. */
+/** True when the browser has no space left for this origin. */
 export function isQuotaExceeded(error: unknown): boolean {
   return nameOf(error) === 'QuotaExceededError'
 }

@@ -5,9 +5,9 @@
  *   share a transaction, and concurrent reads share one too.
  * - One opener per origin and name, by a Web Lock; each commit also checks the opener's epoch, in
  *   case the lock was stolen.
- * - A corrupt row is never returned: `ERR_RECORD_CORRUPT` names its key, and it is kept aside once
+ * - A corrupt row is never returned: `ERR_RECORD_CORRUPT` names its key, and it is quarantined once
  *   the caller overwrites it.
- * - Where the browser has no room left, large rows can still be deleted. Small ones often cannot:
+ * - Where the browser has no space left, large rows can still be deleted. Small ones often cannot:
  *   see `README.md` in this folder.
  * - A database of the first format is rebuilt when it is opened (`first-database.ts`).
  * - When the browser closes the connection, the storage opens a new one and retries pending
@@ -49,7 +49,7 @@ import { ReadGroup } from './read-group.ts'
 import { decodeRow, valueBytesOf } from '../rows/row-checksum.ts'
 import { RowSizes } from '../rows/row-sizes.ts'
 import { unreadableRow } from './stored-rows.ts'
-import { stretches, type ReadStretch } from './stretches.ts'
+import { scanChunks, type ReadScanChunk } from './scan-chunks.ts'
 import { holdWebLock } from './web-lock.ts'
 import { readNeighbours } from './read-neighbours.ts'
 
@@ -96,12 +96,12 @@ export function indexedDbStorage(name: string, options: IndexedDbStorageOptions 
   )
 }
 
-interface Holder {
+interface LockHolder {
   /** Aborts when the lock is lost. */
   readonly lease: AbortSignal
   /** The last opener was a tab of this same run of the browser, so the log cannot be torn. */
   readonly isTakeover: boolean
-  /** That of the page's early reads. */
+  /** The log reader that the page's early reads have used. */
   readonly logReader?: LogReader
   /** With a clock, pauses in the writes keep the log short, for the early reads of the next page. */
   readonly clock?: Pick<Clock, 'schedule'>
@@ -111,14 +111,14 @@ interface Holder {
 export function leasedStorage(
   location: string,
   bytesMax: number | undefined,
-  holder: Holder
+  holder: LockHolder
 ): Storage {
   return new IndexedDbStorage(location, bytesMax ?? browserStorageBytesMaxDefault, 0, holder)
 }
 
 /**
  * The storage of a closed tab, whose writes this tab sends. If this tab is frozen meanwhile, it
- * lets go for good, so that another tab can send them, or delete them at a sign-out.
+ * releases its lock for good, so that another tab can send them, or delete them at a sign-out.
  */
 export function borrowedStorage(name: string, { bytesMax }: IndexedDbStorageOptions): Storage {
   const storage = new IndexedDbStorage(
@@ -132,7 +132,7 @@ export function borrowedStorage(name: string, { bytesMax }: IndexedDbStorageOpti
 
 class IndexedDbStorage implements Storage {
   isBorrowed = false
-  readonly #holder: Holder | undefined
+  readonly #holder: LockHolder | undefined
   readonly #location: string
   readonly #limit: ByteLimit
   readonly #lockWaitMs: number
@@ -144,10 +144,10 @@ class IndexedDbStorage implements Storage {
   readonly #reads = new ReadGroup(keys => this.#readRows(keys))
   readonly #sizes = new RowSizes()
   readonly #absent = new AbsentRows(this)
-  /** Rows found damaged, by key text: to be kept aside when they are overwritten. */
+  /** Rows found damaged, by key text: to be quarantined when they are overwritten. */
   readonly #damaged = new Map<string, Uint8Array>()
   /** For each read under way, the rows that each commit since its start has changed. */
-  readonly #overtaken = new Set<ReadonlyMap<string, unknown>[]>()
+  readonly #commitsDuringReads = new Set<ReadonlyMap<string, unknown>[]>()
   #releaseLock: (() => void) | undefined
   #cancelIdleStep: (() => void) | undefined
   #hasLetGo = false
@@ -163,7 +163,7 @@ class IndexedDbStorage implements Storage {
   #recovered = 0
   #isPersistent = false
 
-  constructor(location: string, bytesMax: number, lockWaitMs: number, holder?: Holder) {
+  constructor(location: string, bytesMax: number, lockWaitMs: number, holder?: LockHolder) {
     this.#holder = holder
     this.#location = location
     this.#limit = new ByteLimit(bytesMax)
@@ -192,11 +192,11 @@ class IndexedDbStorage implements Storage {
       }
     })
     this.#planIdleStep(IDLE_MS)
-    void this.#notePersistence('persisted')
+    void this.#queryPersistence('persisted')
   }
 
   persist(): Promise<boolean> {
-    return this.#notePersistence(this.needsPageToPersist ? 'persisted' : 'persist')
+    return this.#queryPersistence(this.needsPageToPersist ? 'persisted' : 'persist')
   }
 
   get needsPageToPersist(): boolean {
@@ -207,7 +207,7 @@ class IndexedDbStorage implements Storage {
     this.#lifecycle.assertOpen()
     await this.#commits.drained()
     this.#cancelIdleStep?.()
-    await this.#whileOpen('write', database => database.erase()).catch((error: unknown) => {
+    await this.#withReconnect('write', database => database.erase()).catch((error: unknown) => {
       if (!isStoreError(error) || error.code !== 'ERR_STORE_EVICTED') throw error
     })
     this.#disconnect()
@@ -255,11 +255,11 @@ class IndexedDbStorage implements Storage {
 
   async *scanPages(range: ScanRange): AsyncGenerator<readonly StorageRow[], void, undefined> {
     this.#lifecycle.assertOpen()
-    const next: ReadStretch = wanted => {
+    const next: ReadScanChunk = wanted => {
       this.#lifecycle.assertOpen()
-      return this.#whileOpen('read', database => database.stretch(wanted))
+      return this.#withReconnect('read', database => database.chunk(wanted))
     }
-    yield* stretches(range, next, (key, row) => this.#checked(key, row))
+    yield* scanChunks(range, next, (key, row) => this.#checked(key, row))
   }
 
   withoutLimit(work: () => Promise<void>): Promise<void> {
@@ -293,8 +293,8 @@ class IndexedDbStorage implements Storage {
         return unknown.filter((_key, index) => rows[index] !== undefined)
       },
       write: batch => this.#commits.write(batch),
-      noteLoss: async () => {
-        await this.#whileOpen('write', database => database.noteLoss())
+      recordLoss: async () => {
+        await this.#withReconnect('write', database => database.recordLoss())
         this.#recovered = 1
       }
     }
@@ -304,9 +304,9 @@ class IndexedDbStorage implements Storage {
   /** Remembers the sizes, because a row that is read is often written next. */
   async #readRows(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
     const commits: ReadonlyMap<string, unknown>[] = []
-    this.#overtaken.add(commits)
+    this.#commitsDuringReads.add(commits)
     try {
-      const rows = await this.#whileOpen('read', database => database.read(keys))
+      const rows = await this.#withReconnect('read', database => database.read(keys))
       for (const [index, key] of keys.entries()) {
         const text = keyText(key)
         if (!commits.some(changed => changed.has(text)))
@@ -314,7 +314,7 @@ class IndexedDbStorage implements Storage {
       }
       return rows
     } finally {
-      this.#overtaken.delete(commits)
+      this.#commitsDuringReads.delete(commits)
     }
   }
 
@@ -326,7 +326,7 @@ class IndexedDbStorage implements Storage {
   }
 
   async #commit(batches: readonly Batch[]): Promise<readonly (StoreError | undefined)[]> {
-    return this.#whileOpen('write', async database => {
+    return this.#withReconnect('write', async database => {
       if (batches.every(batch => batch === IDLE_STEP)) {
         if (database.shouldShortenLog) await database.shortenLog(this.#bytes)
         this.#planIdleStep(0)
@@ -361,7 +361,7 @@ class IndexedDbStorage implements Storage {
       if (changes.size > 0) await database.commit(changes, plan.bytes)
       this.#bytes = plan.bytes
       this.#sizes.committed(plan.changed)
-      for (const commits of this.#overtaken) commits.push(changes)
+      for (const commits of this.#commitsDuringReads) commits.push(changes)
       for (const text of this.#damaged.keys()) if (changes.has(text)) this.#damaged.delete(text)
       this.#planIdleStep(IDLE_MS)
       return refusals
@@ -398,13 +398,13 @@ class IndexedDbStorage implements Storage {
   }
 
   /** Runs `work`, and retries once on a new connection if the browser closed the old one. */
-  async #whileOpen<Result>(
+  async #withReconnect<Result>(
     action: 'read' | 'write',
     work: (database: IndexedDbDatabase) => Promise<Result>
   ): Promise<Result> {
     try {
       return await (await this.#connected()).run(work).catch(async (error: unknown) => {
-        if (!isStoreError(error)) checkedStorages().doubt()
+        if (!isStoreError(error)) checkedStorages().invalidate()
         if (!isConnectionLost(error)) throw error
         this.#disconnect()
         return (await this.#connected()).run(work)
@@ -449,7 +449,7 @@ class IndexedDbStorage implements Storage {
 
   async #connect(logger: Logger | undefined): Promise<IndexedDbDatabase> {
     const onLost = (lost: IndexedDbDatabase): void => {
-      checkedStorages().doubt()
+      checkedStorages().invalidate()
       if (this.#database === lost) this.#disconnect()
     }
     const database = await IndexedDbDatabase.open({
@@ -473,9 +473,9 @@ class IndexedDbStorage implements Storage {
     this.#database = undefined
   }
 
-  async #notePersistence(question: 'persist' | 'persisted'): Promise<boolean> {
+  async #queryPersistence(method: 'persist' | 'persisted'): Promise<boolean> {
     try {
-      this.#isPersistent = await navigator.storage[question]()
+      this.#isPersistent = await navigator.storage[method]()
     } catch {
       // A browser that does not answer has promised nothing.
     }

@@ -54,17 +54,17 @@ export class LogReader {
           fetched.has(number) ? unpack(fetched.get(number)) : known?.entries.get(number)
         ])
     )
-    const isSound = ![...entries.values()].includes(undefined)
+    const isIntact = ![...entries.values()].includes(undefined)
     const recordAt = (number = 0): LogRecord => ({ number, bytes: fetched.get(number) })
     this.#known = undefined
     if (known?.first !== first) this.pages.clear()
     // An opener drops a damaged entry for good, so only the disk may call one damaged.
     if (
       known !== undefined &&
-      !(isSound && (isSeen || isSame(recordAt(known.last.number), known.last)))
+      !(isIntact && (isSeen || isSame(recordAt(known.last.number), known.last)))
     )
       return this.read(connection)
-    if (isSound && records.length > 0)
+    if (isIntact && records.length > 0)
       this.#known = { entries, first, last: recordAt(numbers.at(-1)) }
     return entries
   }

@@ -1,7 +1,7 @@
 /**
  * Many small rows as one IndexedDB record: a page, or an entry of the write-ahead log.
  *
- * The head has a checksum, its own length, the byte total of the storage, and for each row two
+ * The header has a checksum, its own length, the byte total of the storage, and for each row two
  * lengths and the key. The rows follow. Each has its own checksum (`row-checksum.ts`), so a flipped
  * bit in a value costs that row alone.
  */
@@ -20,12 +20,15 @@ export interface Packed {
   readonly total: number
 }
 
-export const [HEAD_END_AT, TOTAL_AT, KEYS_AT] = [4, 8, 16]
+// Byte offsets in the header. The checksum is at 0.
+export const HEAD_END_AT = 4
+export const TOTAL_AT = 8
+export const KEYS_AT = 16
 /** The two lengths of a row share four bytes. These are the bits of the second. */
 export const ROW_BITS = 12
 export const LENGTHS_BYTES = 4
 
-/** The rows of a record as views of it, or `undefined` when its head is damaged. */
+/** The rows of a record as views of it, or `undefined` when its header is damaged. */
 export function unpack(bytes: unknown): Packed | undefined {
   if (!(bytes instanceof Uint8Array) || bytes.length < KEYS_AT) return undefined
   const view = new DataView(bytes.buffer, bytes.byteOffset)

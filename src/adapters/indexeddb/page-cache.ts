@@ -1,8 +1,8 @@
 /**
- * Pages that were read lately. A read brings a whole page, and neighbouring keys are often read
- * together. And what an app has read to draw early, its engine reads a moment later.
+ * A FIFO cache of the database's pages. A read brings a whole page, and neighbouring keys are often
+ * read together. And what an app has read to draw early, its engine reads a moment later.
  *
- * The log is newer than any page. So a page here stays right until a checkpoint takes one of its
+ * The log is newer than any page. So a page here stays valid until a checkpoint takes one of its
  * keys out of the log, however the pages on the disk are split meanwhile.
  */
 import { cachedPagesMax, earlyPagesMax } from '../../dynamo/core/limits.ts'
@@ -17,7 +17,7 @@ export interface Page {
 
 export class PageCache {
   #pages: Page[] = []
-  /** Counts the times that pages were outdated. */
+  /** Counts the invalidations. */
   #changes = 0
 
   at(text: string): Page | undefined {

@@ -1,27 +1,27 @@
 /**
  * Reads the rows that a commit is about to replace. A page of a feed or a batch has hundreds of
- * keys that lie side by side, and mostly have no row yet. A few stretches of a scan answer for all
- * of them, where a read makes a request for each.
+ * keys that lie side by side, and mostly have no row yet. A few chunks of a scan answer for all of
+ * them, where a read makes a request for each.
  *
  * It takes several transactions, so nothing may be committed meanwhile.
  */
 import { keyBytes, keyText } from '../rows/key-text.ts'
 import { after } from './page-cache.ts'
-import type { Stretch, Wanted } from './stretches.ts'
+import type { ScanChunk, ChunkRequest } from './scan-chunks.ts'
 
 /** Fewer keys are read one by one. */
 const neighboursMin = 32
-/** Pages that a stretch may bring. */
+/** Pages that a chunk may bring. */
 const records = 4
 /**
- * After so many stretches that answer fewer keys, the keys count as spread wide, and the others are
- * read one by one. One such stretch shows nothing: it ends early if it begins in a cached page.
+ * After so many chunks that answer fewer keys, the keys count as spread wide, and the others are
+ * read one by one. One such chunk shows nothing: it ends early if it begins in a cached page.
  */
-const poorStretchesMax = 2
+const sparseChunksMax = 2
 
 interface Rows {
   read(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]>
-  stretch(wanted: Wanted): Promise<Stretch>
+  chunk(wanted: ChunkRequest): Promise<ScanChunk>
 }
 
 export async function readNeighbours(
@@ -34,18 +34,18 @@ export async function readNeighbours(
   // The first byte of a key says what kind of row it is.
   for (const kind of new Set(texts.map(text => text.slice(0, 1)))) {
     let run = texts.filter(text => text.slice(0, 1) === kind).sort()
-    for (let poor = 0; run.length >= neighboursMin && poor < poorStretchesMax;) {
+    for (let sparse = 0; run.length >= neighboursMin && sparse < sparseChunksMax;) {
       const from = keyBytes(run[0] as string)
       const before = keyBytes(after(run.at(-1) as string))
-      const stretch = await rows.stretch({
+      const chunk = await rows.chunk({
         range: { prefix: keyBytes(kind), from, before },
         records
       })
-      const reached = stretch.rest?.after && keyText(stretch.rest.after)
+      const reached = chunk.rest?.after && keyText(chunk.rest.after)
       const answered = run.filter(text => reached === undefined || text <= reached)
       for (const text of answered) found.set(text, undefined)
-      for (const [key, row] of stretch.rows) found.set(keyText(key), row)
-      if (answered.length < neighboursMin) poor += 1
+      for (const [key, row] of chunk.rows) found.set(keyText(key), row)
+      if (answered.length < neighboursMin) sparse += 1
       run = run.slice(answered.length)
     }
   }

@@ -1,6 +1,6 @@
 /**
- * Reads the rows of a database without its lock and without an epoch. It creates nothing, and
- * leaves no connection open.
+ * Optimistic reads of a database, without its lock and without an epoch: a read is repeated if the
+ * log has changed meanwhile. It creates nothing, and leaves no connection open.
  */
 import type { Storage } from '../../dynamo/ports/storage.ts'
 import { decodeRow } from '../rows/row-checksum.ts'
@@ -9,7 +9,7 @@ import { damagedError, unavailableError } from './indexeddb-error.ts'
 import { LogReader } from './log-reader.ts'
 import { reading, resultOf } from './requests.ts'
 import { readRows, type InMemory, type LoggedRows } from './stored-rows.ts'
-import { readStretch, stretches, type ReadStretch } from './stretches.ts'
+import { readScanChunk, scanChunks, type ReadScanChunk } from './scan-chunks.ts'
 
 /** A peer that starts makes a few commits. One that makes more is running, and can be asked. */
 const ATTEMPTS_MAX = 8
@@ -24,7 +24,7 @@ export function readOnlyRows(
 ): Pick<Storage, 'read' | 'scan' | 'scanPages'> {
   // Shared, so that a page that begins with many reads loads the log once.
   let log: Promise<KnownLog> | undefined
-  const using = async <Result>(
+  const withConnection = async <Result>(
     read: (connection: IDBDatabase, inMemory: InMemory) => Promise<Result>
   ): Promise<Result | undefined> => {
     const connection = await connectIfThere(location)
@@ -51,14 +51,14 @@ export function readOnlyRows(
     if (value === undefined) throw damagedError(location, key)
     return value
   }
-  const next: ReadStretch = wanted =>
-    using((connection, inMemory) =>
-      readStretch(connection, inMemory, wanted, keys => readRows(connection, inMemory, keys))
+  const next: ReadScanChunk = wanted =>
+    withConnection((connection, inMemory) =>
+      readScanChunk(connection, inMemory, wanted, keys => readRows(connection, inMemory, keys))
     )
-  const scanPages: NonNullable<Storage['scanPages']> = range => stretches(range, next, checked)
+  const scanPages: NonNullable<Storage['scanPages']> = range => scanChunks(range, next, checked)
   return {
     read: async keys => {
-      const rows = await using((connection, inMemory) => readRows(connection, inMemory, keys))
+      const rows = await withConnection((connection, inMemory) => readRows(connection, inMemory, keys))
       return keys.map((key, index) => rows?.[index] && checked(key, rows[index]))
     },
     scanPages,
@@ -71,7 +71,7 @@ export function readOnlyRows(
 /** The log as it was last read. */
 interface KnownLog {
   readonly rows: LoggedRows
-  /** Of its entries. They are read first, so a commit in between shows as a change. */
+  /** The numbers of its entries. They are read first, so a commit in between shows as a change. */
   readonly numbers: string
 }
 

@@ -1,5 +1,5 @@
 /**
- * What an opener finds: it replays the log, whose last entry has the byte total.
+ * Crash recovery: an opener replays the write-ahead log, whose last entry has the byte total.
  *
  * That total is sure only while the reserve is there, because at the quota large rows are deleted
  * without an entry. Otherwise all records are counted. Damaged ones are dropped then, and `lost`
@@ -24,7 +24,7 @@ export interface Recovered {
   readonly hasLostRows: boolean
 }
 
-type Place = readonly [store: string, key: IDBValidKey]
+type RecordAddress = readonly [store: string, key: IDBValidKey]
 
 /** Earlier openers must be fenced already. `sealed` is the last entry before that. */
 export async function recover(
@@ -46,7 +46,7 @@ export async function recover(
     has('large', IDBKeyRange.lowerBound(0))
   ])
   const log = new WriteAheadLog(logReader.pages)
-  const damaged: Place[] = []
+  const damaged: RecordAddress[] = []
   for (const [number, entry] of entries) {
     log.replay(number, entry ?? { rows: [] })
     if (entry === undefined) damaged.push(['log', number])
@@ -58,14 +58,14 @@ export async function recover(
   const counted = await count(connection, log, damaged)
   // A page that was read before its damage must go with the one on the disk.
   log.cache.clear()
-  const isSound = damaged.length === 0
-  if (!isSound) await drop(connection, log, damaged, counted)
+  const isIntact = damaged.length === 0
+  if (!isIntact) await drop(connection, log, damaged, counted)
   return {
     log,
     total: counted.total,
-    hasReserve: hasReserve && isSound,
+    hasReserve: hasReserve && isIntact,
     hasLargeRows,
-    hasLostRows: wasLost || !isSound
+    hasLostRows: wasLost || !isIntact
   }
 }
 
@@ -79,7 +79,7 @@ interface Counted {
 async function count(
   connection: IDBDatabase,
   log: WriteAheadLog,
-  damaged: Place[]
+  damaged: RecordAddress[]
 ): Promise<Counted> {
   let total = 0
   const large = new Set<string>()
@@ -122,10 +122,10 @@ async function* recordsOf(
 async function drop(
   connection: IDBDatabase,
   log: WriteAheadLog,
-  damaged: readonly Place[],
+  damaged: readonly RecordAddress[],
   { total, outdated }: Counted
 ): Promise<void> {
-  // At the quota this makes room for the rest.
+  // At the quota this frees space for the rest.
   const releasing = connection.transaction('meta', 'readwrite')
   releasing.objectStore('meta').delete('reserve')
   await completion(releasing)

@@ -29,7 +29,7 @@ export interface InMemory {
   readonly hasLargeRows: boolean
 }
 
-/** Thrown at a page whose head is damaged: nobody can tell which rows it had. */
+/** Thrown at a page whose header is damaged: nobody can tell which rows it had. */
 export class DamagedPage extends Error {}
 
 /**

@@ -97,7 +97,7 @@ export class WriteAheadLog {
    * Before `bytes` are logged, moves twice as many to the pages, if a checkpoint is due. So the log
    * cannot outgrow its checkpoints.
    */
-  async makeRoom(connection: IDBDatabase, write: Write, bytes: number): Promise<void> {
+  async advanceCheckpoint(connection: IDBDatabase, write: Write, bytes: number): Promise<void> {
     for (let moved = 0; moved <= 2 * bytes || this.#checkpoint?.isOverdue === true;) {
       if (this.#checkpoint === undefined && this.#fill >= 1) this.beginCheckpoint()
       const checkpoint = this.#checkpoint
@@ -123,7 +123,7 @@ export class WriteAheadLog {
     return this.isInCheckpoint || this.#since.bytes >= idleCheckpointBytes
   }
 
-  /** {@link makeRoom} does its work. */
+  /** {@link advanceCheckpoint} does its work. */
   beginCheckpoint(): void {
     const texts = [...this.rows.keys()].sort().reverse()
     this.#checkpoint = { texts, last: this.#last, isOverdue: this.#fill >= 2 }
@@ -137,14 +137,14 @@ export class WriteAheadLog {
 
   /** Moves the next of `texts`. Returns their bytes. */
   async #step(connection: IDBDatabase, write: Write, texts: string[]): Promise<number> {
-    const ask = <Result>(question: (pages: IDBObjectStore) => Promise<Result>): Promise<Result> =>
-      reading(connection, 'pages', transaction => question(transaction.objectStore('pages')))
+    const readPages = <Result>(query: (pages: IDBObjectStore) => Promise<Result>): Promise<Result> =>
+      reading(connection, 'pages', transaction => query(transaction.objectStore('pages')))
     const from = (text: string): IDBKeyRange => IDBKeyRange.lowerBound(binaryKey(text))
-    const pageKeys = await ask(pages =>
+    const pageKeys = await readPages(pages =>
       resultOf(pages.getAllKeys(from(texts.at(-1) as string), STEP.pageKeys))
     )
     const changes = this.#byPage(texts, pageKeys.map(textOf))
-    const before = await ask(pages =>
+    const before = await readPages(pages =>
       Promise.all(
         changes.map(rows => resultOf<unknown>(pages.get(from((rows[0] as PackedRow)[0]))))
       )
@@ -162,8 +162,9 @@ export class WriteAheadLog {
   /** The changes of a step, one list for each page. Keys after all pages begin a new one. */
   #byPage(texts: readonly string[], pages: readonly string[]): readonly (readonly PackedRow[])[] {
     const changes = new Map<number, PackedRow[]>()
-    for (
-      let [index, page, bytes] = [texts.length - 1, 0, 0];
+    let page = 0
+let bytes = 0
+for (let index = texts.length - 1;
       index >= 0 && bytes < STEP.bytes;
       index--
     ) {

@@ -88,7 +88,7 @@ class HubNetwork implements MemoryNetwork {
     this.peerId = options.peerId
     this.#remember(options.join ?? [])
     this.#demand = new DialOnDemand({
-      dial: peer => this.#reach(peer),
+      dial: peer => this.#dialOnce(peer),
       send: (peer, lane, encode) => this.send(peer, lane, encode),
       failed: peer => this.#handlers?.unreachable(peer)
     })
@@ -97,7 +97,7 @@ class HubNetwork implements MemoryNetwork {
   async start(handlers: NetworkHandlers): Promise<void> {
     if (this.#handlers !== undefined)
       throw new StoreError('ERR_INTERNAL', 'A network is started once.')
-    await turn()
+    await nextMacrotask()
     await this.#hub.get(this.peerId)?.stop()
     this.#handlers = handlers
     this.#hub.set(this.peerId, this)
@@ -111,7 +111,7 @@ class HubNetwork implements MemoryNetwork {
     if (this.#hub.get(this.peerId) === this) this.#hub.delete(this.peerId)
     for (const timer of this.#retries.values()) clearTimeout(timer)
     this.#dropAll()
-    await turn()
+    await nextMacrotask()
   }
 
   send(peer: PeerId, lane: Lane, encode: (out: Writer) => void): boolean {
@@ -134,14 +134,14 @@ class HubNetwork implements MemoryNetwork {
     }
     queue.frames.push(out.finish())
     queue.bytes += out.length
-    if (queue.frames.length === 1) void turn().then(() => this.#deliver(link, lane))
+    if (queue.frames.length === 1) void nextMacrotask().then(() => this.#deliver(link, lane))
     return true
   }
 
   publish(bytes: Uint8Array): void {
     const message = bytes.slice()
-    this.#see(message)
-    this.#spread(message, undefined)
+    this.#markSeen(message)
+    this.#flood(message, undefined)
   }
 
   want(peers: readonly WantedPeer[]): void {
@@ -179,7 +179,7 @@ class HubNetwork implements MemoryNetwork {
   }
 
   goodbye(): void {
-    for (const { other } of this.#links.values()) void turn().then(() => other.#lost(this))
+    for (const { other } of this.#links.values()) void nextMacrotask().then(() => other.#lost(this))
   }
 
   get #isReachable(): boolean {
@@ -200,18 +200,18 @@ class HubNetwork implements MemoryNetwork {
   async #dial(peer: PeerId): Promise<void> {
     const isDue = (): boolean => this.#isReachable && peer !== this.peerId && !this.#links.has(peer)
     if (!isDue()) return
-    await turn()
+    await nextMacrotask()
     const other = this.#hub.get(peer)
-    if (isDue() && other !== undefined && other.#isReachable) await this.#greet(other)
+    if (isDue() && other !== undefined && other.#isReachable) await this.#handshake(other)
     if (isDue()) this.#redial(peer)
   }
 
   /** Dials a distant peer once. */
-  async #reach(peer: PeerId): Promise<void> {
-    await turn()
+  async #dialOnce(peer: PeerId): Promise<void> {
+    await nextMacrotask()
     const other = this.#hub.get(peer)
     if (!this.#links.has(peer) && this.#isReachable && other !== undefined && other.#isReachable)
-      await this.#greet(other)
+      await this.#handshake(other)
     if (!this.#links.has(peer))
       throw new StoreError('ERR_NETWORK', 'The peer could not be dialled.')
   }
@@ -225,7 +225,7 @@ class HubNetwork implements MemoryNetwork {
     )
   }
 
-  async #greet(other: HubNetwork): Promise<void> {
+  async #handshake(other: HubNetwork): Promise<void> {
     const mine = this.#handlers?.hello().slice()
     if (mine === undefined || other.#handlers === undefined) return
     const verdict = other.#handlers.admit(this.peerId, mine)
@@ -290,18 +290,18 @@ class HubNetwork implements MemoryNetwork {
     if (this.#isReachable) this.#redial(other.peerId)
   }
 
-  #spread(message: Uint8Array, except: PeerId | undefined): void {
+  #flood(message: Uint8Array, except: PeerId | undefined): void {
     for (const { other } of this.#links.values())
-      if (other.peerId !== except) void turn().then(() => other.#hear(this.peerId, message))
+      if (other.peerId !== except) void nextMacrotask().then(() => other.#receiveGossip(this.peerId, message))
   }
 
-  #hear(from: PeerId, message: Uint8Array): void {
-    if (!this.#links.has(from) || !this.#see(message)) return
-    if (this.#handlers?.gossip(from, message.slice()) === 'accept') this.#spread(message, from)
+  #receiveGossip(from: PeerId, message: Uint8Array): void {
+    if (!this.#links.has(from) || !this.#markSeen(message)) return
+    if (this.#handlers?.gossip(from, message.slice()) === 'accept') this.#flood(message, from)
   }
 
   /** True for a message that is new here. */
-  #see(message: Uint8Array): boolean {
+  #markSeen(message: Uint8Array): boolean {
     const name = toHex(sha256(message))
     if (this.#seen.has(name)) return false
     const oldest = this.#seen.size >= seenMax ? this.#seen.values().next().value : undefined
@@ -316,7 +316,7 @@ function newLink(other: HubNetwork): Link {
 }
 
 /** Resolves in a later macrotask. */
-function turn(): Promise<void> {
+function nextMacrotask(): Promise<void> {
   return new Promise(resolve =>
     typeof setImmediate === 'function' ? void setImmediate(resolve) : void setTimeout(resolve)
   )

@@ -43,7 +43,7 @@ interface Waiting {
   readonly reject: (error: unknown) => void
 }
 
-/** Gathers concurrent writes into commits, one at a time. */
+/** Batches concurrent writes into commits, one at a time. */
 export class GroupCommit {
   readonly #options: GroupCommitOptions
   #queue: Waiting[] = []

@@ -27,7 +27,7 @@ const PAGE_ROWS = { first: 4, max: 128 } as const
 type StoredRow = readonly [key: Uint8Array<ArrayBuffer>, row: Uint8Array]
 
 /**
- * Copies the rows of the open database `old`, and deletes it. Without room for the copy, `old`
+ * Copies the rows of the open database `old`, and deletes it. Without space for the copy, `old`
  * keeps all its rows.
  */
 export async function setAside(old: IDBPDatabase, logger: Logger | undefined): Promise<void> {
@@ -68,7 +68,7 @@ export interface Rebuilt extends Pick<Storage, 'write'> {
   /** Those of `keys` that have a row. */
   existing(keys: readonly Uint8Array[]): Promise<readonly Uint8Array[]>
   /** Records durably that rows were damaged, and so left out. */
-  noteLoss(): Promise<void>
+  recordLoss(): Promise<void>
 }
 
 /**
@@ -97,7 +97,7 @@ export async function takeBack(
       }
       await storage.write(batch)
     }
-    if (!isWhole) await storage.noteLoss()
+    if (!isWhole) await storage.recordLoss()
     // A deletion can be held up, and the rows must not come back after the peer has changed them.
     await writing(copy, ['rows'], transaction => transaction.objectStore('rows').clear())
     await deleteDatabase(copy)
@@ -119,23 +119,24 @@ function takeOver(old: IDBPDatabase): Promise<number> {
   })
 }
 
-/** All records of `rows`. `tell` gets each tenth. */
+/** All records of `rows`, a page at a time. `onProgress` is called at every ten percent. */
 async function* pagesOf(
   database: IDBPDatabase,
-  tell: (percent: number) => void
+  onProgress: (percent: number) => void
 ): AsyncGenerator<readonly StoredRow[], void, undefined> {
   const total = await database.count('rows')
-  let [done, toldPercent, rowsMax]: [number, number, number] = [
-    0,
-    Number.NEGATIVE_INFINITY,
-    PAGE_ROWS.first
-  ]
+  let done = 0
+let reportedPercent = Number.NEGATIVE_INFINITY
+let rowsMax: number = PAGE_ROWS.first
   for (let ahead: IDBKeyRange | undefined; ;) {
     const rows = await pageOf(unwrap(database), ahead, rowsMax)
     const last = rows.at(-1)
     if (last === undefined) return
     const percent = Math.floor((done / total) * 10) * 10
-    if (percent > toldPercent) tell((toldPercent = percent))
+    if (percent > reportedPercent) {
+reportedPercent = percent
+onProgress(percent)
+}
     yield rows
     const bytes = rows.reduce((sum, [, row]) => sum + row.length, 1)
     rowsMax = Math.max(
@@ -156,15 +157,15 @@ async function pageOf(
   ahead: IDBKeyRange | undefined,
   rowsMax: number
 ): Promise<readonly StoredRow[]> {
-  const ask = <Result>(question: (rows: IDBObjectStore) => Promise<Result>): Promise<Result> =>
-    reading(connection, 'rows', transaction => question(transaction.objectStore('rows')))
-  const [keys, together] = await ask(rows =>
+  const read = <Result>(query: (rows: IDBObjectStore) => Promise<Result>): Promise<Result> =>
+    reading(connection, 'rows', transaction => query(transaction.objectStore('rows')))
+  const [keys, together] = await read(rows =>
     Promise.all([
       resultOf(rows.getAllKeys(ahead, rowsMax)),
       resultOf<unknown[]>(rows.getAll(ahead, rowsMax)).catch(() => undefined)
     ])
   )
-  const records = together ?? (await ask(rows => Promise.all(keys.map(key => recordOf(rows, key)))))
+  const records = together ?? (await read(rows => Promise.all(keys.map(key => recordOf(rows, key)))))
   return keys.map((key, index) => {
     const record = records[index]
     return [

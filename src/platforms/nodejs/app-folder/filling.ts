@@ -1,4 +1,4 @@
-/** Puts the files of a restore into the folder of an app. */
+/** Moves the files of a restore into the folder of an app, through a staging folder. */
 import { existsSync } from 'node:fs'
 import { chown, cp, mkdtemp, readdir, rename, rm, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
@@ -11,27 +11,27 @@ import {
 } from '../../../adapters/filesystem/make-folder.ts'
 import { appNames } from './layout.ts'
 
-const draftPrefix = '.restoring-'
+const stagingPrefix = '.restoring-'
 
 /**
- * The files wait in a hidden folder until all are on the disk. The label moves first and the store
- * last, so that no app starts on a part of them: a label without a store counts as a lost volume.
- * A file that the folder has already stays, such as an upload on another disk.
+ * The files are staged in a hidden folder until all are on the disk. The label (`app.json`) moves
+ * first and the store last, so that no app starts on a part of them: a label without a store counts
+ * as a lost volume. A file that the folder has already stays, such as an upload on another disk.
  */
 export async function fillFolder(
   folder: string,
-  write: (draft: string) => Promise<void>
+  write: (staging: string) => Promise<void>
 ): Promise<void> {
   await makeOwnedFolder(folder, makePrivateFolder)
-  const draft = await mkdtemp(join(folder, draftPrefix))
+  const staging = await mkdtemp(join(folder, stagingPrefix))
   try {
-    await write(draft)
-    await handOver(draft, folder)
+    await write(staging)
+    await chownToFolderOwner(staging, folder)
     await rm(join(folder, appNames.origin), { force: true })
     const rank = (name: string): number =>
       Number(name === appNames.restored) - Number(name === appNames.label)
-    for (const name of (await readdir(draft)).sort((one, other) => rank(one) - rank(other))) {
-      const from = join(draft, name)
+    for (const name of (await readdir(staging)).sort((one, other) => rank(one) - rank(other))) {
+      const from = join(staging, name)
       const to = join(folder, name)
       if ((await unlessMissing(stat(to))) === undefined) await rename(from, to)
       else
@@ -45,16 +45,16 @@ export async function fillFolder(
     }
     // What a killed restore has left has the key, and may be as large as the backup.
     for (const name of await readdir(folder))
-      if (name.startsWith(draftPrefix)) await rm(join(folder, name), { recursive: true })
+      if (name.startsWith(stagingPrefix)) await rm(join(folder, name), { recursive: true })
   } finally {
-    await rm(draft, { recursive: true, force: true })
+    await rm(staging, { recursive: true, force: true })
   }
 }
 
-/** What killed restores have left beside this draft. */
-export async function earlierDrafts(draft: string): Promise<readonly string[]> {
-  const names = (await readdir(dirname(draft))).filter(name => name.startsWith(draftPrefix))
-  return names.map(name => join(dirname(draft), name)).filter(path => path !== draft)
+/** The staging folders that killed restores have left beside this one. */
+export async function earlierStagingFolders(staging: string): Promise<readonly string[]> {
+  const names = (await readdir(dirname(staging))).filter(name => name.startsWith(stagingPrefix))
+  return names.map(name => join(dirname(staging), name)).filter(path => path !== staging)
 }
 
 /** A folder that root makes on the app's volume goes to the owner of that volume. */
@@ -71,10 +71,10 @@ async function makeOwnedFolder(
 }
 
 /** After a restore by root, the user who owns the folder must be able to start the app. */
-async function handOver(draft: string, folder: string): Promise<void> {
+async function chownToFolderOwner(staging: string, folder: string): Promise<void> {
   const { uid, gid } = await stat(folder)
   if (process.getuid?.() !== 0 || uid === 0) return
   // A network disk may refuse it, and has then chosen the owner itself.
-  for (const name of await readdir(draft, { recursive: true }))
-    await chown(join(draft, name), uid, gid).catch(() => undefined)
+  for (const name of await readdir(staging, { recursive: true }))
+    await chown(join(staging, name), uid, gid).catch(() => undefined)
 }

@@ -48,15 +48,15 @@ export async function openAppFolder(settings: FolderSettings): Promise<AppFolder
   const found = await contentsOf(folder)
   const { label, hasData, isRestored } = found
   const joins = joinsOthers(settings)
-  checkFits(settings, found)
+  validateFolder(settings, found)
   const isNewMachine = needsOthersData(settings, found)
   const hadKey = found.hasRun || found.hasOnlyKey || settings.key !== undefined
   if (!hasData && !joins && !startAnew && hadKey) throw noStoreError(folder)
   const held = await keyOf(settings, found)
   const { authority } = held
   // Servers that this one joins know the key, so it has not been made for an empty folder.
-  const isMeant = startAnew || joins || (label !== undefined && label.authority !== authority)
-  const takesAllDevices = isMeant || label?.takesAllDevices === true
+  const isIntended = startAnew || joins || (label !== undefined && label.authority !== authority)
+  const takesAllDevices = isIntended || label?.takesAllDevices === true
   // A first start may have ended between its key and its label.
   const isFirst = label === undefined && settings.key === undefined && !hadKey
   const keyMadeAtMs = isFirst ? Date.now() : label?.keyMadeAtMs
@@ -88,7 +88,7 @@ export async function needsRestore(settings: FolderSettings): Promise<boolean> {
 const joinsOthers = (settings: FolderSettings): boolean =>
   settings.join.length + settings.machines.length > 0
 
-function checkFits(
+function validateFolder(
   settings: FolderSettings,
   { label, hasData, isJoining, isRestored }: Contents
 ): void {
@@ -149,7 +149,7 @@ async function keyOf(
   if (isKeyNew && (joins || (hasRun && !startAnew))) throw noKeyError(file, joins)
   if (isKeyNew) {
     await makePrivateFolder(join(folder, appNames.store))
-    await atomicWrite(file, createKey(), { publish: unlessThere })
+    await atomicWrite(file, createKey(), { publish: publishIfAbsent })
   }
   const key = settings.key ?? (await readFile(file, 'utf8'))
   const authority = checkedAuthority(
@@ -162,10 +162,13 @@ async function keyOf(
   return { key, authority, isKeyNew }
 }
 
-/** Two processes that start at once must end up with one key. Some disks have no links. */
-const unlessThere: typeof rename = (draft, file) =>
-  link(draft, file).catch((error: unknown) =>
-    (error as NodeJS.ErrnoException).code === 'EEXIST' ? undefined : rename(draft, file)
+/**
+ * Creates the file exclusively, by a hard link, so that two processes that start at once end up
+ * with one key. On a file system without links it falls back to a rename.
+ */
+const publishIfAbsent: typeof rename = (temporary, file) =>
+  link(temporary, file).catch((error: unknown) =>
+    (error as NodeJS.ErrnoException).code === 'EEXIST' ? undefined : rename(temporary, file)
   )
 
 function checkedAuthority(key: string, source: string): string {

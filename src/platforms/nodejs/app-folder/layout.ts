@@ -10,7 +10,7 @@ export const appNames = {
   store: 'server',
   uploads: 'uploads',
   label: 'app.json',
-  /** The store's part of a backup that was unpacked here. The next start takes it in. */
+  /** The store's part of a backup that was unpacked here. The next start imports it. */
   restored: 'server.backup',
   /** Lies beside that file if it is of a continuous backup, and says where its streams ended. */
   origin: 'server.origin',
@@ -21,7 +21,10 @@ export const appNames = {
 /** False for what an empty folder may have, such as that of a new disk. */
 export const isContent = (name: string): boolean => !name.startsWith('.') && name !== 'lost+found'
 
-/** Says whose folder it is. It is written last, at the first start and by a restore. */
+/**
+ * The folder's manifest, which says which cluster it belongs to. It is written last, at the first
+ * start and by a restore.
+ */
 export interface AppLabel {
   readonly format: 1
   readonly cluster: string
@@ -72,8 +75,12 @@ function fieldsOf(text: string): Record<string, unknown> {
   }
 }
 
-/** The store is saved by its peer. The others belong to the process, a disk, or unfinished work. */
-const leftOut =
+/**
+ * The paths that a backup of files excludes. The store (`server`) is saved by its peer. The others
+ * belong to the process (`app.json`, `control.path`), to a disk (`lost+found`), or to an unfinished
+ * restore, upload or write.
+ */
+const excludedPaths =
   /^(server|server\.(backup|origin)|app\.json|control\.path|\.restoring-\w+|uploads\/\.(drafts|parts))$|(^|\/)lost\+found$|\.partial$/
 
 /** The files that a backup takes. Links are followed, since the uploads may be on another disk. */
@@ -90,13 +97,13 @@ export async function* savedFilesIn(
   for (const name of names.sort((one, other) => rank(one) - rank(other))) {
     const path = parent + name
     const found =
-      path === skipped || leftOut.test(path)
+      path === skipped || excludedPaths.test(path)
         ? undefined
         : await unlessMissing(stat(join(root, path)))
     if (found?.isDirectory() === true) yield* savedFilesIn(root, `${path}/`, skipped, onLeftOut)
     else if (found?.isFile() === true) yield path
     else if (path.endsWith('.partial')) onLeftOut?.(path, 'its name says that it is unfinished')
-    else if (found === undefined && !leftOut.test(path) && (await isLink(join(root, path))))
+    else if (found === undefined && !excludedPaths.test(path) && (await isLink(join(root, path))))
       onLeftOut?.(path, 'it is a link that leads nowhere')
   }
 }

@@ -28,7 +28,7 @@ interface MachineSettings extends FolderSettings {
   readonly logger: Logger
 }
 
-const waitsMs = { answer: 3000, askAgain: 500, connect: 10_000, look: 50 } as const
+const waitsMs = { answer: 3000, retry: 500, connect: 10_000, poll: 50 } as const
 
 /** Starts the peer of a machine without data, and resolves when that has its copy. */
 export async function startNewMachine(
@@ -40,18 +40,18 @@ export async function startNewMachine(
   // Until one answers the folder stays empty, so that it can still be restored from the backup.
   const endMs = performance.now() + folderWaitMs
   while ((await answeringPeers(settings)).length === 0) {
-    if (performance.now() >= endMs) throw nobodyError(settings)
-    await pause(waitsMs.askAgain)
+    if (performance.now() >= endMs) throw noMachineError(settings)
+    await pause(waitsMs.retry)
   }
-  const mark = join(folder, appNames.joining)
-  await writeFile(mark, '', { flush: true })
+  const markerFile = join(folder, appNames.joining)
+  await writeFile(markerFile, '', { flush: true })
   await syncFolder(folder)
   const peer = await start().catch((error: unknown) => {
     throw isStoreError(error) && error.code === 'ERR_NOT_ADMITTED' ? refusedError(error) : error
   })
   try {
-    await untilFilled(peer, settings)
-    await rm(mark)
+    await awaitBootstrap(peer, settings)
+    await rm(markerFile)
     await syncFolder(folder)
     return peer
   } catch (error) {
@@ -61,13 +61,13 @@ export async function startNewMachine(
 }
 
 /** The copy may take any time, for as long as another machine answers. */
-async function untilFilled(peer: Peer, settings: MachineSettings): Promise<void> {
+async function awaitBootstrap(peer: Peer, settings: MachineSettings): Promise<void> {
   const timeoutMs = Math.max(settings.folderWaitMs, waitsMs.connect)
-  for (let heardAtMs = performance.now(); ; await pause(waitsMs.look)) {
+  for (let heardAtMs = performance.now(); ; await pause(waitsMs.poll)) {
     const isReaching = reachedBy(peer).length > 0
     if (isReaching && peer.status().state === 'up') return
     if (isReaching) heardAtMs = performance.now()
-    else if (performance.now() - heardAtMs > timeoutMs) throw nobodyError(settings)
+    else if (performance.now() - heardAtMs > timeoutMs) throw noMachineError(settings)
   }
 }
 
@@ -84,7 +84,7 @@ export async function checkReturningMachine(
   if (answering.includes(peer.peerId)) throw copiedError(settings)
   const known = answering.filter(id => peer.members().some(({ peerId }) => peerId === id))
   if (answering.length === 0 && settings.machines.length > 1 && (await isBlank(peer)))
-    throw nobodyError(settings)
+    throw noMachineError(settings)
   if (answering.length === 0)
     settings.logger.warn(`${noAnswer(settings)} This machine starts with the data that it has.`)
   else if (known.length === 0) throw foreignError(settings)
@@ -92,7 +92,7 @@ export async function checkReturningMachine(
     peer.join(settings.machines)
     const endMs = performance.now() + waitsMs.connect
     while (!known.every(id => reachedBy(peer).includes(id)) && performance.now() < endMs)
-      await pause(waitsMs.look)
+      await pause(waitsMs.poll)
   }
 }
 
@@ -139,7 +139,7 @@ const noAnswer = ({ machines }: MachineSettings): string =>
   `No other machine answers at ${machines.join(', ')}. Check DYNAMESH_MACHINES and the firewall, ` +
   'and that the app there listens on that address, as with HOST=0.0.0.0.'
 
-const nobodyError = (settings: MachineSettings): StoreError =>
+const noMachineError = (settings: MachineSettings): StoreError =>
   new StoreError(
     'ERR_CONFIG',
     `${settings.folder} lacks the app's data. ${noAnswer(settings)} If the app is new, or all its ` +

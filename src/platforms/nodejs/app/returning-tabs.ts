@@ -13,8 +13,8 @@ const handshakesMax = 8
  * A handshake begins some round trips after its list, so their count alone would tell too late.
  * While tabs queue, more may ask at once, because their retry timers are not exact.
  */
-const burst = { tabsMin: 5, whileQueueing: 20, tabsMax: 40, fadeMs: 20 } as const
-/** The retries are further apart than `fadeMs`, so they are no burst themselves. */
+const burst = { tabsMin: 5, whileQueueing: 20, tabsMax: 40, drainMs: 20 } as const
+/** The retries are further apart than `drainMs`, so they are no burst themselves. */
 const retryAfterMs = { first: 1000, apart: 30, last: 30_000 } as const
 /**
  * While tabs queue, the event loop must be idle for `idleMs` between two of them. Node.js accepts
@@ -33,8 +33,10 @@ export class ReturningTabs {
   readonly #clock: Clock
   readonly #load: () => Load
   readonly #startedMs: number
-  /** When the requests so far will have faded. */
-  #calmMs = 0
+  /**
+   * A leaky bucket: the time at which the requests so far will have drained, one in each `drainMs`.
+   */
+  #drainedAtMs = 0
   #lastRetryAtMs = 0
   #lastAdmitted = { atMs: 0, idleMs: 0 }
 
@@ -48,8 +50,8 @@ export class ReturningTabs {
   nextWaitMs(): number {
     const nowMs = this.#clock.monotonicMs() - this.#startedMs
     if (nowMs >= afterStartMs) return 0
-    const recent = Math.max(this.#calmMs - nowMs, 0) / burst.fadeMs
-    this.#calmMs = nowMs + Math.min(recent + 1, burst.tabsMax) * burst.fadeMs
+    const recent = Math.max(this.#drainedAtMs - nowMs, 0) / burst.drainMs
+    this.#drainedAtMs = nowMs + Math.min(recent + 1, burst.tabsMax) * burst.drainMs
     const { handshakes, idleMs } = this.#load()
     const isQueueing = this.#lastRetryAtMs > nowMs
     const needsIdleGap =

@@ -74,7 +74,7 @@ export interface AppStore extends Pick<
  * The listener that is handed the WebSockets of the app's port. No byte passes its own port, but
  * libp2p takes sockets, and relays for members, only while it has one.
  */
-const inner = { listen: '/ip4/127.0.0.1/tcp/0/ws', form: /^\/ip4\/127\.0\.0\.1\/tcp\/\d+\/ws\// }
+const innerListener = { listen: '/ip4/127.0.0.1/tcp/0/ws', form: /^\/ip4\/127\.0\.0\.1\/tcp\/\d+\/ws\// }
 const lockedRetryMs = 200
 /** The tabs of the last run have all connected by then. */
 const givingWayMs = 120_000
@@ -94,24 +94,24 @@ async function open(settings: StoreSettings): Promise<AppStore> {
       load: needs => loadTransports(needs, sockets => (handed = sockets))
     },
     // A device that learned the inner port would dial it on its own machine.
-    published: addresses => addresses.filter(address => !inner.form.test(address))
+    published: addresses => addresses.filter(address => !innerListener.form.test(address))
   })
-  const streaming = settings.backup && {
+  const backupStart = settings.backup && {
     backup: settings.backup,
     waitMs: settings.folderWaitMs,
     warn: (message: string) => logger.warn(message)
   }
-  if (streaming && (await needsRestore(settings))) await restoreFolder(streaming, settings)
+  if (backupStart && (await needsRestore(settings))) await restoreFolder(backupStart, settings)
   // Each attempt looks at the folder again, since the process before it may have changed it.
-  const [opened, peer] = await onceFree(settings, async () => {
+  const [opened, peer] = await retryWhileLocked(settings, async () => {
     const found = await openAppFolder(settings)
     // A lost volume looks the same until a browser with earlier data comes, and the routes warn then.
     // The default logger prints only warnings, and this line tells when the folder was empty.
     if (found.isKeyNew && !settings.startAnew)
       logger.warn(
         `First start: ${folder} now has an empty store and a new key. ` +
-          (streaming
-            ? `Its backup begins in ${streaming.backup.bucket.location}, which had none.`
+          (backupStart
+            ? `Its backup begins in ${backupStart.backup.bucket.location}, which had none.`
             : 'Keep this folder, and back it up.')
       )
     const start = async (): Promise<Peer> =>
@@ -126,11 +126,11 @@ async function open(settings: StoreSettings): Promise<AppStore> {
     // These have the peer's private key, and all users' data and names.
     for (const name of [appNames.store, appNames.uploads])
       await chmod(join(folder, name), 0o700).catch(() => undefined)
-    if (restored !== undefined) await takeIn(peer, restored, settings)
+    if (restored !== undefined) await importRestored(peer, restored, settings)
     const isReturning = settings.machines.length > 0 && !opened.isNewMachine
     const connect = isReturning ? await checkReturningMachine(peer, settings) : undefined
     await opened.writeLabel()
-    if (streaming && stores) backup = await startBackup(peer, streaming, folder)
+    if (backupStart && stores) backup = await startBackup(peer, backupStart, folder)
     else await recordBackupGap(peer, message => logger.warn(message))
     // This comes late, because the others send writes at once, which wait for the app's model.
     await connect?.()
@@ -182,7 +182,7 @@ function peerOptions(
     ? {
         storage: join(settings.folder, appNames.store),
         // A free port is first sought among those of the last run, so the inner one chooses last.
-        listen: [...(peer.listen ?? []), inner.listen]
+        listen: [...(peer.listen ?? []), innerListener.listen]
       }
     : { storage: 'memory', weight: 0, listen: peer.listen ?? ['/ip4/0.0.0.0/tcp/0'] }
   return {
@@ -197,8 +197,10 @@ function peerOptions(
   }
 }
 
-/** A deploy starts the new process before the old one has ended. */
-async function onceFree<Started>(
+/**
+ * Retries while the folder is locked: a deploy starts the new process before the old one has ended.
+ */
+async function retryWhileLocked<Started>(
   settings: StoreSettings,
   start: () => Promise<Started>
 ): Promise<Started> {
@@ -226,7 +228,7 @@ const inUseError = (folder: string, cause: StoreError): StoreError =>
   )
 
 /** No device is served meanwhile. The file goes last, so a start that is cut off is repeated. */
-async function takeIn(peer: Peer, file: string, settings: StoreSettings): Promise<void> {
+async function importRestored(peer: Peer, file: string, settings: StoreSettings): Promise<void> {
   if (!(await importUnpacked(peer, settings))) await importFile(peer, file, settings)
   await rm(file)
   await syncFolder(settings.folder)

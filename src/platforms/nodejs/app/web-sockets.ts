@@ -9,7 +9,10 @@ import { headOf, passOn } from '../../../adapters/libp2p/admission/tunnels.nodej
 
 /** The peer needs no others. A login's cookie, above all, stays with the app. */
 const passedHeaders = ['sec-websocket-key', 'sec-websocket-version', 'sec-websocket-protocol']
-/** A visitor writes the start of the list, and must not push its true end out of the peer's sight. */
+/**
+ * A client controls the start of `X-Forwarded-For`. Only the end is passed on, so that a long
+ * header cannot hide the addresses that the proxies have added.
+ */
 const forwardedBytesMax = 1024
 
 /** For an app server that stores nothing, whose devices talk to another process. */

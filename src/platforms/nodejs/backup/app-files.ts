@@ -77,9 +77,9 @@ export class AppFiles implements StreamFiles {
 
   async all(stream: number): Promise<Iterable<Row>> {
     const isFirst = this.#chunks === undefined
-    const bytes = this.#chunks ?? new FileChunks(sealedBucketOf(this.#settings), stream)
-    await bytes.list()
-    this.#chunks = bytes
+    const chunks = this.#chunks ?? new FileChunks(sealedBucketOf(this.#settings), stream)
+    await chunks.list()
+this.#chunks = chunks
     if (isFirst) void this.#scanPeriodically()
     await this.#scanMutex.run(() => this.#scanOwnFiles(false))
     await this.#scanMutex.run(() => this.#scanUploads())
@@ -102,14 +102,14 @@ export class AppFiles implements StreamFiles {
   }
 
   async verify(isDemanded: boolean): Promise<boolean> {
-    const bytes = this.#chunks
-    if (bytes === undefined) return true
-    const pages = Math.ceil(bytes.objects / listing.pageObjects)
+    const chunks = this.#chunks
+if (chunks === undefined) return true
+const pages = Math.ceil(chunks.objects / listing.pageObjects)
     if (!isDemanded && ++this.#skippedListings < pages * listing.verificationsPerPage) return true
-    const sent = this.#fileRows.filter(row => bytes.has(row))
-    await bytes.list()
+    const sent = this.#fileRows.filter(row => chunks.has(row))
+await chunks.list()
     this.#skippedListings = 0
-    return sent.every(row => bytes.has(row))
+    return sent.every(row => chunks.has(row))
   }
 
   noticeDamage(object: string): void {
@@ -157,7 +157,9 @@ export class AppFiles implements StreamFiles {
     const { delayMs, takeoverMs } = this.#settings
     const { signal } = this.#stopped
     const retryMs = takeoverMs * takeoverShares.retry
-    let [ownAtMs, uploadsAtMs, failures] = [performance.now(), performance.now(), 0]
+    let ownAtMs = performance.now()
+let uploadsAtMs = performance.now()
+let failures = 0
     while (await pause(retryMs, true, { signal, ref: false }).catch(() => false)) {
       if (this.#isBucketUnavailable) continue
       if (performance.now() - ownAtMs >= delaysPerScan * delayMs) {
@@ -225,8 +227,10 @@ export class AppFiles implements StreamFiles {
   }
 
   async #sendUploadNow(name: string): Promise<void> {
-    const [file, bytes, { signal }] = [join(this.#folder, name), this.#chunks, this.#stopped]
-    if (bytes === undefined) return
+    const file = join(this.#folder, name)
+const chunks = this.#chunks
+const { signal } = this.#stopped
+if (chunks === undefined) return
     signal.throwIfAborted()
     // With this mark and without the file, a restored server would tell its device not to send it.
     if (name.startsWith(arrivals)) await this.#sendUpload(uploads + name.slice(arrivals.length))
@@ -236,11 +240,11 @@ export class AppFiles implements StreamFiles {
     const id = `u${keyedHash(this.#settings.secret, `${name} ${found.size}`)}`
     const row = { id, bytes: found.size, changedAtMs: Math.round(found.mtimeMs) }
     const send = async (): Promise<true> => {
-      if (this.#isBucketUnavailable && !bytes.has(row))
+      if (this.#isBucketUnavailable && !chunks.has(row))
         throw new StoreError('ERR_IO', 'The bucket is away.')
-      return bytes.send(file, row, signal).then(() => true)
+      return chunks.send(file, row, signal).then(() => true)
     }
-    const isThere = await unlessMissing(bytes.has(row) ? send() : this.#transfers.run(send))
+    const isThere = await unlessMissing(chunks.has(row) ? send() : this.#transfers.run(send))
     this.#set(name, isThere && { row })
   }
 

@@ -48,7 +48,8 @@ export function filesOf(
 ): ReadonlyMap<string, SavedFile> {
   const files = new Map<string, SavedFile>()
   for (const [key, { stream, value }] of restorePoint.files) {
-    const [name = '', row] = [textOf(fromMapKey(key.slice(1))), fromJson(value) as FileRow]
+    const name = textOf(fromMapKey(key.slice(1))) ?? ''
+const row = fromJson(value) as FileRow
     async function* read(): AsyncGenerator<Uint8Array> {
       for (const chunk of chunksOf(stream, row))
         yield (await readDecrypted(sealed, chunk)) ?? throwDamaged(sealed, name, chunk)

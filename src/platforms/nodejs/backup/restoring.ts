@@ -24,7 +24,7 @@ import { restoreBlocks } from '../../../store/backup/restore-blocks.ts'
 import type { BackupSettings } from '../../../store/support/bucket.ts'
 import { markRestored } from '../../../store/support/restore-mark.ts'
 import { forEachConcurrently } from '../../../store/support/semaphore.ts'
-import { earlierDrafts, fillFolder } from '../app-folder/filling.ts'
+import { earlierStagingFolders, fillFolder } from '../app-folder/filling.ts'
 import { appNames } from '../app-folder/layout.ts'
 import { sealedBucketOf } from './cipher.ts'
 import { filesOf, type SavedFile } from './file-chunks.ts'
@@ -35,24 +35,24 @@ import { SpillingRows } from './spilling-rows.ts'
 export class FoundBackup {
   readonly cluster: string
   readonly moment: RestorePoint
-  readonly #reading: RestoreOptions
+  readonly #options: RestoreOptions
   #filesDone = 0
 
-  constructor(cluster: string, moment: RestorePoint, reading: RestoreOptions) {
+  constructor(cluster: string, moment: RestorePoint, options: RestoreOptions) {
     this.cluster = cluster
     this.moment = moment
-    this.#reading = reading
+    this.#options = options
   }
 
   /** The files are known once the blocks of the restore point have been read. */
   files(): ReadonlyMap<string, SavedFile> {
-    return filesOf(this.#reading.sealed, this.moment)
+    return filesOf(this.#options.sealed, this.moment)
   }
 
   async eachFile(take: (name: string, file: SavedFile) => Promise<void>): Promise<void> {
-    const { skipsDamage, gap } = this.#reading
+    const { skipsDamage, gap } = this.#options
     await forEachConcurrently(this.files(), 8, async ([name, file]) => {
-      throwIfAborted(this.#reading)
+      throwIfAborted(this.#options)
       await take(name, file).catch((error: unknown) => {
         if (!skipsDamage || !isStoreError(error) || error.code !== 'ERR_BACKUP_CORRUPT') throw error
         gap(`The file ${name} is damaged or missing. It was left out.`)
@@ -61,27 +61,28 @@ export class FoundBackup {
     })
   }
 
-  /** Writes the folder of an app into the empty folder `draft`. */
-  async unpack(draft: string): Promise<void> {
+  /** Writes the folder of an app into the empty folder `staging`. */
+  async unpack(staging: string): Promise<void> {
     const { moment, cluster } = this
     const writeOptions = { mode: 0o600, flush: true }
     const store = moment.asBackup(cluster, moment.blocksToRestore(replicaPolicy))
-    await writeFile(join(draft, appNames.restored), store, writeOptions)
+    await writeFile(join(staging, appNames.restored), store, writeOptions)
     await writeFile(
-      join(draft, appNames.origin),
+      join(staging, appNames.origin),
       JSON.stringify({ origin: moment.origin, ends: moment.ends, mark: moment.mark }),
       writeOptions
     )
-    const [parents, lost] = [new Set<string>(), new Set<string>()]
-    const drafts = await earlierDrafts(draft)
+    const parents = new Set<string>()
+const lost = new Set<string>()
+    const earlierFolders = await earlierStagingFolders(staging)
     await this.eachFile(async (name, file) => {
       const { read, changedAtMs } = file
       if (name.split(/[/\\]/).includes('..'))
         throw new StoreError('ERR_BACKUP_CORRUPT', 'The backup has a file outside its folder.')
-      const path = join(draft, name)
+      const path = join(staging, name)
       await makePrivateFolder(dirname(path))
       parents.add(dirname(path))
-      for (const earlier of name.startsWith(`${appNames.uploads}/`) ? drafts : [])
+      for (const earlier of name.startsWith(`${appNames.uploads}/`) ? earlierFolders : [])
         if (await linkIfWhole(join(earlier, name), path, file)) return
       lost.add(name)
       await writeFile(path, read(), writeOptions)
@@ -92,7 +93,7 @@ export class FoundBackup {
     // Without its arrival mark in `uploads/.arrived/`, a lost upload is sent again by its device.
     for (const name of lost)
       for (const path of [name, name.replace(/^uploads\//, '$&.arrived/')])
-        await rm(join(draft, path), { force: true })
+        await rm(join(staging, path), { force: true })
     for (const parent of parents) await syncFolder(parent)
   }
 
@@ -100,7 +101,7 @@ export class FoundBackup {
   withProgress(warn: BackupStart['warn'], work: Promise<void>): Promise<void> {
     const { moment } = this
     const describe = (): string =>
-      `Restoring from ${this.#reading.sealed.bucket.location}: ${counted(moment.copies, 'record')}, ` +
+      `Restoring from ${this.#options.sealed.bucket.location}: ${counted(moment.copies, 'record')}, ` +
       `and ${this.#filesDone} of ${counted(moment.files.size, 'file')}.`
     return withProgress({ clock: systemClock(), warn }, describe, work)
   }
@@ -109,7 +110,7 @@ export class FoundBackup {
   get summary(): string {
     const { atMs, copies, files } = this.moment
     return (
-      `Restored from ${this.#reading.sealed.bucket.location} as of ${timeText(atMs)}: ` +
+      `Restored from ${this.#options.sealed.bucket.location} as of ${timeText(atMs)}: ` +
       `${counted(copies, 'record')} and ${counted(files.size, 'file')}.`
     )
   }
@@ -138,9 +139,9 @@ export async function findRestorePoint(
   const direct = sealedBucketOf(backup)
   const cluster = (await direct.readLabel(wanted.cluster)) ?? wanted.cluster
   const sealed = withRetryingReads(direct, { ...wanted, clock: systemClock() })
-  const reading = { ...wanted, sealed, newRowMap: () => new SpillingRows() }
-  const moment = cluster === undefined ? undefined : await RestorePoint.read(reading)
-  return moment && new FoundBackup(cluster as string, moment, reading)
+  const options = { ...wanted, sealed, newRowMap: () => new SpillingRows() }
+  const moment = cluster === undefined ? undefined : await RestorePoint.read(options)
+  return moment && new FoundBackup(cluster as string, moment, options)
 }
 
 /** The latest restore point, once no other server holds the backup lease. */
@@ -149,7 +150,9 @@ async function latestRestorePoint(
   cluster: string
 ): Promise<FoundBackup | undefined> {
   const { backup, warn } = start
-  const [sealed, clock, { location }] = [sealedBucketOf(backup), systemClock(), backup.bucket]
+  const sealed = sealedBucketOf(backup)
+const clock = systemClock()
+const { location } = backup.bucket
   async function find(): Promise<FoundBackup | undefined> {
     const hasLabel = (await sealed.readLabel(cluster)) !== undefined
     const below = hasLabel ? undefined : await sealed.backupBelow(cluster)
@@ -177,8 +180,8 @@ export async function restoreFolder(
   const hadLabel = hasLabel()
   const found = await latestRestorePoint(start, cluster)
   if (found === undefined) return
-  await fillFolder(folder, async draft => {
-    await found.withProgress(start.warn, found.unpack(draft))
+  await fillFolder(folder, async staging => {
+    await found.withProgress(start.warn, found.unpack(staging))
     // A folder with a label has lost only its store, or a restore was cut off in it.
     if (hadLabel) return
     if (hasLabel())
@@ -187,7 +190,7 @@ export async function restoreFolder(
         `Another process has restored ${folder} meanwhile. Run one process on a folder.`
       )
     for (const name of found.files().keys())
-      if (!/^(key$|uploads\/)/.test(name) && existsSync(join(folder, name)))
+      if (name !== appNames.key && !name.startsWith(`${appNames.uploads}/`) && existsSync(join(folder, name)))
         throw fileExistsError(join(folder, name))
   })
   start.warn(`${folder} had no store. ${found.summary}`)

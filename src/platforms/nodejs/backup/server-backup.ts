@@ -96,14 +96,14 @@ export async function startBackup(
  */
 export async function recordBackupGap(peer: Peer, warn: BackupStart['warn']): Promise<void> {
   const { storage } = runOf(peer)
-  const note = await readCheckpoint(storage)
-  if (note.noted === undefined || note.hasGap === true) return
+  const checkpoint = await readCheckpoint(storage)
+  if (checkpoint.noted === undefined || checkpoint.hasGap === true) return
   warn(
     'This server had a continuous backup, and now runs without it. No moment from now on can be ' +
       'restored. If that is a mistake, set DYNAMESH_BACKUP again.'
   )
   // A full disk must not keep a server from starting.
-  await writeCheckpoint(storage, { ...note, hasGap: true }).catch(() => undefined)
+  await writeCheckpoint(storage, { ...checkpoint, hasGap: true }).catch(() => undefined)
 }
 
 /**

@@ -75,7 +75,7 @@ class LocalMembers {
     unreachable.register(objects, channel)
     objects.ask('create', 0, 'cluster', options)
     Object.defineProperty(this, 'close', { configurable: true, value: () => objects.close() })
-    return objects.standIn(this, { kind: 'object', id: 0 }) as this
+    return objects.proxyFor(this, { kind: 'object', id: 0 }) as this
   }
 
   /** Runs in the script's thread, so that the condition may make any call. */

@@ -1,7 +1,7 @@
 /**
- * `simulate` and `shrink` under Node.js. They answer promises, and once answered their results at
- * once. So the promises here also have the fields of their results: reading one blocks this thread
- * until the run is over.
+ * `simulate` and `shrink` under Node.js. They return promises, but were synchronous in an earlier
+ * release. For its callers, each promise also has the fields of its result: reading one blocks this
+ * thread until the run is over.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import {

@@ -29,13 +29,13 @@ export const newSignals = (): Signals =>
   new Int32Array(new SharedArrayBuffer(4 * Int32Array.BYTES_PER_ELEMENT))
 
 /** Wakes the script, which will never get an answer. */
-export function tellEnd(signals: Signals): void {
+export function signalEnded(signals: Signals): void {
   Atomics.store(signals, hasEnded, 1)
   Atomics.add(signals, toScript, 1)
   Atomics.notify(signals, toScript)
 }
 
-export function tellWatched(signals: Signals): void {
+export function signalWatched(signals: Signals): void {
   Atomics.store(signals, isWatched, 1)
 }
 

@@ -24,7 +24,7 @@ const startMsMax = 1000
 /** What the script's thread hands over at the start. */
 export interface ThreadData {
   /** Ports of new clusters come through it. */
-  readonly door: MessagePort
+  readonly acceptPort: MessagePort
   readonly signals: Signals
 }
 
@@ -74,5 +74,5 @@ async function started(cluster: Cluster): Promise<void> {
   if (starting.length > 0) await cluster.runUntil(() => !starting.some(isReading), startMsMax)
 }
 
-const { door, signals } = workerData as ThreadData
-door.on('message', (port: MessagePort) => serve(port, signals))
+const { acceptPort, signals } = workerData as ThreadData
+acceptPort.on('message', (port: MessagePort) => serve(port, signals))

@@ -6,20 +6,20 @@ import type { FromClusters, FromScript } from './requests.ts'
 import { siblingFile } from './sibling-file.ts'
 
 /** The thread of all clusters, and the way to hand it a port. */
-let thread: { readonly door: MessagePort; readonly signals: Signals } | undefined
+let thread: { readonly acceptPort: MessagePort; readonly signals: Signals } | undefined
 
 /** A new channel to the thread of all clusters. */
 export function openChannel(): Channel<FromScript, FromClusters> {
   if (thread === undefined || isEnded(thread.signals)) thread = startThread()
   const { port1, port2 } = new MessageChannel()
-  thread.door.postMessage(port2, [port2])
+  thread.acceptPort.postMessage(port2, [port2])
   return new Channel(port1, thread.signals, toScript)
 }
 
 function startThread(): NonNullable<typeof thread> {
   const { port1, port2 } = new MessageChannel()
   const signals = newSignals()
-  const workerData: ThreadData = { door: port2, signals }
+  const workerData: ThreadData = { acceptPort: port2, signals }
   const watch = new Worker(siblingFile('thread-watch'), {
     workerData,
     transferList: [port2],
@@ -30,5 +30,5 @@ function startThread(): NonNullable<typeof thread> {
   watch.on('error', () => undefined)
   // The process ends with its script.
   watch.unref()
-  return { door: port1, signals }
+  return { acceptPort: port1, signals }
 }

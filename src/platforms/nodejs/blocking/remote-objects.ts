@@ -8,7 +8,7 @@
  */
 import { inspect, types, type InspectOptions } from 'node:util'
 import { assert, StoreError } from '../../../dynamo/core/errors.ts'
-import { pack, unpack, type Reference } from './carried-values.ts'
+import { pack, unpack, type Reference } from './marshalling.ts'
 import type { Channel } from './channel.ts'
 import {
   methodMark,
@@ -61,7 +61,7 @@ export class RemoteObjects {
       if (message.type === 'callback') this.#callBack(message)
       else if (message.type === 'forgotten') this.#callbacks.delete(message.id)
       else {
-        if (inside === undefined) this.#throwAgain()
+        if (inside === undefined) this.#rethrow()
         if (message.type === 'failure') throw this.#unpack(message.error)
         return this.#unpack(message.value)
       }
@@ -78,21 +78,21 @@ export class RemoteObjects {
     this.#channel.close({ type: 'closing' })
   }
 
-  /** Makes `shown` a proxy for an object of the other thread. Its own members stay local. */
-  standIn(shown: object, reference: Reference): object {
+  /** Makes `local` a proxy for an object of the other thread. Its own members stay local. */
+  proxyFor(local: object, reference: Reference): object {
     const { id } = reference
     const methods = new Map<string, unknown>()
-    Object.defineProperty(shown, inspect.custom, {
+    Object.defineProperty(local, inspect.custom, {
       configurable: true,
       value: (depth: number, { colors }: InspectOptions) =>
         this.ask('inspect', id, { depth, colors })
     })
     const isOwn = (name: string | symbol): name is symbol =>
-      typeof name === 'symbol' || name in shown
-    const proxy = new Proxy(shown, {
+      typeof name === 'symbol' || name in local
+    const proxy = new Proxy(local, {
       ...shownInRepl,
       get: (_, name, receiver) => {
-        if (isOwn(name)) return Reflect.get(shown, name, receiver) as unknown
+        if (isOwn(name)) return Reflect.get(local, name, receiver) as unknown
         if (methods.has(name)) return methods.get(name)
         if (reference.kind === 'promise') throw cannotWait()
         const member = this.ask('get', id, name)
@@ -113,13 +113,13 @@ export class RemoteObjects {
         return descriptor === undefined ? undefined : { ...descriptor, configurable: true }
       }
     })
-    this.#keep(proxy, reference)
+    this.#register(proxy, reference)
     return proxy
   }
 
-  #keep(shown: object, reference: Reference): void {
-    this.#known.set(reference.id, shown)
-    references.set(shown, { owner: this, reference })
+  #register(local: object, reference: Reference): void {
+    this.#known.set(reference.id, local)
+    references.set(local, { owner: this, reference })
   }
 
   #pack(given: unknown): unknown {
@@ -149,10 +149,10 @@ export class RemoteObjects {
       if (reference.kind === 'callback') return this.#callbacks.get(reference.id)?.call
       const known = this.#known.get(reference.id)
       if (known !== undefined) return known
-      if (reference.kind !== 'function') return this.standIn({}, reference)
+      if (reference.kind !== 'function') return this.proxyFor({}, reference)
       const call = (...args: readonly unknown[]): unknown =>
         this.ask('apply', reference.id, ...args)
-      this.#keep(call, reference)
+      this.#register(call, reference)
       return call
     })
   }
@@ -176,7 +176,7 @@ export class RemoteObjects {
   }
 
   /** Rethrows a callback's original error in the script. */
-  #throwAgain(): void {
+  #rethrow(): void {
     const thrown = this.#thrown
     this.#thrown = undefined
     if (thrown !== undefined) throw thrown.error

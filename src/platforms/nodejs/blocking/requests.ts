@@ -1,6 +1,6 @@
 /**
  * Messages between the script's thread and the clusters' thread. Values are packed by
- * `carried-values.ts`.
+ * `marshalling.ts`.
  */
 
 /** Operations on an object of the other thread: the proxy traps, plus `call` for methods. */

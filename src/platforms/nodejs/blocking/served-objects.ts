@@ -4,7 +4,7 @@
  */
 import { inspect, types, type InspectOptions } from 'node:util'
 import { StoreError } from '../../../dynamo/core/errors.ts'
-import { isPlain, pack, unpack, type Reference } from './carried-values.ts'
+import { isPlain, pack, unpack, type Reference } from './marshalling.ts'
 import type { Channel } from './channel.ts'
 import {
   methodMark,
@@ -200,12 +200,7 @@ export class ServedObjects {
   #refer(value: object, owner?: object): Reference {
     const known = this.#references.get(value)
     if (known !== undefined) return known
-    const kind =
-      typeof value === 'function'
-        ? 'function'
-        : types.isPromise(value) || isAsyncIterable(value)
-          ? 'promise'
-          : 'object'
+    const kind = referenceKindOf(value)
     const reference: Reference = { kind, id: this.#served.push({ value, owner }) - 1 }
     this.#references.set(value, reference)
     return reference
@@ -243,6 +238,11 @@ const reads: ReadonlySet<string> = new Set([
   'getOwnPropertyDescriptor',
   'inspect'
 ])
+
+function referenceKindOf(value: object): Reference['kind'] {
+if (typeof value === 'function') return 'function'
+return types.isPromise(value) || isAsyncIterable(value) ? 'promise' : 'object'
+}
 
 function isAsyncIterable(value: unknown): value is AsyncIterable<unknown> {
   return typeof value === 'object' && value !== null && Symbol.asyncIterator in value

@@ -68,7 +68,9 @@ export function binary<Value>(
   }
 }
 
-/** A line of JSON for each item. The status waits for the first item, so an early error is told. */
+/**
+ * A line of JSON for each item. The status waits for the first item, so an early error is reported.
+ */
 export function lines<Item>(
   { encode, decode }: JsonCodec<Item> = unchanged()
 ): AnswerFormat<AsyncIterable<Item>> {
@@ -137,13 +139,13 @@ export function progress<State>(): AnswerFormat<Running<State>, AsyncIterable<St
   return {
     send: async ({ done, state }, { response }) => {
       response.writeHead(200, linesHeaders)
-      const tell = (): void => {
+      const sendState = (): void => {
         if (!response.writableNeedDrain) response.write(`${JSON.stringify(state())}\n`)
       }
-      tell()
-      const timer = setInterval(tell, progressEveryMs)
+      sendState()
+      const timer = setInterval(sendState, progressEveryMs)
       await done.finally(() => clearInterval(timer))
-      tell()
+      sendState()
       response.end(lastLine)
     },
     receive: lines<State>().receive

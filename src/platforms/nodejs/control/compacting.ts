@@ -1,4 +1,6 @@
-/** Has a peer's store rewrite all its files, which takes the bytes of deleted values out of them. */
+/**
+ * A full compaction of a peer's LevelDB, which removes the bytes of deleted values from its files.
+ */
 import { reclaimStretchRows } from '../../../dynamo/core/limits.ts'
 import type { Storage } from '../../../dynamo/ports/storage.ts'
 

@@ -22,7 +22,7 @@ export async function* rangePages(
   const bound = options.reverse === true ? 'to' : 'from'
   let left = options.limit ?? Infinity
   let next = options[bound]
-  let isKept = false
+  let hadCachedPage = false
   do {
     const page = await peer.range(list, {
       ...options,
@@ -30,9 +30,9 @@ export async function* rangePages(
       firstPage: { from: options.from, to: options.to },
       limit: Math.min(left, pageItems)
     })
-    // Owners that answer again give a newer page than the kept ones before it.
-    const isWhole = page.isWhole && (page.from === 'kept' || !isKept)
-    isKept ||= page.from === 'kept'
+    // Owners that answer again give a newer page than the cached ones before it.
+    const isWhole = page.isWhole && (page.from === 'kept' || !hadCachedPage)
+    hadCachedPage ||= page.from === 'kept'
     yield { items: page.entries, from: page.from, isWhole }
     left -= page.entries.length
     next = page.next

@@ -44,7 +44,7 @@ interface Keys extends BulkHints {
 const readsAtOnce = 64
 /** More would outlive the young heap, and cost a full collection. */
 const writesAtOnce = 64
-const catchingUp = { backlogMin: 2048, lookMs: 250, looksMax: 20 } as const
+const backpressure = { backlogMin: 2048, pollMs: 250, pollsMax: 20 } as const
 
 /** The context of a key without a record has seen nothing, so `putMany` needs no seal for it. */
 const noContext = new Uint8Array()
@@ -81,7 +81,7 @@ export async function putMany(
   { signal, ...options }: GetOptions
 ): Promise<Durable> {
   let durable = true
-  if (peer.backlog !== undefined) await letCatchUp(peer.backlog)
+  if (peer.backlog !== undefined) await awaitBacklog(peer.backlog)
   for (const some of slicesOf(writes, writesAtOnce, signal)) {
     const results = some.map(({ key, context, value, expiresAt }) =>
       value === undefined
@@ -95,15 +95,15 @@ export async function putMany(
 }
 
 /**
- * Histories and hooks are slower than an import, whose changes would fill the app's memory. Jobs
- * that are due later count too, so this waits only while the backlog moves.
+ * Backpressure: histories and hooks are slower than an import, whose changes would fill the app's
+ * memory. The backlog includes jobs that are due later, so this waits only while it changes.
  */
-async function letCatchUp(backlog: () => number): Promise<void> {
-  for (let looks = 0, before = Infinity; looks < catchingUp.looksMax; looks++) {
+async function awaitBacklog(backlog: () => number): Promise<void> {
+  for (let polls = 0, before = Infinity; polls < backpressure.pollsMax; polls++) {
     const now = backlog()
-    if (now < catchingUp.backlogMin || now === before) return
+    if (now < backpressure.backlogMin || now === before) return
     before = now
-    await pause(catchingUp.lookMs)
+    await pause(backpressure.pollMs)
   }
 }
 
@@ -129,7 +129,9 @@ export function* encodeWrites(
     const size = key.length + context.length + (value?.length ?? 0)
     if (bytes > 0 && bytes + size > valueBytesMax) {
       yield [heads, Buffer.concat(values)]
-      ;[heads, values, bytes] = [[], [], 0]
+      heads = []
+values = []
+bytes = 0
     }
     heads.push({
       key: toBase64Url(key),

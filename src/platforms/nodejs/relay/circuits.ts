@@ -1,4 +1,7 @@
-/** The circuits of one connection at a relay. Each is joined to a circuit of another connection. */
+/**
+ * Circuit switching with credit-based flow control. Each circuit of one connection at a relay is
+ * joined to a circuit of another connection.
+ */
 import {
   headerBytes,
   windowBytes,
@@ -30,8 +33,9 @@ export class Circuits {
   }
 
   open(circuit: number, from: PeerId, to: Circuits | undefined): boolean {
+    // A peer opens odd numbers, and the relay even ones.
     if (circuit % 2 === 0 || this.#routes.has(circuit)) return false
-    if (to === undefined || !this.#hasRoomFor(to)) this.#send({ type: 'close', circuit })
+    if (to === undefined || !this.#isWithinLimits(to)) this.#send({ type: 'close', circuit })
     else {
       to.#lastCircuit = (to.#lastCircuit + 2) >>> 0
       this.#routes.set(circuit, { to, circuit: to.#lastCircuit, creditBytes: windowBytes })
@@ -76,7 +80,7 @@ export class Circuits {
     for (const circuit of this.#routes.keys()) this.close(circuit)
   }
 
-  #hasRoomFor(other: Circuits): boolean {
+  #isWithinLimits(other: Circuits): boolean {
     const ofPair = [...this.#routes.values()].filter(({ to }) => to === other).length
     return ofPair < relayCircuitsOfPairMax && Math.max(this.size, other.size) < relayCircuitsMax
   }

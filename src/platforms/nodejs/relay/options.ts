@@ -44,7 +44,7 @@ export interface RelayOptions {
    */
   readonly origins?: readonly string[] | undefined
   /**
-   * Addresses and networks of the proxies whose `X-Forwarded-For` is believed.
+   * Addresses and networks of the proxies whose `X-Forwarded-For` is trusted.
    * @default this machine
    */
   readonly proxies?: readonly string[] | undefined
@@ -100,6 +100,7 @@ export function relaySettings(options: RelayOptions): RelaySettings {
 
 function originsOption(reader: OptionReader): readonly string[] {
   return reader.texts('origins', [], joinAddressesMax).map(text => {
+    // `scheme://host[:port]`, without a wildcard, user, path, query or fragment.
     const url = /^[a-z][a-z\d+.-]*:\/\/[^/*@?#]+\/?$/i.test(text) ? URL.parse(text) : null
     if (url !== null) return `${url.protocol}//${url.host}`
     reader.problem('ERR_OPTIONS', 'an origin has no path or wildcard, like https://lists.example')

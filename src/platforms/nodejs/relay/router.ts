@@ -71,7 +71,7 @@ export class Router {
       this.#unclosed.delete(connection)
       this.#remove(connection)
     })
-    const reason = this.#judge(address, origin)
+    const reason = this.#checkAdmission(address, origin)
     if (reason !== undefined) return this.#refuse(connection, reason)
     this.#connections.set(connection, undefined)
     this.#byAddress.add(address, connection)
@@ -87,7 +87,7 @@ export class Router {
     for (const connection of this.#unclosed) connection.terminate()
   }
 
-  #judge(address: string, origin: string | undefined): RefusalReason | undefined {
+  #checkAdmission(address: string, origin: string | undefined): RefusalReason | undefined {
     const { origins, limits } = this.#settings
     if (origin !== undefined && origins?.includes(origin) === false) return 'origin'
     if (this.#byAddress.get(address).size >= limits.addressConnectionsMax)
@@ -138,7 +138,7 @@ export class Router {
   }
 
   #register(connection: PeerConnection, registration: Registration): RefusalReason | undefined {
-    if (!isProven(registration, connection.nonce)) return 'proof'
+    if (!hasValidSignatures(registration, connection.nonce)) return 'proof'
     const { peer, url, offersWebRtc, topics } = registration
     const vouchers = new Map(topics.map(({ topic, voucher }) => [topic, voucher]))
     const newcomer = { connection, peer, url, offersWebRtc, vouchers }
@@ -174,7 +174,7 @@ export class Router {
   }
 }
 
-function isProven({ peer, url, signature, topics }: Registration, nonce: string): boolean {
+function hasValidSignatures({ peer, url, signature, topics }: Registration, nonce: string): boolean {
   const signed = signedBytes(nonce, peer, url)
   return [{ topic: peer, signature }, ...topics].every(proof =>
     nodejsVerifier.verify(proof.topic, signed, Buffer.from(proof.signature, 'hex'))

@@ -16,7 +16,7 @@ export interface Reference {
 }
 
 /**
- * Answers the reference to a value that is not to be copied. `owner` is the object that it is a
+ * Returns the reference to a value that is not to be copied. `owner` is the object that it is a
  * member of.
  */
 export type Refer = (value: object, owner: object | undefined) => Reference | undefined
@@ -89,9 +89,9 @@ function packError(error: Error, each: (member: unknown) => unknown): unknown {
 
 function unpackError({ name, message, stack, members }: PackedError): Error {
   const error = Object.assign(new Error(message), members)
-  const told = isStoreError(error)
+  const rebuilt = isStoreError(error)
     ? new StoreError(error.code, message, error)
     : Object.assign(error, { name })
-  if (stack !== undefined) told.stack = stack
-  return told
+  if (stack !== undefined) rebuilt.stack = stack
+  return rebuilt
 }

@@ -1,4 +1,7 @@
-/** Scans the rows of a database (`stored-rows.ts`), a stretch at a time. */
+/**
+ * Range scans of a database (`stored-rows.ts`), in chunks of one transaction each. A chunk merges
+ * three sorted sources: the log, the pages and the large rows.
+ */
 import { scanPageBytes, scanPageRows } from '../../dynamo/core/limits.ts'
 import type { ScanRange, StorageRow } from '../../dynamo/ports/storage.ts'
 import { keyBytes, keyText, scanBounds } from '../rows/key-text.ts'
@@ -11,19 +14,19 @@ import { binaryKey, recordOf, rowsOfPage, textOf, type InMemory } from './stored
 export type StoredRow = readonly [key: Uint8Array, row: Uint8Array]
 
 /** Some rows of a scan. */
-export interface Stretch {
+export interface ScanChunk {
   readonly rows: readonly StoredRow[]
   /** What is left of the scan, if anything. */
   readonly rest: ScanRange | undefined
 }
 
-export interface Wanted {
+export interface ChunkRequest {
   readonly range: ScanRange
   readonly records: number
 }
 
 /** `undefined` where there is no database. */
-export type ReadStretch = (wanted: Wanted) => Promise<Stretch | undefined>
+export type ReadScanChunk = (wanted: ChunkRequest) => Promise<ScanChunk | undefined>
 
 /** Records that a scan asks each store for at a time. */
 const RECORDS = { first: 4, max: 128 }
@@ -33,12 +36,12 @@ const RECORDS = { first: 4, max: 128 }
  * Ignores the scan's limit. Large rows are left to `read`, once it is known which of them are
  * needed.
  */
-export async function readStretch(
+export async function readScanChunk(
   connection: IDBDatabase,
   inMemory: InMemory,
-  { range, records }: Wanted,
+  { range, records }: ChunkRequest,
   read: (keys: readonly Uint8Array[]) => Promise<readonly (Uint8Array | undefined)[]>
-): Promise<Stretch> {
+): Promise<ScanChunk> {
   const bounds = scanBounds(range)
   if (bounds === undefined) return { rows: [], rest: undefined }
   const { isBackwards = false } = range
@@ -89,7 +92,7 @@ export async function readStretch(
   }
 }
 
-/** The keys of a stretch: from `start` on, and before `end`. */
+/** The keys of a chunk: from `start` on, and before `end`. */
 interface Span {
   readonly start: string
   readonly end: string | undefined
@@ -132,12 +135,12 @@ async function pagesIn(
   ])
   if (end !== undefined) fill(end, edge)
   const pages = packed.map(rowsOfPage)
-  if (isEarly) for (const [from, rows] of withBeginnings(pages, span)) fill(from, rows)
+  if (isEarly) for (const [from, rows] of withLowerBounds(pages, span)) fill(from, rows)
   return { rows: [...pages, edge].flat(), horizon: pages[records - 1]?.at(-1)?.[0], cached }
 }
 
 /** Each of the first pages of a span, with the lowest key that it is known to stand for. */
-function withBeginnings(
+function withLowerBounds(
   pages: readonly (readonly PackedRow[])[],
   { start, isBackwards }: Span
 ): readonly (readonly [from: string, rows: readonly PackedRow[]])[] {
@@ -163,24 +166,24 @@ function keysOf({ start, end }: Span): IDBKeyRange {
 }
 
 /**
- * All rows of a scan, some at a time. Stretches grow while they have few rows and bytes. `checked`
+ * All rows of a scan, some at a time. Chunks grow while they have few rows and bytes. `checked`
  * gives the value of a row, and throws for a damaged one. The rows before that one come first.
  */
-export async function* stretches(
+export async function* scanChunks(
   range: ScanRange,
-  read: ReadStretch,
+  read: ReadScanChunk,
   checked: (key: Uint8Array, row: Uint8Array) => Uint8Array
 ): AsyncGenerator<readonly StorageRow[], void, undefined> {
   let left = range.limit ?? Number.POSITIVE_INFINITY
   let records = RECORDS.first
   for (let rest: ScanRange | undefined = range; rest !== undefined && left > 0;) {
-    const stretch: Stretch | undefined = await read({ range: rest, records })
-    const rows = stretch?.rows.slice(0, left) ?? []
+    const chunk: ScanChunk | undefined = await read({ range: rest, records })
+    const rows = chunk?.rows.slice(0, left) ?? []
     const bytes = rows.reduce((sum, [, row]) => sum + row.length, 0)
     const growth = Math.min(4, scanPageRows / rows.length, scanPageBytes / 4 / bytes)
     records = Math.max(1, Math.min(Math.floor(records * growth), RECORDS.max))
     left -= rows.length
-    rest = stretch?.rest
+    rest = chunk?.rest
     const intact: StorageRow[] = []
     try {
       for (const [key, row] of rows) intact.push({ key, value: checked(key, row) })
