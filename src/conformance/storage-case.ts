@@ -8,18 +8,18 @@ export interface StorageUnderTest {
    * external location returns the same one.
    */
   storage(): Storage
-  /** Removes the place. All its storages are closed. */
+  /** Removes the location. All its storages are closed. */
   dispose(): Promise<void>
   /**
-   * Makes the closed place look as if a later release had written it. Leave out where there is no
-   * format.
+   * Makes the closed location look as if a later release had written it. Leave out where there is
+   * no format.
    */
   makeNewer?(): Promise<void>
   /** Undoes `makeNewer`. */
   makeCurrent?(): Promise<void>
   /**
-   * Flips a bit in the stored value of `key` while the place is closed. Leave out where nothing can
-   * rot.
+   * Flips a bit in the stored value of `key` while the location is closed. Leave out where stored
+   * bytes cannot be corrupted.
    */
   damage?(key: Uint8Array): Promise<void>
   /**
@@ -29,7 +29,7 @@ export interface StorageUnderTest {
   vanish?(): Promise<void>
 }
 
-/** What a case gets: an opened storage, and its place. */
+/** What a case gets: an opened storage, and its location. */
 export type StorageCase = (storage: Storage, place: StorageUnderTest) => Promise<void>
 
 /** Registers one case. */

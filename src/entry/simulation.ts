@@ -62,7 +62,7 @@ export {
   type MerkleExchange,
   type MerkleNode
 } from '../simulation/cluster/merkle-exchanges.ts'
-export type { PeerProfile } from '../simulation/cluster/peer-parts.ts'
+export type { PeerProfile } from '../simulation/cluster/peer-dependencies.ts'
 export type { SimulatedPeer } from '../simulation/cluster/simulated-peer.ts'
 export type { DiskDelays, SimulatedStorage } from '../simulation/cluster/simulated-storage.ts'
 export type { Trace } from '../simulation/cluster/trace.ts'

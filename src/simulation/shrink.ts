@@ -1,6 +1,7 @@
 /**
- * Makes a failing run small: fewer operations, fewer peers, fewer kinds of faults, and then single
- * faults taken out one by one, for as long as the run still fails. The result is a local minimum.
+ * Test-case minimisation. Makes a failing run small: fewer operations, fewer peers, fewer kinds of
+ * faults, and then single faults taken out one by one, for as long as the run still fails. The
+ * result is a local minimum.
  *
  * Taking out halves first, then quarters, and so on, is delta debugging (Zeller and Hildebrandt,
  * 2002).

@@ -313,7 +313,7 @@ class Simulation {
           this.#found(
             `ACCUSED: ${peer} reports ${event.report.kind} by the honest ${event.report.via}`
           )
-        if (event.type === 'members-changed') this.#noteEvicted(peer, event.peers)
+        if (event.type === 'members-changed') this.#recordEvicted(peer, event.peers)
       },
       asked: (peer, operation) => this.#parting.asked(peer, operation),
       becameDurable: (peer, batch) => {
@@ -337,7 +337,7 @@ class Simulation {
     return cluster
   }
 
-  #noteEvicted(seer: PeerId, peers: readonly PeerId[]): void {
+  #recordEvicted(seer: PeerId, peers: readonly PeerId[]): void {
     const view = this.#cluster.peer(seer).ringPeer?.view
     for (const peer of peers) {
       const record = view?.get(peer)

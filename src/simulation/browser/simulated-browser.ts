@@ -32,7 +32,7 @@ export class SimulatedBrowser {
   readonly host: SimulatedPeer
   readonly run: PeerRun
   readonly origin: SimulatedOrigin
-  /** Counts the openings of the database. */
+  /** A fencing token, which counts the openings of the database. */
   #epoch = 0
   #online: OnlineTerm | undefined
 

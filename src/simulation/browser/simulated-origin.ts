@@ -10,7 +10,7 @@ import type { VirtualTime } from '../cluster/virtual-time.ts'
 /** A tab, as the browser knows it. */
 export interface Recipient {
   readonly isOver: boolean
-  /** Chromium drops the messages for a page that stands in a debugger. */
+  /** Chromium drops the messages for a page that is paused in a debugger. */
   readonly isInDebugger?: boolean
   input(act: () => void): void
 }

@@ -85,7 +85,7 @@ export class ConductChecks {
   /** A peer sends a message. */
   sent(from: PeerId, to: PeerId, message: Message): void {
     this.#readRepair.sent(from, to, message)
-    if (message.type === 'transfer-done') this.#gave(from, to)
+    if (message.type === 'transfer-done') this.#checkHandoff(from, to)
   }
 
   /** A read repairs owners only. */
@@ -98,7 +98,7 @@ export class ConductChecks {
    * A peer that reports a finished handoff must have processed its ring and owe the receiver
    * nothing.
    */
-  #gave(from: PeerId, to: PeerId): void {
+  #checkHandoff(from: PeerId, to: PeerId): void {
     if (this.#takesDamage()) return
     if (this.#hints(from).some(({ target }) => target === to))
       this.#found(`${from} tells ${to} that it has everything, and holds hints for it`)
@@ -150,7 +150,7 @@ export class ConductChecks {
     else if (event.type === 'difference-found') this.#exchanged(peer, event.peer)
     else if (event.type === 'row-damaged') this.#damaged(peer, event.storageKey)
     else if (event.type === 'members-changed') {
-      for (const member of event.peers) this.#learnt(peer, member)
+      for (const member of event.peers) this.#checkViewUpdate(peer, member)
       if (event.peers.includes(peer)) this.#saidItsStatus(peer)
     }
   }
@@ -227,7 +227,7 @@ export class ConductChecks {
     // owner that is asked may be a tab, which only repeats that write.
     if (isDurable && wallTime === 0) return
     if (isDurable && coordinator !== undefined && this.#isDurable(call.peer, coordinator)) return
-    const there = this.#there(call)
+    const there = this.#upThroughout(call)
     if (there.length === 0) return
     const owners = this.#cluster.owners(call.key, call.peer)
     const durable = there.find(
@@ -240,8 +240,8 @@ export class ConductChecks {
   }
 
   /** A peer that has just crashed is still known to others. */
-  #isDurable(seer: PeerId, peer: PeerId): boolean {
-    return this.#cluster.peer(seer).ringPeer?.view.get(peer)?.durable === true
+  #isDurable(observer: PeerId, peer: PeerId): boolean {
+    return this.#cluster.peer(observer).ringPeer?.view.get(peer)?.durable === true
   }
 
   /**
@@ -249,7 +249,7 @@ export class ConductChecks {
    */
   #refused(call: AskedCall, coordinator = call.peer): void {
     const { peer, key, kind, quorum, sloppy } = call
-    const there = this.#there(call)
+    const there = this.#upThroughout(call)
     if (!there.includes(coordinator)) return
     // An owner that still lacks copies does not count for a strict read.
     const counts = (owner: PeerId): boolean => {
@@ -277,7 +277,7 @@ export class ConductChecks {
    * Members that were up and known to the calling peer throughout the call; empty if that is
    * unclear.
    */
-  #there({ peer, askedAtMs }: AskedCall): readonly PeerId[] {
+  #upThroughout({ peer, askedAtMs }: AskedCall): readonly PeerId[] {
     const lastedMs = this.#cluster.time.nowMs - askedAtMs
     if (!this.#run.isCalm || this.#steadyMs(peer) < lastedMs + noticedAfterMs) return []
     // No peer answers in time over a link whose queue is longer than the call's timeout.
@@ -297,15 +297,15 @@ export class ConductChecks {
    * A view only grows. Unless a disk loses data, a peer never publishes two different records with
    * one version.
    */
-  #learnt(seer: PeerId, member: PeerId): void {
-    const { ringPeer } = this.#cluster.peer(seer)
+  #checkViewUpdate(observer: PeerId, member: PeerId): void {
+    const { ringPeer } = this.#cluster.peer(observer)
     const record = ringPeer?.view.get(member)
     if (ringPeer === undefined || record === undefined) return
     const learnt = this.#learntLast.get(ringPeer) ?? new Map<PeerId, MemberRecord>()
     const before = learnt.get(member)
     this.#learntLast.set(ringPeer, learnt.set(member, record))
     if (before !== undefined && compareMembers(record, before) < 0)
-      this.#found(`${seer} went back to an older record of ${member}`)
+      this.#found(`${observer} went back to an older record of ${member}`)
     const version = `${member} ${record.incarnation} ${record.sequence}`
     const said = toHex(memberContentHash(record))
     const known = this.#said.get(version)

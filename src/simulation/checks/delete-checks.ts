@@ -36,7 +36,7 @@ interface Reaping {
   readonly atMs: number
 }
 
-export interface DeleteChecksParts {
+export interface DeleteChecksDependencies {
   readonly cluster: Cluster
   readonly graceMs: number
   /** All that a peer ever held durably of a key. */
@@ -47,7 +47,7 @@ export interface DeleteChecksParts {
 }
 
 export class DeleteChecks {
-  readonly #parts: DeleteChecksParts
+  readonly #dependencies: DeleteChecksDependencies
   /** Copies that are nothing but tombstones. */
   readonly #tombstones = new Map<string, StoredRecord>()
   readonly #reapings = new Map<string, Reaping>()
@@ -60,8 +60,8 @@ export class DeleteChecks {
    */
   readonly #orders = new Map<string, Set<string>>()
   /**
-   * The key's owners as that peer knew them at its latest order. Its ring may change while it digs
-   * the grave, which the new owners then get.
+   * The key's owners as that peer knew them at its latest order. Its ring may change while it
+   * writes the grave, which the new owners then get.
    */
   readonly #ownersAtOrder = new Map<string, readonly PeerId[]>()
   /** Peers that are about to put a tombstone back, to answer a retry of a write that it deleted. */
@@ -69,8 +69,8 @@ export class DeleteChecks {
   /** Copies that were reaped, and that were discarded. */
   readonly counts: { reaped: number; discarded: number } = { reaped: 0, discarded: 0 }
 
-  constructor(parts: DeleteChecksParts) {
-    this.#parts = parts
+  constructor(dependencies: DeleteChecksDependencies) {
+    this.#dependencies = dependencies
   }
 
   /** A peer sends a message. */
@@ -79,7 +79,7 @@ export class DeleteChecks {
     for (const { key, hash } of message.entries) {
       for (const peer of [from, to]) {
         const name = nameOf(peer, key)
-        const owners = this.#parts.cluster.ownersInRings(keyText(key), peer).at(-1)
+        const owners = this.#dependencies.cluster.ownersInRings(keyText(key), peer).at(-1)
         if (owners !== undefined) this.#ownersAtOrder.set(name, owners)
         const hashes = this.#orders.get(name) ?? new Set()
         this.#orders.set(name, hashes.add(hash))
@@ -107,7 +107,7 @@ export class DeleteChecks {
 
   /** Tombstones that are left anywhere. */
   left(): readonly string[] {
-    return this.#parts.cluster.running().flatMap(({ peer, storage }) => {
+    return this.#dependencies.cluster.running().flatMap(({ peer, storage }) => {
       const { length } = storage.rows(prefixes.tombstone)
       return length === 0 ? [] : [`${peer} still holds ${length} tombstones`]
     })
@@ -119,7 +119,7 @@ export class DeleteChecks {
     for (const { dot, value } of record.siblings) {
       const name = formatDot(dot)
       if (value !== undefined || this.#deletedAtMs.has(name)) continue
-      this.#deletedAtMs.set(name, this.#parts.cluster.time.nowMs)
+      this.#deletedAtMs.set(name, this.#dependencies.cluster.time.nowMs)
       const leadMs = this.#leadOfOthers(peer)
       if (leadMs > 0) this.#leadMs.set(name, leadMs)
     }
@@ -131,7 +131,7 @@ export class DeleteChecks {
    * that. One that has just connected has counted on into its silence, and may not have said so yet.
    */
   #leadOfOthers(peer: PeerId): number {
-    const { cluster } = this.#parts
+    const { cluster } = this.#dependencies
     const timeOf = (counting: PeerId): number => cluster.peer(counting).ringPeer?.time.latestMs ?? 0
     const leadOf = (other: PeerId): number =>
       Math.min(
@@ -146,13 +146,13 @@ export class DeleteChecks {
     const mark = storageKey[0] === prefixes.tombstone[0] ? parseTombstoneKey(storageKey) : undefined
     if (mark === undefined || this.#copy(peer, mark.key) !== undefined) return
     const record = this.#tombstones.get(nameOf(peer, mark.key))
-    if (record !== undefined && this.#ageMs(record) >= this.#parts.graceMs)
-      this.#parts.forgotten(record)
+    if (record !== undefined && this.#ageMs(record) >= this.#dependencies.graceMs)
+      this.#dependencies.forgotten(record)
   }
 
   /** True time since the newest delete of a record. */
   #ageMs({ siblings }: StoredRecord): number {
-    const { nowMs } = this.#parts.cluster.time
+    const { nowMs } = this.#dependencies.cluster.time
     const deletes = siblings.filter(({ value }) => value === undefined)
     return Math.min(
       ...deletes.map(({ dot }) => nowMs - (this.#deletedAtMs.get(formatDot(dot)) ?? nowMs))
@@ -162,19 +162,19 @@ export class DeleteChecks {
   /** Within one run a peer remembers what it reaped for a while, and must not store it again. */
   #checkNew(peer: PeerId, key: Uint8Array, record: StoredRecord): void {
     const reaping = this.#reapings.get(nameOf(peer, key))
-    if (reaping === undefined || reaping.startedAtMs !== this.#parts.cluster.peer(peer).startedAtMs)
+    if (reaping === undefined || reaping.startedAtMs !== this.#dependencies.cluster.peer(peer).startedAtMs)
       return
-    if (this.#parts.cluster.time.nowMs - reaping.atMs >= reapedRememberedMs) return
+    if (this.#dependencies.cluster.time.nowMs - reaping.atMs >= reapedRememberedMs) return
     if (!record.siblings.every(({ dot }) => covers(reaping.context, dot))) return
     if (isDeleted(record) && this.#retried.delete(peer)) this.#reapings.delete(nameOf(peer, key))
     else
-      this.#parts.found(
+      this.#dependencies.found(
         `${peer} takes back what it reaped of ${keyText(key)}: ${describeRecord(record)}`
       )
   }
 
   #reaped(peer: PeerId, key: Uint8Array, record: StoredRecord): void {
-    const { cluster, graceMs, forgotten, found } = this.#parts
+    const { cluster, graceMs, forgotten, found } = this.#dependencies
     this.counts.reaped += 1
     forgotten(record)
     const ageMs = this.#ageMs(record)
@@ -196,7 +196,7 @@ export class DeleteChecks {
       this.#checkOwner(peer, owner, key, record)
     this.#ownersAtOrder.delete(nameOf(peer, key))
     if (owners.length > 1 && this.#orders.get(nameOf(peer, key))?.has(recordHash(record)) !== true)
-      this.#parts.found(
+      this.#dependencies.found(
         `${peer} reaped ${describeRecord(record)} of ${keyText(key)}, which nobody ordered`
       )
   }
@@ -204,19 +204,19 @@ export class DeleteChecks {
   /** Each owner must hold the tombstone, a successor of it, or nothing. */
   #checkOwner(peer: PeerId, owner: PeerId, key: Uint8Array, record: StoredRecord): void {
     const copy = this.#copy(owner, key)
-    const known = copy?.context ?? this.#parts.everHeld(owner, key)
+    const known = copy?.context ?? this.#dependencies.everHeld(owner, key)
     const returning = maximalSiblings(copy ?? emptyRecord).filter(
       ({ dot, value }) => value !== undefined && covers(record.context, dot)
     )
     if (hasSeen(known, record) && returning.length === 0) return
     const held = copy === undefined ? 'nothing' : describeRecord(copy)
-    this.#parts.found(
+    this.#dependencies.found(
       `${peer} reaped ${keyText(key)}, and its owner ${owner} holds ${held} instead of ${describeRecord(record)}`
     )
   }
 
   #copy(peer: PeerId, key: Uint8Array): StoredRecord | undefined {
-    const row = this.#parts.cluster.peer(peer).storage.get(rowKey(key))
+    const row = this.#dependencies.cluster.peer(peer).storage.get(rowKey(key))
     return row === undefined ? undefined : storedRow(row).record
   }
 }

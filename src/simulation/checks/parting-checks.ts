@@ -1,8 +1,8 @@
 /**
- * Checks that no peer drops a copy that others still need. When a former owner asks its disk to
- * drop a copy, every owner in its ring must have stored all of it. A peer that has left holds
- * nothing that its successors lack. If its departure was acknowledged, another peer has recorded it
- * on disk.
+ * Handoff safety: checks that no peer drops a copy that others still need. When a former owner asks
+ * its disk to drop a copy, every owner in its ring must have stored all of it. A peer that has left
+ * holds nothing that its successors lack. If its departure was acknowledged, another peer has
+ * recorded it on disk.
  *
  * Anything that an owner has ever held counts, because it drops copies by the same rule, perhaps
  * under a newer ring. Exceptions:
@@ -33,7 +33,7 @@ import { describeRecord, keyText } from '../cluster/trace.ts'
 import { hasSeen } from './safety-checks.ts'
 import { storedRow } from '../cluster/stored-copy.ts'
 
-export interface PartingChecksParts {
+export interface PartingChecksDependencies {
   readonly cluster: Cluster
   /** All that a peer ever held durably of a key. */
   everHeld(peer: PeerId, key: Uint8Array): CausalContext
@@ -43,14 +43,14 @@ export interface PartingChecksParts {
 }
 
 export class PartingChecks {
-  readonly #parts: PartingChecksParts
+  readonly #dependencies: PartingChecksDependencies
   /** Suspected violations among pending drops, by peer and key. */
   readonly #suspected = new Map<string, string>()
   /** Peers that had others to give their copies to when they began to leave. */
   readonly #hasHeirs = new Set<PeerId>()
 
-  constructor(parts: PartingChecksParts) {
-    this.#parts = parts
+  constructor(dependencies: PartingChecksDependencies) {
+    this.#dependencies = dependencies
   }
 
   /**
@@ -77,7 +77,7 @@ export class PartingChecks {
     const key = keyOfRow(storageKey)
     const name = nameOf(peer, key)
     this.#suspected.delete(name)
-    const { storage, ringPeer } = this.#parts.cluster.peer(peer)
+    const { storage, ringPeer } = this.#dependencies.cluster.peer(peer)
     if (ringPeer?.status === 'left') return
     const row = storage.get(storageKey)
     const lacking = row === undefined ? undefined : this.#lacking(peer, key, storedRow(row).record)
@@ -88,11 +88,11 @@ export class PartingChecks {
   #dropped(peer: PeerId, key: Uint8Array): void {
     const problem = this.#suspected.get(nameOf(peer, key))
     this.#suspected.delete(nameOf(peer, key))
-    if (problem !== undefined) this.#parts.found(problem)
+    if (problem !== undefined) this.#dependencies.found(problem)
   }
 
   #saidItsStatus(peer: PeerId): void {
-    const ringPeer = this.#parts.cluster.peer(peer).ringPeer
+    const ringPeer = this.#dependencies.cluster.peer(peer).ringPeer
     if (ringPeer?.status === 'joining') this.#hasHeirs.delete(peer)
     else if (ringPeer?.status === 'leaving' && ringPeer.ring().members.length > 0)
       this.#hasHeirs.add(peer)
@@ -102,19 +102,19 @@ export class PartingChecks {
    * The last member may leave with its data. Any other must hold nothing that its successors lack.
    */
   #left(peer: PeerId, isHeard: boolean): void {
-    if (isHeard && this.#parts.damaged() === undefined && !this.#isRemembered(peer))
-      this.#parts.found(`${peer} has left, and nobody would remember it`)
+    if (isHeard && this.#dependencies.damaged() === undefined && !this.#isRemembered(peer))
+      this.#dependencies.found(`${peer} has left, and nobody would remember it`)
     if (!this.#hasHeirs.has(peer)) return
-    for (const row of this.#parts.cluster.peer(peer).storage.rows(prefixes.row)) {
+    for (const row of this.#dependencies.cluster.peer(peer).storage.rows(prefixes.row)) {
       const key = keyOfRow(row.key)
       const lacking = this.#lacking(peer, key, storedRow(row.value).record)
       if (lacking !== undefined)
-        this.#parts.found(`${peer} has left with a copy of ${keyText(key)}, and ${lacking}`)
+        this.#dependencies.found(`${peer} has left with a copy of ${keyText(key)}, and ${lacking}`)
     }
   }
 
   #isRemembered(peer: PeerId): boolean {
-    const { cluster } = this.#parts
+    const { cluster } = this.#dependencies
     return cluster.peers.some(other => {
       const row = other === peer ? undefined : cluster.peer(other).storage.get(memberKey(peer))
       return row !== undefined && isGone(decodeMember(row).status)
@@ -123,7 +123,7 @@ export class PartingChecks {
 
   /** Why the peer must not drop this copy; `undefined` if it may. */
   #lacking(peer: PeerId, key: Uint8Array, record: StoredRecord): string | undefined {
-    const { cluster, everHeld, damaged } = this.#parts
+    const { cluster, everHeld, damaged } = this.#dependencies
     const ring = cluster.peer(peer).ringPeer?.ring()
     const owners = ring?.owners(partitionOfKey(ring, key)) ?? []
     if (owners.length === 0) return 'nobody owns it'

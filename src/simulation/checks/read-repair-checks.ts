@@ -18,7 +18,7 @@ import type { AskedCall, GetAnswer } from '../cluster/client-call.ts'
 import { bytesOfKey } from '../cluster/client-keys.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 
-export interface ReadRepairParts {
+export interface ReadRepairDependencies {
   readonly cluster: Cluster
   /** Time within which every read has ended. */
   readonly replyWaitMs: number
@@ -28,7 +28,7 @@ export interface ReadRepairParts {
 }
 
 export class ReadRepairChecks {
-  readonly #parts: ReadRepairParts
+  readonly #dependencies: ReadRepairDependencies
   /** The key of each fetch, by sender and request number. */
   readonly #fetched = new Map<string, string>()
   /** All that an owner ever told a reader of a key. */
@@ -41,15 +41,15 @@ export class ReadRepairChecks {
   /** The key of each forwarded put, by sender and request number. */
   readonly #forwarded = new Map<string, string>()
 
-  constructor(parts: ReadRepairParts) {
-    this.#parts = parts
+  constructor(dependencies: ReadRepairDependencies) {
+    this.#dependencies = dependencies
   }
 
   /** A peer sends a message. */
   sent(from: PeerId, to: PeerId, message: Message): void {
     if (message.type === 'fetch' && message.waitMs === 0)
       this.#fetched.set(`${from} ${message.id}`, toMapKey(message.key))
-    else if (message.type === 'fetched') this.#note(to, from, message.id, message.record)
+    else if (message.type === 'fetched') this.#record(to, from, message.id, message.record)
     else if (message.type === 'put-result')
       this.#wrote(to, this.#forwarded.get(`${to} ${message.id}`))
     else if (message.type === 'forward-put' || message.type === 'replicate')
@@ -59,7 +59,7 @@ export class ReadRepairChecks {
   }
 
   #wrote(peer: PeerId, key: string | undefined): void {
-    if (key !== undefined) this.#wroteMs.set(`${peer} ${key}`, this.#parts.cluster.time.nowMs)
+    if (key !== undefined) this.#wroteMs.set(`${peer} ${key}`, this.#dependencies.cluster.time.nowMs)
   }
 
   /** A peer reports an event. */
@@ -67,11 +67,11 @@ export class ReadRepairChecks {
     if (event.type === 'repair-sent')
       this.#repairedMs.set(
         `${peer} ${event.target} ${toMapKey(event.key)}`,
-        this.#parts.cluster.time.nowMs
+        this.#dependencies.cluster.time.nowMs
       )
   }
 
-  #note(reader: PeerId, owner: PeerId, id: number, record: StoredRecord | undefined): void {
+  #record(reader: PeerId, owner: PeerId, id: number, record: StoredRecord | undefined): void {
     const name = `${reader} ${owner} ${this.#fetched.get(`${reader} ${id}`)}`
     if (record !== undefined)
       this.#told.set(name, joinContexts(this.#told.get(name) ?? emptyContext, record.context))
@@ -79,7 +79,7 @@ export class ReadRepairChecks {
 
   /** After a successful get, every stale owner that replied must be sent a repair. */
   got({ peer, key, askedAtMs }: AskedCall, { replied }: GetAnswer, record: StoredRecord): void {
-    const { cluster, steadyMs } = this.#parts
+    const { cluster, steadyMs } = this.#dependencies
     if (steadyMs(peer) <= cluster.time.nowMs - askedAtMs) return
     // The result also includes the peer's own recent writes and hints. Read repair need not spread
     // those. One that was under way during this read can be newer than all replies, and still be known
@@ -88,7 +88,7 @@ export class ReadRepairChecks {
     const heard = replied.map(other => this.#toldBy(peer, other, key))
     const siblings = record.siblings.filter(({ dot }) => heard.some(told => covers(told, dot)))
     for (const owner of cluster.owners(key, peer))
-      if (owner !== peer && replied.includes(owner)) this.#judge(peer, owner, key, siblings)
+      if (owner !== peer && replied.includes(owner)) this.#checkRepair(peer, owner, key, siblings)
   }
 
   /** All that `other` told the reader of a key. */
@@ -96,8 +96,8 @@ export class ReadRepairChecks {
     return this.#told.get(`${reader} ${other} ${toMapKey(bytesOfKey(key))}`) ?? emptyContext
   }
 
-  #judge(reader: PeerId, owner: PeerId, key: string, siblings: StoredRecord['siblings']): void {
-    const { cluster, replyWaitMs, steadyMs, found } = this.#parts
+  #checkRepair(reader: PeerId, owner: PeerId, key: string, siblings: StoredRecord['siblings']): void {
+    const { cluster, replyWaitMs, steadyMs, found } = this.#dependencies
     const name = `${reader} ${owner} ${toMapKey(bytesOfKey(key))}`
     const hasTold = (): boolean => {
       const told = this.#toldBy(reader, owner, key)

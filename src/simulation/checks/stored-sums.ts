@@ -1,6 +1,6 @@
 /**
- * A disk invariant: each stored partition sum equals the sum of that partition's index rows.
- * Partitions that are marked as outdated or have an unreadable row are skipped.
+ * A disk invariant: the stored Merkle hash of each partition equals the hash of that partition's
+ * index rows. Partitions that are marked as outdated or have an unreadable row are skipped.
  */
 import { MerkleTrie } from '../../dynamo/core/merkle/merkle-trie.ts'
 import { positionBytes } from '../../dynamo/core/ring/position.ts'
@@ -10,7 +10,7 @@ import { prefixes, summedKey } from '../../dynamo/protocol/machine/storage-layou
 import type { Cluster } from '../cluster/cluster.ts'
 import type { SimulatedStorage } from '../cluster/simulated-storage.ts'
 
-/** A sentence for each peer and partition whose sum on disk is wrong. */
+/** A sentence for each peer and partition whose hash on disk is wrong. */
 export function wrongSums(cluster: Cluster): readonly string[] {
   const { partitions } = cluster.configuration
   return cluster.peers.flatMap(peer =>

@@ -105,7 +105,7 @@ export interface ListAnswer {
   readonly status: GetOutcome['status'] | 'crashed'
   /** The key and record of each item that has a value, in the order returned. */
   readonly items: readonly { readonly key: string; readonly record: WholeRecord }[]
-  /** Peers that answered for all of it; none where a page came from what the peer itself kept. */
+  /** Peers that answered for all of it; none where a page came from the peer's cached copies. */
   readonly replied: readonly PeerId[]
 }
 
@@ -121,7 +121,8 @@ export async function readList(
   let next: Uint8Array | undefined
   try {
     do {
-      const bounds = next === undefined ? {} : reverse ? { to: next } : { from: next }
+      const cursorOption = reverse ? 'to' : 'from'
+const bounds = next === undefined ? {} : { [cursorOption]: next }
       const options = { r: quorum, sloppy, timeoutMs, limit, reverse, ...bounds }
       const page = await peer.call(asked => asked.range(list, options))
       if (page === undefined) return { status: 'crashed', items: [], replied: [] }

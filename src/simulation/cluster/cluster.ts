@@ -46,7 +46,7 @@ import { bytesOfKey } from './client-keys.ts'
 import { sharedWork } from './shared-work.ts'
 import { peerName } from './simulated-identity.ts'
 import { goodNetwork, SimulatedNetwork, type NetworkQuality } from './simulated-network.ts'
-import type { PeerObserver, PeerProfile, SimulatedPeerParts } from './peer-parts.ts'
+import type { PeerObserver, PeerProfile, SimulatedPeerDependencies } from './peer-dependencies.ts'
 import { SimulatedPeer } from './simulated-peer.ts'
 import {
   SimulatedStorage,
@@ -238,7 +238,7 @@ export class Cluster {
     } = this.#options
     const entrances = (): readonly PeerId[] => this.#entrancesOf(peer)
     const observer = this.#watch(configuration === this.configuration)
-    const withholds: SimulatedPeerParts['withholds'] = effect => this.withholds(effect, peer)
+    const withholds: SimulatedPeerDependencies['withholds'] = effect => this.withholds(effect, peer)
     const limits = { evictAfterMs, tombstoneGraceMs, neighboursMax, partBytesMax }
     const hides = (request: RequestId): boolean => this.#hidden.delete(request)
     const parts = {

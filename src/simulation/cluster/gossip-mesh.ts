@@ -16,7 +16,7 @@ const DEGREE = { wanted: 6, least: 4, most: 12 } as const
 const HEARTBEAT_MS = 1000
 const SEEN_MS = 120_000
 /** Heartbeats for which a message is announced (IHAVE), and kept for requests (IWANT). */
-const TOLD_HEARTBEATS = 3
+const ANNOUNCED_HEARTBEATS = 3
 /** Bytes of a message's name, and of topic and framing. */
 const BYTES = { name: 34, envelope: 64 } as const
 
@@ -90,9 +90,9 @@ export class GossipMesh {
   }
 
   publish(peer: PeerId, bytes: Uint8Array): void {
-    const message = { name: this.#nameOf(bytes), bytes }
+    const message = { name: this.#idOf(bytes), bytes }
     const gossiper = this.#gossipers.get(peer)
-    if (gossiper === undefined || !this.#see(gossiper, message)) return
+    if (gossiper === undefined || !this.#markSeen(gossiper, message)) return
     for (const other of this.#links.connected(peer)) this.#send(peer, other, message)
   }
 
@@ -110,7 +110,7 @@ export class GossipMesh {
   #receive(from: PeerId, to: PeerId, message: Message): void {
     const gossiper = this.#gossipers.get(to)
     if (gossiper === undefined) return
-    if (!this.#see(gossiper, message)) {
+    if (!this.#markSeen(gossiper, message)) {
       this.statistics.repeated += 1
       return
     }
@@ -120,7 +120,7 @@ export class GossipMesh {
   }
 
   /** True for a message that is new. */
-  #see(gossiper: Gossiper, message: Message): boolean {
+  #markSeen(gossiper: Gossiper, message: Message): boolean {
     const now = this.#time.nowMs
     if ((gossiper.seenUntilMs.get(message.name) ?? 0) > now) return false
     gossiper.seenUntilMs.delete(message.name)
@@ -131,13 +131,13 @@ export class GossipMesh {
 
   #heartbeat(peer: PeerId, gossiper: Gossiper): void {
     if (this.#gossipers.get(peer) !== gossiper) return
-    this.#mend(peer, gossiper)
-    this.#tell(peer, gossiper)
+    this.#maintainMesh(peer, gossiper)
+    this.#sendIHave(peer, gossiper)
     this.#forget(gossiper)
     this.#time.after(HEARTBEAT_MS, () => this.#heartbeat(peer, gossiper))
   }
 
-  #mend(peer: PeerId, gossiper: Gossiper): void {
+  #maintainMesh(peer: PeerId, gossiper: Gossiper): void {
     const { mesh } = gossiper
     if (mesh.size < DEGREE.least) {
       const others = this.#outside(peer, mesh)
@@ -172,7 +172,7 @@ export class GossipMesh {
   }
 
   /** IHAVE to some that are not in the mesh. */
-  #tell(peer: PeerId, gossiper: Gossiper): void {
+  #sendIHave(peer: PeerId, gossiper: Gossiper): void {
     const recent = gossiper.recent.flat()
     if (recent.length === 0) return
     const others = this.#outside(peer, gossiper.mesh)
@@ -181,12 +181,12 @@ export class GossipMesh {
       Math.max(gossipLazyMin, Math.floor(others.length * gossipLazyShare))
     )) {
       this.#control(recent.length)
-      this.#links.carry(peer, other, () => this.#told(other, peer, recent), BYTES.envelope)
+      this.#links.carry(peer, other, () => this.#receiveIHave(other, peer, recent), BYTES.envelope)
     }
   }
 
   /** IWANT for what is not here. */
-  #told(peer: PeerId, teller: PeerId, messages: readonly Message[]): void {
+  #receiveIHave(peer: PeerId, announcer: PeerId, messages: readonly Message[]): void {
     const gossiper = this.#gossipers.get(peer)
     if (gossiper === undefined) return
     const lacking = messages.filter(
@@ -195,9 +195,9 @@ export class GossipMesh {
     if (lacking.length === 0) return
     this.#control(lacking.length)
     const answer = (): void => {
-      for (const message of lacking) this.#send(teller, peer, message)
+      for (const message of lacking) this.#send(announcer, peer, message)
     }
-    this.#links.carry(peer, teller, answer, BYTES.envelope)
+    this.#links.carry(peer, announcer, answer, BYTES.envelope)
   }
 
   /** Connections that are not in the mesh. */
@@ -206,7 +206,7 @@ export class GossipMesh {
   }
 
   #forget(gossiper: Gossiper): void {
-    gossiper.recent = [[], ...gossiper.recent.slice(0, TOLD_HEARTBEATS - 1)]
+    gossiper.recent = [[], ...gossiper.recent.slice(0, ANNOUNCED_HEARTBEATS - 1)]
     for (const [name, untilMs] of gossiper.seenUntilMs) {
       if (untilMs > this.#time.nowMs) break
       gossiper.seenUntilMs.delete(name)
@@ -219,7 +219,7 @@ export class GossipMesh {
   }
 
   /** A message's id derives from its bytes, so duplicates share it. */
-  #nameOf(bytes: Uint8Array): number {
+  #idOf(bytes: Uint8Array): number {
     const text = String.fromCharCode(...bytes)
     const name = this.#names.get(text) ?? this.#names.size
     this.#names.set(text, name)

@@ -1,5 +1,6 @@
 /**
- * The clock of one peer: its monotonic time may run fast or slow, its wall time may be anything.
+ * The clock of one peer, with drift and skew: its monotonic time may run fast or slow, and its wall
+ * time may be anything.
  */
 import type { Clock } from '../../dynamo/ports/clock.ts'
 import type { VirtualTime } from './virtual-time.ts'

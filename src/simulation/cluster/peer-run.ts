@@ -26,12 +26,12 @@ import { startPeer } from '../../store/peer/service/start.ts'
 import type { Inspection, JoiningNetwork } from '../../store/engine/runtime/platform.ts'
 import { simulatedSigner } from './simulated-identity.ts'
 import type { Endpoint } from './simulated-network.ts'
-import { simulatedInFlightMax, type SimulatedPeerParts } from './peer-parts.ts'
+import { simulatedInFlightMax, type SimulatedPeerDependencies } from './peer-dependencies.ts'
 import { replicasOption } from '../../dynamo/core/ring/full-replication.ts'
 
 /** The simulated peer that a run belongs to, with its fault hooks. */
 export interface RunHost extends Endpoint {
-  readonly parts: SimulatedPeerParts
+  readonly parts: SimulatedPeerDependencies
   readonly clock: Omit<Clock, 'schedule'>
   /** Peers to join by. */
   entrances(): readonly PeerId[]

@@ -79,7 +79,7 @@ export interface NetworkStatistics {
   late: number
   refused: number
   dials: number
-  /** Connections that ended because there was no room. */
+  /** Connections that were closed because of the connection limit. */
   displaced: number
 }
 
@@ -107,7 +107,7 @@ export class SimulatedNetwork {
   readonly #wantedBy = new Map<PeerId, Set<PeerId>>()
   #introduced: ReadonlySet<PeerId> = new Set()
   /** Messages that wait for a connection to a distant peer. */
-  readonly #parcels = new Map<string, Uint8Array[]>()
+  readonly #queuedFrames = new Map<string, Uint8Array[]>()
   readonly #mesh: GossipMesh | undefined
   readonly #gossipLosses: Prng
   readonly #faults = new LinkFaults()
@@ -345,11 +345,11 @@ export class SimulatedNetwork {
   /** Keeps a message for a distant peer until it was dialled. */
   #dialToSend(from: PeerId, to: PeerId, frame: Uint8Array): boolean {
     const way = link(from, to)
-    const waiting = this.#parcels.get(way)
+    const waiting = this.#queuedFrames.get(way)
     if (waiting !== undefined) return waiting.length < parcelsMax && waiting.push(frame) > 0
     if (this.#wanted.get(from)?.has(to) === true || this.#endpoint(from)?.isDistant(to) !== true)
       return false
-    this.#parcels.set(way, [frame])
+    this.#queuedFrames.set(way, [frame])
     this.#time.after(1 + this.#random.below(REDIAL_MS), () => this.#dialForParcels(from, to))
     return true
   }
@@ -357,15 +357,15 @@ export class SimulatedNetwork {
   #dialForParcels(from: PeerId, to: PeerId): void {
     const isCut = this.#faults.isCut(from, to)
     if (!this.isConnected(from, to) && !isCut && this.#runs.has(from)) this.#dial(from, to)
-    const frames = this.#parcels.get(link(from, to)) ?? []
+    const frames = this.#queuedFrames.get(link(from, to)) ?? []
     if (this.#isOpen(from, to)) {
-      this.#parcels.delete(link(from, to))
+      this.#queuedFrames.delete(link(from, to))
       this.#closeWhenIdle(from, to, distantIdleMs)
       for (const frame of frames) this.send(from, to, frame)
       return
     }
     this.#time.after(this.#random.below(this.quality.detectionMs + 1), () => {
-      this.#parcels.delete(link(from, to))
+      this.#queuedFrames.delete(link(from, to))
       this.#endpoint(from)?.unreachable(to)
     })
   }

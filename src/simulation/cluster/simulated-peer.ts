@@ -17,7 +17,7 @@ import {
 } from './byte-calls.ts'
 import { PeerClock, throttled } from './peer-clock.ts'
 import { PeerRun, type RunHost } from './peer-run.ts'
-import type { SimulatedPeerParts } from './peer-parts.ts'
+import type { SimulatedPeerDependencies } from './peer-dependencies.ts'
 import type { SimulatedStorage, Unsynced } from './simulated-storage.ts'
 
 /** Delay before restarting a peer that failed to start, for example on a disk error. */
@@ -33,7 +33,7 @@ interface Timer {
 export class SimulatedPeer implements RunHost {
   readonly peer: PeerId
   readonly storage: SimulatedStorage
-  readonly parts: SimulatedPeerParts
+  readonly parts: SimulatedPeerDependencies
   readonly clock: PeerClock
   readonly entrances: () => readonly PeerId[]
   readonly #timers = new Set<Timer>()
@@ -53,7 +53,7 @@ export class SimulatedPeer implements RunHost {
   onEnd: () => void = () => undefined
 
   /** `entrances` returns the peers to join by. */
-  constructor(parts: SimulatedPeerParts, entrances: () => readonly PeerId[]) {
+  constructor(parts: SimulatedPeerDependencies, entrances: () => readonly PeerId[]) {
     this.parts = parts
     this.peer = parts.peer
     this.storage = parts.storage

@@ -166,7 +166,7 @@ export class SimulatedStorage implements Storage {
    */
   crash(unsynced: Unsynced = 'some'): void {
     const some = this.#random.below(this.#pending.length + (unsynced === 'torn' ? 0 : 1))
-    const kept = unsynced === 'lost' ? 0 : unsynced === 'kept' ? this.#pending.length : some
+    const kept = { lost: 0, kept: this.#pending.length, some, torn: some }[unsynced]
     for (const { batch } of this.#pending.slice(0, kept)) this.#apply(batch)
     if (unsynced === 'torn') this.#tear(this.#pending[kept]?.batch ?? [])
     this.#pending = []

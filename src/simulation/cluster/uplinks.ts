@@ -23,7 +23,7 @@ const overloadMs = 30_000
 export class Uplinks {
   /** When the last message arrives that has met an overloaded link. */
   overloadedUntilMs: number = Number.NEGATIVE_INFINITY
-  readonly #lines = new Map<PeerId, Uplink>()
+  readonly #uplinks = new Map<PeerId, Uplink>()
   /** When each direction of a link is free again, by message size class. */
   readonly #freeAtMs = new Map<string, number>()
 
@@ -33,23 +33,23 @@ export class Uplinks {
   }
 
   /** Sets a peer's link. Without one, its messages get no extra delay. */
-  set(peer: PeerId, line: Uplink | undefined): void {
-    if (line === undefined) this.#lines.delete(peer)
-    else this.#lines.set(peer, line)
+  set(peer: PeerId, uplink: Uplink | undefined): void {
+    if (uplink === undefined) this.#uplinks.delete(peer)
+    else this.#uplinks.set(peer, uplink)
   }
 
   /** Time that every message takes between two peers, however small. */
   distanceMs(from: PeerId, to: PeerId): number {
-    return this.#lines.size === 0
+    return this.#uplinks.size === 0
       ? 0
-      : (this.#lines.get(from)?.distanceMs ?? 0) + (this.#lines.get(to)?.distanceMs ?? 0)
+      : (this.#uplinks.get(from)?.distanceMs ?? 0) + (this.#uplinks.get(to)?.distanceMs ?? 0)
   }
 
   /** Time until the links of two peers have carried a message that is sent now. */
   carriedMs(nowMs: number, from: PeerId, to: PeerId, bytes: number): number {
-    if (this.#lines.size === 0) return 0
-    const up = this.#lines.get(from)
-    const down = this.#lines.get(to)
+    if (this.#uplinks.size === 0) return 0
+    const up = this.#uplinks.get(from)
+    const down = this.#uplinks.get(to)
     const size = bytes > smallBytes ? 'large' : 'small'
     let doneMs = nowMs
     if (up !== undefined) doneMs = this.#carry(`${from} up ${size}`, doneMs, bytes / up.bytesPerMs)

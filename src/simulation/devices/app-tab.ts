@@ -107,7 +107,7 @@ export class AppTab {
     ) as Page['lists']
     const page: Page = { peer, version, openedAtMs: this.#scene.nowMs, lists: opens, isAlive: true }
     this.page = page
-    this.#scene.note(this.name, () => `version ${version} is open`)
+    this.#scene.trace(this.name, () => `version ${version} is open`)
     if (hasLoggedIn) this.renewTicket()
     for (const listener of this.onOpen) listener(page)
     for (const screen of this.screens) if (this.#random.below(4) > 0) this.show(screen)

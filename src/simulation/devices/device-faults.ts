@@ -165,7 +165,7 @@ function restore(fault: FaultScene, device: Device, scene: Scene): string {
     if (device.host.isRunning) return
     device.host.storage.restore(backup)
     for (const listener of device.onRestore) listener(savedAtMs)
-    scene.note(device.name, () => 'is restored from its backup')
+    scene.trace(device.name, () => 'is restored from its backup')
     if (device.outage === undefined && fault.random.below(2) === 0)
       cut(fault, device, 'offline', drawDuration(fault))
     for (const screen of device.tabs.flatMap(({ screens }) => screens)) screen.forget(0)

@@ -1,14 +1,14 @@
 /**
  * A run with users' devices. An app on each of them edits shared lists and shows them on screens,
  * while devices and servers fail. The checks are those of a user, against a model of what each user
- * did (`edits.ts`). Then the faults stop, and all must come to rest. With `tabs`, each device shows
- * the app in several tabs (`device-tabs.ts`).
+ * did (`edits.ts`). Then the faults stop, and all must converge. With `tabs`, each device shows the
+ * app in several tabs (`device-tabs.ts`).
  */
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import { prng, type Prng } from '../../dynamo/core/prng.ts'
 import type { BatchOperation } from '../../dynamo/protocol/machine/effect.ts'
 import { Cluster } from '../cluster/cluster.ts'
-import type { PeerProfile } from '../cluster/peer-parts.ts'
+import type { PeerProfile } from '../cluster/peer-dependencies.ts'
 import { messageFaults } from '../faults/fault-kinds.ts'
 import { FaultSchedule } from '../faults/fault-schedule.ts'
 import { Faults } from '../faults/faults.ts'
@@ -82,7 +82,7 @@ class DeviceRun {
       this.#reading?.start()
       await this.#play()
       this.#reading?.stop()
-      for (const device of this.#devices) device.mend()
+      for (const device of this.#devices) device.heal()
       for (const peer of this.#cluster.peers) this.#cluster.peer(peer).clock.wake()
       this.#faults.stop()
       await checkEnding(scene, this.#values, this.#users)
@@ -159,7 +159,7 @@ class DeviceRun {
     const random = this.#random.fork(`app of ${name}`)
     const device = new Device(scene, this.#values, name, profile, random.fork('pages'))
     this.#cluster.network.lines.set(name, { bytesPerMs: Infinity, distanceMs })
-    scene.note(name, () => `runs on ${JSON.stringify(profile)}`)
+    scene.trace(name, () => `runs on ${JSON.stringify(profile)}`)
     this.#devices.push(device)
     for (const [index, tab] of device.tabs.entries()) {
       const habits = random.fork(index === 0 ? 'user' : `user of ${tab.name}`)
@@ -211,7 +211,7 @@ class DeviceRun {
         if (type === 'tombstone-reaped') this.#forgotten.reaped += 1
         if (type === 'key-discarded') this.#forgotten.discarded += 1
       },
-      becameDurable: (peer, batch) => this.#noteStored(peer, batch),
+      becameDurable: (peer, batch) => this.#recordStored(peer, batch),
       threw: (peer, error) =>
         this.#scene.problems.push(
           `${peer} broke: ${error instanceof Error ? error.message : 'unknown'}`
@@ -220,14 +220,14 @@ class DeviceRun {
     return cluster
   }
 
-  #noteStored(peer: PeerId, batch: readonly BatchOperation[]): void {
+  #recordStored(peer: PeerId, batch: readonly BatchOperation[]): void {
     this.#errands.stored(peer, batch)
     for (const operation of batch)
       if (operation.type === 'put')
-        this.#noteRow(peer, this.#scene.edits.marked(marksIn(operation.value)))
+        this.#recordRow(peer, this.#scene.edits.marked(marksIn(operation.value)))
   }
 
-  #noteRow(peer: PeerId, inRow: readonly Edit[]): void {
+  #recordRow(peer: PeerId, inRow: readonly Edit[]): void {
     const { nowMs } = this.#scene
     const isServer = this.#deviceOf(peer) === undefined
     for (const edit of inRow) {

@@ -29,8 +29,11 @@ export type Closing = 'close' | 'stop' | 'crash'
 const delaysForMs = 4000
 /** A follower steals the lock after six ticks of silence. */
 const takeoverWithinMs = 9000
-/** A thief keeps others from stealing for two ticks. If it hangs in them, they wait eleven. */
-const thiefHoldsMs = 2000
+/**
+ * A tab that has stolen the lock keeps others from stealing it for two ticks. If it hangs during
+ * those, they wait eleven.
+ */
+const stealGuardMs = 2000
 const takeoverFromThiefWithinMs = 14_000
 /** By then a tab that runs has got what the last leader had sent. */
 const inFlightMs = 20
@@ -102,13 +105,13 @@ export class DeviceTabs {
   open(tab: AppTab): void {
     const scene = this.#scene
     if (this.#browser === undefined || tab.inBrowser !== undefined) return
-    scene.note(tab.name, () => 'is opened')
+    scene.trace(tab.name, () => 'is opened')
     this.#changed()
     const openPage = this.#device.loading(tab)
     const inBrowser = new SimulatedTab(this.#browser, this.#random)
     tab.inBrowser = inBrowser
     inBrowser.onTerm = event => {
-      scene.note(tab.name, () => `${event} its term as the leader`)
+      scene.trace(tab.name, () => `${event} its term as the leader`)
       this.#changed()
       if (event !== 'begins') return this.#leaderLost()
       scene.count('tab leads')
@@ -134,7 +137,7 @@ export class DeviceTabs {
   close(tab: AppTab, how: Closing): void {
     const { inBrowser, page } = tab
     if (inBrowser === undefined) return
-    this.#scene.note(tab.name, () => `ends by a ${how}`)
+    this.#scene.trace(tab.name, () => `ends by a ${how}`)
     tab.inBrowser = undefined
     // A page that stops lives on until its calls have ended. To the next page, they are the open
     // calls of another tab, which it need not show yet.
@@ -164,7 +167,7 @@ export class DeviceTabs {
   /** Returns the function that lets the tab go on. */
   suspend({ inBrowser, name, edits }: AppTab, halt: Halt): () => void {
     if (inBrowser === undefined || inBrowser.halt !== undefined) return () => undefined
-    this.#scene.note(name, () => (halt === 'hangs' ? halt : `is ${halt}`))
+    this.#scene.trace(name, () => (halt === 'hangs' ? halt : `is ${halt}`))
     this.#changed()
     if (inBrowser.isLeading) this.#leaderLost()
     if (inBrowser.isLeading && halt !== 'frozen') this.#expectTakeover(name)
@@ -175,7 +178,7 @@ export class DeviceTabs {
   }
 
   /** Lets all tabs run, and opens those that are closed. */
-  mend(): void {
+  heal(): void {
     for (const tab of this.#device.tabs) {
       if (tab.inBrowser === undefined) this.open(tab)
       else this.#resume(tab.inBrowser)
@@ -186,7 +189,7 @@ export class DeviceTabs {
     const tab = this.#device.tabs.find(each => each.inBrowser === inBrowser)
     if (tab === undefined || inBrowser.halt === undefined) return
     const { nowMs } = this.#scene
-    this.#scene.note(tab.name, () => 'goes on')
+    this.#scene.trace(tab.name, () => 'goes on')
     this.#changed()
     if (this.#behind.delete(inBrowser))
       for (const screen of tab.screens) screen.mayTakeBack(nowMs, nowMs + inFlightMs)
@@ -228,7 +231,7 @@ export class DeviceTabs {
     const scene = this.#scene
     const { tabs, host } = this.#device
     const sinceMs = scene.nowMs
-    const mayBeThief = sinceMs - this.#termBeganAtMs <= thiefHoldsMs
+    const mayBeThief = sinceMs - this.#termBeganAtMs <= stealGuardMs
     scene.cluster.time.after(mayBeThief ? takeoverFromThiefWithinMs : takeoverWithinMs, () => {
       if (this.#changedAtMs > sinceMs || scene.isHampered(host.peer)) return
       const hanging = tabs.filter(({ inBrowser }) => inBrowser?.isHanging === true)
@@ -260,7 +263,7 @@ export class DeviceTabs {
     const scene = this.#scene
     const { host, hadLoginTrouble } = this.#device
     const what = `${tab.name} loses its peer with ${error.code}: ${error.message}`
-    scene.note(tab.name, () => what)
+    scene.trace(tab.name, () => what)
     if (!scene.hadFailingDisk(host.peer) && !hadLoginTrouble) scene.found('REFUSED', what)
     this.close(tab, 'close')
     this.openLater(tab, reloadAfterMs)

@@ -129,19 +129,19 @@ export class Device {
       this.linkChangedAtMs = scene.nowMs
       endCut?.(scene.nowMs)
       if (outage !== 'deaf') network.reconnect(this.name)
-      scene.note(this.name, () => 'the link is back')
+      scene.trace(this.name, () => 'the link is back')
     }
     this.#endOutage = end
     return end
   }
 
   /** Ends all faults of the device. */
-  mend(): void {
+  heal(): void {
     this.#endOutage()
     this.closedUntilMs = 0
     if (this.life === 'to be lost') this.life = 'in use'
     this.setLogin('user')
-    this.sharing?.mend()
+    this.sharing?.heal()
   }
 
   setLogin(login: Login): void {
@@ -149,7 +149,7 @@ export class Device {
     this.login = login
     this.loginChangedAtMs = this.#scene.nowMs
     this.hadLoginTrouble = true
-    this.#scene.note(this.name, () => `the login is that of a ${login}`)
+    this.#scene.trace(this.name, () => `the login is that of a ${login}`)
     if (login === 'user' || this.#random.below(2) === 0)
       for (const tab of this.tabs) tab.renewTicket()
   }

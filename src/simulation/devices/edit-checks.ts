@@ -1,6 +1,6 @@
 /**
- * The checks that follow an edit on its way: what it is made to, how soon it is shown and stored,
- * and what its device says about it.
+ * The checks that follow an edit on its way: what it is applied to, how soon it is shown and
+ * stored, and what its device says about it.
  */
 import type { StoreError } from '../../dynamo/core/errors.ts'
 import { leaderWaitMs } from '../../store/peer/tabs/open-calls.ts'
@@ -29,7 +29,7 @@ export class EditChecks {
   readonly #scene: Scene
   readonly #values: ValueChecks
   /** Updates of what a screen has shown while it was not current. They wait for no owner. */
-  readonly #madeToKeptCopy = new WeakSet<Edit>()
+  readonly #appliedToCachedCopy = new WeakSet<Edit>()
 
   constructor(scene: Scene, values: ValueChecks) {
     this.#scene = scene
@@ -52,8 +52,8 @@ export class EditChecks {
     const isOnScreen =
       edit.kind === 'update' &&
       screens.some(screen => screen.valueAt(edit) !== undefined || screen.subject.id !== undefined)
-    if (isOnScreen && !isCurrent) this.#madeToKeptCopy.add(edit)
-    // A page that has just woken up leaves an overdue value to the running peer.
+    if (isOnScreen && !isCurrent) this.#appliedToCachedCopy.add(edit)
+    // A page that has just woken up leaves an expired value to the running peer.
     const isTyped =
       isOnScreen && !screens.some(each => isOverdue(each.editsAt(edit), scene.nowMs + 1))
     const isReady = isTyped || isCurrent || (isOffline && screens.length > 0)
@@ -91,8 +91,8 @@ export class EditChecks {
       device.outage === undefined &&
       scene.nowMs - device.linkChangedAtMs > recoveredMs &&
       !device.hadLoginTrouble
-    // An update that was called while an earlier one waited for a slow owner is made to what that
-    // one has read.
+    // An update that was called while an earlier one waited for a slow owner is applied to what
+    // that one has read.
     const isAhead = (own: Edit): boolean =>
       own.device === device.name && own.madeAtMs > edit.calledAtMs && own.madeAtMs <= scene.nowMs
     const askedAtMs = Math.min(
@@ -107,7 +107,7 @@ export class EditChecks {
           !other.wasWithdrawn &&
           !scene.isHampered(device.name)
         )
-      if (this.#madeToKeptCopy.has(edit)) return false
+      if (this.#appliedToCachedCopy.has(edit)) return false
       return scene.profile.isCalm && isLinkWell && receivedAtMs(other) < askedAtMs - spreadMs
     }
     const missed = scene.edits

@@ -1,6 +1,6 @@
 /**
- * The reference model of a run with devices: every edit that a user made, what it was made to, and
- * what became of it.
+ * The reference model of a run with devices: every edit that a user made, what it was applied to,
+ * and what became of it.
  */
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import { markOf, type Change, type List } from './app.ts'
@@ -32,7 +32,7 @@ export interface Edit extends Place, Author {
   readonly calledAtMs: number
   change: Change
   /**
-   * The edits in the value that it was made to. For a put or a delete these are the ones on the
+   * The edits in the value that it was applied to. For a put or a delete these are the ones on the
    * screen, and there may be more.
    */
   saw: ReadonlySet<Edit>
@@ -41,9 +41,9 @@ export interface Edit extends Place, Author {
    * merged into it before sending it.
    */
   readonly mayCarry: Set<Edit>
-  /** Whether it was made to no value, and if so, whether by the second version of the app. */
+  /** Whether it was applied to no value, and if so, whether by the second version of the app. */
   begins: 'no' | 'without stock' | 'with stock'
-  /** By this time it was settled what the edit is made to. */
+  /** By this time it was settled what the edit is applied to. */
   madeAtMs: number
   /** In virtual time. */
   expiresAtMs: number
@@ -66,7 +66,7 @@ export interface Edit extends Place, Author {
   readonly holders: Map<PeerId, number>
 }
 
-/** The edits that a story tells, and that a sentence names. */
+/** How many edits a problem's report lists. */
 const toldMax = 8
 const namedMax = 6
 
@@ -80,8 +80,8 @@ export function keyOf({ list, id }: Place): string {
 }
 
 /**
- * True for an edit that takes away all that it was made to. A `create` does too, if another user's
- * write of its id has overtaken it.
+ * True for an edit that takes away all that it was applied to. A `create` does too, if another
+ * user's write of its id has overtaken it.
  */
 export function replaces({ kind }: Edit): boolean {
   return kind !== 'update'
@@ -167,7 +167,8 @@ export class Edits {
   }
 
   /**
-   * Notes that a device can exchange nothing from now on. Returns the function that notes the end.
+   * Records that a device can exchange nothing from now on. Returns the function that records the
+   * end.
    */
   cutOff(device: PeerId, fromMs: number): (untilMs: number) => void {
     const span: Span = { fromMs, untilMs: Infinity }
@@ -180,7 +181,7 @@ export class Edits {
   }
 
   /**
-   * The puts and deletes that may have been made to a value with `edit` in it, and so may have
+   * The puts and deletes that may have been applied to a value with `edit` in it, and so may have
    * taken it away.
    */
   replacersOf(edit: Edit): readonly Edit[] {

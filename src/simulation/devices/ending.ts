@@ -1,7 +1,7 @@
 /**
- * The end of a run with devices. The faults have stopped, and every app is open with all its
- * screens. Soon every call has ended, every device says "on the server", and every screen is
- * current and shows what the owners have.
+ * The liveness checks at the end of a run with devices. The faults have stopped, and every app is
+ * open with all its screens. Soon every call has ended, every device says "on the server", and
+ * every screen is current and shows what the owners have.
  */
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
@@ -67,7 +67,7 @@ export async function checkEnding(
   for (const { checker, what, place } of unrest) scene.found(checker, what, place)
   if (owned === undefined) return
   if (wereOwnersLate) scene.excuse('lostSource')
-  for (const device of devices) noteRecoverable(scene, device)
+  for (const device of devices) markRecoverable(scene, device)
   excuseLostHeirs(scene, owned)
   for (const list of lists)
     for (const place of scene.edits.placesIn(list))
@@ -75,10 +75,10 @@ export async function checkEnding(
 }
 
 /**
- * A device keeps its own writes for half a grace period, and sends one again when it sees that the
- * owners have lost it.
+ * A device retains its own writes for half a grace period, and sends one again when it sees that
+ * the owners have lost it.
  */
-function noteRecoverable(scene: Scene, device: Device): void {
+function markRecoverable(scene: Scene, device: Device): void {
   if (scene.hadFailingDisk(device.name)) return
   for (const edit of scene.edits.by(device.name)) {
     const isRecent = scene.nowMs - edit.calledAtMs < scene.profile.graceMs / 2

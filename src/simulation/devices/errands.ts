@@ -1,7 +1,8 @@
 /**
- * A workload of writes that belong together: a card that a batch moves to another board, and an
- * order whose lines are awaited before it is marked as complete. Each errand has lists of its own,
- * and each of its values is a word that can be found in any row.
+ * A workload that checks atomicity and write order. An *errand* is a group of writes that belong
+ * together: a card that a batch moves to another board, and an order whose lines are awaited before
+ * it is marked as complete. Each errand has lists of its own, and each of its values is a word that
+ * can be found in any row.
  */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
@@ -73,9 +74,9 @@ export class Errands {
     device.onRestore.push(() => this.#restored.add(device))
     const ended = (outcome: string): void => {
       this.#scene.count(`${kind} ${outcome}`)
-      this.#scene.note(tab, () => `the ${kind} ${number} ends: ${outcome}`)
+      this.#scene.trace(tab, () => `the ${kind} ${number} ends: ${outcome}`)
     }
-    this.#scene.note(tab, () => `begins the ${kind} ${number}`)
+    this.#scene.trace(tab, () => `begins the ${kind} ${number}`)
     this.#scene.cluster.time.watch(
       this.#run(errand, page, this.#random.below(2) === 0 ? savedHere : undefined).then(
         () => ended('ok'),

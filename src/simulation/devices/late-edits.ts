@@ -1,6 +1,6 @@
 /**
- * What must become of an edit whose own time is over, when others have renewed its value or begun a
- * new one.
+ * The test oracle for expiry: what must become of an expired edit, when others have renewed its
+ * value or created a new one.
  */
 import type { FiredFault } from '../faults/fault-schedule.ts'
 import { receivedAtMs, type Edit } from './edits.ts'
@@ -17,7 +17,7 @@ type Cause =
 
 /**
  * Why an edit is not in the `final` value, although that has a renewal of the value that it was
- * made to. `undefined` if it has none.
+ * applied to. `undefined` if it has none.
  */
 export function fateOfExpired(scene: Scene, edit: Edit, final: readonly Edit[]): Cause | undefined {
   if (
@@ -30,7 +30,7 @@ export function fateOfExpired(scene: Scene, edit: Edit, final: readonly Edit[]):
   if (dueMs === Infinity || renewals.length === 0) return undefined
   if (renewals.every(renewal => receivedAtMs(renewal) >= dueMs - spreadMs))
     return 'the renewal came late'
-  // A new value replaces the overdue one that its device holds.
+  // A new value replaces the expired one that its device holds.
   const mayHold = (other: Edit): boolean =>
     other.device === edit.device || receivedAtMs(edit) <= other.madeAtMs
   const isAnew = (other: Edit): boolean =>
@@ -61,7 +61,7 @@ export function isRevived(scene: Scene, edit: Edit, final: readonly Edit[]): boo
 }
 
 /**
- * True for an edit whose tab was halted, or had no leader, until the value was overdue. The leader
+ * True for an edit whose tab was halted, or had no leader, until the value was expired. The leader
  * then takes it for a part of a new value, which another new value may seem to renew.
  */
 export function wasStoredOverdue(scene: Scene, edit: Edit): boolean {
@@ -78,7 +78,7 @@ export function wasStoredOverdue(scene: Scene, edit: Edit): boolean {
   )
 }
 
-/** True if both were made to the same value, in whatever state. */
+/** True if both were applied to the same value, in whatever state. */
 function isRelated(one: Edit, other: Edit): boolean {
   return [...one.saw].some(seen => seen === other || other.saw.has(seen))
 }

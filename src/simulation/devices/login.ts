@@ -4,7 +4,7 @@ import { issuedTicket } from '../../store/engine/access/issuing.ts'
 import type { TicketGrant, TicketOptions } from '../../store/api/access.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { PeerClock } from '../cluster/peer-clock.ts'
-import type { PeerProfile } from '../cluster/peer-parts.ts'
+import type { PeerProfile } from '../cluster/peer-dependencies.ts'
 import { simulatedSigner } from '../cluster/simulated-identity.ts'
 import { lists, type List } from './app.ts'
 

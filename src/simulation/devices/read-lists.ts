@@ -29,7 +29,9 @@ interface ChatMessage {
 
 export const manualEntries = 14
 export const manualEntriesPerPage = 4
-/** Room for the manual and the chat, and not for the photos too. The manual is the largest list. */
+/**
+ * Space for the manual and the chat, and not for the photos too. The manual is the largest list.
+ */
 export const readersKeptBytesMax = 1_500_000
 const firstMessages = 10
 const photoEntries = 8
@@ -105,7 +107,7 @@ export class ReadLists {
     const message = this.#newMessage()
     const write = async (peer: Peer): Promise<void> => {
       await listsOf(peer).chat.put(message.id, 'hello')
-      cluster.time.after(momentMs / 10, () => this.#noteSpread(message))
+      cluster.time.after(momentMs / 10, () => this.#recordSpread(message))
     }
     cluster.time.watch(
       server.call(write).catch((error: unknown) => {
@@ -115,7 +117,7 @@ export class ReadLists {
   }
 
   /** A reader asks a browser only when no server has answered. */
-  noteSource(reader: PeerId, owner: PeerId): void {
+  recordSource(reader: PeerId, owner: PeerId): void {
     if (owner === reader || this.#servers.includes(owner)) return
     const sources = this.#sources.get(reader) ?? new Map<PeerId, number>()
     this.#sources.set(reader, sources.set(owner, this.#scene.nowMs))
@@ -125,13 +127,13 @@ export class ReadLists {
    * A browser's reply and one server's make a quorum. So a reader that asks further after a
    * browser's reply has had no reply from a server.
    */
-  noteRangeAsked(reader: PeerId, id: number): void {
+  recordRangeAsked(reader: PeerId, id: number): void {
     const lacked = this.#ranges.get(`${reader}/${id}`) ?? []
     this.#ranges.set(`${reader}/${id}`, lacked)
     if (lacked.length > 0) this.#unanswered.push({ reader, atMs: this.#scene.nowMs, lacked })
   }
 
-  noteRangeServed(reader: PeerId, id: number, owner: PeerId): void {
+  recordRangeServed(reader: PeerId, id: number, owner: PeerId): void {
     if (owner === reader || this.#servers.includes(owner) || !this.#ranges.has(`${reader}/${id}`))
       return
     const lacked = this.#messages.filter(message => !this.#holds(owner, message))
@@ -139,7 +141,7 @@ export class ReadLists {
   }
 
   /** A read of several pages may miss a message that was written after it began. */
-  judge(
+  checkRange(
     { device, tab }: Author,
     what: 'window' | 'range',
     range: ChatRange,
@@ -174,7 +176,7 @@ export class ReadLists {
       )
   }
 
-  judgeMessage(who: string, id: string, { value }: Item<string>): void {
+  checkMessage(who: string, id: string, { value }: Item<string>): void {
     const isFirst = this.#messages.findIndex(message => message.id === id) < firstMessages
     if (isFirst && value === undefined)
       this.#scene.found('ABSENT', `${who} is told that the chat has no ${id}`)
@@ -192,7 +194,7 @@ export class ReadLists {
     )
   }
 
-  #noteSpread(message: ChatMessage): void {
+  #recordSpread(message: ChatMessage): void {
     if (this.#servers.every(server => this.#holds(server, message)))
       message.spreadAtMs = this.#scene.nowMs
   }

@@ -1,6 +1,7 @@
 /**
- * Users who read more than their devices can keep: a manual that must be there offline, a chat that
- * a server adds to, and photos that fill the cache. Downloads of the manual are broken on purpose.
+ * A workload for cache eviction. Users read more than their devices can cache: a manual that must
+ * be there offline, a chat that a server adds to, and photos that fill the cache. Downloads of the
+ * manual are broken on purpose.
  */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { isStoreError } from '../../dynamo/core/errors.ts'
@@ -24,7 +25,7 @@ import {
 
 /** What is known of one device since its data was last put back. */
 interface Reader {
-  hasWished: boolean
+  hasOfflineLists: boolean
   wasReady: boolean
   /** The last entry of the manual after which it has asked for a page. */
   furthest: number
@@ -74,11 +75,11 @@ export class Reading {
   /** A device asks for a page of the manual only when the page before it is on its disk. */
   sent(from: PeerId, to: PeerId, message: Message): void {
     if (message.type === 'fetch-range' && toMapKey(message.list).includes('chat'))
-      this.#lists.noteRangeAsked(from, message.id)
+      this.#lists.recordRangeAsked(from, message.id)
     if (message.type === 'fetched-range' && message.status === 'ok')
-      this.#lists.noteRangeServed(to, message.id, from)
+      this.#lists.recordRangeServed(to, message.id, from)
     if (message.type !== 'follow-list') return
-    if (toMapKey(message.list).includes('chat')) this.#lists.noteSource(from, to)
+    if (toMapKey(message.list).includes('chat')) this.#lists.recordSource(from, to)
     if (message.task !== 'read') return
     const device = this.#devices.find(({ name }) => name === from)
     if (device === undefined || !toMapKey(message.list).includes('manual')) return
@@ -102,8 +103,8 @@ export class Reading {
     const { cluster, problems } = this.#scene
     if (problems.length > 0) return
     for (const device of this.#devices.filter(({ isOpen }) => isOpen)) {
-      const { hasWished, wasReady } = this.#readerOf(device)
-      if (hasWished && !wasReady && !this.#scene.hadFailingDisk(device.name))
+      const { hasOfflineLists, wasReady } = this.#readerOf(device)
+      if (hasOfflineLists && !wasReady && !this.#scene.hadFailingDisk(device.name))
         this.#scene.found('STUCK', `${device.name} never says that it is ready for offline`)
       device.beginOutage('offline')
       device.close('crash', () => device.start())
@@ -136,19 +137,19 @@ export class Reading {
     this.#shown.get(tab)?.()
     this.#shown.delete(tab)
     // The app's own lists are among them, so the checks of its screens see any loss.
-    if (!reader.hasWished)
+    if (!reader.hasOfflineLists)
       return this.#ask(tab, async peer => {
         await peer.keepOffline([...lists, manual])
-        reader.hasWished = true
+        reader.hasOfflineLists = true
       })
     const range = this.#lists.anyRange()
     const show = (close: () => void): void =>
       void this.#shown.set(tab, () => (page.isAlive ? close() : undefined))
-    const judge = (shown: Entries<string>): void =>
-      page.isAlive ? this.#lists.judge(tab.author, 'window', range, shown) : undefined
+    const checkRange = (shown: Entries<string>): void =>
+      page.isAlive ? this.#lists.checkRange(tab.author, 'window', range, shown) : undefined
     const acts = [
-      () => show(chat.live(range).subscribe(judge)),
-      () => show(chat.live(range).subscribe(judge)),
+      () => show(chat.live(range).subscribe(checkRange)),
+      () => show(chat.live(range).subscribe(checkRange)),
       () => this.#ask(tab, peer => this.#readChat(tab, peer, range)),
       () => this.#ask(tab, peer => this.#readChat(tab, peer, range)),
       () => this.#ask(tab, peer => this.#readMessage(tab, peer, this.#lists.newestId)),
@@ -195,11 +196,11 @@ export class Reading {
   async #readChat(tab: AppTab, peer: Peer, range: ChatRange): Promise<void> {
     const { nowMs } = this.#scene
     const read = await listsOf(peer).chat.entries(range)
-    this.#lists.judge(tab.author, 'range', range, read, nowMs)
+    this.#lists.checkRange(tab.author, 'range', range, read, nowMs)
   }
 
   async #readMessage(tab: AppTab, peer: Peer, id: string): Promise<void> {
-    this.#lists.judgeMessage(tab.name, id, await listsOf(peer).chat.get(id))
+    this.#lists.checkMessage(tab.name, id, await listsOf(peer).chat.get(id))
   }
 
   /** A call may fail for want of a network, a grant or a leading tab. */
@@ -218,14 +219,14 @@ export class Reading {
     const isReload = this.#random.below(2) === 0
     time.after(this.#random.below(100), () => {
       if (this.#isOver || !device.isOpen || device.outage !== undefined) return
-      this.#scene.note(device.name, () => `its download breaks by a ${isReload ? 'crash' : 'cut'}`)
+      this.#scene.trace(device.name, () => `its download breaks by a ${isReload ? 'crash' : 'cut'}`)
       if (isReload) device.close('crash', () => time.after(forMs, () => device.start()))
       else time.after(forMs, device.beginOutage('offline'))
     })
   }
 
   #readerOf(device: Device): Reader {
-    const reader = this.#readers.get(device) ?? { hasWished: false, wasReady: false, furthest: -1 }
+    const reader = this.#readers.get(device) ?? { hasOfflineLists: false, wasReady: false, furthest: -1 }
     this.#readers.set(device, reader)
     return reader
   }

@@ -36,8 +36,8 @@ export const checkers = {
 export type Checker = keyof typeof checkers
 
 /**
- * The cases that a check lets pass. Each takes two faults together, and has a row in "What the
- * checks excuse" of `src/simulation/README.md`.
+ * The known anomalies that a check tolerates. Each takes two faults together, and has a row in
+ * "What the checks excuse" of `src/simulation/README.md`.
  */
 export const excuses = {
   unstored: 'a disk fails or lags, and the leading tab changes',
@@ -73,9 +73,9 @@ export class Scene {
   readonly profile: DeviceRunProfile
   readonly edits: Edits = new Edits()
   readonly problems: string[] = []
-  /** How calls ended, and how often each check had something to judge. */
+  /** How calls ended, and how often each check had something to check. */
   readonly outcomes: Record<string, number> = {}
-  /** When a server last told each peer that it has no room for a write. */
+  /** When a server last told each peer that it has no space for a write. */
   readonly toldFullAtMs = new Map<PeerId, number>()
   faults: FaultsSoFar = { events: [], victim: undefined }
   readonly #told = new Map<Checker, Set<string>>()
@@ -89,7 +89,7 @@ export class Scene {
     return this.cluster.time.nowMs
   }
 
-  note(who: string, what: () => string): void {
+  trace(who: string, what: () => string): void {
     if (this.cluster.trace.isOn) this.cluster.trace.add(this.nowMs, who, `APP ${what()}`)
   }
 
@@ -99,7 +99,7 @@ export class Scene {
 
   excuse(excuse: Excuse): void {
     this.count(excusedPrefix + excuses[excuse])
-    this.note('', () => `is excused: ${excuses[excuse]}`)
+    this.trace('', () => `is excused: ${excuses[excuse]}`)
   }
 
   /** How many faults of a peer may have had an effect since `sinceMs`. */
@@ -110,8 +110,8 @@ export class Scene {
   }
 
   /**
-   * Reports a problem. With a `place`, the story of that entry follows, and includes the edits that
-   * the problem is `about`.
+   * Reports a problem. With a `place`, the edit history of that entry follows, and includes the
+   * edits that the problem is `about`.
    */
   found(checker: Checker, what: string, place?: Place, about: readonly Edit[] = []): void {
     const told = this.#told.get(checker) ?? new Set()

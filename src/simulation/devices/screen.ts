@@ -1,6 +1,7 @@
 /**
- * A part of the app's page that shows one entry, a whole list, or the first entries of a list. It
- * remembers what its user has seen in it, also across reloads, and checks that it never goes back.
+ * Checks monotonic reads. A screen is a part of the app's page that shows one entry, a whole list,
+ * or the first entries of a list. It remembers what its user has seen in it, also across reloads,
+ * and checks that it never goes back.
  */
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import { writeOf } from '../../dynamo/core/versions/order.ts'
@@ -27,12 +28,12 @@ export interface Subject {
 }
 
 /** What a screen shows at one moment. */
-interface Picture {
+interface Snapshot {
   readonly values: ReadonlyMap<string, Value>
   readonly isCurrent: boolean
   /** False for a list of which the device knows only a part. */
   readonly isWhole: boolean
-  /** The last id of a list that goes on. The picture says nothing about later ones. */
+  /** The last id of a list that goes on. The snapshot says nothing about later ones. */
   readonly lastId: string | undefined
 }
 
@@ -40,7 +41,7 @@ interface Picture {
  * What the user has seen of one entry: since when each edit is shown, and since when each earlier
  * one is gone.
  */
-interface Memory {
+interface ShownHistory {
   readonly shown: Map<Edit, number>
   readonly gone: Map<Edit, number>
 }
@@ -54,7 +55,7 @@ interface Period {
  * A caller hears of a failure only when the write is off the disk again, which takes a few of its
  * operations.
  */
-const newsWithinMs = 100
+const failureReportedWithinMs = 100
 /** A message to the leading tab, and its answer. */
 const growsForMs = 20
 
@@ -69,8 +70,8 @@ export class Screen {
   readonly #unstored: (Period & { readonly excuse: Excuse | undefined })[] = []
   /** The time in which its tab hung as the leader and was replaced, until it is current again. */
   #deposed: Period | undefined
-  readonly #memories = new Map<string, Memory>()
-  #picture: Picture | undefined
+  readonly #memories = new Map<string, ShownHistory>()
+  #snapshot: Snapshot | undefined
   #unsubscribe: (() => void) | undefined
   #openedAtMs = 0
   readonly #isHalted: () => boolean
@@ -93,10 +94,9 @@ export class Screen {
     this.#device = device
     this.#tab = tab
     this.subject = subject
-    this.name =
-      `${tab}'s screen of ` +
-      `${id === undefined ? (limit === undefined ? 'all' : `the first ${limit}`) : `${id} in`} ` +
-      list
+    const range = limit === undefined ? 'all' : `the first ${limit}`
+const part = id === undefined ? range : `${id} in`
+this.name = `${tab}'s screen of ${part} ${list}`
   }
 
   get isOpen(): boolean {
@@ -105,7 +105,7 @@ export class Screen {
 
   /** True while it says that it shows what the owners have. */
   get isCurrent(): boolean {
-    return this.#picture?.isCurrent === true && this.#picture.isWhole
+    return this.#snapshot?.isCurrent === true && this.#snapshot.isWhole
   }
 
   /**
@@ -114,8 +114,8 @@ export class Screen {
   open(collection: DataTypeCollection<Value>, isAlive: () => boolean): void {
     const { id, limit } = this.subject
     this.#openedAtMs = this.#scene.nowMs
-    const show = (picture: Picture | undefined): void =>
-      isAlive() ? this.#show(picture) : undefined
+    const show = (snapshot: Snapshot | undefined): void =>
+      isAlive() ? this.#show(snapshot) : undefined
     this.#unsubscribe =
       id === undefined
         ? collection.live({ limit }).subscribe(entries => show(this.#pictureOfList(entries)))
@@ -125,7 +125,7 @@ export class Screen {
   close(): void {
     this.#unsubscribe?.()
     this.#unsubscribe = undefined
-    this.#picture = undefined
+    this.#snapshot = undefined
   }
 
   /**
@@ -154,14 +154,14 @@ export class Screen {
 
   /** True if the screen now says whether this entry exists, and what it is. */
   covers({ list, id }: Place): boolean {
-    const picture = this.#picture
-    if (picture === undefined || list !== this.subject.list || id !== (this.subject.id ?? id))
+    const snapshot = this.#snapshot
+    if (snapshot === undefined || list !== this.subject.list || id !== (this.subject.id ?? id))
       return false
-    return picture.values.has(id) || (picture.isWhole && id <= (picture.lastId ?? id))
+    return snapshot.values.has(id) || (snapshot.isWhole && id <= (snapshot.lastId ?? id))
   }
 
   valueAt({ id }: Place): Value | undefined {
-    return this.#picture?.values.get(id)
+    return this.#snapshot?.values.get(id)
   }
 
   /** The edits that it shows of an entry, or showed last. */
@@ -169,7 +169,7 @@ export class Screen {
     return list === this.subject.list ? [...(this.#memories.get(id)?.shown.keys() ?? [])] : []
   }
 
-  #pictureOfList(list: LiveEntries<Value>): Picture | undefined {
+  #pictureOfList(list: LiveEntries<Value>): Snapshot | undefined {
     if (!list.isKnown) return undefined
     const { entries, unreadable, from, next } = list
     const { limit = Infinity } = this.subject
@@ -191,43 +191,43 @@ export class Screen {
     }
   }
 
-  #show(picture: Picture | undefined): void {
-    const before = this.#picture
-    this.#picture = picture
-    if (picture === undefined) return
-    this.#noteSource(picture, before)
+  #show(snapshot: Snapshot | undefined): void {
+    const before = this.#snapshot
+    this.#snapshot = snapshot
+    if (snapshot === undefined) return
+    this.#recordSource(snapshot, before)
     const { list } = this.subject
-    this.#scene.note(this.#tab, () => `${this.name} shows ${describePicture(picture)}`)
+    this.#scene.trace(this.#tab, () => `${this.name} shows ${describeSnapshot(snapshot)}`)
     // In a following tab, a list that has just been opened grows from the window of another
     // screen. A change of that window may still be on its way, and the list says that it goes on.
     const isGrowing =
       this.#tab !== this.#device && this.#scene.nowMs < this.#openedAtMs + growsForMs
-    for (const id of new Set([...picture.values.keys(), ...this.#memories.keys()])) {
-      const value = picture.values.get(id)
+    for (const id of new Set([...snapshot.values.keys(), ...this.#memories.keys()])) {
+      const value = snapshot.values.get(id)
       if (value !== undefined && value === before?.values.get(id)) continue
       // A list without a limit may begin with a first page. Apart from that, even a part of it must
       // not lose an entry.
       const isOwed =
         this.subject.limit === undefined &&
-        (picture.lastId === undefined || (before?.values.has(id) === true && !isGrowing))
+        (snapshot.lastId === undefined || (before?.values.has(id) === true && !isGrowing))
       if (isOwed || this.covers({ list, id })) this.#compare({ list, id }, value)
     }
   }
 
-  /** What the screen may take back depends on where its pictures come from. */
-  #noteSource(picture: Picture, before: Picture | undefined): void {
-    // A disk that is full makes room by dropping what the device has kept. A page that starts has
-    // only the disk, and so has a new leading tab. Its list then says that it is not whole.
+  /** What the screen may take back depends on where its snapshots come from. */
+  #recordSource(snapshot: Snapshot, before: Snapshot | undefined): void {
+    // A disk that is full frees space by evicting cached copies. A page that starts has only the
+    // disk, and so has a new leading tab. Its list then says that it is not whole.
     const isFromDisk =
       before === undefined ||
-      (before.isWhole && !picture.isWhole && this.#haveTabsChangedSince(this.#openedAtMs))
+      (before.isWhole && !snapshot.isWhole && this.#haveTabsChangedSince(this.#openedAtMs))
     if (isFromDisk && this.#scene.hadFailingDisk(this.#device)) this.forget(0)
     const { nowMs } = this.#scene
     // A screen that is opened during a change of tabs begins with what the last leader has sent.
     const isFromLastLeader = before === undefined && this.#haveTabsChangedSince(nowMs)
     if (isFromLastLeader && this.#scene.hadFailingDisk(this.#device))
       this.mayTakeBack(nowMs, nowMs, 'unstored')
-    if (picture.isCurrent && before?.isCurrent === false && nowMs > (this.#deposed?.untilMs ?? 0))
+    if (snapshot.isCurrent && before?.isCurrent === false && nowMs > (this.#deposed?.untilMs ?? 0))
       this.#deposed = undefined
   }
 
@@ -289,10 +289,10 @@ export class Screen {
         !this.#isUnstored(gone.get(edit)) &&
         !isExcused(gone.get(edit), scene.edits.replacersOf(edit), !this.#mayReappear(edit))
     )
-    if (lost.length + undeleted.length > 0) this.#judgeSoon(place, edits, lost, undeleted)
+    if (lost.length + undeleted.length > 0) this.#checkSoon(place, edits, lost, undeleted)
     for (const edit of missing) {
       shown.delete(edit)
-      if (lost.includes(edit) && this.#checks.mayBeGone(edit) && !this.#isShaky(edit))
+      if (lost.includes(edit) && this.#checks.mayBeGone(edit) && !this.#mayBeRolledBack(edit))
         gone.set(edit, scene.nowMs)
     }
     for (const edit of edits) {
@@ -302,20 +302,20 @@ export class Screen {
   }
 
   /**
-   * The news that an edit has failed, or was refused, may follow its disappearance by a moment, or
-   * by as long as a slow disk takes or a tab is halted.
+   * The report that an edit has failed, or was refused, may follow its disappearance by a moment,
+   * or by as long as a slow disk takes or a tab is halted.
    */
-  #judgeSoon(
+  #checkSoon(
     place: Place,
     edits: readonly Edit[],
     missing: readonly Edit[],
     back: readonly Edit[]
   ): void {
     const scene = this.#scene
-    const shows = `${this.name} (${this.#picture?.isCurrent === true ? 'current' : 'kept'}) shows`
+    const shows = `${this.name} (${this.#snapshot?.isCurrent === true ? 'current' : 'kept'}) shows`
     let wasHalted = false
-    const judge = (): void => {
-      wasHalted ||= this.#isHalted() || this.#haveTabsChangedSince(scene.nowMs - newsWithinMs)
+    const check = (): void => {
+      wasHalted ||= this.#isHalted() || this.#haveTabsChangedSince(scene.nowMs - failureReportedWithinMs)
       const lost = missing.filter(edit => !this.#mayDisappear(edit))
       const undeleted = back.filter(edit => !this.#mayReappear(edit))
       const isOpen = (edit: Edit): boolean =>
@@ -325,7 +325,7 @@ export class Screen {
         (this.#hasSlowDisk() || wasHalted) &&
         scene.edits.at(place).some(isOpen)
       )
-        return scene.cluster.time.after(newsWithinMs, judge)
+        return scene.cluster.time.after(failureReportedWithinMs, check)
       if (lost.length > 0)
         scene.found(
           'BACKWARDS',
@@ -336,7 +336,7 @@ export class Screen {
       if (undeleted.length > 0)
         scene.found('UNDELETED', `${shows} ${namesOf(undeleted)} again`, place, undeleted)
     }
-    scene.cluster.time.after(newsWithinMs, judge)
+    scene.cluster.time.after(failureReportedWithinMs, check)
   }
 
   /** True for an edit of this tab that the next leader has, or will get from this tab again. */
@@ -349,7 +349,7 @@ export class Screen {
    * The watches of a tab wait for the writes that it repeats. Such a write may bring another user's
    * edit to the screen, and take it away again. Whether that write may go is checked by itself.
    */
-  #goesWithOwnEdit(edit: Edit, missing: readonly Edit[], shown: Memory['shown']): boolean {
+  #goesWithOwnEdit(edit: Edit, missing: readonly Edit[], shown: ShownHistory['shown']): boolean {
     const hasBrought = (own: Edit): boolean =>
       own.tab === this.#tab &&
       own.fate !== 'accepted' &&
@@ -401,7 +401,7 @@ export class Screen {
     const cameMeanwhile = (edit: Edit): boolean =>
       isWithin(deposed, edit.kind === 'delete' ? edit.confirmedAtMs : receivedAtMs(edit))
     const isCutOff =
-      this.#picture?.isCurrent === false && this.#scene.faultsOf(this.#device, deposed.fromMs) > 1
+      this.#snapshot?.isCurrent === false && this.#scene.faultsOf(this.#device, deposed.fromMs) > 1
     return isCutOff && causes.some(cameMeanwhile) ? 'deposed' : undefined
   }
 
@@ -445,7 +445,7 @@ export class Screen {
 
   #mayDisappear(edit: Edit): boolean {
     const { edits } = this.#scene
-    const isShaky = (other: Edit): boolean => this.#isShaky(other)
+    const isShaky = (other: Edit): boolean => this.#mayBeRolledBack(other)
     // A value that was shown only because a later edit contained it goes with that edit.
     const carriers = edits.at(edit).filter(other => other.saw.has(edit))
     // A failing disk keeps no copies. All that the device then has of the value may be an own edit,
@@ -466,14 +466,14 @@ export class Screen {
     const replacers = this.#scene.edits
       .at(edit)
       .filter(other => replaces(other) && other.madeAtMs >= edit.calledAtMs)
-    return this.#isShaky(edit) || replacers.some(other => this.#isShaky(other))
+    return this.#mayBeRolledBack(edit) || replacers.some(other => this.#mayBeRolledBack(other))
   }
 
   /**
    * True for an edit that this device may show and then take back: its own that did not go through,
    * or one that a server has lost.
    */
-  #isShaky(edit: Edit): boolean {
+  #mayBeRolledBack(edit: Edit): boolean {
     if (
       edit.device === this.#device &&
       (edit.wasWithdrawn || edit.fate === 'in doubt' || edit.fate === 'void')
@@ -492,7 +492,7 @@ function isWithin({ fromMs, untilMs }: Period, atMs: number): boolean {
 function pictureOfEntry(
   id: string,
   { isKnown, value, from }: LiveEntry<Value>
-): Picture | undefined {
+): Snapshot | undefined {
   if (!isKnown) return undefined
   return {
     values: new Map(value === undefined ? [] : [[id, value]]),
@@ -502,7 +502,7 @@ function pictureOfEntry(
   }
 }
 
-function describePicture({ values, isCurrent, isWhole }: Picture): string {
+function describeSnapshot({ values, isCurrent, isWhole }: Snapshot): string {
   const entries = [...values].map(
     ([id, { marks }]) => `${id}=${marks.join('').replaceAll('~~', ',').replaceAll('~', '')}`
   )

@@ -54,7 +54,7 @@ export class SyncStatus {
     this.#device.decidedAtMs = this.#scene.nowMs
     const how = this.#random.below(2) === 0 ? 'discard' : 'retry'
     const listed = writes.flatMap(write => this.#editsIn(write))
-    this.#scene.note(this.#tab.name, () => `will ${how} ${namesOf(listed)}`)
+    this.#scene.trace(this.#tab.name, () => `will ${how} ${namesOf(listed)}`)
     this.#scene.count(`refusal ${how}`)
     if (how === 'discard') for (const edit of listed) edit.fate = 'in doubt'
     // A confirmed write is refused if the owners have lost it and the grant has gone. Discarding it
@@ -80,7 +80,7 @@ export class SyncStatus {
     const scene = this.#scene
     const device = this.#device
     this.#state = state
-    scene.note(this.#tab.name, () => `says "${state}"`)
+    scene.trace(this.#tab.name, () => `says "${state}"`)
     if (state !== 'on the server') return
     // An earlier page may have got an edit acknowledged that its failing disk did not take. This
     // page cannot know of it.
@@ -111,7 +111,7 @@ export class SyncStatus {
     if (device.life !== 'to be lost' || this.state !== 'on the server') return
     if (device.unconfirmed().some(({ tab }) => tab !== this.#tab.name)) return
     device.life = 'lost'
-    this.#scene.note(device.name, () => 'is lost for good')
+    this.#scene.trace(device.name, () => 'is lost for good')
     this.#scene.cluster.departed.add(device.name)
     device.host.crash()
   }
@@ -126,7 +126,7 @@ export class SyncStatus {
     for (const edit of scene.edits.by(device.name))
       if (edit.fate === 'refused' && !listed.includes(edit)) edit.fate = 'accepted'
     for (const write of added) {
-      scene.note(
+      scene.trace(
         this.#tab.name,
         () => `lists ${write.list}/${write.item} as refused, with ${namesOf(this.#editsIn(write))}`
       )

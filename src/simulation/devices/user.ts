@@ -34,8 +34,8 @@ export class User {
   readonly #scene: Scene
   readonly #checks: EditChecks
   readonly #random: Prng
-  /** Calls with a request id that the app has noted, until they are answered. */
-  readonly #noted = new Map<Edit, Call>()
+  /** Calls with a request id that the app has journalled, until they are answered. */
+  readonly #journal = new Map<Edit, Call>()
   /**
    * Calls with a request id that come from a queue of jobs. That queue is not on the device, so
    * only its progress is restored.
@@ -49,12 +49,12 @@ export class User {
     this.tab = tab
     this.#random = random
     this.status = new SyncStatus(scene, checks, device, tab, random.fork('refusals'))
-    tab.onOpen.push(page => this.#repeatNoted(page))
-    // The app's notes are on the same disk.
+    tab.onOpen.push(page => this.#replayJournal(page))
+    // The app's journal of open calls is on the same disk.
     device.onRestore.push(savedAtMs => {
-      for (const edit of this.#noted.keys()) if (edit.calledAtMs > savedAtMs) this.#forget(edit)
+      for (const edit of this.#journal.keys()) if (edit.calledAtMs > savedAtMs) this.#forget(edit)
       for (const [edit, call] of this.#jobs)
-        if (edit.calledAtMs > savedAtMs && edit.fate !== 'void') this.#noted.set(edit, call)
+        if (edit.calledAtMs > savedAtMs && edit.fate !== 'void') this.#journal.set(edit, call)
     })
   }
 
@@ -141,22 +141,19 @@ export class User {
     const edit = this.#begin(place, 'update')
     const random = this.#random.fork(edit.mark)
     const { hasJobs = false } = this.#scene.profile.habits
-    const isNoted = place.list === 'carts' && random.below(hasJobs ? 2 : 8) === 0
-    const requestId = isNoted
+    const isJournalled = place.list === 'carts' && random.below(hasJobs ? 2 : 8) === 0
+    const requestId = isJournalled
       ? toHex(Uint8Array.from({ length: 16 }, () => random.below(256)))
       : undefined
     const field =
       place.list === 'carts' ? oneOf(random, this.#scene.profile.habits.fields) : 'registers'
-    const mayCreate = !isNoted && random.below(4) > 0
+    const mayCreate = !isJournalled && random.below(4) > 0
     const isLifting =
       this.#scene.profile.habits.renews === true
         ? random.below(4) === 0
         : this.#liftsExpiryOf(place)
-    const options = isLifting
-      ? { expiresAt: Infinity }
-      : requestId === undefined
-        ? undefined
-        : { requestId }
+    const idOption = requestId === undefined ? undefined : { requestId }
+const options = isLifting ? { expiresAt: Infinity } : idOption
     const call: Call = calling => {
       const { madeAtMs, begins, expiresAtMs: firstExpiryMs } = edit
       let isMade = false
@@ -175,7 +172,7 @@ export class User {
           edit.begins = hasStock(place.list, calling.version) ? 'with stock' : 'without stock'
         else if (!isLifting)
           edit.expiresAtMs = Math.max(...saw.map(({ expiresAtMs }) => expiresAtMs))
-        if (isNoted) edit.change = { addToCount: edit.number }
+        if (isJournalled) edit.change = { addToCount: edit.number }
         else
           edit.change =
             value === undefined
@@ -186,9 +183,9 @@ export class User {
       }
       return calling.lists[place.list].update(place.id, change, options)
     }
-    if (isNoted) this.#noted.set(edit, call)
-    if (isNoted && hasJobs) this.#jobs.set(edit, call)
-    this.#call(page, edit, call, !isNoted)
+    if (isJournalled) this.#journal.set(edit, call)
+    if (isJournalled && hasJobs) this.#jobs.set(edit, call)
+    this.#call(page, edit, call, !isJournalled)
   }
 
   /**
@@ -226,7 +223,7 @@ export class User {
   #call(page: Page, edit: Edit, call: Call, isPlain = true): void {
     const scene = this.#scene
     const { name } = this.tab
-    scene.note(name, () => `calls ${edit.kind} #${edit.number} of ${keyOf(edit)}`)
+    scene.trace(name, () => `calls ${edit.kind} #${edit.number} of ${keyOf(edit)}`)
     const ended = (outcome: string, fate: Edit['fate']): void => {
       if (edit.kind !== 'update') edit.madeAtMs = scene.nowMs
       if (!page.isAlive) return
@@ -237,7 +234,7 @@ export class User {
       // as refused before its call ends.
       if (!isRepeated || (fate === 'accepted' && edit.fate !== 'refused')) edit.fate = fate
       scene.count(`${edit.kind} ${outcome}`)
-      scene.note(name, () => `${outcome}: ${describeEdit(edit)}`)
+      scene.trace(name, () => `${outcome}: ${describeEdit(edit)}`)
     }
     const answered = (result: Awaited<ReturnType<Call>>): void => {
       ended(result === undefined ? 'left alone' : 'ok', result === undefined ? 'void' : 'accepted')
@@ -254,9 +251,9 @@ export class User {
     scene.cluster.time.watch(call(page).then(answered, failed))
   }
 
-  #repeatNoted(page: Page): void {
+  #replayJournal(page: Page): void {
     this.hasFailedToRepeat = false
-    for (const [edit, call] of this.#noted) {
+    for (const [edit, call] of this.#journal) {
       edit.isBeingRepeated =
         this.#scene.nowMs - edit.calledAtMs < repeatsWithinMs && edit.fate !== 'refused'
       if (edit.isBeingRepeated) this.#call(page, edit, call, false)
@@ -265,7 +262,7 @@ export class User {
   }
 
   #forget(edit: Edit): void {
-    this.#noted.delete(edit)
+    this.#journal.delete(edit)
     edit.isBeingRepeated = false
   }
 }

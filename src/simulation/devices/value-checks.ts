@@ -11,7 +11,7 @@ import type { Scene } from './scene.ts'
 export class ValueChecks {
   readonly #scene: Scene
   /** Most values are seen many times, and checked once. */
-  readonly #judged = new Set<string>()
+  readonly #checked = new Set<string>()
 
   constructor(scene: Scene) {
     this.#scene = scene
@@ -23,8 +23,8 @@ export class ValueChecks {
     const scene = this.#scene
     const edits = scene.edits.marked(value.marks).toSorted((a, b) => a.number - b.number)
     const text = keyOf(place) + JSON.stringify(value)
-    if (this.#judged.has(text)) return edits
-    this.#judged.add(text)
+    if (this.#checked.has(text)) return edits
+    this.#checked.add(text)
     scene.count('checked: values')
     const [problem] = [
       ...this.#incomplete(place, value, edits),

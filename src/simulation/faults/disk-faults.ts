@@ -1,4 +1,7 @@
-/** What goes wrong with a peer's disk. */
+/**
+ * Disk fault injection: slow, failing and full disks, data loss, rollback, torn writes and bit
+ * flips.
+ */
 import {
   drawRunning,
   shuffled,
@@ -37,8 +40,8 @@ export const diskErrorLasting: FaultAction = scene =>
 /** One disk, or all of them at once: then a write has nowhere to go. */
 export const diskFull: FaultAction = scene => {
   const one = drawRunning(scene)
-  const full =
-    scene.random.below(4) === 0 ? scene.cluster.running() : one === undefined ? [] : [one]
+  const drawn = one === undefined ? [] : [one]
+const full = scene.random.below(4) === 0 ? scene.cluster.running() : drawn
   if (full.length === 0) return undefined
   for (const { storage } of full) storage.isFull = true
   const duration = undoLater(scene, () => {

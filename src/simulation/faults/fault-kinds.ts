@@ -42,8 +42,8 @@ export const faultKinds = [
 ] as const
 
 /**
- * Faults of a member that lies. They happen only where they are asked for, in a run with its own
- * checks (`lies/lying-run.ts`).
+ * Byzantine faults, of a member that lies. They happen only where they are asked for, in a run with
+ * its own checks (`lies/lying-run.ts`).
  */
 export const lieKinds = [
   'forged-context',
@@ -126,8 +126,8 @@ export const damagingKinds: readonly FaultKind[] = [
 
 /**
  * Effects that must occur at least once over many seeds: a member declared gone while it was
- * absent, a stranger refused, a deleted key forgotten, a copy discarded that others had forgotten
- * meanwhile, short-lived peers that wrote one key.
+ * absent, a peer of another configuration refused, a deleted key forgotten, a copy discarded that
+ * others had forgotten meanwhile, short-lived peers that wrote one key.
  */
 export const consequences = ['evicted', 'refused', 'reaped', 'discarded', 'visitors'] as const
 

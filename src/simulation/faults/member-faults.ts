@@ -1,4 +1,6 @@
-/** Changes of who is in the cluster, at any moment. */
+/**
+ * Membership churn as faults: joins, leaves, long absences and peers that vanish, at any moment.
+ */
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { prefixes } from '../../dynamo/protocol/machine/storage-layout.ts'

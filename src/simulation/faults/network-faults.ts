@@ -1,7 +1,4 @@
-/**
- * What goes wrong between peers: partitions of every shape, and links that break, flap or stand
- * still.
- */
+/** Network fault injection: partitions of every shape, and links that break, flap or stall. */
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import {
   drawDuration,

@@ -1,5 +1,6 @@
 /**
- * Floods: more hints, siblings and keys than a peer may hold. Honest writes must still find room.
+ * Resource exhaustion: more hints, siblings and keys than a peer may hold. Honest writes must still
+ * be accepted.
  */
 import { heldSiblingsMax } from '../../dynamo/core/limits.ts'
 import { repairMs, smallLimits, type LieScene } from './lie-scene.ts'

@@ -14,7 +14,7 @@ import { hintFlood, keyFlood, siblingFlood } from './floods.ts'
 import { LieScene, repairMs, smallLimits } from './lie-scene.ts'
 import { forgedMember, forgedTime, replayedGossip } from './member-lies.ts'
 import { equivocation, forgedContext, withheldValue } from './record-lies.ts'
-import { falseSums } from './sum-lies.ts'
+import { falseSums } from './merkle-lies.ts'
 import { siblingsMax } from '../../dynamo/core/limits.ts'
 
 const lies: Readonly<Record<LieKind, (scene: LieScene) => Promise<void>>> = {

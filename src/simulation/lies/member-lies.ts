@@ -20,7 +20,7 @@ export async function replayedGossip(scene: LieScene): Promise<void> {
   await cluster.run(5000)
   const current = cluster.peer(second).ringPeer?.view.get(first) ?? old
   // The update is real: the record that the peer would publish next.
-  const news = signMember(
+  const update = signMember(
     { ...current, sequence: current.sequence + 1 },
     cluster.configuration.cluster,
     simulatedSigner(first)
@@ -29,8 +29,8 @@ export async function replayedGossip(scene: LieScene): Promise<void> {
     for (let sent = 0; sent < 2 * gossipPerSecondMax; sent++)
       cluster.peer(second).gossip(liar.peer, encodeMember(record), () => undefined)
   scene.expect(sequenceAt(second) === current.sequence, `${second} went back to an older record`)
-  cluster.peer(second).gossip(first, encodeMember(news), () => undefined)
-  scene.expect(sequenceAt(second) === news.sequence, 'BLOCKED: replayed gossip keeps news out')
+  cluster.peer(second).gossip(first, encodeMember(update), () => undefined)
+  scene.expect(sequenceAt(second) === update.sequence, 'BLOCKED: replayed gossip keeps news out')
   scene.expectTold('replayed-gossip', 'via')
   await cluster.run(5000)
 }

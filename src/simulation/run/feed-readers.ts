@@ -4,7 +4,7 @@
  * grace period. Whatever happens, each must end with what the owners hold.
  *
  * One follows the list of the clients. The others follow a quieter list, in which items come and
- * go: only there can a sum return.
+ * go: only there can the list's Merkle hash return to an earlier value.
  */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { isStoreError } from '../../dynamo/core/errors.ts'

@@ -63,7 +63,7 @@ export function drawGrace(random: Prng, forgetting: Forgetting): number {
  * needs equal monotonic clock rates and punctual timers; wall clocks may be wrong. Disk damage is
  * excluded, because other peers may have discarded the lost data.
  */
-export function isBearable(forgetting: Forgetting, kind: FaultKind): boolean {
+export function isAllowedFault(forgetting: Forgetting, kind: FaultKind): boolean {
   if (forgetting === 'reaping') return shorterThanGrace.has(kind)
   if (forgetting === 'never') return kind !== 'long-absence'
   return !damagingKinds.includes(kind) && kind !== 'clock-drift' && kind !== 'throttled-timers'

@@ -3,7 +3,7 @@
  * clients, and which faults may happen.
  */
 import { contextActorsMax } from '../../dynamo/core/limits.ts'
-import { simulatedInFlightMax } from '../cluster/peer-parts.ts'
+import { simulatedInFlightMax } from '../cluster/peer-dependencies.ts'
 import type { Prng } from '../../dynamo/core/prng.ts'
 import {
   damagingKinds,
@@ -21,12 +21,12 @@ import {
   drawOrderLoss,
   faultPause,
   forgettingWorkload,
-  isBearable,
+  isAllowedFault,
   type Forgetting
 } from './forgetting.ts'
 import { curable, drawHealing, type Healing } from './healing.ts'
 import type { Uplink } from '../cluster/uplinks.ts'
-import type { PeerProfile } from '../cluster/peer-parts.ts'
+import type { PeerProfile } from '../cluster/peer-dependencies.ts'
 import type { NetworkQuality } from '../cluster/simulated-network.ts'
 import type { DiskDelays } from '../cluster/simulated-storage.ts'
 import type { SharedSetProfile } from './shared-sets.ts'
@@ -201,7 +201,7 @@ function drawUsual(random: Prng, input: RunInput): RunProfile {
   const drawnReplicas = random.below(4) === 0 ? 1 + random.below(5) : 3
   const drawnPeers = 1 + random.below(7)
   const peers = input.peers ?? drawnPeers
-  const { healing, isCalm, forgetting } = drawManner(random, input)
+  const { healing, isCalm, forgetting } = drawRunKind(random, input)
   const moving = random.fork('moving')
   const isMoving = isCalm && input.faults === undefined && moving.below(2) === 0
   const replicas = isMoving ? 1 + moving.below(3) : drawnReplicas
@@ -214,14 +214,14 @@ function drawUsual(random: Prng, input: RunInput): RunProfile {
   const drawn = input.faults ?? (isMoving ? movingKinds : kindsDrawn())
   const tombstoneGraceMs = drawGrace(random.fork('grace'), forgetting)
   const kinds = usableKinds(curable(healing, drawn), replicas, peers).filter(kind =>
-    isBearable(forgetting, kind)
+    isAllowedFault(forgetting, kind)
   )
   // With disk damage, every write needs two copies and every peer stores data.
   const takesDamage = kinds.some(kind => damagingKinds.includes(kind))
   const partBytesMax = drawPartBytes(random.fork('parts'))
   const workload = {
     ...drawWorkload(random.fork('workload'), input.operations ?? 200, replicas, takesDamage),
-    crowd: drawCrowd(random.fork('crowd'), peers),
+    crowd: drawBurstSize(random.fork('crowd'), peers),
     valueBytesMax: partBytesMax ?? 0,
     listItems: drawList(random.fork('list'))
   }
@@ -229,7 +229,7 @@ function drawUsual(random: Prng, input: RunInput): RunProfile {
   const members = random.fork('members')
   const evictAfterMs = drawEviction(members, forgetting)
   // Eviction takes a minute or two, so slow clients are needed to keep the run going until then.
-  const isPatient =
+  const needsSlowClients =
     evictAfterMs < 600_000 &&
     members.below(3) === 0 &&
     kinds.some(kind => kind === 'absence' || kind === 'vanish')
@@ -250,7 +250,7 @@ function drawUsual(random: Prng, input: RunInput): RunProfile {
     disks: {},
     network: neighboursMax === undefined ? network : { ...network, gossip: 'mesh' },
     workload: forgettingWorkload(
-      isPatient ? { ...workload, thinkMs: workload.thinkMs * 8 } : workload,
+      needsSlowClients ? { ...workload, thinkMs: workload.thinkMs * 8 } : workload,
       forgetting,
       tombstoneGraceMs
     ),
@@ -279,7 +279,7 @@ function drawUsual(random: Prng, input: RunInput): RunProfile {
 }
 
 /** What kind of run it is, which decides about much else. */
-function drawManner(
+function drawRunKind(
   random: Prng,
   { faults }: RunInput
 ): Pick<RunProfile, 'healing' | 'isCalm'> & { readonly forgetting: Forgetting } {
@@ -457,6 +457,6 @@ function drawList(random: Prng): number {
  * Rare, because it costs as much as five runs. More frequent with a single peer, which must refuse
  * the excess writes itself.
  */
-function drawCrowd(random: Prng, peers: number): number {
+function drawBurstSize(random: Prng, peers: number): number {
   return random.below(peers === 1 ? 16 : 60) === 0 ? simulatedInFlightMax * 1.25 : 0
 }

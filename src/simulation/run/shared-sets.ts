@@ -58,7 +58,7 @@ export class SharedSet {
   /** The peer through which the call of an element was made, if it was rejected. */
   readonly #rejectedAt = new Map<string, PeerId>()
   /** Checked in the end, because a call may be rejected a moment after its element has gone. */
-  readonly #lostSights: {
+  readonly #disappearances: {
     readonly peer: PeerId
     readonly missing: Elements
     /** Those of them that no owner had then. */
@@ -105,7 +105,7 @@ export class SharedSet {
 
   /** Checks what all owners hold in the end. */
   finalState(): void {
-    for (const { peer, missing, atNoOwner, atMs } of this.#lostSights) {
+    for (const { peer, missing, atNoOwner, atMs } of this.#disappearances) {
       const taken = missing.filter(element => this.#rejectedAt.get(element) !== peer)
       const lost = taken.filter(
         element => this.#acknowledged.has(element) || !atNoOwner.includes(element)
@@ -156,7 +156,7 @@ export class SharedSet {
         this.#added.add(element)
     } catch (error) {
       if (!isStoreError(error)) throw error
-      this.#noteRejection(peer, element, error)
+      this.#recordRejection(peer, element, error)
       if (error.outcome === 'none') this.#refused.add(element)
     }
     this.#open -= 1
@@ -171,13 +171,13 @@ export class SharedSet {
         this.#acknowledged.add(shownItem(element))
     } catch (error) {
       if (!isStoreError(error)) throw error
-      this.#noteRejection(peer, shownItem(element), error)
+      this.#recordRejection(peer, shownItem(element), error)
     }
     this.#open -= 1
   }
 
   /** The end of a peer takes nothing out of its view. */
-  #noteRejection(peer: PeerId, shown: string, { code }: StoreError): void {
+  #recordRejection(peer: PeerId, shown: string, { code }: StoreError): void {
     if (code !== 'ERR_CLOSED') this.#rejectedAt.set(shown, peer)
   }
 
@@ -232,7 +232,7 @@ export class SharedSet {
     const atNoOwner = missing.filter(
       shown => !cluster.owners(this.#keyOf(shown), peer).some(owner => this.#holds(owner, shown))
     )
-    this.#lostSights.push({ peer, missing, atNoOwner, atMs: cluster.time.nowMs })
+    this.#disappearances.push({ peer, missing, atNoOwner, atMs: cluster.time.nowMs })
   }
 
   #keyOf(shown: string): string {

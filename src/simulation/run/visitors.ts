@@ -8,7 +8,7 @@ import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 
 /** Polling interval for a visitor's join or departure. */
-const lookEveryMs = 100
+const pollEveryMs = 100
 
 /** Reads and writes the key through a peer; `done` when that was answered. */
 export type Visit = (peer: PeerId, done: () => void) => void
@@ -60,6 +60,6 @@ export class Visitors {
   }
 
   #when(condition: () => boolean, act: () => void): void {
-    this.#cluster.time.after(lookEveryMs, () => (condition() ? act() : this.#when(condition, act)))
+    this.#cluster.time.after(pollEveryMs, () => (condition() ? act() : this.#when(condition, act)))
   }
 }

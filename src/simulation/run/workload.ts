@@ -5,7 +5,7 @@
  */
 import { encodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
 import { requestOf, type PeerId, type RequestId } from '../../dynamo/core/identifiers.ts'
-import { simulatedInFlightMax } from '../cluster/peer-parts.ts'
+import { simulatedInFlightMax } from '../cluster/peer-dependencies.ts'
 import type { Prng } from '../../dynamo/core/prng.ts'
 import { nothingSeen, type Seen, type StoredRecord } from '../../dynamo/core/versions/record.ts'
 import type { CausalHistory, TrueWrite } from '../checks/causal-history.ts'
@@ -95,14 +95,14 @@ export class Workload {
     for (let client = 0; client < this.#profile.clients; client++)
       new Client(this, this.#random.fork(`client ${client}`)).think()
     this.visitors.start()
-    if (this.#profile.crowd > 0) this.later(this.#random.below(10_000), () => this.#crowd())
+    if (this.#profile.crowd > 0) this.later(this.#random.below(10_000), () => this.#sendBurst())
   }
 
   /**
    * Sends a burst of writes to an uncached key. Some succeed; the rest must be refused without
    * effect. It calls the coordinator directly, because the network would spread the burst out.
    */
-  #crowd(): void {
+  #sendBurst(): void {
     const anyone = this.peer(undefined)
     if (anyone === undefined) return
     const owners = this.#cluster.owners(crowdedKey, anyone)
@@ -252,7 +252,7 @@ export class Workload {
       answer => {
         this.#busy -= 1
         this.#count(`put ${answer.status}`)
-        this.#judge(write, answer, before, quorum)
+        this.#recordOutcome(write, answer, before, quorum)
         done(answer)
       }
     )
@@ -266,7 +266,7 @@ export class Workload {
     return this.#history.pastOf(record.siblings.map(({ request }) => request))
   }
 
-  #judge(write: TrueWrite, answer: PutAnswer, before: TrueWrite['state'], quorum: number): void {
+  #recordOutcome(write: TrueWrite, answer: PutAnswer, before: TrueWrite['state'], quorum: number): void {
     if (answer.status === 'ok') {
       // Where the coordinator knew fewer peers, its few copies need not survive the damage of a
       // disk.

@@ -1,4 +1,4 @@
-/** The shape of a data type, and of the state that it reads and writes. */
+/** The interface of a data type (a CRDT), and the state that it reads and writes. */
 
 /**
  * A value as JSON text, with the edit that wrote it. A register that no map can remove needs no

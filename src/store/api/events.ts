@@ -59,8 +59,8 @@ export interface PeerEvents {
    */
   'key:changed': { readonly key: Uint8Array }
   /**
-   * This peer has noted that it owes its copy of `key` to the owner `target`, as when that owner is
-   * away or this device has written offline.
+   * This peer has recorded that it owes its copy of `key` to the owner `target`, as when that owner
+   * is away or this device has written offline.
    */
   'hint:stored': { readonly target: string; readonly key: Uint8Array }
   /**
@@ -121,11 +121,12 @@ export interface PeerEvents {
     readonly outcome: WriteOutcome
   }
   /**
-   * The storage has refused a write for lack of room. Delete something, or raise `storageBytesMax`.
+   * The storage has refused a write for lack of space. Delete something, or raise
+   * `storageBytesMax`.
    */
   'storage:full': { readonly message: string }
   /**
-   * A list that this device had whole, or is watching, was evicted to make room. It is not all
+   * A list that this device had whole, or is watching, was evicted to free space. It is not all
    * there offline. `keepOffline` prevents that. `list` is `undefined` for a name that is no text.
    */
   'list:dropped': { readonly list: string | undefined }

@@ -43,7 +43,8 @@ export interface OfflineCalls {
   /**
    * Makes these lists offline lists of this device, beside those that it has. They are fetched
    * ahead, stay current while the device is online, and are never evicted. That holds for all tabs
-   * and after a reload. Resolves when the wish is stored, and `offline()` tells when they are here.
+   * and after a reload. Resolves when the request is stored, and `offline()` tells when they are
+   * here.
    *
    * @throws StoreError `ERR_OVERLOADED` for more than 1,024 lists in all; `ERR_QUOTA`, `ERR_IO`
    *
@@ -51,7 +52,7 @@ export interface OfflineCalls {
    */
   keepOffline(lists: ListInput | readonly ListInput[]): Promise<void>
   /**
-   * Takes `keepOffline` back. What the device has of the lists stays until the room is needed.
+   * Takes `keepOffline` back. What the device has of the lists stays until the space is needed.
    *
    * @example await peer.stopKeepingOffline(items.in('groceries'))
    */

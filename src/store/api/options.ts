@@ -155,8 +155,8 @@ export interface PeerOptions {
    */
   readonly tombstoneGraceMs?: number | undefined
   /**
-   * Maximum number of bytes to store. Deletes and the peer's own notes may exceed it by an eighth,
-   * or by 1 MiB if that is more.
+   * Maximum number of bytes to store. Deletes and the peer's own metadata may exceed it by an
+   * eighth, or by 1 MiB if that is more.
    * @default unlimited under Node.js, 256 MiB in a browser
    */
   readonly storageBytesMax?: number | undefined

@@ -37,15 +37,15 @@ export interface RangeOptions extends GetOptions {
   /** Maximum number of items. For a `range` it is 10,000 at most. @default 100 */
   readonly limit?: number | undefined
   /**
-   * Ends the page early, with the item that brings its values to this many bytes. With 1,000,000,
-   * a page of photos of 400 kB each has three of them, and a `next`.
-   * @default no bound
+   * Ends the page early, with the item that brings its values to this many bytes. With 1,000,000, a
+   * page of photos of 400 kB each has three of them, and a `next`.
+   * @default no limit
    */
   readonly bytesMax?: number | undefined
   /** Read backwards from the end of the range. @default false */
   readonly reverse?: boolean | undefined
   /**
-   * For a later page of one read, the bounds that its first page had. A kept page then says
+   * For a later page of one read, the bounds that its first page had. A cached page then says
    * `isWhole` only if it is so together with the pages before it. A device may have each page as it
    * was at another moment, and lack what was added in between.
    * @default the page stands alone

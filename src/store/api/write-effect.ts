@@ -1,4 +1,4 @@
-/** The effect of one write on an entry of a collection. A model's check asks these questions. */
+/** The effect of one write on an entry of a collection. A model's validator queries it. */
 import type { SiblingInfo } from './requests.ts'
 
 /** An entry as it is, and as a write would leave it. `after` has `written` too. */
@@ -8,7 +8,7 @@ export interface EntryChange {
   readonly written: SiblingInfo
 }
 
-/** A part of a value that its type does not have, or has with other values. */
+/** A type error: a part of a value that its type lacks, or defines with other values. */
 export interface Misfit {
   readonly isUnknown: boolean
   /** The fields and keys that lead to it. */
@@ -34,13 +34,16 @@ export interface WriteEffect {
   version(): number
   /** `undefined` if the collection has no `upgrade`, or the entry has no original. */
   original(when: 'before' | 'after'): Original | undefined
-  /** Those that the write brings. */
+  /** The type errors that the write introduces. */
   misfits(): readonly Misfit[]
   /** The stored fields of which the write says something new, even if it is their old value. */
   statedFields(peerId: string): readonly string[]
-  /** True if it speaks of edits of other devices that the entry lacks. */
+  /** True if its causal context claims edits of other devices that the entry lacks. */
   speaksForOthers(peerId: string): boolean
-  /** The stored bytes of the entry, less the notes that it had. Up to `bytesMax` it may be more. */
+  /**
+   * The stored bytes of the entry, less the CRDT metadata that it had. A result of up to `bytesMax`
+   * may be an overestimate.
+   */
   bytesBeyond(bytesMax: number): number
   /** The same before the write. */
   bytesBefore(): number

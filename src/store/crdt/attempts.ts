@@ -148,12 +148,9 @@ function undoneBelow(node: DotNode, additions: readonly AttemptAddition[], depth
   const changed = duplicatesBy(additions, ({ path }) => path[depth] ?? '#').flatMap(
     ([name, below]) => {
       const child = childOf(node, name)
-      const next =
-        name === '#'
-          ? undoneIn(child, below)
-          : child === emptyNode
-            ? child
-            : undoneBelow(child, below, depth + 1)
+      let next = child
+if (name === '#') next = undoneIn(child, below)
+else if (child !== emptyNode) next = undoneBelow(child, below, depth + 1)
       if (next === child) return []
       return [
         [

@@ -2,7 +2,7 @@
 import { tombstoneGraceMsDefault } from '../../../src/dynamo/core/limits.ts'
 import type { Prng } from '../../../src/dynamo/core/prng.ts'
 import type { ClusterOptions } from '../../../src/simulation/cluster/cluster.ts'
-import type { PeerProfile } from '../../../src/simulation/cluster/peer-parts.ts'
+import type { PeerProfile } from '../../../src/simulation/cluster/peer-dependencies.ts'
 
 export interface Setting extends ClusterOptions {
   readonly peers: number

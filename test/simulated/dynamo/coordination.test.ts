@@ -3,7 +3,7 @@ import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
 import type { PutAnswer } from '../../../src/simulation/cluster/client-call.ts'
 import { long } from '../../setup/sample.ts'
-import { simulatedInFlightMax } from '../../../src/simulation/cluster/peer-parts.ts'
+import { simulatedInFlightMax } from '../../../src/simulation/cluster/peer-dependencies.ts'
 import {
   ada,
   aRequest,

@@ -8,7 +8,7 @@ import { prefixes } from '../../../src/dynamo/protocol/machine/storage-layout.ts
 import { contactKey } from '../../../src/dynamo/protocol/membership/contact-checkpoint.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
 import type { Cluster, ClusterOptions } from '../../../src/simulation/cluster/cluster.ts'
-import type { PeerProfile } from '../../../src/simulation/cluster/peer-parts.ts'
+import type { PeerProfile } from '../../../src/simulation/cluster/peer-dependencies.ts'
 import {
   ada,
   aRequest,

@@ -8,7 +8,7 @@ import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import { epochLeaseKey } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import { contactKey } from '../../../src/dynamo/protocol/membership/contact-checkpoint.ts'
 
-import type { PeerProfile } from '../../../src/simulation/cluster/peer-parts.ts'
+import type { PeerProfile } from '../../../src/simulation/cluster/peer-dependencies.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { valuesOf } from '../../../src/simulation/cluster/client-call.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'

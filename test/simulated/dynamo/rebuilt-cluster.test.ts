@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
-import type { PeerProfile } from '../../../src/simulation/cluster/peer-parts.ts'
+import type { PeerProfile } from '../../../src/simulation/cluster/peer-dependencies.ts'
 import { ada, ben, cyd, holders } from '../../setup/cast.ts'
 import { guardedCluster, own, type GuardedCluster } from '../authority.ts'
 

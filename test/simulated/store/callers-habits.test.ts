@@ -12,7 +12,7 @@ import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import type { ContextInput } from '../../../src/store/api/keys.ts'
 import type { PutOptions } from '../../../src/store/api/requests.ts'
-import { simulatedInFlightMax } from '../../../src/simulation/cluster/peer-parts.ts'
+import { simulatedInFlightMax } from '../../../src/simulation/cluster/peer-dependencies.ts'
 import { ada, addTab, ben, clusterOf, cutOff, cyd, holders } from '../../setup/cast.ts'
 
 const requestId = 'a'.repeat(32)

@@ -271,6 +271,7 @@ function mergeSiblings<Value extends ValueSize>(
   while (left < a.siblings.length || right < b.siblings.length) {
     const mine = a.siblings[left]
     const theirs = b.siblings[right]
+    // A merge of two sorted lists, in which an exhausted list sorts last.
     const order =
       mine === undefined ? 1 : theirs === undefined ? -1 : compareDots(mine.dot, theirs.dot)
     if (order <= 0) left++

@@ -2,7 +2,7 @@
 import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
 import { counter, text, type Peer } from '../../../../src/entry/public.ts'
 import type { Cluster } from '../../../../src/simulation/cluster/cluster.ts'
-import type { PeerProfile } from '../../../../src/simulation/cluster/peer-parts.ts'
+import type { PeerProfile } from '../../../../src/simulation/cluster/peer-dependencies.ts'
 
 /** The defaults of a browser. Nobody joins by it, so without a server it founds a ring. */
 export const browser = { durable: false, isEntrance: false, settleMs: 60_000 }

@@ -56,7 +56,7 @@ export interface PeerObserver {
   threw(peer: PeerId, error: unknown): void
 }
 
-export interface SimulatedPeerParts {
+export interface SimulatedPeerDependencies {
   readonly peer: PeerId
   /** Changes take effect at the next start. */
   profile: PeerProfile

@@ -15,7 +15,7 @@ export async function falseSums(scene: LieScene): Promise<void> {
   await falseReplies(scene, 1)
   await falseReplies(scene, comparedPrefixesMax)
   scene.expectTold('false-sums', 'culprit')
-  await falseQuestions(scene)
+  await falseRequests(scene)
 }
 
 /** Says that all children of the first prefix differ, and says it so many times. */
@@ -48,13 +48,13 @@ async function falseReplies(scene: LieScene, times: number): Promise<void> {
 /**
  * Claims to have many more copies than a stale owner, which then waits for the liar to give them.
  */
-async function falseQuestions(scene: LieScene): Promise<void> {
+async function falseRequests(scene: LieScene): Promise<void> {
   const { cluster, liar } = scene
   const target = await scene.target()
   const { first, second } = target
   const ring = cluster.peer(second).ringPeer?.ring()
   if (ring === undefined) return
-  // An empty partition is given without a question, so the key is in one that has a copy.
+  // An empty partition is given without a comparison, so the key is in one that has a copy.
   const partition = partitionOfKey(ring, encodeUtf8(target.key))
   let key = scene.freshKey([])
   while (partitionOfKey(ring, encodeUtf8(key)) !== partition) key = scene.freshKey([])
