@@ -235,7 +235,11 @@ export class IndexedDbDatabase {
       // Without the reserve, deletes need the space that is left. A put needs all the space that a
       // checkpoint can free.
       if (this.#hasReserve || !isDeleting)
-        await this.#log.advanceCheckpoint(this.#connection, this.#write, this.#hasReserve ? bytes : Infinity)
+        await this.#log.advanceCheckpoint(
+          this.#connection,
+          this.#write,
+          this.#hasReserve ? bytes : Infinity
+        )
       await this.#apply({ rows, large, total, hasSpace: true })
       this.#hasReserve = true
       this.hasLostRows = false
@@ -282,7 +286,7 @@ export class IndexedDbDatabase {
     }
     const isEntryAlone = large.length === 0 && this.#hasReserve && !this.hasLostRows
     let fence: Fence = 'epoch'
-if (hasSpace) fence = isEntryAlone ? 'seal' : 'key'
+    if (hasSpace) fence = isEntryAlone ? 'seal' : 'key'
     const committed = this.#write(large.length > 0 ? ['log', 'large'] : ['log'], work, fence).then(
       () => logged?.()
     )
@@ -431,7 +435,10 @@ interface AcquiredEpoch {
 }
 
 /** A new opener takes the next epoch; a reconnecting opener must find its own epoch unchanged. */
-async function acquireEpoch(connection: IDBPDatabase, options: DatabaseOptions): Promise<AcquiredEpoch> {
+async function acquireEpoch(
+  connection: IDBPDatabase,
+  options: DatabaseOptions
+): Promise<AcquiredEpoch> {
   try {
     return await tryAcquireEpoch(connection, options, true)
   } catch (error) {

@@ -58,7 +58,9 @@ export function readOnlyRows(
   const scanPages: NonNullable<Storage['scanPages']> = range => scanChunks(range, next, checked)
   return {
     read: async keys => {
-      const rows = await withConnection((connection, inMemory) => readRows(connection, inMemory, keys))
+      const rows = await withConnection((connection, inMemory) =>
+        readRows(connection, inMemory, keys)
+      )
       return keys.map((key, index) => rows?.[index] && checked(key, rows[index]))
     },
     scanPages,

@@ -137,7 +137,9 @@ export class WriteAheadLog {
 
   /** Moves the next of `texts`. Returns their bytes. */
   async #step(connection: IDBDatabase, write: Write, texts: string[]): Promise<number> {
-    const readPages = <Result>(query: (pages: IDBObjectStore) => Promise<Result>): Promise<Result> =>
+    const readPages = <Result>(
+      query: (pages: IDBObjectStore) => Promise<Result>
+    ): Promise<Result> =>
       reading(connection, 'pages', transaction => query(transaction.objectStore('pages')))
     const from = (text: string): IDBKeyRange => IDBKeyRange.lowerBound(binaryKey(text))
     const pageKeys = await readPages(pages =>
@@ -163,11 +165,8 @@ export class WriteAheadLog {
   #byPage(texts: readonly string[], pages: readonly string[]): readonly (readonly PackedRow[])[] {
     const changes = new Map<number, PackedRow[]>()
     let page = 0
-let bytes = 0
-for (let index = texts.length - 1;
-      index >= 0 && bytes < STEP.bytes;
-      index--
-    ) {
+    let bytes = 0
+    for (let index = texts.length - 1; index >= 0 && bytes < STEP.bytes; index--) {
       const text = texts[index] as string
       while (page < pages.length && (pages[page] as string) < text) page++
       if (page === STEP.pageKeys || (!changes.has(page) && changes.size === STEP.pages)) break

@@ -292,7 +292,8 @@ class HubNetwork implements MemoryNetwork {
 
   #flood(message: Uint8Array, except: PeerId | undefined): void {
     for (const { other } of this.#links.values())
-      if (other.peerId !== except) void nextMacrotask().then(() => other.#receiveGossip(this.peerId, message))
+      if (other.peerId !== except)
+        void nextMacrotask().then(() => other.#receiveGossip(this.peerId, message))
   }
 
   #receiveGossip(from: PeerId, message: Uint8Array): void {

@@ -23,7 +23,7 @@ export function logOf(key: Uint8Array): Uint8Array {
   const parts = partsOf(key)
   const path = parts === undefined ? key : concatBytes(parts[0], encodeUtf8('/'), parts[1])
   let suffix = parts === undefined ? '' : `.${parts[0].length}`
-if (path.length > pathBytesMax) suffix = `#${toHex(sha256(key)).slice(0, 32)}`
+  if (path.length > pathBytesMax) suffix = `#${toHex(sha256(key)).slice(0, 32)}`
   return concatBytes(path.subarray(0, pathBytesMax), encodeUtf8(marker + suffix))
 }
 

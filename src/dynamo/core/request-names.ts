@@ -41,7 +41,7 @@ export function isRetryId(id: string): boolean {
  */
 export function folded(id: string): RequestId {
   const middle = Number.parseInt(id.slice(16, 24), 16)
-const last = Number.parseInt(id.slice(24), 16)
+  const last = Number.parseInt(id.slice(24), 16)
   return numberedRequest(
     id.slice(0, 16),
     (middle ^ mix(last ^ Number.parseInt(retrySuffix, 16))) >>> 0

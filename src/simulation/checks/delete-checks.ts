@@ -162,7 +162,10 @@ export class DeleteChecks {
   /** Within one run a peer remembers what it reaped for a while, and must not store it again. */
   #checkNew(peer: PeerId, key: Uint8Array, record: StoredRecord): void {
     const reaping = this.#reapings.get(nameOf(peer, key))
-    if (reaping === undefined || reaping.startedAtMs !== this.#dependencies.cluster.peer(peer).startedAtMs)
+    if (
+      reaping === undefined ||
+      reaping.startedAtMs !== this.#dependencies.cluster.peer(peer).startedAtMs
+    )
       return
     if (this.#dependencies.cluster.time.nowMs - reaping.atMs >= reapedRememberedMs) return
     if (!record.siblings.every(({ dot }) => covers(reaping.context, dot))) return

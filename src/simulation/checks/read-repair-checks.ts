@@ -59,7 +59,8 @@ export class ReadRepairChecks {
   }
 
   #wrote(peer: PeerId, key: string | undefined): void {
-    if (key !== undefined) this.#wroteMs.set(`${peer} ${key}`, this.#dependencies.cluster.time.nowMs)
+    if (key !== undefined)
+      this.#wroteMs.set(`${peer} ${key}`, this.#dependencies.cluster.time.nowMs)
   }
 
   /** A peer reports an event. */
@@ -96,7 +97,12 @@ export class ReadRepairChecks {
     return this.#told.get(`${reader} ${other} ${toMapKey(bytesOfKey(key))}`) ?? emptyContext
   }
 
-  #checkRepair(reader: PeerId, owner: PeerId, key: string, siblings: StoredRecord['siblings']): void {
+  #checkRepair(
+    reader: PeerId,
+    owner: PeerId,
+    key: string,
+    siblings: StoredRecord['siblings']
+  ): void {
     const { cluster, replyWaitMs, steadyMs, found } = this.#dependencies
     const name = `${reader} ${owner} ${toMapKey(bytesOfKey(key))}`
     const hasTold = (): boolean => {

@@ -122,7 +122,7 @@ export async function readList(
   try {
     do {
       const cursorOption = reverse ? 'to' : 'from'
-const bounds = next === undefined ? {} : { [cursorOption]: next }
+      const bounds = next === undefined ? {} : { [cursorOption]: next }
       const options = { r: quorum, sloppy, timeoutMs, limit, reverse, ...bounds }
       const page = await peer.call(asked => asked.range(list, options))
       if (page === undefined) return { status: 'crashed', items: [], replied: [] }

@@ -122,15 +122,14 @@ export function describeEvent(event: ProtocolEvent): string | undefined {
 }
 
 function describeValue(value: { readonly length: number } | undefined): string {
-if (value === undefined) return 'deleted'
-return value instanceof Uint8Array ? keyText(value) : `${value.length} bytes`
+  if (value === undefined) return 'deleted'
+  return value instanceof Uint8Array ? keyText(value) : `${value.length} bytes`
 }
 
 /** Siblings by dot and value, then what else the record knows. */
 export function describeRecord(record: StoredRecord): string {
   const siblings = record.siblings.map(
-    ({ dot, value }) =>
-      `${shortDot(dot)}=${describeValue(value)}`
+    ({ dot, value }) => `${shortDot(dot)}=${describeValue(value)}`
   )
   const vector = [...record.context.vector].map(([actor, { counter }]) =>
     shortDot({ actor, counter })

@@ -226,7 +226,11 @@ export class Reading {
   }
 
   #readerOf(device: Device): Reader {
-    const reader = this.#readers.get(device) ?? { hasOfflineLists: false, wasReady: false, furthest: -1 }
+    const reader = this.#readers.get(device) ?? {
+      hasOfflineLists: false,
+      wasReady: false,
+      furthest: -1
+    }
     this.#readers.set(device, reader)
     return reader
   }

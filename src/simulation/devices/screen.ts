@@ -95,8 +95,8 @@ export class Screen {
     this.#tab = tab
     this.subject = subject
     const range = limit === undefined ? 'all' : `the first ${limit}`
-const part = id === undefined ? range : `${id} in`
-this.name = `${tab}'s screen of ${part} ${list}`
+    const part = id === undefined ? range : `${id} in`
+    this.name = `${tab}'s screen of ${part} ${list}`
   }
 
   get isOpen(): boolean {
@@ -315,7 +315,8 @@ this.name = `${tab}'s screen of ${part} ${list}`
     const shows = `${this.name} (${this.#snapshot?.isCurrent === true ? 'current' : 'kept'}) shows`
     let wasHalted = false
     const check = (): void => {
-      wasHalted ||= this.#isHalted() || this.#haveTabsChangedSince(scene.nowMs - failureReportedWithinMs)
+      wasHalted ||=
+        this.#isHalted() || this.#haveTabsChangedSince(scene.nowMs - failureReportedWithinMs)
       const lost = missing.filter(edit => !this.#mayDisappear(edit))
       const undeleted = back.filter(edit => !this.#mayReappear(edit))
       const isOpen = (edit: Edit): boolean =>

@@ -153,7 +153,7 @@ export class User {
         ? random.below(4) === 0
         : this.#liftsExpiryOf(place)
     const idOption = requestId === undefined ? undefined : { requestId }
-const options = isLifting ? { expiresAt: Infinity } : idOption
+    const options = isLifting ? { expiresAt: Infinity } : idOption
     const call: Call = calling => {
       const { madeAtMs, begins, expiresAtMs: firstExpiryMs } = edit
       let isMade = false

@@ -41,7 +41,7 @@ export const diskErrorLasting: FaultAction = scene =>
 export const diskFull: FaultAction = scene => {
   const one = drawRunning(scene)
   const drawn = one === undefined ? [] : [one]
-const full = scene.random.below(4) === 0 ? scene.cluster.running() : drawn
+  const full = scene.random.below(4) === 0 ? scene.cluster.running() : drawn
   if (full.length === 0) return undefined
   for (const { storage } of full) storage.isFull = true
   const duration = undoLater(scene, () => {

@@ -266,7 +266,12 @@ export class Workload {
     return this.#history.pastOf(record.siblings.map(({ request }) => request))
   }
 
-  #recordOutcome(write: TrueWrite, answer: PutAnswer, before: TrueWrite['state'], quorum: number): void {
+  #recordOutcome(
+    write: TrueWrite,
+    answer: PutAnswer,
+    before: TrueWrite['state'],
+    quorum: number
+  ): void {
     if (answer.status === 'ok') {
       // Where the coordinator knew fewer peers, its few copies need not survive the damage of a
       // disk.

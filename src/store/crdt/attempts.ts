@@ -60,7 +60,10 @@ const requestEnd = 25
 
 /** True if the store has an attempt of the request with this name. */
 export function hasAttempt({ root }: DotStore, request: string): boolean {
-  return annotationsOf(root).some(annotation => requestOf(annotation) === request) || hasFingerprint(root, request)
+  return (
+    annotationsOf(root).some(annotation => requestOf(annotation) === request) ||
+    hasFingerprint(root, request)
+  )
 }
 
 /**
@@ -80,7 +83,9 @@ export function writtenBy(request: string, store: DotStore): DotStore {
   return withAnnotations(
     store,
     annotations.map((annotation): Dotted =>
-      lacksRequest(annotation) ? [`@${request}`, annotation[1], annotation[2], annotation[3]] : annotation
+      lacksRequest(annotation)
+        ? [`@${request}`, annotation[1], annotation[2], annotation[3]]
+        : annotation
     )
   )
 }
@@ -100,7 +105,10 @@ export function withAttempt(
   const annotations = annotationsOf(before.root).filter(
     annotation =>
       hasCallersId(annotation) ||
-      !(lacksRequest(annotation) || hasSucceeded({ actor: actorOfAttempt(annotation), counter: annotation[1] }))
+      !(
+        lacksRequest(annotation) ||
+        hasSucceeded({ actor: actorOfAttempt(annotation), counter: annotation[1] })
+      )
   )
   // A put is made on top of its own draft, and finds its request there. Both are one attempt.
   if (request === undefined ? additions.length > 0 : !hasAttempt(before, request)) {
@@ -109,7 +117,12 @@ export function withAttempt(
       Number.MAX_SAFE_INTEGER
     )
     const name = request === undefined ? '@' : `@${request} ${dot.actor}`
-    annotations.push([name, Math.max(dot.counter, 1), timeMs, JSON.stringify([dot.actor, additions])])
+    annotations.push([
+      name,
+      Math.max(dot.counter, 1),
+      timeMs,
+      JSON.stringify([dot.actor, additions])
+    ])
   }
   if (annotations.length <= 1)
     return withAnnotations({ ...after, root: withFingerprints(after.root, new Map()) }, annotations)
@@ -124,7 +137,9 @@ export function withAttempt(
       unnamedAttemptsMax
     )
   ]
-  const dropped = new Map(annotations.filter(hasCallersId).map(annotation => [requestOf(annotation), annotation[2]]))
+  const dropped = new Map(
+    annotations.filter(hasCallersId).map(annotation => [requestOf(annotation), annotation[2]])
+  )
   for (const annotation of remaining.filter(hasCallersId)) dropped.delete(requestOf(annotation))
   return withAnnotations({ ...after, root: withFingerprints(after.root, dropped) }, remaining)
 }
@@ -149,8 +164,8 @@ function undoneBelow(node: DotNode, additions: readonly AttemptAddition[], depth
     ([name, below]) => {
       const child = childOf(node, name)
       let next = child
-if (name === '#') next = undoneIn(child, below)
-else if (child !== emptyNode) next = undoneBelow(child, below, depth + 1)
+      if (name === '#') next = undoneIn(child, below)
+      else if (child !== emptyNode) next = undoneBelow(child, below, depth + 1)
       if (next === child) return []
       return [
         [

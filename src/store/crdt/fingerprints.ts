@@ -58,7 +58,9 @@ function without(later: readonly Dotted[], block: Dotted): Dotted {
   return overlapping.length === 0
     ? block
     : blockOf(
-        fingerprintsOf(block).replace(eachFingerprint, fingerprint => (isIn(overlapping, fingerprint) ? '' : fingerprint)),
+        fingerprintsOf(block).replace(eachFingerprint, fingerprint =>
+          isIn(overlapping, fingerprint) ? '' : fingerprint
+        ),
         fromMs,
         untilMs
       )
@@ -71,7 +73,10 @@ function joined(blocks: readonly Dotted[]): readonly Dotted[] {
   const all: Dotted[] = []
   for (const block of blocks) {
     const last = all.at(-1)
-    if (last === undefined || fingerprintsOf(last).length + fingerprintsOf(block).length > blockLengthMax)
+    if (
+      last === undefined ||
+      fingerprintsOf(last).length + fingerprintsOf(block).length > blockLengthMax
+    )
       all.push(block)
     else
       all[all.length - 1] = blockOf(

@@ -163,7 +163,7 @@ export class KnownCounts {
       read !== here && countsOf(read).some(([actor]) => gone.some(count => count[0] === actor))
     // Two devices that put back or move the same counter count once. Any other is a new one.
     const movedFrom = removedSource ?? (isReturning ? read : undefined)
-const counts = countsOf(isPutBack ? here : movedFrom)
+    const counts = countsOf(isPutBack ? here : movedFrom)
     const actors = new Set(counts.map(([actor]) => actor))
     const later = gone.filter(([actor]) => actors.has(actor))
     const others = gone.filter(([actor]) => !actors.has(actor))
@@ -178,7 +178,13 @@ const counts = countsOf(isPutBack ? here : movedFrom)
       if (isFieldOrKey(name)) {
         const inner = cursorBelow(cursor, name, child, staying !== undefined)
         // Reads are frequent, and serve only `markCleared`, which removes whole entries.
-        this.#track(child, isRead(how) ? { ...cursor, place: inner.place } : inner, how, nowMs, next)
+        this.#track(
+          child,
+          isRead(how) ? { ...cursor, place: inner.place } : inner,
+          how,
+          nowMs,
+          next
+        )
       } else if (name === '#' && staying?.children.has(name) !== true)
         this.#remember(
           { counts: child.values, place: cursor.place, enclosing: cursor.enclosing() },
@@ -195,7 +201,7 @@ const counts = countsOf(isPutBack ? here : movedFrom)
       // A screen may read a value once more while its delete is under way.
       if (isRead(how) && !isRead(known.last) && String(known.counts) === String(counts)) return
       const index = isRead(known.last) ? this.#read : this.#removed
-const names = isRead(known.last) ? [indexKeyOf(known)] : indexKeysOf(known)
+      const names = isRead(known.last) ? [indexKeyOf(known)] : indexKeysOf(known)
       for (const name of names) if (index.get(name) === known) index.take(name)
     }
     const counter = { ...seen, last: how, removedAtMs: isRead(how) ? undefined : nowMs }

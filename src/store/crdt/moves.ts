@@ -109,11 +109,10 @@ export function withAmendments(
       return withChildren(node, [[name, isEntry(name) ? editedKey(next, edit) : next]])
     }
     const changed = amendAt(root, 0, edit)
-    if (changed !== undefined)
-      {
-root = changed
-version = Math.max(version, amendment.version ?? 0)
-}
+    if (changed !== undefined) {
+      root = changed
+      version = Math.max(version, amendment.version ?? 0)
+    }
   }
   return root === store.root && version === store.version
     ? store

@@ -57,7 +57,8 @@ export function mergeWithOriginals(stores: readonly DotStore[]): DotStore {
   const annotations = childOf(store.root, '<').values
   const hasCurrentUpgrade = (each: DotStore): boolean =>
     each.version === store.version && each.root.children.has('<') && !hasOutdatedUpgrade(each)
-  if (annotations.length === 0 || (annotations.length === 1 && stores.every(hasCurrentUpgrade))) return store
+  if (annotations.length === 0 || (annotations.length === 1 && stores.every(hasCurrentUpgrade)))
+    return store
   const ofEach = stores.map(each => (each.version < store.version ? [each] : originalsIn(each)))
   const originals = ofEach.flat().filter(({ version }) => version > 0)
   // Originals of two versions have different units, and `upgrade` cannot lead from one to the
@@ -131,5 +132,7 @@ export function withOriginal(store: DotStore, original?: DotStore): DotStore {
  * when it upgrades.
  */
 export function originalsIn({ root, version }: DotStore): readonly DotStore[] {
-  return childOf(root, '<').values.flatMap(annotation => (annotation[1] === version ? storeOf(annotation[3]) : []))
+  return childOf(root, '<').values.flatMap(annotation =>
+    annotation[1] === version ? storeOf(annotation[3]) : []
+  )
 }

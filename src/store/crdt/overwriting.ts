@@ -12,11 +12,17 @@ import { isFieldOrKey } from './moves.ts'
  * edit rightly wins. Counts and sets lose nothing.
  */
 export function overwrites(base: DotNode, own: DotNode, theirs: DotNode): boolean {
-  const [baseValue, ownValue, theirValue] = [base, own, theirs].map(node => latest(childOf(node, '=').values))
-  const isChangedByBoth = ownValue?.[3] !== baseValue?.[3] && theirValue?.[3] !== baseValue?.[3] && theirValue?.[3] !== ownValue?.[3]
+  const [baseValue, ownValue, theirValue] = [base, own, theirs].map(node =>
+    latest(childOf(node, '=').values)
+  )
+  const isChangedByBoth =
+    ownValue?.[3] !== baseValue?.[3] &&
+    theirValue?.[3] !== baseValue?.[3] &&
+    theirValue?.[3] !== ownValue?.[3]
   // The JSON of an array or an object.
   const isComposite = ownValue !== undefined && /^[[{]/.test(ownValue[3])
-  if (isChangedByBoth && isComposite && theirValue !== undefined && theirValue[2] <= ownValue[2]) return true
+  if (isChangedByBoth && isComposite && theirValue !== undefined && theirValue[2] <= ownValue[2])
+    return true
   return [...own.children].some(([name, child]) => {
     if (!isFieldOrKey(name)) return false
     const old = childOf(base, name)

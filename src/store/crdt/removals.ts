@@ -99,7 +99,11 @@ export function removedAtVersion(node: DotNode, name: string): number {
 }
 
 /** The root that a write has made of `stored`, with the annotations on what it removed. */
-export function withRemovalsRecorded(stored: DotStore, root: DotNode, upgraders: Upgraders): DotNode {
+export function withRemovalsRecorded(
+  stored: DotStore,
+  root: DotNode,
+  upgraders: Upgraders
+): DotNode {
   const annotate = (before: DotNode, after: DotNode, removals: Map<string, number>): DotNode => {
     const changed: [string, DotNode][] = []
     for (const [name, old] of before.children) {

@@ -89,12 +89,10 @@ function retiredUntil(store: DotStore, device: string, untilMs: number): DotStor
     return annotationOfRemovals(removals)
   }
   const retireBelow = (node: DotNode): DotNode =>
-    withEachChild(node, (child, name) =>
-      {
-if (name === '#') return summed(child)
-return name === '-' ? shortened(child) : retireBelow(child)
-}
-    )
+    withEachChild(node, (child, name) => {
+      if (name === '#') return summed(child)
+      return name === '-' ? shortened(child) : retireBelow(child)
+    })
   return {
     version: store.version,
     seen: new Map([...store.seen, ...until]),

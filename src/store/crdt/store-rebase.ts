@@ -126,7 +126,9 @@ function leafAfter(
   const own = merged.values.filter(([actor]) => isActorOf(device, actor))
   const isTaken = ownChange !== undefined || (keepsRestated && own.some(dot => !hasSeen(seen, dot)))
   if (!isTaken) return was
-  return name === '#' ? leafOf(...lastCounts([...was.values, ...own, ...(ownChange ?? [])])) : merged
+  return name === '#'
+    ? leafOf(...lastCounts([...was.values, ...own, ...(ownChange ?? [])]))
+    : merged
 }
 
 /**

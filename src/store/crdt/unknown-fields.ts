@@ -89,7 +89,8 @@ export class UnknownFields {
             this.#trackRemoved(part, node, site.nowMs())
           )
         const amendments: Amendment[] = []
-        const add = (part: Part, node: DotNode): void => this.#trackNew(part, node, site, amendments)
+        const add = (part: Part, node: DotNode): void =>
+          this.#trackNew(part, node, site, amendments)
         if (before === undefined) add(top(), after.root)
         else forEachMissingKey(top(), after.root, before.root, add)
         return withAmendments(after, amendments, edit)

@@ -362,7 +362,10 @@ export function hashOf(text: string): string {
   return toHex(sha256(utf8(text)))
 }
 
-function withAnnotation(store: DotStore, { name, from, to, recency, actors, source }: Upgrade): DotStore {
+function withAnnotation(
+  store: DotStore,
+  { name, from, to, recency, actors, source }: Upgrade
+): DotStore {
   const annotation: Dotted = [
     name,
     from,

@@ -74,7 +74,11 @@ export function grantOf(given: unknown): Grant {
   }
 }
 
-function authorSuffixIn(reader: OptionReader, grant: Grant, isExact: boolean): Uint8Array | undefined {
+function authorSuffixIn(
+  reader: OptionReader,
+  grant: Grant,
+  isExact: boolean
+): Uint8Array | undefined {
   const author = reader.text('author', '', userBytesMax, reader.get('author') ?? '')
   if (!grant.write || isExact || isForRooms(grant))
     reader.problem('ERR_OPTIONS', 'author needs write: true, and a prefix that covers lists')

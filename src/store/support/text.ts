@@ -53,9 +53,7 @@ export function kindOf(value: unknown): string {
 export function reasonOf(error: unknown): string {
   try {
     if (error instanceof Error) return error.message
-return typeof error === 'string'
-        ? error
-        : `${kindOf(error)} was thrown`
+    return typeof error === 'string' ? error : `${kindOf(error)} was thrown`
   } catch {
     return 'something unreadable was thrown'
   }

@@ -126,17 +126,17 @@ async function* pagesOf(
 ): AsyncGenerator<readonly StoredRow[], void, undefined> {
   const total = await database.count('rows')
   let done = 0
-let reportedPercent = Number.NEGATIVE_INFINITY
-let rowsMax: number = PAGE_ROWS.first
+  let reportedPercent = Number.NEGATIVE_INFINITY
+  let rowsMax: number = PAGE_ROWS.first
   for (let ahead: IDBKeyRange | undefined; ;) {
     const rows = await pageOf(unwrap(database), ahead, rowsMax)
     const last = rows.at(-1)
     if (last === undefined) return
     const percent = Math.floor((done / total) * 10) * 10
     if (percent > reportedPercent) {
-reportedPercent = percent
-onProgress(percent)
-}
+      reportedPercent = percent
+      onProgress(percent)
+    }
     yield rows
     const bytes = rows.reduce((sum, [, row]) => sum + row.length, 1)
     rowsMax = Math.max(
@@ -165,7 +165,8 @@ async function pageOf(
       resultOf<unknown[]>(rows.getAll(ahead, rowsMax)).catch(() => undefined)
     ])
   )
-  const records = together ?? (await read(rows => Promise.all(keys.map(key => recordOf(rows, key)))))
+  const records =
+    together ?? (await read(rows => Promise.all(keys.map(key => recordOf(rows, key)))))
   return keys.map((key, index) => {
     const record = records[index]
     return [

@@ -392,9 +392,9 @@ function decodeBeyondAscii(bytes: Uint8Array): string | undefined {
 
 /** 0 for a byte that cannot begin a multi-byte sequence (RFC 3629, section 4). */
 function continuationBytesAfter(lead: number): number {
-if (lead < 0xc2 || lead >= 0xf5) return 0
-if (lead < 0xe0) return 1
-return lead < 0xf0 ? 2 : 3
+  if (lead < 0xc2 || lead >= 0xf5) return 0
+  if (lead < 0xe0) return 1
+  return lead < 0xf0 ? 2 : 3
 }
 
 /** By the number of continuation bytes. A smaller code point is an overlong encoding. */

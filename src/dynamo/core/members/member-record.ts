@@ -385,7 +385,8 @@ function checkFields(member: UnsignedMember): void {
 function checkAuthority(member: UnsignedMember): void {
   const isEviction = member.status === 'evicted'
   if (!isEviction && member.issuer !== member.peerId) throw invalid('it speaks for another peer')
-  const isDepartureNumber = isCount(member.ending) && member.ending >= 1 && member.ending <= departureNumberMax
+  const isDepartureNumber =
+    isCount(member.ending) && member.ending >= 1 && member.ending <= departureNumberMax
   if (isGone(member.status) ? !isDepartureNumber : member.ending !== 0)
     throw invalid('a departure number is required for left and evicted, and only for them')
   if (isEviction !== (member.sequence === evictedSequence))

@@ -137,7 +137,10 @@ export class MembershipView {
     sorted.splice(place, before === undefined ? 0 : 1, record)
     const view = new MembershipView(
       sorted,
-      this.#sums.changed(withoutTransients([record]), withoutTransients(before === undefined ? [] : [before]))
+      this.#sums.changed(
+        withoutTransients([record]),
+        withoutTransients(before === undefined ? [] : [before])
+      )
     )
     view.#staying = this.#stayingWith(before, record)
     view.#present = this.#presentWith(before, record)

@@ -78,7 +78,7 @@ export class ViewSums {
     const sums = new Uint32Array(count * 2)
     for (let branch = 0; branch < viewBranchesMax; branch++) {
       const high = words[branch * 2] ?? 0
-const low = words[branch * 2 + 1] ?? 0
+      const low = words[branch * 2 + 1] ?? 0
       if (high !== 0 || low !== 0)
         change(sums, { branch: branch & (count - 1), high, low }, addWords)
     }

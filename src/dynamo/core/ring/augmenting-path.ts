@@ -125,7 +125,7 @@ class Search {
   #staysSpread(partition: number, giver: number, taker: number): boolean {
     const { of, complete } = this.#placement.peers.zones
     const from = of[giver] as number
-const to = of[taker] as number
+    const to = of[taker] as number
     if (from === to) return true
     const left = this.#placement.countInZone(partition, from) - 1
     const there = this.#placement.countInZone(partition, to)

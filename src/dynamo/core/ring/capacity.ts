@@ -113,12 +113,7 @@ export function capacities(
  * The shares that durable peers need to give every partition its durable owners; none if all peers
  * are durable.
  */
-function durableShares({
-  partitions,
-  durableOwners,
-  weights,
-  durable
-}: CapacityInput): number[] {
+function durableShares({ partitions, durableOwners, weights, durable }: CapacityInput): number[] {
   const everything = partitions * UNIT
   const needed = durable.includes(false) ? durableOwners * everything : 0
   return proportionalShares(
@@ -136,7 +131,10 @@ function reservedShares(
 ): number[] {
   const durableZones = new Set(zones.of.filter((_, peer) => durable[peer]))
   return zonedShares({
-    zones: { of: zones.of, complete: durableZones.size <= durableOwners ? durableZones : new Set() },
+    zones: {
+      of: zones.of,
+      complete: durableZones.size <= durableOwners ? durableZones : new Set()
+    },
     everything: partitions * UNIT,
     owners: durableOwners,
     shares,
@@ -146,7 +144,11 @@ function reservedShares(
 }
 
 /** The most that a peer may own, however small its zone is. */
-function shareMaxOf(share: number, everything: number, { stretchPerMille }: CapacityBounds): number {
+function shareMaxOf(
+  share: number,
+  everything: number,
+  { stretchPerMille }: CapacityBounds
+): number {
   const roundedUp = share + 1
   return Math.min(
     Math.max(Math.floor((roundedUp * stretchPerMille) / 1000), share + SLACK_MIN * UNIT),
@@ -194,15 +196,15 @@ interface ZoneInput {
 function zonedShares(input: ZoneInput): number[] {
   const { zones, everything, owners, shares, most, least } = input
   const wanted = zoneTotals(zones, shares)
-const possible = zoneTotals(zones, most)
-const reserved = zoneTotals(zones, least)
+  const possible = zoneTotals(zones, most)
+  const reserved = zoneTotals(zones, least)
   const copies = Math.ceil(owners / Math.max(1, wanted.filter(total => total > 0).length))
   const due = possible.map((total, zone) =>
     zones.complete.has(zone) ? Math.min(total, everything) : 0
   )
   const usable = possible.map(total => Math.min(total, copies * everything))
   const lowest = due.map((total, zone) => Math.max(total, at(reserved, zone)))
-const highest = usable.map((total, zone) => Math.max(total, at(reserved, zone)))
+  const highest = usable.map((total, zone) => Math.max(total, at(reserved, zone)))
   const apart = proportionalShares(sum(shares), wanted, highest, lowest)
   return dividedInZones(input, proportionalShares(sum(shares), wanted, possible, apart))
 }
@@ -217,10 +219,10 @@ function dividedInZones(
   const divided = [...shares]
   for (const [zone, peers] of peersOf.entries()) {
     const weights = peers.map(peer => at(shares, peer))
-const maxima = peers.map(peer => at(most, peer))
-const minima = peers.map(peer => at(least, peer))
-const zoneShares = proportionalShares(at(totals, zone), weights, maxima, minima)
-for (const [index, share] of zoneShares.entries()) {
+    const maxima = peers.map(peer => at(most, peer))
+    const minima = peers.map(peer => at(least, peer))
+    const zoneShares = proportionalShares(at(totals, zone), weights, maxima, minima)
+    for (const [index, share] of zoneShares.entries()) {
       divided[peers[index] as number] = Math.max(share, at(minima, index))
     }
   }

@@ -22,7 +22,9 @@ export interface Round extends Places {
 
 /** Runs one round to its stable end. */
 export function deferAcceptance(placement: Placement, walk: Walk, round: Round): void {
-  const heaps = placement.peers.capacities.map((_, peer) => new ProposalHeap(placement.spareCapacity(peer)))
+  const heaps = placement.peers.capacities.map(
+    (_, peer) => new ProposalHeap(placement.spareCapacity(peer))
+  )
   const rejections = new Rejections(placement.peers.partitions, heaps.length)
   const waiting = Array.from({ length: placement.peers.partitions }, (_, partition) => partition)
   for (let partition = waiting.pop(); partition !== undefined; partition = waiting.pop()) {

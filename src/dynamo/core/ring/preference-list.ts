@@ -31,7 +31,8 @@ export class Walk {
     this.#front = new Uint16Array(partitions * this.#frontLength)
     this.#distances = new Float64Array(seeds.length)
     const nearest = new Float64Array(this.#frontLength)
-    for (let partition = 0; partition < partitions; partition++) this.#cacheFront(partition, nearest)
+    for (let partition = 0; partition < partitions; partition++)
+      this.#cacheFront(partition, nearest)
   }
 
   /** The nearest peer that `suits`, if any. Checks the cached front of the walk first. */

@@ -22,15 +22,18 @@ export function proportionalShares(
       (sum, weight, taker) => (at(fixed, taker) < 0 ? sum + weight : sum),
       0
     )
-    if (openWeight === 0) return fixed.map((share, taker) => (share < 0 ? at(minima, taker) : share))
+    if (openWeight === 0)
+      return fixed.map((share, taker) => (share < 0 ? at(minima, taker) : share))
     const takers = fixed.map((_, taker) => taker).filter(taker => at(fixed, taker) < 0)
-    const over = (taker: number): number => at(weights, taker) * rest - at(maxima, taker) * openWeight
-    const under = (taker: number): number => at(minima, taker) * openWeight - at(weights, taker) * rest
+    const over = (taker: number): number =>
+      at(weights, taker) * rest - at(maxima, taker) * openWeight
+    const under = (taker: number): number =>
+      at(minima, taker) * openWeight - at(weights, taker) * rest
     const excess = takers.reduce((sum, taker) => sum + Math.max(0, over(taker)), 0)
     const shortfall = takers.reduce((sum, taker) => sum + Math.max(0, under(taker)), 0)
     const clampsToMinima = shortfall > excess
-const bounds = clampsToMinima ? minima : maxima
-const clamped = takers.filter(taker => (clampsToMinima ? under(taker) > 0 : over(taker) >= 0))
+    const bounds = clampsToMinima ? minima : maxima
+    const clamped = takers.filter(taker => (clampsToMinima ? under(taker) > 0 : over(taker) >= 0))
     if (clamped.length === 0)
       return fixed.map((share, taker) =>
         share < 0 ? Math.floor((at(weights, taker) * rest) / openWeight) : share

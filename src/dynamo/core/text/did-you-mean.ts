@@ -13,9 +13,9 @@ export function didYouMean(typed: string, names: readonly string[]): string | un
   for (const name of names) {
     const distance = editDistance(lower, name.toLowerCase())
     if (distance < bestDistance) {
-best = name
-bestDistance = distance
-}
+      best = name
+      bestDistance = distance
+    }
   }
   return best
 }

@@ -41,7 +41,8 @@ export function formerDotAmong(
   request: RequestId
 ): SupersededWrite | undefined {
   return names.find(
-    ({ request: marker }) => marker.startsWith(tags.formerDot) && marker.endsWith(checksumOf(request))
+    ({ request: marker }) =>
+      marker.startsWith(tags.formerDot) && marker.endsWith(checksumOf(request))
   )
 }
 
@@ -49,8 +50,7 @@ export function formerDotAmong(
 export function isUnderWatermark({ siblings }: StoredRecord, lost: Dot | RequestId): boolean {
   return siblings.some(({ superseded }) =>
     superseded.some(({ request: watermark }) => {
-      if (!watermark.startsWith(tags.watermark) || !watermark.endsWith(tags.watermark))
-        return false
+      if (!watermark.startsWith(tags.watermark) || !watermark.endsWith(tags.watermark)) return false
       const marker = typeof lost === 'string' ? lost : nameOfWatermark(lost)
       return actorIn(marker) === actorIn(watermark) && counterIn(marker) <= counterIn(watermark)
     })

@@ -33,7 +33,7 @@ export function compareRecords(
   if (equalRecords(a, b)) return 'equal'
   const merged = mergeRecords(a, b)
   if (merged === a) return 'newer'
-return merged === b ? 'older' : 'concurrent'
+  return merged === b ? 'older' : 'concurrent'
 }
 
 /** What a request has written. */

@@ -52,7 +52,8 @@ function renews(live: Sibling, due: Sibling): boolean {
   const [generation, createdMs] = beginningOf(live)
   const [dueGeneration, dueCreatedMs] = beginningOf(due)
   return (
-    createdMs < (due.expiresAtMs as number) && (generation <= dueGeneration || createdMs <= dueCreatedMs)
+    createdMs < (due.expiresAtMs as number) &&
+    (generation <= dueGeneration || createdMs <= dueCreatedMs)
   )
 }
 

@@ -24,10 +24,19 @@ import { isSeries } from './series.ts'
  */
 export const candidatesMax: number = 4 * supersededWritesMax
 
-type EvictionRule = (write: SupersededWrite, at: number, writes: readonly SupersededWrite[]) => boolean
+type EvictionRule = (
+  write: SupersededWrite,
+  at: number,
+  writes: readonly SupersededWrite[]
+) => boolean
 
 /** The eviction rules, in the order in which they apply. Each evicts its oldest matches first. */
-const evictionRules: readonly EvictionRule[] = [followedBy(2), followedBy(1), exceedsFairShare, () => true]
+const evictionRules: readonly EvictionRule[] = [
+  followedBy(2),
+  followedBy(1),
+  exceedsFairShare,
+  () => true
+]
 
 /** Shortens a list of ids, latest first, to what a sibling can hold. */
 export function remembered(writes: readonly SupersededWrite[]): readonly SupersededWrite[] {

@@ -256,7 +256,8 @@ export class PutRequest extends Machine<PutRequestDependencies> {
     // A coordinator that rejects a write has asked the other owners itself.
     if (status === 'list-full' || status === 'rejected') this.#unconfirmedRefusal = { from, answer }
     if (this.#unconfirmedRefusal !== undefined) return this.#fail()
-    if (status === 'quorum' || status === 'too-many-siblings') return this.#confirmRefusal(from, answer)
+    if (status === 'quorum' || status === 'too-many-siblings')
+      return this.#confirmRefusal(from, answer)
     const isOverloadedAgain = status === 'overloaded' && this.#refusal.status === 'overloaded'
     this.#refusal = { status, reason }
     // Asking every peer of an overloaded cluster would keep it overloaded.

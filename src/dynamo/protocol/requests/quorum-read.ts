@@ -216,9 +216,7 @@ export abstract class QuorumRead<
         const kind = this.#replyKinds.get(peer)
         if (ring.isOwner(peer, partition))
           return kind === 'complete' || (kind === 'gaps' && ring !== serving)
-        return (
-          kind === 'fallback' && !owners.includes(peer) && !isAwaited && this.holdsValue(peer)
-        )
+        return kind === 'fallback' && !owners.includes(peer) && !isAwaited && this.holdsValue(peer)
       }).length
     const hasQuorum = (ring: Ring): boolean =>
       countedIn(ring) >= quorumIn(ring, partition, this.asked.r)

@@ -21,7 +21,9 @@ export interface RequestDependencies {
   readonly detector: FailureDetector
 }
 
-export abstract class QuorumRequest<Dependencies extends RequestDependencies> extends Machine<Dependencies> {
+export abstract class QuorumRequest<
+  Dependencies extends RequestDependencies
+> extends Machine<Dependencies> {
   readonly startedMs: number = this.nowMs
   readonly deadlineMs: number
   tally: QuorumTally

@@ -43,7 +43,7 @@ export class RangeServer extends Machine<
     const hadGaps = gaps.isIn(partition)
     const wasOrphaned = lineage.isOrphaned(partition)
     const from = fetch.from && rowKey(fetch.from)
-const before = fetch.before && rowKey(fetch.before)
+    const before = fetch.before && rowKey(fetch.before)
     const bytesMax = Math.min(replica.partBytesMax, rangeBytesMax)
     this.#asked.take(to, 1)
     this.#open.add(`${to}/${id}`)

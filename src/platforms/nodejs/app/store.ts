@@ -74,7 +74,10 @@ export interface AppStore extends Pick<
  * The listener that is handed the WebSockets of the app's port. No byte passes its own port, but
  * libp2p takes sockets, and relays for members, only while it has one.
  */
-const innerListener = { listen: '/ip4/127.0.0.1/tcp/0/ws', form: /^\/ip4\/127\.0\.0\.1\/tcp\/\d+\/ws\// }
+const innerListener = {
+  listen: '/ip4/127.0.0.1/tcp/0/ws',
+  form: /^\/ip4\/127\.0\.0\.1\/tcp\/\d+\/ws\//
+}
 const lockedRetryMs = 200
 /** The tabs of the last run have all connected by then. */
 const givingWayMs = 120_000

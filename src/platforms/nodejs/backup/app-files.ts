@@ -79,7 +79,7 @@ export class AppFiles implements StreamFiles {
     const isFirst = this.#chunks === undefined
     const chunks = this.#chunks ?? new FileChunks(sealedBucketOf(this.#settings), stream)
     await chunks.list()
-this.#chunks = chunks
+    this.#chunks = chunks
     if (isFirst) void this.#scanPeriodically()
     await this.#scanMutex.run(() => this.#scanOwnFiles(false))
     await this.#scanMutex.run(() => this.#scanUploads())
@@ -103,11 +103,11 @@ this.#chunks = chunks
 
   async verify(isDemanded: boolean): Promise<boolean> {
     const chunks = this.#chunks
-if (chunks === undefined) return true
-const pages = Math.ceil(chunks.objects / listing.pageObjects)
+    if (chunks === undefined) return true
+    const pages = Math.ceil(chunks.objects / listing.pageObjects)
     if (!isDemanded && ++this.#skippedListings < pages * listing.verificationsPerPage) return true
     const sent = this.#fileRows.filter(row => chunks.has(row))
-await chunks.list()
+    await chunks.list()
     this.#skippedListings = 0
     return sent.every(row => chunks.has(row))
   }
@@ -158,8 +158,8 @@ await chunks.list()
     const { signal } = this.#stopped
     const retryMs = takeoverMs * takeoverShares.retry
     let ownAtMs = performance.now()
-let uploadsAtMs = performance.now()
-let failures = 0
+    let uploadsAtMs = performance.now()
+    let failures = 0
     while (await pause(retryMs, true, { signal, ref: false }).catch(() => false)) {
       if (this.#isBucketUnavailable) continue
       if (performance.now() - ownAtMs >= delaysPerScan * delayMs) {
@@ -228,9 +228,9 @@ let failures = 0
 
   async #sendUploadNow(name: string): Promise<void> {
     const file = join(this.#folder, name)
-const chunks = this.#chunks
-const { signal } = this.#stopped
-if (chunks === undefined) return
+    const chunks = this.#chunks
+    const { signal } = this.#stopped
+    if (chunks === undefined) return
     signal.throwIfAborted()
     // With this mark and without the file, a restored server would tell its device not to send it.
     if (name.startsWith(arrivals)) await this.#sendUpload(uploads + name.slice(arrivals.length))

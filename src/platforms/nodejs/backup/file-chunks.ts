@@ -49,7 +49,7 @@ export function filesOf(
   const files = new Map<string, SavedFile>()
   for (const [key, { stream, value }] of restorePoint.files) {
     const name = textOf(fromMapKey(key.slice(1))) ?? ''
-const row = fromJson(value) as FileRow
+    const row = fromJson(value) as FileRow
     async function* read(): AsyncGenerator<Uint8Array> {
       for (const chunk of chunksOf(stream, row))
         yield (await readDecrypted(sealed, chunk)) ?? throwDamaged(sealed, name, chunk)

@@ -73,7 +73,7 @@ export class FoundBackup {
       writeOptions
     )
     const parents = new Set<string>()
-const lost = new Set<string>()
+    const lost = new Set<string>()
     const earlierFolders = await earlierStagingFolders(staging)
     await this.eachFile(async (name, file) => {
       const { read, changedAtMs } = file
@@ -151,8 +151,8 @@ async function latestRestorePoint(
 ): Promise<FoundBackup | undefined> {
   const { backup, warn } = start
   const sealed = sealedBucketOf(backup)
-const clock = systemClock()
-const { location } = backup.bucket
+  const clock = systemClock()
+  const { location } = backup.bucket
   async function find(): Promise<FoundBackup | undefined> {
     const hasLabel = (await sealed.readLabel(cluster)) !== undefined
     const below = hasLabel ? undefined : await sealed.backupBelow(cluster)
@@ -190,7 +190,11 @@ export async function restoreFolder(
         `Another process has restored ${folder} meanwhile. Run one process on a folder.`
       )
     for (const name of found.files().keys())
-      if (name !== appNames.key && !name.startsWith(`${appNames.uploads}/`) && existsSync(join(folder, name)))
+      if (
+        name !== appNames.key &&
+        !name.startsWith(`${appNames.uploads}/`) &&
+        existsSync(join(folder, name))
+      )
         throw fileExistsError(join(folder, name))
   })
   start.warn(`${folder} had no store. ${found.summary}`)

@@ -240,8 +240,8 @@ const reads: ReadonlySet<string> = new Set([
 ])
 
 function referenceKindOf(value: object): Reference['kind'] {
-if (typeof value === 'function') return 'function'
-return types.isPromise(value) || isAsyncIterable(value) ? 'promise' : 'object'
+  if (typeof value === 'function') return 'function'
+  return types.isPromise(value) || isAsyncIterable(value) ? 'promise' : 'object'
 }
 
 function isAsyncIterable(value: unknown): value is AsyncIterable<unknown> {

@@ -130,8 +130,8 @@ export function* encodeWrites(
     if (bytes > 0 && bytes + size > valueBytesMax) {
       yield [heads, Buffer.concat(values)]
       heads = []
-values = []
-bytes = 0
+      values = []
+      bytes = 0
     }
     heads.push({
       key: toBase64Url(key),

@@ -13,10 +13,9 @@ export function toStoreError(error: unknown): StoreError {
 
 /** An error's details as JSON can hold them: bytes as base64url. */
 export function plainDetails({ details }: StoreError): Readonly<Record<string, unknown>> {
-  const plain = (value: unknown): unknown =>
-    {
-if (value instanceof Uint8Array) return toBase64Url(value)
-return Array.isArray(value) ? value.map(plain) : value
-}
+  const plain = (value: unknown): unknown => {
+    if (value instanceof Uint8Array) return toBase64Url(value)
+    return Array.isArray(value) ? value.map(plain) : value
+  }
   return Object.fromEntries(Object.entries(details).map(([name, value]) => [name, plain(value)]))
 }

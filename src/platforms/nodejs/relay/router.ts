@@ -174,7 +174,10 @@ export class Router {
   }
 }
 
-function hasValidSignatures({ peer, url, signature, topics }: Registration, nonce: string): boolean {
+function hasValidSignatures(
+  { peer, url, signature, topics }: Registration,
+  nonce: string
+): boolean {
   const signed = signedBytes(nonce, peer, url)
   return [{ topic: peer, signature }, ...topics].every(proof =>
     nodejsVerifier.verify(proof.topic, signed, Buffer.from(proof.signature, 'hex'))

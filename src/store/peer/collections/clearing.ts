@@ -74,7 +74,9 @@ export class Clearings {
     const lists = given.map(partBytes)
     this.#link.mustRun()
     const request = checkRequestOptions(this.#link.options, 'delete', options)
-    return this.#enqueue(lists.map(toMapKey), () => this.#link.call('clear', request, lists, request))
+    return this.#enqueue(lists.map(toMapKey), () =>
+      this.#link.call('clear', request, lists, request)
+    )
   }
 
   /** Takes a step after all that is queued for these lists, or at once. */

@@ -130,8 +130,8 @@ export function collectionReads<Value>(
     const firstPage = first.firstPage ?? { from: first.from, to: first.to }
     const read: Decoded<Entry<Value>, Unreadable>[] = []
     let next: Uint8Array | undefined
-let from: Source = 'owners'
-let isWhole = true
+    let from: Source = 'owners'
+    let isWhole = true
     do {
       const cursor: RangeOptions | undefined = next && {
         [options?.reverse === true ? 'to' : 'from']: next
@@ -272,10 +272,15 @@ function entryDecoder<Value>(
     if (id === undefined) return {}
     const { value, error, newerVersion } = formats(id).read(item.siblings)
     let row: Entry<Value> | undefined
-if (value !== undefined) {
-const isUnchanged = before !== undefined && before.newerVersion === newerVersion && isSameData(before.value, value)
-row = isUnchanged ? before : { id, value, ...(newerVersion !== undefined && { newerVersion }) }
-}
+    if (value !== undefined) {
+      const isUnchanged =
+        before !== undefined &&
+        before.newerVersion === newerVersion &&
+        isSameData(before.value, value)
+      row = isUnchanged
+        ? before
+        : { id, value, ...(newerVersion !== undefined && { newerVersion }) }
+    }
     const decodedItem = { row, fault: error && { id, error } }
     decoded.set(item, decodedItem)
     return decodedItem

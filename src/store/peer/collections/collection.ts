@@ -128,7 +128,11 @@ export class Collections {
   #clearOf(list: string, formats: Formats<unknown>): Collection<unknown>['clear'] {
     return async options => {
       formats('').check?.(undefined)
-      return this.#dependencies.clearings.clearCollection(list, group => groupOf(list, group), options)
+      return this.#dependencies.clearings.clearCollection(
+        list,
+        group => groupOf(list, group),
+        options
+      )
     }
   }
 
@@ -142,7 +146,8 @@ export class Collections {
   ): DataTypeCollection<Value> {
     const { editor } = this.#dependencies
     const type = plain(given.of)
-    const onNewerVersion = (newer: number): void => this.#dependencies.notices.newerVersion(list, newer)
+    const onNewerVersion = (newer: number): void =>
+      this.#dependencies.notices.newerVersion(list, newer)
     const formats = this.#formats(list, given, id => {
       const site: Site = {
         list,
@@ -169,8 +174,7 @@ export class Collections {
         this.amending.after(async () => {
           const result = await this.#clearOf(list, formats)(options)
           for (const each of [list, ...(options?.groups ?? []).map(group => groupOf(list, group))])
-            for (const cache of [this.#counts, this.#fields])
-              cache.markCleared(each, editor.nowMs)
+            for (const cache of [this.#counts, this.#fields]) cache.markCleared(each, editor.nowMs)
           return result
         }),
       put: async (id, value, options) => {
@@ -190,13 +194,17 @@ export class Collections {
         const isChecked = given.check === undefined || editor.siblingsShown(key) !== undefined
         if (isChecked) this.#check(key, entryFormat)
         if (isChecked && !isEncrypted(given.of))
-          return this.amending.after(() => editor.delete(key, entryFormat, withStepFlag(options, entryFormat)))
+          return this.amending.after(() =>
+            editor.delete(key, entryFormat, withStepFlag(options, entryFormat))
+          )
         const staying: Expected['staying'] = shown => {
           entryFormat.onDelete?.(shown)
           return entryFormat.read(shown).error?.code === 'ERR_DECRYPTION' ? shown : []
         }
         return this.amending.after(() =>
-          editor.showing(key, { staying }, options, () => this.#deleteAfterRead(key, entryFormat, options))
+          editor.showing(key, { staying }, options, () =>
+            this.#deleteAfterRead(key, entryFormat, options)
+          )
         )
       }
     }
@@ -296,7 +304,11 @@ export class Collections {
       return undefined
     }
     try {
-      const { durable, context } = await this.#dependencies.peer.update(key, round, withStepFlag(options, format))
+      const { durable, context } = await this.#dependencies.peer.update(
+        key,
+        round,
+        withStepFlag(options, format)
+      )
       return { existed: true, durable, context }
     } catch (error) {
       if (!(error instanceof Unchanged)) throw error

@@ -155,10 +155,14 @@ export class EntryWrite<Value> {
     // Ben has deleted "3 milk", which Ann's copy still has. She adds "1 milk" to rendered rows,
     // and a merge would make that 4. So her write neither contains that copy nor supersedes it.
     const stale = siblings.filter(
-      each => this.#applied && shown?.isStale?.(each) && !this.base.some(({ dot }) => dot === each.dot)
+      each =>
+        this.#applied && shown?.isStale?.(each) && !this.base.some(({ dot }) => dot === each.dot)
     )
     const others = stale.length === 0 ? siblings : siblings.filter(each => !stale.includes(each))
-    if (this.#applied !== undefined && mustBeReapplied(edit, format, this.#applied, others, isKept)) {
+    if (
+      this.#applied !== undefined &&
+      mustBeReapplied(edit, format, this.#applied, others, isKept)
+    ) {
       edit.isRemade = true
       this.#applied = undefined
     }

@@ -248,7 +248,11 @@ export function asStored<Value>(type: DataType<Value>, value: Value): Value {
 }
 
 /** The result of `upgrade`, if it fits the type. */
-function validatedUpgrade<Value>(type: DataType<Value>, upgraded: Value, fromVersion: number): Value {
+function validatedUpgrade<Value>(
+  type: DataType<Value>,
+  upgraded: Value,
+  fromVersion: number
+): Value {
   try {
     type.write(emptyNode, upgraded, trial)
     return upgraded

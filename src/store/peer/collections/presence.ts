@@ -99,7 +99,11 @@ class Visit {
   #shown: Visitors<unknown> | undefined
   #cancelTick: () => void = () => undefined
 
-  constructor(dependencies: VisitDependencies, room: string, notify: (visitors: Visitors<unknown>) => void) {
+  constructor(
+    dependencies: VisitDependencies,
+    room: string,
+    notify: (visitors: Visitors<unknown>) => void
+  ) {
     this.#dependencies = dependencies
     this.#room = room
     this.#notify = notify

@@ -107,7 +107,7 @@ export function effectOf(options: CollectionOptions<unknown>, change: EntryChang
     original: when => {
       const store = upgrade && (when === 'before' ? storeBefore() : storeAfter())
       if (store === undefined) return undefined
-const [original] = store.version < version ? [store] : originalsIn(store)
+      const [original] = store.version < version ? [store] : originalsIn(store)
       if (original === undefined || original.version === 0) return undefined
       const value = type.read(original.root)
       const upgraded = asStored(type, upgrade?.(value, original.version))

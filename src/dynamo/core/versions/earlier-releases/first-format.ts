@@ -25,7 +25,7 @@ export const COLON = 0x3a
  */
 export function readFirstContext(reader: Reader): CausalContext {
   const entries: Dot[] = []
-const loose: Dot[] = []
+  const loose: Dot[] = []
   for (let field = reader.field(REPEATED_DOTS); field !== 0; field = reader.field(REPEATED_DOTS)) {
     if (field > 2) reader.unknown(field)
     const dots = field === 1 ? entries : loose
