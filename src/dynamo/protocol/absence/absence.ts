@@ -2,7 +2,7 @@
  * Notices that this peer was away for so long that tombstones may have been reaped without it.
  *
  * A peer that was out of the ring meanwhile still holds the deleted values. Owners refuse them, but
- * the peer must not show them either. So each peer notes up to which cluster time it knows all
+ * the peer must not show them either. So each peer records up to which cluster time it knows all
  * deletes. Every hello tells the cluster time. If that is later by nearly the grace period, the
  * peer rejoins (`rejoin.ts`). A client holds no copies, so it only counts the absence.
  */
@@ -25,10 +25,10 @@ import { discardKey } from '../machine/storage-layout.ts'
 import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 
 /**
- * How often the checkpoint is looked at, the most time in contact that a crash can lose, and the
- * time for a put's hints to become durable.
+ * How often the checkpoint is checked, the most time in contact that a crash can lose, and the time
+ * for a put's hints to become durable.
  */
-const absenceMs = { look: 5000, checkpoint: 300_000, margin: 2000 } as const
+const absenceMs = { tick: 5000, checkpoint: 300_000, margin: 2000 } as const
 
 export interface AbsenceParts extends Pick<
   RejoinParts,
@@ -78,10 +78,10 @@ export class Absence extends Machine<AbsenceParts> {
   }
 
   *run(): Task {
-    this.#noteAlone()
-    for (yield* this.io.sleep(0); ; yield* this.io.sleep(absenceMs.look)) {
-      if (this.rejoin === undefined) this.#look()
-      else if (this.#checkpoint === undefined) this.#writeNote()
+    this.#advanceIfAlone()
+    for (yield* this.io.sleep(0); ; yield* this.io.sleep(absenceMs.tick)) {
+      if (this.rejoin === undefined) this.#tick()
+      else if (this.#checkpoint === undefined) this.#writeCheckpoint()
     }
   }
 
@@ -90,7 +90,7 @@ export class Absence extends Machine<AbsenceParts> {
    * tab may be closed a moment later.
    */
   heldBy(peer: PeerId, partitions: readonly number[]): void {
-    if (this.rejoin === undefined && this.vouchers.add(peer, partitions)) this.#writeNote()
+    if (this.rejoin === undefined && this.vouchers.add(peer, partitions)) this.#writeCheckpoint()
   }
 
   /**
@@ -101,12 +101,12 @@ export class Absence extends Machine<AbsenceParts> {
     if (this.parts.membership.status === 'left') return
     if (this.rejoin === undefined) this.#heard(from, helloMs !== undefined)
     else if (helloMs !== undefined) this.rejoin.timer.after(0)
-    if (helloMs !== undefined) this.#told(helloMs)
+    if (helloMs !== undefined) this.#onClusterTime(helloMs)
   }
 
   pinged(from: PeerId, { id, timeMs, missed }: MessageOf<'ping'>): void {
     const { routing, membership, member, detector, time } = this.parts
-    if (timeMs > 0) this.#told(timeMs)
+    if (timeMs > 0) this.#onClusterTime(timeMs)
     // Nobody pings a client.
     if (member === undefined) return
     const { gaps, graves } = member
@@ -126,7 +126,7 @@ export class Absence extends Machine<AbsenceParts> {
   }
 
   ponged(from: PeerId, pong: MessageOf<'pong'>): void {
-    if (pong.timeMs > 0) this.#told(pong.timeMs)
+    if (pong.timeMs > 0) this.#onClusterTime(pong.timeMs)
     this.rejoin?.replied(from, pong)
   }
 
@@ -145,7 +145,7 @@ export class Absence extends Machine<AbsenceParts> {
     this.rewriteCheckpoint()
   }
 
-  /** The next look writes the checkpoint, whatever the disk was thought to hold. */
+  /** The next tick writes the checkpoint, whatever the disk was thought to hold. */
   rewriteCheckpoint(): void {
     this.#checkpoint = undefined
   }
@@ -159,7 +159,7 @@ export class Absence extends Machine<AbsenceParts> {
    * A peer that is the whole cluster is never away from it. Its writes have no hints, so it must
    * not discard them later.
    */
-  #noteAlone(): void {
+  #advanceIfAlone(): void {
     if (this.#isAlone) this.#knowAll()
   }
 
@@ -171,7 +171,7 @@ export class Absence extends Machine<AbsenceParts> {
 
   #heard(from: PeerId, isHello: boolean): void {
     const { time } = this.parts
-    this.#noteAlone()
+    this.#advanceIfAlone()
     this.#heardFrom = from
     if (!time.isRunning(this.io.now)) this.#contactSinceMs = this.nowMs
     // A peer that was suspended may find its connections still open, and then gets no new hello.
@@ -182,7 +182,7 @@ export class Absence extends Machine<AbsenceParts> {
   }
 
   /** Another member tells its cluster time. */
-  #told(claimedMs: number): void {
+  #onClusterTime(claimedMs: number): void {
     const timeMs = Math.min(claimedMs, ceilingAt(this.io.now.wallMs))
     if (this.rejoin !== undefined) {
       this.rejoin.toldMs = Math.max(this.rejoin.toldMs, timeMs)
@@ -206,7 +206,7 @@ export class Absence extends Machine<AbsenceParts> {
     }
     this.rejoin = member.rejoinAfterAbsence(toldMs, this.#wasInDoubt)
     time.stop()
-    this.#writeNote()
+    this.#writeCheckpoint()
     this.rejoin.begin()
   }
 
@@ -214,9 +214,9 @@ export class Absence extends Machine<AbsenceParts> {
    * Writes the checkpoint if it is stale, and compares the cluster time with the member that was
    * heard last.
    */
-  #look(): void {
+  #tick(): void {
     const { time, member } = this.parts
-    this.#noteAlone()
+    this.#advanceIfAlone()
     if (member?.transfer.isRunning !== true) this.vouchers.prune()
     const before = this.#checkpoint
     const timeMs = time.at(this.io.now)
@@ -229,10 +229,10 @@ export class Absence extends Machine<AbsenceParts> {
     if (!isStale && (lastMs < before.confirmedMs || !this.#hasSettled)) return
     if (this.#hasSettled)
       this.confirmedMs = Math.max(openSinceMs - absenceMs.margin, this.confirmedMs)
-    this.#writeNote()
+    this.#writeCheckpoint()
   }
 
-  #writeNote(): void {
+  #writeCheckpoint(): void {
     const { time } = this.parts
     const times = {
       timeMs: time.at(this.io.now),

@@ -1,8 +1,8 @@
 /**
- * A peer that leaves for good. It serves until all reachable members know the ring without it, and
- * every copy is with its new owners, the *heirs*. Then it announces that it has left. Members that
- * miss this would wait for it for ever, so it stays until one heir has its whole view on disk, or
- * for {@link partingMs}. Then it drops its copies.
+ * Decommissioning: a peer leaves for good. It serves until all reachable members know the ring
+ * without it, and every copy is with its new owners, the *heirs*. Then it announces that it has
+ * left. Members that miss this would wait for it for ever, so it stays until one heir has its whole
+ * view on disk, or for {@link partingMs}. Then it drops its copies.
  *
  * The last member keeps its copies. If all leave at once, the ring is left with one of them, which
  * goes after the others. A peer that became the last because an heir was evicted stays, since that
@@ -58,7 +58,7 @@ export class Departure extends Machine<DepartureParts> {
   *#leave(): Task {
     const { membership, completion, transfer, routing, detector, hints } = this.parts
     this.isUnderWay = true
-    this.#noteHeirs()
+    this.#updateHeirs()
     membership.setStatus('leaving')
     completion.begin()
     yield* this.#awaitHeirs()
@@ -100,7 +100,7 @@ export class Departure extends Machine<DepartureParts> {
 
   #hasHandedOver(): boolean {
     const { routing, hints, coordinator, membership, transfer, index, graveExchange } = this.parts
-    this.#noteHeirs()
+    this.#updateHeirs()
     if (transfer.isRunning) return false
     const knowsOthers = keepers(membership.view, routing.self).length > 0
     if (knowsOthers && (!this.isDismissed || coordinator.open.size > 0)) return false
@@ -114,7 +114,7 @@ export class Departure extends Machine<DepartureParts> {
     return index.keys === 0 || this.#heirs.size === 0
   }
 
-  #noteHeirs(): void {
+  #updateHeirs(): void {
     for (const heir of otherMembers(this.parts.routing)) this.#heirs.add(heir)
     for (const heir of this.#heirs)
       if (this.parts.membership.view.get(heir)?.status === 'left') this.#heirs.delete(heir)

@@ -1,9 +1,9 @@
 /**
- * Graves (`replica/graves.ts`) follow their partition. Owners dig the same graves when they reap,
- * so they differ only after the ring has changed, a disk was lost, or groups of peers were cut
- * apart.
+ * Anti-entropy for graves (`replica/graves.ts`), which follow their partition. Owners write the
+ * same graves when they reap, so they differ only after the ring has changed, a disk was lost, or
+ * groups of peers were cut apart.
  *
- * A peer tells each owner the sums of its graves, until that owner has confirmed them. The owner
+ * A peer tells each owner the hashes of its graves, until that owner has confirmed them. The owner
  * fetches what it lacks, and drops the writes that these graves bury. A peer that no longer owns a
  * partition drops its graves once all owners have confirmed them.
  */
@@ -37,10 +37,10 @@ import type { Graves } from '../replica/graves.ts'
 import type { Grave, GraveSum, MessageOf } from '../wire/messages.ts'
 
 /**
- * Pauses before sums are told: in the background, and at first while the other peer waits for
+ * Pauses before hashes are sent: in the background, and at first while the other peer waits for
  * graves. Then the time for a reply.
  */
-const exchangeMs = { look: 5000, soon: 50, reply: 2000 } as const
+const exchangeMs = { tick: 5000, soon: 50, reply: 2000 } as const
 /** Partitions that are fetched side by side. */
 const fetchesMax = 8
 const catchUpAttemptsMax = 3
@@ -54,7 +54,7 @@ export interface GraveExchangeParts extends CompletionParts {
 }
 
 /**
- * The sums that an owner has confirmed. They are void once it has another record, because it may
+ * The hashes that an owner has confirmed. They are void once it has another record, because it may
  * have lost its disk.
  */
 interface Confirmed {
@@ -63,23 +63,23 @@ interface Confirmed {
 }
 
 export class GraveExchange extends Machine<GraveExchangeParts> {
-  readonly #timer = new Timer(this.io, () => this.#look())
+  readonly #timer = new Timer(this.io, () => this.#tick())
   readonly #confirmed = new Map<PeerId, Confirmed>()
-  readonly #telling = new Set<PeerId>()
+  readonly #sendingTo = new Set<PeerId>()
   readonly #fetchingFrom = new Set<PeerId>()
   /** One peer gives at a time. The next then has nothing new, so each grave travels once. */
   readonly #givers = new Semaphore(1)
   readonly #fetches = new Semaphore(fetchesMax)
-  /** Partitions and sums of other peers, all of whose graves are here. */
+  /** Partitions and hashes of other peers, all of whose graves are here. */
   #fetched = new RecentMap<string, true>(partitionsMax)
   #isDropping = false
 
   /**
-   * The graves here have changed. The other owners are about to dig the same, so they are told a
+   * The graves here have changed. The other owners are about to write the same, so they are told a
    * little later.
    */
   gravesChanged(): void {
-    if (this.parts.graves.sums.size > 0) this.#timer.by(this.nowMs + exchangeMs.look)
+    if (this.parts.graves.sums.size > 0) this.#timer.by(this.nowMs + exchangeMs.tick)
   }
 
   /** An owner that lost a partition meanwhile has dropped its graves. */
@@ -92,13 +92,13 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
     if (!this.#canExchangeWith(peer)) return false
     if (!this.parts.graves.isCounted) return true
     const isOwed = this.#owedTo(peer).length > 0
-    if (isOwed) this.#tell(peer)
+    if (isOwed) this.#sendHashes(peer)
     return isOwed
   }
 
   /**
    * Fetches the graves of all partitions that have copies here. Owners that do not give them now
-   * tell their sums later.
+   * tell their hashes later.
    */
   *catchUp(): Task {
     const { routing, index } = this.parts
@@ -111,7 +111,7 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
     yield* all([...asked], ([owner, partitions]) => this.#catchUpWith(owner, partitions))
   }
 
-  /** Another peer tells its sums. */
+  /** Another peer tells its hashes. */
   compared(from: PeerId, { id, sums }: MessageOf<'compare-graves'>): void {
     const { routing, graves } = this.parts
     const isMine = ({ partition }: GraveSum): boolean =>
@@ -249,7 +249,7 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
     })
   }
 
-  #look(): void {
+  #tick(): void {
     const { routing, graves, detector } = this.parts
     this.gravesChanged()
     if (!graves.isCounted) return
@@ -260,25 +260,25 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
         continue
       // Graves go only over open connections. A ping has a distant member dialled.
       if (!detector.isConnected(owner)) detector.ping(owner)
-      else if (this.#canExchangeWith(owner)) this.#tell(owner)
+      else if (this.#canExchangeWith(owner)) this.#sendHashes(owner)
     }
     if (!this.#isDropping) spawn(this.#dropHandedOver())
   }
 
-  #tell(owner: PeerId): void {
-    if (this.#telling.has(owner)) return
-    this.#telling.add(owner)
-    spawn(this.#tellUntilConfirmed(owner), () => {
-      this.#telling.delete(owner)
+  #sendHashes(owner: PeerId): void {
+    if (this.#sendingTo.has(owner)) return
+    this.#sendingTo.add(owner)
+    spawn(this.#sendUntilConfirmed(owner), () => {
+      this.#sendingTo.delete(owner)
       this.parts.gravesConfirmed()
     })
   }
 
-  *#tellUntilConfirmed(owner: PeerId): Task {
+  *#sendUntilConfirmed(owner: PeerId): Task {
     for (
       let pauseMs: number = exchangeMs.soon;
       this.#canExchangeWith(owner);
-      pauseMs = Math.min(2 * pauseMs, exchangeMs.look)
+      pauseMs = Math.min(2 * pauseMs, exchangeMs.tick)
     ) {
       const confirmed = this.#confirmedBy(owner)
       const sums = this.#owedTo(owner)
@@ -314,7 +314,7 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
     return { lacking, sums: different }
   }
 
-  /** False unless all graves with these sums are here afterwards. */
+  /** False unless all graves with these hashes are here afterwards. */
   *#fetchAll(from: PeerId, sums: readonly GraveSum[]): Task<boolean> {
     if (sums.length === 0) return true
     const giver = { from, hasFailed: false }

@@ -87,7 +87,7 @@ export class Rejoin extends Machine<RejoinParts> {
     if (isGraveless && mayVouch) this.#graveless.set(from, gaps)
     else this.#graveless.delete(from)
     this.#decideAtMs = Math.min(this.#decideAtMs, this.nowMs + rejoinMs.others)
-    this.#judge()
+    this.#decideIfReady()
   }
 
   #ask(): void {
@@ -98,14 +98,14 @@ export class Rejoin extends Machine<RejoinParts> {
     for (const peer of otherMembers(routing))
       if (!this.#answered.has(peer) && routing.isReachable(peer))
         this.io.send(peer, { type: 'ping', id: this.#id, timeMs: this.toldMs, missed: [] })
-    this.#judge()
+    this.#decideIfReady()
   }
 
   /**
    * Decides when all members have answered, or the time is over. Joining members are not waited
    * for.
    */
-  #judge(): void {
+  #decideIfReady(): void {
     const { routing } = this.parts
     const haveAll = otherMembers(routing).every(
       peer => this.#answered.has(peer) || routing.isJoining(peer)

@@ -24,8 +24,8 @@ import type { Task } from '../machine/task.ts'
 import { isMintedBy } from '../../core/versions/client-dots.ts'
 
 /**
- * A place in a list whose size a grant bounds, to be released when the write has ended. Or why
- * there is none.
+ * A reservation in a list with an item limit, to be released when the write has ended. Or why there
+ * is none.
  */
 export type ListPlace = { release(): void } | 'list-full' | 'overloaded'
 
@@ -40,9 +40,9 @@ const wallTimeMax = 2 ** 52
 const watermarksMax = 3
 
 /**
- * The part of what a client says it has seen that `copy` confirms. The rest may be what a restore has
- * lost, and is noted by watermarks (`dynamo/core/versions/lost-dots.ts`). The dots of `self` get none, since
- * a restored replica has a new id.
+ * The part of what a client says it has seen that `copy` confirms. The rest may be what a restore
+ * has lost, and is recorded in watermarks (`dynamo/core/versions/lost-dots.ts`). The dots of `self`
+ * get none, since a restored replica has a new id.
  */
 export function confirmedSeen(
   client: PeerId,
@@ -113,8 +113,8 @@ function confirmedContext(
 
 /**
  * A retry, or a record that travels in parts, puts these dots into contexts, so a dot that cannot
- * be confirmed is replaced. The name stays, because readers may hold that write, and only its name
- * tells them that it is superseded.
+ * be confirmed is replaced. The request id stays, because readers may hold that write, and only its
+ * id tells them that it is superseded.
  */
 function confirmedWrites(
   writes: readonly SupersededWrite[],

@@ -3,9 +3,9 @@
  * then no longer count. The client is told, and has a moment to show a new ticket. So the app's
  * server can change a device's grants, in either direction, without locking it out.
  *
- * Cutoffs have their own list, message, rows and signed words. So they take no room from
- * revocations, and no release can mistake one for a revocation. A cutoff is forgotten when the
- * tickets that it ends have expired anyway.
+ * Cutoffs have their own list, message, rows and signing prefix. So they do not count towards the
+ * limit on revocations, and no release can mistake one for a revocation. A cutoff is forgotten when
+ * the tickets that it ends have expired anyway.
  */
 import { encodeUtf8 } from '../../core/bytes/codec.ts'
 import type { PeerId } from '../../core/identifiers.ts'

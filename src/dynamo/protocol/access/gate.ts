@@ -25,14 +25,14 @@ import type { Membership } from '../membership/membership.ts'
 import { ticketsOf } from '../wire/messages.ts'
 
 /**
- * The longest time between two looks at the wall clock, the least between two tickets of a peer,
+ * The longest time between two checks of the wall clock, the least between two tickets of a peer,
  * and when a new ticket is sent again.
  */
 const gateMs = { look: 5000, renewal: 100, repeats: [500, 3000, 10_000] } as const
 
 /**
  * Earlier releases act on the code `ERR_NOT_ADMITTED`, so these refusals keep it. The refused peer
- * tells them apart by their words.
+ * tells them apart by their message texts.
  */
 export const refusalWords = {
   revoked: 'Not admitted: the peer was revoked.',

@@ -22,13 +22,13 @@ const anyIsland = encodeUtf8(islandGrantPrefix(''))
 /** A notice can be lost, and so can that of the end. So an island repeats it, and it expires. */
 const noticeMs = { repeat: 5000, expire: 16_000 } as const
 
-interface IslandsParts extends GateParts {
+interface IslandsDependencies extends GateParts {
   readonly gate: Gate
   readonly wireVersions: WireVersions
   readonly followers: { review(): void }
 }
 
-export class Islands extends Machine<IslandsParts> {
+export class Islands extends Machine<IslandsDependencies> {
   #mode: IslandMode = { state: 'connected' }
   /** This peer if it is an island, or else the islands that this client is connected to. */
   readonly servers: Set<PeerId> = new Set()

@@ -13,12 +13,12 @@ import { hourMs, type Cutoffs } from './cutoffs.ts'
 import type { Revocations } from './revocations.ts'
 import { Publisher } from './publisher.ts'
 
-interface OperatorParts extends SignedListParts {
+interface OperatorDependencies extends SignedListParts {
   readonly revocations: Revocations
   readonly cutoffs: Cutoffs
 }
 
-export class Operator extends Machine<OperatorParts> {
+export class Operator extends Machine<OperatorDependencies> {
   readonly #revocations = new Publisher(this.parts, this.parts.revocations.list)
   readonly #cutoffs = new Publisher(this.parts, this.parts.cutoffs.list)
 

@@ -21,7 +21,7 @@ class Account {
   readonly requests = new LeakyBucket()
   readonly writtenBytes = new LeakyBucket()
   readonly upkeep = new LeakyBucket()
-  /** Sums that fade within a minute, so each is about the amount of one minute. */
+  /** Counters that decay within a minute, so each is about the amount of one minute. */
   readonly lately = { requests: 0, bytes: 0, refused: 0 }
   #fadedAtMs = 0
 

@@ -32,7 +32,7 @@ import { toHex } from '../../core/bytes/bytes.ts'
 import { branchDigestBytes } from '../../core/members/view-branches.ts'
 import { answerSummary, summaryOf, viewDigest } from '../membership/view-exchange.ts'
 
-interface RightsParts {
+interface RightsDependencies {
   readonly io: Io
   readonly gate: Gate
   readonly quotas: Quotas
@@ -44,7 +44,7 @@ interface RightsParts {
   readonly absence: { pinged(from: PeerId, ping: MessageOf<'ping'>): void }
 }
 
-export class Rights extends Machine<RightsParts> {
+export class Rights extends Machine<RightsDependencies> {
   /** Takes a message of a peer that is no member. Returns it if it is a request to be served. */
   fromClient(from: PeerId, message: Message): ClientRequest | undefined {
     if (this.#termsOfClient(from) === undefined) this.parts.gate.disconnect(from)
@@ -71,7 +71,7 @@ export class Rights extends Machine<RightsParts> {
     return this.parts.gate.isMember(peer) || grantsRoom(this.#grantsOf(peer), right, room)
   }
 
-  /** A handoff would pass the application's check by, and devices send their writes as puts. */
+  /** A handoff would bypass the application's validator, and devices send their writes as puts. */
   mayHandOff(peer: PeerId, entry: KeyCopy): boolean {
     if (this.parts.gate.isMember(peer)) return true
     const grants = this.#grantsOf(peer)
@@ -79,7 +79,7 @@ export class Rights extends Machine<RightsParts> {
     return isOwnWrite(peer, grants, entry)
   }
 
-  /** The bound on the list in which this peer writes an item, if it has one. */
+  /** The item limit of the list in which this peer writes an item, if it has one. */
   itemsMax(peer: PeerId, key: Uint8Array): number | undefined {
     const grants = this.parts.gate.clients.get(peer)?.terms.grants
     return grants && itemsMaxOf(grants, key)

@@ -26,14 +26,14 @@ export class DamagedCopies extends Machine<DamagedCopiesParts> {
     switch (storageKey[0]) {
       case prefixes.row[0]:
         this.parts.copyLost(keyOfRow(storageKey))
-        return yield* this.#mendCopy(gone, keyOfRow(storageKey))
+        return yield* this.#repairCopy(gone, keyOfRow(storageKey))
       case prefixes.value[0]:
         return yield* values.lose(parseValueKey(storageKey))
       case prefixes.index[0]:
-        return yield* this.#mendCopy(gone, storageKey.subarray(indexHeaderBytes))
+        return yield* this.#repairCopy(gone, storageKey.subarray(indexHeaderBytes))
       case prefixes.expiry[0]:
       case prefixes.tombstone[0]:
-        return yield* this.#mendCopy(gone, parseTombstoneKey(storageKey)?.key ?? storageKey)
+        return yield* this.#repairCopy(gone, parseTombstoneKey(storageKey)?.key ?? storageKey)
       case prefixes.hint[0]:
         return yield* this.#repairHint(gone)
       case prefixes.sum[0]:
@@ -46,8 +46,8 @@ export class DamagedCopies extends Machine<DamagedCopiesParts> {
   }
 
   /**
-   * If a copy is gone and its index row is not, the sums look right and anti-entropy never brings
-   * it back.
+   * If a copy is gone and its index row is not, the Merkle hashes look right and anti-entropy never
+   * brings it back.
    */
   *findLost(
     rows: readonly ScannedRow[],
@@ -73,7 +73,7 @@ export class DamagedCopies extends Machine<DamagedCopiesParts> {
   }
 
   /** Writes a copy again with its index and tombstone rows. */
-  #mendCopy(gone: BatchOperation, key: Uint8Array): Task<boolean> {
+  #repairCopy(gone: BatchOperation, key: Uint8Array): Task<boolean> {
     const { replica, hints, routing } = this.parts
     return replica.update(key, row => {
       if (row === undefined)

@@ -2,10 +2,10 @@
  * Garbage collection of tombstones, called reaping as in Riak. A delete is kept for
  * `tombstoneGraceMs`, so that it meets every copy of the value. Then all owners drop it together.
  *
- * The first owner finds the tombstones that are due, and asks the other owners whether they hold
- * exactly the same record. If all do, it orders them to drop it, and drops its own copy last. An
- * interrupted round therefore leaves the tombstone at the first owner, which asks again. An owner
- * drops the record only if it is unchanged, so a concurrent write stays.
+ * It takes two phases. The first owner finds the tombstones that are due, and asks the other owners
+ * whether they hold exactly the same record. If all do, it orders them to drop it, and drops its
+ * own copy last. An interrupted round therefore leaves the tombstone at the first owner, which asks
+ * again. An owner drops the record only if it is unchanged, so a concurrent write stays.
  *
  * Nothing is reaped while an owner is away, the ring is changing, or an owner holds a hint for the
  * key. Other peers may still hold the value, so each owner keeps a grave (`replica/graves.ts`).
@@ -31,10 +31,10 @@ import { countedFrom, deletedAtMs, parseTombstoneKey } from '../replica/tombston
 import type { MessageOf, ReapEntry } from '../wire/messages.ts'
 
 /**
- * Bounds of the time between two looks, which is a 24th of the grace period; the pause between
+ * Bounds of the time between two scans, which is a 24th of the grace period; the pause between
  * pages; the time for a reply.
  */
-const reapMs = { lookMin: 1000, lookMax: 600_000, page: 50, reply: 2000 } as const
+const reapMs = { scanMin: 1000, scanMax: 600_000, page: 50, reply: 2000 } as const
 /** How often a question and an order are sent to an owner. */
 const attemptsMax = { question: 3, order: 5 } as const
 
@@ -53,8 +53,8 @@ export interface TombstoneReaperParts {
 export class TombstoneReaper extends Machine<TombstoneReaperParts> {
   *run(): Task {
     const everyMs = Math.min(
-      Math.max(Math.floor(this.parts.time.graceMs / 24), reapMs.lookMin),
-      reapMs.lookMax
+      Math.max(Math.floor(this.parts.time.graceMs / 24), reapMs.scanMin),
+      reapMs.scanMax
     )
     for (let after: Uint8Array | undefined; ;) {
       yield* this.io.sleep(everyMs)

@@ -11,13 +11,13 @@ import { byPartitionsShared, keepers } from '../membership/wanted-peers.ts'
 import type { Routing } from '../partition/routing.ts'
 import type { Neighbourhood } from '../membership/neighbourhood.ts'
 
-interface ConcernedParts {
+interface ConcernedDependencies {
   readonly routing: Routing
   readonly membership: { readonly view: MembershipView }
   readonly neighbourhood: Neighbourhood
 }
 
-export class ConcernedMembers extends Machine<ConcernedParts> {
+export class ConcernedMembers extends Machine<ConcernedDependencies> {
   #known: { readonly ring: Ring; readonly peers: readonly PeerId[] } | undefined
 
   peers(): readonly PeerId[] {

@@ -48,7 +48,7 @@ const pauseMs = {
   refusedMax: 15_000
 } as const
 /** Refusals in a row after which they are reported. That takes about six seconds. */
-const toldRefusals = 8
+const refusalsBeforeReport = 8
 
 export interface HintedHandoffParts {
   readonly io: Io
@@ -62,7 +62,7 @@ export interface HintedHandoffParts {
 }
 
 /** What is sent of a copy: all of it, or the next part. */
-interface Parcel extends KeyCopy {
+interface OutgoingCopy extends KeyCopy {
   readonly copy: StoredRecord
 }
 
@@ -110,7 +110,7 @@ export class HintedHandoff extends HintBook<HintedHandoffParts> {
   }
 
   /**
-   * At the bound a fallback refuses further writes. It never drops a hint. A stray also needs room
+   * At the limit a fallback refuses further writes. It never drops a hint. A stray also needs room
    * at the owners that it will go to.
    */
   takes(
@@ -179,7 +179,7 @@ export class HintedHandoff extends HintBook<HintedHandoffParts> {
         // The pause grows only once every hint has been offered. Otherwise a thousand refused ones
         // would hold back one that is welcome.
         if (result === 'refused' && !isRetry) refusals = 1
-        if (result === 'refused' && refusals === toldRefusals)
+        if (result === 'refused' && refusals === refusalsBeforeReport)
           this.io.report({ type: 'hints-refused', target, count: this.count(target) })
         if (result === 'refused')
           yield* this.io.sleep(Math.min(pauseMs.refused * 2 ** refusals++, pauseMs.refusedMax))
@@ -268,7 +268,7 @@ export class HintedHandoff extends HintBook<HintedHandoffParts> {
     this.pump()
   }
 
-  *#load(target: PeerId, { key, held }: Hint): Task<Parcel | 'absent' | 'failed'> {
+  *#load(target: PeerId, { key, held }: Hint): Task<OutgoingCopy | 'absent' | 'failed'> {
     const { replica, values } = this.parts
     const row = yield* replica.load(key)
     if (row === 'failed') return row
@@ -338,16 +338,16 @@ function nextPart(copy: StoredRecord, held: Hint['held'], partBytesMax: number):
 }
 
 /**
- * As many parcels as fit into a message, and at least one. Copies may have grown since they were
+ * As many copies as fit into a message, and at least one. Copies may have grown since they were
  * chosen.
  */
-function fitting(parcels: readonly Parcel[]): {
-  readonly entries: readonly Parcel[]
+function fitting(outgoing: readonly OutgoingCopy[]): {
+  readonly entries: readonly OutgoingCopy[]
   readonly bytes: number
 } {
-  const entries: Parcel[] = []
+  const entries: OutgoingCopy[] = []
   let bytes = 0
-  for (const parcel of parcels) {
+  for (const parcel of outgoing) {
     const more = parcel.key.length + bytesAtHand(parcel.record)
     if (entries.length > 0 && bytes + more > handoffBytesMax) break
     bytes += more

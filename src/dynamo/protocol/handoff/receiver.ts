@@ -66,7 +66,7 @@ export function* receiveHandoff(
   })
   const stored = [...results.keys()].filter(index => results[index] === 'stored')
   if (parts.gate.isMember(from))
-    noteTaken(
+    recordReceived(
       parts,
       from,
       offers.filter((_, index) => results[index] === 'stored')
@@ -136,7 +136,7 @@ function store(
   })
 }
 
-function noteTaken(
+function recordReceived(
   { comparisonServer }: ReceiverParts,
   from: PeerId,
   offers: readonly Offer[]

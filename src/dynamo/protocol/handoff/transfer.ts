@@ -43,7 +43,7 @@ class Pass {
   /** The serving ring has changed since it began. */
   isOutdated = false
   /**
-   * By partition: the owners, those that have not confirmed, and the sums that the others
+   * By partition: the owners, those that have not confirmed, and the Merkle hashes that the others
    * confirmed.
    */
   readonly owed: Map<

@@ -7,7 +7,10 @@ import { ownersOf, partitionOfKey } from '../partition/routing.ts'
 import type { CompletionParts } from './completion.ts'
 import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 
-interface UnsentParts extends Pick<CompletionParts, 'routing' | 'index' | 'hints' | 'transfer'> {
+interface UnsentDependencies extends Pick<
+  CompletionParts,
+  'routing' | 'index' | 'hints' | 'transfer'
+> {
   readonly self: PeerId
   readonly status: MemberStatus
   readonly coordinator: { readonly open: { readonly size: number } }
@@ -16,7 +19,7 @@ interface UnsentParts extends Pick<CompletionParts, 'routing' | 'index' | 'hints
   }
 }
 
-export class UnsentCopies extends Machine<UnsentParts> {
+export class UnsentCopies extends Machine<UnsentDependencies> {
   /** The keys in `scope` with a hint for each durable owner, and whether one of those is reached. */
   *hinted(
     servers: readonly PeerId[],

@@ -19,7 +19,7 @@ import {
 import { Machine } from './io.ts'
 import type { Task } from './task.ts'
 
-const judgeEveryMs = 500
+const intervalMs = 500
 /** Records a second that are added after an interval that met the target. */
 const increase = 250
 /** Seconds of work that may start at once after an idle time. It also bounds the excess. */
@@ -40,7 +40,7 @@ export class AdmissionControl extends Machine {
   /** Records that may be started now; negative after an excess. */
   #allowance = hintBatchMax
   #refilledMs = Number.NEGATIVE_INFINITY
-  #judgedMs = Number.NEGATIVE_INFINITY
+  #intervalStartMs = Number.NEGATIVE_INFINITY
   #served = 0
   #slow = 0
   #wasBusy = false
@@ -51,7 +51,7 @@ export class AdmissionControl extends Machine {
 
   /** True while there are few requests, and they meet the target. */
   get isQuiet(): boolean {
-    this.#judge(this.nowMs)
+    this.#endIntervalIfDue(this.nowMs)
     return (
       !this.#wasBusy &&
       this.#served < busyServed &&
@@ -60,15 +60,15 @@ export class AdmissionControl extends Machine {
     )
   }
 
-  /** Notes how long a request waited for the replica here. */
+  /** Records how long a request waited for the replica here. */
   served(waitMs: number): void {
-    this.#judge(this.nowMs)
+    this.#endIntervalIfDue(this.nowMs)
     this.#served += 1
     if (waitMs > foregroundTargetMs) this.#slow += 1
   }
 
   mayStart(): boolean {
-    this.#judge(this.nowMs)
+    this.#endIntervalIfDue(this.nowMs)
     this.#refill(this.nowMs)
     return this.#allowance > 0
   }
@@ -95,15 +95,15 @@ export class AdmissionControl extends Machine {
     this.#allowance = Math.min(this.#allowance + (sinceMs / 1000) * this.#perSecond, this.#burst)
   }
 
-  #judge(nowMs: number): void {
-    if (nowMs - this.#judgedMs >= judgeEveryMs) this.#adjust(nowMs)
+  #endIntervalIfDue(nowMs: number): void {
+    if (nowMs - this.#intervalStartMs >= intervalMs) this.#adjust(nowMs)
   }
 
   /** Apart from the check, so that its rare branches are not compiled into every request. */
   #adjust(nowMs: number): void {
-    const intervals = Math.floor((nowMs - this.#judgedMs) / judgeEveryMs)
+    const intervals = Math.floor((nowMs - this.#intervalStartMs) / intervalMs)
     this.#refill(nowMs)
-    this.#judgedMs = nowMs
+    this.#intervalStartMs = nowMs
     // A request would have closed its interval, so all intervals after the first were idle.
     if (this.#served === 0 || intervals > 1)
       this.#set(this.#perSecond * 2 ** Math.min(intervals, 10))

@@ -31,9 +31,9 @@ export class ClusterTime {
   #aheadMs = 0
   #isShared = false
 
-  /** `note` as read from `contactKey`. */
-  constructor(note: Uint8Array | undefined, graceMs: number) {
-    const { timeMs, countedMs } = decodeCheckpoint(note) ?? { timeMs: 1, countedMs: 1 }
+  /** `checkpointRow` as read from `contactKey`. */
+  constructor(checkpointRow: Uint8Array | undefined, graceMs: number) {
+    const { timeMs, countedMs } = decodeCheckpoint(checkpointRow) ?? { timeMs: 1, countedMs: 1 }
     this.#ms = timeMs
     this.#countedMs = countedMs
     this.graceMs = graceMs
@@ -77,7 +77,7 @@ export class ClusterTime {
     return this.#isShared && this.isRunning(now) ? this.at(now) : 0
   }
 
-  /** Notes a contact. Returns the length of the silence before it. */
+  /** Records a contact. Returns the length of the silence before it. */
   heard(now: Instant): number {
     const silentMs = this.#silentMs(now)
     this.#isShared &&= this.isRunning(now)

@@ -27,7 +27,7 @@ import {
   type MembershipOptions
 } from './membership.ts'
 
-interface EvictionsParts extends Pick<
+interface EvictionsDependencies extends Pick<
   MembershipParts,
   'io' | 'detector' | 'neighbourhood' | 'gate'
 > {
@@ -36,7 +36,7 @@ interface EvictionsParts extends Pick<
 
 type EvictionsOptions = Pick<MembershipOptions, 'evictAfterMs' | 'configuration'>
 
-export class Evictions extends Machine<EvictionsParts> {
+export class Evictions extends Machine<EvictionsDependencies> {
   readonly #options: EvictionsOptions
   /** Members without a connection, and since when. */
   #absentSinceMs = new Map<PeerId, number>()
@@ -46,7 +46,7 @@ export class Evictions extends Machine<EvictionsParts> {
    */
   #missed: readonly PeerId[] = []
 
-  constructor(parts: EvictionsParts, options: EvictionsOptions) {
+  constructor(parts: EvictionsDependencies, options: EvictionsOptions) {
     super(parts)
     this.#options = options
   }

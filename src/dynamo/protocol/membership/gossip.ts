@@ -18,18 +18,18 @@ import { compareVersions } from './view-exchange.ts'
 import { GossipBudget } from './gossip-budget.ts'
 import type { Membership, MembershipOptions, MembershipParts } from './membership.ts'
 
-interface GossipParts extends Pick<MembershipParts, 'io' | 'witness' | 'gate'> {
+interface GossipDependencies extends Pick<MembershipParts, 'io' | 'witness' | 'gate'> {
   readonly membership: Membership
   readonly recognition: { ignores(record: MemberRecord): boolean }
 }
 
 type GossipOptions = Pick<MembershipOptions, 'configuration' | 'verifier' | 'recordOf'>
 
-export class Gossip extends Machine<GossipParts> {
+export class Gossip extends Machine<GossipDependencies> {
   readonly #options: GossipOptions
   readonly #budget = new GossipBudget(this.parts)
 
-  constructor(parts: GossipParts, options: GossipOptions) {
+  constructor(parts: GossipDependencies, options: GossipOptions) {
     super(parts)
     this.#options = options
   }

@@ -359,7 +359,7 @@ export class Membership extends Machine<MembershipParts> {
    * merges them together.
    */
   *#takeRecords(from: PeerId, records: readonly MemberRecord[]): Task {
-    const news: MemberRecord[] = []
+    const updates: MemberRecord[] = []
     const unknown = records.filter(record => isNews(record, this.#view.get(record.peerId)))
     if (this.#arrivals > 1) yield* this.io.sleep(0)
     for (const [index, record] of unknown.entries()) {
@@ -370,7 +370,7 @@ export class Membership extends Machine<MembershipParts> {
           this.#options.verifier,
           this.#view.get(record.peerId)
         )
-        news.push(record)
+        updates.push(record)
       } catch (error) {
         if (!isStoreError(error) || error.code === 'ERR_INTERNAL') throw error
         this.io.count(`refused.${error.code}`)
@@ -382,10 +382,10 @@ export class Membership extends Machine<MembershipParts> {
       }
       if ((index + 1) % checksMax === 0) yield* this.io.sleep(0)
     }
-    this.merge(news.filter(record => this.parts.gate.accepts(record)))
+    this.merge(updates.filter(record => this.parts.gate.accepts(record)))
     // Where another version wins, such as one of two evictions, the sender is told. It may never
     // begin a comparison itself.
-    const outdone = news.flatMap(record =>
+    const outdone = updates.flatMap(record =>
       this.shared.get(record.peerId) === record ? [] : [record.peerId]
     )
     this.sendRecords(from, outdone)

@@ -126,13 +126,13 @@ export class Recognition extends Machine<RecognitionParts> {
       // A reply about other servers than those known by now says nothing.
       if (typeof reply === 'string' || view.present !== this.parts.membership.view.present)
         yield* this.io.sleep(askMs / 10)
-      else if (this.#judge(peer, servers, reply)) return
+      else if (this.#checkReply(peer, servers, reply)) return
       else yield* this.io.sleep(askMs)
     } while (this.#waiting.has(peer))
   }
 
   /** True if the peer's records count from now on. */
-  #judge(
+  #checkReply(
     peer: PeerId,
     servers: readonly PeerId[],
     { isSame, hasServer }: MessageOf<'recognised'>

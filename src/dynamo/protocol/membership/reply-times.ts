@@ -15,7 +15,7 @@ import type { Instant } from '../machine/io.ts'
  * A sample is capped at this multiple of the timeout, so that one suspension of a peer does not
  * inflate later timeouts.
  */
-const surpriseMax = 2
+const outlierFactorMax = 2
 /** The work time that this cap assumes, so that it also applies to the first sample. */
 const usualWorkMs = 1000
 /**
@@ -58,7 +58,7 @@ export class ReplyTimes {
     // counts.
     const sinceMs = now.ms - Math.max(sentAtMs, time.movedMs)
     if (sinceMs > roundTripMsMax) return
-    const tookMs = Math.min(sinceMs, surpriseMax * (usualWorkMs + wayMs(time)))
+    const tookMs = Math.min(sinceMs, outlierFactorMax * (usualWorkMs + wayMs(time)))
     if (Number.isNaN(time.smoothedMs)) {
       time.smoothedMs = tookMs
       time.variationMs = tookMs / 2

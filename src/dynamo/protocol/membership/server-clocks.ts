@@ -1,6 +1,6 @@
 /**
  * Estimates clock skew: how far this peer's wall clock is ahead of those of the servers. A reader
- * takes a value for overdue only when its time has come by all of these clocks. Otherwise a device
+ * takes a value for expired only when its time has come by all of these clocks. Otherwise a device
  * with a wrong date would hide values that are alive, and its edits would replace them.
  *
  * A durable peer tells its time when a connection opens. The lead is stored, for a start without a
@@ -29,7 +29,7 @@ const toleranceMs = 2000
 export const clockDistrustMs = 600_000
 
 /** What a server has told. */
-interface Told {
+interface ClockSample {
   readonly leadMs: number
   /** The largest lead that fits the message. */
   readonly mostMs: number
@@ -44,7 +44,7 @@ export class ServerClocks extends Machine<{
   readonly self: PeerId
   readonly membership: Membership
 }> {
-  readonly #told = new Map<PeerId, Told>()
+  readonly #samples = new Map<PeerId, ClockSample>()
   #leadMs: number | undefined
   #startedWallMs = 0
   #startedMs = Infinity
@@ -62,7 +62,7 @@ export class ServerClocks extends Machine<{
     if (this.parts.membership.record?.durable !== true) return this.leadMs
     const ownOffsetMs = this.io.now.wallMs - this.nowMs
     let leadMs = this.leadMs
-    for (const told of this.#told.values()) {
+    for (const told of this.#samples.values()) {
       if (this.#isCurrent(told)) return this.leadMs
       leadMs = Math.max(leadMs, Math.round(told.leadMs + ownOffsetMs - told.offsetMs))
     }
@@ -85,7 +85,7 @@ export class ServerClocks extends Machine<{
       return isTab || ms - this.#startedMs >= clockDistrustMs ? wallMs : 0
     }
     const leadsMs = others.flatMap(peer => {
-      const told = this.#told.get(peer)
+      const told = this.#samples.get(peer)
       return told !== undefined && this.#isCurrent(told, wallMs - ms) ? told.mostMs : []
     })
     if (leadsMs.length === 0) return 0
@@ -118,7 +118,7 @@ export class ServerClocks extends Machine<{
     const toldMs =
       mostMs - leastMs < toleranceMs ? mostMs : Math.min(Math.max(this.leadMs, leastMs), mostMs)
     const isVague = mostMs - toldMs >= toleranceMs
-    this.#told.set(from, {
+    this.#samples.set(from, {
       leadMs: Math.round(toldMs),
       mostMs,
       isVague,
@@ -127,7 +127,7 @@ export class ServerClocks extends Machine<{
     })
     this.heard(from)
     const measuredMs = Math.max(
-      ...[...this.#told.values()].flatMap(told => (this.#isCurrent(told) ? [told.leadMs] : []))
+      ...[...this.#samples.values()].flatMap(told => (this.#isCurrent(told) ? [told.leadMs] : []))
     )
     const leadMs = measuredMs < toleranceMs ? 0 : measuredMs
     if (this.#leadMs !== undefined && Math.abs(leadMs - this.#leadMs) < toleranceMs) return
@@ -142,16 +142,16 @@ export class ServerClocks extends Machine<{
   }
 
   heard(from: PeerId): void {
-    const told = this.#told.get(from)
+    const told = this.#samples.get(from)
     if (told !== undefined && (!this.#isCurrent(told) || told.isVague)) this.#ask(from)
   }
 
   disconnected(peer: PeerId): void {
-    this.#told.delete(peer)
+    this.#samples.delete(peer)
   }
 
   #ask(peer: PeerId): void {
-    const told = this.#told.get(peer)
+    const told = this.#samples.get(peer)
     if (told === undefined || this.nowMs - told.askedAtMs < toleranceMs) return
     told.askedAtMs = this.nowMs
     this.io.send(peer, { type: 'clock', wallMs: 0, askedMs: this.#wallMs })
@@ -169,7 +169,7 @@ export class ServerClocks extends Machine<{
     return Math.max(Math.floor(this.io.now.wallMs), 1)
   }
 
-  #isCurrent({ offsetMs }: Told, ownOffsetMs = this.io.now.wallMs - this.nowMs): boolean {
+  #isCurrent({ offsetMs }: ClockSample, ownOffsetMs = this.io.now.wallMs - this.nowMs): boolean {
     return Math.abs(ownOffsetMs - offsetMs) < toleranceMs
   }
 }

@@ -28,7 +28,7 @@ export interface SettlingParts {
 
 export class Settling extends Machine<SettlingParts> {
   readonly #options: SettlingOptions
-  readonly #timer = new Timer(this.io, () => this.#look())
+  readonly #timer = new Timer(this.io, () => this.#tick())
   /** Counted in checks, so that time in which the device was suspended does not count. */
   #connectedMs = 0
 
@@ -56,7 +56,7 @@ export class Settling extends Machine<SettlingParts> {
     return membership.knowsMembers && !hasStoringServer(membership.view)
   }
 
-  #look(): void {
+  #tick(): void {
     if (!this.isUnderWay) return
     const { membership, detector } = this.parts
     const isConnected =

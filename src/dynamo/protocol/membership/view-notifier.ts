@@ -13,12 +13,12 @@ const notifyEveryMs = 1000
 /** How often the same digest is sent, because a message may get lost. */
 const sendsPerChange = 3
 
-interface ViewNotifierParts {
+interface ViewNotifierDependencies {
   readonly gate: { readonly clients: ReadonlyMap<PeerId, unknown> }
   readonly membership: { readonly shared: MembershipView }
 }
 
-export class ViewNotifier extends Machine<ViewNotifierParts> {
+export class ViewNotifier extends Machine<ViewNotifierDependencies> {
   readonly #timer = new Timer(this.io, () => this.#sendDigest())
   #sentMs = Number.NEGATIVE_INFINITY
   #sendsLeft = 0

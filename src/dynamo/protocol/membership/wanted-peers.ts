@@ -2,12 +2,12 @@
  * Chooses the *neighbours*, to which a peer stays connected. All other members are *distant*, and
  * are dialled on demand.
  *
- * In a small cluster every member is a neighbour. Beyond the bound there are three kinds. Co-owners
+ * In a small cluster every member is a neighbour. Beyond the limit there are three kinds. Co-owners
  * exchange data all the time. The two adjacent members in the sorted list keep the cluster
  * connected. Pseudo-random members, for which the hash of both peer ids is low, spread gossip in a
  * few hops over a logarithmic number of connections.
  *
- * The hash is symmetric, so peers with the same view choose each other. If the bound cuts one
+ * The hash is symmetric, so peers with the same view choose each other. If the limit cuts one
  * peer's list, the other keeps the connection. The hash does not depend on other members, so a join
  * or a leave changes few neighbours. Chord's fingers (Stoica et al. 2001), taken at fixed distances
  * in the list, would change at every peer with each join.
@@ -30,9 +30,9 @@ export function neighboursOf(
   const others = present.length - (place < 0 ? 0 : 1)
   if (others <= most) return new Set(present.filter(peer => peer !== self))
   const wanted = new Set([
-    ...nextTo(present, place),
+    ...adjacentPeers(present, place),
     ...relays(view, self),
-    ...byChance(present, self, others),
+    ...pseudoRandomPeers(present, self, others),
     ...byPartitionsShared(ring, self)
   ])
   return wanted.size <= most ? wanted : new Set([...wanted].slice(0, most))
@@ -72,7 +72,7 @@ function relays(view: MembershipView, self: PeerId): readonly PeerId[] {
 }
 
 /** The two adjacent members in the circular list; none for a peer that is not in it. */
-function nextTo(sorted: readonly PeerId[], place: number): readonly PeerId[] {
+function adjacentPeers(sorted: readonly PeerId[], place: number): readonly PeerId[] {
   if (place < 0) return []
   return [1, sorted.length - 1].map(step => sorted[(place + step) % sorted.length] as PeerId)
 }
@@ -82,7 +82,11 @@ function nextTo(sorted: readonly PeerId[], place: number): readonly PeerId[] {
  * Every peer runs this over all members at each join or leave, so it allocates only for the chosen
  * ones.
  */
-function byChance(present: readonly PeerId[], self: PeerId, others: number): readonly PeerId[] {
+function pseudoRandomPeers(
+  present: readonly PeerId[],
+  self: PeerId,
+  others: number
+): readonly PeerId[] {
   const below = (2 ** 32 * 2 * (31 - Math.clz32(others))) / others
   const own = fnv(self, 0x811c9dc5)
   const chosen: { readonly peer: PeerId; readonly hash: number }[] = []

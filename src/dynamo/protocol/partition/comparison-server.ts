@@ -31,7 +31,7 @@ import { SharedTrie } from './shared-trie.ts'
 import { RecentMap } from '../../core/containers/recent-map.ts'
 
 /** Silence of a giver after which another may give the partition. */
-const turnMs = 4000
+const leaseMs = 4000
 /** Longest wait for a giver that is not silent. It may only claim to have more. */
 const waitMsMax = 60_000
 /** A node with up to this many entries lists them instead of its children. */
@@ -58,20 +58,20 @@ interface NumberedPrefix {
 }
 
 /**
- * The partitions that a giver took on in one question share a turn, so a copy of any of them shows
+ * The partitions that a giver took on in one request share a lease, so a copy of any of them shows
  * that it is not silent.
  */
-interface Turn {
+interface GiverLease {
   readonly giver: PeerId
   heardMs: number
 }
 
 export class ComparisonServer extends Machine<ComparisonServerParts> {
   /** The giver of each partition, and when it was last heard. */
-  readonly #givers = new Map<number, Turn>()
+  readonly #givers = new Map<number, GiverLease>()
   /** Since when a peer has waited for the giver of a partition. */
   readonly #waitingSinceMs = new RecentMap<string, number>(membersMax)
-  /** Questions that wait for storage. */
+  /** Requests that wait for storage. */
   #open = 0
 
   /** A partition that is still owned keeps its giver. */
@@ -82,9 +82,9 @@ export class ComparisonServer extends Machine<ComparisonServerParts> {
 
   /** Records that `from` gave are durable here. */
   took(from: PeerId, partition: number, records: number, bytes: number): void {
-    const turn = this.#givers.get(partition)
-    if (turn?.giver !== from) return
-    turn.heardMs = this.nowMs
+    const lease = this.#givers.get(partition)
+    if (lease?.giver !== from) return
+    lease.heardMs = this.nowMs
     if (this.parts.gaps.isIn(partition)) this.parts.moves.moved('take', records, bytes)
   }
 
@@ -99,8 +99,8 @@ export class ComparisonServer extends Machine<ComparisonServerParts> {
     const refuse = (): void => this.io.send(from, refusalOf(question, 'not-owner'), 'bulk')
     const { routing, index } = this.parts
     const trie = new SharedTrie(index.trie, sharedPartitions(routing, from))
-    // Above the partition level both peers need the same ring, or their sums would cover different
-    // partitions.
+    // Above the partition level both peers need the same ring, or their hashes would cover
+    // different partitions.
     const isMine = (asked: SummedPrefix): boolean =>
       trie.isLevel(asked) &&
       (trie.isBelowPartitions(asked)
@@ -125,9 +125,9 @@ export class ComparisonServer extends Machine<ComparisonServerParts> {
       partitionsNeeded.add(partition)
       return true
     }
-    const turn = { giver: from, heardMs: this.nowMs }
+    const lease = { giver: from, heardMs: this.nowMs }
     for (const [number, asked] of prefixes.entries()) {
-      const found = this.#look(turn, trie, asked)
+      const found = this.#compareHashes(lease, trie, asked)
       if (found === 'same') continue
       if (found === 'later' || (found === 'closer' && !hasRoom(trie.partitions(asked)[0] ?? 0)))
         later.push(number)
@@ -161,11 +161,15 @@ export class ComparisonServer extends Machine<ComparisonServerParts> {
   }
 
   /**
-   * Decides from sums alone. Returns the sum here if the reply needs no entries, and `closer` if it
-   * does.
+   * Decides from hashes alone. Returns the hash here if the reply needs no entries, and `closer` if
+   * it does.
    */
-  #look(turn: Turn, trie: SharedTrie, asked: SummedPrefix): TrieSum | 'same' | 'closer' | 'later' {
-    const from = turn.giver
+  #compareHashes(
+    lease: GiverLease,
+    trie: SharedTrie,
+    asked: SummedPrefix
+  ): TrieSum | 'same' | 'closer' | 'later' {
+    const from = lease.giver
     const { index } = this.parts
     const { partitionBits } = index.trie
     const partitions = trie.partitions(asked)
@@ -185,23 +189,23 @@ export class ComparisonServer extends Machine<ComparisonServerParts> {
       return 'same'
     }
     if (asked.depth < partitionBits || partition === undefined) return sum
-    if (asked.sum.count > sum.count && !this.#mayGive(turn, partition)) return 'later'
+    if (asked.sum.count > sum.count && !this.#mayGive(lease, partition)) return 'later'
     if (this.parts.gaps.isIn(partition))
       this.parts.moves.planned('take', partition, asked.sum.count)
     return sum.count === 0 ? sum : 'closer'
   }
 
   /** A joining peer skips admission control, because it is not in the serving ring yet. */
-  #mayGive(asking: Turn, partition: number): boolean {
+  #mayGive(asking: GiverLease, partition: number): boolean {
     const from = asking.giver
     const { admission, detector, routing } = this.parts
-    const turn = this.#givers.get(partition)
+    const lease = this.#givers.get(partition)
     const name = `${partition}/${from}`
     const sinceMs = this.#waitingSinceMs.take(name) ?? this.nowMs
     if (
-      turn !== undefined &&
-      turn.giver !== from &&
-      detector.times.dueMs(turn.giver, turn.heardMs, turnMs) > this.nowMs
+      lease !== undefined &&
+      lease.giver !== from &&
+      detector.times.dueMs(lease.giver, lease.heardMs, leaseMs) > this.nowMs
     ) {
       this.#waitingSinceMs.set(name, sinceMs)
       if (this.nowMs - sinceMs < waitMsMax) return false

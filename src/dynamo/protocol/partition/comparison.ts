@@ -136,7 +136,7 @@ export class Comparisons extends Machine<ComparisonParts> {
       const known = nodes.filter(
         ({ asked }) => !trie.partitions(asked).some(partition => missing.has(partition))
       )
-      if (known.every(({ asked, node }) => this.#look(comparison, asked, node))) return 'ok'
+      if (known.every(({ asked, node }) => this.#compareNode(comparison, asked, node))) return 'ok'
       return this.#invalid(peer, 'has a node that does not fit its prefix')
     })
   }
@@ -168,7 +168,7 @@ export class Comparisons extends Machine<ComparisonParts> {
   }
 
   /** Compares a node of the other peer with the trie here. False for a malformed node. */
-  #look(
+  #compareNode(
     { trie, open, lacking }: Comparison,
     asked: SummedPrefix,
     { digests, entries }: TrieNode

@@ -21,7 +21,7 @@ import { spawn, type Task } from '../machine/task.ts'
 export const quietMs = 15_000
 
 /** Partitions become quiet one by one; their sums share a flush. */
-const lookEveryMs = 1000
+const tickEveryMs = 1000
 
 const MARK_BYTES = 4
 const SUM_BYTES = 12
@@ -63,7 +63,7 @@ export class PartitionSums extends Machine<{
    */
   #changes = 0
   #isComplete = false
-  readonly #timer = new Timer(this.io, () => this.#look())
+  readonly #timer = new Timer(this.io, () => this.#tick())
 
   /**
    * Loads the stored sums. Returns the partitions that need a recount, with their estimated sizes.
@@ -103,7 +103,7 @@ export class PartitionSums extends Machine<{
     open.underWay -= 1
     if (!isDurable) open.isSure = false
     else if (hasMark) open.isMarked = true
-    this.#lookLater(
+    this.#scheduleTick(
       open,
       open.isSure ? this.nowMs + quietMs : Math.min(open.quietAtMs, this.nowMs + quietMs)
     )
@@ -130,14 +130,14 @@ export class PartitionSums extends Machine<{
     const open = isRight ? this.#open.get(partition) : this.#opened(partition)
     if (open === undefined) return
     open.isSure = true
-    this.#lookLater(open, this.nowMs)
+    this.#scheduleTick(open, this.nowMs)
   }
 
   /** Schedules a recount, because the sum may not match the disk. */
   doubt(partition: number, waitMs = 0): void {
     const open = this.#opened(partition)
     open.isSure = false
-    this.#lookLater(open, this.nowMs + waitMs)
+    this.#scheduleTick(open, this.nowMs + waitMs)
   }
 
   /** Schedules the rewrite of a damaged sum row. False when the key names no partition. */
@@ -146,7 +146,7 @@ export class PartitionSums extends Machine<{
     if (partition >= this.#trie.partitions) return false
     const open = this.#opened(partition)
     open.isMarked = false
-    this.#lookLater(open, this.nowMs)
+    this.#scheduleTick(open, this.nowMs)
     return true
   }
 
@@ -157,12 +157,12 @@ export class PartitionSums extends Machine<{
       : { type: 'delete', key: summedKey }
   }
 
-  #look(): void {
+  #tick(): void {
     const ready: number[] = []
     for (const [partition, open] of this.#open) {
       if (!this.#trie.isKnown(partition)) continue
       if (open.quietAtMs > this.nowMs)
-        this.#timer.by(Math.max(open.quietAtMs, this.nowMs + lookEveryMs))
+        this.#timer.by(Math.max(open.quietAtMs, this.nowMs + tickEveryMs))
       else if (!open.isSure) {
         open.quietAtMs = Number.POSITIVE_INFINITY
         spawn(
@@ -193,7 +193,7 @@ export class PartitionSums extends Machine<{
   #saveLater(saved: ReadonlyMap<number, number>): void {
     for (const [partition, changes] of saved) {
       const open = this.#open.get(partition)
-      if (open?.changes === changes) this.#lookLater(open, this.nowMs + storageRetryMs)
+      if (open?.changes === changes) this.#scheduleTick(open, this.nowMs + storageRetryMs)
     }
   }
 
@@ -248,7 +248,7 @@ export class PartitionSums extends Machine<{
     this.#trie.forget(partition)
   }
 
-  #lookLater(open: OpenPartition, atMs: number): void {
+  #scheduleTick(open: OpenPartition, atMs: number): void {
     open.quietAtMs = atMs
     this.#timer.by(atMs)
   }

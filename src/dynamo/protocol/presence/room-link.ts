@@ -16,7 +16,7 @@ import { costOf, flow, ranOut } from './room-flow.ts'
 import { nameOf, presenceMs, type Entry, type Roster, type Source } from './roster.ts'
 
 /** Least time between two messages with changes of this peer's visitors. */
-const tellEveryMs = 50
+const sendEveryMs = 50
 /** Renewals without an answer, after which the copy counts as lost. */
 const unansweredMax = 5
 
@@ -41,7 +41,7 @@ export class RoomLink extends Machine<LinkParts> {
   readonly host: PeerId
   readonly #holder: LinkHolder
   readonly #renewal = new Timer(this.io, () => this.#renewalDue())
-  readonly #telling = new Timer(this.io, () => this.#send(false, this.#holder.stays()))
+  readonly #sendTimer = new Timer(this.io, () => this.#send(false, this.#holder.stays()))
   /** Names the copy at the host. Each new copy has a new one. */
   #id: number
   #source: Source
@@ -64,7 +64,7 @@ export class RoomLink extends Machine<LinkParts> {
 
   /** A visitor of this peer has changed. */
   tell(): void {
-    this.#telling.by(Math.max(this.nowMs, this.#toldMs + tellEveryMs))
+    this.#sendTimer.by(Math.max(this.nowMs, this.#toldMs + sendEveryMs))
   }
 
   renew(): void {
@@ -76,7 +76,7 @@ export class RoomLink extends Machine<LinkParts> {
 
   end(): void {
     this.#renewal.stop()
-    this.#telling.stop()
+    this.#sendTimer.stop()
     this.parts.rpc.forget(this.#id)
     this.#holder.roster.fade(this.#source)
   }

@@ -1,5 +1,5 @@
 /**
- * A room as its host tells it: the entries, and what has changed since each earlier version.
+ * The change log of a hosted room: the entries, and what has changed since each earlier version.
  *
  * Each visitor has a *slot*, which is the version at which it came. Only a reader that does not
  * know the slot yet is told whose it is.

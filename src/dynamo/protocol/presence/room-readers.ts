@@ -27,13 +27,13 @@ export interface Reader {
   underWay: readonly { readonly to: number; readonly cost: number; readonly dueMs: number }[]
 }
 
-interface ReaderParts {
+interface ReaderDependencies {
   readonly io: Io
   readonly log: RoomLog
   mayRead(peer: PeerId): boolean
 }
 
-export class RoomReaders extends Machine<ReaderParts> {
+export class RoomReaders extends Machine<ReaderDependencies> {
   /** By peer and id. */
   readonly all: Map<string, Reader> = new Map()
   readonly #timer = new Timer(this.io, () => this.#sendBatches())

@@ -2,8 +2,8 @@
  * Who is in a room, merged from several sources that may disagree.
  *
  * Each visitor numbers its own changes, so the highest version is right, whichever way it came. A
- * visitor that has left stays for a while as an entry that says nothing, and so outranks the older
- * entries that other sources still have.
+ * visitor that has left stays for a while as a tombstone, and so outranks the older entries that
+ * other sources still have.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Io } from '../machine/io.ts'

@@ -4,7 +4,7 @@ import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 import { hasStoringServer } from '../membership/rings.ts'
 import type { Routing } from '../partition/routing.ts'
 
-interface OrphansParts {
+interface OrphansDependencies {
   readonly routing: Routing
   readonly meetsAtRelays: boolean
   readonly membership: { readonly view: MembershipView }
@@ -14,12 +14,12 @@ interface OrphansParts {
  * True if the partitions are shared out among tabs. A group that meets at relays stays so when an
  * always-on copy arrives, because that copy may have missed the owners of any partition.
  */
-export function isServerless({ routing, membership, meetsAtRelays }: OrphansParts): boolean {
+export function isServerless({ routing, membership, meetsAtRelays }: OrphansDependencies): boolean {
   return !isFullyReplicated(routing.ring()) && (meetsAtRelays || !hasStoringServer(membership.view))
 }
 
 /** True if evicted tabs may have taken the last replicas of a write with them. */
-export function mayHaveOrphans(parts: OrphansParts): boolean {
+export function mayHaveOrphans(parts: OrphansDependencies): boolean {
   const { view } = parts.membership
   return (
     view.goneCount > 0 &&
