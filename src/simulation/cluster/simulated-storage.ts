@@ -166,7 +166,9 @@ export class SimulatedStorage implements Storage {
    */
   crash(unsynced: Unsynced = 'some'): void {
     const some = this.#random.below(this.#pending.length + (unsynced === 'torn' ? 0 : 1))
-    const kept = { lost: 0, kept: this.#pending.length, some, torn: some }[unsynced]
+    let kept = some
+    if (unsynced === 'lost') kept = 0
+    else if (unsynced === 'kept') kept = this.#pending.length
     for (const { batch } of this.#pending.slice(0, kept)) this.#apply(batch)
     if (unsynced === 'torn') this.#tear(this.#pending[kept]?.batch ?? [])
     this.#pending = []

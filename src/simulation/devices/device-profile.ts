@@ -15,7 +15,7 @@ import {
   tabFaultKinds,
   type FaultKind
 } from '../faults/fault-kinds.ts'
-import { isBearable } from '../run/forgetting.ts'
+import { isAllowedFault } from '../run/forgetting.ts'
 import { withOnly, type RunInput } from '../run/run-profile.ts'
 import type { AppVersion } from './app.ts'
 import { drawHabits, oneOf, type Habits } from './habits.ts'
@@ -87,7 +87,11 @@ export function drawDeviceRun(random: Prng, input: RunInput): DeviceRunProfile {
   const forgets = habits.forgets || input.faults?.includes('device-away') === true
   const hasServerFaults = shape.below(2) === 0
   const isAllowed = (kind: FaultKind): boolean => {
-    if (isLie(kind) || unusedKinds.includes(kind) || (forgets && !isBearable('outliving', kind)))
+    if (
+      isLie(kind) ||
+      unusedKinds.includes(kind) ||
+      (forgets && !isAllowedFault('outliving', kind))
+    )
       return false
     if (kind === 'device-away' || kind === 'night') return forgets
     if (habits.reads === true && takingKinds.includes(kind)) return false

@@ -70,7 +70,7 @@ export class Screen {
   readonly #unstored: (Period & { readonly excuse: Excuse | undefined })[] = []
   /** The time in which its tab hung as the leader and was replaced, until it is current again. */
   #deposed: Period | undefined
-  readonly #memories = new Map<string, ShownHistory>()
+  readonly #histories = new Map<string, ShownHistory>()
   #snapshot: Snapshot | undefined
   #unsubscribe: (() => void) | undefined
   #openedAtMs = 0
@@ -118,8 +118,8 @@ export class Screen {
       isAlive() ? this.#show(snapshot) : undefined
     this.#unsubscribe =
       id === undefined
-        ? collection.live({ limit }).subscribe(entries => show(this.#pictureOfList(entries)))
-        : collection.liveEntry(id).subscribe(entry => show(pictureOfEntry(id, entry)))
+        ? collection.live({ limit }).subscribe(entries => show(this.#snapshotOfList(entries)))
+        : collection.liveEntry(id).subscribe(entry => show(snapshotOfEntry(id, entry)))
   }
 
   close(): void {
@@ -133,7 +133,7 @@ export class Screen {
    * have stored it.
    */
   forget(sinceMs: number): void {
-    for (const { shown, gone } of this.#memories.values())
+    for (const { shown, gone } of this.#histories.values())
       for (const times of [shown, gone])
         for (const [edit, atMs] of times) if (atMs >= sinceMs) times.delete(edit)
   }
@@ -166,10 +166,10 @@ export class Screen {
 
   /** The edits that it shows of an entry, or showed last. */
   editsAt({ list, id }: Place): readonly Edit[] {
-    return list === this.subject.list ? [...(this.#memories.get(id)?.shown.keys() ?? [])] : []
+    return list === this.subject.list ? [...(this.#histories.get(id)?.shown.keys() ?? [])] : []
   }
 
-  #pictureOfList(list: LiveEntries<Value>): Snapshot | undefined {
+  #snapshotOfList(list: LiveEntries<Value>): Snapshot | undefined {
     if (!list.isKnown) return undefined
     const { entries, unreadable, from, next } = list
     const { limit = Infinity } = this.subject
@@ -202,7 +202,7 @@ export class Screen {
     // screen. A change of that window may still be on its way, and the list says that it goes on.
     const isGrowing =
       this.#tab !== this.#device && this.#scene.nowMs < this.#openedAtMs + growsForMs
-    for (const id of new Set([...snapshot.values.keys(), ...this.#memories.keys()])) {
+    for (const id of new Set([...snapshot.values.keys(), ...this.#histories.keys()])) {
       const value = snapshot.values.get(id)
       if (value !== undefined && value === before?.values.get(id)) continue
       // A list without a limit may begin with a first page. Apart from that, even a part of it must
@@ -234,11 +234,11 @@ export class Screen {
   #compare(place: Place, value: Value | undefined): void {
     const scene = this.#scene
     const edits = this.#checks.editsIn(place, value, `on ${this.name}`)
-    const memory = this.#memories.get(place.id) ?? {
+    const memory = this.#histories.get(place.id) ?? {
       shown: new Map<Edit, number>(),
       gone: new Map<Edit, number>()
     }
-    this.#memories.set(place.id, memory)
+    this.#histories.set(place.id, memory)
     const { shown, gone } = memory
     const missing = [...shown.keys()].filter(edit => !edits.includes(edit))
     // Concurrent values expire together, so one that arrives late brings an overdue one back.
@@ -446,7 +446,7 @@ export class Screen {
 
   #mayDisappear(edit: Edit): boolean {
     const { edits } = this.#scene
-    const isShaky = (other: Edit): boolean => this.#mayBeRolledBack(other)
+    const mayBeRolledBack = (other: Edit): boolean => this.#mayBeRolledBack(other)
     // A value that was shown only because a later edit contained it goes with that edit.
     const carriers = edits.at(edit).filter(other => other.saw.has(edit))
     // A failing disk keeps no copies. All that the device then has of the value may be an own edit,
@@ -457,8 +457,8 @@ export class Screen {
       this.#scene.hadFailingDisk(this.#device)
     return (
       this.#checks.mayBeGone(edit) ||
-      isShaky(edit) ||
-      edits.replacersOf(edit).some(isShaky) ||
+      mayBeRolledBack(edit) ||
+      edits.replacersOf(edit).some(mayBeRolledBack) ||
       carriers.some(each => this.#scene.mayBeDestroyed(each) || isLastCopy(each))
     )
   }
@@ -490,7 +490,7 @@ function isWithin({ fromMs, untilMs }: Period, atMs: number): boolean {
   return fromMs <= atMs && atMs <= untilMs
 }
 
-function pictureOfEntry(
+function snapshotOfEntry(
   id: string,
   { isKnown, value, from }: LiveEntry<Value>
 ): Snapshot | undefined {

@@ -84,8 +84,8 @@ const ofDevices: readonly PlantedBug[] = [
     name: 'edit-made-to-nothing',
     breaks: 'an edit does not see the value on the screen',
     file: 'store/peer/collections/entry-write.ts',
-    find: 'make(shown.siblings',
-    replace: 'make([]',
+    find: 'apply(shown.siblings',
+    replace: 'apply([]',
     check: 'OLD-BASE'
   },
   {
@@ -109,7 +109,7 @@ const ofTabs: readonly PlantedBug[] = [
     name: 'named-expiry-cuts-merged-value',
     breaks: 'an edit that names an expiry gives it to the concurrent value that it is merged with',
     file: 'store/peer/collections/entry-write.ts',
-    find: 'others : unseenIn(others, made.base)',
+    find: 'others : unseenIn(others, applied.base)',
     replace: 'others : unseenIn(others, others)',
     foundBy: 'simulated/store/merged-expiries.test.ts'
   },

@@ -33,8 +33,8 @@ export const editBugs: readonly PlantedBug[] = [
     name: 'upgrade-stored-from-kept',
     breaks: 'an offline migration brings a deleted entry back',
     file: 'store/peer/collections/formats.ts',
-    find: '(isKept || held.version >= version)',
-    replace: '((isKept && false) || held.version >= version)',
+    find: '(isKept || current.version >= version)',
+    replace: '((isKept && false) || current.version >= version)',
     foundBy: 'simulated/store/tidying.test.ts'
   },
   {
@@ -121,8 +121,8 @@ export const editBugs: readonly PlantedBug[] = [
     name: 'first-attempt-without-request',
     breaks: 'an update counts twice if its id comes from the error of its first attempt',
     file: 'store/crdt/attempts.ts',
-    find: "request === '' || !notes.some(lacksRequest)",
-    replace: "request !== '' || !notes.some(lacksRequest)",
+    find: "request === '' || !annotations.some(lacksRequest)",
+    replace: "request !== '' || !annotations.some(lacksRequest)",
     foundBy: requestIds
   },
   {

@@ -145,7 +145,7 @@ const ofTabs: readonly PlantedBug[] = [
     breaks: 'the value that any put has hidden comes back beside it',
     file: 'store/peer/collections/entry-write.ts',
     find: 'leavingOut(plan.seen, stale)',
-    replace: 'leavingOut(plan.seen, this.#deps.change.isPut ? siblings : stale)',
+    replace: 'leavingOut(plan.seen, this.#dependencies.change.isPut ? siblings : stale)',
     check: 'UNDELETED'
   },
   {

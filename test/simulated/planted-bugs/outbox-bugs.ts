@@ -43,8 +43,8 @@ export const outboxBugs: readonly PlantedBug[] = [
     name: 'only-latest-writes-remembered',
     breaks: 'a device that has missed an acknowledgement brings a deleted value back',
     file: 'dynamo/core/versions/remembered-writes.ts',
-    find: '= [followedBy(2), ',
-    replace: '= [() => true, followedBy(2), ',
+    find: 'followedBy(2),',
+    replace: '() => true, followedBy(2),',
     foundBy: byOldWrites
   },
   {

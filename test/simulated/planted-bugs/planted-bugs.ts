@@ -125,7 +125,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'overdue-value-shown',
     breaks: 'an offline edit of an overdue value is acknowledged and then deleted',
     file: 'dynamo/core/versions/overdue.ts',
-    find: 'if (!siblings.some(isOverdue)) return record',
+    find: 'if (!siblings.some(isExpired)) return record',
     replace: 'if (siblings.length > 0) return record',
     foundBy: 'simulated/store/expiry.test.ts'
   },
@@ -133,8 +133,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'renewal-taken-for-new',
     breaks: 'a late edit is lost although its entry was renewed in time',
     file: 'dynamo/core/versions/overdue.ts',
-    find: 'name === undefined',
-    replace: 'name === undefined || wallTime > 0',
+    find: 'marker === undefined',
+    replace: 'marker === undefined || wallTime > 0',
     foundBy: 'simulated/store/expiry.test.ts'
   },
   {
@@ -536,21 +536,21 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'refusal-counts',
     breaks: 'a replica that refused counts as one that acknowledged',
     file: 'dynamo/protocol/requests/put-coordinator.ts',
-    find: "this.heard(from, status === 'ok')",
-    replace: "this.heard(from, status !== 'overloaded')"
+    find: "this.recordReply(from, status === 'ok')",
+    replace: "this.recordReply(from, status !== 'overloaded')"
   },
   {
     name: 'retry-gets-smaller-quorum',
     breaks: 'a retry that asks for a larger W gets the answer of the first try',
     file: 'dynamo/protocol/requests/put-coordinator.ts',
-    find: 'if (remembered !== undefined && remembered.acknowledged.length >= enoughOf(remembered.n))',
+    find: 'if (remembered !== undefined && remembered.acknowledged.length >= quorumFor(remembered.n))',
     replace: 'if (remembered !== undefined)'
   },
   {
     name: 'doubt-is-denied',
     breaks: 'a write whose coordinator vanished is reported as not stored',
     file: 'dynamo/protocol/requests/put-request.ts',
-    find: 'return this.#isLost || this.#forwards.length > 0',
+    find: 'return this.#mayHaveWritten || this.#forwards.length > 0',
     replace: 'return this.#forwards.length > 0'
   },
   {
@@ -581,8 +581,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'write-by-one-ring',
     breaks: 'during a ring change, a write needs a quorum only in the next ring',
     file: 'dynamo/protocol/requests/put-coordinator.ts',
-    find: '(\n      acknowledged.length >= needed &&\n      isHeldIn(rings.next) &&\n      (rings.serving === rings.next || isHeldIn(rings.serving))\n    )',
-    replace: 'acknowledged.length >= needed && isHeldIn(rings.next)',
+    find: '(\n      acknowledged.length >= needed &&\n      hasQuorumIn(rings.next) &&\n      (rings.serving === rings.next || hasQuorumIn(rings.serving))\n    )',
+    replace: 'acknowledged.length >= needed && hasQuorumIn(rings.next)',
     foundBy: 'simulated/dynamo/writes-while-joining.test.ts'
   },
   {
@@ -949,8 +949,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'digest-of-outdated-records',
     breaks: 'the digest of a view depends on member records that were replaced',
     file: 'dynamo/core/members/membership-view.ts',
-    find: 'lasting(before === undefined ? [] : [before])',
-    replace: 'lasting(before === undefined ? [] : [])'
+    find: 'withoutTransients(before === undefined ? [] : [before])',
+    replace: 'withoutTransients(before === undefined ? [] : [])'
   },
   {
     name: 'same-version-said-twice',

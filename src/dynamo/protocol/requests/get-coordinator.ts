@@ -111,8 +111,7 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
     const isTruncated = !isAll || mayHaveRefused(siblings.length, this.parts.heldSiblingsMax)
     let status: GetOutcome['status'] = quorumStatus
     if (isUnfinished) status = 'unfinished'
-    else if (quorumStatus === 'ok' && isTruncated)
-      status = 'too-large' === 'ok' && isTruncated ? 'too-large' : quorumStatus
+    else if (quorumStatus === 'ok' && isTruncated) status = 'too-large'
     const isHere = hasAll(this.#copies.get(this.parts.routing.self), this.#merged)
     return {
       kind: 'get',

@@ -165,7 +165,7 @@ class CollectedBatch {
   writeAt(index: number, { siblings, plan, isKept }: UpdateRound): PlannedWrite | undefined {
     const { asked, steps } = this.#edits[index] as Edit
     let current: Siblings = siblings
-    let write: PlannedWrite | undefined = [siblings, undefined]
+    let write: PlannedWrite | undefined
     for (const step of steps) {
       const value = withKeyInErrors(asked.key, () => step.valueAfter(current, isKept))
       if (value === 'unchanged') continue

@@ -77,7 +77,7 @@ describe('deferred acceptance', () => {
               )
               expect(
                 (wantsMore || distance < farthestOwner) &&
-                  (placement.room(peer) > 0 || distance < worstHeld)
+                  (placement.spareCapacity(peer) > 0 || distance < worstHeld)
               ).toBe(false)
             }
           }
@@ -103,7 +103,8 @@ describe('augmenting paths', () => {
         completeByPaths(placement, walk, round)
         for (const partition of everyPartition)
           expect(new Set(placement.ownersOf(partition)).size).toBe(owners)
-        for (const peer of limits.keys()) expect(placement.room(peer)).toBeGreaterThanOrEqual(0)
+        for (const peer of limits.keys())
+          expect(placement.spareCapacity(peer)).toBeGreaterThanOrEqual(0)
       }),
       { numRuns: sample(300) }
     )
