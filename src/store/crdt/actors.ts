@@ -53,11 +53,11 @@ export interface Writer {
   /** True for an edit whose call is known to have succeeded, so that nobody will repeat it. */
   hasSucceeded(dot: EditDot): boolean
   /** Says that the call of this edit has succeeded. */
-  markSuccess(): void
+  noteSuccess(): void
 }
 
 /** What the edit of a store needs of its writer. */
-export type EditWriter = Omit<Writer, 'device' | 'actorsMax' | 'markSuccess'>
+export type EditWriter = Omit<Writer, 'device' | 'actorsMax' | 'noteSuccess'>
 
 /** An actor after one of its edits. */
 interface ActorState extends EditDot {
@@ -149,7 +149,7 @@ export class Actors {
     }
     const hasSucceeded = ({ actor, counter }: EditDot): boolean =>
       this.#succeeded.get(actor + counter) === true
-    const markSuccess = (): void => {
+    const noteSuccess = (): void => {
       if (from !== undefined) this.#succeeded.set(from.actor + (from.counter + 1), true)
     }
     const actorsMax = this.#peer.hasRefused ? deviceActorsBesideRefusedMax : deviceActorsMax
@@ -162,7 +162,7 @@ export class Actors {
       nextDot,
       expectTrace,
       hasSucceeded,
-      markSuccess
+      noteSuccess
     }
   }
 }

@@ -26,6 +26,8 @@ const removedFunctions = {
   'src/app/runtime/write-check.ts': 'export { captureWrites as noteWrites }',
   'src/app/validation/server-check.ts': 'export { modelValidatorOf as judgeOf }',
   'src/cli/console/bearer-token.ts': 'export { requireToken as behindPass }',
+  'src/dynamo/core/limits/calls.ts':
+    'export { attemptAnnotationsBytesMax as attemptNotesBytesMax }',
   'src/dynamo/protocol/membership/hello.ts': 'export { validateHello as judgeHello }',
   'src/integrations/yjs/surroundings.ts': 'export { realEnvironment as realSurroundings }',
   'src/store/sync/local/cached-copies.ts': 'export { CachedCopies as KeptCopies }',

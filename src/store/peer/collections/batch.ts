@@ -40,7 +40,7 @@ interface Step {
   /** 0 for never. `undefined` keeps the expiry that was read. */
   readonly expiresAtMs?: number | undefined
   /** Only for the delete of an entry. */
-  readonly onDelete?: Format<unknown>['onDelete']
+  readonly noteDelete?: Format<unknown>['noteDelete']
 }
 
 /** A key of a batch, and its steps in their order. */
@@ -94,7 +94,7 @@ export async function writeBatch(
         link.call('batch', { signal: request.signal, back }, asked, request)
       )
     )
-    batch.markSuccess()
+    batch.noteSuccess()
     await release(true)
     return result
   } finally {
@@ -158,7 +158,7 @@ class CollectedBatch {
   }
 
   reportDeletesAt(index: number, siblings: Siblings): void {
-    for (const step of (this.#edits[index] as Edit).steps) step.onDelete?.(siblings)
+    for (const step of (this.#edits[index] as Edit).steps) step.noteDelete?.(siblings)
   }
 
   /** The write for the key with this index, of what the running peer has read of it. */
@@ -183,8 +183,8 @@ class CollectedBatch {
     return write?.value !== undefined || mayExist ? write : undefined
   }
 
-  markSuccess(): void {
-    for (const writer of this.#writers) writer.markSuccess()
+  noteSuccess(): void {
+    for (const writer of this.#writers) writer.noteSuccess()
   }
 
   #checkLimits(): void {
@@ -256,7 +256,7 @@ class CollectedBatch {
         }
         return this.#add(
           { key, waitPolicy: waitPolicy() },
-          { valueAfter, onDelete: format.onDelete, format }
+          { valueAfter, noteDelete: format.noteDelete, format }
         )
       }
     }

@@ -198,7 +198,7 @@ export class Collections {
             editor.delete(key, entryFormat, withStepFlag(options, entryFormat))
           )
         const staying: Expected['staying'] = shown => {
-          entryFormat.onDelete?.(shown)
+          entryFormat.noteDelete?.(shown)
           return entryFormat.read(shown).error?.code === 'ERR_DECRYPTION' ? shown : []
         }
         return this.amending.after(() =>
@@ -300,7 +300,7 @@ export class Collections {
       if (error?.code === 'ERR_DECRYPTION') throw error
       if (siblings.every(({ value }) => value === undefined)) throw new Unchanged()
       format.check?.(siblings)
-      format.onDelete?.(siblings)
+      format.noteDelete?.(siblings)
       return undefined
     }
     try {

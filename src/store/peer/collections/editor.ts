@@ -107,7 +107,7 @@ export class Editor {
     const result = await this.#showDuring(edit, request, () =>
       this.#clearings.afterClear(edit.key, call)
     )
-    write.markSuccess()
+    write.noteSuccess()
     return result
   }
 
@@ -160,10 +160,10 @@ export class Editor {
     const shown = this.#shown(edit, request)
     const isMade = shown !== undefined && hasValue(shown.siblings) && this.#isFresh(shown)
     const rendered = renderedAmong(shown?.siblings ?? [])
-    format.onDelete?.(shown?.siblings ?? [])
+    format.noteDelete?.(shown?.siblings ?? [])
     const caller = {
       signal: request.signal,
-      back: async (siblings: Siblings) => format.onDelete?.(siblings)
+      back: async (siblings: Siblings) => format.noteDelete?.(siblings)
     }
     return this.showing(key, { staying: () => [] }, options, () =>
       this.#clearings.afterClear(edit.key, () =>

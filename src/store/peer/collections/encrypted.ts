@@ -132,7 +132,8 @@ function encryptedFormat<Value>(
         ? same
         : sealed(bytes)
     },
-    onDelete: format.onDelete && (siblings => format.onDelete?.(decryptEach(siblings).readable)),
+    noteDelete:
+      format.noteDelete && (siblings => format.noteDelete?.(decryptEach(siblings).readable)),
     overwrites: (base, own, theirs) =>
       format.overwrites(base.map(decrypted), own.map(decrypted), theirs.map(decrypted)),
     merge: siblings => {

@@ -146,8 +146,8 @@ export class EntryWrite<Value> {
     return this.#firstWrite(round)
   }
 
-  markSuccess(): void {
-    this.#writer?.markSuccess()
+  noteSuccess(): void {
+    this.#writer?.noteSuccess()
   }
 
   #firstWrite({ siblings, plan, isKept, standIn }: UpdateRound): PlannedWrite {

@@ -72,7 +72,7 @@ export interface Format<Value> {
    * Is told the siblings that are being deleted. Only a data type that may have counters or fields
    * wants to know. Never throws.
    */
-  readonly onDelete?: ((siblings: readonly SiblingInfo[]) => void) | undefined
+  readonly noteDelete?: ((siblings: readonly SiblingInfo[]) => void) | undefined
   /**
    * True if the edit that has made `own` of `base` would undo a change that `theirs` have,
    * were it merged with them.
@@ -168,7 +168,7 @@ export function dataTypeFormat<Value>(
   }
   return {
     statesChanges: true,
-    onDelete:
+    noteDelete:
       (counts ?? fields) &&
       (siblings => {
         try {

@@ -90,7 +90,7 @@ function holds<Value>(
       expectTrace: () => undefined,
       request: undefined,
       hasSucceeded: () => true,
-      markSuccess: () => undefined
+      noteSuccess: () => undefined
     })
   const run = (all: readonly Step[]): void => {
     const start = { bytes: write([], first, 'first', 0), edits: [] as readonly Edit[] }

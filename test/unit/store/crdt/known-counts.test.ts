@@ -79,7 +79,7 @@ test('an undo that is repeated under its request id on two devices counts once',
   const three = world.open('first').put(dataTypeFormat(likes), [], 3)
   const attempts = ['ada', 'ben'].map(device => {
     const page = open(world, device, likes)
-    page.list().onDelete?.(siblingsOf(three))
+    page.list().noteDelete?.(siblingsOf(three))
     return page.put(page.list(), [], 3, { request: requestOf('undo') })
   })
   expect(sumIn(...attempts, three)).toBe(3)
@@ -92,7 +92,7 @@ test('a put from an old copy counts once beside later counts that were deleted',
   const four = ben.update(dataTypeFormat(likes), siblingsOf(three), plusOne)
   const five = ben.update(dataTypeFormat(likes), siblingsOf(four), plusOne)
   ada.list('copies').read(siblingsOf(three))
-  ada.list().onDelete?.(siblingsOf(four))
+  ada.list().noteDelete?.(siblingsOf(four))
   expect(sumIn(five, ada.put(ada.list(), [], 3))).toBe(4)
 })
 
@@ -103,7 +103,7 @@ test.each([
   const ada = open(new World(prng(1)), 'ada', likes)
   let bytes = ada.put(ada.list(), [], 3)
   for (const round of seeds(2 * cancelledCountsMax)) {
-    ada.list().onDelete?.(siblingsOf(bytes))
+    ada.list().noteDelete?.(siblingsOf(bytes))
     bytes = ada.put(ada.list(), [], next(round))
     expect(sumIn(bytes)).toBe(next(round))
     expect(countsIn(bytes)).toBeLessThanOrEqual(countsMax)
@@ -116,7 +116,7 @@ test('a put cancels the sum of retired actors too', () => {
     world.open(device).update(dataTypeFormat(likes), siblingsOf(bytes), plusOne)
   const hundred = seeds(99).reduce(bytes => like('phone', bytes), like('phone'))
   const ada = open(world, 'ada', likes)
-  ada.list().onDelete?.(siblingsOf(hundred))
+  ada.list().noteDelete?.(siblingsOf(hundred))
   expect(sumIn(like('ben', hundred), ada.put(ada.list(), [], 10))).toBe(11)
 })
 

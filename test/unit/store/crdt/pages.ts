@@ -45,7 +45,7 @@ export class World {
           return format.merge(siblings) as Uint8Array
         const writer = actors.writer('key', (this.wallMs += 1000), isPut, request)
         const bytes = format.write(siblings, value, writer)
-        if (!isInDoubt) writer.markSuccess()
+        if (!isInDoubt) writer.noteSuccess()
         return bytes
       }
     return {
