@@ -92,7 +92,7 @@ export interface CodecCollectionOptions<Value> extends Pick<
   /**
    * Merges one or more siblings into one value; must not depend on their order. `writes[i]` has the
    * writer and time of `values[i]`. `'last-write-wins'` takes the sibling with the latest hybrid
-   * time and loses concurrent writes. `docs/design/performance.md` says how many.
+   * time and loses concurrent writes. `docs/performance.md` says how many.
    */
   readonly merge:
     | ((values: readonly Value[], writes: readonly SiblingInfo[]) => Value)

@@ -26,7 +26,7 @@ import type { UnsharedWrites } from '../serverless/unshared-writes.ts'
  * Time between two checks, time until a query is retried, and time that a member has for its first
  * connection.
  */
-const completionMs = { check: 500, repeat: 500, meet: 2000 } as const
+const completionMs = { look: 500, repeat: 500, meet: 2000 } as const
 
 export interface CompletionParts extends TransferParts {
   readonly transfer: Transfer
@@ -87,7 +87,7 @@ export class Completion extends Machine<CompletionParts> {
     this.parts.gaps.gave(from, done)
     this.parts.transfer.settle()
     this.answerQueries()
-    this.#checkComplete()
+    this.#judge()
   }
 
   /** Sends the querying peers what they lack, and replies to those that have everything. */
@@ -125,7 +125,7 @@ export class Completion extends Machine<CompletionParts> {
   #query(): void {
     const { routing, absence } = this.parts
     const rings = digestOfBoth(routing.rings())
-    this.#timer.after(completionMs.check)
+    this.#timer.after(completionMs.look)
     for (const member of this.#concerned.peers()) {
       // Nobody owes a client anything.
       if (this.parts.gate.isClient) this.#given.set(member, rings)
@@ -140,7 +140,7 @@ export class Completion extends Machine<CompletionParts> {
         refill: routing.isClosed() ? 0 : absence.count
       })
     }
-    this.#checkComplete()
+    this.#judge()
   }
 
   #ping(member: PeerId): void {
@@ -153,7 +153,7 @@ export class Completion extends Machine<CompletionParts> {
     if (lastMs !== undefined) detector.missed(member, lastMs)
   }
 
-  #checkComplete(): void {
+  #judge(): void {
     if (this.#beganAtMs === undefined) return
     const { routing, detector, membership } = this.parts
     const members = this.#concerned.peers()

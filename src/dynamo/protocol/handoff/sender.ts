@@ -62,7 +62,7 @@ export interface SenderParts extends DeliveryParts {
   readonly index: KeyIndex
   readonly comparisons: Comparisons
   readonly transfer: DeliveryParts['transfer'] & {
-    /** `target` has confirmed the partition as it was when it had this Merkle hash. */
+    /** `target` has confirmed the partition as it was when it had this sum. */
     confirmed(target: PeerId, partition: number, sum: TrieSum): void
     progressed(): void
   }
@@ -70,7 +70,7 @@ export interface SenderParts extends DeliveryParts {
 
 export class Sender extends Machine<SenderParts> {
   readonly #handovers = new Map<PeerId, Handover>()
-  readonly #semaphore = new Semaphore(givesMax)
+  readonly #turns = new Semaphore(givesMax)
 
   /** True while the target has not confirmed everything. */
   isSendingTo(target: PeerId): boolean {
@@ -102,7 +102,7 @@ export class Sender extends Machine<SenderParts> {
   #handoverTo(target: PeerId): Handover {
     const known = this.#handovers.get(target)
     if (known !== undefined) return known
-    const handover = new Handover(this.parts, target, this.#semaphore)
+    const handover = new Handover(this.parts, target, this.#turns)
     const done = (): void => {
       this.#handovers.delete(target)
       this.parts.transfer.progressed()
@@ -119,21 +119,21 @@ class Handover extends Machine<SenderParts> {
   readonly partitions = new Map<number, number>()
   isStopped = false
   readonly #target: PeerId
-  readonly #semaphore: Semaphore
+  readonly #turns: Semaphore
   readonly #delivery: Delivery
   /** Index rows of copies that the target lacks, and that have not been read yet. */
   readonly #ranges: (IndexRange & Pick<Difference, 'isVersion'>)[] = []
   #heardAtMs = this.nowMs
   #isGivenUp = false
   readonly #beganAtMs = this.nowMs
-  /** Hints that waited for the target at the last check, and when they last became fewer. */
+  /** Hints that waited for the target at the last look, and when they last became fewer. */
   #backlog = 0
   #deliveredAtMs = this.nowMs
 
-  constructor(parts: SenderParts, target: PeerId, semaphore: Semaphore) {
+  constructor(parts: SenderParts, target: PeerId, turns: Semaphore) {
     super(parts)
     this.#target = target
-    this.#semaphore = semaphore
+    this.#turns = turns
     this.#delivery = new Delivery(parts, target, () => this.isStopped)
   }
 
@@ -184,8 +184,8 @@ class Handover extends Machine<SenderParts> {
   }
 
   /**
-   * Compares the partitions that are due, and returns their Merkle hashes. If that is not possible
-   * now, it waits and returns nothing.
+   * Compares the partitions that are due, and returns their sums. If that is not possible now, it
+   * waits and returns nothing.
    */
   *#compareNext(): Task<ReadonlyMap<number, TrieSum> | void> {
     const { index, routing, comparisons } = this.parts
@@ -206,7 +206,7 @@ class Handover extends Machine<SenderParts> {
     if (!this.#isGivenUp && !routing.isReachable(this.#target))
       return yield* this.io.sleep(senderMs.unreachable)
     if (comparisons.isWith(this.#target)) return yield* this.io.sleep(senderMs.busy)
-    return yield* this.#semaphore.run(this.#compare(known))
+    return yield* this.#turns.run(this.#compare(known))
   }
 
   /** The partitions of the next comparison. */
@@ -259,9 +259,8 @@ class Handover extends Machine<SenderParts> {
       yield* this.#delivery.room()
       yield* this.#pace()
       if (missing.length >= transferPageRows || this.#ranges.length === 0)
-        yield* this.#semaphore.run(this.#delivery.begin(missing))
-      else if (!(yield* this.#semaphore.run(this.#list(missing))))
-        yield* this.io.sleep(storageRetryMs)
+        yield* this.#turns.run(this.#delivery.begin(missing))
+      else if (!(yield* this.#turns.run(this.#list(missing)))) yield* this.io.sleep(storageRetryMs)
     }
     yield* this.#delivery.ended()
   }
