@@ -1,6 +1,5 @@
 /**
- * The key of a cluster, derived from its secret by scrypt: whoever knows the secret can sign
- * tickets with it.
+ * The key of a cluster, derived from its secret: whoever knows the secret can sign tickets with it.
  */
 import { scryptAsync } from '@noble/hashes/scrypt.js'
 import type { Identity } from '../../dynamo/ports/identity.ts'
