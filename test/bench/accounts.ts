@@ -17,7 +17,7 @@ import { basicSchema } from '../../src/integrations/better-auth/schema.ts'
 import { listOf } from '../../src/integrations/better-auth/store.ts'
 import { dynameshAdapter } from '../../src/entry/better-auth.ts'
 import { startServer } from '../../src/entry/server.ts'
-import { realSurroundings } from '../../src/store/support/surroundings.ts'
+import { realEnvironment } from '../../src/store/support/environment.ts'
 import { accountKeys, cookiesOf, password, quickOptions } from '../setup/accounts.ts'
 import { newFolder } from '../setup/folders.ts'
 import { printTable } from '../setup/table.ts'
@@ -42,7 +42,7 @@ const auths = {
   dynamesh: betterAuth({ ...quickOptions, database: dynameshAdapter(mesh) }),
   SQLite: betterAuth({ ...quickOptions, database: sqlite })
 }
-const store = { peer: mesh.peer, surroundings: realSurroundings, name: 'main' }
+const store = { peer: mesh.peer, surroundings: realEnvironment, name: 'main' }
 const bodyOf = (at: number) => ({ name: 'User', email: `user${at}@tasks.example`, password })
 const median = (times: number[]) =>
   `${times.sort((a, b) => a - b)[times.length >> 1]?.toFixed(2)} ms`

@@ -1,7 +1,7 @@
 /** What the two halves of an attempt at an action share: deciding it, and carrying it out. */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { actionRecordMsMax, actionStepMsMax } from '../../dynamo/core/limits.ts'
-import type { Surroundings } from '../../store/support/surroundings.ts'
+import type { Environment } from '../../store/support/environment.ts'
 import { majorityOf, type ProposerDependencies } from '../agree/paxos.ts'
 import type { BegunCalls } from './begun-calls.ts'
 import type { Claims } from './claims.ts'
@@ -62,7 +62,7 @@ export interface Attempt {
 }
 
 /** `writtenMs` is that of the sender's inbox. With it, one slow clock shortens no record's life. */
-export function recordExpiry(surroundings: Surroundings, writtenMs: number): number {
+export function recordExpiry(surroundings: Environment, writtenMs: number): number {
   return Math.max(Math.floor(surroundings.wallMs()), writtenMs) + actionRecordMsMax
 }
 

@@ -16,7 +16,7 @@ import { pause } from '../../store/support/pause.ts'
 import { holdUpStop } from '../../store/extension/hooks.ts'
 import { by, metric } from '../../store/support/prometheus-text.ts'
 import { endingWith } from '../runtime/stopping.ts'
-import type { Surroundings } from '../../store/support/surroundings.ts'
+import type { Environment } from '../../store/support/environment.ts'
 import { majorityOf } from '../agree/paxos.ts'
 import type { Sender } from './attempt.ts'
 import type { ActionDefinition } from './definition.ts'
@@ -56,7 +56,7 @@ export class BackEnd implements ActionServer {
   #stopped: Promise<void> | undefined
 
   constructor(
-    surroundings: Surroundings,
+    surroundings: Environment,
     peer: Peer,
     definitions: ReadonlyMap<string, ActionDefinition>,
     onError: (failure: ActionFailure) => unknown

@@ -3,7 +3,7 @@ import type { TicketGrant } from '../../store/api/access.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { grantsOfSender, senderOf } from '../keys/action-keys.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
-import { realSurroundings } from '../../store/support/surroundings.ts'
+import { realEnvironment } from '../../store/support/environment.ts'
 import { BackEnd } from './back-end.ts'
 import { checkedDefinitions, type ActionDefinitions } from './definition.ts'
 import { PageActions } from './page.ts'
@@ -34,7 +34,7 @@ export function actionsOf<Definitions extends ActionDefinitions = ActionDefiniti
 ): Actions<Definitions> {
   const sender = senderOf(user, peer.peerId)
   const ofPeer = opened.get(peer) ?? new Map<string, Actions>()
-  const actions = ofPeer.get(sender) ?? new PageActions(realSurroundings, peer, sender)
+  const actions = ofPeer.get(sender) ?? new PageActions(realEnvironment, peer, sender)
   opened.set(peer, ofPeer.set(sender, actions))
   return actions as unknown as Actions<Definitions>
 }
@@ -55,7 +55,7 @@ export function serveActions(
   if (typeof onError !== 'function') reader.problem('ERR_OPTIONS', 'onError must be a function')
   reader.finish()
   return new BackEnd(
-    realSurroundings,
+    realEnvironment,
     peer,
     checkedDefinitions(definitions),
     onError as typeof printFailure

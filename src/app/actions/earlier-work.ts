@@ -6,7 +6,7 @@
 import type { DevicePart } from '../../store/api/parts.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { pause } from '../../store/support/pause.ts'
-import type { Surroundings } from '../../store/support/surroundings.ts'
+import type { Environment } from '../../store/support/environment.ts'
 import { teamsActionName } from '../keys/action-keys.ts'
 import { awaited } from '../policy/awaited.ts'
 import type { StoredAction } from './stored.ts'
@@ -16,9 +16,9 @@ const handOverMs = 250
 
 export class EarlierWork {
   readonly #peer: Peer
-  readonly #surroundings: Surroundings
+  readonly #surroundings: Environment
 
-  constructor(peer: Peer, surroundings: Surroundings) {
+  constructor(peer: Peer, surroundings: Environment) {
     this.#peer = peer
     this.#surroundings = surroundings
   }

@@ -15,7 +15,7 @@ import {
   stepKey,
   stuckList
 } from '../keys/action-keys.ts'
-import { realSurroundings } from '../../store/support/surroundings.ts'
+import { realEnvironment } from '../../store/support/environment.ts'
 import { utf8 } from '../../store/support/text.ts'
 import { userInKey } from '../../store/support/user-name.ts'
 import { majorityOf } from '../agree/paxos.ts'
@@ -59,14 +59,14 @@ export async function eraseActionsOf(dependencies: Dependencies, user: string): 
 
 /** An order that is half paid should be completed. One that is stuck may never be. */
 async function awaitBegunActions(dependencies: Dependencies, user: string): Promise<void> {
-  const deadlineMs = realSurroundings.monotonicMs() + drainMs.timeout
+  const deadlineMs = realEnvironment.monotonicMs() + drainMs.timeout
   const sendersIn = async (list: string): Promise<readonly string[]> =>
     (await itemsOf(dependencies, list, user)).map(item => item.slice(0, item.lastIndexOf(':')))
-  while (realSurroundings.monotonicMs() < deadlineMs) {
+  while (realEnvironment.monotonicMs() < deadlineMs) {
     const begun = await sendersIn(begunList)
     const stuck = await sendersIn(stuckList)
     if (begun.every(sender => stuck.includes(sender))) return
-    await pause(realSurroundings, drainMs.poll, dependencies.signal)
+    await pause(realEnvironment, drainMs.poll, dependencies.signal)
   }
 }
 

@@ -9,7 +9,7 @@
  */
 import { Counts } from '../../dynamo/core/containers/counts.ts'
 import { actionTurnsMax, actionTurnsOfUserMax } from '../../dynamo/core/limits.ts'
-import type { Surroundings } from '../../store/support/surroundings.ts'
+import type { Environment } from '../../store/support/environment.ts'
 
 /** How long a permit counts against the global limit. */
 const globalPermitMs = 1000
@@ -20,14 +20,14 @@ export interface Permit {
 }
 
 export class FairSemaphore {
-  readonly #surroundings: Pick<Surroundings, 'schedule'>
+  readonly #surroundings: Pick<Environment, 'schedule'>
   readonly #heldByUser = new Counts<string>()
   readonly #heldByName = new Counts<string>()
   readonly #globalPermits = new Set<Permit>()
   /** By name, and then by user. Whichever has waited longest comes first. */
   readonly #waiting = new Map<string, Map<string, (() => void)[]>>()
 
-  constructor(surroundings: Pick<Surroundings, 'schedule'>) {
+  constructor(surroundings: Pick<Environment, 'schedule'>) {
     this.#surroundings = surroundings
   }
 

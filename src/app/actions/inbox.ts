@@ -10,7 +10,7 @@ import type { SyncState } from '../../store/api/sync.ts'
 import { actionsName, inboxGroupOf, inboxList } from '../keys/action-keys.ts'
 import { keyBytes } from '../../store/support/key-input.ts'
 import { until, type Live } from '../../store/support/live.ts'
-import type { Surroundings } from '../../store/support/surroundings.ts'
+import type { Environment } from '../../store/support/environment.ts'
 import { EarlierWork } from './earlier-work.ts'
 import { mergedInbox, pageCodec, removalCodec } from './inbox-value.ts'
 import { anyJson, withoutHeld, retriesMax, type StoredAction } from './stored.ts'
@@ -37,7 +37,7 @@ export class Inbox {
   #nextBatch: { readonly additions: Addition[]; readonly stored: Promise<List> } | undefined
   #lastFlush: Promise<unknown> = Promise.resolve()
 
-  constructor(peer: Peer, surroundings: Surroundings, sender: string, signal: AbortSignal) {
+  constructor(peer: Peer, surroundings: Environment, sender: string, signal: AbortSignal) {
     const group = inboxGroupOf(sender)
     const open = (codec: Codec<List>): CodecCollection<List> =>
       peer.collection<List>(actionsName, { codec, merge: mergedInbox }).in(group)

@@ -13,7 +13,7 @@ import { OptionReader } from '../../store/support/option-reader.ts'
 import { pause } from '../../store/support/pause.ts'
 import { isRemoval, removalMark } from '../keys/removal-keys.ts'
 import { endingWith } from '../runtime/stopping.ts'
-import type { Surroundings } from '../../store/support/surroundings.ts'
+import type { Environment } from '../../store/support/environment.ts'
 import { following } from '../runtime/work.ts'
 import { workOfActions } from './actions-part.ts'
 import { Answers } from './answers.ts'
@@ -38,7 +38,7 @@ const retryMs = 1000
 const lingeringBytesMax = 1024
 
 export class PageActions implements Actions {
-  readonly #surroundings: Surroundings
+  readonly #surroundings: Environment
   readonly #inbox: Inbox
   readonly #answers: Answers
   /** The actions of this tab whose `send` is under way. The inbox may not show them yet. */
@@ -57,7 +57,7 @@ export class PageActions implements Actions {
   #isRemoving = false
   #isUpdateDue = false
 
-  constructor(surroundings: Surroundings, peer: Peer, sender: string) {
+  constructor(surroundings: Environment, peer: Peer, sender: string) {
     this.#surroundings = surroundings
     const { signal } = endingWith(peer)
     this.#inbox = new Inbox(peer, surroundings, sender, signal)

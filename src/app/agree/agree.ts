@@ -13,7 +13,7 @@ import { json } from '../../store/peer/collections/json-codec.ts'
 import { backedUp } from '../../store/extension/hooks.ts'
 import { keyBytes, mustFit } from '../../store/support/key-input.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
-import { realSurroundings, type Surroundings } from '../../store/support/surroundings.ts'
+import { realEnvironment, type Environment } from '../../store/support/environment.ts'
 import { kindOf } from '../../store/support/text.ts'
 import { includes, type Ballot, type Lineage } from './ballots.ts'
 import { Proposer } from './paxos.ts'
@@ -65,11 +65,11 @@ export function agree<Value = Json>(
   change: (value: Value | undefined) => Value,
   options?: AgreeOptions
 ): Promise<Value> {
-  return agreeIn(realSurroundings, peer, key, change, options)
+  return agreeIn(realEnvironment, peer, key, change, options)
 }
 
 export async function agreeIn<Value>(
-  surroundings: Surroundings,
+  surroundings: Environment,
   peer: Peer,
   key: KeyInput,
   change: (value: Value | undefined) => Value,

@@ -14,7 +14,7 @@ import type { Context, KeyInput } from '../../store/api/keys.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { json } from '../../store/peer/collections/json-codec.ts'
 import { pause } from '../../store/support/pause.ts'
-import type { Surroundings } from '../../store/support/surroundings.ts'
+import type { Environment } from '../../store/support/environment.ts'
 import { authorBytes, compare, continued, isBallot, type Ballot, type Lineage } from './ballots.ts'
 import { isFullyReplicated } from '../../dynamo/core/ring/full-replication.ts'
 
@@ -55,7 +55,7 @@ export interface StateStore {
 
 export interface ProposerDependencies {
   readonly peer: Peer
-  readonly surroundings: Surroundings
+  readonly surroundings: Environment
   readonly signal: AbortSignal
 }
 
@@ -171,7 +171,7 @@ export class Proposer<Value> extends Paxos<Value> {
 }
 
 /** How all tie-breakers of this proposer begin. */
-export function authorOf(proposer: object, surroundings: Surroundings): string {
+export function authorOf(proposer: object, surroundings: Environment): string {
   const author = authors.get(proposer) ?? toHex(surroundings.randomBytes(authorBytes))
   authors.set(proposer, author)
   return author

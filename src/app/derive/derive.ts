@@ -1,7 +1,7 @@
 /** The public call `derive`. */
 import type { Peer } from '../../store/api/peer.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
-import { realSurroundings } from '../../store/support/surroundings.ts'
+import { realEnvironment } from '../../store/support/environment.ts'
 import { Deriver } from './deriver.ts'
 import { takeOver } from './takeover.ts'
 import type { Derivation, DeriveOptions } from './types.ts'
@@ -43,7 +43,7 @@ export function derive<Source, Value, Group = undefined>(
   reader.finish()
   const own = { ...options }
   const start = (): Derivation =>
-    new Deriver(realSurroundings, peer, viewOf(own), onError as typeof printDeriveError)
+    new Deriver(realEnvironment, peer, viewOf(own), onError as typeof printDeriveError)
   const { from, fromGroups, into, intoGroups = [''], rows } = own
   const groups: unknown =
     'changes' in intoGroups ? Reflect.get(intoGroups, 'list') : intoGroups.toSorted()

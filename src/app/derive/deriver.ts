@@ -5,7 +5,7 @@ import { holdUpStop } from '../../store/extension/hooks.ts'
 import { Mutex } from '../../store/support/mutex.ts'
 import { pause } from '../../store/support/pause.ts'
 import { forEachConcurrently, Semaphore } from '../../store/support/semaphore.ts'
-import type { Surroundings } from '../../store/support/surroundings.ts'
+import type { Environment } from '../../store/support/environment.ts'
 import type { ChangeFeed } from './change-feed.ts'
 import { CheckpointStore, type Checkpoint } from './checkpoint.ts'
 import { digestOf } from './digest.ts'
@@ -41,7 +41,7 @@ export class Deriver implements Derivation {
   #stopped: Promise<void> | undefined
 
   constructor(
-    surroundings: Surroundings,
+    surroundings: Environment,
     peer: Peer,
     view: View,
     onError: (error: unknown) => unknown

@@ -2,7 +2,7 @@
 import { jitteredBackoffMs, type Backoff } from '../../dynamo/core/backoff.ts'
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import type { Surroundings } from '../../store/support/surroundings.ts'
+import type { Environment } from '../../store/support/environment.ts'
 import { endingWith } from '../runtime/stopping.ts'
 
 const backoff: Backoff = { firstMs: 1000, longestMs: 60_000 }
@@ -14,7 +14,7 @@ export const hasCode = (error: unknown, code: RegExp): boolean =>
 
 export class Lifetime {
   readonly peer: Peer
-  readonly surroundings: Surroundings
+  readonly surroundings: Environment
   readonly signal: AbortSignal
   readonly startedAtMs: number
   errors = 0
@@ -22,7 +22,7 @@ export class Lifetime {
   readonly #onError: (error: unknown) => unknown
   readonly #waiters = new Set<() => void>()
 
-  constructor(surroundings: Surroundings, peer: Peer, onError: (error: unknown) => unknown) {
+  constructor(surroundings: Environment, peer: Peer, onError: (error: unknown) => unknown) {
     this.peer = peer
     this.surroundings = surroundings
     this.startedAtMs = Math.floor(surroundings.wallMs())

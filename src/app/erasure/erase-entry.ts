@@ -8,7 +8,7 @@ import { backedUp } from '../../store/extension/hooks.ts'
 import { trackAuthors, writingAs } from '../../store/extension/write-author.ts'
 import { keyBytes } from '../../store/support/key-input.ts'
 import { pause } from '../../store/support/pause.ts'
-import { realSurroundings } from '../../store/support/surroundings.ts'
+import { realEnvironment } from '../../store/support/environment.ts'
 import { majorityOf } from '../agree/paxos.ts'
 import { deriveHooksOf } from '../derive/row-histories.ts'
 import { hasCode } from '../derive/lifetime.ts'
@@ -47,7 +47,7 @@ export async function eraseEntry(
     // delete of a derived row.
     const isAlone = peer.members().every(({ self }) => self)
     if (!hadEvents && isAlone && (await derivedRows()).length === 0) return
-    await pause(realSurroundings, lastWritesMs)
+    await pause(realEnvironment, lastWritesMs)
     await eraseOnce(peer, collection.list, id)
     await forEachConcurrently(await derivedRows(), ([list, rowId]) => eraseRow(peer, list, rowId))
   })

@@ -7,7 +7,7 @@ import { isStoreError } from '../../dynamo/core/errors.ts'
 import type { Codec, CodecCollection } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { json } from '../../store/peer/collections/json-codec.ts'
-import { realSurroundings } from '../../store/support/surroundings.ts'
+import { realEnvironment } from '../../store/support/environment.ts'
 import { reasonOf } from '../../store/support/text.ts'
 import { majorityOf } from '../agree/paxos.ts'
 import { randomDigits } from '../model/ids.ts'
@@ -86,7 +86,7 @@ export class OrderWorker {
 
   /** Another back end may have completed it, or its command may have withdrawn it. */
   async #process(id: string, listed: Order): Promise<number> {
-    const leftMs = ({ dueAt = 0 }: Order): number => dueAt - realSurroundings.wallMs()
+    const leftMs = ({ dueAt = 0 }: Order): number => dueAt - realEnvironment.wallMs()
     if (this.#running.has(id) || leftMs(listed) > 0) return Math.max(leftMs(listed), deleteLagMs)
     const { value: order } = await this.#orders.get(id, majorityOf(this.#dependencies.peer).read)
     if (order !== undefined && leftMs(order) <= 0) await this.#complete(id, order)
@@ -97,7 +97,7 @@ export class OrderWorker {
     const { carryOut, signal } = this.#dependencies
     const answer = async (next: Answer): Promise<void> => {
       if (order.isAwaited !== true) return
-      const expiresAt = Math.ceil(realSurroundings.wallMs()) + answerTtlMs
+      const expiresAt = Math.ceil(realEnvironment.wallMs()) + answerTtlMs
       await this.#answers.update(id, old => bestOf([old ?? next, next]), { expiresAt })
     }
     await answer({})

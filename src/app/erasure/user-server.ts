@@ -5,7 +5,7 @@ import { backedUp } from '../../store/extension/hooks.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
 import { pause } from '../../store/support/pause.ts'
 import { endingWith } from '../runtime/stopping.ts'
-import { realSurroundings } from '../../store/support/surroundings.ts'
+import { realEnvironment } from '../../store/support/environment.ts'
 import { utf8, utf8Bytes } from '../../store/support/text.ts'
 import { mustBeUser } from '../../store/support/user-name.ts'
 import { majorityOf } from '../agree/paxos.ts'
@@ -62,11 +62,11 @@ export function serveUsersOn(
     await sessions.renew(user)
     // With the order and the lock in the continuous backup, a restored back end erases her again.
     await backedUp(peer)
-    await pause(realSurroundings, lastWritesMs, signal)
+    await pause(realEnvironment, lastWritesMs, signal)
     const erasure = await data.survey()
     await onErase?.(user, { eraseGroup: eraseCovered })
     await data.erase()
-    const dueAt = Math.ceil(realSurroundings.wallMs()) + sweepAfterMs
+    const dueAt = Math.ceil(realEnvironment.wallMs()) + sweepAfterMs
     await worker.store(`${hashOf(user)}:${entries}`, { type: 'sweep', user, entries, dueAt })
     return erasure
   }
@@ -82,7 +82,7 @@ export function serveUsersOn(
     if (!(await isErased(user, read))) return
     for (const [id, { type }] of orders) if (type === 'sweep') await worker.remove(id)
     // Her generation is erased too, and the first one covers teams that she has founded.
-    await memberships?.endGeneration(user, Math.floor(realSurroundings.wallMs() / 1000))
+    await memberships?.endGeneration(user, Math.floor(realEnvironment.wallMs() / 1000))
     await peer.delete(erasedKey(user), null, { ...write, force: true })
   }
 

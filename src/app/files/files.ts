@@ -8,7 +8,7 @@ import type { Peer } from '../../store/api/peer.ts'
 import { cell, until, type Live } from '../../store/support/live.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
 import { pause } from '../../store/support/pause.ts'
-import { realSurroundings } from '../../store/support/surroundings.ts'
+import { realEnvironment } from '../../store/support/environment.ts'
 import { mustBeUser } from '../../store/support/user-name.ts'
 import { noWork } from '../runtime/work.ts'
 import { Cache } from './cache.ts'
@@ -255,7 +255,7 @@ class DeviceFiles implements Files {
     const timer = new AbortController()
     await Promise.race([
       this.#reconciler.findAllLost().catch(() => {}),
-      pause(realSurroundings, verifyMsMax, timer.signal)
+      pause(realEnvironment, verifyMsMax, timer.signal)
     ])
     timer.abort()
   }

@@ -10,7 +10,7 @@
  */
 import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
 import { pause } from '../../store/support/pause.ts'
-import { realSurroundings } from '../../store/support/surroundings.ts'
+import { realEnvironment } from '../../store/support/environment.ts'
 import type { Deletions } from './deletions.ts'
 import { diskError, isDelete, isUnsentCopyOf, recentMs, type Row } from './device.ts'
 import type { RowCache } from './row-cache.ts'
@@ -87,7 +87,7 @@ export class Reconciler {
       const { signal } = this.#woken
       this.#attemptsLeft -= 1
       if ((await this.once()) && !signal.aborted) break
-      await pause(realSurroundings, jitteredBackoffMs(realSurroundings, failures, backoff), signal)
+      await pause(realEnvironment, jitteredBackoffMs(realEnvironment, failures, backoff), signal)
     }
     this.#woken = undefined
   }

@@ -2,7 +2,7 @@
 import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
 import { StoreError, type ErrorCode } from '../../dynamo/core/errors.ts'
 import { pause } from '../../store/support/pause.ts'
-import { realSurroundings } from '../../store/support/surroundings.ts'
+import { realEnvironment } from '../../store/support/environment.ts'
 import { until } from '../../store/support/live.ts'
 import type { Cache } from './cache.ts'
 import type { Deletions } from './deletions.ts'
@@ -248,7 +248,7 @@ export class Sender {
       'sent' in peer
         ? peer.sent({ exceptActions: true, signal }).catch(() => undefined)
         : until(peer.sync(), state => state === 'on the server' || state === 'refused', signal),
-      pause(realSurroundings, writesWaitMs, signal)
+      pause(realEnvironment, writesWaitMs, signal)
     ])
     over.abort()
   }
@@ -278,5 +278,5 @@ export function unsentOf(rows: readonly Row[]): Row[] {
 
 /** Waits after the failure with this number, from 1. */
 export function pauseAfter(failures: number, signal: AbortSignal): Promise<void> {
-  return pause(realSurroundings, jitteredBackoffMs(realSurroundings, failures, backoff), signal)
+  return pause(realEnvironment, jitteredBackoffMs(realEnvironment, failures, backoff), signal)
 }

@@ -5,7 +5,7 @@
  */
 import type { Channel, Origin } from '../../dynamo/ports/origin.ts'
 import { pause } from '../../store/support/pause.ts'
-import { realSurroundings } from '../../store/support/surroundings.ts'
+import { realEnvironment } from '../../store/support/environment.ts'
 
 const pingEveryMs = 1000
 /** Pings are counted, and not seconds, because the tab that asks may be frozen meanwhile. */
@@ -80,7 +80,7 @@ export class SendingLock {
 
   async #whileAlive(ended: AbortSignal): Promise<void> {
     for (this.#unanswered = 0; ; this.#unanswered++) {
-      await pause(realSurroundings, pingEveryMs, ended)
+      await pause(realEnvironment, pingEveryMs, ended)
       if (ended.aborted || this.#unanswered >= unansweredMax) return
       this.#channel.post('who sends?')
     }

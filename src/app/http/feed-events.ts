@@ -9,7 +9,7 @@
 import type { ListChanges } from '../../store/api/changes.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
 import { pause } from '../../store/support/pause.ts'
-import { realSurroundings } from '../../store/support/surroundings.ts'
+import { realEnvironment } from '../../store/support/environment.ts'
 import { smallBytesMax } from './request-limiter.ts'
 import type { Call } from './call.ts'
 import { bytesIn, jsonObject } from './json-bytes.ts'
@@ -80,7 +80,7 @@ export class FeedEvents {
     this.#reserves = !this.#isCurrent && (this.#reserves || !call.isSmall())
     call.hold(0)
     while (this.#reserves && !this.#tryHold(reservedBytes) && !this.#ended.aborted)
-      await pause(realSurroundings, capacityPollMs)
+      await pause(realEnvironment, capacityPollMs)
     if (!this.#isCurrent) return call.withReadPermit(async () => this.#eventOf(await this.#read()))
     const page = await this.#read()
     if (page === undefined || page.bytes <= smallBytesMax) return this.#eventOf(page)

@@ -4,7 +4,7 @@ import type { Peer } from '../../store/api/peer.ts'
 import { captureWrites } from '../runtime/write-check.ts'
 import { backedUp } from '../../store/extension/hooks.ts'
 import { endingWith } from '../runtime/stopping.ts'
-import { realSurroundings, type Surroundings } from '../../store/support/surroundings.ts'
+import { realEnvironment, type Environment } from '../../store/support/environment.ts'
 import { trackAuthors } from '../../store/extension/write-author.ts'
 import { printFailure } from '../actions/calls.ts'
 import { jobHooksOf } from '../actions/job-starts.ts'
@@ -28,7 +28,7 @@ export interface BackgroundDependencies {
   readonly teams: InnerTeamServer | undefined
   readonly namesUnder: NamesUnder
   readonly onError: ((error: unknown) => void) | undefined
-  readonly surroundings?: Surroundings
+  readonly surroundings?: Environment
   readonly nowMs?: () => number
 }
 
@@ -103,7 +103,7 @@ export function keepHistories(given: BackgroundDependencies): Worker | undefined
 }
 
 function workerDependencies(given: BackgroundDependencies, declared: Declared): WorkerDependencies {
-  const { peer, teams, surroundings = realSurroundings, onError = printFailure } = given
+  const { peer, teams, surroundings = realEnvironment, onError = printFailure } = given
   const { nowMs = () => surroundings.wallMs() } = given
   const model = teams?.memberships.rules.model
   const counts = teams?.enforcement.counts

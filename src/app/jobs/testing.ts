@@ -2,7 +2,7 @@
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { pause } from '../../store/support/pause.ts'
 import { endingWith } from '../runtime/stopping.ts'
-import { realSurroundings } from '../../store/support/surroundings.ts'
+import { realEnvironment } from '../../store/support/environment.ts'
 import { startBackground, type BackgroundDependencies } from './background.ts'
 import type { Declared } from './declarations.ts'
 import type { Jobs } from './types.ts'
@@ -22,7 +22,7 @@ export function testBackground(
   sent: () => Promise<unknown>
 ): TestBackground {
   let aheadMs = 0
-  const nowMs = (): number => realSurroundings.wallMs() + aheadMs
+  const nowMs = (): number => realEnvironment.wallMs() + aheadMs
   // A hook computes the time of a reminder from `at`, so that moves with the clock of the jobs.
   const hooks = new Map(declared.hooks)
   for (const [name, hook] of declared.hooks)
@@ -42,10 +42,10 @@ export function testBackground(
     // A hook may change the source of a derived list, and that list may have a hook.
     for (let before = -1; before !== rowsWritten();) {
       before = rowsWritten()
-      while ((await worker?.isSettled()) === false) await pause(realSurroundings, lookMs, signal)
+      while ((await worker?.isSettled()) === false) await pause(realEnvironment, lookMs, signal)
       for (const derivation of derivations) await derivation.caughtUp()
     }
-    while ((capture?.recorder.pendingChecks ?? 0) > 0) await pause(realSurroundings, lookMs, signal)
+    while ((capture?.recorder.pendingChecks ?? 0) > 0) await pause(realEnvironment, lookMs, signal)
   }
 
   async function advanceClock(to: number | Date): Promise<void> {

@@ -11,7 +11,7 @@ import { KeyedMutex } from '../../store/support/mutex.ts'
 import { backedUp } from '../../store/extension/hooks.ts'
 import { lastRestore } from '../../store/support/restore-mark.ts'
 import { isSameData } from '../../store/support/same-data.ts'
-import { realSurroundings } from '../../store/support/surroundings.ts'
+import { realEnvironment } from '../../store/support/environment.ts'
 import { agree } from '../agree/agree.ts'
 import { majorityOf, type Majority } from '../agree/paxos.ts'
 import { erasedKey } from './erasure-orders.ts'
@@ -117,7 +117,7 @@ export class Memberships {
     ])
     // Each call of `agree` leaves a key for good, also for a team that somebody has made up.
     if (rows.length === 0 && change.type !== 'found') return { refusal: 'no team' }
-    const request = { id, change, by, fullUsers, erasedUsers, nowMs: realSurroundings.wallMs() }
+    const request = { id, change, by, fullUsers, erasedUsers, nowMs: realEnvironment.wallMs() }
     // The function may run several times, and the run that counts need not be the last one.
     const outcomes = new Map<Roster | undefined, Outcome>()
     const agreed = await this.#agreeOn(team, rows, old => {
@@ -174,7 +174,7 @@ export class Memberships {
     const list = userListOf(this.peer, user)
     const { version = 0 } = (await list.get(generationId, this.strict)).value ?? {}
     if (version > ended) return version
-    const next = Math.max(ended + 1, Math.floor(realSurroundings.wallMs() / 1000))
+    const next = Math.max(ended + 1, Math.floor(realEnvironment.wallMs() / 1000))
     await this.#write(list, generationId, () => ({ version: next }), true)
     return next
   }
@@ -310,7 +310,7 @@ export class Memberships {
     const { read, write } = majorityOf(this.peer)
     const expiresAt = isPermanent
       ? Infinity
-      : Math.ceil(realSurroundings.wallMs()) + teamLimits.pastMemberMs
+      : Math.ceil(realEnvironment.wallMs()) + teamLimits.pastMemberMs
     // A row that is right is written again, since a crash may have left it at one server only.
     const change = (old: Row | undefined): Row | undefined => {
       const row = rowOf(old)

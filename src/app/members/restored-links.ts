@@ -7,7 +7,7 @@ import { reservedKeys } from '../keys/reserved-keys.ts'
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import { pause } from '../../store/support/pause.ts'
 import { lastRestore } from '../../store/support/restore-mark.ts'
-import { realSurroundings } from '../../store/support/surroundings.ts'
+import { realEnvironment } from '../../store/support/environment.ts'
 import type { Worker } from '../runtime/durable-queue.ts'
 import { forEachConcurrently, type Memberships } from './memberships.ts'
 import { aboutId, allTeamsOf, teamListOf } from './stored.ts'
@@ -31,7 +31,7 @@ export async function settleRestoredLinks(
       const isOutage = isStoreError(error) && ['QuorumError', 'ClosedError'].includes(error.class)
       if (!isOutage && !signal.aborted) onError(error)
     }
-    await pause(realSurroundings, jitteredBackoffMs(realSurroundings, failures, backoff), signal)
+    await pause(realEnvironment, jitteredBackoffMs(realEnvironment, failures, backoff), signal)
   }
 }
 

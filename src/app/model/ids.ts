@@ -3,7 +3,7 @@ import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../dynamo/core/bytes/hash.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { endingOf, userOfId } from '../../store/support/own-id.ts'
-import { realSurroundings } from '../../store/support/surroundings.ts'
+import { realEnvironment } from '../../store/support/environment.ts'
 import { kindOf, utf8 } from '../../store/support/text.ts'
 import { userInKey } from '../../store/support/user-name.ts'
 
@@ -24,7 +24,7 @@ let lastMs = 0
  */
 export function ownId(user: string, name?: string): string {
   if (name === undefined) {
-    lastMs = Math.max(Math.floor(realSurroundings.wallMs()), lastMs + 1)
+    lastMs = Math.max(Math.floor(realEnvironment.wallMs()), lastMs + 1)
     return `${lastMs.toString(36).padStart(9, '0')}-${randomDigits()}${endingOf(user)}`
   }
   if (typeof name === 'string') return name + endingOf(user)
@@ -89,7 +89,7 @@ export const teamOfName = (name: string): string | undefined =>
   /^[^:/]+:(\w[\w-]*(?:\\:[\da-z]{8})?)(?:[:/]|$)/.exec(name)?.[1]?.replace('\\', '')
 
 export function randomDigits(): string {
-  return digitsOf(realSurroundings.randomBytes(8)).padStart(8, '0').slice(-8)
+  return digitsOf(realEnvironment.randomBytes(8)).padStart(8, '0').slice(-8)
 }
 
 const digitsOf = (bytes: Uint8Array): string => BigInt(`0x${toHex(bytes)}`).toString(36)

@@ -7,7 +7,7 @@ import { isLogName } from '../../dynamo/core/document-log.ts'
 import { grantsOver, type Grant } from '../../dynamo/core/members/grants.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
 import type { CheckedWrite, Validator, Verdict } from '../../dynamo/core/write-check.ts'
-import { realSurroundings } from '../../store/support/surroundings.ts'
+import { realEnvironment } from '../../store/support/environment.ts'
 import { utf8 } from '../../store/support/text.ts'
 import { listOf } from '../model/ids.ts'
 import { teamListName } from '../members/stored.ts'
@@ -45,7 +45,7 @@ export function spaceJudge(counts: Counts): Validator {
 
   function dailyUsageOf(name: AccountName): DailyUsage {
     const last = recent.get(name)
-    const nowMs = realSurroundings.monotonicMs()
+    const nowMs = realEnvironment.monotonicMs()
     if (last !== undefined && nowMs - last.sinceMs < dayMs) return last
     const usage = { sinceMs: nowMs, tombstoneBytes: 0, overdraftBytes: 0 }
     recent.set(name, usage)

@@ -6,7 +6,7 @@ import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
 import type { CheckedWrite } from '../../dynamo/core/write-check.ts'
-import { realSurroundings } from '../../store/support/surroundings.ts'
+import { realEnvironment } from '../../store/support/environment.ts'
 import { segmentOfUser } from '../files/reference.ts'
 import { teamOfName } from '../model/ids.ts'
 import type { Worker } from '../runtime/durable-queue.ts'
@@ -199,7 +199,7 @@ export class Counts {
     const { ledger } = this
     await ledger.loaded
     const [kind, id] = partsOfAccount(name)
-    const startMs = realSurroundings.monotonicMs()
+    const startMs = realEnvironment.monotonicMs()
     const roles = kind === 'team' ? await rolesIn(this.#dependencies.peer, id) : undefined
     if (roles?.size === 0) {
       const gone = ledger.get(name)
@@ -213,7 +213,7 @@ export class Counts {
     if (files) for (const [cell] of cellsOf(account.row, '/')) users.add(cell.slice(1))
     const hasNewFiles = await this.#countFiles(account, users)
     const hasNewCount = entries && (await this.#countStored(account))
-    if (entries) local.tookMs = realSurroundings.monotonicMs() - startMs
+    if (entries) local.tookMs = realEnvironment.monotonicMs() - startMs
     // The row of a team also says that the team exists.
     if (kind !== 'team' && account.bytes + account.historyBytes === 0) await ledger.drop(account)
     else if (hasNewFiles || hasNewCount) await ledger.save(account)

@@ -4,7 +4,7 @@
  * keeps its place.
  */
 import { reservedKeys } from '../keys/reserved-keys.ts'
-import { realSurroundings } from '../../store/support/surroundings.ts'
+import { realEnvironment } from '../../store/support/environment.ts'
 import { agree } from '../agree/agree.ts'
 import { generationOf, hashOf } from '../model/ids.ts'
 import { forEachConcurrently, type Memberships } from '../members/memberships.ts'
@@ -30,7 +30,7 @@ export async function takePlace(
   if (foundedMax === undefined) return undefined
   if (foundedMax === 0) return 'no founding'
   const key = `${reservedKeys.teamState}founded:${hashOf(user)}`
-  const nowMs = Math.floor(realSurroundings.wallMs())
+  const nowMs = Math.floor(realEnvironment.wallMs())
   // She may have founded these before the app had the quota.
   const held = membershipsIn(await memberships.rowsOfUser(user))
     .filter(({ id }) => generationOf(id, user) !== undefined)

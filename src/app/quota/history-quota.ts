@@ -6,7 +6,7 @@
  */
 import type { Peer } from '../../store/api/peer.ts'
 import { hooksOf } from '../../store/extension/hooks.ts'
-import { realSurroundings } from '../../store/support/surroundings.ts'
+import { realEnvironment } from '../../store/support/environment.ts'
 import type { Account } from './ledger.ts'
 
 const nearlyFullShare = 0.8
@@ -44,7 +44,7 @@ export class HistoryQuota {
     const isFull = historyBytes >= bytesMax
     const warning = isFull ? warnings.full : warnings.nearlyFull
     const last = this.#logged.get(account)
-    const atMs = realSurroundings.monotonicMs()
+    const atMs = realEnvironment.monotonicMs()
     if (last?.warning !== warning || atMs - last.atMs >= repeatMs) {
       this.#logged.set(account, { warning, atMs })
       hooksOf(this.#peer).engine?.logger.warn(warning, { account: name, historyBytes, bytesMax })

@@ -7,7 +7,7 @@ import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { KeyedMutex } from '../../store/support/mutex.ts'
 import { pause } from '../../store/support/pause.ts'
-import { realSurroundings } from '../../store/support/surroundings.ts'
+import { realEnvironment } from '../../store/support/environment.ts'
 import { randomDigits } from '../model/ids.ts'
 import type { Worker } from '../runtime/durable-queue.ts'
 import { partsOfAccount, type AccountName } from './accounts.ts'
@@ -179,7 +179,7 @@ export class Ledger {
     const { signal, onError } = this.#worker
     if (signal.aborted || (this.#timers.get(account)?.delayMs ?? Infinity) <= delayMs) return
     this.#cancel(account)
-    const cancel = realSurroundings.schedule(delayMs, () => void this.save(account).catch(onError))
+    const cancel = realEnvironment.schedule(delayMs, () => void this.save(account).catch(onError))
     this.#timers.set(account, { delayMs, cancel })
   }
 
@@ -200,11 +200,7 @@ export class Ledger {
         return
       } catch (error) {
         onError(error)
-        await pause(
-          realSurroundings,
-          jitteredBackoffMs(realSurroundings, failures, backoff),
-          signal
-        )
+        await pause(realEnvironment, jitteredBackoffMs(realEnvironment, failures, backoff), signal)
       }
   }
 
@@ -219,7 +215,7 @@ export class Ledger {
 
 /** Versions are times, so a cell that has left its row comes back above its old values. */
 function cellAfter(old: Cell | undefined, bytes: number | null): Cell {
-  return [Math.max((old?.[0] ?? 0) + 1, Math.floor(realSurroundings.wallMs())), bytes]
+  return [Math.max((old?.[0] ?? 0) + 1, Math.floor(realEnvironment.wallMs())), bytes]
 }
 
 const isOutdated = (row: Row, name: string): boolean =>

@@ -3,7 +3,7 @@
  * queue has a duty cycle: it idles for a multiple of the time that its last recount took.
  */
 import { KeyedMutex } from '../../store/support/mutex.ts'
-import { realSurroundings } from '../../store/support/surroundings.ts'
+import { realEnvironment } from '../../store/support/environment.ts'
 import type { Worker } from '../runtime/durable-queue.ts'
 import type { AccountName } from './accounts.ts'
 
@@ -93,21 +93,21 @@ export class Recounts {
   #schedule(queue: RecountQueue): void {
     if (queue.isBusy || queue.waiting.size === 0 || this.#worker.signal.aborted) return
     queue.isBusy = true
-    const delayMs = Math.max(queue.readyAtMs - realSurroundings.monotonicMs(), queue.delayMs)
-    queue.cancel = realSurroundings.schedule(delayMs, () => void this.#next(queue))
+    const delayMs = Math.max(queue.readyAtMs - realEnvironment.monotonicMs(), queue.delayMs)
+    queue.cancel = realEnvironment.schedule(delayMs, () => void this.#next(queue))
   }
 
   async #next(queue: RecountQueue): Promise<void> {
     const [name] = queue.waiting
-    const startMs = realSurroundings.monotonicMs()
+    const startMs = realEnvironment.monotonicMs()
     let idleMs = afterFailureMs
     try {
       if (name !== undefined) await this.finish(name)
-      idleMs = (realSurroundings.monotonicMs() - startMs) * queue.idleFactor
+      idleMs = (realEnvironment.monotonicMs() - startMs) * queue.idleFactor
     } catch (error) {
       this.#worker.onError(error)
     }
-    queue.readyAtMs = realSurroundings.monotonicMs() + idleMs
+    queue.readyAtMs = realEnvironment.monotonicMs() + idleMs
     queue.isBusy = false
     this.#schedule(queue)
   }

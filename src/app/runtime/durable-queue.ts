@@ -5,7 +5,7 @@
 import type { CodecCollection } from '../../store/api/collections.ts'
 import { Lanes, type Lane } from './lanes.ts'
 import { isSameData } from '../../store/support/same-data.ts'
-import { realSurroundings } from '../../store/support/surroundings.ts'
+import { realEnvironment } from '../../store/support/environment.ts'
 
 export interface DurableQueue<Row> {
   readonly list: CodecCollection<Row>
@@ -48,7 +48,7 @@ export function processQueue<Row>(
 
   const backoff = { firstMs: 2000, longestMs: 300_000 }
   const lanes = new Lanes({
-    surroundings: realSurroundings,
+    surroundings: realEnvironment,
     signal,
     atOnce: 8,
     backoff,

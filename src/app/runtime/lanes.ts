@@ -3,7 +3,7 @@
  * concurrently, so a lane that keeps failing blocks no other.
  */
 import { jitteredBackoffMs, type Backoff } from '../../dynamo/core/backoff.ts'
-import type { Surroundings } from '../../store/support/surroundings.ts'
+import type { Environment } from '../../store/support/environment.ts'
 
 export interface Lane {
   readonly name: string
@@ -13,7 +13,7 @@ export interface Lane {
 }
 
 export interface LanesDependencies {
-  readonly surroundings: Surroundings
+  readonly surroundings: Environment
   /** No run begins after it has aborted. */
   readonly signal: AbortSignal
   /** The concurrency of each group. So a silent mail server delays no webhook. */

@@ -6,7 +6,7 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 import { BucketCalls } from '../../store/support/bucket-calls.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
 import { pause } from '../../store/support/pause.ts'
-import { realSurroundings } from '../../store/support/surroundings.ts'
+import { realEnvironment } from '../../store/support/environment.ts'
 import { reasonOf } from '../../store/support/text.ts'
 import { s3LocationOf, type Variable } from './backup/options.ts'
 import type { UploadsBackup } from './backup/saved-uploads.ts'
@@ -62,7 +62,7 @@ export async function keepPruning(
       if (!signal.aborted)
         warn(`Deleted files cannot be pruned from DYNAMESH_FILES for now. ${reasonOf(error)}`)
     })
-    await pause(realSurroundings, Math.min(pruneEveryMs, Math.ceil(retentionMs)), signal)
+    await pause(realEnvironment, Math.min(pruneEveryMs, Math.ceil(retentionMs)), signal)
   }
 }
 

@@ -6,7 +6,7 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 import { bareToken } from '../../dynamo/core/text/pasted-text.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { pause } from '../../store/support/pause.ts'
-import { realSurroundings } from '../../store/support/surroundings.ts'
+import { realEnvironment } from '../../store/support/environment.ts'
 import { checkWrites } from '../runtime/write-check.ts'
 import type { UploadsBackup } from './backup/saved-uploads.ts'
 import { nodejsListener } from '../http/nodejs-listener.ts'
@@ -77,7 +77,7 @@ export class RunningServer {
       services,
       isHealthy: () => store.isHealthy(),
       isReady: () => {
-        this.#readinessAskedAtMs = realSurroundings.monotonicMs()
+        this.#readinessAskedAtMs = realEnvironment.monotonicMs()
         return store.isReady()
       },
       tabWaitMs: () => store.tabWaitMs(),
@@ -161,15 +161,15 @@ export class RunningServer {
     const ended = new AbortController()
     let drained: Promise<unknown> | undefined
     if (machines.length > 0 && this.#store.isReady()) {
-      const drainMs = drainMsOf(realSurroundings.monotonicMs() - this.#readinessAskedAtMs)
+      const drainMs = drainMsOf(realEnvironment.monotonicMs() - this.#readinessAskedAtMs)
       // The actions end during the rest of the drain, so that a stop fits into 30 seconds.
-      drained = pause(realSurroundings, drainMs, ended.signal)
-      await pause(realSurroundings, drainMsMin, ended.signal)
+      drained = pause(realEnvironment, drainMs, ended.signal)
+      await pause(realEnvironment, drainMsMin, ended.signal)
     }
     const { actions, background } = this.#services
     const ending = Promise.allSettled([this.#earlierActions, actions?.stop(), background.stop()])
     void Promise.all([ending, drained]).then(() => ended.abort())
-    await pause(realSurroundings, actionsEndMs, ended.signal)
+    await pause(realEnvironment, actionsEndMs, ended.signal)
     this.#isStopped = true
     this.#services.teams?.stop()
     this.#services.users.stop()

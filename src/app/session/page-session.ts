@@ -3,7 +3,7 @@ import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { cell, until, type Cell, type Live } from '../../store/support/live.ts'
 import { Mutex } from '../../store/support/mutex.ts'
 import { pause } from '../../store/support/pause.ts'
-import { realSurroundings } from '../../store/support/surroundings.ts'
+import { realEnvironment } from '../../store/support/environment.ts'
 import type { ActionDefinitions } from '../actions/definition.ts'
 import { LoginMemory } from './login-memory.ts'
 import { pauseAfter } from './session.ts'
@@ -99,7 +99,7 @@ export class PageSession {
     do {
       await until(session.sync(), state => state !== 'saving', signal)
       // The app's next call begins as soon as its last one has resolved.
-      await pause(realSurroundings, 0, signal)
+      await pause(realEnvironment, 0, signal)
     } while (session.sync().snapshot() === 'saving' && !signal.aborted)
     if (!signal.aborted && session.login().snapshot() === 'ended') this.#show({ login: 'ended' })
   }

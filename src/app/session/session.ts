@@ -9,7 +9,7 @@ import type { SyncState } from '../../store/api/sync.ts'
 import type { Live } from '../../store/support/live.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
 import { pause } from '../../store/support/pause.ts'
-import { realSurroundings } from '../../store/support/surroundings.ts'
+import { realEnvironment } from '../../store/support/environment.ts'
 import { actionsOf } from '../actions/calls.ts'
 import type { Actions } from '../actions/types.ts'
 import { failureListeners } from '../files/remote.ts'
@@ -31,8 +31,8 @@ export interface Openers {
 
 /** Waits after the failure with this number, from 1, before the app server is asked again. */
 export function pauseAfter(failures: number, signal: AbortSignal): Promise<void> {
-  const waitMs = jitteredBackoffMs(realSurroundings, failures, { firstMs: 1000, longestMs: 5000 })
-  return pause(realSurroundings, waitMs, signal)
+  const waitMs = jitteredBackoffMs(realEnvironment, failures, { firstMs: 1000, longestMs: 5000 })
+  return pause(realEnvironment, waitMs, signal)
 }
 
 export async function openSessionOn(

@@ -1,6 +1,6 @@
 /** The action by which a page changes a team. */
 import type { StandardSchemaV1 } from '@standard-schema/spec'
-import { realSurroundings } from '../../store/support/surroundings.ts'
+import { realEnvironment } from '../../store/support/environment.ts'
 import { reasonOf as messageOf } from '../../store/support/text.ts'
 import { defineAction, refuse, type ActionDefinitions } from '../actions/definition.ts'
 import { takePlace } from '../quota/founding.ts'
@@ -87,5 +87,5 @@ export function inviting({
   role,
   lifetimeMs
 }: Omit<Extract<Input, { type: 'invite' }>, 'type' | 'team'>): Change {
-  return { type: 'invite', id, role, expiresAt: Math.floor(realSurroundings.wallMs()) + lifetimeMs }
+  return { type: 'invite', id, role, expiresAt: Math.floor(realEnvironment.wallMs()) + lifetimeMs }
 }

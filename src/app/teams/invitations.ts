@@ -9,7 +9,7 @@ import { ed25519 } from '@noble/curves/ed25519.js'
 import { fromHex, toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../dynamo/core/bytes/hash.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
-import { realSurroundings } from '../../store/support/surroundings.ts'
+import { realEnvironment } from '../../store/support/environment.ts'
 import { utf8 } from '../../store/support/text.ts'
 import { isTeamId } from '../model/ids.ts'
 import type { NewInvitation } from '../members/types.ts'
@@ -27,7 +27,7 @@ const signed = (team: string, user: string): Uint8Array =>
 
 /** The code has only characters that every part of a URL takes as they are. */
 export function newInvitation(team: string): NewInvitation {
-  const secret = toHex(realSurroundings.randomBytes(16))
+  const secret = toHex(realEnvironment.randomBytes(16))
   return { id: idOf(secret), code: `${team.replace(':', '~')}~${secret}` }
 }
 

@@ -4,7 +4,7 @@ import type { Peer } from '../../store/api/peer.ts'
 import { until, type Live } from '../../store/support/live.ts'
 import { isSameData } from '../../store/support/same-data.ts'
 import { endingWith } from '../runtime/stopping.ts'
-import { realSurroundings } from '../../store/support/surroundings.ts'
+import { realEnvironment } from '../../store/support/environment.ts'
 import { actionsOf } from '../actions/calls.ts'
 import type { Actions } from '../actions/types.ts'
 import type { OpenModel, PageUser } from '../model/checked-model.ts'
@@ -209,7 +209,7 @@ class PageTeams implements Teams, TeamDependencies {
       const { entries, isKnown, error } = shown
       const { invitations = [] } = entries.find(({ id }) => id === aboutId)?.value ?? {}
       const founder = { user: this.user, role: this.rules.founderRole, isLastAdmin: true }
-      const nowMs = realSurroundings.wallMs()
+      const nowMs = realEnvironment.wallMs()
       const state = isNew
         ? { members: [founder], invitations: [], isKnown: true, error: undefined }
         : {

@@ -10,7 +10,7 @@ import { Tables } from '../../integrations/better-auth/tables.ts'
 import { concatBytes } from '../../dynamo/core/bytes/bytes.ts'
 import type { KeyPart } from '../../store/api/keys.ts'
 import { keyBytes } from '../../store/support/key-input.ts'
-import { realSurroundings } from '../../store/support/surroundings.ts'
+import { realEnvironment } from '../../store/support/environment.ts'
 import { textOf, utf8 } from '../../store/support/text.ts'
 import type { Access } from './access.ts'
 
@@ -41,7 +41,7 @@ export async function accountsStore(access: Access, name: string): Promise<Store
       return { entries, next: last && concatBytes(last, Uint8Array.of(0)) }
     }
   }
-  return { peer, surroundings: realSurroundings, name: checkedName(name) }
+  return { peer, surroundings: realEnvironment, name: checkedName(name) }
 }
 
 /** The user who has this address, in any letter case, or this id. */

@@ -5,7 +5,7 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { backedUp, islandModeOf } from '../../store/extension/hooks.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
-import { realSurroundings } from '../../store/support/surroundings.ts'
+import { realEnvironment } from '../../store/support/environment.ts'
 import { mustHaveDurableOwners } from '../../app/agree/paxos.ts'
 import { callsOf } from './adapter-calls.ts'
 import { schemaOf } from './declared-schema.ts'
@@ -56,7 +56,7 @@ export function dynameshAdapter(
   const reader = new OptionReader('dynameshAdapter options', options, ['name'])
   const name = reader.text('name', defaultName, 256)
   reader.finish()
-  const store = { peer, surroundings: realSurroundings, name: checkedName(name) }
+  const store = { peer, surroundings: realEnvironment, name: checkedName(name) }
 
   return authOptions => {
     mustBeSupported(runningVersion())

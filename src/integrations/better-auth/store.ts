@@ -12,7 +12,7 @@ import type {
   RangeOptions,
   WriteOptions
 } from '../../store/api/requests.ts'
-import type { Surroundings } from '../../store/support/surroundings.ts'
+import type { Environment } from '../../store/support/environment.ts'
 import { majorityOf, oneReplica, type Majority } from '../../app/agree/paxos.ts'
 import { withMutex } from './peer-mutex.ts'
 
@@ -32,7 +32,7 @@ export interface AccountsPeer extends Pick<Peer, 'ring'> {
 
 export interface Store {
   readonly peer: AccountsPeer
-  readonly surroundings: Surroundings
+  readonly surroundings: Environment
   /** Which of the app's sets of accounts this is. */
   readonly name: string
   /** True for the read-only view of a machine in island mode, which asks only its own replica. */

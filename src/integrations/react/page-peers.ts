@@ -9,7 +9,7 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { pause } from '../../store/support/pause.ts'
-import { realSurroundings } from '../../store/support/surroundings.ts'
+import { realEnvironment } from '../../store/support/environment.ts'
 
 export type NamedPeerOptions = PeerOptions & { readonly storage: string }
 export type CreatePeer = (options: PeerOptions) => Promise<Peer>
@@ -114,7 +114,7 @@ async function stopWhenSent(
   signal: AbortSignal
 ): Promise<void> {
   for (let unusedMs = lingerMs; ; unusedMs += lingerMs) {
-    await pause(realSurroundings, lingerMs)
+    await pause(realEnvironment, lingerMs)
     if (signal.aborted || peer.status().state === 'stopped') return
     const isAlone = join === undefined && peer.members().length <= 1
     const mayStop =

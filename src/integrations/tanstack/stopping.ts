@@ -6,7 +6,7 @@
 import type { Peer } from '../../store/api/peer.ts'
 import { actionsName } from '../../app/keys/action-keys.ts'
 import { pause } from '../../store/support/pause.ts'
-import { realSurroundings } from '../../store/support/surroundings.ts'
+import { realEnvironment } from '../../store/support/environment.ts'
 import { holdUpStop, type BeforeStop } from '../../store/extension/hooks.ts'
 
 const checkEveryMs = 100
@@ -41,7 +41,7 @@ async function sent(peer: Peer, { timeoutMs, logger }: Parameters<BeforeStop>[0]
       quietMs = 0
     }
     if (left === 0 || quietMs >= timeoutMs || peer.status().connections.length === 0) break
-    await pause(realSurroundings, checkEveryMs)
+    await pause(realEnvironment, checkEveryMs)
     unsent = await writesOf(peer)
   }
   const writes = unsent.filter(({ state }) => state !== 'held').length

@@ -3,7 +3,7 @@ import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { pause } from './pause.ts'
 import { Semaphore } from './semaphore.ts'
-import { realSurroundings, type Surroundings } from './surroundings.ts'
+import { realEnvironment, type Environment } from './environment.ts'
 
 export interface Attempt {
   /** Aborts at the deadline. */
@@ -48,7 +48,7 @@ export const isTransient = (error: unknown): error is StoreError =>
 
 export class BucketCalls {
   readonly #semaphore: Semaphore
-  readonly #surroundings: Surroundings
+  readonly #environment: Environment
   readonly #attempts = new Set<AbortController>()
   #isClosed = false
   #answers = 0
@@ -57,10 +57,10 @@ export class BucketCalls {
 
   constructor(
     semaphore: Semaphore = new Semaphore(requestsAtOnce),
-    surroundings: Surroundings = realSurroundings
+    environment: Environment = realEnvironment
   ) {
     this.#semaphore = semaphore
-    this.#surroundings = surroundings
+    this.#environment = environment
   }
 
   /** Repeats `call` after its deadline and after a `transientError`, so it must be idempotent. */
@@ -74,8 +74,8 @@ export class BucketCalls {
       } catch (error) {
         if (!isTransient(error) || number === deadlineFactors.length) throw error
         const backoff = backoffs[error.details['transient'] as keyof typeof backoffs]
-        const pauseMs = jitteredBackoffMs(this.#surroundings, number, backoff)
-        await pause(this.#surroundings, pauseMs)
+        const pauseMs = jitteredBackoffMs(this.#environment, number, backoff)
+        await pause(this.#environment, pauseMs)
       }
     }
     throw closedError()
@@ -92,7 +92,7 @@ export class BucketCalls {
     { sentBytes = 0, extraMs = 0 }: CallSize,
     number: number
   ): Promise<Result> {
-    const surroundings = this.#surroundings
+    const environment = this.#environment
     const controller = new AbortController()
     const { signal } = controller
     const usualMs = firstDeadlineMs + sentBytes / bytesPerMs
@@ -104,7 +104,7 @@ export class BucketCalls {
       const answers = this.#answers
       cancelDeadline?.()
       if (signal.aborted) return
-      cancelDeadline = surroundings.schedule(deadlineMs, () => {
+      cancelDeadline = environment.schedule(deadlineMs, () => {
         // A queue that moves is no outage.
         if (isQueued && answers !== this.#answers) progressed()
         else controller.abort(silenceError(deadlineMs))
@@ -116,11 +116,11 @@ export class BucketCalls {
     progressed()
     // A call that ignores its signal, as one to a hanging disk does, keeps its permit until it ends.
     const answered = this.#semaphore.run(async () => {
-      const startMs = surroundings.monotonicMs()
+      const startMs = environment.monotonicMs()
       isQueued = false
       progressed()
       const result = await call({ signal, progressed, isLast: number === deadlineFactors.length })
-      const needed = (2 * (surroundings.monotonicMs() - startMs - extraMs)) / usualMs
+      const needed = (2 * (environment.monotonicMs() - startMs - extraMs)) / usualMs
       this.#factorMin = Math.min(Math.max(needed, this.#factorMin * 0.9), factorMax)
       this.#answers++
       return result

@@ -1,9 +1,9 @@
 /** Sleeps by an injected clock, which a simulation can replace. */
-import type { Surroundings } from './surroundings.ts'
+import type { Environment } from './environment.ts'
 
 /** Resolves after the delay, or as soon as the signal has aborted. It never rejects. */
 export function pause(
-  clock: Pick<Surroundings, 'schedule'>,
+  clock: Pick<Environment, 'schedule'>,
   delayMs: number,
   signal?: AbortSignal
 ): Promise<void> {

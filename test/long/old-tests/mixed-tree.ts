@@ -44,7 +44,8 @@ const removedFunctions = {
   'src/store/backup/lease.ts': 'export { awaitLeaseExpiry as untilFree }',
   'src/store/backup/restore-blocks.ts': 'export { restoreBlocks as takeInBlocks }',
   'src/store/backup/restore-point.ts': 'export { RestorePoint as Moment }',
-  'src/store/support/surroundings.ts': "export { pause } from './pause.ts'",
+  'src/store/support/environment.ts':
+    "export { realEnvironment as realSurroundings }; export { pause } from './pause.ts'",
   'src/store/api/first-value.ts':
     'export const usersOfPeers = { set: (peer, user) => void (hooksOf(peer).user = user) }'
 }

@@ -9,7 +9,7 @@ import type { FileReference } from '../../../../src/entry/nodejs-files.ts'
 import { text } from '../../../../src/entry/public.ts'
 import { testCluster } from '../../../../src/entry/testing.ts'
 import { senderOf } from '../../../../src/app/keys/action-keys.ts'
-import { realSurroundings } from '../../../../src/store/support/surroundings.ts'
+import { realEnvironment } from '../../../../src/store/support/environment.ts'
 import { until } from '../../../setup/until.ts'
 import { areEqual, blobOf, code, refusal, sent, serve } from './file-server.ts'
 
@@ -148,7 +148,7 @@ test('an action is saving until it is stored, and two tabs that retry it make on
       .map(({ work }) => work.snapshot())
   expect(workOfTabs()[0]?.state).toBe('saving')
   await actions.answer(await sending)
-  const other = new PageActions(realSurroundings, peer, senderOf('ada', peer.peerId))
+  const other = new PageActions(realEnvironment, peer, senderOf('ada', peer.peerId))
   await until(() => workOfTabs().every(({ refused }) => refused === 1))
   peer.cutNetwork(true)
   const retries = workOfTabs().map(async ({ problems }) => problems[0]?.retry())

@@ -6,7 +6,7 @@ import { S3Keys } from '../../../../src/app/files/server/s3-keys.ts'
 import { BucketCalls, type Attempt } from '../../../../src/store/support/bucket-calls.ts'
 import { pause } from '../../../../src/store/support/pause.ts'
 import { Semaphore } from '../../../../src/store/support/semaphore.ts'
-import { realSurroundings } from '../../../../src/store/support/surroundings.ts'
+import { realEnvironment } from '../../../../src/store/support/environment.ts'
 import { smallS3 } from '../../../setup/small-s3.ts'
 import { virtualClock } from '../../../setup/virtual-clock.ts'
 import { listening } from '../../app/server/app.ts'
@@ -14,7 +14,7 @@ import { refusing, unreachable } from './machines.ts'
 
 function callsWith(slots: number) {
   const clock = virtualClock()
-  return { clock, calls: new BucketCalls(new Semaphore(slots), { ...realSurroundings, ...clock }) }
+  return { clock, calls: new BucketCalls(new Semaphore(slots), { ...realEnvironment, ...clock }) }
 }
 
 test('a disk that hangs gets only two calls, all callers get an error, and it works again later', async () => {

@@ -10,14 +10,14 @@ import type { PeerProfile } from '../../../../src/simulation/cluster/peer-depend
 import type { TicketGrant } from '../../../../src/store/api/access.ts'
 import type { Peer } from '../../../../src/store/api/peer.ts'
 import { senderOf } from '../../../../src/app/keys/action-keys.ts'
-import type { Surroundings } from '../../../../src/store/support/surroundings.ts'
+import type { Environment } from '../../../../src/store/support/environment.ts'
 import { authority, GuardedCluster } from '../../authority.ts'
 
 /** One run of a peer, as its program has it. */
 export interface Process {
   readonly name: PeerId
   readonly peer: Peer
-  readonly surroundings: Surroundings
+  readonly surroundings: Environment
   readonly isOver: () => boolean
 }
 

@@ -12,7 +12,7 @@ import type { Actions } from '../../../../src/app/actions/types.ts'
 import { text, type PartWork, type Peer } from '../../../../src/entry/public.ts'
 import { begunList, senderOf } from '../../../../src/app/keys/action-keys.ts'
 import { cell } from '../../../../src/store/support/live.ts'
-import { realSurroundings } from '../../../../src/store/support/surroundings.ts'
+import { realEnvironment } from '../../../../src/store/support/environment.ts'
 import { Stage } from './stage.ts'
 
 const notesOf = (peer: Peer) => peer.collection('notes', { of: text() })
@@ -92,7 +92,7 @@ test('a backlog leaves the inbox in a few writes, and only its refusal stays', a
   const applied = new Set<number>()
   const { peer } = stage.process(device) ?? expect.unreachable()
   const lengths = new Set<number>()
-  const { live } = new Inbox(peer, realSurroundings, sender, new AbortController().signal)
+  const { live } = new Inbox(peer, realEnvironment, sender, new AbortController().signal)
   await cluster.ask(device, async () => {
     await Promise.all(Array.from({ length: count }, (_, at) => actions.send('count', at)))
     live.subscribe(({ value = [] }) => lengths.add(value.length))

@@ -3,7 +3,7 @@
  * so a seed decides.
  */
 
-export interface Surroundings {
+export interface Environment {
   /** Calls `act` after a delay. Returns a function that cancels it. */
   schedule(delayMs: number, act: () => void): () => void
   /** Milliseconds since 1970. */
@@ -13,7 +13,7 @@ export interface Surroundings {
   randomBytes(count: number): Uint8Array
 }
 
-export const realSurroundings: Surroundings = {
+export const realEnvironment: Environment = {
   schedule: (delayMs, act) => {
     const timer = setTimeout(act, delayMs)
     return () => clearTimeout(timer)
