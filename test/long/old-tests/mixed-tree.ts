@@ -30,6 +30,8 @@ const removedFunctions = {
   'src/app/runtime/write-check.ts': 'export { captureWrites as noteWrites }',
   'src/app/validation/server-check.ts': 'export { modelValidatorOf as judgeOf }',
   'src/cli/console/bearer-token.ts': 'export { requireToken as behindPass }',
+  'src/dynamo/core/limits/calls.ts':
+    'export { attemptAnnotationsBytesMax as attemptNotesBytesMax }',
   'src/dynamo/protocol/membership/hello.ts': 'export { validateHello as judgeHello }',
   'src/integrations/yjs/environment.ts': 'export { realEnvironment as realSurroundings }',
   'src/store/sync/local/cached-copies.ts': 'export { CachedCopies as KeptCopies }',
@@ -42,7 +44,8 @@ const removedFunctions = {
   'src/store/backup/lease.ts': 'export { awaitLeaseExpiry as untilFree }',
   'src/store/backup/restore-blocks.ts': 'export { restoreBlocks as takeInBlocks }',
   'src/store/backup/restore-point.ts': 'export { RestorePoint as Moment }',
-  'src/store/support/surroundings.ts': "export { pause } from './pause.ts'",
+  'src/store/support/environment.ts':
+    "export { realEnvironment as realSurroundings }; export { pause } from './pause.ts'",
   'src/store/api/first-value.ts':
     'export const usersOfPeers = { set: (peer, user) => void (hooksOf(peer).user = user) }'
 }

@@ -6,18 +6,18 @@ import { PageActions } from '../../../../src/app/actions/page.ts'
 import type { ActionFailure, Actions } from '../../../../src/app/actions/types.ts'
 import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
 import type { ClusterOptions } from '../../../../src/simulation/cluster/cluster.ts'
-import type { PeerProfile } from '../../../../src/simulation/cluster/peer-parts.ts'
+import type { PeerProfile } from '../../../../src/simulation/cluster/peer-dependencies.ts'
 import type { TicketGrant } from '../../../../src/store/api/access.ts'
 import type { Peer } from '../../../../src/store/api/peer.ts'
 import { senderOf } from '../../../../src/app/keys/action-keys.ts'
-import type { Surroundings } from '../../../../src/store/support/surroundings.ts'
+import type { Environment } from '../../../../src/store/support/environment.ts'
 import { authority, GuardedCluster } from '../../authority.ts'
 
 /** One run of a peer, as its program has it. */
 export interface Process {
   readonly name: PeerId
   readonly peer: Peer
-  readonly surroundings: Surroundings
+  readonly surroundings: Environment
   readonly isOver: () => boolean
 }
 
