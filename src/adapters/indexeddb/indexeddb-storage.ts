@@ -308,7 +308,7 @@ class IndexedDbStorage implements Storage {
     this.#commitsDuringReads.add(commits)
     try {
       const ahead = keysToReadAhead(keys)
-      if (ahead.length > 0) await this.#whileOpen('read', database => database.read(ahead))
+      if (ahead.length > 0) await this.#withReconnect('read', database => database.read(ahead))
       const rows = await this.#withReconnect('read', database => database.read(keys))
       for (const [index, key] of keys.entries()) {
         const text = keyText(key)
