@@ -57,5 +57,21 @@ export const deriveBugs: readonly PlantedBug[] = [
     find: "{ via: 'server', depth }",
     replace: "{ via: 'server' }",
     foundBy: 'nodejs/app/jobs/derived.test.ts'
+  },
+  {
+    name: 'saved-tally-misses-an-early-write',
+    breaks: 'a reader never hears of a write that came just after a start',
+    file: 'dynamo/protocol/feed/list-logs.ts',
+    find: 'this.#savedTallies.size > 0',
+    replace: 'this.#savedTallies.size < 0',
+    foundBy: 'simulated/dynamo/saved-tallies.test.ts'
+  },
+  {
+    name: 'saved-tally-outlives-a-salvage',
+    breaks: 'a reader keeps an item that the storage has lost',
+    file: 'dynamo/protocol/feed/saved-tallies.ts',
+    find: 'if (!isComplete) return []',
+    replace: '',
+    foundBy: 'simulated/dynamo/saved-tallies.test.ts'
   }
 ]

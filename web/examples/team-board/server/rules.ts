@@ -25,6 +25,8 @@ export function serveRules(peer: Peer, teams: Boards): void {
     fromGroups: teams.all,
     into: all.mine,
     intoGroups: accounts.map(({ id }) => userGroup(id)),
+    // Raise it when anything that `rows` uses changes. Without it, each start checks all rows.
+    version: 1,
     // A row is outside the board's grant, so only a member may get one.
     rows: ({ title, label, assignee, place: { column } }, { members }, { id: card, group = '' }) =>
       members.some(({ user }) => user === assignee)
