@@ -157,7 +157,7 @@ export class PartitionSums extends Machine<{
   trailerChanged(partition: number): void {
     const open = this.#opened(partition)
     open.changes = ++this.#changes
-    this.#lookLater(open, Math.min(open.quietAtMs, this.nowMs + quietMs))
+    this.#scheduleTick(open, Math.min(open.quietAtMs, this.nowMs + quietMs))
   }
 
   /** Schedules the rewrite of a damaged sum row. False when the key names no partition. */
