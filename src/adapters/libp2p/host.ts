@@ -54,6 +54,7 @@ export async function startHost(options: HostOptions): Promise<Host> {
     ...settings(options),
     ...own,
     privateKey,
+    start: false,
     transports: [options.firstTransport ?? [], factories].flat(),
     services: {
       ...own?.services,
@@ -74,6 +75,9 @@ export async function startHost(options: HostOptions): Promise<Host> {
       }
     }
   })
+  await options.transports.nextTask?.()
+  await libp2p.start()
+  await options.transports.nextTask?.()
   return { libp2p, manager: libp2p.services.transports.manager, strangers }
 }
 

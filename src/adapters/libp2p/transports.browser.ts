@@ -5,6 +5,7 @@
 import { connectionsMaxBrowser } from '../../dynamo/core/limits.ts'
 import type { Obstacle } from '../../dynamo/ports/network.ts'
 import { afterTurn } from '../system/after-turn.ts'
+import { nextTask } from '../system/next-task.ts'
 import { isPrivateAddress, type ParsedAddress } from './addresses.ts'
 import type { EarlyDial } from './early-dial.ts'
 import { diagnose, isMixedContent, notHttps } from './lan/local-network-access.ts'
@@ -29,6 +30,7 @@ export function browserTransports(
     onOffline,
     isOffline: () => !navigator.onLine,
     afterTurn,
+    nextTask,
     iceObstacle: async (servers, signal) => (await loadMembers()).iceObstacle(servers, signal),
     // A page with such a connection has that script already.
     usesTurn: async connection =>
@@ -36,9 +38,8 @@ export function browserTransports(
       (await loadMembers()).usesTurn(connection),
     loadMesh: async needs => (await loadMembers()).createMesh(needs),
     load: async ({ role, iceServers, webSocketPaths }) => {
-      // The protocol has just started in this task. With the start of libp2p, it would hold a page
-      // for over 50 ms. jsdom draws nothing, and the channel would keep its process alive.
-      if ('indexedDB' in globalThis) await new Promise<void>(afterTurn)
+      // The protocol has just started in this task.
+      await nextTask()
       const others = async (): Promise<readonly TransportFactory[]> =>
         (await loadMembers()).memberTransports(iceServers)
       const factories = [

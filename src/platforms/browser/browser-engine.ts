@@ -12,7 +12,7 @@ import { needsMemberTransport } from '../../adapters/libp2p/transport-on-demand.
 import { browserTransports } from '../../adapters/libp2p/transports.browser.ts'
 import type { LogReader } from '../../adapters/indexeddb/log-reader.ts'
 import { storagesOfTabs } from '../../adapters/indexeddb/storages-of-tabs.ts'
-import { afterTurn } from '../../adapters/system/after-turn.ts'
+import { nextTask } from '../../adapters/system/next-task.ts'
 import { systemClock } from '../../adapters/system/system-clock.ts'
 import type { workerClock } from '../../adapters/system/worker-clock.ts'
 import { leasedStorage } from '../../adapters/indexeddb/indexeddb-storage.ts'
@@ -42,11 +42,6 @@ export function browserPlatform(
 ): PeerPlatform {
   const page = pageParts(clock)
   return { ...page, ...engineParts(page, loadMember), offeredBytes, nextTask }
-}
-
-/** jsdom draws nothing, and the channel of `afterTurn` would keep its process alive. */
-async function nextTask(): Promise<void> {
-  if ('indexedDB' in globalThis) await new Promise<void>(afterTurn)
 }
 
 /** Some private windows and web views give no estimate. */

@@ -5,7 +5,9 @@ import type { AddressInfo } from 'node:net'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { WebSocket, WebSocketServer } from 'ws'
 import { Credentials } from '../../../../src/adapters/libp2p/rendezvous/credentials.ts'
-import { testRandom } from '../../../setup/network-peers.ts'
+import { EarlyDial } from '../../../../src/adapters/libp2p/early-dial.ts'
+import { nodejsTransports } from '../../../../src/adapters/libp2p/transports.nodejs.ts'
+import { testClock, testRandom } from '../../../setup/network-peers.ts'
 import { until } from '../../../setup/until.ts'
 import {
   barePeer,
@@ -54,6 +56,26 @@ test('WebRTC replaces the circuit, and carries gossip after the relay has gone',
     return handlers.gossip.mock.calls.length > 0
   })
   expect(handlers.disconnected).not.toHaveBeenCalled()
+})
+
+test('the bulk lane stays usable at the moment when WebRTC takes over', async () => {
+  const relay = await testRelay()
+  const ada = await networkAt(relay, { listen: ['/webrtc'] })
+  const ben = await networkAt(relay)
+  const send = (): boolean => ada.send(ben.peerId, 'bulk', out => out.varint(1))
+  await until(send)
+  // The new connection opens its own bulk lane within a few turns of the event loop.
+  while (ada.connections()[0]?.transport !== 'webrtc') await new Promise(setImmediate)
+  expect(send()).toBe(true)
+})
+
+test('a peer registers on the socket that its page has opened early', async () => {
+  const relay = await testRelay({ limits: { connectionsMax: 1 } })
+  const early = new EarlyDial({ relay: relay.url }, { ...testClock, schedule: () => () => {} })
+  await until(() => early.firstMessage)
+  const ada = await networkAt(relay, { transports: { ...nodejsTransports, early } })
+  await until(() => ada.relays()[0]?.connected === true || ada.relays()[0]?.obstacle)
+  expect(ada.relays()).toMatchObject([{ connected: true }])
 })
 
 test('two peers that dial each other at once keep their link', async () => {
