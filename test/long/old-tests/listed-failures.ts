@@ -60,6 +60,26 @@ export const listedFailures: Readonly<Record<string, readonly ListedFailure[]>> 
       ],
       kind: 'corrected',
       reason: 'It expects hidden fields to reach another value, or another collection.'
+    },
+    {
+      file: 'test/nodejs/store/bad-peers.test.ts',
+      titles: ['a newer version only: ERR_WIRE_UNSUPPORTED'],
+      kind: 'inside',
+      reason: 'It expects 4 as the newest wire version.'
+    },
+    {
+      file: 'test/nodejs/stream/bounds.test.ts',
+      titles: ['an idle server only holds its stream, and sends no base'],
+      kind: 'corrected',
+      reason: 'It allows no request for the verification of the backup in each minute.'
+    },
+    {
+      file: 'test/nodejs/stream/commands.test.ts',
+      titles: ['missing', 'damaged'].map(
+        harm => `a ${harm} piece stops a restore, which names the ways on`
+      ),
+      kind: 'corrected',
+      reason: 'It expects a running server to leave its backup broken, which it now repairs.'
     }
   ],
   '1176e24': [

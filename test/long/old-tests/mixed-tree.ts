@@ -61,7 +61,7 @@ export function checkOut(commit: string, tree: string): void {
  * so that work in `build` may go on meanwhile.
  */
 export function putProductInto(tree: string, build: string): void {
-  for (const part of ['src', 'dist', 'package.json']) {
+  for (const part of ['src', 'dist', 'package.json', 'package-lock.json']) {
     rmSync(join(tree, part), { recursive: true, force: true })
     cpSync(join(build, part), join(tree, part), { recursive: true })
   }
