@@ -24,6 +24,7 @@ import { byPartitionsShared } from '../membership/wanted-peers.ts'
 import type { Compared, Difference } from '../partition/comparison.ts'
 import { sharedPartitions } from '../partition/co-owners.ts'
 import { isFullReplica } from '../partition/routing.ts'
+import { SharedTrie } from '../partition/shared-trie.ts'
 import type { UnsharedWrites } from '../serverless/unshared-writes.ts'
 
 export const antiEntropyMs = {
@@ -66,11 +67,13 @@ export class AntiEntropy extends Machine<AntiEntropyParts> {
     const ring = routing.ring()
     if (this.#known?.ring !== ring)
       this.#known = { ring, coOwners: byPartitionsShared(ring, routing.self) }
-    const coOwners = this.#withoutQuiet(this.#known.coOwners)
-    const meanMs = Math.max(
-      antiEntropyMs.between,
-      antiEntropyMs.round / Math.max(coOwners.length, 1)
-    )
+    const candidates = isFullReplica(routing)
+      ? this.#known.coOwners.filter(each => routing.isReachable(each))
+      : this.#known.coOwners
+    const coOwners = this.#withoutQuiet(candidates)
+    // The pace must not drop as co-owners become quiet, or the last one would wait several rounds.
+    const turns = coOwners.length > 1 ? candidates.length : 1
+    const meanMs = Math.max(antiEntropyMs.between, antiEntropyMs.round / turns)
     this.#timer.after(meanMs / 2 + this.#random.below(meanMs))
     const [peer] = coOwners
       .filter(each => !this.#underway.has(each) && this.#isFree(each))
@@ -88,7 +91,7 @@ export class AntiEntropy extends Machine<AntiEntropyParts> {
   #withoutQuiet(coOwners: readonly PeerId[]): readonly PeerId[] {
     const root = this.#rootOfFullReplica()
     if (root === undefined) return coOwners
-    const { routing, unshared } = this.parts
+    const { unshared } = this.parts
     const isQuiet = (peer: PeerId): boolean => {
       const agreed = this.#agreedRoots.get(peer)
       return (
@@ -98,12 +101,14 @@ export class AntiEntropy extends Machine<AntiEntropyParts> {
         !unshared.needsExchangeWith(peer)
       )
     }
-    return coOwners.filter(peer => routing.isReachable(peer) && !isQuiet(peer))
+    return coOwners.filter(peer => !isQuiet(peer))
   }
 
   #rootOfFullReplica(): TrieSum | undefined {
     const { routing, index } = this.parts
-    return isFullReplica(routing) && index.isComplete ? { ...index.trie.sum(0, 0) } : undefined
+    if (!isFullReplica(routing) || !index.isComplete) return undefined
+    const partitions = routing.ring().partitionsOf(routing.self)
+    return new SharedTrie(index.trie, partitions).sum({ depth: 0, prefix: 0 })
   }
 
   *#synchronize(peer: PeerId): Task {
