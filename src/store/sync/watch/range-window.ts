@@ -75,9 +75,7 @@ export class RangeWindow {
     this.#range = range
     this.span = spanOf(range)
     this.limit = range.limit
-    // The feed of a full replica would only read the same disk once more.
-    const holdsAll = peer.run.protocol.isFullReplica && !peer.run.options.durable
-    if (firstWaitOf(peer) > 0 && !holdsAll) this.#wait(firstWaitOf(peer))
+    if (firstWaitOf(peer) > 0) this.#wait(firstWaitOf(peer))
   }
 
   /**
