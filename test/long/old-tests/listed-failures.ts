@@ -80,6 +80,14 @@ export const listedFailures: Readonly<Record<string, readonly ListedFailure[]>> 
       ),
       kind: 'corrected',
       reason: 'It expects a running server to leave its backup broken, which it now repairs.'
+    },
+    {
+      file: 'test/simulated/scenarios/hostile-client.test.ts',
+      titles: [
+        'no message of the table lets a client without grants read, store or change anything'
+      ],
+      kind: 'inside',
+      reason: 'Its list of the messages that a client may send lacks `flush-backup`.'
     }
   ],
   '1176e24': [
