@@ -24,7 +24,7 @@ const ERRNO_BY_TEXT: readonly (readonly [text: string, errno: string])[] = [
   ['being used by another process', 'EBUSY']
 ]
 
-/** Error numbers that mean "there is no room". */
+/** Error numbers that mean that no space is left. */
 const FULL: ReadonlySet<string> = new Set(['ENOSPC', 'EDQUOT', 'EFBIG'])
 
 /** Actions that begin by taking the folder's lock. */
@@ -86,6 +86,7 @@ function rootCause(error: unknown): unknown {
 
 function errnoOf(error: unknown): string | undefined {
   const code = codeOf(error)
+  // An errno name such as ENOSPC. The codes of Node.js and LevelDB have an underscore.
   if (code !== undefined && /^E[A-Z0-9]+$/.test(code)) return code
   const text = textOf(error).toLowerCase()
   return ERRNO_BY_TEXT.find(([words]) => text.includes(words))?.[1]

@@ -17,7 +17,7 @@ import { currentFile, fileName, isLog, numberOf } from './salvage/level-files.ts
 import { readManifest, unreadFrom, type Manifest } from './salvage/level-manifest.ts'
 
 /** Time between two checks of all files while there are reads or writes. */
-const lookEveryMs = 1000
+const checkEveryMs = 1000
 
 interface SeenFile {
   readonly identity: string
@@ -37,14 +37,14 @@ export class FolderWatch {
   #manifest: Manifest | undefined
   /** The log that the next commit is expected in. */
   #log: string
-  #lookAtMs = 0
+  #checkAtMs = 0
   #isGone = false
 
   /** Watches an engine that was just opened in `folder`. */
   constructor(folder: string) {
     this.#folder = folder
     this.#rows = join(folder, rowsFolder)
-    this.#identity = this.#look('.')?.identity
+    this.#identity = this.#stat('.')?.identity
     this.#manifestName = readFileSync(join(this.#rows, currentFile), 'latin1').trim()
     this.#remember([currentFile, this.#manifestName])
     this.assertThere()
@@ -55,29 +55,29 @@ export class FolderWatch {
   assertThere(): void {
     this.assertFolder()
     this.#assert(this.#hasAllFiles())
-    this.#lookAtMs = performance.now() + lookEveryMs
+    this.#checkAtMs = performance.now() + checkEveryMs
   }
 
   /** The same, at most once a second. */
   assertThereLately(): void {
-    if (this.#isGone || performance.now() >= this.#lookAtMs) this.assertThere()
+    if (this.#isGone || performance.now() >= this.#checkAtMs) this.assertThere()
   }
 
   /** The same for the folder alone: an attempt to open the engine again changes the files. */
   assertFolder(): void {
-    this.#assert(this.#look('.')?.identity === this.#identity)
+    this.#assert(this.#stat('.')?.identity === this.#identity)
   }
 
   /** The same, and also when the commit that just ended is not in the folder. */
   assertCommitted(): void {
-    if (this.#noteGrowth()) return this.assertThereLately()
+    if (this.#recordGrowth()) return this.assertThereLately()
     this.assertThere()
     // The log may have been too new to be known.
-    if (this.#noteGrowth()) return
+    if (this.#recordGrowth()) return
     const newest = this.#newestLog()
     this.#assert(newest !== this.#log)
     this.#log = newest
-    this.#noteGrowth()
+    this.#recordGrowth()
   }
 
   /**
@@ -88,8 +88,8 @@ export class FolderWatch {
     const logs = [...this.#files].filter(([name]) => isLog(name))
     try {
       if (
-        this.#look(currentFile)?.identity !== this.#files.get(currentFile)?.identity ||
-        this.#look('.')?.identity !== this.#identity
+        this.#stat(currentFile)?.identity !== this.#files.get(currentFile)?.identity ||
+        this.#stat('.')?.identity !== this.#identity
       )
         return
       await writeShutdownMarker(this.#rows, new Map(logs.map(([name, { bytes }]) => [name, bytes])))
@@ -110,9 +110,9 @@ export class FolderWatch {
   }
 
   /** False unless the log is the same file as before, and longer. */
-  #noteGrowth(): boolean {
+  #recordGrowth(): boolean {
     const before = this.#files.get(this.#log)
-    const now = this.#look(this.#log)
+    const now = this.#stat(this.#log)
     if (now === undefined || now.identity !== before?.identity || now.bytes <= before.bytes)
       return false
     this.#files.set(this.#log, now)
@@ -128,7 +128,7 @@ export class FolderWatch {
     const names = new Set(readdirSync(this.#rows))
     this.#remember([...names].filter(isLog))
     const changed = [...this.#files].filter(([name, before]) => {
-      const now = this.#look(name)
+      const now = this.#stat(name)
       return now?.identity !== before.identity || now.bytes < before.bytes
     })
     const after = this.#readManifest()
@@ -143,7 +143,7 @@ export class FolderWatch {
   }
 
   #readManifest(): Manifest | undefined {
-    const size = this.#look(this.#manifestName)?.bytes ?? 0
+    const size = this.#stat(this.#manifestName)?.bytes ?? 0
     if (size <= (this.#manifest?.end ?? 0)) return this.#manifest
     const from = unreadFrom(this.#manifest)
     const bytes = Buffer.alloc(size - from)
@@ -161,7 +161,7 @@ export class FolderWatch {
 
   #remember(names: readonly string[]): void {
     for (const name of names) {
-      const found = this.#files.has(name) ? undefined : this.#look(name)
+      const found = this.#files.has(name) ? undefined : this.#stat(name)
       if (found !== undefined) this.#files.set(name, { ...found, bytes: 0 })
     }
   }
@@ -173,7 +173,7 @@ export class FolderWatch {
     )
   }
 
-  #look(name: string): SeenFile | undefined {
+  #stat(name: string): SeenFile | undefined {
     const found = statSync(`${this.#rows}/${name}`, { bigint: true, throwIfNoEntry: false })
     return found === undefined
       ? undefined

@@ -85,14 +85,14 @@ export async function claimForRepair(
   return { ...claim, problems }
 }
 
-/** Notes that there is a database in the folder. */
+/** Records in `FORMAT` that there is a database in the folder. */
 export async function noteRows({ path }: Pick<FolderClaim, 'path'>): Promise<void> {
   await writeFormat(path, formatText() + ROWS_LINE)
 }
 
 async function claimWith(
   folder: string,
-  look: (path: string) => Promise<Pick<FolderClaim, 'hasRows' | 'isNoted'>>
+  inspect: (path: string) => Promise<Pick<FolderClaim, 'hasRows' | 'isNoted'>>
 ): Promise<FolderClaim> {
   const path = await realpath(folder)
   const { dev, ino } = await stat(path, { bigint: true })
@@ -101,7 +101,7 @@ async function claimWith(
   claimed.add(identity)
   const release = (): void => void claimed.delete(identity)
   try {
-    return { path, ...(await look(path)), release }
+    return { path, ...(await inspect(path)), release }
   } catch (error) {
     release()
     throw error
@@ -112,6 +112,7 @@ function readFormat(path: string): Promise<string | undefined> {
   return unlessMissing(readFile(join(path, FORMAT_FILE), 'utf8'))
 }
 
+/** Captures the format's label, and the earliest release that reads it. */
 const FORMAT = /^dynamesh storage format (\d{1,9})\nneeds dynamesh >= ([\w.+-]{1,32})\n/
 
 function checkFormat(path: string, format: string): void {

@@ -12,7 +12,7 @@ import { setImmediate } from 'node:timers'
 const accepted = 'net.server.socket'
 /**
  * Requests that need the storage wait too. If those timed out, their repeats would bring ever more
- * connections. So all holds of one start together are shorter than a request's timeout.
+ * connections. So all delays of one start together are shorter than a request's timeout.
  */
 const holdMsMax = { one: 500, all: 3000 } as const
 
@@ -22,15 +22,16 @@ let hasAccepted = false
 let leftMs = 0
 let hold: (PromiseWithResolvers<void> & { readonly sinceMs: number }) | undefined
 
-/** The storages give way until the returned function is called. */
+/** The storages yield until the returned function is called. */
 export function giveWayToConnections(): () => void {
-  const note = (): void => {
+  const onConnection = (): void => {
     if (!mayMoreWait) setImmediate(endRound)
-    mayMoreWait = hasAccepted = true
+    hasAccepted = true
+    mayMoreWait = true
   }
   leftMs = holdMsMax.all
-  subscribe(accepted, note)
-  return () => void unsubscribe(accepted, note)
+  subscribe(accepted, onConnection)
+  return () => void unsubscribe(accepted, onConnection)
 }
 
 /**

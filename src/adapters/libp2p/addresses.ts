@@ -64,6 +64,7 @@ export function whyUnsupported({
 }
 
 function whyMalformed(text: string): string {
+  // `shop.example:4001` or `[::1]:4001`.
   const [, host, port] = /^([\w.-]+|\[[\da-f:]+\]):(\d{1,5})$/i.exec(text) ?? []
   if (host !== undefined) {
     const start = host.startsWith('[')
@@ -71,6 +72,7 @@ function whyMalformed(text: string): string {
       : `${isIp(host) ? 'ip4' : 'dns'}/${host}`
     return `a host and a port do not say how to connect; write /${start}/tcp/${port} for a peer's TCP port, or http://${text} for its WebSocket port`
   }
+  // A multiaddr behind a Windows path, such as `C:/Program Files/Git/ip4/127.0.0.1`.
   if (/^[a-z]:[\\/].*[\\/](ip[46]|dns[46]?)[\\/]/i.test(text))
     return 'Git Bash has turned it into a path; set MSYS_NO_PATHCONV=1'
   return 'it is not a valid multiaddr or URL; examples are /ip4/127.0.0.1/tcp/4001/ws/p2p/12D3Koo… and https://shop.example'
@@ -107,14 +109,14 @@ export function parseAddress(text: string): ParsedAddress | undefined {
 
 /** Loopback, link-local and private ranges of IPv4 and IPv6. */
 const privateIps = [
-  /^(127|10|0)\./,
+  /^(127|10|0)\./, // 127.0.0.0/8, 10.0.0.0/8 and 0.0.0.0/8
   /^192\.168\./,
-  /^172\.(1[6-9]|2\d|3[01])\./,
-  /^169\.254\./,
-  /^100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7])\./,
-  /^::1?$/,
-  /^f[cd]/i,
-  /^fe[89ab]/i
+  /^172\.(1[6-9]|2\d|3[01])\./, // 172.16.0.0/12
+  /^169\.254\./, // link-local
+  /^100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7])\./, // 100.64.0.0/10, carrier-grade NAT
+  /^::1?$/, // unspecified and loopback
+  /^f[cd]/i, // fc00::/7, unique local
+  /^fe[89ab]/i // fe80::/10, link-local
 ]
 /** Host names that resolve to those ranges. */
 const privateNames = [/^(.*\.)?localhost$/i, /\.local$/i]
@@ -164,6 +166,7 @@ export function isLocal(text: string): boolean {
 
 /** True for a page that this machine serves itself. */
 export function isLoopbackOrigin(origin: string): boolean {
+  // A URL has an IPv6 address in brackets.
   return isLoopbackHost(URL.parse(origin)?.hostname.replace(/^\[(.*)\]$/, '$1') ?? '')
 }
 

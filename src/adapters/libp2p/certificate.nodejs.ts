@@ -68,6 +68,7 @@ export function certificateOf(seed: Uint8Array): Certificate {
     ecdsaWithSha256,
     der('bits', Buffer.of(0), p256.sign(signed, secret, { format: 'der' }))
   )
+  // PEM has lines of 64 characters.
   const lines = bytes.toString('base64').replaceAll(/.{1,64}/g, '$&\n')
   return {
     privateKey,
@@ -79,8 +80,12 @@ export function certificateOf(seed: Uint8Array): Certificate {
 /** One value in DER: its tag, its length in the shortest form, and its content. */
 function der(tag: keyof typeof tags, ...parts: readonly Uint8Array[]): Buffer {
   const content = Buffer.concat(parts)
-  const { length } = content
-  const size =
-    length < 0x80 ? [length] : length < 0x100 ? [0x81, length] : [0x82, length >> 8, length & 0xff]
-  return Buffer.concat([Buffer.of(tags[tag], ...size), content])
+  return Buffer.concat([Buffer.of(tags[tag], ...derLength(content.length)), content])
+}
+
+/** From 128 on, the first byte says how many bytes of length follow. */
+function derLength(length: number): readonly number[] {
+  if (length < 0x80) return [length]
+  if (length < 0x100) return [0x81, length]
+  return [0x82, length >> 8, length & 0xff]
 }

@@ -34,7 +34,7 @@ export function gossipTopic(cluster: string): string {
  * Below gossipsub's threshold for sending to a peer (-50), above its threshold for ignoring the
  * peer's subscriptions (-80).
  */
-const strangerScore = -60
+const unauthenticatedScore = -60
 /**
  * Keeps a client out of the mesh, where it would take the place of a peer that forwards. No
  * client needs to subscribe, but one that does still gets what this peer publishes.
@@ -42,7 +42,7 @@ const strangerScore = -60
 const clientScore = -1
 
 /** The part of gossipsub that takes a peer's messages. */
-interface RpcTaker {
+interface RpcHandler {
   handleReceivedRpc(
     from: { toString(): string },
     rpc: Record<'subscriptions' | 'messages', readonly unknown[]>
@@ -78,8 +78,10 @@ export function gossipService(
       decayInterval: heartbeatMs,
       IPColocationFactorWeight: 0,
       appSpecificWeight: 1,
-      appSpecificScore: peer =>
-        isClient(peer as PeerId) ? clientScore : isAdmitted(peer as PeerId) ? 0 : strangerScore
+      appSpecificScore: peer => {
+        if (isClient(peer as PeerId)) return clientScore
+        return isAdmitted(peer as PeerId) ? 0 : unauthenticatedScore
+      }
     }
   })
   return components => withMuteClients(create(components), isClient)
@@ -91,7 +93,7 @@ export function gossipService(
  * first would be dropped as a duplicate.
  */
 function withMuteClients(service: GossipSub, isClient: (peer: PeerId) => boolean): GossipSub {
-  const taker = requiredPart<RpcTaker>(requiredMemberParts.gossip, service)
+  const taker = requiredPart<RpcHandler>(requiredMemberParts.gossip, service)
   const take = taker.handleReceivedRpc.bind(taker)
   taker.handleReceivedRpc = (from, rpc) =>
     take(

@@ -7,24 +7,24 @@ import type { Connection, Libp2p, StreamHandler } from '@libp2p/interface'
 import { createLibp2p, type Libp2pOptions } from 'libp2p'
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import { strangersMax, clientsMax, connectionsOfPeerMax } from '../../dynamo/core/limits.ts'
-import { patientDialMs } from './dialling/dial-plan.ts'
-import { joiningNoise } from './patches/encrypter.ts'
+import { longDialTimeoutMs } from './dialling/dial-plan.ts'
+import { coalescingNoise } from './patches/encrypter.ts'
 import { laneProtocols } from './frame.ts'
 import { addressUpdateStopper } from './patches/leftover-timers.ts'
-import { checkYamux, sturdyYamux } from './patches/muxer.ts'
-import { presumedEncryption, presumingStreams } from './patches/presumed-choice.ts'
+import { checkYamux, patchedYamux } from './patches/muxer.ts'
+import { optimisticEncryption, optimisticStreams } from './patches/optimistic-negotiation.ts'
 import { requiredPart, requiredParts } from './patches/private-parts.ts'
 import { handshakeMs } from './admission/pending-connections.ts'
 import type {
   Mesh,
   TransportFactory,
   TransportManager,
-  TransportNeeds,
+  TransportOptions,
   Transports,
   TransportSet
 } from './transport-set.ts'
 
-export interface HostOptions extends TransportNeeds {
+export interface HostOptions extends TransportOptions {
   readonly transports: TransportSet
   readonly connectionsMax: number
   /** The services of the mesh. A client has none. */
@@ -42,14 +42,14 @@ export interface HostOptions extends TransportNeeds {
 export interface Host {
   readonly libp2p: Libp2p
   readonly manager: TransportManager
-  readonly strangers: Transports['strangers']
+  readonly pendingConnections: Transports['pendingConnections']
 }
 
 const dialsWaitingMax = 500
 
 export async function startHost(options: HostOptions): Promise<Host> {
   const privateKey = await generateKeyPairFromSeed('Ed25519', options.seed)
-  const { factories, strangers, settings: own } = await options.transports.load(options)
+  const { factories, pendingConnections, settings: own } = await options.transports.load(options)
   const libp2p = await createLibp2p({
     ...settings(options),
     ...own,
@@ -60,7 +60,7 @@ export async function startHost(options: HostOptions): Promise<Host> {
       ...options.services,
       addressUpdateStopper,
       checkYamux,
-      presumedEncryption,
+      optimisticEncryption,
       transports: (components: {
         readonly transportManager: unknown
         readonly registrar: unknown
@@ -74,7 +74,7 @@ export async function startHost(options: HostOptions): Promise<Host> {
       }
     }
   })
-  return { libp2p, manager: libp2p.services.transports.manager, strangers }
+  return { libp2p, manager: libp2p.services.transports.manager, pendingConnections }
 }
 
 /** The part of libp2p's registrar by which services register their protocols. */
@@ -103,8 +103,8 @@ function settings(options: HostOptions): Omit<Libp2pOptions, 'services'> {
   const { transports, connectionsMax, isCut } = options
   return {
     addresses: { listen: [], announce: [...options.announce] },
-    connectionEncrypters: [joiningNoise(transports.noise)],
-    streamMuxers: [presumingStreams(sturdyYamux(), Object.values(laneProtocols))],
+    connectionEncrypters: [coalescingNoise(transports.noise)],
+    streamMuxers: [optimisticStreams(patchedYamux(), Object.values(laneProtocols))],
     // The network enforces its own limits: libp2p's would refuse members while pending connections
     // hold the slots.
     connectionManager: {
@@ -113,7 +113,7 @@ function settings(options: HostOptions): Omit<Libp2pOptions, 'services'> {
       inboundConnectionThreshold: Number.MAX_SAFE_INTEGER,
       maxDialQueueLength: dialsWaitingMax,
       // Only an upper bound: the dialler and the pending connections have shorter timeouts.
-      addressDialTimeout: 2 * patientDialMs,
+      addressDialTimeout: 2 * longDialTimeoutMs,
       inboundUpgradeTimeout: handshakeMs,
       reconnectRetries: 0
     },

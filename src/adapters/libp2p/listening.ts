@@ -1,6 +1,7 @@
 /**
- * libp2p fails to start when a relay is down. Addresses are therefore listened on one by one after
- * the start: one that cannot be bound is an error that names it, and relays are asked later.
+ * Binds the addresses of the option `listen`. libp2p fails to start when a relay is down. Addresses
+ * are therefore listened on one by one after the start: one that cannot be bound is an error that
+ * names it, and relays are asked later.
  */
 import { multiaddr } from '@multiformats/multiaddr'
 import { StoreError } from '../../dynamo/core/errors.ts'
@@ -44,9 +45,12 @@ async function listenAgain(
   address: string,
   earlier: readonly string[]
 ): Promise<void> {
+  // Splits an address such as `/ip4/0.0.0.0/tcp/0/ws` around its port 0.
   const [, host, transport = ''] =
     /^(.+\/(?:tcp|udp)\/)0(\/ws|\/webrtc-direct)?$/.exec(address) ?? []
   const ports = earlier.flatMap(known => {
+    // A direct address, such as `/ip4/10.0.0.5/tcp/4001/ws/p2p/12D3…`. A relayed one does not
+    // match.
     const [, port, knownTransport = ''] =
       /^\/ip[46]\/[^/]+\/(?:tcp|udp)\/(\d+)(\/ws|\/webrtc-direct)?(?:\/certhash\/[^/]+)?(?:\/p2p\/[^/]+)?$/.exec(
         known

@@ -2,14 +2,14 @@
 import { webRTC, webRTCDirect } from '@libp2p/webrtc'
 import { rtcOptions } from './ice.ts'
 import { relayTransport } from './mesh.ts'
-import type { TransportFactory, TransportNeeds } from './transport-set.ts'
+import type { TransportFactory, TransportOptions } from './transport-set.ts'
 
 export { usesTurn } from './dialling/turn-use.ts'
 export { iceObstacle } from './ice.ts'
 export { createMesh } from './mesh.ts'
 
 export function memberTransports(
-  iceServers: TransportNeeds['iceServers']
+  iceServers: TransportOptions['iceServers']
 ): readonly TransportFactory[] {
   return typeof RTCPeerConnection === 'undefined'
     ? [relayTransport()]

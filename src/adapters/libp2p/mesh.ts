@@ -19,7 +19,7 @@ import { requiredMemberParts } from './patches/member-parts.ts'
 import { relayServer } from './relay-server.ts'
 import { RelayReservations, type RelayOptions } from './relay.ts'
 import { RelayRendezvous } from './rendezvous/rendezvous.ts'
-import type { Mesh, MeshNeeds, TransportFactory, TransportManager } from './transport-set.ts'
+import type { Mesh, MeshOptions, TransportFactory, TransportManager } from './transport-set.ts'
 
 /** The part of the relay transport that makes reservations. */
 interface ReservationStore {
@@ -50,15 +50,15 @@ export function relayTransport(): TransportFactory {
   })
 }
 
-export function createMesh(needs: MeshNeeds): Mesh {
-  return new MemberMesh(needs)
+export function createMesh(options: MeshOptions): Mesh {
+  return new MemberMesh(options)
 }
 
 class MemberMesh implements Mesh {
   readonly services: Mesh['services']
   readonly announce: readonly string[]
   readonly rendezvous: Mesh['rendezvous']
-  readonly #needs: MeshNeeds
+  readonly #options: MeshOptions
   readonly #topic: string
   #started:
     | {
@@ -69,21 +69,21 @@ class MemberMesh implements Mesh {
       }
     | undefined
 
-  constructor(needs: MeshNeeds) {
-    this.#needs = needs
-    this.announce = announcedAddresses(needs.peerId, needs.announce, needs.logger)
-    this.rendezvous = (needs.relays?.length ?? 0) > 0 ? new RelayRendezvous(needs) : undefined
-    this.#topic = gossipTopic(needs.cluster)
+  constructor(options: MeshOptions) {
+    this.#options = options
+    this.announce = announcedAddresses(options.peerId, options.announce, options.logger)
+    this.rendezvous = (options.relays?.length ?? 0) > 0 ? new RelayRendezvous(options) : undefined
+    this.#topic = gossipTopic(options.cluster)
     const gossip = gossipService(
       this.#topic,
-      needs.isAdmitted,
-      needs.isClient,
-      needs.transports.gossipHeartbeatMs
+      options.isAdmitted,
+      options.isClient,
+      options.transports.gossipHeartbeatMs
     )
     this.services = {
       identify: identify({ runOnConnectionOpen: false }),
       gossip: components => withoutLastHeartbeat(gossip(components)),
-      ...(needs.relay ? { relay: relayServer } : {})
+      ...(options.relay ? { relay: relayServer } : {})
     }
   }
 
@@ -94,10 +94,10 @@ class MemberMesh implements Mesh {
     const connections = (peer: PeerId): Connection[] =>
       libp2p.getConnections(peerIdFromString(peer))
     const relays = new RelayReservations({
-      clock: this.#needs.clock,
-      logger: this.#needs.logger,
-      fraction: this.#needs.fraction,
-      reserve: (relay, address) => reserve(relay, address).then(this.#needs.reserved),
+      clock: this.#options.clock,
+      logger: this.#options.logger,
+      fraction: this.#options.fraction,
+      reserve: (relay, address) => reserve(relay, address).then(this.#options.reserved),
       isReserved: peer => this.isRelay(peer),
       isConnected: peer => connections(peer).some(each => each.direct && each.status === 'open'),
       isNameless: peer =>
@@ -105,25 +105,25 @@ class MemberMesh implements Mesh {
     })
     this.#started = { gossip, identify, store, relays }
     libp2p.addEventListener('peer:identify', event => this.#identified(event.detail))
-    joinGossip(gossip, this.#topic, this.#needs.gossiped)
+    joinGossip(gossip, this.#topic, this.#options.gossiped)
   }
 
   listen(manager: TransportManager, earlier: readonly string[]): Promise<void> {
-    return listenOnAll(manager, this.#needs.listen, earlier, this.#needs.logger)
+    return listenOnAll(manager, this.#options.listen, earlier, this.#options.logger)
   }
 
   addresses(libp2p: Libp2p): readonly string[] {
     const all = libp2p.getMultiaddrs().map(String)
     // A tablet would dial a box's loopback address on itself, and ask its user for the permission.
-    const outer = this.#needs.lan === undefined ? [] : all.filter(address => !isLocal(address))
-    return ownAddresses(this.#needs.peerId, outer.length > 0 ? outer : all)
+    const outer = this.#options.lan === undefined ? [] : all.filter(address => !isLocal(address))
+    return ownAddresses(this.#options.peerId, outer.length > 0 ? outer : all)
   }
 
   meet(connection: Connection): void {
     const address = parseAddress(connection.remoteAddr.toString())
     if (address?.relayed !== true || this.rendezvous?.isRelay(address.relay) !== true)
       return this.#identify(connection)
-    const cancel = this.#needs.clock.schedule(circuitGossipDelayMs, () =>
+    const cancel = this.#options.clock.schedule(circuitGossipDelayMs, () =>
       this.#identify(connection)
     )
     connection.addEventListener('close', cancel)
@@ -138,7 +138,7 @@ class MemberMesh implements Mesh {
     this.#started?.gossip
       .publish(this.#topic, bytes)
       .catch((error: unknown) =>
-        this.#needs.logger?.debug('gossip was not sent', { reason: String(error) })
+        this.#options.logger?.debug('gossip was not sent', { reason: String(error) })
       )
   }
 
@@ -155,7 +155,7 @@ class MemberMesh implements Mesh {
   }
 
   #identified({ connection, peerId, protocols }: IdentifyResult): void {
-    const wantsRelays = this.#needs.listen.includes('/p2p-circuit')
+    const wantsRelays = this.#options.listen.includes('/p2p-circuit')
     if (!wantsRelays || !connection.direct || connection.direction === 'inbound') return
     const address = connection.remoteAddr.toString()
     // Such an address means nothing to other peers, so it cannot be part of a reservation.

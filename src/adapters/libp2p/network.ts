@@ -37,7 +37,7 @@ import type {
 import type { Random } from '../../dynamo/ports/random.ts'
 import { endpointOf, isPrivateText, parseAddress } from './addresses.ts'
 import { ConnectionSupervisor } from './dialling/connection-supervisor.ts'
-import { Dialler, isLasting } from './dialling/dialler.ts'
+import { Dialler, isPersistentError } from './dialling/dialler.ts'
 import { DistantPeers, spareConnections } from './dialling/distant-peers.ts'
 import { foreignBytesError, hasForeignBytes } from './patches/foreign-bytes.ts'
 import { laneProtocols } from './frame.ts'
@@ -291,7 +291,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
   }
 
   redial(): void {
-    this.#supervisor.pardon()
+    this.#supervisor.clearPenalties()
   }
 
   connections(): readonly ConnectionInfo[] {
@@ -437,7 +437,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
       return connection.abort(new StoreError('ERR_CLOSED', 'The network was cut or stopped.'))
     const peer = asPeerId(connection.remotePeer.toString())
     const [host, port] = endpointOf(connection.remoteAddr)
-    this.#host?.strangers?.secured(host, Number(port))
+    this.#host?.pendingConnections?.secured(host, Number(port))
     const { clock, transports } = this.#options
     const session = new Session(
       peer,
@@ -481,7 +481,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
 
   #admitted(session: Session, connection: Connection): void {
     const [host, port] = endpointOf(connection.remoteAddr)
-    this.#host?.strangers?.admitted(host, Number(port), session.peer)
+    this.#host?.pendingConnections?.admitted(host, Number(port), session.peer)
     trustMuxer(connection)
     this.#table.opened(session)
     if (this.#table.current(session.peer) === session)
@@ -493,7 +493,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
   #sessionEvents(connection: Connection): SessionEvents {
     return {
       hello: admitted => this.#hello(admitted),
-      judge: (session, hello) => this.#judge(session, hello),
+      validateHello: (session, hello) => this.#validateHello(session, hello),
       opened: session => this.#admitted(session, connection),
       frame: (session, lane, frame) => {
         this.#distant.used(session.peer)
@@ -520,7 +520,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     return { ...this.#run, greeting: this.#handlers?.hello(admitted) ?? new Uint8Array(0) }
   }
 
-  #judge(session: Session, hello: Hello): Admission {
+  #validateHello(session: Session, hello: Hello): Admission {
     const isConnected = this.#table.current(session.peer) !== undefined
     if (!isConnected && this.#connections >= this.#connectionsMax) return noRoom
     if (
@@ -529,7 +529,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
         connectionsOfPeerMax
     )
       return noRoom
-    const run = this.#table.judgeRun(session.peer, hello)
+    const run = this.#table.validateRun(session.peer, hello)
     return run.admit && this.#handlers !== undefined
       ? this.#handlers.admit(session.peer, hello.greeting)
       : run
@@ -552,7 +552,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     this.#options.metrics?.count('network.refused')
     // No penalty for a timeout or a full peer: both are transient.
     if (refusal.code !== 'ERR_WIRE_IDLE' && refusal.code !== noRoom.code)
-      this.#supervisor.punish(peer)
+      this.#supervisor.penalise(peer)
     this.#handlers?.refused(peer, refusal)
   }
 
@@ -564,7 +564,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
       code: error.code,
       message: error.message
     })
-    this.#supervisor.punish(peer)
+    this.#supervisor.penalise(peer)
   }
 
   /** Only admitted peers are listened to: gossipsub itself talks to anybody who connects. */
@@ -588,7 +588,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
    */
   #resumed(): void {
     for (const session of this.#table.all()) session.doubt()
-    this.#supervisor.hurry()
+    this.#supervisor.skipBackoff()
     this.#rendezvous?.recheck()
   }
 
@@ -598,7 +598,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     this.#cancelReview = clock.schedule(reviewEveryMs, () => {
       // A laptop that wakes fires no event, but its wall clock has gone on.
       if (clock.wallMs() - dueMs > reviewEveryMs) this.#resumed()
-      this.#distant.letGo(this.#connections)
+      this.#distant.closeIdle(this.#connections)
       this.#mesh?.review()
       this.#updateAddresses()
       this.#reviewLater()
@@ -622,7 +622,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
       isDistant: peer => this.#handlers?.distant(peer) !== undefined && !this.#isMeshed(peer),
       dial: (peer, addresses, present, signal, failures) =>
         this.#dialler.dial(peer, addresses, present, signal, failures),
-      isLasting
+      isPersistentError
     })
   }
 

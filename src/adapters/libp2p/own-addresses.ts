@@ -69,7 +69,9 @@ function isUsable(address: ParsedAddress): boolean {
  * reached over WebSockets goes first.
  */
 function distance(address: ParsedAddress): number {
-  const range = isLoopbackAddress(address) ? 2 : isPrivateAddress(address) ? 1 : 0
-  const awkward = address.relay !== undefined && !/\/wss?\//.test(address.text) ? 1 : 0
-  return range * 2 + awkward
+  let range = 0
+  if (isLoopbackAddress(address)) range = 2
+  else if (isPrivateAddress(address)) range = 1
+  const relayPenalty = address.relay !== undefined && !/\/wss?\//.test(address.text) ? 1 : 0
+  return range * 2 + relayPenalty
 }

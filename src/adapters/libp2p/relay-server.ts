@@ -2,7 +2,7 @@
  * The relay of a server. A reservation lasts exactly as long as its peer is connected.
  *
  * libp2p's own reservations go by timers. One is never freed at a disconnect, so past visitors fill
- * all places. A renewal does not cancel the timer of the one before, which ends every relayed
+ * all slots. A renewal does not cancel the timer of the one before, which ends every relayed
  * connection after four hours. And a device compares the time of expiry with its own clock, so one
  * that is two hours ahead gets no reservation.
  */

@@ -37,7 +37,7 @@ export interface Entrance {
   readonly proxies?: readonly string[] | undefined
 }
 
-export interface EntranceNeeds {
+export interface EntranceOptions {
   readonly peerId: PeerId
   /** The addresses to publish. */
   readonly announce: readonly string[]
@@ -51,7 +51,7 @@ export interface EntranceNeeds {
 }
 
 /** What the transports of one peer are made with. */
-export interface TransportNeeds extends EntranceNeeds {
+export interface TransportOptions extends EntranceOptions {
   readonly seed: Uint8Array
   /** The addresses that it will listen on. They decide which transports are loaded at the start. */
   readonly listen: readonly string[]
@@ -68,7 +68,7 @@ export interface TransportNeeds extends EntranceNeeds {
 export interface Transports {
   readonly factories: readonly TransportFactory[]
   /** Only where the platform listens on sockets. */
-  readonly strangers?: Pick<PendingConnections, 'secured' | 'admitted'>
+  readonly pendingConnections?: Pick<PendingConnections, 'secured' | 'admitted'>
   /** What the host is made with on this platform only. */
   readonly settings?: Pick<Libp2pOptions, 'logger' | 'services'>
 }
@@ -76,13 +76,13 @@ export interface Transports {
 /** Everything about a platform that the network needs. */
 export interface TransportSet {
   /** Loads the transports that work here; one that is missing is logged and left out. */
-  load(needs: TransportNeeds): Promise<Transports>
+  load(options: TransportOptions): Promise<Transports>
   /** Why WebRTC has not replaced a relayed connection, as far as this end can tell. */
   iceObstacle(servers: readonly IceServer[], signal: AbortSignal): Promise<Obstacle>
   /** True when either end of a WebRTC connection sends through a TURN server. */
   usesTurn(connection: Connection): Promise<boolean>
   /** Not called for a client. */
-  loadMesh(needs: MeshNeeds): Promise<Mesh>
+  loadMesh(options: MeshOptions): Promise<Mesh>
   /**
    * Ciphers for the connections that are not encrypted by the platform.
    * @default libp2p's own
@@ -96,7 +96,7 @@ export interface TransportSet {
   /** What this platform has to do with a failed dial. It never rejects. @default nothing */
   diagnose?(address: ParsedAddress, error: unknown): Promise<Obstacle | undefined>
   /** Only where the platform has multicast. */
-  loadLanDiscovery?(needs: LanNeeds): Promise<LanDiscovery>
+  loadLanDiscovery?(options: LanDiscoveryOptions): Promise<LanDiscovery>
   /**
    * Calls back when this device may be online again after it was not; returns a function that ends
    * that.
@@ -125,7 +125,7 @@ export interface TransportManager {
   listenTransportForMultiaddr(address: Multiaddr): unknown
 }
 
-export interface LanNeeds {
+export interface LanDiscoveryOptions {
   readonly lan: LanCluster
   readonly peerId: PeerId
   readonly clock: Clock
@@ -146,7 +146,7 @@ export interface LanDiscovery {
   addressesOf(peer: PeerId): readonly string[]
 }
 
-export interface MeshNeeds {
+export interface MeshOptions {
   readonly lan?: LanCluster | undefined
   readonly seed: Uint8Array
   readonly relays?: readonly string[]

@@ -11,7 +11,7 @@ import { diagnose, isMixedContent, notHttps } from './lan/local-network-access.t
 import type * as MemberTransports from './member-transports.browser.ts'
 import { needsMemberTransport, transportOnDemand } from './transport-on-demand.ts'
 import type { TransportFactory, TransportSet } from './transport-set.ts'
-import { sturdyWebSockets } from './patches/web-sockets.ts'
+import { patchedWebSockets } from './patches/web-sockets.ts'
 
 /** A client calls `loadMembers` only for a server that it cannot reach by a WebSocket. */
 export function browserTransports(
@@ -34,7 +34,7 @@ export function browserTransports(
     usesTurn: async connection =>
       connection.remoteAddr.getComponents().some(({ name }) => name.startsWith('webrtc')) &&
       (await loadMembers()).usesTurn(connection),
-    loadMesh: async needs => (await loadMembers()).createMesh(needs),
+    loadMesh: async options => (await loadMembers()).createMesh(options),
     load: async ({ role, iceServers, webSocketPaths }) => {
       // The protocol has just started in this task. With the start of libp2p, it would hold a page
       // for over 50 ms. jsdom draws nothing, and the channel would keep its process alive.
@@ -42,7 +42,7 @@ export function browserTransports(
       const others = async (): Promise<readonly TransportFactory[]> =>
         (await loadMembers()).memberTransports(iceServers)
       const factories = [
-        sturdyWebSockets(webSocketPaths, early),
+        patchedWebSockets(webSocketPaths, early),
         ...(role === 'member' ? await others() : [transportOnDemand(needsMemberTransport, others)])
       ]
       return { factories }

@@ -17,11 +17,11 @@ import { needsMemberTransport, transportOnDemand } from './transport-on-demand.t
 import type {
   Entrance,
   TransportFactory,
-  TransportNeeds,
+  TransportOptions,
   Transports,
   TransportSet
 } from './transport-set.ts'
-import { sturdyWebSockets } from './patches/web-sockets.ts'
+import { patchedWebSockets } from './patches/web-sockets.ts'
 import { usesTurn } from './dialling/turn-use.ts'
 
 /** Transports for Node.js. */
@@ -35,40 +35,40 @@ export const nodejsTransports: TransportSet = {
     message: 'WebRTC found no path. Give this peer an address that the other can dial.'
   }),
   usesTurn,
-  loadMesh: async needs => createMesh(needs),
-  loadLanDiscovery: async needs =>
-    new (await import('./lan/discovery.nodejs.ts')).MdnsDiscovery(needs),
+  loadMesh: async options => createMesh(options),
+  loadLanDiscovery: async options =>
+    new (await import('./lan/discovery.nodejs.ts')).MdnsDiscovery(options),
   load: loadTransports
 }
 
 /** `onListening` is called each time that a port for WebSockets has opened. */
 export async function loadTransports(
-  needs: TransportNeeds,
+  options: TransportOptions,
   onListening?: (handed: HandedSockets) => void
 ): Promise<Transports> {
-  const strangers = new PendingConnections(needs.clock)
-  const entrance = new PeerEntrance(needs, strangers)
+  const pendingConnections = new PendingConnections(options.clock)
+  const entrance = new PeerEntrance(options, pendingConnections)
   allowUnrefOfChannels()
   const factories = [
-    guardedWebSockets(sturdyWebSockets(needs.webSocketPaths), entrance, onListening),
+    guardedWebSockets(patchedWebSockets(options.webSocketPaths), entrance, onListening),
     guardedTcp(tcp(), entrance),
-    ...(await beyondSockets(needs, entrance))
+    ...(await beyondSockets(options, entrance))
   ]
-  return { factories, strangers, settings: lessBookkeeping() }
+  return { factories, pendingConnections, settings: lessBookkeeping() }
 }
 
 /** Loading WebRTC takes hundreds of milliseconds, and most peers never need it. */
 async function beyondSockets(
-  needs: TransportNeeds,
+  options: TransportOptions,
   entrance: Entrance
 ): Promise<readonly TransportFactory[]> {
-  if (needs.role === 'client') {
-    const both = async () => [relayTransport(), ...(await loadWebRtc(needs, entrance))]
+  if (options.role === 'client') {
+    const both = async () => [relayTransport(), ...(await loadWebRtc(options, entrance))]
     return [transportOnDemand(needsMemberTransport, both)]
   }
-  return needs.listen.some(isWebRtc)
-    ? [relayTransport(), ...(await loadWebRtc(needs, entrance))]
-    : [relayTransport(), transportOnDemand(isWebRtc, () => loadWebRtc(needs, entrance))]
+  return options.listen.some(isWebRtc)
+    ? [relayTransport(), ...(await loadWebRtc(options, entrance))]
+    : [relayTransport(), transportOnDemand(isWebRtc, () => loadWebRtc(options, entrance))]
 }
 
 /**
@@ -76,7 +76,7 @@ async function beyondSockets(
  * the others.
  */
 async function loadWebRtc(
-  { logger, iceServers, seed }: TransportNeeds,
+  { logger, iceServers, seed }: TransportOptions,
   entrance: Entrance
 ): Promise<readonly TransportFactory[]> {
   try {

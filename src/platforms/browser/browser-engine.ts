@@ -115,8 +115,8 @@ export function prepareToLead(
       await nextTask()
       return seed === undefined ? clusterKey(secret, cluster) : ed25519Identity(seed)
     },
-    // In the first release each further tab had a database of its own, which may still hold writes.
-    // The shared one has the number 1.
+    // In the preview release each further tab had a database of its own, which may still hold
+    // writes. The shared one has the number 1.
     otherTabs: otherTabs(loadMember, options, 2)
   }
   return term => {

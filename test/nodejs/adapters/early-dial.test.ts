@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
 import { EarlyDial } from '../../../src/adapters/libp2p/early-dial.ts'
-import { sturdyWebSockets } from '../../../src/adapters/libp2p/patches/web-sockets.ts'
+import { patchedWebSockets } from '../../../src/adapters/libp2p/patches/web-sockets.ts'
 import { nodejsTransports } from '../../../src/adapters/libp2p/transports.nodejs.ts'
 import { NetworkRecorder } from '../../../src/conformance/network-recorder.ts'
 import { quietHandlers, testClock, testNetwork } from '../../setup/network-peers.ts'
@@ -38,7 +38,7 @@ async function begun(targetOf: (port: number) => string) {
         ...nodejsTransports,
         early,
         load: async ({ webSocketPaths }) => ({
-          factories: [sturdyWebSockets(webSocketPaths, early)]
+          factories: [patchedWebSockets(webSocketPaths, early)]
         })
       }
     })

@@ -4,7 +4,7 @@ import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import { encodeUtf8, Writer } from '../../../src/dynamo/core/bytes/codec.ts'
 import { emptyRecord } from '../../../src/dynamo/core/versions/record.ts'
 import { writeMessage } from '../../../src/dynamo/protocol/wire/messages.ts'
-import { partingMs } from '../../../src/dynamo/protocol/absence/departure.ts'
+import { departureAckTimeoutMs } from '../../../src/dynamo/protocol/absence/departure.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { ada, ben, clusterOf, cyd } from '../../setup/cast.ts'
 
@@ -36,11 +36,13 @@ describe('a peer that has left', () => {
     await cluster.runUntil(() => statusAt(cluster, ada, ben) === 'joining')
     cluster.peer(ada).leave()
     expect(await cluster.runUntil(() => hasLeft(cluster, ada))).toBe(true)
-    await cluster.run(partingMs / 2)
+    await cluster.run(departureAckTimeoutMs / 2)
     expect(cluster.departed.has(ada)).toBe(false)
     expect(statusAt(cluster, ben, ada)).toBe('leaving')
     speak()
-    expect(await cluster.runUntil(() => cluster.departed.has(ada), partingMs / 2)).toBe(true)
+    expect(await cluster.runUntil(() => cluster.departed.has(ada), departureAckTimeoutMs / 2)).toBe(
+      true
+    )
     expect(cluster.unheard.has(ada)).toBe(false)
     expect(await cluster.settle()).toBe(true)
     expect(statusAt(cluster, ben, ben)).toBe('up')
@@ -88,7 +90,7 @@ describe('a peer that has left', () => {
     cluster.peer(cyd).frame(ada, out.finish())
     expect(answers).toEqual(['failed'])
     expect(await cluster.runUntil(() => cluster.departed.has(cyd))).toBe(true)
-    expect(cluster.time.nowMs - leftAtMs).toBeGreaterThanOrEqual(partingMs)
+    expect(cluster.time.nowMs - leftAtMs).toBeGreaterThanOrEqual(departureAckTimeoutMs)
     expect(cluster.unheard.has(cyd)).toBe(true)
     expect(cluster.keys(cyd)).toEqual([])
   })
@@ -106,10 +108,12 @@ describe('a peer that has left', () => {
     expect(
       await cluster.runUntil(() => hasLeft(cluster, ada) && statusAt(cluster, ben, ada) === 'left')
     ).toBe(true)
-    await cluster.run(partingMs / 2)
+    await cluster.run(departureAckTimeoutMs / 2)
     expect([ada, ben].filter(isGone)).toEqual([])
     cluster.withholds = () => false
-    expect(await cluster.runUntil(() => isGone(ada) && isGone(ben), partingMs / 2)).toBe(true)
+    expect(
+      await cluster.runUntil(() => isGone(ada) && isGone(ben), departureAckTimeoutMs / 2)
+    ).toBe(true)
     expect(cluster.unheard.size).toBe(0)
     expect([ada, ben].map(peer => statusAt(cluster, cyd, peer))).toEqual(['left', 'left'])
   })

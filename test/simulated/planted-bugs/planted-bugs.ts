@@ -173,7 +173,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'feed-of-a-passing-owner',
     breaks: 'a server that owns a list only until another has joined serves it as empty',
-    file: 'dynamo/protocol/feed/standing.ts',
+    file: 'dynamo/protocol/feed/readiness.ts',
     find: '!stays(routing.self) &&',
     replace: '!stays(routing.self) && routing.isJoining(routing.self) &&',
     foundBy: 'simulated/dynamo/feed.test.ts'
@@ -190,7 +190,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'feed-goes-back-unsaid',
     breaks: 'a reader that crashed keeps the older value of a lagging owner',
     file: 'dynamo/protocol/feed/follower.ts',
-    find: '      yield* this.#hand({})\n    }\n    this.#isFromNow',
+    find: '      yield* this.#deliver({})\n    }\n    this.#isFromNow',
     replace: '    }\n    this.#isFromNow',
     foundBy: 'simulated/dynamo/feed.test.ts'
   },
@@ -206,8 +206,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'feed-log-read-too-far',
     breaks: 'an owner reads changes that its sum does not have yet',
     file: 'dynamo/protocol/feed/feed-server.ts',
-    find: 'number: logs.durable }',
-    replace: 'number: logs.durable + 1000 }',
+    find: 'number: logs.durable',
+    replace: 'number: logs.durable + 1000',
     foundBy: 'simulated/dynamo/feed.test.ts'
   },
   {
@@ -279,7 +279,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'births-not-counted',
     breaks: 'new keys that arrive together exceed the limit',
     file: 'dynamo/protocol/replica/replica-operation.ts',
-    find: 'index.keys + this.#births',
+    find: 'index.keys + this.#pendingNewKeys',
     replace: 'index.keys',
     foundBy: 'simulated/simulation/lies.test.ts'
   },
@@ -507,7 +507,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     breaks: 'a row whose write failed is kept in memory as if it were stored',
     file: 'dynamo/protocol/replica/replica.ts',
     find: 'if (slot.writing !== undefined) this.parts.hints.written(slot.key, false)',
-    replace: 'if (slot.writing !== undefined) this.#hold(slot, slot.writing.row)'
+    replace: 'if (slot.writing !== undefined) this.#setRow(slot, slot.writing.row)'
   },
 
   // Quorums.
@@ -629,7 +629,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'differences-not-given',
     breaks: 'anti-entropy finds the copies that a co-owner lacks, and does not hand them off',
     file: 'dynamo/protocol/anti-entropy/anti-entropy.ts',
-    find: 'sender.give(peer, lasting)',
+    find: 'sender.give(peer, persistent)',
     replace: 'sender.give(peer, [])',
     foundBy: 'simulated/dynamo/anti-entropy.test.ts'
   },
@@ -708,7 +708,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'hint-lost-when-deletion-fails',
     breaks: 'a hint whose deletion failed is forgotten in memory and stays on the disk',
-    file: 'dynamo/protocol/handoff/hint-book.ts',
+    file: 'dynamo/protocol/handoff/hint-index.ts',
     find: 'if (!isDurable) this.#set',
     replace: 'if (!isDurable && !isRemoved) this.#set'
   },
@@ -716,14 +716,14 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'copy-goes-with-first-hint',
     breaks: 'a fallback drops its copy while other owners still wait for theirs',
     file: 'dynamo/protocol/handoff/hinted-handoff.ts',
-    find: 'isInCharge(routing, key) || this.holds(key)',
-    replace: 'isInCharge(routing, key)',
+    find: 'ownsInEitherRing(routing, key) || this.holds(key)',
+    replace: 'ownsInEitherRing(routing, key)',
     foundBy: 'simulated/dynamo/hints.test.ts'
   },
   {
     name: 'hint-counts-twice',
     breaks: 'a hint that is stored again counts twice, so the copy is never dropped',
-    file: 'dynamo/protocol/handoff/hint-book.ts',
+    file: 'dynamo/protocol/handoff/hint-index.ts',
     find: 'Number(before !== undefined)',
     replace: 'Number(before !== undefined && hint === undefined)'
   },
@@ -778,7 +778,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'replica-kept-by-non-owner',
     breaks: 'a peer that is neither owner nor fallback keeps a copy',
     file: 'dynamo/protocol/requests/replica-server.ts',
-    find: "return isInCharge(routing, key) ? undefined : 'not-owner'",
+    find: "return ownsInEitherRing(routing, key) ? undefined : 'not-owner'",
     replace: 'return undefined',
     foundBy: 'simulated/dynamo/late-messages.test.ts'
   },
@@ -910,7 +910,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'heard-and-not-kept',
     breaks: 'a member confirms a departure before it is durable',
     file: 'dynamo/protocol/membership/membership.ts',
-    find: 'if (!this.#keeper.isAllKept) return',
+    find: 'if (!this.#writer.isAllDurable) return',
     replace: '',
     foundBy: 'simulated/dynamo/last-word.test.ts'
   },

@@ -5,7 +5,7 @@
 import { StreamStateError, type Logger, type MessageStream } from '@libp2p/interface'
 import { yamux } from '@libp2p/yamux'
 import { describe, expect, test } from 'vitest'
-import { sturdyYamux, trustMuxer } from '../../../src/adapters/libp2p/patches/muxer.ts'
+import { patchedYamux, trustMuxer } from '../../../src/adapters/libp2p/patches/muxer.ts'
 import { strangerFramesMax, unreadFramesMax } from '../../../src/dynamo/core/limits.ts'
 
 function silent(): void {}
@@ -51,7 +51,7 @@ class DyingConnection {
 /** A yamux ping: version 0, type 2, flag SYN, stream 0, number 7. */
 const ping = new Uint8Array([0, 2, 0, 1, 0, 0, 0, 0, 0, 0, 0, 7])
 
-function muxed(create: typeof sturdyYamux, isAdmitted = true): DyingConnection {
+function muxed(create: typeof patchedYamux, isAdmitted = true): DyingConnection {
   const connection = new DyingConnection()
   const muxer = create({ enableKeepAlive: false })().createStreamMuxer(
     connection as unknown as MessageStream
@@ -65,20 +65,20 @@ function muxed(create: typeof sturdyYamux, isAdmitted = true): DyingConnection {
 
 describe('the muxer', () => {
   test('answers while the connection is open', () => {
-    const connection = muxed(sturdyYamux)
+    const connection = muxed(patchedYamux)
     connection.receive(ping)
     expect(connection.sent).toBe(1)
   })
 
   test('limits the frames of a stranger, and not those of an admitted peer', () => {
-    const [stranger, admitted] = [muxed(sturdyYamux, false), muxed(sturdyYamux)]
+    const [stranger, admitted] = [muxed(patchedYamux, false), muxed(patchedYamux)]
     for (const connection of [stranger, admitted])
       for (let count = 0; count <= strangerFramesMax; count++) connection.receive(ping)
     expect([stranger.isAborted, admitted.isAborted]).toEqual([true, false])
   })
 
   test('ends a connection whose other end keeps pinging and reads nothing', () => {
-    const connection = muxed(sturdyYamux)
+    const connection = muxed(patchedYamux)
     for (const isFull of [false, true]) {
       connection.isFull = isFull
       for (let count = 0; count <= unreadFramesMax; count++) connection.receive(ping)
@@ -87,7 +87,7 @@ describe('the muxer', () => {
   })
 
   test('refills the window of a stream once a quarter of it is used', () => {
-    const connection = muxed(sturdyYamux)
+    const connection = muxed(patchedYamux)
     const data = (flag: number, bytes: number): Uint8Array => {
       const frame = new Uint8Array(12 + bytes)
       frame.set([0, 0, 0, flag, 0, 0, 0, 1])
@@ -104,7 +104,7 @@ describe('the muxer', () => {
   })
 
   test("reads on when a reply can no longer be sent, where libp2p's muxer drops what is unread", () => {
-    const [sturdy, plain] = [muxed(sturdyYamux), muxed(yamux)]
+    const [sturdy, plain] = [muxed(patchedYamux), muxed(yamux)]
     for (const connection of [sturdy, plain]) connection.isClosed = true
     for (const connection of [sturdy, plain]) connection.receive(ping)
     expect([sturdy.isAborted, plain.isAborted]).toEqual([false, true])

@@ -41,7 +41,7 @@ class World {
     isDialable: () => true,
     isFull: () => this.isFull,
     isDistant: peer => this.distant.has(peer),
-    isLasting: error => error instanceof StoreError,
+    isPersistentError: error => error instanceof StoreError,
     dial: (peer, addresses, present, signal) => this.#dial(peer, addresses, present, signal)
   })
 
@@ -245,7 +245,7 @@ describe('the connection supervisor', () => {
     world.outcome = () => world.connect(other, 'direct')
     world.want(other)
     await world.clock.advance(60_000)
-    world.supervisor.punish(other)
+    world.supervisor.penalise(other)
     world.disconnect(other)
     await world.clock.advance(9_000)
     expect(world.dials).toHaveLength(1)
@@ -281,7 +281,7 @@ describe('the connection supervisor', () => {
   test('does not lift a penalty because the peer has a new address', async () => {
     const world = started()
     world.want(other)
-    world.supervisor.punish(other)
+    world.supervisor.penalise(other)
     const count = world.dials.length
     world.supervisor.want([{ peer: other, addresses: [`/ip4/127.0.0.1/tcp/2/p2p/${other}`] }])
     await world.clock.advance(9_000)
@@ -349,11 +349,11 @@ describe('the connection supervisor', () => {
     world.want(other)
     await world.clock.advance(100_000)
     const count = world.dials.length
-    world.supervisor.hurry()
+    world.supervisor.skipBackoff()
     await settled()
     expect(world.dials).toHaveLength(count + 1)
-    world.supervisor.punish(other)
-    world.supervisor.hurry()
+    world.supervisor.penalise(other)
+    world.supervisor.skipBackoff()
     await world.clock.advance(3_000)
     expect(world.dials).toHaveLength(count + 1)
   })

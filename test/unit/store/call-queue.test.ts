@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { callsAtOnceMin } from '../../../src/dynamo/core/limits.ts'
-import { CallQueue, type Place } from '../../../src/store/engine/driver/call-queue.ts'
+import { CallQueue, type QueueEntry } from '../../../src/store/engine/driver/call-queue.ts'
 import { virtualClock } from '../../setup/virtual-clock.ts'
 
 /** A queue whose calls note when they begin, and end when they are told to. */
@@ -9,19 +9,19 @@ class Callers {
   readonly queue = new CallQueue(this.clock)
   readonly begun: string[] = []
   readonly refused: string[] = []
-  readonly #places = new Map<string, Place>()
+  readonly #entries = new Map<string, QueueEntry>()
 
   call(name: string, { timeoutMs = 5000, bytes = 0 } = {}): void {
     const begin = (): void => void this.begun.push(name)
-    const place = this.queue.place({
+    const entry = this.queue.entry({
       kind: 'write',
       bytes,
       timeoutMs,
       begin,
       refuse: () => this.refused.push(name)
     })
-    this.#places.set(name, place)
-    this.queue.join(place)
+    this.#entries.set(name, entry)
+    this.queue.join(entry)
   }
 
   flood(count: number, options?: { readonly timeoutMs?: number; readonly bytes?: number }): void {
@@ -29,8 +29,8 @@ class Callers {
   }
 
   end(name: string | undefined): void {
-    const place = this.#places.get(name ?? '')
-    if (place !== undefined) this.queue.leave(place, true)
+    const entry = this.#entries.get(name ?? '')
+    if (entry !== undefined) this.queue.leave(entry, true)
   }
 
   /** Serves `count` calls, one after the other, each `tookMs` after it began. */
@@ -86,7 +86,7 @@ describe('calls that wait for their turn', () => {
     const callers = new Callers()
     callers.flood(50, { bytes: 1024 * 1024 })
     expect(callers.begun.length).toBeLessThan(3)
-    expect(callers.queue.hasRoom(20 * 1024 * 1024)).toBe(true)
+    expect(callers.queue.ensureCapacity(20 * 1024 * 1024)).toBe(true)
     expect(callers.refused[0]).toBe(`flood ${callers.begun.length}`)
   })
 })

@@ -35,9 +35,9 @@ export function readRun(bytes: Buffer, from: number): Run {
     const next = recordEnd(bytes, at)
     if (
       next > bytes.length ||
-      next - at > roomAt(at) ||
+      next - at > bytesLeftInBlock(at) ||
       isBeginning(bytes, at) !== (parts.length === 0) ||
-      !isSound(bytes, at, next)
+      !isIntact(bytes, at, next)
     )
       break
     parts.push(bytes.subarray(at + HEADER_BYTES, next))
@@ -56,14 +56,14 @@ export function readRun(bytes: Buffer, from: number): Run {
  */
 export function endsAt(bytes: Buffer, at: number): boolean {
   return (
-    (recordEnd(bytes, at) > bytes.length && at + roomAt(at) >= bytes.length) ||
+    (recordEnd(bytes, at) > bytes.length && at + bytesLeftInBlock(at) >= bytes.length) ||
     bytes.subarray(at).every(byte => byte === 0)
   )
 }
 
 /**
- * All sound commits of a log, and whether others were lost. `flushed` bytes of it are known to have
- * been acknowledged.
+ * All intact commits of a log, and whether others were lost. `flushed` bytes of it are known to
+ * have been acknowledged.
  */
 export function readLog(
   bytes: Buffer,
@@ -73,7 +73,7 @@ export function readLog(
   let commits = bodies
   // A last record with only a damaged length looks like a torn record.
   let isDamaged =
-    end < flushed || (stop + HEADER_BYTES < bytes.length && isSound(bytes, stop, bytes.length))
+    end < flushed || (stop + HEADER_BYTES < bytes.length && isIntact(bytes, stop, bytes.length))
   for (let at = stop + 1; at + HEADER_BYTES < bytes.length; at++) {
     if (!isBeginning(bytes, at)) continue
     const run = readRun(bytes, at)
@@ -90,12 +90,12 @@ export function writeLog(commits: readonly Buffer[]): Buffer {
   const records: Buffer[] = []
   let at = 0
   for (const commit of commits) {
-    for (let [done, isFirst] = [0, true]; done < commit.length; isFirst = false) {
-      const part = commit.subarray(done, done + roomAt(at) - HEADER_BYTES)
+    let done = 0
+    for (let isFirst = true; done < commit.length; isFirst = false) {
+      const part = commit.subarray(done, done + bytesLeftInBlock(at) - HEADER_BYTES)
       done += part.length
-      const [ending, goingOn] = isFirst
-        ? [RecordType.whole, RecordType.first]
-        : [RecordType.last, RecordType.middle]
+      const ending = isFirst ? RecordType.whole : RecordType.last
+      const goingOn = isFirst ? RecordType.first : RecordType.middle
       const end = HEADER_BYTES + part.length
       const record = Buffer.alloc(end + padding(at + end))
       record.writeUInt16LE(part.length, 4)
@@ -135,14 +135,14 @@ function isBeginning(bytes: Buffer, at: number): boolean {
   return bytes[at + 6] === RecordType.whole || bytes[at + 6] === RecordType.first
 }
 
-function isSound(bytes: Buffer, at: number, end: number): boolean {
+function isIntact(bytes: Buffer, at: number, end: number): boolean {
   return masked(crc32c(bytes.subarray(at + 6, end), ~0)) === bytes.readUInt32LE(at)
 }
 
-function roomAt(at: number): number {
+function bytesLeftInBlock(at: number): number {
   return logBlockBytes - (at % logBlockBytes)
 }
 
 function padding(at: number): number {
-  return roomAt(at) < HEADER_BYTES ? roomAt(at) : 0
+  return bytesLeftInBlock(at) < HEADER_BYTES ? bytesLeftInBlock(at) : 0
 }

@@ -46,18 +46,18 @@ export interface SavedRows extends RowCount {
 export class LevelRepair {
   readonly #folder: string
   /** The scratch folder. After `save` it is a complete storage except for `FORMAT`. */
-  readonly bench: string
+  readonly scratchFolder: string
   readonly #unlock: () => Promise<void>
   readonly files: LevelFiles
 
   private constructor(
     folder: string,
-    bench: string,
+    scratchFolder: string,
     unlock: () => Promise<void>,
     files: LevelFiles
   ) {
     this.#folder = folder
-    this.bench = bench
+    this.scratchFolder = scratchFolder
     this.#unlock = unlock
     this.files = files
   }
@@ -67,31 +67,31 @@ export class LevelRepair {
    * engine's `LEVEL_LOCKED` when another process has.
    */
   static async begin(folder: string): Promise<LevelRepair> {
-    const bench = await mkdtemp(join(folder, BENCH))
+    const scratchFolder = await mkdtemp(join(folder, BENCH))
     try {
-      const unlock = await lock(join(folder, rowsFolder, LOCK), join(bench, 'lock'))
+      const unlock = await lock(join(folder, rowsFolder, LOCK), join(scratchFolder, 'lock'))
       // Check again under the lock: another process's writes may have looked like damage.
       return new LevelRepair(
         folder,
-        bench,
+        scratchFolder,
         unlock,
         await findLevelFiles(join(folder, rowsFolder), true)
       )
     } catch (error) {
-      await rm(bench, { recursive: true, force: true })
+      await rm(scratchFolder, { recursive: true, force: true })
       throw error
     }
   }
 
   /** Recovers all readable rows into the scratch folder. */
   async save(): Promise<SavedRows> {
-    const rows = join(this.bench, rowsFolder)
+    const rows = join(this.scratchFolder, rowsFolder)
     await mkdir(rows)
     const names = await readdir(join(this.#folder, rowsFolder))
-    const behind = Math.max(0, ...names.map(name => Number(/\d+/.exec(name)?.[0] ?? 0)))
+    const highestNumber = Math.max(0, ...names.map(name => Number(/\d+/.exec(name)?.[0] ?? 0)))
     for (const name of this.files.names) {
       const file = join(this.#folder, rowsFolder, name)
-      const number = numberOf(name) + behind
+      const number = numberOf(name) + highestNumber
       if (this.files.damaged.includes(name)) {
         const bytes = await readFile(file)
         await writeFile(
@@ -105,7 +105,7 @@ export class LevelRepair {
     // On Windows LevelDB writes no info log below a path that is not ASCII. The checksums of the
     // files and the byte total show a loss too.
     const infoLog = (await unlessMissing(readFile(join(rows, 'LOG'), 'latin1'))) ?? ''
-    const engine = await LevelEngine.open(this.bench)
+    const engine = await LevelEngine.open(this.scratchFolder)
     try {
       // Repaired tables overlap, and a read would take the one with the highest number, which need
       // not be the latest.
@@ -136,7 +136,8 @@ export class LevelRepair {
       for (const name of await readdir(rows))
         if (name !== LOCK) await link(join(rows, name), join(this.#folder, aside, name))
     }
-    const saved = join(this.bench, rowsFolder)
+    const saved = join(this.scratchFolder, rowsFolder)
+    // Manifests, tables and logs, such as `MANIFEST-000004`, `000005.ldb` and `000006.log`.
     const names = (await readdir(saved)).filter(name =>
       /^(?:MANIFEST-\d+|\d+\.(?:ldb|log))$/.test(name)
     )
@@ -149,7 +150,7 @@ export class LevelRepair {
   async name(manifest: string): Promise<void> {
     const rows = join(this.#folder, rowsFolder)
     await syncFolder(rows)
-    const draft = join(this.bench, currentFile)
+    const draft = join(this.scratchFolder, currentFile)
     await atomicWrite(join(rows, currentFile), `${manifest}\n`, { draft, mode: 0o666 })
   }
 
@@ -159,12 +160,12 @@ export class LevelRepair {
    */
   async end(): Promise<void> {
     const benches = (await readdir(this.#folder)).filter(
-      name => name.startsWith(BENCH) && name !== basename(this.bench)
+      name => name.startsWith(BENCH) && name !== basename(this.scratchFolder)
     )
-    for (const bench of benches)
-      await rm(join(this.#folder, bench), { recursive: true, force: true })
+    for (const scratchFolder of benches)
+      await rm(join(this.#folder, scratchFolder), { recursive: true, force: true })
     await this.#unlock()
-    await rm(this.bench, { recursive: true, force: true })
+    await rm(this.scratchFolder, { recursive: true, force: true })
   }
 }
 

@@ -34,27 +34,27 @@ export function isTableSound(table: Buffer): boolean {
   const blocks = indexedBlocks(table)
   return (
     blocks !== undefined &&
-    blocks.others.every(isSound) &&
-    blocks.rows.every(block => isSound(block) || isOneValueDamaged(block))
+    blocks.others.every(isIntact) &&
+    blocks.rows.every(block => isIntact(block) || isOneValueDamaged(block))
   )
 }
 
 /**
- * The newest change of each key, if it is sound, as commits for a log. They keep their sequence
+ * The newest change of each key, if it is intact, as commits for a log. They keep their sequence
  * numbers, and so their order with those of other files.
  */
 export function rescueTable(table: Buffer): readonly Buffer[] {
   const commits: Buffer[] = []
   const seen = new Set<string>()
   for (const block of indexedBlocks(table)?.rows ?? searchedBlocks(table)) {
-    const isBlockSound = isSound(block)
+    const isBlockSound = isIntact(block)
     for (const entry of (isBlockSound ? [0] : restarts(block)).flatMap(from =>
       entries(block, from)
     )) {
       const text = entry.key.toString('latin1')
       // A delete has no checksum of its own.
       const isTrusted = entry.isPut
-        ? hasSoundValue(entry)
+        ? hasIntactValue(entry)
         : isBlockSound && entry.value.length === 0
       if (isTrusted && entry.sequence < SEQUENCE_MAX && !seen.has(text))
         commits.push(commitOf(entry))
@@ -82,8 +82,8 @@ function indexedBlocks(
   const footer = new FieldReader(table.subarray(-FOOTER_BYTES))
   const filters = blockAt(footer)
   const index = blockAt(footer)
-  return isSound(index)
-    ? { rows: named(index), others: isSound(filters) ? named(filters) : [filters] }
+  return isIntact(index)
+    ? { rows: named(index), others: isIntact(filters) ? named(filters) : [filters] }
     : undefined
 }
 
@@ -101,12 +101,14 @@ function* searchedBlocks(table: Buffer): Generator<Buffer, void, undefined> {
     at = zero + 1
     if (masked(crc) !== table.readUInt32LE(at)) continue
     yield table.subarray(start, at + 4)
-    ;[start, at, crc] = [at + 4, at + 4, ~0]
+    at += 4
+    start = at
+    crc = ~0
   }
   yield table.subarray(start)
 }
 
-function isSound(block: Buffer): boolean {
+function isIntact(block: Buffer): boolean {
   return (
     block.length >= TRAILER_BYTES &&
     masked(crc32c(block.subarray(0, -4), ~0)) === block.readUInt32LE(block.length - 4)
@@ -121,7 +123,7 @@ function isSound(block: Buffer): boolean {
  */
 function isOneValueDamaged(block: Buffer): boolean {
   const entry = entries(block, 0).find(
-    found => found.isPut && isRowKey(found.key) && !hasSoundValue(found)
+    found => found.isPut && isRowKey(found.key) && !hasIntactValue(found)
   )
   if (entry === undefined || entry.value.length < 4) return false
   const start = entry.value.byteOffset - block.byteOffset
@@ -134,10 +136,10 @@ function isOneValueDamaged(block: Buffer): boolean {
   const otherValue = Buffer.from(block)
   otherChecksum.writeInt32BE(checksum, start)
   otherValue.writeInt32LE(block.readInt32LE(end) ^ checksum ^ block.readInt32BE(start), end)
-  return isSound(otherChecksum) || isSound(otherValue)
+  return isIntact(otherChecksum) || isIntact(otherValue)
 }
 
-function hasSoundValue({ key, value }: Entry): boolean {
+function hasIntactValue({ key, value }: Entry): boolean {
   return decodeRow(checkedKeyOf(key), value) !== undefined
 }
 

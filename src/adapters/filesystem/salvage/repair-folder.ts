@@ -34,8 +34,8 @@ export interface FolderRepair {
  * Finds out what can be saved of the storage in `folder`.
  *
  * @throws `ERR_STORE_LOCKED` while somebody has it open; `ERR_RECORD_CORRUPT` when there is nothing
- * that could hold a row; `ERR_QUOTA` without room for another copy of the rows; `ERR_CONFIG` when
- * there is no such folder; `ERR_IO`, `ERR_STORE_VERSION`
+ *   that could hold a row; `ERR_QUOTA` without space for another copy of the rows; `ERR_CONFIG`
+ *   when there is no such folder; `ERR_IO`, `ERR_STORE_VERSION`
  */
 export async function repairFolder(folder: string): Promise<FolderRepair> {
   const location = resolve(folder)
@@ -53,7 +53,7 @@ export async function repairFolder(folder: string): Promise<FolderRepair> {
     try {
       if (repair.files.names.length === 0) throw emptyError(location)
       const saved = await repair.save()
-      await noteRows({ path: repair.bench })
+      await noteRows({ path: repair.scratchFolder })
       const apply = async (): Promise<string> => {
         const aside = await freeName(claim.path)
         await repair.replace(aside)
@@ -63,7 +63,7 @@ export async function repairFolder(folder: string): Promise<FolderRepair> {
       return {
         problems: [...claim.problems, ...repair.files.problems],
         saved,
-        storage: filesystemStorage(repair.bench),
+        storage: filesystemStorage(repair.scratchFolder),
         apply,
         end
       }

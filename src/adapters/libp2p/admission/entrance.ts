@@ -1,9 +1,12 @@
-/** What a listening peer answers to unauthenticated requests, and what it logs about them. */
-import { signOfElsewhere, type HttpRequest } from './local-requests.ts'
+/**
+ * The policy for inbound connections: what a listening peer answers to unauthenticated requests,
+ * and what it logs about them.
+ */
+import { evidenceOfRemoteOrigin, type HttpRequest } from './local-requests.ts'
 import { noUpgradeText } from '../dialling/obstacles.ts'
 import { ownPeerList } from '../peer-list.ts'
 import type { PendingConnection, PendingConnections } from './pending-connections.ts'
-import type { Entrance, EntranceNeeds } from '../transport-set.ts'
+import type { Entrance, EntranceOptions } from '../transport-set.ts'
 
 /**
  * How long the list of peers mentions a missing Upgrade header. A device tries again well within
@@ -14,19 +17,19 @@ const missedUpgradeMs = 120_000
 export class PeerEntrance implements Entrance {
   readonly proxies: readonly string[] | undefined
   readonly edgeAddresses: (peer: string) => readonly string[]
-  readonly #options: EntranceNeeds
+  readonly #options: EntranceOptions
   readonly #pending: PendingConnections
   readonly #loggedReasons = new Set<string>()
   #missedUpgradeAtMs = Number.NEGATIVE_INFINITY
 
-  constructor(options: EntranceNeeds, strangers: PendingConnections) {
+  constructor(options: EntranceOptions, pendingConnections: PendingConnections) {
     this.edgeAddresses = options.edgeAddresses
     this.#options = options
-    this.#pending = strangers
+    this.#pending = pendingConnections
     this.proxies = options.proxies
   }
 
-  get strangers(): number {
+  get pendingConnections(): number {
     return this.#pending.activeCount
   }
 
@@ -49,7 +52,7 @@ export class PeerEntrance implements Entrance {
   }
 
   isWelcome(request: HttpRequest): boolean {
-    const sign = this.#options.isLocalOnly === true ? signOfElsewhere(request) : undefined
+    const sign = this.#options.isLocalOnly === true ? evidenceOfRemoteOrigin(request) : undefined
     if (sign === undefined) return true
     this.#options.metrics?.count('network.refused')
     this.#warnOnce(

@@ -69,10 +69,10 @@ export function guardedWebSockets(
   return withListeners(factory, created => {
     const listener = requiredPart<WebSocketListener>(requiredMemberParts.webSocketListener, created)
     const clientOf = clientsBehind(entrance.proxies ?? [])
-    const strangers = new WeakMap<Duplex, PendingConnection>()
+    const pendingBySocket = new WeakMap<Duplex, PendingConnection>()
     const tunnels = new Tunnels(peer => entrance.edgeAddresses?.(peer) ?? [])
     const handed = new HandedSockets(entrance, clientOf, (request, socket, head, pending) => {
-      strangers.set(socket, pending)
+      pendingBySocket.set(socket, pending)
       listener.onUpgrade(request, socket, head)
     })
     created.addEventListener('listening', () => onListening?.(handed))
@@ -84,20 +84,20 @@ export function guardedWebSockets(
     }
     shareNoFreePort(listener.server)
     listener.server.on('connection', socket =>
-      strangers.set(socket, watch(socket, entrance, clientOf))
+      pendingBySocket.set(socket, watch(socket, entrance, clientOf))
     )
     guardUpgrades(listener, entrance, (request, socket, head) => {
       if (listReaders.has(socket)) return socket.destroy().destroyed
       const isPassedOn = tunnels.takes(request, socket, head)
-      if (isPassedOn) strangers.get(socket)?.left()
+      if (isPassedOn) pendingBySocket.get(socket)?.left()
       return isPassedOn
     })
   })
 }
 
 /**
- * All workers of `node:cluster` that ask for a free port get the same one, and take turns at its
- * connections. Under PM2, those are even the workers of different apps.
+ * All workers of `node:cluster` that ask for a free port get the same one, and get its connections
+ * round-robin. Under PM2, those are even the workers of different apps.
  */
 function shareNoFreePort(server: Server): void {
   const listen = server.listen.bind(server)
@@ -123,8 +123,8 @@ function withListeners(
 
 /**
  * Sockets that began by asking for the list of peers. That needs no cryptography, so they wait for
- * no handshake permit and may not become WebSockets. Every client asks before it reconnects, and a
- * crowd would otherwise come back no faster than unauthenticated peers may make handshakes.
+ * no handshake permit and may not become WebSockets. Every client asks before it reconnects, and
+ * many clients would otherwise come back no faster than unauthenticated peers may make handshakes.
  */
 const listReaders = new WeakSet<Duplex>()
 
@@ -171,7 +171,7 @@ const peerListHeaders = {
 }
 
 /**
- * Rejects the requests that the entrance does not welcome. Also closes WebSockets that violate the
+ * Rejects the requests that the entrance does not allow. Also closes WebSockets that violate the
  * protocol: libp2p leaves their errors unhandled, which ends the process, and accepts messages of
  * 100 MiB. Any other HTTP request gets a single response.
  */
@@ -237,7 +237,7 @@ interface WebRtcConnection extends EventTarget {
  * Interval and duration of polling the bytes that an unauthenticated peer has sent over WebRTC,
  * which has no per-message event. By the end the peer is admitted or disconnected.
  */
-const lookMs = { every: 100, within: 20_000 } as const
+const pollMs = { every: 100, within: 20_000 } as const
 /** Shorter than for a socket, because a slow peer cannot be told from a silent one here. */
 const webRtcHandshakeMs = 10_000
 
@@ -275,10 +275,10 @@ export function guardedWebRtc(factory: TransportFactory, entrance: Entrance): Tr
       const connection = listener.connections.get(`${host}:${port}:${name}`)
       if (connection === undefined) return
       const pending = entrance.came(hostText(host), port, () => connection.close())
-      const looks = countBytes(connection, pending)
+      const polling = countBytes(connection, pending)
       connection.addEventListener('connectionstatechange', () => {
         if (!['failed', 'disconnected', 'closed'].includes(connection.connectionState)) return
-        clearInterval(looks)
+        clearInterval(polling)
         pending.left()
       })
     }
@@ -301,13 +301,13 @@ async function mustBeFree(host: string, port: number): Promise<void> {
 /** Reports received bytes for as long as the other end may still be unauthenticated. */
 function countBytes(connection: WebRtcConnection, pending: PendingConnection): NodeJS.Timeout {
   let before = 0
-  const look = async (): Promise<void> => {
+  const poll = async (): Promise<void> => {
     const stats = [...(await connection.getStats()).values()]
     const bytes = stats.find(({ type }) => type === 'transport')?.bytesReceived ?? 0
     pending.sent(bytes - before)
     before = bytes
   }
-  const looks = setInterval(() => void look().catch(() => clearInterval(looks)), lookMs.every)
-  setTimeout(() => clearInterval(looks), lookMs.within).unref()
-  return looks.unref()
+  const polling = setInterval(() => void poll().catch(() => clearInterval(polling)), pollMs.every)
+  setTimeout(() => clearInterval(polling), pollMs.within).unref()
+  return polling.unref()
 }

@@ -131,7 +131,10 @@ export function byClient<Each extends Pick<Waiter, 'client'>>(
   connections: Iterable<Each>
 ): (readonly Each[])[] {
   const clients = new Map<string, Each[]>()
-  for (const each of connections)
-    if (clients.get(each.client)?.push(each) === undefined) clients.set(each.client, [each])
+  for (const each of connections) {
+    const ofClient = clients.get(each.client)
+    if (ofClient === undefined) clients.set(each.client, [each])
+    else ofClient.push(each)
+  }
   return [...clients.values()]
 }

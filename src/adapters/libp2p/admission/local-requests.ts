@@ -10,7 +10,7 @@
 import { proxyHeaderAmong } from '../../../dynamo/core/forwarded.ts'
 import { isLoopbackOrigin } from '../addresses.ts'
 
-/** The part of Node.js's request that is looked at. */
+/** The part of Node.js's request that is inspected. */
 export interface HttpRequest {
   readonly headers: { readonly host?: string | undefined; readonly origin?: string | undefined }
   readonly socket: { readonly localPort?: number | undefined }
@@ -20,7 +20,7 @@ export interface HttpRequest {
  * What shows that the request comes from elsewhere, or `undefined` if nothing does. It quotes
  * nothing that the sender wrote.
  */
-export function signOfElsewhere({ headers, socket }: HttpRequest): string | undefined {
+export function evidenceOfRemoteOrigin({ headers, socket }: HttpRequest): string | undefined {
   const { host = '', origin } = headers
   if (proxyHeaderAmong(Object.keys(headers)) !== undefined)
     return 'it has a header that a proxy adds, such as X-Forwarded-For'

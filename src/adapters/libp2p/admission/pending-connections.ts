@@ -34,7 +34,7 @@ const silenceMs = 8_000
  */
 const fewSlots = 4
 
-/** A socket, from its first moment until its peer is admitted. */
+/** A socket, from its acceptance until its peer is admitted. */
 export interface PendingConnection {
   /** Starts the silence and handshake timeouts, which run until the connection is secured. */
   startTimeouts(): void
@@ -128,8 +128,8 @@ export class PendingConnections {
   }
 
   /**
-   * Frees the slot of an admitted peer. Its handshake is refunded, so a crowd that comes back after
-   * a restart is not rate-limited.
+   * Frees the slot of an admitted peer. Its handshake is refunded, so clients that reconnect
+   * together after a restart are not rate-limited.
    */
   admitted(address: string, port: number, peer?: string): void {
     const slots = this.#at(address, port)

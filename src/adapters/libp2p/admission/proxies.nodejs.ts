@@ -26,7 +26,8 @@ export function clientsBehind(proxies: readonly string[]): ClientOf {
     // Each proxy adds the address that it saw. Whatever stands before the first trusted one's entry
     // was written by the client.
     const index = hops.findLastIndex(hop => !isProxy(hop))
-    const [client = '', claim = ''] = [hops[Math.max(index, 0)], hops[index - 1]]
+    const client = hops[Math.max(index, 0)] ?? ''
+    const claim = hops[index - 1] ?? ''
     if (isIP(client) === 0) return undefined
     const named = { address: hostText(client), isTrusted: isProxy(host) }
     return isIP(claim) === 0 ? named : { ...named, claim: hostText(claim) }

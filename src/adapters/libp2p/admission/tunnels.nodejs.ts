@@ -1,6 +1,7 @@
 /**
- * Passes a WebSocket on to the server that it is meant for. A balancer hands it to any of them,
- * and a tab that is a member must reach each. It names the peer in the query: `/mesh/?to=12D3Koo…`.
+ * A TCP tunnel that passes a WebSocket on to the server that it is meant for. A balancer hands it
+ * to any of them, and a tab that is a member must reach each. It names the peer in the query:
+ * `/mesh/?to=12D3Koo…`.
  *
  * Only bytes are passed on. The handshake is with the other peer, which also applies the limits for
  * pending connections and ends the socket.
@@ -29,7 +30,7 @@ export class Tunnels {
   takes(request: IncomingMessage, outer: Duplex, head: Buffer): boolean {
     const [path = '', query] = (request.url ?? '').split('?')
     const addresses = this.#addressesOf(new URLSearchParams(query).get('to') ?? '')
-    if (addresses.flatMap(placeOf).length === 0) return false
+    if (addresses.flatMap(plainWebSocketEndpoints).length === 0) return false
     outer.once('close', () => this.#open.delete(outer))
     if (this.#open.add(outer).size > tunnelsMax) outer.destroy()
     // The query is left out, so the other peer does not pass the request on again.
@@ -42,13 +43,13 @@ export class Tunnels {
   }
 }
 
-interface Place {
+interface Endpoint {
   readonly host: string
   readonly port: number
 }
 
 /** An address with TLS is that of a proxy, which might lead back here. */
-function placeOf(text: string): readonly Place[] {
+function plainWebSocketEndpoints(text: string): readonly Endpoint[] {
   const address = parseAddress(text)
   if (address === undefined || address.relay !== undefined || !/\/tcp\/\d+\/ws(\/|$)/.test(text))
     return []
@@ -56,7 +57,7 @@ function placeOf(text: string): readonly Place[] {
   return [{ host, port: Number(port) }]
 }
 
-/** The bytes of a request for a WebSocket. `headers` has names and values in turn. */
+/** The bytes of a request for a WebSocket. `headers` has alternating names and values. */
 export function headOf(path: string, headers: readonly string[], rest: Buffer): Buffer {
   const lines = headers.map((text, index) => (index % 2 === 0 ? `\r\n${text}: ` : text)).join('')
   return Buffer.concat([Buffer.from(`GET ${path} HTTP/1.1${lines}\r\n\r\n`, 'latin1'), rest])
@@ -70,7 +71,7 @@ export async function passOn(
 ): Promise<void> {
   outer.setMaxListeners(socketListenersMax)
   outer.pause().on('error', () => outer.destroy())
-  for (const place of addresses.flatMap(placeOf)) {
+  for (const place of addresses.flatMap(plainWebSocketEndpoints)) {
     const inner = outer.destroyed ? undefined : await connected(place)
     if (inner === undefined) continue
     const end = (): void => [inner, outer].forEach(socket => socket.destroy())
@@ -84,7 +85,7 @@ export async function passOn(
   outer.end('HTTP/1.1 502 Bad Gateway\r\nConnection: close\r\n\r\n', () => outer.destroy())
 }
 
-async function connected(place: Place): Promise<Socket | undefined> {
+async function connected(place: Endpoint): Promise<Socket | undefined> {
   const socket = connect({ ...place, noDelay: true })
   try {
     await once(socket, 'connect', { signal: AbortSignal.timeout(connectTimeoutMs) })

@@ -1,5 +1,5 @@
 /**
- * Keeps the connections that are wanted, for ever.
+ * The reconnect loop: keeps the wanted connections open, and never gives up.
  *
  * A target is a peer, or an address whose peer is not known yet. A target without a connection is
  * redialled with backoff and jitter. A target on a worse transport than its addresses allow is
@@ -56,7 +56,7 @@ export interface SupervisorOptions {
     failures: number
   ): Promise<PeerId>
   /** True for an error that will not go away soon: a refusal, a fault. */
-  isLasting(error: unknown): boolean
+  isPersistentError(error: unknown): boolean
 }
 
 interface Target {
@@ -72,7 +72,7 @@ interface Target {
   failures: number
   dueMs: number
   /** No dial before this time, whatever else happens. */
-  punishedUntilMs: number
+  penalisedUntilMs: number
   attempt: AbortController | undefined
 }
 
@@ -80,7 +80,7 @@ interface Target {
  * A peer with the larger id waits this long for the other's first dial, to avoid a duplicate
  * connection.
  */
-const courtesyMs = 1_000
+const tieBreakMs = 1_000
 /** Abort reason: the peer connected another way. */
 const superseded = 'superseded'
 /** Abort reason: the peer's addresses changed. */
@@ -101,7 +101,7 @@ export class ConnectionSupervisor {
   /** How often in a row the last connection has ended before it was steady. */
   #quickDrops = 0
   /** No target is dialled before this time. */
-  #restUntilMs = 0
+  #pausedUntilMs = 0
   #isRunning = false
   #cancelTimer: () => void = () => {}
 
@@ -111,7 +111,8 @@ export class ConnectionSupervisor {
 
   start(): void {
     this.#isRunning = true
-    this.#quickDrops = this.#restUntilMs = 0
+    this.#quickDrops = 0
+    this.#pausedUntilMs = 0
     for (const target of this.#targets.values()) this.#retryNow(target)
     this.#run()
   }
@@ -155,9 +156,9 @@ export class ConnectionSupervisor {
     target.announced = addresses
     if (isBack) {
       // A newcomer dials first, because it paces its dials. Here everybody would dial it at once.
-      const waitMs = isNewcomer ? courtesyMs * (3 + 2 * this.#options.fraction()) : 0
+      const waitMs = isNewcomer ? tieBreakMs * (3 + 2 * this.#options.fraction()) : 0
       target.failures = 0
-      target.dueMs = Math.max(this.#options.clock.monotonicMs() + waitMs, target.punishedUntilMs)
+      target.dueMs = Math.max(this.#options.clock.monotonicMs() + waitMs, target.penalisedUntilMs)
     }
     this.#forgetIfUnused(target)
     this.#run()
@@ -165,7 +166,7 @@ export class ConnectionSupervisor {
 
   /** Aborts dials that could not improve on the peer's new connection. */
   connected(peer: PeerId): void {
-    this.#restUntilMs = 0
+    this.#pausedUntilMs = 0
     if (!this.#connectedAtMs.has(peer))
       this.#connectedAtMs.set(peer, this.#options.clock.monotonicMs())
     for (const target of this.#targets.values()) {
@@ -181,14 +182,14 @@ export class ConnectionSupervisor {
     const wasLast = this.#connectedAtMs.delete(peer) && this.#connectedAtMs.size === 0
     if (wasSteady) this.#quickDrops = 0
     else if (wasLast && ++this.#quickDrops > quickDropsMax)
-      this.#restUntilMs =
+      this.#pausedUntilMs =
         now +
         backoffMs(redialBackoff, this.#quickDrops - quickDropsMax + 1, this.#options.fraction())
     for (const target of this.#targets.values()) {
       if (target.peer !== peer) continue
       target.wasConnected = true
       if (wasSteady) target.failures = 0
-      this.#later(target, redialBackoff)
+      this.#backOff(target, redialBackoff)
     }
     this.#run()
   }
@@ -196,28 +197,28 @@ export class ConnectionSupervisor {
   /**
    * A peer refused this one, was refused by it, or broke the rules: it is left alone for a while.
    */
-  punish(peer: PeerId): void {
+  penalise(peer: PeerId): void {
     const now = this.#options.clock.monotonicMs()
     for (const target of this.#targets.values()) {
       if (target.peer !== peer) continue
-      this.#later(target, refusedBackoff)
-      target.punishedUntilMs = Math.max(target.dueMs, now)
+      this.#backOff(target, refusedBackoff)
+      target.penalisedUntilMs = Math.max(target.dueMs, now)
     }
   }
 
   /** Ends all penalties and backoffs. */
-  pardon(): void {
-    for (const target of this.#targets.values()) target.punishedUntilMs = 0
-    this.hurry()
+  clearPenalties(): void {
+    for (const target of this.#targets.values()) target.penalisedUntilMs = 0
+    this.skipBackoff()
   }
 
   /** The network may be back: skips the backoff, except for penalised peers. */
-  hurry(): void {
+  skipBackoff(): void {
     const now = this.#options.clock.monotonicMs()
-    this.#restUntilMs = 0
+    this.#pausedUntilMs = 0
     for (const target of this.#targets.values()) {
       target.failures = 0
-      target.dueMs = Math.max(now, target.punishedUntilMs)
+      target.dueMs = Math.max(now, target.penalisedUntilMs)
     }
     this.#run()
   }
@@ -233,7 +234,7 @@ export class ConnectionSupervisor {
     if (!isNew && target.addresses.some(address => !before.includes(address)))
       this.#moved(target, before)
     if (isNew && this.#options.self > peer && this.#options.isDialable())
-      target.dueMs += courtesyMs * (0.5 + this.#options.fraction())
+      target.dueMs += tieBreakMs * (0.5 + this.#options.fraction())
   }
 
   /**
@@ -242,8 +243,8 @@ export class ConnectionSupervisor {
   #moved(target: Target, before: readonly string[]): void {
     const { dueMs } = target
     target.failures = 0
-    this.#later(target, redialBackoff)
-    target.dueMs = Math.max(Math.min(target.dueMs, dueMs), target.punishedUntilMs)
+    this.#backOff(target, redialBackoff)
+    target.dueMs = Math.max(Math.min(target.dueMs, dueMs), target.penalisedUntilMs)
     if (!before.some(address => target.addresses.includes(address))) target.attempt?.abort(moved)
   }
 
@@ -261,7 +262,7 @@ export class ConnectionSupervisor {
       wasConnected: false,
       failures: 0,
       dueMs,
-      punishedUntilMs: 0,
+      penalisedUntilMs: 0,
       attempt: undefined
     }
     this.#targets.set(key, target)
@@ -276,16 +277,16 @@ export class ConnectionSupervisor {
 
   #retryNow(target: Target): void {
     target.failures = 0
-    target.punishedUntilMs = 0
+    target.penalisedUntilMs = 0
     target.dueMs = this.#options.clock.monotonicMs()
   }
 
-  #later(target: Target, backoff: Backoff): void {
+  #backOff(target: Target, backoff: Backoff): void {
     target.failures++
     const dueMs =
       this.#options.clock.monotonicMs() +
       backoffMs(backoff, target.failures, this.#options.fraction())
-    target.dueMs = Math.max(dueMs, target.punishedUntilMs)
+    target.dueMs = Math.max(dueMs, target.penalisedUntilMs)
   }
 
   /** Starts the dials that are due and sets the timer for the next one. */
@@ -293,14 +294,14 @@ export class ConnectionSupervisor {
     this.#cancelTimer()
     if (!this.#isRunning) return
     const now = this.#options.clock.monotonicMs()
-    if (now < this.#restUntilMs) {
-      this.#cancelTimer = this.#options.clock.schedule(this.#restUntilMs - now, () => this.#run())
+    if (now < this.#pausedUntilMs) {
+      this.#cancelTimer = this.#options.clock.schedule(this.#pausedUntilMs - now, () => this.#run())
       return
     }
     for (const target of this.#waiting()) {
       if (target.dueMs > now || this.#dials >= dialsMax) break
       if (this.#options.isFull() && this.#reach(target) === 'not')
-        this.#later(target, redialBackoff)
+        this.#backOff(target, redialBackoff)
       else if (this.#hasSlot(target)) void this.#attempt(target)
     }
     const next =
@@ -330,7 +331,7 @@ export class ConnectionSupervisor {
       target.attempt === undefined &&
       target.addresses.length + target.announced.length > 0 &&
       this.#canImprove(target) &&
-      !this.#isSpare(target)
+      !this.#isUnneededJoinPeer(target)
     )
   }
 
@@ -338,7 +339,7 @@ export class ConnectionSupervisor {
    * In a large cluster a `join` peer is not redialled while other peers are connected: a thousand
    * members would overload it.
    */
-  #isSpare({ peer, isWanted, wasConnected }: Target): boolean {
+  #isUnneededJoinPeer({ peer, isWanted, wasConnected }: Target): boolean {
     return (
       !isWanted &&
       (wasConnected || this.#options.dialsEveryJoin?.() !== true) &&
@@ -377,14 +378,14 @@ export class ConnectionSupervisor {
         target.failures
       )
       target.failures = 0
-      if (this.#reach(target) !== 'direct') this.#later(target, upgradeBackoff)
+      if (this.#reach(target) !== 'direct') this.#backOff(target, upgradeBackoff)
     } catch (error) {
       const isAway = error instanceof PeerListError && error.reason === 'no-answer'
       const unconnected = isAway ? peerListBackoff : redialBackoff
-      const patient = isBetter(present, 'not') ? upgradeBackoff : unconnected
-      if (attempt.signal.reason === moved) this.#later(target, redialBackoff)
+      const backoff = isBetter(present, 'not') ? upgradeBackoff : unconnected
+      if (attempt.signal.reason === moved) this.#backOff(target, redialBackoff)
       else if (!attempt.signal.aborted || attempt.signal.reason === superseded)
-        this.#later(target, this.#options.isLasting(error) ? refusedBackoff : patient)
+        this.#backOff(target, this.#options.isPersistentError(error) ? refusedBackoff : backoff)
       else if (this.#isRunning) this.#retryNow(target)
     } finally {
       this.#dials--

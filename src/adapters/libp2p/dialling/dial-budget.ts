@@ -21,11 +21,11 @@ export class DialBudget {
       this.#dials = new Map()
       this.#sinceMs = nowMs
     }
-    const door = `${host} ${port}${isRelayed ? ' relayed' : ''}`
-    const ofPort = this.#dials.get(door) ?? 0
+    const endpoint = `${host} ${port}${isRelayed ? ' relayed' : ''}`
+    const ofPort = this.#dials.get(endpoint) ?? 0
     const ofHost = this.#dials.get(host) ?? 0
     if (ofPort >= dialsPerMinuteMax || ofHost >= dialsOfHostPerMinuteMax) return false
-    this.#dials.set(door, ofPort + 1).set(host, ofHost + 1)
+    this.#dials.set(endpoint, ofPort + 1).set(host, ofHost + 1)
     return true
   }
 }

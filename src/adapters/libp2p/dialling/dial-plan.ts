@@ -32,7 +32,7 @@ const dialTimeoutMs = 6_000
 /**
  * Timeout of one extra try after all others timed out: a secure WebSocket takes five round trips.
  */
-export const patientDialMs = 24_000
+export const longDialTimeoutMs = 24_000
 const triesMax = 16
 
 /**
@@ -50,7 +50,7 @@ export function dialPlan(
     address => isUsable(address, peer, context) && isBetter(reachOf(address), present)
   )
   const ordered = inDialOrder(usable).toSorted((a, b) => rank(a, context) - rank(b, context))
-  return withoutDelay(withoutTwins(ordered).flatMap(triesOf)).slice(0, triesMax)
+  return withoutDelay(withoutDuplicates(ordered).flatMap(triesOf)).slice(0, triesMax)
 }
 
 function isUsable(address: ParsedAddress, peer: PeerId | undefined, context: DialContext): boolean {
@@ -72,7 +72,7 @@ function rank(address: ParsedAddress, context: DialContext): number {
 }
 
 /** Keeps one address per relay and kind: the relay's several addresses lead to the same place. */
-function withoutTwins(addresses: readonly ParsedAddress[]): readonly ParsedAddress[] {
+function withoutDuplicates(addresses: readonly ParsedAddress[]): readonly ParsedAddress[] {
   const seen = new Set<string>()
   return addresses.filter(address => {
     const place = address.relay === undefined ? address.text : `${address.relay} ${address.relayed}`

@@ -16,7 +16,13 @@ import {
   type ParsedAddress
 } from '../addresses.ts'
 import { DialBudget } from './dial-budget.ts'
-import { dialPlan, isWebRtc, patientDialMs, type DialContext, type DialTry } from './dial-plan.ts'
+import {
+  dialPlan,
+  isWebRtc,
+  longDialTimeoutMs,
+  type DialContext,
+  type DialTry
+} from './dial-plan.ts'
 import { JoinAddresses } from './join-addresses.ts'
 import { isUrl } from '../join-url.ts'
 import {
@@ -31,7 +37,7 @@ import { otherPeerWords } from '../patches/private-parts.ts'
 import { isBetter, type Reach } from '../reach.ts'
 import type { Session } from '../sessions/session.ts'
 
-export interface DiallerOptions {
+export interface DiallerDependencies {
   readonly self: PeerId
   readonly options: ObstaclesOptions & {
     readonly isLocalOnly?: boolean
@@ -62,33 +68,40 @@ export interface DiallerOptions {
 }
 
 /** Transient network errors, which say nothing about the peer. */
-const passing: ReadonlySet<ErrorCode> = new Set(['ERR_NETWORK', 'ERR_CLOSED', 'ERR_WIRE_IDLE'])
+const transientCodes: ReadonlySet<ErrorCode> = new Set([
+  'ERR_NETWORK',
+  'ERR_CLOSED',
+  'ERR_WIRE_IDLE'
+])
 
 /** True for an error that a quick retry or another address will not fix. */
-export function isLasting(error: unknown): boolean {
-  return error instanceof StoreError && !passing.has(error.code)
+export function isPersistentError(error: unknown): boolean {
+  return error instanceof StoreError && !transientCodes.has(error.code)
 }
 
 /**
  * Concurrent tries with the long timeout: peers that are switched off must not hold up the dials to
  * others.
  */
-const patientDialsMax = 2
+const longDialsMax = 2
 
 /**
  * After a list of peers that came within `listMs`, this many failed attempts in a row go without
  * the try with the long timeout.
  */
-const hasty = { listMs: 3000, attempts: 3 } as const
-
-/** A server is waited for no longer than this, whatever it says. */
-const turnMs = { look: 500, longest: 300_000 } as const
+const fastLink = { listMs: 3000, attempts: 3 } as const
 
 /**
- * How much of its first turn a device with unsent work waits. All tabs ask for their turns within
- * about four seconds, and a hundred handshakes on top of that would stall the app.
+ * How often a staggered reconnect checks whether it may go on, and its longest delay, whatever the
+ * server says.
  */
-const soonerMs = (waitMs: number): number => Math.min(waitMs, 4000 + waitMs / 3, 14_000)
+const staggerMs = { poll: 500, longest: 300_000 } as const
+
+/**
+ * How much of its first reconnect delay a device with unsent work waits. All tabs ask for their
+ * delays within about four seconds, and a hundred handshakes on top of that would stall the app.
+ */
+const shortenedDelayMs = (waitMs: number): number => Math.min(waitMs, 4000 + waitMs / 3, 14_000)
 
 /** True for some seconds after a click or a keystroke in this tab. */
 const isUserActive = (): boolean =>
@@ -101,25 +114,26 @@ export class Dialler {
   readonly obstacles: Obstacles
   /** The paths of the URLs to join by, for each origin whose server stands behind one. */
   readonly webSocketPaths: Map<string, string> = new Map()
-  readonly #needs: DiallerOptions
+  readonly #dependencies: DiallerDependencies
   readonly #context: DialContext
   /** The expected peer id for each address (without its id) at which a different peer answered. */
   readonly #replaced = new Map<string, PeerId>()
   readonly #budget = new DialBudget()
   /** The addresses that each URL to join by named last. They are trusted like the URL itself. */
   readonly #listed = new Map<string, readonly string[]>()
-  #patientDials = 0
+  #longDials = 0
 
-  constructor(needs: DiallerOptions) {
-    this.#needs = needs
-    this.entrances = new JoinAddresses(needs.options.clock, needs.options.logger)
-    this.obstacles = new Obstacles(needs.options)
+  constructor(dependencies: DiallerDependencies) {
+    this.#dependencies = dependencies
+    this.entrances = new JoinAddresses(dependencies.options.clock, dependencies.options.logger)
+    this.obstacles = new Obstacles(dependencies.options)
     this.#context = {
-      self: needs.self,
+      self: dependencies.self,
       mayDial: address => this.#barrier(address) === undefined,
       isConnected: relay =>
-        needs.isRendezvous?.(relay) === true || isBetter(needs.reach(relay), 'relayed'),
-      isAnnounced: ({ relay, relayed }) => relayed && needs.isRendezvous?.(relay) === true
+        dependencies.isRendezvous?.(relay) === true ||
+        isBetter(dependencies.reach(relay), 'relayed'),
+      isAnnounced: ({ relay, relayed }) => relayed && dependencies.isRendezvous?.(relay) === true
     }
   }
 
@@ -143,8 +157,8 @@ export class Dialler {
       'None of the addresses can be dialled from here.'
     )
     const outer =
-      peer !== undefined && this.#needs.isBehindBalancer(peer)
-        ? this.#places().map(place => `${place}/p2p/${peer}`)
+      peer !== undefined && this.#dependencies.isBehindBalancer(peer)
+        ? this.#frontAddresses().map(frontAddress => `${frontAddress}/p2p/${peer}`)
         : []
     const plan = dialPlan(peer, [...addresses, ...outer], present, this.#context)
     if (plan.length === 0) {
@@ -167,10 +181,13 @@ export class Dialler {
         if (error instanceof NoAnswerError && !isWebRtc(attempt)) late.push(attempt.address)
         if (
           peer !== undefined &&
-          isBetter(this.#needs.reach(peer), isBetter(present, 'relayed') ? present : 'relayed')
+          isBetter(
+            this.#dependencies.reach(peer),
+            isBetter(present, 'relayed') ? present : 'relayed'
+          )
         )
           return peer
-        if (isLasting(reason)) break
+        if (isPersistentError(reason)) break
       }
     }
     throw reason
@@ -188,26 +205,26 @@ export class Dialler {
     const barrier = server === undefined ? undefined : this.#barrier(server, true)
     try {
       if (barrier !== undefined) throw new Error(barrier.message)
-      const { clock, transports } = this.#needs.options
+      const { clock, transports } = this.#dependencies.options
       const askedMs = clock.monotonicMs()
       list = (await transports.early?.takeList(url)) ?? (await fetchPeerList(url, signal, clock))
       // The link is not slow if the list came soon. A WebSocket that gets no answer then more
       // likely went to a server that hangs, and a balancer gives the next one to another.
-      const isHasty =
-        clock.monotonicMs() - askedMs < hasty.listMs && (failures ?? 0) < hasty.attempts
-      list = await this.#awaitTurn(url, list, signal)
+      const skipsLongDial =
+        clock.monotonicMs() - askedMs < fastLink.listMs && (failures ?? 0) < fastLink.attempts
+      list = await this.#awaitReconnectDelay(url, list, signal)
       const { addresses, webSocket } = list
       if (webSocket !== undefined) this.webSocketPaths.set(webSocket.origin, webSocket.path)
       this.#listed.set(url, addresses)
       // All servers may be given the same URL, also the one that it names.
-      if (addresses.some(address => address.endsWith(this.#needs.self)))
+      if (addresses.some(address => address.endsWith(this.#dependencies.self)))
         this.entrances.answered(url)
       // Behind a balancer, the WebSocket may end at another server than the one that has served
       // the list.
-      const place = webSocket && placeOf(webSocket.origin)
+      const frontAddress = webSocket && frontAddressOf(webSocket.origin)
       const toAny = addresses.map(address =>
-        address.startsWith(`${place}/p2p/`) && !address.endsWith(this.#needs.self)
-          ? (place ?? address)
+        address.startsWith(`${frontAddress}/p2p/`) && !address.endsWith(this.#dependencies.self)
+          ? (frontAddress ?? address)
           : address
       )
       const peer = await this.dial(
@@ -215,7 +232,7 @@ export class Dialler {
         toAny,
         present,
         signal,
-        isHasty ? undefined : failures
+        skipsLongDial ? undefined : failures
       )
       this.entrances.answered(url)
       this.obstacles.set(url, undefined)
@@ -226,25 +243,35 @@ export class Dialler {
         list === undefined
           ? (barrier ?? (await this.obstacles.ofUnreadList(server, error)))
           : listedObstacle(list, this.#obstacle(list.addresses, error))
-      if (!isLasting(error))
+      if (!isPersistentError(error))
         this.entrances.failed({ text: url, peer: undefined }, list ? error : obstacle.message)
       this.obstacles.set(url, obstacle)
       throw error
     }
   }
 
-  /** Lets others go first at a server that has just started. A click ends the wait. */
-  async #awaitTurn(url: string, first: PeerList, signal: AbortSignal): Promise<PeerList> {
-    const { clock } = this.#needs.options
+  /**
+   * A server that has just started staggers the reconnects of its clients. A click ends the wait.
+   */
+  async #awaitReconnectDelay(url: string, first: PeerList, signal: AbortSignal): Promise<PeerList> {
+    const { clock } = this.#dependencies.options
     let list = first
-    let toldMs = clock.monotonicMs()
-    const endMs = { idle: toldMs + turnMs.longest, unsent: toldMs + soonerMs(first.waitMs ?? 0) }
-    while (list.waitMs !== undefined && this.#needs.isReturning?.() && !isUserActive()) {
-      if (clock.monotonicMs() >= (this.#needs.canWait?.() ? endMs.idle : endMs.unsent)) break
-      const leftMs = toldMs + list.waitMs - clock.monotonicMs()
+    let listedAtMs = clock.monotonicMs()
+    const endMs = {
+      idle: listedAtMs + staggerMs.longest,
+      unsent: listedAtMs + shortenedDelayMs(first.waitMs ?? 0)
+    }
+    while (list.waitMs !== undefined && this.#dependencies.isReturning?.() && !isUserActive()) {
+      if (clock.monotonicMs() >= (this.#dependencies.canWait?.() ? endMs.idle : endMs.unsent)) break
+      const leftMs = listedAtMs + list.waitMs - clock.monotonicMs()
       if (leftMs > 0)
-        await new Promise<void>(go => void clock.schedule(Math.min(leftMs, turnMs.look), go))
-      else [list, toldMs] = [await fetchPeerList(url, signal, clock), clock.monotonicMs()]
+        await new Promise<void>(
+          resolve => void clock.schedule(Math.min(leftMs, staggerMs.poll), resolve)
+        )
+      else {
+        list = await fetchPeerList(url, signal, clock)
+        listedAtMs = clock.monotonicMs()
+      }
       signal.throwIfAborted()
     }
     return list
@@ -252,9 +279,9 @@ export class Dialler {
 
   #barrier(
     address: ParsedAddress,
-    isLocal = this.#needs.isLocal() || this.#allListed().some(isPrivateText)
+    isLocal = this.#dependencies.isLocal() || this.#allListed().some(isPrivateText)
   ): Obstacle | undefined {
-    const { isLocalOnly, transports } = this.#needs.options
+    const { isLocalOnly, transports } = this.#dependencies.options
     if (isLocalOnly !== true || isLoopbackAddress(address))
       return transports.barrier(address, isLocal)
     return {
@@ -265,7 +292,7 @@ export class Dialler {
 
   /** Records why the dials so far have failed. */
   #explain(peer: PeerId | undefined, addresses: readonly string[], error: unknown): void {
-    const reach = (): Reach => (peer === undefined ? 'not' : this.#needs.reach(peer))
+    const reach = (): Reach => (peer === undefined ? 'not' : this.#dependencies.reach(peer))
     if (peer !== undefined && reach() === 'relayed')
       void this.obstacles.staysRelayed(
         peer,
@@ -283,7 +310,7 @@ export class Dialler {
   }
 
   #obstacle(addresses: readonly string[], error: unknown): Obstacle {
-    if (error instanceof Error && isLasting(error)) return refusal(error.message)
+    if (error instanceof Error && isPersistentError(error)) return refusal(error.message)
     return dialObstacle(
       addresses,
       address =>
@@ -294,13 +321,18 @@ export class Dialler {
     )
   }
 
-  /** The addresses of the URLs behind which a server stands. */
-  #places(): readonly string[] {
-    return [...this.webSocketPaths.keys()].map(placeOf)
+  /**
+   * The *front addresses*: those of the URLs to join by, each of which may be a proxy or a
+   * balancer.
+   */
+  #frontAddresses(): readonly string[] {
+    return [...this.webSocketPaths.keys()].map(frontAddressOf)
   }
 
-  #isAtPlace(text: string): boolean {
-    return this.#places().some(place => text === place || text.startsWith(`${place}/`))
+  #isFrontAddress(text: string): boolean {
+    return this.#frontAddresses().some(
+      frontAddress => text === frontAddress || text.startsWith(`${frontAddress}/`)
+    )
   }
 
   #allListed(): readonly string[] {
@@ -311,27 +343,27 @@ export class Dialler {
   *#tries(
     plan: readonly DialTry[],
     late: readonly ParsedAddress[],
-    turn: number | undefined
+    roundRobin: number | undefined
   ): Generator<DialTry> {
     yield* plan
-    const address = turn === undefined ? undefined : late[turn % late.length]
-    if (address === undefined || this.#patientDials >= patientDialsMax) return
-    this.#patientDials += 1
+    const address = roundRobin === undefined ? undefined : late[roundRobin % late.length]
+    if (address === undefined || this.#longDials >= longDialsMax) return
+    this.#longDials += 1
     try {
-      yield { address, timeoutMs: patientDialMs }
+      yield { address, timeoutMs: longDialTimeoutMs }
     } finally {
-      this.#patientDials -= 1
+      this.#longDials -= 1
     }
   }
 
   async #dialOne(attempt: DialTry, isUpgrade: boolean, cancelled: AbortSignal): Promise<PeerId> {
-    const host = this.#needs.host()
+    const host = this.#dependencies.host()
     if (host === undefined) throw new StoreError('ERR_CLOSED', 'The network is not started.')
     if (!this.#mayDialAgain(attempt.address))
       throw new StoreError('ERR_NETWORK', 'The address was dialled too often in this minute.')
-    this.#needs.options.metrics?.count('network.dials')
+    this.#dependencies.options.metrics?.count('network.dials')
     const timeout = new AbortController()
-    const cancelTimeout = this.#needs.options.clock.schedule(attempt.timeoutMs, () =>
+    const cancelTimeout = this.#dependencies.options.clock.schedule(attempt.timeoutMs, () =>
       timeout.abort()
     )
     const connection = await host
@@ -350,7 +382,7 @@ export class Dialler {
     // A refusal is reported separately.
     this.entrances.answered(attempt.address.peer ?? attempt.address.text)
     this.#tellReplaced(attempt.address.text, connection.remotePeer.toString())
-    const session = this.#needs.session(connection.id)
+    const session = this.#dependencies.session(connection.id)
     if (session === undefined) throw new StoreError('ERR_NETWORK', 'The connection ended at once.')
     await session.ready
     return session.peer
@@ -359,11 +391,11 @@ export class Dialler {
   /** A dial through a connected relay opens no new socket, so it needs no budget. */
   #mayDialAgain({ text, multiaddr, relay }: ParsedAddress): boolean {
     // Dials of a server's former identity must not use up the budget of its new one.
-    if (this.#allListed().includes(text) || this.#isAtPlace(text)) return true
+    if (this.#allListed().includes(text) || this.#isFrontAddress(text)) return true
     if (relay !== undefined && this.#context.isConnected(relay)) return true
     const [host, port] = endpointOf(multiaddr)
     return this.#budget.take(
-      this.#needs.options.clock.monotonicMs(),
+      this.#dependencies.options.clock.monotonicMs(),
       host,
       port,
       relay !== undefined
@@ -371,8 +403,8 @@ export class Dialler {
   }
 
   #failed(address: ParsedAddress, error: unknown): unknown {
-    this.#needs.options.metrics?.count('network.dial-failures')
-    this.#needs.options.logger?.debug('a dial failed', {
+    this.#dependencies.options.metrics?.count('network.dial-failures')
+    this.#dependencies.options.logger?.debug('a dial failed', {
       address: address.text,
       reason: String(error)
     })
@@ -382,7 +414,12 @@ export class Dialler {
     if (isOwnId) this.entrances.answered(address.text)
     if (!isOwnId || this.#mayBeOwn(address)) return error
     const message = `${address.text} is another process with this peer's identity. Give one of the two an identity of its own.`
-    this.#needs.isOurself({ code: 'ERR_DUPLICATE_IDENTITY', message, by: 'self', isGuest: false })
+    this.#dependencies.isOurself({
+      code: 'ERR_DUPLICATE_IDENTITY',
+      message,
+      by: 'self',
+      isGuest: false
+    })
     return new StoreError('ERR_DUPLICATE_IDENTITY', message)
   }
 
@@ -391,25 +428,28 @@ export class Dialler {
    * instead.
    */
   #joinReplaced({ text, peer, relay }: ParsedAddress): void {
-    const place = text.slice(0, text.lastIndexOf('/p2p/'))
+    const frontAddress = text.slice(0, text.lastIndexOf('/p2p/'))
     if (
       peer === undefined ||
       relay !== undefined ||
       !this.entrances.has(text) ||
-      this.#replaced.has(place)
+      this.#replaced.has(frontAddress)
     )
       return
-    this.#replaced.set(place, peer)
+    this.#replaced.set(frontAddress, peer)
     this.entrances.answered(peer)
-    this.#needs.join([place])
+    this.#dependencies.join([frontAddress])
   }
 
-  #tellReplaced(place: string, peer: string): void {
-    const expected = this.#replaced.get(place)
+  #tellReplaced(frontAddress: string, peer: string): void {
+    const expected = this.#replaced.get(frontAddress)
     if (expected === undefined || expected === peer) return
     const what =
       'a join address names one peer but another peer answers, and is joined instead: correct the address'
-    this.#needs.options.logger?.warn(what, { address: `${place}/p2p/${expected}`, answers: peer })
+    this.#dependencies.options.logger?.warn(what, {
+      address: `${frontAddress}/p2p/${expected}`,
+      answers: peer
+    })
   }
 
   /**
@@ -419,12 +459,12 @@ export class Dialler {
     const isName = address.text.startsWith('/dns')
     return (
       isName ||
-      this.#isAtPlace(address.text) ||
-      this.#needs.ownAddresses().some(own => own.startsWith(address.text))
+      this.#isFrontAddress(address.text) ||
+      this.#dependencies.ownAddresses().some(own => own.startsWith(address.text))
     )
   }
 }
 
-function placeOf(webSocketOrigin: string): string {
+function frontAddressOf(webSocketOrigin: string): string {
   return webSocketAddress(new URL(webSocketOrigin.replace(/^ws/, 'http')))
 }

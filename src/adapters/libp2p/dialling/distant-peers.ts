@@ -57,8 +57,8 @@ export class DistantPeers {
     this.#demand.connected(peer)
   }
 
-  /** Ends connections that are idle, and further ones where room gets scarce. */
-  letGo(connections: number): void {
+  /** Ends connections that are idle, and further ones near the connection limit. */
+  closeIdle(connections: number): void {
     const { clock, table, connectionsMax } = this.#deps
     const surplus = connections - connectionsMax + spareConnections
     const closable = table

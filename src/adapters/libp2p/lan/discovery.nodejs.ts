@@ -1,13 +1,13 @@
 /**
- * Finds the peers of a cluster on every private IPv4 network of this machine. An answer is only a
- * hint where to dial: the hello decides who is let in.
+ * mDNS discovery: finds the peers of a cluster on every private IPv4 network of this machine. An
+ * answer is only a hint where to dial: the hello decides who is let in.
  */
 import { networkInterfaces } from 'node:os'
 import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import { joinAddressesMax } from '../../../dynamo/core/limits.ts'
 import { isPrivateText } from '../addresses.ts'
-import type { LanDiscovery, LanNeeds } from '../transport-set.ts'
+import type { LanDiscovery, LanDiscoveryOptions } from '../transport-set.ts'
 import { MdnsLink } from './mdns-link.nodejs.ts'
 import { serviceTags } from './service-tags.nodejs.ts'
 
@@ -27,7 +27,7 @@ interface Sighting {
 }
 
 export class MdnsDiscovery implements LanDiscovery {
-  readonly #needs: LanNeeds
+  readonly #options: LanDiscoveryOptions
   readonly #tags: readonly string[]
   /** By the CIDR of the interface. */
   readonly #links = new Map<string, MdnsLink>()
@@ -35,14 +35,14 @@ export class MdnsDiscovery implements LanDiscovery {
   #lastWarning: string | undefined
   #cancelQuery: () => void = () => {}
 
-  constructor(needs: LanNeeds) {
-    this.#needs = needs
-    this.#tags = serviceTags(needs.lan)
+  constructor(options: LanDiscoveryOptions) {
+    this.#options = options
+    this.#tags = serviceTags(options.lan)
   }
 
   start(): void {
     this.#cancelQuery()
-    this.#cancelQuery = this.#needs.clock.schedule(queryEveryMs, () => this.start())
+    this.#cancelQuery = this.#options.clock.schedule(queryEveryMs, () => this.start())
     try {
       this.#followInterfaces()
     } catch (error) {
@@ -73,7 +73,7 @@ export class MdnsDiscovery implements LanDiscovery {
     return new MdnsLink({
       cidr,
       tags: this.#tags,
-      clock: this.#needs.clock,
+      clock: this.#options.clock,
       listening: () => this.#listeningAt(cidr),
       heard: (peer, addresses) => this.#heard(`${cidr} ${peer}`, peer, addresses),
       failed: error => {
@@ -89,7 +89,7 @@ export class MdnsDiscovery implements LanDiscovery {
    * expands `0.0.0.0`, so the ports are taken from the loopback addresses of that expansion.
    */
   #listeningAt(cidr: string): readonly Multiaddr[] {
-    const { listen = [], listening } = this.#needs
+    const { listen = [], listening } = this.#options
     const [host = ''] = cidr.split('/')
     const hasWildcard = listen.some(address => address.startsWith('/ip4/0.0.0.0/tcp/'))
     if (!hasWildcard || !host.startsWith('169.254.')) return listening()
@@ -103,40 +103,40 @@ export class MdnsDiscovery implements LanDiscovery {
 
   #heard(key: string, peer: PeerId, addresses: readonly string[]): void {
     const known = this.#sightings.get(key)
-    if (peer === this.#needs.peerId) return
+    if (peer === this.#options.peerId) return
     if (known === undefined && this.#sightings.size >= sightingsMax) return
-    this.#sightings.set(key, { peer, addresses, atMs: this.#needs.clock.monotonicMs() })
-    if (known?.addresses.join() !== addresses.join()) this.#needs.changed(peer)
+    this.#sightings.set(key, { peer, addresses, atMs: this.#options.clock.monotonicMs() })
+    if (known?.addresses.join() !== addresses.join()) this.#options.changed(peer)
   }
 
   #forgetSilentPeers(): void {
     for (const [key, { peer, atMs }] of this.#sightings) {
-      if (this.#needs.clock.monotonicMs() - atMs < sightingLastsMs) continue
+      if (this.#options.clock.monotonicMs() - atMs < sightingLastsMs) continue
       this.#sightings.delete(key)
-      this.#needs.changed(peer)
+      this.#options.changed(peer)
     }
   }
 
   #warn(reason: string): void {
     if (reason !== this.#lastWarning)
-      this.#needs.logger?.warn('cannot look for peers on the LAN, and keeps trying', { reason })
+      this.#options.logger?.warn('cannot look for peers on the LAN, and keeps trying', { reason })
     this.#lastWarning = reason
   }
 }
 
 /** The addresses of the peers that run now. The caller itself stays unannounced. */
 export async function searchLan(
-  needs: Pick<LanNeeds, 'lan' | 'peerId' | 'clock'>
+  options: Pick<LanDiscoveryOptions, 'lan' | 'peerId' | 'clock'>
 ): Promise<readonly string[]> {
   const peers = new Set<PeerId>()
   const discovery = new MdnsDiscovery({
-    ...needs,
+    ...options,
     listening: () => [],
     changed: peer => void peers.add(peer)
   })
   for (let query = 0; query < search.queries && peers.size === 0; query++) {
     discovery.start()
-    await new Promise<void>(resolve => void needs.clock.schedule(search.everyMs, resolve))
+    await new Promise<void>(resolve => void options.clock.schedule(search.everyMs, resolve))
   }
   discovery.stop()
   return [...peers].flatMap(peer => discovery.addressesOf(peer)).slice(0, joinAddressesMax)

@@ -16,6 +16,7 @@ export const notHttps: Obstacle = {
 
 /** True for a plain WebSocket from an https page to another machine. */
 export function isMixedContent(address: ParsedAddress): boolean {
+  // `/ws` is plain. `/tls/ws` and `/wss` are encrypted.
   const isPlain = /\/ws(\/|$)/.test(address.text) && !/\/tls\/|\/wss/.test(address.text)
   return isPlain && globalThis.location?.protocol === 'https:' && !isLoopbackAddress(address)
 }

@@ -1,4 +1,7 @@
-/** Work that libp2p does for each connection, and that a server with a thousand tabs can do without. */
+/**
+ * Disables work that libp2p does for each connection, and that a server with a thousand tabs can do
+ * without.
+ */
 import process from 'node:process'
 import type { ComponentLogger, Logger, PeerStore } from '@libp2p/interface'
 import type { ConnectionManager } from '@libp2p/interface-internal'
@@ -13,7 +16,7 @@ interface Components {
 export function lessBookkeeping(): NonNullable<Transports['settings']> {
   // libp2p logs only where DEBUG asks for it, but makes two dozen loggers for each connection.
   return {
-    services: { flatConnections, unnotedLanes },
+    services: { flatConnections, unrecordedLanes },
     ...(!process.env['DEBUG'] && { logger: silentLogger })
   }
 }
@@ -38,7 +41,7 @@ function flatConnections({ connectionManager: manager }: Components): object {
  * For each stream, libp2p takes a lock and rewrites the peer's record with the stream's protocol. It
  * ignores the result, and nothing looks a lane up there.
  */
-function unnotedLanes({ peerStore }: Components): object {
+function unrecordedLanes({ peerStore }: Components): object {
   const merge = peerStore.merge.bind(peerStore)
   const lanes: readonly string[] = Object.values(laneProtocols)
   peerStore.merge = async (id, data, options) => {

@@ -7,15 +7,15 @@ import { optionalPart, optionalParts } from './private-parts.ts'
 
 /** The part of libp2p's WebRTC stream that sends a frame. */
 interface FrameSender {
-  _sendMessage: (pieces: Iterable<Uint8Array>) => void
+  _sendMessage: (chunks: Iterable<Uint8Array>) => void
 }
 
 /**
  * Does nothing to streams of other transports. libp2p's limit of a frame already counts its length.
  */
-export function joinFramePieces(stream: object): void {
+export function coalesceFrameWrites(stream: object): void {
   const sender = optionalPart<FrameSender>(optionalParts.webRtcStream, stream)
   if (sender === undefined) return
   const send = sender._sendMessage.bind(sender)
-  sender._sendMessage = pieces => send([concatBytes(...pieces)])
+  sender._sendMessage = chunks => send([concatBytes(...chunks)])
 }

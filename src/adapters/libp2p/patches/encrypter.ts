@@ -11,9 +11,9 @@ type EncrypterFactory = ReturnType<typeof noise>
 type Secured = Parameters<ConnectionEncrypter['secureOutbound']>[0]
 
 /** Larger messages are not worth the copy. */
-const joinedBytesMax = 128 * 1024
+const coalescedBytesMax = 128 * 1024
 /**
- * From this size on, the copy costs more than handing the pieces to a TCP socket, which can join
+ * From this size on, the copy costs more than handing the chunks to a TCP socket, which can join
  * them itself.
  */
 const corkedBytesMin = 4 * 1024
@@ -23,7 +23,7 @@ export interface NoiseSettings extends Pick<NoiseInit, 'crypto'> {
   readonly tune?: (connection: object) => void
 }
 
-export function joiningNoise({ tune, ...init }: NoiseSettings = {}): EncrypterFactory {
+export function coalescingNoise({ tune, ...init }: NoiseSettings = {}): EncrypterFactory {
   const create = noise(init)
   return components => {
     const encrypter = create(components)
@@ -35,9 +35,9 @@ export function joiningNoise({ tune, ...init }: NoiseSettings = {}): EncrypterFa
       return secured
     }
     encrypter.secureInbound = (connection, options) =>
-      inbound(joining(connection), options).then(tuned)
+      inbound(withCoalescedWrites(connection), options).then(tuned)
     encrypter.secureOutbound = (connection, options) =>
-      outbound(joining(connection), options).then(tuned)
+      outbound(withCoalescedWrites(connection), options).then(tuned)
     return encrypter
   }
 }
@@ -47,12 +47,12 @@ interface Corked {
   readonly socket: { cork(): void; uncork(): void }
 }
 
-/** The same connection; a list of pieces is written as one. */
-function joining(connection: Secured): Secured {
+/** The same connection; a list of chunks is written as one. */
+function withCoalescedWrites(connection: Secured): Secured {
   const send = connection.send.bind(connection)
   const socket = optionalPart<Corked>(optionalParts.tcpConnection, connection)?.socket
   connection.send = data => {
-    if (data instanceof Uint8Array || data.byteLength > joinedBytesMax) return send(data)
+    if (data instanceof Uint8Array || data.byteLength > coalescedBytesMax) return send(data)
     if (socket === undefined || data.byteLength < corkedBytesMin) return send(data.subarray())
     socket.cork()
     try {

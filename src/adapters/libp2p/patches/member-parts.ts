@@ -1,4 +1,4 @@
-/** The private parts (`private-parts.ts`) that a page does without while it is a client. */
+/** The internals of libp2p (`private-parts.ts`) that a page does not need while it is a client. */
 import type { Part } from './private-parts.ts'
 
 export const requiredMemberParts = {

@@ -29,7 +29,7 @@ import { strangerFramesMax, unreadFramesMax } from '../../../dynamo/core/limits.
 import { requiredPart, requiredParts } from './private-parts.ts'
 
 /** The part of yamux that takes a frame. */
-interface FrameTaker {
+interface FrameHandler {
   handleFrame: (frame: unknown) => void
 }
 
@@ -40,7 +40,7 @@ interface FrameTaker {
 const roundTripEveryMs = 600_000
 
 /** Yamux that throws nothing when its connection is closed. */
-export function sturdyYamux(init: YamuxMuxerInit = {}): () => StreamMuxerFactory {
+export function patchedYamux(init: YamuxMuxerInit = {}): () => StreamMuxerFactory {
   const create = yamux({ keepAliveInterval: roundTripEveryMs, ...init })
   return () => {
     const factory = create()
@@ -105,14 +105,14 @@ function withBoundedAnswers(connection: MessageStream): MessageStream {
   const send = connection.send.bind(connection)
   let unread = 0
   connection.send = data => {
-    const hasRoom = send(data)
+    const canSendMore = send(data)
     const isControl = data instanceof Uint8Array && data.length === headerBytes && data[3] !== 0
-    if (hasRoom) unread = 0
+    if (canSendMore) unread = 0
     else if (isControl && ++unread > unreadFramesMax)
       connection.abort(
         new StoreError('ERR_WIRE_UNEXPECTED', 'The other end keeps asking, and reads no answers.')
       )
-    return hasRoom
+    return canSendMore
   }
   return connection
 }
@@ -122,7 +122,7 @@ const trustedStreams = new WeakSet<Stream>()
 
 /** Makes the muxer abort the connection if an unauthenticated peer sends too many frames. */
 function withFrameLimit(muxer: StreamMuxer): StreamMuxer {
-  const taker = requiredPart<FrameTaker>(requiredParts.muxer, muxer)
+  const taker = requiredPart<FrameHandler>(requiredParts.muxer, muxer)
   const handleFrame = taker.handleFrame.bind(muxer)
   let frames = 0
   taker.handleFrame = frame => {

@@ -45,12 +45,12 @@ const portableCipher = new ChaCha20Poly1305(newInstance())
  */
 const nativeBytesMin = getCiphers().includes(algorithm) ? 1200 : Number.POSITIVE_INFINITY
 
-const keyObject = remembering(createSecretKey)
+const keyObject = memoized(createSecretKey)
 /** A handshake uses each of its keys two or three times. */
-const privateObject = remembering(raw =>
+const privateObject = memoized(raw =>
   createPrivateKey({ key: Buffer.concat([privatePrefix, raw]), type: 'pkcs8', format: 'der' })
 )
-const publicObject = remembering(raw =>
+const publicObject = memoized(raw =>
   createPublicKey({ key: Buffer.concat([publicPrefix, raw]), type: 'spki', format: 'der' })
 )
 
@@ -111,7 +111,7 @@ function keyPair(seed: Uint8Array): { publicKey: Uint8Array; privateKey: Uint8Ar
  * A key object lives as long as the raw key that libp2p holds. It is checked against those bytes,
  * because a buffer may be wiped or reused.
  */
-function remembering(make: (raw: Uint8Array) => KeyObject): (raw: Uint8Array) => KeyObject {
+function memoized(make: (raw: Uint8Array) => KeyObject): (raw: Uint8Array) => KeyObject {
   const prepared = new WeakMap<Uint8Array, { readonly key: KeyObject; readonly copy: Uint8Array }>()
   return raw => {
     const known = prepared.get(raw)
@@ -131,8 +131,8 @@ interface Decrypter {
 }
 
 /**
- * Noise copies a message that came in pieces into a new buffer, as room for its plain text. One in
- * a single piece is not copied. libp2p's own cipher decrypts in place, so it needs the copy.
+ * Noise copies a message that came in several chunks into a new buffer, to hold its plain text. One
+ * in a single chunk is not copied. libp2p's own cipher decrypts in place, so it needs the copy.
  */
 export function avoidCopies(connection: object): void {
   const stream = optionalPart<Decrypter>(optionalMemberParts.decrypter, connection)

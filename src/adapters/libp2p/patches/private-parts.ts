@@ -1,6 +1,6 @@
 /**
- * The private parts of libp2p that the adapter uses, and the only way to reach one. Those that only
- * a member uses are in `member-parts.ts`.
+ * The internals of libp2p that the adapter uses, and the only way to reach one. Those that only a
+ * member uses are in `member-parts.ts`.
  *
  * The compiler cannot see these parts, and a release may rename them without notice. So
  * `package.json` pins each package that is named here, a test looks each name up in that package's
@@ -92,7 +92,7 @@ export const optionalParts = {
 } as const satisfies Record<string, Part>
 
 /**
- * Noise has one error name for all failed handshakes. Only these words say that another peer
+ * Noise has one error name for all failed handshakes. Only this text says that another peer
  * answered than the address names.
  */
 export const otherPeerWords = 'does not match expected remote identity'

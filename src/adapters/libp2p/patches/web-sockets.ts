@@ -31,7 +31,7 @@ const abnormal = 1006
  * `paths` has the path of each origin that was joined by its URL. A multiaddr with a path would not
  * pass libp2p's filters.
  */
-export function sturdyWebSockets(
+export function patchedWebSockets(
   paths: ReadonlyMap<string, string> = new Map(),
   early?: EarlyDial
 ): TransportFactory {

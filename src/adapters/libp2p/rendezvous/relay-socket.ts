@@ -4,7 +4,7 @@ import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import { membersMax, relayCircuitsMax } from '../../../dynamo/core/limits.ts'
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import type { Obstacle } from '../../../dynamo/ports/network.ts'
-import { patientDialMs } from '../dialling/dial-plan.ts'
+import { longDialTimeoutMs } from '../dialling/dial-plan.ts'
 import { refusal } from '../dialling/obstacles.ts'
 import type { EarlyDial } from '../early-dial.ts'
 import { Heartbeat } from '../sessions/heartbeat.ts'
@@ -51,7 +51,7 @@ export class RelaySocket {
     this.#socket.binaryType = 'arraybuffer'
     this.#socket.addEventListener('message', ({ data }) => this.#read(data as string | ArrayBuffer))
     for (const event of ['close', 'error']) this.#socket.addEventListener(event, () => this.close())
-    this.#cancelTimeout = options.clock.schedule(patientDialMs, () => this.close())
+    this.#cancelTimeout = options.clock.schedule(longDialTimeoutMs, () => this.close())
     const challenge = early && options.early?.firstMessage
     if (typeof challenge === 'string') this.#read(challenge)
   }

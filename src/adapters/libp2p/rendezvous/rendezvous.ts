@@ -19,7 +19,7 @@ import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import type { Obstacle, RelayStatus } from '../../../dynamo/ports/network.ts'
 import { parseAddress } from '../addresses.ts'
 import { handshakeMs } from '../admission/pending-connections.ts'
-import type { MeshNeeds, Rendezvous, TransportFactory } from '../transport-set.ts'
+import type { MeshOptions, Rendezvous, TransportFactory } from '../transport-set.ts'
 import type { Circuit } from './circuit.ts'
 import { Credentials } from './credentials.ts'
 import { RelayClient } from './relay-client.ts'
@@ -33,9 +33,11 @@ export class RelayRendezvous implements Rendezvous {
   readonly #clients: readonly RelayClient[]
   #components: Components | undefined
 
-  constructor(needs: MeshNeeds) {
-    const credentials = new Credentials(needs.seed, needs.clusterKeys ?? [])
-    const clients = (needs.relays ?? []).map(url => this.#createClient(url, credentials, needs))
+  constructor(meshOptions: MeshOptions) {
+    const credentials = new Credentials(meshOptions.seed, meshOptions.clusterKeys ?? [])
+    const clients = (meshOptions.relays ?? []).map(url =>
+      this.#createClient(url, credentials, meshOptions)
+    )
     // Two spellings of one URL would keep replacing each other's registration.
     this.#clients = [...new Map(clients.map(client => [client.id, client])).values()]
   }
@@ -104,27 +106,28 @@ export class RelayRendezvous implements Rendezvous {
     return this.#components
   }
 
-  #createClient(url: string, credentials: Credentials, needs: MeshNeeds): RelayClient {
+  #createClient(url: string, credentials: Credentials, meshOptions: MeshOptions): RelayClient {
     const client: RelayClient = new RelayClient(url, {
-      clock: needs.clock,
-      logger: needs.logger,
-      fraction: needs.fraction,
+      clock: meshOptions.clock,
+      logger: meshOptions.logger,
+      fraction: meshOptions.fraction,
       credentials,
-      early: needs.transports.early,
-      offersWebRtc: needs.listen.includes('/webrtc'),
+      early: meshOptions.transports.early,
+      offersWebRtc: meshOptions.listen.includes('/webrtc'),
       barrier: text => {
         const address = parseAddress(text)
-        return address && needs.transports.barrier(address, true)
+        return address && meshOptions.transports.barrier(address, true)
       },
       diagnoseDial: async (text, error) => {
         const address = parseAddress(text)
-        return address && needs.transports.diagnose?.(address, error)
+        return address && meshOptions.transports.diagnose?.(address, error)
       },
       describeCircuit: peer => ({
         remoteAddr: multiaddr(client.circuitAddress(peer)),
         log: this.#host.logger.forComponent('dynamesh:circuit')
       }),
-      changed: (peer, isNewcomer) => needs.announced(peer, this.addressesOf(peer), isNewcomer),
+      changed: (peer, isNewcomer) =>
+        meshOptions.announced(peer, this.addressesOf(peer), isNewcomer),
       accepted: (circuit, peer) => void this.#accept(circuit, peer)
     })
     return client

@@ -1,6 +1,6 @@
 /**
- * What a peer and `dynamesh relay` say on their WebSocket. A text message is JSON. A binary message
- * is the number of a circuit in four bytes, followed by bytes of that circuit.
+ * The wire format between a peer and `dynamesh relay`, on a WebSocket. A text message is JSON. A
+ * binary message is the number of a circuit in four bytes, followed by bytes of that circuit.
  */
 import { encodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
 import { isKeyId, type PeerId } from '../../../dynamo/core/identifiers.ts'
@@ -62,6 +62,7 @@ type Shape = Readonly<Record<string, Check>>
 
 const isId: Check = value => typeof value === 'string' && isKeyId(value)
 const isText: Check = value => typeof value === 'string' && value.length <= addressBytesMax
+/** 16 to 64 bytes, as hexadecimal text. */
 const isHex: Check = value => typeof value === 'string' && /^([\da-f]{2}){16,64}$/.test(value)
 const isUint32: Check = value => typeof value === 'number' && value >>> 0 === value
 const isBoolean: Check = value => typeof value === 'boolean'

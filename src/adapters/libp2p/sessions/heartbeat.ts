@@ -1,5 +1,6 @@
 /**
- * Finds out whether a connection is still alive, and keeps proxies from closing it.
+ * Keep-alive pings. They find out whether a connection is still alive, and keep proxies from
+ * closing it.
  *
  * Whatever arrives proves that the other end is there, so only a silent connection is pinged. How
  * long it may be silent depends on what is at stake: a moment while this end sends on it, and
@@ -23,7 +24,7 @@ const unansweredMax = 4
 export interface HeartbeatOptions {
   readonly clock: Clock
   readonly isDialler: boolean
-  /** Runs a function once, after the events of this turn. */
+  /** Runs a function once, after the events of this turn of the event loop. */
   afterTurn(run: () => void): void
   ping(): void
   /** The other end counts as gone. */
@@ -44,7 +45,7 @@ export class Heartbeat {
     this.#options = options
     this.#idleMs = options.isDialler ? idleMs.dialler : idleMs.listener
     this.#heardMs = options.clock.monotonicMs()
-    this.#lookAfter(this.#idleMs)
+    this.#scheduleCheck(this.#idleMs)
   }
 
   /** Something arrived. */
@@ -67,7 +68,7 @@ export class Heartbeat {
   doubt(): void {
     if (this.#isDoubted) return
     this.#isDoubted = true
-    this.#look()
+    this.#check()
   }
 
   stop(): void {
@@ -75,17 +76,17 @@ export class Heartbeat {
     this.#cancel()
   }
 
-  #look(): void {
+  #check(): void {
     const nowMs = this.#options.clock.monotonicMs()
     const restMs = this.#heardMs + this.#idleMs - nowMs
-    if (restMs > 0 && !this.#isDoubted) return this.#lookAfter(restMs)
-    this.#lookAfter(this.#isDoubted ? pingEveryMs.doubted : pingEveryMs.idle)
+    if (restMs > 0 && !this.#isDoubted) return this.#scheduleCheck(restMs)
+    this.#scheduleCheck(this.#isDoubted ? pingEveryMs.doubted : pingEveryMs.idle)
     if (this.#isDoubted || nowMs - this.#pingedMs >= pingEveryMs.busy) this.#ping()
   }
 
-  #lookAfter(ms: number): void {
+  #scheduleCheck(ms: number): void {
     this.#cancel()
-    if (!this.#isStopped) this.#cancel = this.#options.clock.schedule(ms, () => this.#look())
+    if (!this.#isStopped) this.#cancel = this.#options.clock.schedule(ms, () => this.#check())
   }
 
   /** Pings are counted, not seconds, so that an end that was suspended does not blame the other. */

@@ -95,5 +95,6 @@ export function readCredit(body: Uint8Array): number {
 
 /** Text that certainly fits: a UTF-16 code unit takes at most 3 bytes. */
 function clip(text: string): string {
+  // The cut may split a surrogate pair, whose half is no valid UTF-8.
   return text.slice(0, Math.floor(refusalBytesMax / 3)).replace(/\p{Surrogate}/gu, '\ufffd')
 }

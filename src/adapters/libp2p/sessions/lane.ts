@@ -5,7 +5,7 @@
  * it is large. A stream per message costs 57 times as much, and a write per message 7 times.
  *
  * Credit bounds memory on both sides: unacknowledged messages stay below a window
- * (`send-window.ts`). Further messages wait here, up to a bound; past the bound `send` answers
+ * (`send-window.ts`). Further messages wait here, up to a limit; past the limit `send` answers
  * false. Frames are never cut at the window (a whole batch may exceed it), and control frames are
  * exempt, so the two directions cannot deadlock. Streams over WebRTC have no backpressure of their
  * own: this is all there is.
@@ -17,7 +17,7 @@ import { Reader, Writer } from '../../../dynamo/core/bytes/codec.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { frameBytesMax, laneQueueBytesMax } from '../../../dynamo/core/limits.ts'
 import { borrowWriter, giveBack } from '../../../dynamo/core/bytes/scratch.ts'
-import { joinFramePieces } from '../patches/data-channel.ts'
+import { coalesceFrameWrites } from '../patches/data-channel.ts'
 import { FrameDecoder } from './frame-decoder.ts'
 import { FrameKind, frameHeaderBytes } from '../frame.ts'
 import { readCredit, writeCredit } from './hello.ts'
@@ -64,7 +64,7 @@ export interface LaneOptions {
   readonly partMoved: () => void
   /** Called on any received data. */
   readonly heard: () => void
-  /** Runs a function once, after the events of this turn. */
+  /** Runs a function once, after the events of this turn of the event loop. */
   readonly afterTurn: (run: () => void) => void
   /**
    * A frame other than credit or a heartbeat arrived. `body` is valid during the call only.
@@ -104,7 +104,7 @@ export class Lane {
   #ended = false
 
   constructor(stream: LaneStream, options: LaneOptions) {
-    joinFramePieces(stream)
+    coalesceFrameWrites(stream)
     this.#stream = stream
     this.#options = options
     this.#window = new SendWindow(options.creditBytes)

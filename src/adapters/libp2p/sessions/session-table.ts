@@ -73,7 +73,7 @@ export class SessionTable {
    * Checks the run in a hello. A run older than the connected one is a copied identity, or a
    * delayed connection from a dead process.
    */
-  judgeRun(peer: PeerId, hello: Hello): Admission {
+  validateRun(peer: PeerId, hello: Hello): Admission {
     const others = this.#otherRuns(peer, hello)
     if (others.every(other => (other.remote?.startedMs ?? 0) <= hello.startedMs))
       return { admit: true }

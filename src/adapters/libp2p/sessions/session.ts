@@ -1,5 +1,6 @@
 /**
- * One libp2p connection between two peers: the mutual hello, then its lanes.
+ * One libp2p connection between two peers: the mutual hello, then its *lanes*, which are one stream
+ * for requests and one for bulk transfers.
  *
  * The dialler opens all streams, so the two ends can never both open one. The dialler says hello
  * first; the other end checks it, and only then says hello itself: an unauthenticated peer learns
@@ -63,7 +64,7 @@ export interface SessionEvents {
   /** This end's hello. See `NetworkHandlers.hello`. */
   hello(admitted: PeerId | undefined): Hello
   /** Validates the other end's hello; called once. */
-  judge(session: Session, hello: Hello): Admission
+  validateHello(session: Session, hello: Hello): Admission
   opened(session: Session): void
   frame(session: Session, lane: LaneName, frame: Uint8Array): void
   /** See `NetworkHandlers.partMoved`. */
@@ -147,7 +148,7 @@ export class Session {
   }
 
   /** Peers connected only through a relay still need hints and repairs. */
-  get #bearsBulk(): boolean {
+  get #allowsBulk(): boolean {
     return this.#connection.limits === undefined
   }
 
@@ -163,7 +164,7 @@ export class Session {
       this.#lanes[lane] === undefined &&
       this.#earlyBulk === undefined &&
       this.#state !== 'closed'
-    if (!isDue || (lane === 'bulk' && !this.#bearsBulk)) {
+    if (!isDue || (lane === 'bulk' && !this.#allowsBulk)) {
       stream.abort(new StoreError('ERR_WIRE_UNEXPECTED', 'This stream is not due.'))
     } else if (lane === 'request') {
       this.#startRequestLane(stream)
@@ -223,9 +224,9 @@ export class Session {
   async #openRequestLane(): Promise<void> {
     try {
       const stream = await this.#newStream('request')
-      // The hello leaves before the other end has agreed to the protocol: `presumed-choice.ts`.
+      // The hello leaves before the other end has agreed to the protocol: `optimistic-negotiation.ts`.
       stream.addEventListener('close', event => {
-        if ('error' in event && isUnsupported(event.error)) this.#notSpoken()
+        if ('error' in event && isUnsupported(event.error)) this.#unsupportedProtocol()
       })
       this.#startRequestLane(stream)
     } catch (error) {
@@ -233,11 +234,11 @@ export class Session {
         return this.abort(
           new StoreError('ERR_NETWORK', 'The request stream could not be opened.', { cause: error })
         )
-      this.#notSpoken()
+      this.#unsupportedProtocol()
     }
   }
 
-  #notSpoken(): void {
+  #unsupportedProtocol(): void {
     this.#report('self', unsupported)
     this.abort(new StoreError('ERR_WIRE_UNSUPPORTED', unsupported.message))
   }
@@ -300,15 +301,15 @@ export class Session {
     if (kind === FrameKind.goodbye) return this.#goodbye(body)
     if (this.#refusal !== undefined) return
     if (this.#state !== 'greeting') throw unexpected(kind)
-    if (kind === FrameKind.hello && this.#remote === undefined) this.#judge(readHello(body))
+    if (kind === FrameKind.hello && this.#remote === undefined) this.#validateHello(readHello(body))
     else if (kind === FrameKind.admit && this.#remote !== undefined) this.#admitted(body)
     else if (kind === FrameKind.refuse && this.#saidHello) this.#refusedBy(readRefusal(body))
     else throw unexpected(kind)
   }
 
-  #judge(hello: Hello): void {
+  #validateHello(hello: Hello): void {
     this.#remote = hello
-    const admission = this.#options.events.judge(this, hello)
+    const admission = this.#options.events.validateHello(this, hello)
     if (this.#state === 'closed') return
     if (admission.admit) {
       if (!this.isOpener) this.#sayHello()
@@ -340,7 +341,7 @@ export class Session {
     const early = this.#earlyBulk
     this.#earlyBulk = undefined
     if (early !== undefined) this.#startLane('bulk', early)
-    if (this.isOpener && this.#bearsBulk) void this.#openBulkLane()
+    if (this.isOpener && this.#allowsBulk) void this.#openBulkLane()
     this.#options.events.opened(this)
     this.#settle.resolve()
   }

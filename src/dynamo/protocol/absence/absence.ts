@@ -1,5 +1,7 @@
 /**
- * Notices that this peer was away for so long that tombstones may have been reaped without it.
+ * Detects an absence that was long enough for tombstones to be reaped without this peer, which
+ * could resurrect deleted values (as when a Cassandra node is down for longer than
+ * `gc_grace_seconds`).
  *
  * A peer that was out of the ring meanwhile still holds the deleted values. Owners refuse them, but
  * the peer must not show them either. So each peer records up to which cluster time it knows all
@@ -44,7 +46,7 @@ export interface AbsenceParts extends Pick<
 
 export class Absence extends Machine<AbsenceParts> {
   readonly vouchers: Vouchers
-  /** Set while this peer doubts its copies. */
+  /** Set while this peer doubts its copies: some may have been deleted during its absence. */
   rejoin: Rejoin | undefined
   /**
    * Long absences in this run. Anything remembered from before one may have been deleted and reaped

@@ -2,7 +2,7 @@
  * Decommissioning: a peer leaves for good. It serves until all reachable members know the ring
  * without it, and every copy is with its new owners, the *heirs*. Then it announces that it has
  * left. Members that miss this would wait for it for ever, so it stays until one heir has its whole
- * view on disk, or for {@link partingMs}. Then it drops its copies.
+ * view on disk, or for {@link departureAckTimeoutMs}. Then it drops its copies.
  *
  * The last member keeps its copies. If all leave at once, the ring is left with one of them, which
  * goes after the others. A peer that became the last because an heir was evicted stays, since that
@@ -12,7 +12,7 @@ import type { PeerId } from '../../core/identifiers.ts'
 import { isPassing } from '../../core/members/member-record.ts'
 import { Machine } from '../machine/io.ts'
 import { spawn, wait, type Task } from '../machine/task.ts'
-import { keepers } from '../membership/wanted-peers.ts'
+import { storingMembers } from '../membership/wanted-peers.ts'
 import { otherMembers } from '../partition/routing.ts'
 import type { PutCoordinator } from '../requests/put-coordinator.ts'
 import type { RejoinParts } from './rejoin.ts'
@@ -20,7 +20,7 @@ import type { RejoinParts } from './rejoin.ts'
 const askEveryMs = 1000
 /** Time for settling devices to notice that the last owner is leaving, and to become its heirs. */
 const heirsMs = 5000
-export const partingMs = 30_000
+export const departureAckTimeoutMs = 30_000
 
 export interface DepartureParts extends RejoinParts {
   readonly coordinator: PutCoordinator
@@ -33,7 +33,7 @@ export class Departure extends Machine<DepartureParts> {
   isDismissed = false
   /** All heirs since the beginning, except those that have left and passed their copies on. */
   readonly #heirs = new Set<PeerId>()
-  #isHeard = false
+  #isAcknowledged = false
   #resume: (() => void) | undefined
 
   /** `heirs` are the other members at the time when this peer was asked to leave. */
@@ -51,7 +51,7 @@ export class Departure extends Machine<DepartureParts> {
 
   /** This member has the same view as this peer, on its disk. */
   heard(from: PeerId): void {
-    this.#isHeard ||= otherMembers(this.parts.routing).includes(from)
+    this.#isAcknowledged ||= otherMembers(this.parts.routing).includes(from)
     this.check()
   }
 
@@ -67,20 +67,20 @@ export class Departure extends Machine<DepartureParts> {
     const hasHeirs =
       otherMembers(routing).length > 0 &&
       !(membership.record !== undefined && isPassing(membership.record))
-    const untilMs = this.nowMs + partingMs
+    const untilMs = this.nowMs + departureAckTimeoutMs
     if (hasHeirs) transfer.hold()
     yield* wait(announced => membership.setStatus('left', announced))
     if (!hasHeirs) return this.io.report({ type: 'left', isHeard: false })
-    while (!this.#isHeard && this.nowMs < untilMs && otherMembers(routing).length > 0) {
+    while (!this.#isAcknowledged && this.nowMs < untilMs && otherMembers(routing).length > 0) {
       for (const heir of otherMembers(routing))
         if (detector.isConnected(heir)) membership.compare(heir)
-      yield* this.#until(() => this.#isHeard, Math.min(this.nowMs + askEveryMs, untilMs))
+      yield* this.#until(() => this.#isAcknowledged, Math.min(this.nowMs + askEveryMs, untilMs))
     }
     transfer.dropAll()
     yield* this.#until(() => !transfer.isRunning)
     // The walk may have found a copy whose index row was damaged, so that no heir has confirmed it.
-    yield* this.#until(() => hints.waiting().length === 0, this.nowMs + partingMs)
-    this.io.report({ type: 'left', isHeard: this.#isHeard })
+    yield* this.#until(() => hints.waiting().length === 0, this.nowMs + departureAckTimeoutMs)
+    this.io.report({ type: 'left', isHeard: this.#isAcknowledged })
   }
 
   *#awaitHeirs(): Task {
@@ -102,7 +102,7 @@ export class Departure extends Machine<DepartureParts> {
     const { routing, hints, coordinator, membership, transfer, index, graveExchange } = this.parts
     this.#updateHeirs()
     if (transfer.isRunning) return false
-    const knowsOthers = keepers(membership.view, routing.self).length > 0
+    const knowsOthers = storingMembers(membership.view, routing.self).length > 0
     if (knowsOthers && (!this.isDismissed || coordinator.open.size > 0)) return false
     if (otherMembers(routing).length > 0)
       return (

@@ -9,7 +9,7 @@
  */
 import { epochOf } from '../../core/identifiers.ts'
 import type { CompletionParts } from '../handoff/completion.ts'
-import { hintsStored } from '../handoff/hint-book.ts'
+import { hintsStored } from '../handoff/hint-index.ts'
 import type { Effect, ScannedRow } from '../machine/effect.ts'
 import { keyOfRow, prefixes, type LocalRow } from '../machine/storage-layout.ts'
 import type { Task } from '../machine/task.ts'

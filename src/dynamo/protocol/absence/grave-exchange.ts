@@ -3,7 +3,7 @@
  * same graves when they reap, so they differ only after the ring has changed, a disk was lost, or
  * groups of peers were cut apart.
  *
- * A peer tells each owner the hashes of its graves, until that owner has confirmed them. The owner
+ * A peer sends each owner the hashes of its graves, until that owner has confirmed them. The owner
  * fetches what it lacks, and drops the writes that these graves bury. A peer that no longer owns a
  * partition drops its graves once all owners have confirmed them.
  */
@@ -32,7 +32,7 @@ import { isFullReplica, ownersOf, partitionOfKey, positionOf } from '../partitio
 import { ownersOwed } from '../partition/co-owners.ts'
 import { takenOf, withoutBuried } from '../replica/buried-writes.ts'
 import { gravesIn } from '../replica/grave-rows.ts'
-import { graveRange, markBytes, markOf } from '../replica/grave-keys.ts'
+import { graveRange, fingerprintBytes, fingerprintOf } from '../replica/grave-keys.ts'
 import type { Graves } from '../replica/graves.ts'
 import type { Grave, GraveSum, MessageOf } from '../wire/messages.ts'
 
@@ -67,8 +67,11 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
   readonly #confirmed = new Map<PeerId, Confirmed>()
   readonly #sendingTo = new Set<PeerId>()
   readonly #fetchingFrom = new Set<PeerId>()
-  /** One peer gives at a time. The next then has nothing new, so each grave travels once. */
-  readonly #givers = new Semaphore(1)
+  /**
+   * A mutex: graves are fetched from one donor at a time. The next donor then has nothing new, so
+   * each grave travels once.
+   */
+  readonly #donorMutex = new Semaphore(1)
   readonly #fetches = new Semaphore(fetchesMax)
   /** Partitions and hashes of other peers, all of whose graves are here. */
   #fetched = new RecentMap<string, true>(partitionsMax)
@@ -98,7 +101,7 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
 
   /**
    * Fetches the graves of all partitions that have copies here. Owners that do not give them now
-   * tell their hashes later.
+   * send their hashes later.
    */
   *catchUp(): Task {
     const { routing, index } = this.parts
@@ -111,7 +114,7 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
     yield* all([...asked], ([owner, partitions]) => this.#catchUpWith(owner, partitions))
   }
 
-  /** Another peer tells its hashes. */
+  /** Handles the hashes of another peer's graves. */
   compared(from: PeerId, { id, sums }: MessageOf<'compare-graves'>): void {
     const { routing, graves } = this.parts
     const isMine = ({ partition }: GraveSum): boolean =>
@@ -138,14 +141,14 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
     const asked = yield* this.#page(partition, after, until)
     if (asked === undefined) return
     const theirs = new Set(
-      Array.from({ length: known.length / markBytes }, (_, at) =>
-        toMapKey(known.subarray(at * markBytes, (at + 1) * markBytes))
+      Array.from({ length: known.length / fingerprintBytes }, (_, at) =>
+        toMapKey(known.subarray(at * fingerprintBytes, (at + 1) * fingerprintBytes))
       )
     )
     const given: ScannedRow[] = []
     let bytes = 0
     let last = asked.length === graveBatchMax ? asked.at(-1)?.key : until
-    for (const row of asked.filter(({ key }) => !theirs.has(toMapKey(markOf(key))))) {
+    for (const row of asked.filter(({ key }) => !theirs.has(toMapKey(fingerprintOf(key))))) {
       given.push(row)
       bytes += row.value.length
       if (bytes < handoffBytesMax) continue
@@ -317,18 +320,20 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
   /** False unless all graves with these hashes are here afterwards. */
   *#fetchAll(from: PeerId, sums: readonly GraveSum[]): Task<boolean> {
     if (sums.length === 0) return true
-    const giver = { from, hasFailed: false }
-    yield* this.#givers.run(all(sums, told => this.#fetches.run(this.#fetchIfLacking(giver, told))))
-    return !giver.hasFailed
+    const donor = { from, hasFailed: false }
+    yield* this.#donorMutex.run(
+      all(sums, told => this.#fetches.run(this.#fetchIfLacking(donor, told)))
+    )
+    return !donor.hasFailed
   }
 
   /**
    * After one failure the rest is not tried, so a silent peer holds up the others for one timeout
    * only.
    */
-  *#fetchIfLacking(giver: { readonly from: PeerId; hasFailed: boolean }, told: GraveSum): Task {
-    if (!giver.hasFailed && !this.#hasAll(told) && !(yield* this.#fetch(giver.from, told)))
-      giver.hasFailed = true
+  *#fetchIfLacking(donor: { readonly from: PeerId; hasFailed: boolean }, told: GraveSum): Task {
+    if (!donor.hasFailed && !this.#hasAll(told) && !(yield* this.#fetch(donor.from, told)))
+      donor.hasFailed = true
   }
 
   /** Walks a partition, and names the graves that are here already. */
@@ -341,7 +346,7 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
         partition,
         after,
         until: page[graveBatchMax - 1]?.key ?? noBytes,
-        known: concatBytes(...page.map(({ key }) => markOf(key)))
+        known: concatBytes(...page.map(({ key }) => fingerprintOf(key)))
       }
       const reply = yield* this.parts.rpc.call(
         from,

@@ -14,10 +14,10 @@ export class Vouchers {
   readonly #routing: Routing
   readonly #partitions: Map<PeerId, ReadonlySet<number>>
 
-  /** `noted` is from the last run. */
-  constructor(routing: Routing, noted: ReadonlyMap<PeerId, ReadonlySet<number>>) {
+  /** `stored` is from the last run. */
+  constructor(routing: Routing, stored: ReadonlyMap<PeerId, ReadonlySet<number>>) {
     this.#routing = routing
-    this.#partitions = new Map(noted)
+    this.#partitions = new Map(stored)
   }
 
   get all(): ReadonlyMap<PeerId, ReadonlySet<number>> {

@@ -1,6 +1,6 @@
 /**
- * What a client's ticket must grant for each request. The compiler demands a case for every message
- * that the table opens to clients.
+ * Authorisation rules: what a client's ticket must grant for each request. The compiler demands a
+ * case for every message that `wire/messages.ts` opens to clients.
  */
 import { equalBytes } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -11,10 +11,10 @@ import { isForAnyone, type ClientMessage, type KeyCopy, type Message } from '../
 import { isMintedBy } from '../../core/versions/client-dots.ts'
 
 /**
- * What a client sends to keep its connections and its view. It takes no grant, and no part of a
- * quota.
+ * The control messages by which a client maintains its connections and its view. They need no
+ * grant, and count towards no quota.
  */
-const upkeep = [
+const controlMessages = [
   'ping',
   'view-summary',
   'view-records',
@@ -24,10 +24,13 @@ const upkeep = [
   'flush-backup'
 ] as const
 
-export type ClientRequest = Exclude<ClientMessage, { readonly type: (typeof upkeep)[number] }>
+export type ClientRequest = Exclude<
+  ClientMessage,
+  { readonly type: (typeof controlMessages)[number] }
+>
 
 export function isClientRequest(message: Message): message is ClientRequest {
-  return isForAnyone(message) && !upkeep.some(type => type === message.type)
+  return isForAnyone(message) && !controlMessages.some(type => type === message.type)
 }
 
 export function isGranted(grants: readonly Grant[], request: ClientRequest): boolean {

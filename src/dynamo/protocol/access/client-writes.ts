@@ -1,7 +1,7 @@
 /**
  * How far an owner trusts the causal context of a client's write.
  *
- * A client's word counts only for its own dots. Of all others it may supersede those that the
+ * A client is trusted only about its own dots. Of all others it may supersede those that the
  * owner's copy knows. So a forged context cannot cover a write that has yet to be made. If an
  * honest client has read a write that this copy still lacks, the new sibling names that write's
  * request, which hides it (`record.ts`).
@@ -27,13 +27,16 @@ import { isMintedBy } from '../../core/versions/client-dots.ts'
  * A reservation in a list with an item limit, to be released when the write has ended. Or why there
  * is none.
  */
-export type ListPlace = { release(): void } | 'list-full' | 'overloaded'
+export type ListReservation = { release(): void } | 'list-full' | 'overloaded'
 
 export interface ListPlaces {
-  reserve(key: Uint8Array, itemsMax: number): Task<ListPlace>
+  reserve(key: Uint8Array, itemsMax: number): Task<ListReservation>
 }
 
-/** In the year 2109. Later writes need room above it. */
+/**
+ * In the year 2109. Later writes need higher times, so this stays well below the largest safe
+ * integer.
+ */
 const wallTimeMax = 2 ** 52
 
 /** One for each server that may have coordinated the lost writes of a key. */

@@ -1,7 +1,7 @@
 /**
  * A *cutoff* is an operator's signed statement that the tickets which a client was issued until
- * then no longer count. The client is told, and has a moment to show a new ticket. So the app's
- * server can change a device's grants, in either direction, without locking it out.
+ * then no longer count. The client is told, and has a grace period to present a new ticket. So the
+ * app's server can change a device's grants, in either direction, without locking it out.
  *
  * Cutoffs have their own list, message, rows and signing prefix. So they do not count towards the
  * limit on revocations, and no release can mistake one for a revocation. A cutoff is forgotten when
@@ -46,7 +46,7 @@ type CutoffsParts = SignedListParts & {
 
 export class Cutoffs extends Machine<CutoffsParts> {
   readonly list: SignedList<Payload>
-  readonly #sweep = new Timer(this.io, () => this.#forgetOutlived())
+  readonly #sweep = new Timer(this.io, () => this.#forgetExpired())
   #allUntilMs = -1
 
   constructor(parts: CutoffsParts, options: CutoffsOptions) {
@@ -62,7 +62,7 @@ export class Cutoffs extends Machine<CutoffsParts> {
           a.untilMs - b.untilMs ||
           Number(a.peer > b.peer) - Number(a.peer < b.peer)) < 0,
       isOutlived: ({ untilMs }) => untilMs <= parts.clocks.agreedMs(this.io.now),
-      took: cutoff => this.#took(cutoff)
+      took: cutoff => this.#apply(cutoff)
     })
   }
 
@@ -79,7 +79,7 @@ export class Cutoffs extends Machine<CutoffsParts> {
   }
 
   /**
-   * Ends the tickets of all clients at this peer alone, and without a moment of grace. A clock that
+   * Ends the tickets of all clients at this peer alone, and without a grace period. A clock that
    * was set back must not end those that are issued from now on.
    */
   endAllUntil(atMs: number): void {
@@ -89,7 +89,7 @@ export class Cutoffs extends Machine<CutoffsParts> {
   }
 
   start(): void {
-    this.#forgetOutlived()
+    this.#forgetExpired()
     this.list.start()
   }
 
@@ -102,7 +102,7 @@ export class Cutoffs extends Machine<CutoffsParts> {
     this.list.receive(from, update)
   }
 
-  #took(cutoff: Cutoff): void {
+  #apply(cutoff: Cutoff): void {
     const { self, gate } = this.parts
     const { peer, atMs } = cutoff
     this.#sweep.by(this.#nextHourMs)
@@ -117,7 +117,7 @@ export class Cutoffs extends Machine<CutoffsParts> {
     this.io.at(this.nowMs + cutoffGraceMs, () => isBehind() && gate.disconnect(peer))
   }
 
-  #forgetOutlived(): void {
+  #forgetExpired(): void {
     this.list.forgetOutlived()
     if (this.list.size > 0) this.#sweep.at(this.#nextHourMs)
   }

@@ -28,18 +28,18 @@ import { ticketsOf } from '../wire/messages.ts'
  * The longest time between two checks of the wall clock, the least between two tickets of a peer,
  * and when a new ticket is sent again.
  */
-const gateMs = { look: 5000, renewal: 100, repeats: [500, 3000, 10_000] } as const
+const gateMs = { clockCheck: 5000, renewal: 100, repeats: [500, 3000, 10_000] } as const
 
 /**
  * Earlier releases act on the code `ERR_NOT_ADMITTED`, so these refusals keep it. The refused peer
  * tells them apart by their message texts.
  */
-export const refusalWords = {
+export const refusalMessages = {
   revoked: 'Not admitted: the peer was revoked.',
   cutOff: 'Not admitted: an operator has ended the ticket of the peer, which needs a new one.'
 } as const
 
-interface Pass {
+interface Credentials {
   terms: TicketTerms
   ticket: Uint8Array
   checkedAtMs: number
@@ -66,8 +66,8 @@ export class Gate extends Machine<GateParts> {
   /** An open cluster has no tickets. */
   readonly isOpen: boolean
   /** Connected replicas and operators. */
-  readonly members: Map<PeerId, Pass> = new Map()
-  readonly clients: Map<PeerId, Pass> = new Map()
+  readonly members: Map<PeerId, Credentials> = new Map()
+  readonly clients: Map<PeerId, Credentials> = new Map()
   /** Those of the clients that come through a gateway. */
   readonly forwarded: Set<PeerId> = new Set()
   readonly #options: GateOptions
@@ -97,7 +97,7 @@ export class Gate extends Machine<GateParts> {
       }
     if (this.isOpen) return undefined
     if (this.parts.revocations.has(peer))
-      return { code: 'ERR_NOT_ADMITTED', message: refusalWords.revoked }
+      return { code: 'ERR_NOT_ADMITTED', message: refusalMessages.revoked }
     const terms = termsOf(ticket)
     if (terms === undefined || hasExpired(terms, wallMs))
       return {
@@ -106,7 +106,7 @@ export class Gate extends Machine<GateParts> {
       }
     if (terms.role !== 'client') return undefined
     if (this.parts.cutoffs.ends(peer, terms))
-      return { code: 'ERR_NOT_ADMITTED', message: refusalWords.cutOff, reason: 'cut off' }
+      return { code: 'ERR_NOT_ADMITTED', message: refusalMessages.cutOff, reason: 'cut off' }
     if (this.isClient)
       return {
         code: 'ERR_NOT_ADMITTED',
@@ -239,6 +239,6 @@ export class Gate extends Machine<GateParts> {
     const { wallMs } = this.io.now
     if (hasExpired(terms, wallMs)) this.disconnect(peer)
     else if (terms.expiresMs > 0)
-      this.#expiry.by(this.nowMs + Math.min(terms.expiresMs + 1 - wallMs, gateMs.look))
+      this.#expiry.by(this.nowMs + Math.min(terms.expiresMs + 1 - wallMs, gateMs.clockCheck))
   }
 }

@@ -32,9 +32,9 @@ export class Islands extends Machine<IslandsDependencies> {
   #mode: IslandMode = { state: 'connected' }
   /** This peer if it is an island, or else the islands that this client is connected to. */
   readonly servers: Set<PeerId> = new Set()
-  readonly #repeat = new Timer(this.io, () => this.#tellAll())
+  readonly #repeat = new Timer(this.io, () => this.#notifyAll())
   readonly #expiry = new Timer(this.io, () => {
-    for (const server of this.servers) this.#note(server, undefined)
+    for (const server of this.servers) this.#setIsland(server, undefined)
   })
 
   get mode(): IslandMode {
@@ -49,9 +49,9 @@ export class Islands extends Machine<IslandsDependencies> {
   enter(mode: IslandMode): void {
     const { gate, self } = this.parts
     this.#mode = mode
-    this.#note(self, mode.id)
-    this.#tellAll()
-    // As after a cutoff, a client has a moment to show a new ticket.
+    this.#setIsland(self, mode.id)
+    this.#notifyAll()
+    // As after a cutoff, a client has a grace period to present a new ticket.
     this.io.at(this.nowMs + (mode.state === 'expired' ? 0 : cutoffGraceMs), () => {
       for (const [client, { terms }] of gate.clients)
         if (this.refuses(terms)) gate.disconnect(client)
@@ -59,7 +59,7 @@ export class Islands extends Machine<IslandsDependencies> {
   }
 
   connected(peer: PeerId): void {
-    if (this.#mode.state === 'island' && this.parts.gate.clients.has(peer)) this.#tell(peer)
+    if (this.#mode.state === 'island' && this.parts.gate.clients.has(peer)) this.#notify(peer)
   }
 
   disconnected(peer: PeerId): void {
@@ -70,24 +70,24 @@ export class Islands extends Machine<IslandsDependencies> {
   receive(from: PeerId, { island }: MessageOf<'island'>): void {
     const terms = termsOf(this.parts.membership.record?.ticket)
     if (terms?.role !== 'client') return
-    this.#note(from, island)
+    this.#setIsland(from, island)
     if (island !== undefined) this.#expiry.after(noticeMs.expire)
     if (isOfOtherIsland(terms, island)) this.io.report({ type: 'cut-off', atMs: terms.issuedMs })
   }
 
-  #note(server: PeerId, id: string | undefined): void {
+  #setIsland(server: PeerId, id: string | undefined): void {
     if (id !== undefined && this.servers.has(server)) return
     if (id === undefined) this.servers.delete(server)
     else this.servers.add(server)
     this.parts.followers.review()
   }
 
-  #tellAll(): void {
-    for (const client of this.parts.gate.clients.keys()) this.#tell(client)
+  #notifyAll(): void {
+    for (const client of this.parts.gate.clients.keys()) this.#notify(client)
     if (this.#mode.state === 'island') this.#repeat.after(noticeMs.repeat)
   }
 
-  #tell(client: PeerId): void {
+  #notify(client: PeerId): void {
     if (this.parts.wireVersions.with(client) >= islandsSince)
       this.io.send(client, { type: 'island', island: this.#mode.id })
   }

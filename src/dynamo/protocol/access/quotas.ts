@@ -1,5 +1,5 @@
 /**
- * Rate-limits each client by its ticket, and remembers who asks most.
+ * Rate-limits each client by the quotas in its ticket, and tracks the heaviest clients.
  *
  * A client has one account here, for what this peer serves and for what it forwards as a gateway.
  * The account outlasts a connection, so that dialling again gains nothing.
@@ -22,15 +22,15 @@ class Account {
   readonly writtenBytes = new LeakyBucket()
   readonly upkeep = new LeakyBucket()
   /** Counters that decay within a minute, so each is about the amount of one minute. */
-  readonly lately = { requests: 0, bytes: 0, refused: 0 }
-  #fadedAtMs = 0
+  readonly recent = { requests: 0, bytes: 0, refused: 0 }
+  #decayedAtMs = 0
 
   fade(nowMs: number): void {
-    const share = Math.exp((this.#fadedAtMs - nowMs) / minuteMs)
-    this.#fadedAtMs = nowMs
-    this.lately.requests *= share
-    this.lately.bytes *= share
-    this.lately.refused *= share
+    const share = Math.exp((this.#decayedAtMs - nowMs) / minuteMs)
+    this.#decayedAtMs = nowMs
+    this.recent.requests *= share
+    this.recent.bytes *= share
+    this.recent.refused *= share
   }
 }
 
@@ -61,17 +61,17 @@ export class Quotas {
     const requests =
       this.#weightOf(request) + Math.floor(Math.max(frameBytes - bytes, 0) / requestBytes)
     account.fade(nowMs)
-    account.lately.requests += requests
+    account.recent.requests += requests
     if (
       account.requests.waitMs(nowMs, requestsPerSecond) > 0 ||
       (bytes > 0 && account.writtenBytes.waitMs(nowMs, writtenBytesPerSecond) > 0)
     ) {
-      account.lately.refused += requests
+      account.recent.refused += requests
       return false
     }
     account.requests.use(requests)
     account.writtenBytes.use(bytes)
-    account.lately.bytes += bytes
+    account.recent.bytes += bytes
     return true
   }
 
@@ -79,7 +79,7 @@ export class Quotas {
    * Counts a forwarded frame that is no request. Hellos, pings and new tickets must pass also while
    * a client is past its limits.
    */
-  takesUpkeep(client: PeerId, nowMs: number, frameBytes: number): boolean {
+  takesControlFrame(client: PeerId, nowMs: number, frameBytes: number): boolean {
     const { upkeep } = this.#accountOf(client)
     if (upkeep.waitMs(nowMs, upkeepPerSecondMax) > 0) return false
     upkeep.use(1 + frameBytes / requestBytes)
@@ -90,7 +90,7 @@ export class Quotas {
   rates(nowMs: number): readonly ClientStats[] {
     return [...this.#accounts.entries()].map(([peer, account]) => {
       account.fade(nowMs)
-      const { requests, bytes, refused } = account.lately
+      const { requests, bytes, refused } = account.recent
       return {
         peer,
         requests: Math.round(requests),

@@ -17,7 +17,7 @@ import { checkTicket } from '../../core/members/ticket.ts'
 import type { ScannedRow } from '../machine/effect.ts'
 import { Machine, Timer } from '../machine/io.ts'
 import { Semaphore, spawn, type Task } from '../machine/task.ts'
-import { MemberKeeper, type MemberRows } from '../membership/member-keeper.ts'
+import { MemberWriter, type MemberRows } from '../membership/member-writer.ts'
 import type { Message } from '../wire/messages.ts'
 import type { Gate, GateOptions, GateParts } from './gate.ts'
 
@@ -80,7 +80,7 @@ export class SignedList<
   readonly #byPeer = new Map<PeerId, Signed<Payload> & { readonly branch: number }>()
   /** For each branch, the XOR of 4 bytes of its statements' hashes. */
   readonly #digests = new Uint8Array(4 * revocationBranches)
-  readonly #keeper = new MemberKeeper({ io: this.io, allKept: () => undefined })
+  readonly #writer = new MemberWriter({ io: this.io, allDurable: () => undefined })
   readonly #timer = new Timer(this.io, () => this.#compare())
   readonly #checking = new Semaphore(1)
   #arrivals = 0
@@ -109,7 +109,7 @@ export class SignedList<
 
   /** True when the newest statement about the peer is durable here. */
   isKept(peer: PeerId): boolean {
-    return this.#keeper.isKept(peer)
+    return this.#writer.isDurable(peer)
   }
 
   /** The statement that one more would evict. */
@@ -133,7 +133,7 @@ export class SignedList<
   ): void {
     if (this.parts.gate.isOpen) return
     this.onReceived?.(statements)
-    // Those beyond the bound come again with a comparison.
+    // Those beyond the queue's limit come again with a comparison.
     if (statements.length > 0 && this.#arrivals < arrivalsMax) {
       this.#arrivals += 1
       spawn(this.#checking.run(this.#check(statements)), () => (this.#arrivals -= 1))
@@ -201,7 +201,7 @@ export class SignedList<
       kind.took(statement)
       this.#timer.by(this.nowMs + compareEveryMs)
     }
-    this.#keeper.keep(rows, () => {
+    this.#writer.write(rows, () => {
       if (gate.isClient) return
       for (const member of gate.members.keys()) this.send(member, fresh)
       kind.passedOn?.(fresh)
@@ -214,7 +214,7 @@ export class SignedList<
       statement => this.kind.isOutlived?.(statement) === true
     )
     for (const statement of outlived) this.#remove(statement)
-    this.#keeper.keep(outlived.map(({ peer }) => this.#noRow(peer)))
+    this.#writer.write(outlived.map(({ peer }) => this.#noRow(peer)))
   }
 
   #noRow(peer: PeerId): MemberRows {
@@ -264,7 +264,7 @@ export class SignedList<
     )
   }
 
-  /** Returns the peer that was forgotten to make room. */
+  /** Returns the peer whose statement was evicted from a full list. */
   #add(statement: Signed<Payload>): PeerId | undefined {
     const known = this.#byPeer.get(statement.peer)
     if (known !== undefined) this.#toggleDigest(known)

@@ -126,12 +126,12 @@ export class AntiEntropy extends Machine<AntiEntropyParts> {
       markShared()
       if (root !== undefined) this.#agreedRoots.set(peer, root)
     }
-    const lasting = found.lacking.filter(difference => seen.has(nameOf(difference)))
-    if (lasting.length === 0 && found.later.size === 0)
+    const persistent = found.lacking.filter(difference => seen.has(nameOf(difference)))
+    if (persistent.length === 0 && found.later.size === 0)
       absence.heldBy(peer, sharedPartitions(routing, peer))
-    if (lasting.length === 0) return
-    this.#report(peer, lasting)
-    sender.give(peer, lasting)
+    if (persistent.length === 0) return
+    this.#report(peer, persistent)
+    sender.give(peer, persistent)
     if (found.later.size === 0) return
     this.#comparedAtMs.take(peer)
     this.#timer.by(this.nowMs + antiEntropyMs.soon)

@@ -1,4 +1,7 @@
-/** Repairs the rows of a member's replica that `damaged-rows.ts` was told of. */
+/**
+ * Repairs corrupt rows of a member's replica: copies, index rows and hints. `damaged-rows.ts`
+ * collects the reports, and repairs the rows that a client has too.
+ */
 import type { CompletionParts } from '../handoff/completion.ts'
 import type { BatchOperation, ScannedRow } from '../machine/effect.ts'
 import { Machine } from '../machine/io.ts'

@@ -44,7 +44,10 @@ export class DamagedRows extends Machine<DamagedRowsParts> {
   /** Rows under repair. They may be found again meanwhile. */
   readonly #repairing = new Set<string>()
 
-  /** A row beyond the bound, or whose repair fails, waits until it is found again. */
+  /**
+   * A row beyond the limit of concurrent repairs, or whose repair fails, waits until it is found
+   * again.
+   */
   found(storageKeys: readonly Uint8Array[]): void {
     for (const storageKey of storageKeys) {
       const name = toMapKey(storageKey)

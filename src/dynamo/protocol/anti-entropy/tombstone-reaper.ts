@@ -173,7 +173,8 @@ export class TombstoneReaper extends Machine<TombstoneReaperParts> {
     isOrder: boolean
   ): Task<readonly ReapEntry[]> {
     const nameOf = ({ key, hash }: ReapEntry): string => hash + toMapKey(key)
-    for (let [entries, attempt] = [asked, 1]; ; attempt++) {
+    let entries = asked
+    for (let attempt = 1; ; attempt++) {
       const againAtMs = this.nowMs + reapMs.reply
       const reply = yield* this.parts.rpc.call(
         owner,

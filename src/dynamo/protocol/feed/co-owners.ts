@@ -1,7 +1,8 @@
 /**
- * While a list has watchers here, its other owners are asked whether they are ahead: each at once,
- * and then one a minute. The question also makes them keep a log, so that they can take over. The
- * owner asks, and not each watcher, because a client may not even be connected to the others.
+ * Lag detection for a change feed. While a list has watchers here, its other owners are asked
+ * whether they are ahead: each at once, and then one a minute, round-robin. The question also makes
+ * them keep a log, so that they can take over. The owner asks, and not each watcher, because a
+ * client may not even be connected to the others.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { Machine, Timer } from '../machine/io.ts'
@@ -24,11 +25,11 @@ export class CoOwners extends Machine<CoOwnersParts> {
   readonly #log: ListLog
   readonly #owners: FeedOwners
   readonly #lags: () => void
-  /** The owners that have been asked. The one whose turn is next comes first. */
+  /** The owners that have been asked, the least recently asked first. */
   readonly #asked = new Set<PeerId>()
-  readonly #turn = new Timer(this.io, () => {
+  readonly #roundRobinTimer = new Timer(this.io, () => {
     const [next] = this.#asked
-    this.#turn.after(compareMs.every)
+    this.#roundRobinTimer.after(compareMs.every)
     this.#askAgain(next)
   })
   #hasEnded = false
@@ -39,7 +40,7 @@ export class CoOwners extends Machine<CoOwnersParts> {
     this.#log = log
     this.#owners = new FeedOwners(parts, log.prefix)
     this.#lags = lags
-    this.#turn.after(compareMs.every)
+    this.#roundRobinTimer.after(compareMs.every)
     this.review()
   }
 
@@ -52,7 +53,7 @@ export class CoOwners extends Machine<CoOwnersParts> {
 
   end(): void {
     this.#hasEnded = true
-    this.#turn.stop()
+    this.#roundRobinTimer.stop()
   }
 
   #askAgain(peer: PeerId | undefined): void {

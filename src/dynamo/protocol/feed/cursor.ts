@@ -1,7 +1,7 @@
 /**
- * A cursor names states of a list that its reader has had, not a place in one owner's log. It holds
- * the newest state and ever older ones, because another owner got concurrent writes in another
- * order, and may never have been in the newest.
+ * The resume token of a change feed. A cursor names states of a list that its reader has had, not
+ * an offset in one owner's log. It holds the newest state and ever older ones, because another
+ * owner got concurrent writes in another order, and may never have been in the newest.
  */
 import { concatBytes, equalBytes } from '../../core/bytes/bytes.ts'
 import { crc32 } from '../../core/bytes/crc32.ts'
@@ -12,7 +12,7 @@ import type { ListState } from '../wire/messages.ts'
 /** Newest first. An empty cursor leads to a reset. */
 export type Cursor = readonly ListState[]
 
-/** Where a reader goes on. */
+/** Where a reader resumes. */
 export interface Position {
   /** During a reset: the state in which the reset began. */
   readonly cursor: Cursor
@@ -31,8 +31,8 @@ const ageMsMin = 100
 export function advanced(cursor: Cursor, state: ListState): Cursor {
   const states = [state, ...cursor.filter(({ sum }) => sum !== state.sum)]
   if (states.length <= cursorStatesMax) return states
-  // The state goes whose neighbours are closest in age, as a ratio. So the ages of those that stay
-  // grow geometrically.
+  // Drops the state whose neighbours are closest in age, as a ratio. So the ages of the remaining
+  // states grow geometrically.
   const ages = states.map(({ atMs }) => Math.max(state.atMs - atMs, 0) + ageMsMin)
   const gaps = ages.slice(2).map((older, index) => older / (ages[index] as number))
   return states.toSpliced(gaps.indexOf(Math.min(...gaps)) + 1, 1)

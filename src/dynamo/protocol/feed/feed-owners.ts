@@ -1,6 +1,6 @@
 /**
- * The owners of one list as a reader of its feed sees them: which to ask first, and how to get a
- * page from one.
+ * Replica selection for the reader of a change feed: which owner of the list to ask first, and how
+ * to get a page from it.
  */
 import { isStoreError } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -23,9 +23,9 @@ import { fetchOf, type KeyCopy, type Message, type MessageOf } from '../wire/mes
 import { unpackItems } from './page-items.ts'
 
 /**
- * Time for an owner's answer. An owner counts a list before its first one, and may serve a crowd.
- * To ask again would only add to its work, so it gets long, and twice as long after each silence.
- * One that has died is found much sooner by the failure detector.
+ * The timeout for an owner's answer. An owner counts a list before its first answer, and may have
+ * many readers. A retry would only add to its work, so the timeout is long, and doubles each time
+ * it expires. The failure detector finds a dead owner much sooner.
  */
 const workMs = { least: 5000, most: 60_000 } as const
 

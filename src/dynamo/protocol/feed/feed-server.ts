@@ -1,9 +1,10 @@
 /**
- * Answers the readers of a list's feed, one page for each request.
+ * Serves a list's change feed, one page for each request.
  *
- * To resume a reader, the owner subtracts its log from its present sum, backwards, until it meets a
- * sum of the cursor. It sends the present records of the items that it passed. The match proves
- * that nothing else differs, so any owner can resume any cursor.
+ * A state of the list is named by an additive hash, the field `sum` (`list-sums.ts`). To resume a
+ * reader, the owner walks its log backwards and subtracts each change from its present hash, until
+ * it meets a hash of the cursor. It sends the present records of the items that it passed. The
+ * match proves that nothing else differs, so any owner can resume any cursor.
  */
 import { concatBytes, toMapKey } from '../../core/bytes/bytes.ts'
 import { FairShare } from '../../core/fair-share.ts'
@@ -40,13 +41,13 @@ import type { LivePages } from './live-pages.ts'
 import { changeKey, changeOf, changesPrefix } from './log-rows.ts'
 import { bytesOfItem } from './page-items.ts'
 import { noItems, packItems, packItemsAt } from './page-packer.ts'
-import { mayLag, servesFeed, type StandingParts } from './standing.ts'
+import { mayLag, servesFeed, type ReadinessParts } from './readiness.ts'
 import type { Lineage } from '../serverless/lineage.ts'
 
 /** Larger replies take the bulk lane. */
 const requestBytesMax = 64 * 1024
 /**
- * Most readers are a few changes behind. So the first look at the log is short, and so many items
+ * Most readers are a few changes behind. So the first scan of the log is short, and so many items
  * are loaded at a time.
  */
 const fewRows = 32
@@ -59,7 +60,7 @@ const skippedWritesMax = 8
 const freshStartMs = 30_000
 
 /** A state of the list, and the number of the last change in it. */
-interface Place extends ListState {
+interface LogPosition extends ListState {
   readonly number: number
 }
 
@@ -67,25 +68,26 @@ type Request = MessageOf<'follow-list'>
 type Answer = Partial<Omit<MessageOf<'list-page'>, 'type' | 'id'>>
 
 /**
- * Items, and how far they bring a reader: to a place in the log, or in a reset to the item `last`.
+ * Items, and how far they bring a reader: to a position in the log, or in a reset to the item
+ * `last`.
  */
 interface Found {
   /** Packed. */
   readonly items: Uint8Array
-  readonly place: Place
+  readonly place: LogPosition
   readonly last?: Uint8Array | undefined
 }
 
 type ResetPage = Omit<Found, 'place'>
 
 /** A page, and how far its list had got when the page was begun. */
-interface KeptPage {
+interface CachedPage {
   readonly page: ResetPage
   readonly tally: ListTally | undefined
   readonly changes: number | undefined
 }
 
-export interface FeedServerParts extends StandingParts, Omit<FeedOwnersParts, 'gate'> {
+export interface FeedServerParts extends ReadinessParts, Omit<FeedOwnersParts, 'gate'> {
   readonly lineage: Lineage
   readonly logs: ListLogs
   readonly livePages: LivePages
@@ -97,18 +99,15 @@ export interface FeedServerParts extends StandingParts, Omit<FeedOwnersParts, 'g
 
 export class FeedServer extends Machine<FeedServerParts> {
   readonly #asked = new FairShare<PeerId>()
-  /**
-   * A page is held in memory while it is made, and a crowd of readers must leave room for other
-   * requests.
-   */
+  /** A page is held in memory while it is made, and many readers must not starve other requests. */
   readonly #reads = new Semaphore(rangeScansMax)
   /**
-   * Where recent pages ended, by list and sum. Without this, each page of a long catch-up would
+   * Where recent pages ended, by list and hash. Without this, each page of a long catch-up would
    * walk back through the log again.
    */
-  readonly #places = new RecentMap<string, Place>(feedPlacesMax)
+  readonly #pageEnds = new RecentMap<string, LogPosition>(feedPlacesMax)
   /** By list and the item that they begin after. */
-  readonly #resetPages = new RecentMap<string, KeptPage>(feedResetPagesMax)
+  readonly #resetPages = new RecentMap<string, CachedPage>(feedResetPagesMax)
 
   /** The lists that were compared with another owner after the start. */
   readonly #compared = new WeakSet<ListLog>()
@@ -157,7 +156,11 @@ export class FeedServer extends Machine<FeedServerParts> {
     yield* this.#compareOnce(log, tally.sum, request)
     // These belong together: the log is read only up to the last durable change, and live pages go
     // on from there.
-    const present: Place = { sum: tally.sum, atMs: time.at(this.io.now), number: logs.durable }
+    const present: LogPosition = {
+      sum: tally.sum,
+      atMs: time.at(this.io.now),
+      number: logs.durable
+    }
     const { check } = tally
     const version = request.task === 'compare' ? 0 : livePages.lease(log, from)
     const start =
@@ -166,19 +169,19 @@ export class FeedServer extends Machine<FeedServerParts> {
       typeof start === 'string' ? start : yield* this.#page(log, request, start, present)
     if (!servesFeed(this.parts, partition)) return 'not-owner'
     if (!rights.mayList(from, log.prefix)) return 'forbidden'
-    // A row that turned out to be damaged is in the sum, and not in the page.
+    // A row that turned out to be damaged is in the hash, and not in the page.
     if (found === 'failed' || log.tally !== tally) return 'failed'
-    const standing = { mayLag: mayLag(this.parts, log) }
-    if (typeof start === 'string' || found === 'unknown') return standing
+    const lagStatus = { mayLag: mayLag(this.parts, log) }
+    if (typeof start === 'string' || found === 'unknown') return lagStatus
     const { place, items, last } = found
     const isEnd = last === undefined && place.sum === present.sum && place.number === present.number
-    // The place that the page began at is forgotten, because a hole in the log may follow it.
+    // The position that the page began at is forgotten, because a hole in the log may follow it.
     if (last === undefined && place.number === present.number)
-      this.#places.take(`${log.name}/${start.sum}`)
-    else this.#places.set(`${log.name}/${place.sum}`, place)
+      this.#pageEnds.take(`${log.name}/${start.sum}`)
+    else this.#pageEnds.set(`${log.name}/${place.sum}`, place)
     const state = { sum: place.sum, atMs: isEnd ? present.atMs : place.atMs }
     return {
-      ...standing,
+      ...lagStatus,
       from: start.sum,
       state,
       items,
@@ -215,8 +218,8 @@ export class FeedServer extends Machine<FeedServerParts> {
   *#page(
     log: ListLog,
     { task, after }: Request,
-    start: Place,
-    present: Place
+    start: LogPosition,
+    present: LogPosition
   ): Task<Found | 'failed'> {
     if (task === 'read') return yield* this.#reads.run(this.#resetPage(log, after, start))
     if (task === 'compare' || start.number === present.number)
@@ -224,16 +227,20 @@ export class FeedServer extends Machine<FeedServerParts> {
     return yield* this.#reads.run(this.#changesAfter(log, start, present))
   }
 
-  /** The latest place at which this owner had a state of the cursor. */
-  *#find(log: ListLog, present: Place, cursor: Cursor): Task<Place | 'unknown' | 'failed'> {
+  /** The latest log position at which this owner had a state of the cursor. */
+  *#find(
+    log: ListLog,
+    present: LogPosition,
+    cursor: Cursor
+  ): Task<LogPosition | 'unknown' | 'failed'> {
     const { logs, time } = this.parts
-    // "Create, delete, reap" brings a sum back, and a reader that has lost its last cursor may
-    // still have the item. That takes a grace period, so the owner must have reached the sum soon
+    // "Create, delete, reap" brings a hash back, and a reader that has lost its last cursor may
+    // still have the item. That takes a grace period, so the owner must have reached the hash soon
     // after the reader.
     const isMatch = ({ sum, atMs }: ListState): boolean =>
       cursor.some(state => state.sum === sum && atMs <= state.atMs + time.graceMs / 2)
     if (isMatch(present)) return present
-    const known = this.#places.get(`${log.name}/${cursor[0]?.sum}`)
+    const known = this.#pageEnds.get(`${log.name}/${cursor[0]?.sum}`)
     if (
       known !== undefined &&
       isMatch(known) &&
@@ -264,10 +271,14 @@ export class FeedServer extends Machine<FeedServerParts> {
   }
 
   /**
-   * The present records of the items that the log names after `start`. The sums are added up again,
-   * so a hole cannot pass unseen.
+   * The present records of the items that the log names after `start`. The hashes are added up
+   * again, so a hole cannot pass unseen.
    */
-  *#changesAfter({ prefix }: ListLog, start: Place, present: Place): Task<Found | 'failed'> {
+  *#changesAfter(
+    { prefix }: ListLog,
+    start: LogPosition,
+    present: LogPosition
+  ): Task<Found | 'failed'> {
     const bounds = {
       after: changeKey(prefix, start.number),
       before: changeKey(prefix, present.number + 1)
@@ -316,8 +327,12 @@ export class FeedServer extends Machine<FeedServerParts> {
     return row !== 'failed'
   }
 
-  /** A crowd that comes at once is sent the same bytes, for as long as the list stays as it is. */
-  *#resetPage(log: ListLog, after: Uint8Array | undefined, place: Place): Task<Found | 'failed'> {
+  /** Readers that come together are sent the same bytes, for as long as the list stays as it is. */
+  *#resetPage(
+    log: ListLog,
+    after: Uint8Array | undefined,
+    place: LogPosition
+  ): Task<Found | 'failed'> {
     const { tally } = log
     const name = `${log.name}/${after === undefined ? '' : toMapKey(after)}`
     const changes = tally?.changes

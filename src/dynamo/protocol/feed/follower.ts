@@ -1,6 +1,7 @@
 /**
- * One reader's side of a feed. It asks an owner for pages until it has caught up, and then listens
- * to that owner's live pages. When the owner fails, the next one resumes the cursor.
+ * The consumer of a change feed, with failover. It asks an owner for pages until it has caught up,
+ * and then listens to that owner's live pages. When the owner fails, the next one resumes the
+ * cursor.
  *
  * It hands out one page at a time, and goes on only when the reader has dealt with it.
  */
@@ -30,7 +31,7 @@ const followMs = {
   asking: 2000,
   /** Time until a reader without a lease asks again. */
   poll: 1000,
-  /** Bounds of the pause after no owner has answered. It doubles each time. */
+  /** Limits of the backoff after no owner has answered. It doubles each time. */
   retryMin: 50,
   retryMax: 5000
 } as const
@@ -79,8 +80,8 @@ export class Follower extends Machine<FollowerParts> {
   /** The owner that is asked, or listened to. */
   owner: PeerId | undefined
   readonly #owners: FeedOwners
-  readonly #timer = new Timer(this.io, () => this.#go('news'))
-  readonly #lapse = new Timer(this.io, () => this.#sayNotCurrent())
+  readonly #timer = new Timer(this.io, () => this.#resumeAt('notification'))
+  readonly #staleTimer = new Timer(this.io, () => this.#reportNotCurrent())
   /** The owner of the last page, if that was current. */
   #currentAt: PeerId | undefined
   #cursor: Cursor
@@ -91,9 +92,9 @@ export class Follower extends Machine<FollowerParts> {
   #preferred: PeerId | undefined
   #live: LivePage | undefined
   #mustAsk = false
-  #hasNews = false
+  #isNotified = false
   #hasEnded = false
-  #resume: { readonly at: 'news' | 'page'; readonly run: () => void } | undefined
+  #resume: { readonly at: 'notification' | 'page'; readonly run: () => void } | undefined
 
   constructor(parts: FollowerParts, following: Following) {
     super(parts)
@@ -112,19 +113,19 @@ export class Follower extends Machine<FollowerParts> {
   end(): void {
     this.#hasEnded = true
     this.#timer.stop()
-    this.#lapse.stop()
+    this.#staleTimer.stop()
   }
 
   /** The reader has dealt with the page. */
   proceed(): void {
     this.page = undefined
-    this.#go('page')
+    this.#resumeAt('page')
   }
 
   /** Something has happened that may change which owner to follow. */
   wake(): void {
-    this.#hasNews = true
-    this.#go('news')
+    this.#isNotified = true
+    this.#resumeAt('notification')
   }
 
   /** The owner has lost the lease with the connection. */
@@ -142,20 +143,20 @@ export class Follower extends Machine<FollowerParts> {
       earlier?.state !== undefined && page.state !== undefined && page.after === earlier.version
         ? joined(earlier, page)
         : page
-    this.#go('news')
+    this.#resumeAt('notification')
   }
 
   *#run(): Task {
     for (let retryMs: number = followMs.retryMin; ;) {
       this.#mustAsk = false
-      if (this.#currentAt !== undefined) this.#lapse.after(followMs.asking)
+      if (this.#currentAt !== undefined) this.#staleTimer.after(followMs.asking)
       let answer = yield* this.#askOwners()
-      this.#lapse.stop()
+      this.#staleTimer.stop()
       if (answer === undefined) {
         this.owner = undefined
-        yield* this.#hand({})
-        const hasNews = yield* this.#untilNotified(this.nowMs + retryMs)
-        retryMs = hasNews ? followMs.retryMin : Math.min(2 * retryMs, followMs.retryMax)
+        yield* this.#deliver({})
+        const wasNotified = yield* this.#untilNotified(this.nowMs + retryMs)
+        retryMs = wasNotified ? followMs.retryMin : Math.min(2 * retryMs, followMs.retryMax)
         continue
       }
       retryMs = followMs.retryMin
@@ -233,7 +234,7 @@ export class Follower extends Machine<FollowerParts> {
       if (distant === undefined) return undefined
       dialled.add(distant)
       const untilMs = this.nowMs + followMs.dial
-      yield* this.#hand({ owner: undefined })
+      yield* this.#deliver({ owner: undefined })
       while (
         this.nowMs < untilMs &&
         this.#owners.isUnconnected(distant) &&
@@ -272,15 +273,15 @@ export class Follower extends Machine<FollowerParts> {
     const back = this.#cursor.findIndex(({ sum }) => sum === from)
     if (isReset) this.#cursor = []
     else if (back > 0) {
-      // The reader is about to get older states. Were it to resume from a newer sum after a crash,
-      // they would stay.
+      // The reader is about to get older states. Were it to resume from a newer state after a
+      // crash, they would stay.
       this.#cursor = this.#cursor.slice(back)
-      yield* this.#hand({})
+      yield* this.#deliver({})
     }
     this.#isFromNow = false
     this.#last = last
     this.#reach(state)
-    yield* this.#hand({ items, reset: isReset, isCurrent, check: isEnd ? check : undefined })
+    yield* this.#deliver({ items, reset: isReset, isCurrent, check: isEnd ? check : undefined })
   }
 
   /**
@@ -318,18 +319,18 @@ export class Follower extends Machine<FollowerParts> {
           isWhole(record) ? [{ key, record }] : []
         )
         // A page was lost, perhaps long ago. What a read brings now may lie beyond a hole.
-        if (live.state !== undefined && live.after > version && isCurrent) yield* this.#hand({})
+        if (live.state !== undefined && live.after > version && isCurrent) yield* this.#deliver({})
         if (live.state === undefined || live.after > version || items.length < live.items.length)
           return
         version = live.version
         this.#reach(live.state)
-        yield* this.#hand({ items, isCurrent, check: live.check })
+        yield* this.#deliver({ items, isCurrent, check: live.check })
       }
     }
   }
 
   /** Without arguments, the page says that the reader is not current. */
-  *#hand(page: Partial<FollowedPage>): Task {
+  *#deliver(page: Partial<FollowedPage>): Task {
     if (this.page !== undefined) yield* wait(run => (this.#resume = { at: 'page', run }))
     this.#offer(page)
     yield* wait(run => (this.#resume = { at: 'page', run }))
@@ -339,7 +340,7 @@ export class Follower extends Machine<FollowerParts> {
    * The asking goes on meanwhile. The page names the last owner, because the reader has not lost
    * that one yet.
    */
-  #sayNotCurrent(): void {
+  #reportNotCurrent(): void {
     if (this.#currentAt !== undefined) this.#offer({ owner: this.#currentAt })
   }
 
@@ -361,17 +362,17 @@ export class Follower extends Machine<FollowerParts> {
 
   /** False if the time has come without a notification. */
   *#untilNotified(untilMs: number): Task<boolean> {
-    if (!this.#hasNews) {
+    if (!this.#isNotified) {
       this.#timer.at(untilMs)
-      yield* wait(run => (this.#resume = { at: 'news', run }))
+      yield* wait(run => (this.#resume = { at: 'notification', run }))
       this.#timer.stop()
     }
-    const hasNews = this.#hasNews
-    this.#hasNews = false
-    return hasNews
+    const wasNotified = this.#isNotified
+    this.#isNotified = false
+    return wasNotified
   }
 
-  #go(at: 'news' | 'page'): void {
+  #resumeAt(at: 'notification' | 'page'): void {
     const resume = this.#resume
     if (resume?.at !== at) return
     this.#resume = undefined
@@ -379,7 +380,7 @@ export class Follower extends Machine<FollowerParts> {
   }
 }
 
-/** Past its bounds the page keeps no items, and the reader catches up from the log. */
+/** Past its size limits the page keeps no items, and the reader catches up from the log. */
 function joined(earlier: LivePage, later: LivePage): LivePage {
   const items = [
     ...new Map([...earlier.items, ...later.items].map(item => [toMapKey(item.key), item])).values()

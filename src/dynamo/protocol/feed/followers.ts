@@ -1,6 +1,6 @@
 /**
- * The readers of feeds in this peer. Those of one list share the owner's lease, and so each live
- * page travels once.
+ * The change feed consumers (`follower.ts`) of this peer. Those of one list share the owner's
+ * lease, so each live page travels once.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'

@@ -3,21 +3,21 @@
  * them already.
  *
  * Each owner counts in its own copy. So writers who add items at different owners at the same time
- * may pass the bound together.
+ * may exceed the quota together.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import { Counts } from '../../core/containers/counts.ts'
 import { listPrefix, partsOf } from '../../core/ring/two-part-key.ts'
 import { isDeleted } from '../../core/versions/record.ts'
-import type { ListPlace } from '../access/client-writes.ts'
+import type { ListReservation } from '../access/client-writes.ts'
 import { Machine } from '../machine/io.ts'
 import type { Task } from '../machine/task.ts'
 import { partitionOfList } from '../partition/routing.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { ListLogs } from './list-logs.ts'
-import { holdsList, type StandingParts } from './standing.ts'
+import { holdsList, type ReadinessParts } from './readiness.ts'
 
-export interface ListSizesParts extends StandingParts {
+export interface ListSizesParts extends ReadinessParts {
   readonly logs: ListLogs
   readonly replica: Replica
 }
@@ -27,18 +27,18 @@ export class ListSizes extends Machine<ListSizesParts> {
    * For each list, the new items that are being written. The tally has them only once they are
    * durable.
    */
-  readonly #coming = new Map<string, Counts<string>>()
+  readonly #reserved = new Map<string, Counts<string>>()
 
   /** A write of this key has ended, so the tally has it or never will. */
   written(key: Uint8Array): void {
-    if (this.#coming.size > 0) this.#release(key, Number.POSITIVE_INFINITY)
+    if (this.#reserved.size > 0) this.#release(key, Number.POSITIVE_INFINITY)
   }
 
   /**
-   * Takes a place in its list for an item that is about to be written. An item that has a value
-   * keeps its place.
+   * Reserves quota in its list for an item that is about to be written. An item that has a value is
+   * counted already.
    */
-  *reserve(key: Uint8Array, itemsMax: number): Task<ListPlace> {
+  *reserve(key: Uint8Array, itemsMax: number): Task<ListReservation> {
     const { routing, logs, replica } = this.parts
     const prefix = prefixOf(key)
     // A fallback cannot count the list. The device keeps its write, and tries again.
@@ -50,18 +50,18 @@ export class ListSizes extends Machine<ListSizesParts> {
       return 'overloaded'
     if (row !== undefined && !isDeleted(row.record)) return { release: () => undefined }
     const item = toMapKey(key)
-    const coming = this.#coming.get(log.name) ?? new Counts<string>()
+    const coming = this.#reserved.get(log.name) ?? new Counts<string>()
     if (!coming.has(item) && tally.itemsWithValue + coming.size >= itemsMax) return 'list-full'
     coming.add(item, 1)
-    this.#coming.set(log.name, coming)
+    this.#reserved.set(log.name, coming)
     return { release: () => this.#release(key, 1) }
   }
 
   #release(key: Uint8Array, writes: number): void {
     const list = toMapKey(prefixOf(key))
-    const coming = this.#coming.get(list)
+    const coming = this.#reserved.get(list)
     coming?.add(toMapKey(key), -writes)
-    if (coming?.size === 0) this.#coming.delete(list)
+    if (coming?.size === 0) this.#reserved.delete(list)
   }
 }
 

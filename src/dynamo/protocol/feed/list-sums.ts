@@ -2,16 +2,17 @@
  * The two incremental multiset hashes of a list. Each adds up a 48-bit hash of every item, so it is
  * the same wherever the items are the same, in whatever order they arrived.
  *
- * The *sum* is over all records, tombstones included: it names a state of the list. The *check* is
- * over the values that callers see, so a device can compute it from its own copy. Both resist
- * accidents, and not a writer who chooses its dots.
+ * The *state hash*, called `sum` in messages, is over all records, tombstones included: it names a
+ * state of the list. The *checksum*, called `check`, is over the values that callers see, so a
+ * device can compute it from its own copy. Both resist accidents, and not a writer who chooses its
+ * dots.
  */
 import { mix } from '../../core/ring/token.ts'
 import { emptyContext } from '../../core/versions/causal-context.ts'
 import { recordHashBytes } from '../../core/versions/record-hash.ts'
 import { maximalSiblings, type StoredRecord } from '../../core/versions/record.ts'
 
-/** Sums are whole numbers below this one. */
+/** Both hashes are whole numbers below this one. */
 export const sumModulus: number = 2 ** 48
 
 export function plus(a: number, b: number): number {
@@ -22,12 +23,12 @@ export function minus(a: number, b: number): number {
   return (a - b + sumModulus) % sumModulus
 }
 
-/** What an item adds to the sum of its list. */
+/** What an item adds to the state hash of its list. */
 export function sumOf(key: Uint8Array, record: StoredRecord | undefined): number {
   return record === undefined ? 0 : hashOf(key, recordHashBytes(record))
 }
 
-/** What an item adds to the check of its list: 0 if it is deleted or absent. */
+/** What an item adds to the checksum of its list: 0 if it is deleted or absent. */
 export function checkOf(key: Uint8Array, record: StoredRecord | undefined): number {
   const siblings =
     record === undefined ? [] : maximalSiblings(record).filter(({ value }) => value !== undefined)

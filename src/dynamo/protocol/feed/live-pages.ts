@@ -26,13 +26,13 @@ import { CoOwners, type CoOwnersParts } from './co-owners.ts'
 import type { ListLog } from './list-logs.ts'
 import { bytesOfItem } from './page-items.ts'
 import { noItems, packItemsAt } from './page-packer.ts'
-import { mayLag, servesFeed, type StandingParts } from './standing.ts'
+import { mayLag, servesFeed, type ReadinessParts } from './readiness.ts'
 
 /** The time between two pages of a list that keeps changing. A screen needs them no faster. */
 const pageEveryMs = 100
 /**
- * So many pages may go before their time, at the same lasting rate (a token bucket). Two teammates
- * who edit at the same moment, or the nine writes of an action, then wait for no timer.
+ * So many pages may go before their time, at the same sustained rate (a token bucket). Two
+ * teammates who edit at the same moment, or the nine writes of an action, then wait for no timer.
  */
 const earlyPagesMax = 100
 
@@ -54,11 +54,11 @@ interface LiveList {
   bytes: number
   version: number
   sentVersion: number
-  /** When the last page was due by the lasting rate. */
+  /** When the last page was due by the sustained rate. */
   sentAtMs: number
 }
 
-export interface LivePagesParts extends StandingParts, CoOwnersParts {
+export interface LivePagesParts extends ReadinessParts, CoOwnersParts {
   /** Has every connected peer, clients too. */
   readonly wireVersions: ReadonlyMap<PeerId, number>
   readonly rights: Rights
@@ -69,8 +69,8 @@ export class LivePages extends Machine<LivePagesParts> {
   readonly #held = new FairShare<PeerId>()
 
   /**
-   * Begins or renews a lease, for all changes after the returned version. 0 when there is no room,
-   * or the peer has gone meanwhile.
+   * Begins or renews a lease, for all changes after the returned version. 0 at the limit of
+   * watchers, or the peer has gone meanwhile.
    */
   lease(log: ListLog, peer: PeerId): number {
     if (this.#lists.get(log.name)?.leases.has(peer) !== true) {
@@ -114,7 +114,7 @@ export class LivePages extends Machine<LivePagesParts> {
    */
   review(): void {
     for (const live of this.#lists.values()) {
-      if (this.#standsAsTold(live)) live.coOwners.review()
+      if (this.#isStatusUnchanged(live)) live.coOwners.review()
       else this.interrupt(live.log)
     }
   }
@@ -123,7 +123,7 @@ export class LivePages extends Machine<LivePagesParts> {
     for (const live of this.#lists.values()) this.#release(live, peer)
   }
 
-  #standsAsTold({ log, mayLag: told }: LiveList): boolean {
+  #isStatusUnchanged({ log, mayLag: told }: LiveList): boolean {
     return servesFeed(this.parts, log.partition) && mayLag(this.parts, log) === told
   }
 
@@ -154,7 +154,7 @@ export class LivePages extends Machine<LivePagesParts> {
   #send(live: LiveList): void {
     const { log, version, changed } = live
     const { prefix, tally } = log
-    if (tally === undefined || !this.#standsAsTold(live)) return this.interrupt(log)
+    if (tally === undefined || !this.#isStatusUnchanged(live)) return this.interrupt(log)
     const page: MessageOf<'list-changed'> = {
       type: 'list-changed',
       list: prefix,

@@ -6,7 +6,7 @@ import { repeatBytesMin, type Repeat } from './packing.ts'
 import { forReaders, itemsCodec } from './page-items.ts'
 
 const hashBitsMax = 14
-/** How many earlier places with the same hash are compared. */
+/** How many earlier offsets with the same hash are compared. */
 const candidatesMax = 8
 
 export const noItems: Uint8Array = new Uint8Array(0)
@@ -64,7 +64,7 @@ function repeatsIn(bytes: Uint8Array): readonly Repeat[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   // Most live pages have one item, and need no table of 64 kB.
   const hashBits = Math.min(33 - Math.clz32(bytes.length), hashBitsMax)
-  // Places count from 1, so that 0 means none.
+  // Offsets count from 1, so that 0 means none.
   const latest = new Int32Array(2 ** hashBits)
   const earlier = new Int32Array(bytes.length)
   const repeats: Repeat[] = []

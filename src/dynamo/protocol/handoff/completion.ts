@@ -1,7 +1,7 @@
 /**
- * How a joining peer learns that it has everything, and a leaving peer that it is no longer needed.
- * It queries the reachable members until each has replied "I have given you all that you own in
- * these rings".
+ * Completion detection for a rebalancing: how a joining peer learns that it has everything, and a
+ * leaving peer that it is no longer needed. It queries the reachable members until each has replied
+ * "I have given you all that you own in these rings".
  *
  * A member that gets the query sends what the peer lacks, and replies afterwards. The reply names
  * the peers whose copies the member never got itself. A dead member is not waited for; a busy one
@@ -14,7 +14,7 @@ import type { FailureDetector } from '../membership/failure-detector.ts'
 import type { Membership } from '../membership/membership.ts'
 import type { Neighbourhood } from '../membership/neighbourhood.ts'
 import { digestOfBoth } from '../membership/rings.ts'
-import { keepers } from '../membership/wanted-peers.ts'
+import { storingMembers } from '../membership/wanted-peers.ts'
 import type { ComparisonServer } from '../partition/comparison-server.ts'
 import { waits } from '../partition/routing.ts'
 import type { MessageOf } from '../wire/messages.ts'
@@ -27,7 +27,7 @@ import type { UnsharedWrites } from '../serverless/unshared-writes.ts'
  * Time between two checks, time until a query is retried, and time that a member has for its first
  * connection.
  */
-const completionMs = { look: 500, repeat: 500, meet: 2000 } as const
+const completionMs = { check: 500, repeat: 500, meet: 2000 } as const
 
 export interface CompletionParts extends TransferParts {
   readonly transfer: Transfer
@@ -80,7 +80,8 @@ export class Completion extends Machine<CompletionParts> {
     if (known?.rings !== rings || known.refill !== refill)
       this.#queries.set(from, { rings, refill })
     this.answerQueries()
-    // A full replica repeats its query as soon as another giver has finished (`catch-up.ts`).
+    // A full replica repeats its query as soon as another donor has finished
+    // (`../serverless/catch-up.ts`).
     if (isFullyReplicated(this.parts.routing.ring())) this.parts.sender.compareNow(from)
   }
 
@@ -90,7 +91,7 @@ export class Completion extends Machine<CompletionParts> {
     this.parts.gaps.gave(from, done)
     this.parts.transfer.settle()
     this.answerQueries()
-    this.#judge()
+    this.#completeIfReady()
   }
 
   /** Sends the querying peers what they lack, and replies to those that have everything. */
@@ -128,7 +129,7 @@ export class Completion extends Machine<CompletionParts> {
   #query(): void {
     const { routing, absence } = this.parts
     const rings = digestOfBoth(routing.rings())
-    this.#timer.after(completionMs.look)
+    this.#timer.after(completionMs.check)
     for (const member of this.#concerned.peers()) {
       // Nobody owes a client anything.
       if (this.parts.gate.isClient) this.#given.set(member, rings)
@@ -143,7 +144,7 @@ export class Completion extends Machine<CompletionParts> {
         refill: routing.isClosed() ? 0 : absence.count
       })
     }
-    this.#judge()
+    this.#completeIfReady()
   }
 
   #ping(member: PeerId): void {
@@ -156,7 +157,7 @@ export class Completion extends Machine<CompletionParts> {
     if (lastMs !== undefined) detector.missed(member, lastMs)
   }
 
-  #judge(): void {
+  #completeIfReady(): void {
     if (this.#beganAtMs === undefined) return
     const { routing, detector, membership } = this.parts
     const members = this.#concerned.peers()
@@ -167,7 +168,7 @@ export class Completion extends Machine<CompletionParts> {
     const hasGiven = (member: PeerId): boolean =>
       this.#given.get(member) === digestOfBoth(routing.rings())
     const isAlone = (): boolean =>
-      membership.status === 'joining' && keepers(membership.view, routing.self).length === 0
+      membership.status === 'joining' && storingMembers(membership.view, routing.self).length === 0
     if (!(reachable.length === 0 ? isAlone() : reachable.every(hasGiven))) return
     this.#beganAtMs = undefined
     this.#timer.stop()

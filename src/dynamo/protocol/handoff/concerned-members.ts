@@ -7,7 +7,7 @@ import type { PeerId } from '../../core/identifiers.ts'
 import type { MembershipView } from '../../core/members/membership-view.ts'
 import type { Ring } from '../../core/ring/ring.ts'
 import { Machine } from '../machine/io.ts'
-import { byPartitionsShared, keepers } from '../membership/wanted-peers.ts'
+import { byPartitionsShared, storingMembers } from '../membership/wanted-peers.ts'
 import type { Routing } from '../partition/routing.ts'
 import type { Neighbourhood } from '../membership/neighbourhood.ts'
 
@@ -23,12 +23,12 @@ export class ConcernedMembers extends Machine<ConcernedDependencies> {
   peers(): readonly PeerId[] {
     const { routing, membership, neighbourhood } = this.parts
     const ring = routing.ring()
-    if (!neighbourhood.hasDistant) return keepers(membership.view, routing.self)
+    if (!neighbourhood.hasDistant) return storingMembers(membership.view, routing.self)
     if (this.#known?.ring !== ring) this.#known = { ring, peers: this.#ownersWithAndWithout() }
     if (this.#known.peers.length > 0) return this.#known.peers
     // A peer that owns nothing only has to be known: to the neighbours that store data, or else to
     // any.
-    const near = keepers(membership.view, routing.self).filter(peer =>
+    const near = storingMembers(membership.view, routing.self).filter(peer =>
       neighbourhood.neighbours.has(peer)
     )
     return near.length > 0 ? near : [...neighbourhood.neighbours]
@@ -41,7 +41,8 @@ export class ConcernedMembers extends Machine<ConcernedDependencies> {
     const isIn = others.length < ring.members.length
     const own = membership.view.get(routing.self)
     const changed = neighbourhood.ringOf(isIn || own === undefined ? others : [...others, own])
-    const [withSelf, without] = isIn ? [ring, changed] : [changed, ring]
+    const withSelf = isIn ? ring : changed
+    const without = isIn ? changed : ring
     const found = new Set(byPartitionsShared(withSelf, routing.self))
     for (const partition of withSelf.partitionsOf(routing.self))
       for (const owner of without.owners(partition)) found.add(owner)

@@ -1,8 +1,9 @@
 /**
- * Takes the copies that a comparison found missing to their target, straight from their rows.
+ * Streams the copies that a Merkle exchange found missing to their target, straight from their
+ * rows. A *slice* is the batch of one message, and a sliding window limits the slices in flight.
  *
  * A copy that the target stores at once needs no hint, so this peer writes nothing for it. Every
- * other copy gets a hint, and `hinted-handoff.ts` sees to it: one that is large or unreadable, one
+ * other copy gets a hint, and `hinted-handoff.ts` delivers it: one that is large or unreadable, one
  * of which the target has another version, and one that it did not take.
  */
 import { isStoreError } from '../../core/errors.ts'
@@ -66,9 +67,9 @@ export class Delivery extends Machine<DeliveryParts> {
   /** Rows that fill a message, by the size of the last ones. */
   #rowsMax = firstRows
   /** Slices under way, and how many the target has shown that it keeps up with. */
-  #open = 0
+  #inFlight = 0
   #window = 1
-  #openBytes = 0
+  #inFlightBytes = 0
   #sliceEnded: (() => void) | undefined
 
   constructor(parts: DeliveryParts, target: PeerId, isStopped: () => boolean) {
@@ -78,13 +79,13 @@ export class Delivery extends Machine<DeliveryParts> {
   }
 
   /** Waits until another slice may begin. */
-  *room(): Task {
-    while (this.#open >= this.#slicesMax) yield* wait(resume => (this.#sliceEnded = resume))
+  *awaitCapacity(): Task {
+    while (this.#inFlight >= this.#slicesMax) yield* wait(resume => (this.#sliceEnded = resume))
   }
 
   /** Waits until every copy that was begun is stored at the target, or has a durable hint. */
   *ended(): Task {
-    while (this.#open > 0) yield* wait(resume => (this.#sliceEnded = resume))
+    while (this.#inFlight > 0) yield* wait(resume => (this.#sliceEnded = resume))
   }
 
   /** Takes a slice off the front of `missing`, and sends it on its way. */
@@ -93,12 +94,12 @@ export class Delivery extends Machine<DeliveryParts> {
     const end = (): void => {
       const resume = this.#sliceEnded
       this.#sliceEnded = undefined
-      this.#open -= 1
-      this.#openBytes -= slice.bytes
+      this.#inFlight -= 1
+      this.#inFlightBytes -= slice.bytes
       resume?.()
     }
-    this.#open += 1
-    this.#openBytes += slice.bytes
+    this.#inFlight += 1
+    this.#inFlightBytes += slice.bytes
     spawn(this.#deliver(slice), end, this.#isStopped)
   }
 
@@ -107,14 +108,14 @@ export class Delivery extends Machine<DeliveryParts> {
    * stop at half the bytes of one full slice, so a slow link is not kept busy much longer for that.
    */
   get #slicesMax(): number {
-    if (this.#mayHurry) return this.#window
+    if (this.#mayUseFullSpeed) return this.#window
     const isPipelined =
-      isFullyReplicated(this.parts.routing.ring()) && this.#openBytes < handoffBytesMax / 2
+      isFullyReplicated(this.parts.routing.ring()) && this.#inFlightBytes < handoffBytesMax / 2
     return isPipelined ? transferSlicesMax : 1
   }
 
   /** Many large slices at once would keep requests waiting, or hold the main thread of a page. */
-  get #mayHurry(): boolean {
+  get #mayUseFullSpeed(): boolean {
     const { admission, routing } = this.parts
     return admission.isQuiet && routing.isDurable(routing.self) && routing.isDurable(this.#target)
   }
@@ -124,7 +125,7 @@ export class Delivery extends Machine<DeliveryParts> {
     const slice: Slice = { entries: [], hinted: [], bytes: 0 }
     const isOffered = this.isTaking && routing.isReachable(this.#target)
     const wanted: Missing[] = []
-    const isHurrying = isOffered && this.#window > 1 && this.#mayHurry
+    const isHurrying = isOffered && this.#window > 1 && this.#mayUseFullSpeed
     for (const each of missing.splice(
       0,
       Math.min(this.#rowsMax, isHurrying ? transferPageRows : hintBatchMax)
@@ -190,10 +191,10 @@ export class Delivery extends Machine<DeliveryParts> {
   *#offer(entries: readonly KeyCopy[], bytes: number): Task<ReadonlySet<number>> {
     const { admission, hints, detector, routing } = this.parts
     const sentAtMs = this.nowMs
-    // In a hurry the window alone sets the pace.
-    if (!this.#mayHurry) admission.spend(workOf(entries.length, bytes))
+    // At full speed, the window alone sets the pace, without admission control.
+    if (!this.#mayUseFullSpeed) admission.spend(workOf(entries.length, bytes))
     // On a slow link, a pipelined slice must not time out while it waits behind the others.
-    const slicesAhead = isFullyReplicated(routing.ring()) ? this.#open - 1 : 0
+    const slicesAhead = isFullyReplicated(routing.ring()) ? this.#inFlight - 1 : 0
     const reply = yield* hints.offer(this.#target, entries, slicesAhead)
     const stored = new Set(typeof reply === 'string' ? [] : reply.stored)
     if (stored.size === 0) this.isTaking = false
@@ -203,7 +204,7 @@ export class Delivery extends Machine<DeliveryParts> {
     const isPrompt = this.nowMs - sentAtMs <= detector.times.usualMs(this.#target) + targetMs
     this.#window = Math.min(
       Math.max(this.#window + (isPrompt ? 1 : -1), 1),
-      this.#mayHurry ? transferSlicesMax : 1
+      this.#mayUseFullSpeed ? transferSlicesMax : 1
     )
     return stored
   }

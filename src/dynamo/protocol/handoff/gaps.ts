@@ -1,11 +1,11 @@
 /**
- * A *gap*: this peer owns a partition, and another peer may hold copies of it that have not
- * arrived. Until they do, acknowledged writes may be missing here, so this peer's "not found" does
- * not count.
+ * Tracks incomplete partitions during a rebalancing. A *gap*: this peer owns a partition, and
+ * another peer may hold copies of it that have not arrived. Until they do, acknowledged writes may
+ * be missing here, so this peer's "not found" does not count.
  *
  * The *sources* of a gap are the partition's other owners, current and former. Each is queried
  * until it replies `transfer-done` (`completion.ts`). An unreachable source is awaited until it is
- * back or gone for good; `#of` has the exceptions.
+ * back or gone for good; `#awaitedSources` has the exceptions.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { lackedPeersMax } from '../../core/limits.ts'
@@ -51,7 +51,7 @@ export class Gaps extends Machine<GapsParts> {
   /**
    * Peers that have sent `transfer-done` since the last ring change, with the rings that it named.
    */
-  readonly #givers = new Map<PeerId, string>()
+  readonly #finishedSources = new Map<PeerId, string>()
   #before = this.parts.routing.rings()
   readonly #timer = new Timer(this.io, () => this.#query())
   #isWorkedThrough = false
@@ -73,13 +73,13 @@ export class Gaps extends Machine<GapsParts> {
 
   /** True while this peer lacks copies that it needs to answer for a partition. */
   isIn(partition: number): boolean {
-    return this.#lacking.has(partition) && this.#of(partition).length > 0
+    return this.#lacking.has(partition) && this.#awaitedSources(partition).length > 0
   }
 
   /** True while a gap has a reachable source. */
   get isFilling(): boolean {
     const hasSource = (partition: number): boolean =>
-      this.#of(partition).some(peer => this.parts.routing.isReachable(peer))
+      this.#awaitedSources(partition).some(peer => this.parts.routing.isReachable(peer))
     return this.#lacking.size > 0 && this.#owned().some(hasSource)
   }
 
@@ -152,12 +152,12 @@ export class Gaps extends Machine<GapsParts> {
     const rings = routing.rings()
     this.#before = rings
     this.#changedAtMs = this.nowMs
-    if (digestOfBoth(before) !== digestOfBoth(rings)) this.#givers.clear()
+    if (digestOfBoth(before) !== digestOfBoth(rings)) this.#finishedSources.clear()
     this.#forget(before)
     // Rings from before the first view exchange do not count.
     if (this.#isNew) this.#lacking.clear()
     const held = new Map<PeerId, number[]>()
-    const noteHolder = (peer: PeerId, partition: number): void => {
+    const addHolder = (peer: PeerId, partition: number): void => {
       if (peer === self || !routing.isReachable(peer)) return
       if (!held.has(peer)) held.set(peer, [])
       held.get(peer)?.push(partition)
@@ -174,7 +174,7 @@ export class Gaps extends Machine<GapsParts> {
       if (!this.parts.index.isSurelyEmpty(partition)) this.#empty.delete(partition)
       else {
         this.#empty.add(partition)
-        for (const peer of new Set(others)) noteHolder(peer, partition)
+        for (const peer of new Set(others)) addHolder(peer, partition)
       }
       this.#lackOwners(partition, others)
     }
@@ -187,14 +187,15 @@ export class Gaps extends Machine<GapsParts> {
    * here.
    */
   gave(from: PeerId, { rings, lacking }: MessageOf<'transfer-done'>): void {
-    this.#givers.set(from, rings)
+    this.#finishedSources.set(from, rings)
     const { routing } = this.parts
     if (rings !== digestOfBoth(routing.rings())) return
-    // A tab that is gone for good adds nothing to a durable peer's copies; see `#of`.
+    // A tab that is gone for good adds nothing to a durable peer's copies; see `#awaitedSources`.
     const isClosedTab = (peer: PeerId): boolean =>
       routing.isDurable(from) && !routing.isDurable(peer) && !this.#mayGive(peer)
     const others = lacking.filter(
-      peer => peer !== routing.self && this.#givers.get(peer) !== rings && !isClosedTab(peer)
+      peer =>
+        peer !== routing.self && this.#finishedSources.get(peer) !== rings && !isClosedTab(peer)
     )
     const held: number[] = []
     for (const partition of routing.ring().partitionsOf(routing.self)) {
@@ -222,7 +223,7 @@ export class Gaps extends Machine<GapsParts> {
     const lacking = [...this.#lacking]
       .filter(([partition]) => ring.isOwner(peer, partition))
       .flatMap(([partition, peers]) =>
-        this.#given.has(partition) ? this.#of(partition) : [...peers.keys()]
+        this.#given.has(partition) ? this.#awaitedSources(partition) : [...peers.keys()]
       )
     return [...new Set(lacking)].filter(other => other !== peer).slice(0, lackedPeersMax)
   }
@@ -272,7 +273,7 @@ export class Gaps extends Machine<GapsParts> {
   #reachableSources(): ReadonlySet<PeerId> {
     const sources = new Set<PeerId>()
     for (const partition of this.#owned())
-      for (const peer of this.#of(partition))
+      for (const peer of this.#awaitedSources(partition))
         if (this.parts.routing.isReachable(peer)) sources.add(peer)
     return sources
   }
@@ -282,7 +283,7 @@ export class Gaps extends Machine<GapsParts> {
     return !membership.knowsMembers && routing.isJoining(routing.self)
   }
 
-  #of(partition: number): readonly PeerId[] {
+  #awaitedSources(partition: number): readonly PeerId[] {
     const { routing } = this.parts
     const owners = routing.ring().owners(partition)
     const given = this.#given.get(partition)
@@ -293,10 +294,10 @@ export class Gaps extends Machine<GapsParts> {
     // A quorum write is at two owners. So one absent owner is not awaited once all others have
     // handed over.
     const ownersLeft = lacked.filter(([peer, wasOwner]) => wasOwner && !isClosedTab(peer)).length
-    const isSpare = (peer: PeerId): boolean =>
+    const isDispensable = (peer: PeerId): boolean =>
       isClosedTab(peer) || (owners.includes(peer) && ownersLeft <= 1)
     const isWaitedFor = (peer: PeerId): boolean =>
-      given === undefined || routing.isReachable(peer) || !isSpare(peer)
+      given === undefined || routing.isReachable(peer) || !isDispensable(peer)
     return lacked.map(([peer]) => peer).filter(peer => this.#mayGive(peer) && isWaitedFor(peer))
   }
 

@@ -26,12 +26,12 @@ import { workOf, type AdmissionControl } from '../machine/admission-control.ts'
 import type { Io } from '../machine/io.ts'
 import { all, spawn, type Task } from '../machine/task.ts'
 import type { Rpc } from '../membership/rpc.ts'
-import { isInCharge, partitionOfKey, type Routing } from '../partition/routing.ts'
+import { ownsInEitherRing, partitionOfKey, type Routing } from '../partition/routing.ts'
 import { ownersOwed } from '../partition/co-owners.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { ValueReader } from '../replica/value-reader.ts'
 import type { KeyCopy, MessageOf } from '../wire/messages.ts'
-import { HintBook, hintsStored, type Hint } from './hint-book.ts'
+import { HintIndex, hintsStored, type Hint } from './hint-index.ts'
 import type { Reserves, Source } from '../replica/reserves.ts'
 
 /** Time for the target to store a batch. */
@@ -66,7 +66,7 @@ interface OutgoingCopy extends KeyCopy {
   readonly copy: StoredRecord
 }
 
-export class HintedHandoff extends HintBook<HintedHandoffParts> {
+export class HintedHandoff extends HintIndex<HintedHandoffParts> {
   /**
    * Hints that were delivered and are being dropped. The next batch does not wait for that, unless
    * they are too many.
@@ -110,8 +110,8 @@ export class HintedHandoff extends HintBook<HintedHandoffParts> {
   }
 
   /**
-   * At the limit a fallback refuses further writes. It never drops a hint. A stray also needs room
-   * at the owners that it will go to.
+   * At the limit a fallback refuses further writes. It never drops a hint. A stray hint, whose
+   * target does not own the key, must also fit the limits of the owners that it will go to.
    */
   takes(
     source: Source,
@@ -178,7 +178,7 @@ export class HintedHandoff extends HintBook<HintedHandoffParts> {
         const isRetry = owed.every(hint => this.#refused.has(hint))
         const result = yield* this.#deliver(target, owed)
         // The pause grows only once every hint has been offered. Otherwise a thousand refused ones
-        // would hold back one that is welcome.
+        // would hold back one that the target would accept.
         if (result === 'refused' && !isRetry) refusals = 1
         if (result === 'refused' && refusals === refusalsBeforeReport)
           this.io.report({ type: 'hints-refused', target, count: this.count(target) })
@@ -197,7 +197,8 @@ export class HintedHandoff extends HintBook<HintedHandoffParts> {
   /** The next hints to deliver, and strays: hints for keys that the target is no longer owed. */
   #nextBatch(target: PeerId, isRefusing: boolean): Record<'owed' | 'strays', readonly Hint[]> {
     const { routing, replica } = this.parts
-    const [owed, strays]: [Hint[], Hint[]] = [[], []]
+    const owed: Hint[] = []
+    const strays: Hint[] = []
     let bytes = 0
     for (const hint of this.targets.get(target)?.hints.values() ?? []) {
       if (this.#dropping.has(hint) || (isRefusing && owed.length > 0 && this.#refused.has(hint)))
@@ -300,7 +301,7 @@ export class HintedHandoff extends HintBook<HintedHandoffParts> {
         return { row }
       if (this.find(target, key) === undefined) return { row }
       const operations = [this.remove(target, key)]
-      const isNeeded = transfer.isMoving(key) || isInCharge(routing, key) || this.holds(key)
+      const isNeeded = transfer.isMoving(key) || ownsInEitherRing(routing, key) || this.holds(key)
       return {
         row: isNeeded ? row : undefined,
         operations,

@@ -1,5 +1,5 @@
 /**
- * Counts what a peer gives and takes because the ring changed, and reports it.
+ * Counts what a peer sends and receives during a rebalancing, and reports it.
  * `machine/move-progress.ts` says what the counts mean.
  */
 import { Machine, Timer } from '../machine/io.ts'

@@ -1,6 +1,6 @@
 /**
- * Takes the copies that another peer hands off, for whatever reason, and acknowledges those that
- * are durable.
+ * The receiving side of hinted handoff, rebalancing and anti-entropy: merges the copies that
+ * another peer sends, and acknowledges those that are durable.
  */
 import { Counts } from '../../core/containers/counts.ts'
 import type { PeerId } from '../../core/identifiers.ts'

@@ -1,7 +1,7 @@
 /**
- * Finds the copies that another peer lacks of some partitions, and has `delivery.ts` take them
- * there. Every reason to move partitions comes here: a ring change, a lost or discarded disk,
- * anti-entropy.
+ * The donor's side of a partition transfer. A Merkle exchange finds the copies that the target
+ * lacks, and `delivery.ts` sends them. Every reason to move partitions comes here: a ring change, a
+ * lost or discarded disk, anti-entropy.
  *
  * A peer has *confirmed* a partition when it holds all of it, or durable hints make sure that it
  * will. Nothing else is durable: after a crash or another ring change everything is compared again,
@@ -29,7 +29,7 @@ import { listDensely, type MissingRange } from './dense-listing.ts'
 
 const senderMs = {
   /**
-   * Delay of a comparison, so that all givers start together. Peers often join in groups, so a
+   * Delay of a comparison, so that all donors start together. Peers often join in groups, so a
    * joining target waits longer.
    */
   delay: 20,
@@ -58,7 +58,7 @@ const scansMax = 16
 /** Keys that are sorted together, and the ranges from which one scan over all of them pays. */
 const inKeyOrder = { keysMax: 65_536, denseRangesMin: 256 } as const
 /**
- * One comparison has at most this share of all partitions, so that several givers divide the work.
+ * One comparison has at most this share of all partitions, so that several donors divide the work.
  */
 const comparedShare = 1 / 8
 
@@ -66,7 +66,7 @@ export interface SenderParts extends DeliveryParts {
   readonly index: KeyIndex
   readonly comparisons: Comparisons
   readonly transfer: DeliveryParts['transfer'] & {
-    /** `target` has confirmed the partition as it was when it had this sum. */
+    /** `target` has confirmed the partition as it was when it had this Merkle hash. */
     confirmed(target: PeerId, partition: number, sum: TrieSum): void
     progressed(): void
   }
@@ -74,7 +74,7 @@ export interface SenderParts extends DeliveryParts {
 
 export class Sender extends Machine<SenderParts> {
   readonly #handovers = new Map<PeerId, Handover>()
-  readonly #turns = new Semaphore(givesMax)
+  readonly #semaphore = new Semaphore(givesMax)
 
   /** True while the target has not confirmed everything. */
   isSendingTo(target: PeerId): boolean {
@@ -111,7 +111,7 @@ export class Sender extends Machine<SenderParts> {
   #handoverTo(target: PeerId): Handover {
     const known = this.#handovers.get(target)
     if (known !== undefined) return known
-    const handover = new Handover(this.parts, target, this.#turns)
+    const handover = new Handover(this.parts, target, this.#semaphore)
     const done = (): void => {
       this.#handovers.delete(target)
       this.parts.transfer.progressed()
@@ -128,23 +128,23 @@ class Handover extends Machine<SenderParts> {
   readonly partitions = new Map<number, number>()
   isStopped = false
   readonly #target: PeerId
-  readonly #turns: Semaphore
+  readonly #semaphore: Semaphore
   readonly #delivery: Delivery
   /** Index rows of copies that the target lacks, and that have not been read yet. */
   readonly #ranges: MissingRange[] = []
   #heardAtMs = this.nowMs
   #isGivenUp = false
   readonly #beganAtMs = this.nowMs
-  /** Hints that waited for the target at the last look, and when they last became fewer. */
+  /** Hints that waited for the target at the last check, and when they last became fewer. */
   #backlog = 0
   #deliveredAtMs = this.nowMs
   /** Set while no partition is due. */
   #alarm: Timer | undefined
 
-  constructor(parts: SenderParts, target: PeerId, turns: Semaphore) {
+  constructor(parts: SenderParts, target: PeerId, semaphore: Semaphore) {
     super(parts)
     this.#target = target
-    this.#turns = turns
+    this.#semaphore = semaphore
     this.#delivery = new Delivery(parts, target, () => this.isStopped)
   }
 
@@ -185,8 +185,8 @@ class Handover extends Machine<SenderParts> {
   }
 
   /**
-   * Waits until requests and the target's backlog leave room. A target that takes nothing does not
-   * hold up the others.
+   * Backpressure: waits for admission control, and for the target's backlog of hints to shrink. A
+   * target that takes nothing does not hold up the others.
    */
   *#pace(): Task {
     for (;;) {
@@ -200,8 +200,8 @@ class Handover extends Machine<SenderParts> {
   }
 
   /**
-   * Compares the partitions that are due, and returns their sums. If that is not possible now, it
-   * waits and returns nothing.
+   * Compares the partitions that are due, and returns their Merkle hashes. If that is not possible
+   * now, it waits and returns nothing.
    */
   *#compareNext(): Task<ReadonlyMap<number, TrieSum> | void> {
     const { index, routing, comparisons } = this.parts
@@ -219,7 +219,7 @@ class Handover extends Machine<SenderParts> {
     if (!this.#isGivenUp && !routing.isReachable(this.#target))
       return yield* this.io.sleep(senderMs.unreachable)
     if (comparisons.isWith(this.#target)) return yield* this.io.sleep(senderMs.busy)
-    return yield* this.#turns.run(this.#compare(known))
+    return yield* this.#semaphore.run(this.#compare(known))
   }
 
   *#sleepUntilDue(): Task {
@@ -278,13 +278,14 @@ class Handover extends Machine<SenderParts> {
     const missing: Missing[] = []
     this.#delivery.isTaking = !this.#isGivenUp
     while (this.#ranges.length + missing.length > 0) {
-      yield* this.#delivery.room()
+      yield* this.#delivery.awaitCapacity()
       yield* this.#pace()
       const isSorted = isFullyReplicated(this.parts.routing.ring())
       if (isSorted && missing.length === 0) yield* this.#listInKeyOrder(missing)
       else if (isSorted || missing.length >= transferPageRows || this.#ranges.length === 0)
-        yield* this.#turns.run(this.#delivery.begin(missing))
-      else if (!(yield* this.#turns.run(this.#list(missing)))) yield* this.io.sleep(storageRetryMs)
+        yield* this.#semaphore.run(this.#delivery.begin(missing))
+      else if (!(yield* this.#semaphore.run(this.#list(missing))))
+        yield* this.io.sleep(storageRetryMs)
     }
     yield* this.#delivery.ended()
   }
@@ -296,7 +297,7 @@ class Handover extends Machine<SenderParts> {
   *#listInKeyOrder(missing: Missing[]): Task {
     while (this.#ranges.length > 0 && missing.length < inKeyOrder.keysMax) {
       const isDense = this.#ranges.length >= inKeyOrder.denseRangesMin
-      const isRead = yield* this.#turns.run(
+      const isRead = yield* this.#semaphore.run(
         isDense ? this.#listDensely(missing) : this.#list(missing)
       )
       if (!isRead) yield* this.io.sleep(storageRetryMs)

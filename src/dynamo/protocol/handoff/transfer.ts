@@ -7,8 +7,8 @@
  * keeps its copies until the change has ended; then a second pass compares and drops them. A copy
  * with a hint stays until the hint is delivered.
  *
- * The digest of the last ring that was *settled*, with nothing left to give or to get, is kept in
- * storage. A start that finds another digest makes a new pass.
+ * The digest of the last ring that was *settled*, with nothing left to send or to receive, is kept
+ * in storage. A start that finds another digest makes a new pass.
  */
 import { encodeUtf8 } from '../../core/bytes/codec.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -19,7 +19,7 @@ import { settledRingKey } from '../machine/storage-layout.ts'
 import { all, spawn, type Task } from '../machine/task.ts'
 import { ownersInBoth, type Rings } from '../membership/rings.ts'
 import { indexedKeys, indexRange } from '../partition/index-rows.ts'
-import { isInCharge, partitionOfKey } from '../partition/routing.ts'
+import { ownsInEitherRing, partitionOfKey } from '../partition/routing.ts'
 import { ownersOwed } from '../partition/co-owners.ts'
 import { updateAll } from '../replica/row-walk.ts'
 import type { Gaps } from './gaps.ts'
@@ -60,7 +60,7 @@ export class Transfer extends Machine<TransferParts> {
   isRunning = false
   #settledDigest: string
   #digestWrites = 0
-  /** True while this peer doubts its copies, and once it has left. It gives nothing then. */
+  /** True while this peer doubts its copies, and once it has left. It sends nothing then. */
   #isHeld = false
 
   /** `settledDigest` is from {@link settledRingKey}, and empty in a new storage. */
@@ -94,7 +94,7 @@ export class Transfer extends Machine<TransferParts> {
     )
   }
 
-  /** Takes up what the last run left unfinished. */
+  /** Resumes what the last run left unfinished. */
   start(): void {
     const { isSettled } = this
     if (this.pass.rings === undefined) this.ringChanged()
@@ -120,7 +120,7 @@ export class Transfer extends Machine<TransferParts> {
     if (!this.#isHeld) this.#spawn(this.#plan(this.#newPass(true)))
   }
 
-  /** Gives and drops nothing until {@link release}. */
+  /** Sends and drops nothing until {@link release}. */
   hold(): void {
     this.#isHeld = true
     this.#newPass(true)
@@ -133,7 +133,7 @@ export class Transfer extends Machine<TransferParts> {
     this.ringChanged()
   }
 
-  /** Marks the ring as settled if nothing is left to give or to get. */
+  /** Marks the ring as settled if nothing is left to send or to receive. */
   settle(): void {
     const { serving, next } = this.parts.routing.rings()
     if (!this.isRunning && serving === next && !this.isSettled && this.parts.gaps.isEmpty)
@@ -251,7 +251,7 @@ export class Transfer extends Machine<TransferParts> {
     const { routing, hints, index } = this.parts
     // After another ring change, the new owners have not confirmed the copy.
     const stays = (key: Uint8Array): boolean =>
-      pass !== this.pass || isInCharge(routing, key) || hints.holds(key)
+      pass !== this.pass || ownsInEitherRing(routing, key) || hints.holds(key)
     while (pass.dropping[0] !== undefined) {
       const range = indexRange(index.trie.partitionBits, pass.dropping[0])
       yield* updateAll(this.parts, range, indexedKeys, (key, row) => ({

@@ -1,7 +1,7 @@
 /**
  * Serves `dynamesh top`, `dynamesh repair` and `dynamesh browse`. Only peers under Node.js have it.
  *
- * Each request is a bounded piece of background work and leaves no state here. So the work ends
+ * Each request is a bounded amount of background work and leaves no state here. So the work ends
  * when the operator stops asking.
  */
 import { compareBytes } from '../../core/bytes/bytes.ts'
@@ -27,7 +27,7 @@ const page = { limit: 1024, bytesMax: 1024 * 1024 } as const
 /** Names are sought in short steps, because the rest of a list is skipped. */
 const step = { limit: 16, bytesMax: 64 * 1024 } as const
 /**
- * How long a repair waits for its copies to be stored before it replies, and how often it looks.
+ * How long a repair waits for its copies to be stored before it replies, and how often it polls.
  */
 const deliveryMs = { most: 2000, every: 20 } as const
 

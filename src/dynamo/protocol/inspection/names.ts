@@ -1,4 +1,6 @@
-/** A name is a key of one part, or a whole list. */
+/**
+ * Skip scans over *names*, for browsing a cluster. A name is a key of one part, or a whole list.
+ */
 import { keyBytesMax } from '../../core/limits.ts'
 import { listPrefix, partsOf } from '../../core/ring/two-part-key.ts'
 

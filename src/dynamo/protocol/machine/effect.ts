@@ -1,6 +1,6 @@
 /**
- * What a step wants done. The driver in `store/` does it, and calls `done` or `fail` of a storage
- * effect as a step of its own.
+ * Effects: the I/O that a step of the protocol asks for, as data. The driver in `store/` performs
+ * them, and calls `done` or `fail` of a storage effect as a step of its own.
  *
  * A write carries the effects that may leave only after it is durable, so "acknowledge before it is
  * on disk" cannot be written by accident.

@@ -1,6 +1,6 @@
 /**
- * A peer's only way to the outside: the time of the current step, the effects that the step asks
- * for, and timers.
+ * The sans-I/O boundary, which is a peer's only way to the outside: the time of the current step,
+ * the effects that the step asks for, and timers.
  *
  * Nothing is performed here. The driver in `store/` begins a step, calls the peer, and then
  * performs the effects.
@@ -166,8 +166,8 @@ export class Timer {
 }
 
 /**
- * A state machine of a peer. `Parts` names the other machines that it uses; `ring-peer.ts` has them
- * all.
+ * A state machine of a peer. Its type parameter names the other machines that it uses. The peers in
+ * `../roles/` have them all.
  */
 export class Machine<Parts = unknown> {
   protected readonly parts: Parts

@@ -1,8 +1,8 @@
 /**
  * The keys of a peer's storage. The first letter tells the kind of row:
  *
- * `m` meta rows by name · `z` spares of some meta rows · `r` replica rows by key · `t` their hashes
- * by position and key · `s` sums of the hashes by partition · `h` hints by target and key · `x`
+ * `m` meta rows by name · `z` second copies of some meta rows · `r` replica rows by key · `t` their
+ * hashes by position and key · `s` Merkle hashes by partition · `h` hints by target and key · `x`
  * large values by key and dot · `d` tombstones by time and key · `v` member records by peer id ·
  * `e` expiring values by time and key · `l` the logs of followed lists · `g` graves by position and
  * hash · of the store: `k` cached copies by key, `c` the cursors of kept lists by name, `a` the
@@ -87,7 +87,7 @@ export function firstFormatSpareKey(name: string): Uint8Array {
 /** Meta row with the number of the rows' format, from format 3 on. */
 export const formatKey: Uint8Array = metaKey('format')
 
-/** Meta row in which earlier releases noted a discard that was under way. */
+/** Meta row in which earlier releases recorded a discard that was under way. */
 export const discardKey: Uint8Array = metaKey('discard')
 
 /** Meta row with the digest of the settled ring. */

@@ -1,6 +1,6 @@
 /**
- * Keeps reports of misconduct for the operator. It punishes nobody: only an operator removes a
- * member.
+ * An in-memory log of protocol violations, for the operator. It punishes nobody: only an operator
+ * removes a member.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { misconductReportsMax } from '../../core/limits.ts'

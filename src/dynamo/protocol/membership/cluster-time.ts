@@ -3,7 +3,7 @@
  * wall clocks.
  *
  * Each peer counts on its monotonic clock while it hears from others or is the whole cluster. It
- * stores the sum, and adopts the time of any member that is ahead. So a peer that was cut off,
+ * stores the total, and adopts the time of any member that is ahead. So a peer that was cut off,
  * suspended or stopped is behind by as long as the others ran without it. If the whole cluster was
  * stopped, no peer is behind.
  *

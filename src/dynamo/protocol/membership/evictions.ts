@@ -98,15 +98,15 @@ export class Evictions extends Machine<EvictionsDependencies> {
   }
 
   /**
-   * Declares a member gone for good. `told` is called once the write has ended, durable or not, and
+   * Declares a member gone for good. `done` is called once the write has ended, durable or not, and
    * the eviction has been sent.
    */
-  evict(peer: PeerId, told?: () => void): void {
+  evict(peer: PeerId, done?: () => void): void {
     const { membership } = this.parts
     const record = membership.view.get(peer)
-    if (record === undefined || isGone(record.status)) return told?.()
+    if (record === undefined || isGone(record.status)) return done?.()
     const eviction = this.#evictionOf(record)
-    membership.merge([eviction], () => membership.tell(eviction, told))
+    membership.merge([eviction], () => membership.tell(eviction, done))
   }
 
   #evictionOf(record: MemberRecord): MemberRecord {

@@ -181,7 +181,7 @@ export function validateHello(
   }
 }
 
-/** Both peers log these words, so they do not say which of the two is "this" one. */
+/** Both peers log this message, so it does not say which of the two is "this" one. */
 export const adviceForVersion1: string =
   'The older peer runs release 0.1.0 (817c4ac) of dynamesh. Upgrade it, and start it again on ' +
   'the same storage: its data and its unsent writes are kept. See docs/upgrading.md.'

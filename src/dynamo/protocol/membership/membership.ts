@@ -30,12 +30,12 @@ import type { BatchOperation } from '../machine/effect.ts'
 import { Machine, type Io } from '../machine/io.ts'
 import { Semaphore, spawn, type Task } from '../machine/task.ts'
 import type { FailureDetector } from './failure-detector.ts'
-import { memberRow, MemberKeeper, noRow } from './member-keeper.ts'
+import { memberRow, MemberWriter, noRow } from './member-writer.ts'
 import type { MessageOf } from '../wire/messages.ts'
 import { freshReplicaId, takeMintingId } from './minting-id.ts'
 import { memberKey, metaKey } from '../machine/storage-layout.ts'
 import type { Neighbourhood } from './neighbourhood.ts'
-import { answerSummary, isNews, summaryOf, viewDigest } from './view-exchange.ts'
+import { answerSummary, mayBeNewer, summaryOf, viewDigest } from './view-exchange.ts'
 import { encodeUtf8 } from '../../core/bytes/codec.ts'
 import type { Witness } from '../machine/witness.ts'
 import { ceilingAt, forgedMin } from '../../core/ceiling.ts'
@@ -124,9 +124,9 @@ export class Membership extends Machine<MembershipParts> {
   #options: MembershipOptions
   /** Heartbeats before this time do not gossip the own record. */
   #broadcastAtMs = Number.NEGATIVE_INFINITY
-  readonly #keeper = new MemberKeeper({ io: this.io, allKept: () => this.#tellParting() })
+  readonly #writer = new MemberWriter({ io: this.io, allDurable: () => this.#confirmDepartures() })
   /** Members that have left and wait until all of this view is durable. */
-  readonly #parting = new Set<PeerId>()
+  readonly #awaitingConfirmation = new Set<PeerId>()
   /**
    * Set until the first view exchange has ended. `with` is the partner of the exchange under way.
    */
@@ -196,7 +196,7 @@ export class Membership extends Machine<MembershipParts> {
 
   /** True when the member's newest record is durable here. */
   isKept(peer: PeerId): boolean {
-    return this.#keeper.isKept(peer)
+    return this.#writer.isDurable(peer)
   }
 
   /** The stored form of the member record at this storage key, if it is known. */
@@ -209,8 +209,8 @@ export class Membership extends Machine<MembershipParts> {
     return { type: 'put', key: replicaIdKey, value: encodeUtf8(this.#own.replica) }
   }
 
-  /** `told` is called once the new status has been sent to the other members. */
-  setStatus(status: MemberStatus, told?: () => void): void {
+  /** `done` is called once the new status has been sent to the other members. */
+  setStatus(status: MemberStatus, done?: () => void): void {
     if (this.#own.status === status) return
     if (this.#own.status === 'left')
       throw new StoreError(
@@ -218,7 +218,7 @@ export class Membership extends Machine<MembershipParts> {
         `A peer that has left was about to become ${status}. Please report this.`
       )
     this.#own = { ...this.#own, status }
-    this.#publish(told)
+    this.#publish(done)
   }
 
   /** A peer that owned nothing takes its share of the ring. */
@@ -278,7 +278,7 @@ export class Membership extends Machine<MembershipParts> {
     this.#firstExchange = { with: undefined }
     if (this.#own.status === 'up') this.setStatus('joining')
     for (const peer of peers) this.#view = this.#view.without(peer)
-    this.#keeper.keep(peers.map(noRow))
+    this.#writer.write(peers.map(noRow))
     this.parts.membersChanged(peers)
   }
 
@@ -290,7 +290,7 @@ export class Membership extends Machine<MembershipParts> {
   receive(from: PeerId, message: MessageOf<'view-summary' | 'view-records'>): void {
     if (message.type === 'view-records') {
       this.sendRecords(from, message.wanted)
-      // Records beyond the bound come again with the next comparison.
+      // Records beyond the queue's limit come again with the next comparison.
       if (message.records.length > 0 && this.#arrivals < arrivalsMax)
         spawn(this.#recordsArrived(from, message.records))
     } else if (message.branches.length === branchDigestBytes)
@@ -299,13 +299,13 @@ export class Membership extends Machine<MembershipParts> {
   }
 
   /** Connected peers get the record directly, all others by gossip. */
-  tell(record: MemberRecord, told?: () => void): void {
+  tell(record: MemberRecord, done?: () => void): void {
     if (!isPassing(record)) {
       this.io.emit({ kind: 'broadcast', bytes: encodeMember(record) })
       for (const peer of this.parts.detector.connectedPeers())
         this.io.send(peer, { type: 'view-records', records: [record], wanted: [] })
     }
-    told?.()
+    done?.()
   }
 
   #digestArrived(from: PeerId, digest: string): void {
@@ -314,8 +314,8 @@ export class Membership extends Machine<MembershipParts> {
       // client would wait for ever.
       if (this.shared === this.#view && this.#view.get(from) === undefined) this.compare(from)
       if (this.#own.status === 'left') this.parts.member?.departure.heard(from)
-      else if (this.#view.get(from)?.status === 'left') this.#parting.add(from)
-      this.#tellParting()
+      else if (this.#view.get(from)?.status === 'left') this.#awaitingConfirmation.add(from)
+      this.#confirmDepartures()
       this.#knowsMembers()
       return this.#agreed()
     }
@@ -327,10 +327,10 @@ export class Membership extends Machine<MembershipParts> {
    * A member that has left stops when it gets its own digest back. So the digest is sent only once
    * the view is durable.
    */
-  #tellParting(): void {
-    if (!this.#keeper.isAllKept) return
-    for (const peer of this.#parting) this.io.send(peer, viewDigest(this.shared))
-    this.#parting.clear()
+  #confirmDepartures(): void {
+    if (!this.#writer.isAllDurable) return
+    for (const peer of this.#awaitingConfirmation) this.io.send(peer, viewDigest(this.shared))
+    this.#awaitingConfirmation.clear()
   }
 
   #summaryArrived(from: PeerId, summary: MessageOf<'view-summary'>): void {
@@ -360,7 +360,7 @@ export class Membership extends Machine<MembershipParts> {
    */
   *#takeRecords(from: PeerId, records: readonly MemberRecord[]): Task {
     const updates: MemberRecord[] = []
-    const unknown = records.filter(record => isNews(record, this.#view.get(record.peerId)))
+    const unknown = records.filter(record => mayBeNewer(record, this.#view.get(record.peerId)))
     if (this.#arrivals > 1) yield* this.io.sleep(0)
     for (const [index, record] of unknown.entries()) {
       try {
@@ -385,10 +385,10 @@ export class Membership extends Machine<MembershipParts> {
     this.merge(updates.filter(record => this.parts.gate.accepts(record)))
     // Where another version wins, such as one of two evictions, the sender is told. It may never
     // begin a comparison itself.
-    const outdone = updates.flatMap(record =>
+    const winners = updates.flatMap(record =>
       this.shared.get(record.peerId) === record ? [] : [record.peerId]
     )
-    this.sendRecords(from, outdone)
+    this.sendRecords(from, winners)
     if (this.#firstExchange?.with === from) this.#knowsMembers()
     this.#agreed()
   }
@@ -422,10 +422,10 @@ export class Membership extends Machine<MembershipParts> {
   }
 
   /**
-   * Merges checked records. A full view takes no new member. `told` is called once their write has
+   * Merges checked records. A full view takes no new member. `done` is called once their write has
    * ended, durable or not.
    */
-  merge(records: readonly MemberRecord[], told?: () => void): void {
+  merge(records: readonly MemberRecord[], done?: () => void): void {
     const changed: MemberRecord[] = []
     const forgotten: PeerId[] = []
     for (const record of records.filter(each => !isPassing(each))) {
@@ -446,7 +446,7 @@ export class Membership extends Machine<MembershipParts> {
     const rows = changed
       .filter(record => record !== about)
       .map(record => ({ peer: record.peerId, batch: [memberRow(record)] }))
-    this.#keeper.keep([...rows, ...forgotten.map(noRow)], told)
+    this.#writer.write([...rows, ...forgotten.map(noRow)], done)
     if (about !== undefined) this.#refute(about)
     const peers = changed.map(record => record.peerId)
     this.parts.membersChanged(peers)
@@ -474,7 +474,7 @@ export class Membership extends Machine<MembershipParts> {
   }
 
   /** Signs and stores a new own record. It is sent once the write has ended, durable or not. */
-  #publish(told?: () => void): void {
+  #publish(done?: () => void): void {
     const { signer, configuration } = this.#options
     const { incarnation, status, weight, durable, zone, replica } = this.#own
     const record = signMember(
@@ -496,7 +496,7 @@ export class Membership extends Machine<MembershipParts> {
     this.#sequence += 1
     this.#view = this.#view.with(record)
     const batch = [this.identityRow(), memberRow(record), takeMintingId]
-    this.#keeper.keep([{ peer: signer.peerId, batch }], () => this.tell(record, told))
+    this.#writer.write([{ peer: signer.peerId, batch }], () => this.tell(record, done))
     this.parts.membersChanged([signer.peerId])
   }
 

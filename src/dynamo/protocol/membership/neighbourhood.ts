@@ -31,7 +31,7 @@ export interface NeighbourhoodChange {
    * Distant members to count as reachable again: former neighbours, and suspects that published a
    * new record.
    */
-  readonly hopeful: readonly PeerId[]
+  readonly reachableAgain: readonly PeerId[]
 }
 
 export class Neighbourhood extends Machine<{ readonly detector: FailureDetector }> {
@@ -99,7 +99,7 @@ export class Neighbourhood extends Machine<{ readonly detector: FailureDetector 
     const isOtherRing = this.#ring.digest !== before.rings.next.digest
     const mayBeOthers = isOtherRing || view.present !== before.view.present
     if (
-      (mayBeOthers && this.#meet()) ||
+      (mayBeOthers && this.#updateNeighbours()) ||
       !this.#isWanted ||
       peers.some(peer => this.#neighbours.has(peer))
     )
@@ -110,7 +110,10 @@ export class Neighbourhood extends Machine<{ readonly detector: FailureDetector 
         ? []
         : [...before.neighbours].filter(peer => this.isDistant(peer))
     const areOtherRings = isOtherRing || this.#rings.serving.digest !== before.rings.serving.digest
-    return { areOtherRings, hopeful: [...turned, ...peers.filter(peer => this.#isBack(peer))] }
+    return {
+      areOtherRings,
+      reachableAgain: [...turned, ...peers.filter(peer => this.#isBack(peer))]
+    }
   }
 
   get hasDistant(): boolean {
@@ -135,11 +138,11 @@ export class Neighbourhood extends Machine<{ readonly detector: FailureDetector 
    */
   useGateways(gateways: readonly PeerId[]): void {
     this.#gateways = gateways
-    if (this.#meet()) this.#want()
+    if (this.#updateNeighbours()) this.#want()
   }
 
   /** Recomputes the neighbours. True when they changed. */
-  #meet(): boolean {
+  #updateNeighbours(): boolean {
     const before = this.#neighbours
     const present =
       this.#gateways.length > 0

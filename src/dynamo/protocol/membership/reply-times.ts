@@ -44,7 +44,7 @@ export class ReplyTimes {
     const time = this.#peers.get(peer)
     return time === undefined
       ? sentAtMs + workMs
-      : Math.max(sentAtMs, time.movedMs) + workMs + wayMs(time)
+      : Math.max(sentAtMs, time.movedMs) + workMs + roundTripTimeoutMs(time)
   }
 
   /** The smoothed reply time; 0 until the first reply. */
@@ -58,7 +58,7 @@ export class ReplyTimes {
     // counts.
     const sinceMs = now.ms - Math.max(sentAtMs, time.movedMs)
     if (sinceMs > roundTripMsMax) return
-    const tookMs = Math.min(sinceMs, outlierFactorMax * (usualWorkMs + wayMs(time)))
+    const tookMs = Math.min(sinceMs, outlierFactorMax * (usualWorkMs + roundTripTimeoutMs(time)))
     if (Number.isNaN(time.smoothedMs)) {
       time.smoothedMs = tookMs
       time.variationMs = tookMs / 2
@@ -95,6 +95,6 @@ export class ReplyTimes {
   }
 }
 
-function wayMs({ smoothedMs, variationMs }: ReplyTime): number {
+function roundTripTimeoutMs({ smoothedMs, variationMs }: ReplyTime): number {
   return Number.isNaN(smoothedMs) ? 0 : smoothedMs + 4 * variationMs
 }

@@ -28,13 +28,13 @@ const toleranceMs = 2000
 /** The time that a clock gets to be corrected, where no other clock can confirm it. */
 export const clockDistrustMs = 600_000
 
-/** What a server has told. */
+/** One reading of a server's clock. */
 interface ClockSample {
   readonly leadMs: number
   /** The largest lead that fits the message. */
   readonly mostMs: number
   /** True if the lead may be larger. */
-  readonly isVague: boolean
+  readonly isUncertain: boolean
   /** This peer's wall time less its monotonic time, at that moment. */
   readonly offsetMs: number
   askedAtMs: number
@@ -62,9 +62,9 @@ export class ServerClocks extends Machine<{
     if (this.parts.membership.record?.durable !== true) return this.leadMs
     const ownOffsetMs = this.io.now.wallMs - this.nowMs
     let leadMs = this.leadMs
-    for (const told of this.#samples.values()) {
-      if (this.#isCurrent(told)) return this.leadMs
-      leadMs = Math.max(leadMs, Math.round(told.leadMs + ownOffsetMs - told.offsetMs))
+    for (const sample of this.#samples.values()) {
+      if (this.#isCurrent(sample)) return this.leadMs
+      leadMs = Math.max(leadMs, Math.round(sample.leadMs + ownOffsetMs - sample.offsetMs))
     }
     return leadMs
   }
@@ -85,10 +85,11 @@ export class ServerClocks extends Machine<{
       return isTab || ms - this.#startedMs >= clockDistrustMs ? wallMs : 0
     }
     const leadsMs = others.flatMap(peer => {
-      const told = this.#samples.get(peer)
-      return told !== undefined && this.#isCurrent(told, wallMs - ms) ? told.mostMs : []
+      const sample = this.#samples.get(peer)
+      return sample !== undefined && this.#isCurrent(sample, wallMs - ms) ? sample.mostMs : []
     })
     if (leadsMs.length === 0) return 0
+    // The median, in which this peer's own clock counts with a lead of 0.
     const leadMs = [0, ...leadsMs].toSorted((a, b) => a - b)[(leadsMs.length + 1) >> 1] ?? 0
     return leadMs < toleranceMs ? wallMs : wallMs - leadMs
   }
@@ -115,19 +116,21 @@ export class ServerClocks extends Machine<{
     const ownMs = this.io.now.wallMs
     const leastMs = (askedMs || this.#startedWallMs) - wallMs
     const mostMs = ownMs - wallMs
-    const toldMs =
+    const estimateMs =
       mostMs - leastMs < toleranceMs ? mostMs : Math.min(Math.max(this.leadMs, leastMs), mostMs)
-    const isVague = mostMs - toldMs >= toleranceMs
+    const isUncertain = mostMs - estimateMs >= toleranceMs
     this.#samples.set(from, {
-      leadMs: Math.round(toldMs),
+      leadMs: Math.round(estimateMs),
       mostMs,
-      isVague,
+      isUncertain,
       offsetMs: ownMs - this.nowMs,
       askedAtMs: -Infinity
     })
     this.heard(from)
     const measuredMs = Math.max(
-      ...[...this.#samples.values()].flatMap(told => (this.#isCurrent(told) ? [told.leadMs] : []))
+      ...[...this.#samples.values()].flatMap(sample =>
+        this.#isCurrent(sample) ? [sample.leadMs] : []
+      )
     )
     const leadMs = measuredMs < toleranceMs ? 0 : measuredMs
     if (this.#leadMs !== undefined && Math.abs(leadMs - this.#leadMs) < toleranceMs) return
@@ -142,8 +145,8 @@ export class ServerClocks extends Machine<{
   }
 
   heard(from: PeerId): void {
-    const told = this.#samples.get(from)
-    if (told !== undefined && (!this.#isCurrent(told) || told.isVague)) this.#ask(from)
+    const sample = this.#samples.get(from)
+    if (sample !== undefined && (!this.#isCurrent(sample) || sample.isUncertain)) this.#ask(from)
   }
 
   disconnected(peer: PeerId): void {
@@ -151,9 +154,9 @@ export class ServerClocks extends Machine<{
   }
 
   #ask(peer: PeerId): void {
-    const told = this.#samples.get(peer)
-    if (told === undefined || this.nowMs - told.askedAtMs < toleranceMs) return
-    told.askedAtMs = this.nowMs
+    const sample = this.#samples.get(peer)
+    if (sample === undefined || this.nowMs - sample.askedAtMs < toleranceMs) return
+    sample.askedAtMs = this.nowMs
     this.io.send(peer, { type: 'clock', wallMs: 0, askedMs: this.#wallMs })
   }
 

@@ -1,7 +1,8 @@
 /**
- * A new device owns nothing at first, so a short visit moves no data. It has weight 0 until it has
- * been connected for `settleMs`, and then joins like any other peer. So does a device that returns
- * after its eviction. Where no server stores data, a device owns at once.
+ * A probation period against churn. A new device owns nothing at first, so a short visit moves no
+ * data. It has weight 0 until it has been connected for `settleMs`, and then joins like any other
+ * peer. So does a device that returns after its eviction. Where no server stores data, a device
+ * owns at once.
  *
  * Until it first owns something its incarnation is 0, which keeps it out of all other views
  * (`isPassing`), also over reloads.

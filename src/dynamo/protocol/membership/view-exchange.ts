@@ -44,7 +44,7 @@ export function answerSummary(
   view: MembershipView,
   summary: MessageOf<'view-summary'>
 ): MessageOf<'view-summary' | 'view-records'> {
-  if (summary.branches.length > 0) return closerSummary(view, summary.branches)
+  if (summary.branches.length > 0) return detailedSummary(view, summary.branches)
   const theirs = new Map(summary.entries.map(entry => [entry.peerId, entry]))
   const compared = covered(view, summary.covers)
   const lacking = compared.filter(record => compareVersions(theirs.get(record.peerId), record) < 0)
@@ -71,7 +71,7 @@ export function compareVersions(
 }
 
 /** Lists the members of the branches that differ, or all members if no branch does. */
-function closerSummary(view: MembershipView, branches: Uint8Array): MessageOf<'view-summary'> {
+function detailedSummary(view: MembershipView, branches: Uint8Array): MessageOf<'view-summary'> {
   const count = branches.length / branchDigestBytes
   const covers = differingBranches(branches, view.branchDigests(count))
   if (covers.every(byte => byte === 0)) return wholeSummary(view)
@@ -114,7 +114,7 @@ function versionOf({
 }
 
 /** False for a known or older record, which is not worth a signature check. */
-export function isNews(record: MemberRecord, known: MemberRecord | undefined): boolean {
+export function mayBeNewer(record: MemberRecord, known: MemberRecord | undefined): boolean {
   const compared = compareVersions(record, known)
   return (
     compared > 0 ||

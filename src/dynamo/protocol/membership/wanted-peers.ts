@@ -39,7 +39,7 @@ export function neighboursOf(
 }
 
 /** Other peers that store something, those that are about to leave included. */
-export function keepers(view: MembershipView, self: PeerId): readonly PeerId[] {
+export function storingMembers(view: MembershipView, self: PeerId): readonly PeerId[] {
   return view.present.filter(peer => peer !== self && (view.get(peer)?.weight ?? 0) > 0)
 }
 

@@ -1,9 +1,9 @@
 /**
- * Answers comparisons (`comparison.ts`) of the partitions that this peer owns, so that other peers
- * can hand off what it lacks.
+ * Answers Merkle exchanges (`comparison.ts`) of the partitions that this peer owns, so that other
+ * peers can hand off what it lacks.
  *
  * Several peers may have the same copies. The first that asks with more records than are here
- * becomes the partition's *giver*. The others are told to ask later, and then find no difference.
+ * becomes the partition's *donor*. The others are told to ask later, and then find no difference.
  * So each record travels about once.
  *
  * Replies cover only durable copies, because the asking peer may drop its own in response.
@@ -30,9 +30,9 @@ import { packDigests, packEntries } from '../wire/trie-answers.ts'
 import { SharedTrie } from './shared-trie.ts'
 import { RecentMap } from '../../core/containers/recent-map.ts'
 
-/** Silence of a giver after which another may give the partition. */
+/** Silence of a donor after which another may send the partition. */
 const leaseMs = 4000
-/** Longest wait for a giver that is not silent. It may only claim to have more. */
+/** Longest wait for a donor that is not silent. It may only claim to have more. */
 const waitMsMax = 60_000
 /** A node with up to this many entries lists them instead of its children. */
 const listedMax = 16
@@ -58,40 +58,40 @@ interface NumberedPrefix {
 }
 
 /**
- * The partitions that a giver took on in one request share a lease, so a copy of any of them shows
+ * The partitions that a donor took on in one request share a lease, so a copy of any of them shows
  * that it is not silent.
  */
-interface GiverLease {
-  readonly giver: PeerId
+interface DonorLease {
+  readonly donor: PeerId
   heardMs: number
 }
 
 export class ComparisonServer extends Machine<ComparisonServerParts> {
-  /** The giver of each partition, and when it was last heard. */
-  readonly #givers = new Map<number, GiverLease>()
-  /** Since when a peer has waited for the giver of a partition. */
+  /** The donor of each partition, and when it was last heard. */
+  readonly #donors = new Map<number, DonorLease>()
+  /** Since when a peer has waited for the donor of a partition. */
   readonly #waitingSinceMs = new RecentMap<string, number>(membersMax)
   /** Requests that wait for storage. */
   #open = 0
 
-  /** A partition that is still owned keeps its giver. */
+  /** A partition that is still owned keeps its donor. */
   ringChanged(): void {
-    for (const partition of this.#givers.keys())
-      if (!this.#isOwner(partition)) this.#givers.delete(partition)
+    for (const partition of this.#donors.keys())
+      if (!this.#isOwner(partition)) this.#donors.delete(partition)
   }
 
   /** Records that `from` gave are durable here. */
   took(from: PeerId, partition: number, records: number, bytes: number): void {
-    const lease = this.#givers.get(partition)
-    if (lease?.giver !== from) return
+    const lease = this.#donors.get(partition)
+    if (lease?.donor !== from) return
     lease.heardMs = this.nowMs
     if (this.parts.gaps.isIn(partition)) this.parts.moves.moved('take', records, bytes)
   }
 
   /** A peer has given everything. */
   gave(from: PeerId): void {
-    for (const [partition, { giver }] of this.#givers)
-      if (giver === from) this.#isComplete(partition)
+    for (const [partition, { donor }] of this.#donors)
+      if (donor === from) this.#isComplete(partition)
   }
 
   *answer(from: PeerId, question: MessageOf<'compare'>): Task {
@@ -113,7 +113,7 @@ export class ComparisonServer extends Machine<ComparisonServerParts> {
     /** Partitions whose entries have to be in memory. */
     const partitionsNeeded = new Set<number>()
     let entries = 0
-    const hasRoom = (partition: number): boolean => {
+    const fitsInMemory = (partition: number): boolean => {
       if (partitionsNeeded.has(partition)) return true
       entries += index.sizeOf(partition)
       // The first partition is taken whatever its size.
@@ -125,11 +125,14 @@ export class ComparisonServer extends Machine<ComparisonServerParts> {
       partitionsNeeded.add(partition)
       return true
     }
-    const lease = { giver: from, heardMs: this.nowMs }
+    const lease = { donor: from, heardMs: this.nowMs }
     for (const [number, asked] of prefixes.entries()) {
       const found = this.#compareHashes(lease, trie, asked)
       if (found === 'same') continue
-      if (found === 'later' || (found === 'closer' && !hasRoom(trie.partitions(asked)[0] ?? 0)))
+      if (
+        found === 'later' ||
+        (found === 'closer' && !fitsInMemory(trie.partitions(asked)[0] ?? 0))
+      )
         later.push(number)
       else if (found === 'closer') closer.push({ number, asked })
       else nodes.push(nodeOf(trie, { number, asked }, found))
@@ -165,11 +168,11 @@ export class ComparisonServer extends Machine<ComparisonServerParts> {
    * it does.
    */
   #compareHashes(
-    lease: GiverLease,
+    lease: DonorLease,
     trie: SharedTrie,
     asked: SummedPrefix
   ): TrieSum | 'same' | 'closer' | 'later' {
-    const from = lease.giver
+    const from = lease.donor
     const { index } = this.parts
     const { partitionBits } = index.trie
     const partitions = trie.partitions(asked)
@@ -183,40 +186,40 @@ export class ComparisonServer extends Machine<ComparisonServerParts> {
       if (
         asked.depth === partitionBits &&
         partition !== undefined &&
-        this.#givers.get(partition)?.giver === from
+        this.#donors.get(partition)?.donor === from
       )
         this.#isComplete(partition)
       return 'same'
     }
     if (asked.depth < partitionBits || partition === undefined) return sum
-    if (asked.sum.count > sum.count && !this.#mayGive(lease, partition)) return 'later'
+    if (asked.sum.count > sum.count && !this.#mayDonate(lease, partition)) return 'later'
     if (this.parts.gaps.isIn(partition))
       this.parts.moves.planned('take', partition, asked.sum.count)
     return sum.count === 0 ? sum : 'closer'
   }
 
   /** A joining peer skips admission control, because it is not in the serving ring yet. */
-  #mayGive(asking: GiverLease, partition: number): boolean {
-    const from = asking.giver
+  #mayDonate(asking: DonorLease, partition: number): boolean {
+    const from = asking.donor
     const { admission, detector, routing } = this.parts
-    const lease = this.#givers.get(partition)
+    const lease = this.#donors.get(partition)
     const name = `${partition}/${from}`
     const sinceMs = this.#waitingSinceMs.take(name) ?? this.nowMs
     if (
       lease !== undefined &&
-      lease.giver !== from &&
-      detector.times.dueMs(lease.giver, lease.heardMs, leaseMs) > this.nowMs
+      lease.donor !== from &&
+      detector.times.dueMs(lease.donor, lease.heardMs, leaseMs) > this.nowMs
     ) {
       this.#waitingSinceMs.set(name, sinceMs)
       if (this.nowMs - sinceMs < waitMsMax) return false
     }
     if (!routing.isJoining(routing.self) && !admission.mayStart()) return false
-    this.#givers.set(partition, asking)
+    this.#donors.set(partition, asking)
     return true
   }
 
   #isComplete(partition: number): void {
-    this.#givers.delete(partition)
+    this.#donors.delete(partition)
     this.parts.moves.finished('take', partition)
   }
 

@@ -28,7 +28,7 @@ import { SharedTrie } from './shared-trie.ts'
 import type { Witness } from '../machine/witness.ts'
 
 /** Time for the other peer to reply, beside the round trip. */
-const silenceMs = 2000
+const replyTimeoutMs = 2000
 
 /** Copies below a prefix that are missing or different at the other peer. */
 export interface Difference extends SummedPrefix {
@@ -114,7 +114,7 @@ export class Comparisons extends Machine<ComparisonParts> {
       peer,
       id => ({ type: 'compare', id, ring, prefixes }),
       'compared',
-      silenceMs
+      replyTimeoutMs
     )
     if (typeof reply === 'string') return 'silent'
     detector.times.replied(this.io.now, peer, askedAtMs)
@@ -211,11 +211,10 @@ function needsEntries(trie: SharedTrie, asked: Prefix, { digests, entries }: Tri
   return trie.isBelowPartitions(asked) && digests.length + entries.length > 0
 }
 
-/** The longest prefix of an entry, with that entry as its sum. */
+/** The longest prefix of an entry, with that entry as its Merkle hash. */
 function entryPrefix(place: Uint8Array, hash: Uint8Array): SummedPrefix {
-  const [position, record] = [place, hash].map(
-    bytes => new DataView(bytes.buffer, bytes.byteOffset)
-  ) as [DataView, DataView]
+  const position = new DataView(place.buffer, place.byteOffset)
+  const record = new DataView(hash.buffer, hash.byteOffset)
   const prefix = prefixOf(position.getUint32(0), position.getUint32(4), placeBits)
   return {
     depth: placeBits,

@@ -1,11 +1,11 @@
 /**
- * Which keys this peer stores, and in which state. In memory that is a Merkle trie. On disk it is
- * one small row for each key, written in one batch with the record, and one for each partition
- * (`partition-sums.ts`).
+ * The key index: which keys this peer stores, and in which state. In memory that is a Merkle trie.
+ * On disk it is one small row for each key, written in one batch with the record, and one for each
+ * partition (`partition-sums.ts`).
  *
- * A start reads only the partition rows. The key rows of a partition are loaded when its sum is
- * unknown after a crash, when a comparison descends into it, and once in the background, to find
- * wrong sums and damaged rows. They stay in memory while there is room.
+ * A start reads only the partition rows. The key rows of a partition are loaded when its Merkle
+ * hash is unknown after a crash, when a comparison descends into it, and once in the background, to
+ * find wrong hashes and damaged rows. They stay in memory until the trie reaches its size limit.
  *
  * The record's own row is the truth: reading it corrects the index.
  */
@@ -29,7 +29,7 @@ import { indexHeaderBytes, indexOperation, indexRange, isIndexRow } from './inde
 import { PartitionSums, type StoredSums } from './partition-sums.ts'
 import { positionOf } from './routing.ts'
 
-/** Partitions that one write looks at to make room. */
+/** Partitions that one write considers for eviction from memory. */
 const trimStepMax = 8
 /** Pause between two partitions that are loaded in the background. */
 const verifyEveryMs = 200
@@ -52,7 +52,7 @@ interface Load {
 export class KeyIndex extends Machine {
   readonly trie: MerkleTrie
   readonly sums: PartitionSums
-  /** Estimated keys of the partitions whose sum is unknown. */
+  /** Estimated keys of the partitions whose Merkle hash is unknown. */
   readonly #unknown: Map<number, number>
   readonly #loads = new Map<number, Load>()
   readonly #scans = new Semaphore(partitionLoadsMax)
@@ -80,14 +80,14 @@ export class KeyIndex extends Machine {
     return keys
   }
 
-  /** True when the sums of all partitions are known. */
+  /** True when the Merkle hashes of all partitions are known. */
   get isComplete(): boolean {
     return this.#unknown.size === 0
   }
 
-  /** Finds the unknown sums, then verifies the others. */
+  /** Finds the unknown Merkle hashes, then verifies the others. */
   *run(): Task {
-    // A new storage has no sums. One look shows that all its partitions are empty.
+    // A new storage has no Merkle hashes. One scan shows that all its partitions are empty.
     if (
       this.#unknown.size === this.trie.partitions &&
       (yield* this.io.scan({ prefix: prefixes.index, limit: 1 }))?.length === 0
@@ -108,14 +108,14 @@ export class KeyIndex extends Machine {
     }
   }
 
-  /** A snapshot of the partition's sum; empty while it is unknown. */
+  /** A snapshot of the partition's Merkle hash; empty while it is unknown. */
   sumOf(partition: number): TrieSum {
     return this.trie.isKnown(partition)
       ? { ...this.trie.sum(this.trie.partitionBits, partition) }
       : noSum
   }
 
-  /** Keys of a partition; an estimate while its sum is unknown. */
+  /** Keys of a partition; an estimate while its Merkle hash is unknown. */
   sizeOf(partition: number): number {
     return (
       this.#unknown.get(partition) ??
@@ -137,7 +137,7 @@ export class KeyIndex extends Machine {
 
   /**
    * The key's row is about to change. `isDoubtful` says that its index row on disk did not match
-   * `before`, so the sum may be wrong.
+   * `before`, so the Merkle hash may be wrong.
    */
   change(
     key: Uint8Array,
@@ -251,7 +251,7 @@ export class KeyIndex extends Machine {
     return true
   }
 
-  /** False when there is no room for another pinned partition. */
+  /** False when another pinned partition would exceed the memory limit. */
   #pin(partition: number): boolean {
     const entries = [...this.#pins.keys(), partition].reduce(
       (sum, each) => sum + this.sizeOf(each),
@@ -264,8 +264,8 @@ export class KeyIndex extends Machine {
   }
 
   /**
-   * Releases partitions in turn while the trie is too large. One with an open write stays: a reload
-   * could count that write twice.
+   * Releases partitions round-robin while the trie is too large. One with an open write stays: a
+   * reload could count that write twice.
    */
   #trim(stepsMax: number): void {
     for (let step = 0; step < stepsMax && this.trie.entriesHeld > trieEntriesMax; step++) {

@@ -56,7 +56,7 @@ export function partitionOfList(ring: Ring, prefix: Uint8Array): number {
 }
 
 /** True for an owner in either ring: it takes writes, answers reads, and keeps its copies. */
-export function isInCharge(routing: Routing, key: Uint8Array): boolean {
+export function ownsInEitherRing(routing: Routing, key: Uint8Array): boolean {
   return ownersInBoth(routing.rings(), partitionOfKey(routing.ring(), key)).includes(routing.self)
 }
 

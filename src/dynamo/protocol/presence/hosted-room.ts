@@ -1,6 +1,6 @@
 /**
- * A room in the memory of its host. It has the *guests*, who hold their leases here, and the guests
- * of other hosts.
+ * A presence room in the memory of its host. It has the *guests*, who hold their leases here, and
+ * the guests of other hosts.
  *
  * Usually all visitors choose the same host. Where they do not, each host follows the candidates
  * that it thinks better than itself, and is followed by them in return. So visitors see each other
@@ -32,9 +32,9 @@ export interface HostedParts extends LinkParts {
 }
 
 /** What the rooms of one host share. */
-export interface House {
-  /** Each guest and each reader takes a place. */
-  readonly places: FairShare<PeerId>
+export interface HostResources {
+  /** Each guest and each reader counts against this limit. */
+  readonly capacity: FairShare<PeerId>
   readonly nextVersion: () => number
 }
 
@@ -45,7 +45,7 @@ export class HostedRoom extends Machine<HostedParts> implements LinkHolder {
     this.#readers.changed()
   })
   readonly isHost = true
-  readonly #places: House['places']
+  readonly #capacity: HostResources['capacity']
   readonly #hosts: Hosts
   readonly #log: RoomLog
   readonly #readers: RoomReaders
@@ -57,12 +57,12 @@ export class HostedRoom extends Machine<HostedParts> implements LinkHolder {
   readonly #ended: () => void
   #sweepMs: number
 
-  constructor(parts: HostedParts, house: House, room: Uint8Array, ended: () => void) {
+  constructor(parts: HostedParts, resources: HostResources, room: Uint8Array, ended: () => void) {
     super(parts)
     this.room = room
-    this.#places = house.places
+    this.#capacity = resources.capacity
     this.#hosts = new Hosts(parts, room)
-    this.#log = new RoomLog(house.nextVersion)
+    this.#log = new RoomLog(resources.nextVersion)
     this.#readers = new RoomReaders({
       io: this.io,
       log: this.#log,
@@ -80,7 +80,7 @@ export class HostedRoom extends Machine<HostedParts> implements LinkHolder {
 
   visit(from: PeerId, visit: MessageOf<'visit'>): void {
     const known = this.#readers.find(from, visit.id)
-    if (known === undefined) this.#places.take(from, 1)
+    if (known === undefined) this.#capacity.take(from, 1)
     this.#readers.heard(known ?? this.#readers.add(from, visit), visit, this.#admit(from, visit))
     if (known === undefined) this.review()
   }
@@ -130,14 +130,14 @@ export class HostedRoom extends Machine<HostedParts> implements LinkHolder {
     return refused.length > 0 ? 'full' : 'ok'
   }
 
-  /** False if there is no place for the visitor. */
+  /** False if the visitor would exceed a limit. */
   #enter(peer: PeerId, { id, version, said }: Stay): boolean {
     const name = nameOf(peer, id)
     if (!this.#leases.has(name)) {
       const hasPlace =
         this.#leases.size < visitorsMax && (this.#guestsOf.get(peer) ?? 0) < visitorsOfPeerMax
-      if (!hasPlace || !this.#places.hasRoom(peer, roomPlacesMax)) return false
-      this.#places.take(peer, 1)
+      if (!hasPlace || !this.#capacity.hasRoom(peer, roomPlacesMax)) return false
+      this.#capacity.take(peer, 1)
       this.#guestsOf.add(peer, 1)
       this.#leases.set(name, { peer, untilMs: 0 })
     }
@@ -178,7 +178,7 @@ export class HostedRoom extends Machine<HostedParts> implements LinkHolder {
     const expired = [...leases].filter(([, { untilMs }]) => untilMs <= this.nowMs)
     for (const [name, { peer }] of expired) {
       leases.delete(name)
-      this.#places.giveBack(peer, 1)
+      this.#capacity.giveBack(peer, 1)
     }
     return expired
   }

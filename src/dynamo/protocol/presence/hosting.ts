@@ -1,4 +1,4 @@
-/** The rooms that a member hosts (`hosted-room.ts`). */
+/** The presence rooms that a member hosts (`hosted-room.ts`). */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import { FairShare } from '../../core/fair-share.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -6,12 +6,15 @@ import { roomPlacesMax } from '../../core/limits.ts'
 import { Machine } from '../machine/io.ts'
 import type { MessageOf } from '../wire/messages.ts'
 import { refusalOf } from '../wire/refusals.ts'
-import { HostedRoom, type HostedParts, type House } from './hosted-room.ts'
+import { HostedRoom, type HostedParts, type HostResources } from './hosted-room.ts'
 
 export class Hosting extends Machine<HostedParts> {
   readonly #hosted = new Map<string, HostedRoom>()
   #version = 0
-  readonly #house: House = { places: new FairShare(), nextVersion: () => ++this.#version }
+  readonly #resources: HostResources = {
+    capacity: new FairShare(),
+    nextVersion: () => ++this.#version
+  }
 
   get size(): number {
     return this.#hosted.size
@@ -26,12 +29,14 @@ export class Hosting extends Machine<HostedParts> {
     const known = this.#hosted.get(name)
     if (known?.knows(from, visit) !== true) {
       if (visit.version > 0) return this.io.send(from, refusalOf(visit, 'not-owner'))
-      if (!this.#house.places.hasRoom(from, roomPlacesMax))
+      if (!this.#resources.capacity.hasRoom(from, roomPlacesMax))
         return this.io.send(from, refusalOf(visit, 'overloaded'))
     }
     const hosted =
       known ??
-      new HostedRoom(this.parts, this.#house, visit.room.slice(), () => this.#hosted.delete(name))
+      new HostedRoom(this.parts, this.#resources, visit.room.slice(), () =>
+        this.#hosted.delete(name)
+      )
     this.#hosted.set(name, hosted)
     hosted.visit(from, visit)
   }

@@ -1,6 +1,6 @@
 /**
- * Chooses the peers that may host a room. Peers with the same ring, which reach the same members,
- * choose alike.
+ * Chooses the peers that may host a presence room. Peers with the same ring, which reach the same
+ * members, choose alike.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { roomKey } from '../../core/room-key.ts'

@@ -1,4 +1,7 @@
-/** Stands in for the link of a client that reaches no host. It shows the client's own visitors. */
+/**
+ * Presence while offline: stands in for the `RoomLink` of a client that reaches no host, and shows
+ * the client's own visitors.
+ */
 import type { PeerId } from '../../core/identifiers.ts'
 import { visitorsOfPeerMax } from '../../core/limits.ts'
 import { Timer, type Io } from '../machine/io.ts'

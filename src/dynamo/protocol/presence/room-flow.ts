@@ -1,5 +1,6 @@
 /**
- * Flow control for the batches of a room (`room-log.ts`), on which a host and its readers agree.
+ * Flow control for the batches of a presence room (`room-log.ts`), on which a host and its readers
+ * agree.
  */
 import type { RoomChanges } from '../wire/messages.ts'
 
@@ -21,7 +22,7 @@ export function costOf({ entries }: RoomChanges): number {
   )
 }
 
-/** The entry that ends a slot. */
-export function ranOut(slot: number): RoomChanges['entries'][number] {
+/** The entry that tells readers that a visitor's lease has expired. */
+export function expiredEntry(slot: number): RoomChanges['entries'][number] {
   return { slot, version: 0, said: new Uint8Array(), isRelayed: false, who: undefined }
 }

@@ -1,6 +1,6 @@
 /**
- * A peer's lease on a room at one host. It tells the host of this peer's visitors, and keeps a copy
- * of the room in a roster.
+ * A peer's lease on a presence room at one host. It tells the host of this peer's visitors, and
+ * keeps a copy of the room in a roster.
  *
  * Nothing is acknowledged by itself. A visitor's state is sent until the copy shows it, and the
  * answer to each renewal names the host's version, by which a lost batch is noticed.
@@ -12,7 +12,7 @@ import type { Rpc } from '../membership/rpc.ts'
 import { waits } from '../partition/routing.ts'
 import type { MessageOf, RoomChanges, Stay, VisitStatus } from '../wire/messages.ts'
 import type { HostParts } from './hosts.ts'
-import { costOf, flow, ranOut } from './room-flow.ts'
+import { costOf, flow, expiredEntry } from './room-flow.ts'
 import { nameOf, presenceMs, type Entry, type Roster, type Source } from './roster.ts'
 
 /** Least time between two messages with changes of this peer's visitors. */
@@ -114,7 +114,8 @@ export class RoomLink extends Machine<LinkParts> {
   #take(changes: RoomChanges, isWhole: boolean, version: number): void {
     if (isWhole) {
       const listed = new Set(changes.entries.map(({ slot }) => slot))
-      for (const slot of this.#slots.keys()) if (!listed.has(slot)) this.#takeEntry(ranOut(slot))
+      for (const slot of this.#slots.keys())
+        if (!listed.has(slot)) this.#takeEntry(expiredEntry(slot))
     }
     for (const entry of changes.entries) this.#takeEntry(entry)
     this.#version = version

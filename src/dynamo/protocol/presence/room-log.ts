@@ -7,7 +7,7 @@
 import { messageEntriesMax, visitorsMax } from '../../core/limits.ts'
 import type { RoomChanges } from '../wire/messages.ts'
 import type { Entry } from './roster.ts'
-import { costOf, ranOut } from './room-flow.ts'
+import { costOf, expiredEntry } from './room-flow.ts'
 
 export interface Batch {
   /** 0 for the whole room. */
@@ -44,7 +44,8 @@ export class RoomLog {
     if (known?.entry.version === entry?.version && known?.entry.isRelayed === entry?.isRelayed)
       return
     if (known === undefined && this.#slots.size >= messageEntriesMax) return
-    const changedAt = (this.version = this.#nextVersion())
+    const changedAt = this.#nextVersion()
+    this.version = changedAt
     const slot = known?.slot ?? changedAt
     this.#batches.clear()
     if (entry !== undefined) return void this.#slots.set(name, { slot, changedAt, entry })
@@ -74,7 +75,9 @@ export class RoomLog {
     const gone =
       from === 0
         ? []
-        : this.#gone.filter(({ changedAt }) => changedAt > from).map(({ slot }) => ranOut(slot))
+        : this.#gone
+            .filter(({ changedAt }) => changedAt > from)
+            .map(({ slot }) => expiredEntry(slot))
     // The gone ones come first, because the same visitor may be back in a new slot.
     const changes = { entries: [...gone, ...entries] }
     return { from, changes, cost: costOf(changes) }

@@ -1,4 +1,7 @@
-/** The peers that hold a copy of a hosted room, and the batches that keep their copies current. */
+/**
+ * The fan-out of a presence room: the peers that hold a copy of it, and the batches that keep their
+ * copies current.
+ */
 import type { PeerId } from '../../core/identifiers.ts'
 import { Machine, Timer, type Io } from '../machine/io.ts'
 import type { MessageOf, VisitStatus } from '../wire/messages.ts'

@@ -1,10 +1,11 @@
 /**
- * A room in which this peer has visitors. They share one link, which goes to the best host that can
- * be asked.
+ * A presence room in which this peer has visitors. They share one link, which goes to the best host
+ * that can be asked.
  *
  * When another host is better, the link moves there. The old host is told nothing, and its copy
  * fades. So each visitor is in both places for a while, and nobody blinks out. With no host at all,
- * a member hosts the room itself, and a client has `local-echo.ts`. So its tabs still see each other.
+ * a member hosts the room itself, and a client has `local-echo.ts`. So its tabs still see each
+ * other.
  */
 import { Machine, Timer } from '../machine/io.ts'
 import type { Stay, VisitStatus } from '../wire/messages.ts'
@@ -58,17 +59,20 @@ export class VisitedRoom extends Machine<VisitedParts> implements LinkHolder, Ro
     this.#ended = ended
   }
 
-  /** Enters a visitor, changes it, or says that it is still there. Version 0 only looks. */
+  /**
+   * Enters a visitor, changes it, or says that it is still there. A visitor with version 0 only
+   * observes.
+   */
   show(stay: Stay, changed: () => void): void {
     const known = this.#own.get(stay.id)
-    const isNews = stay.version > (known?.stay.version ?? 0)
-    const own = known === undefined || isNews ? { stay, changedMs: this.nowMs } : known
+    const isNewer = stay.version > (known?.stay.version ?? 0)
+    const own = known === undefined || isNewer ? { stay, changedMs: this.nowMs } : known
     this.#own.set(stay.id, { ...own, shownMs: this.nowMs, changed })
     this.#timer.by(this.nowMs + presenceMs.lease)
     const link = this.#link
     this.review()
     if (link !== this.#link) return
-    if (isNews) link?.tell()
+    if (isNewer) link?.tell()
     else if (known !== undefined && this.#isStale(known)) link?.renew()
   }
 

@@ -1,7 +1,7 @@
 /**
- * What graves (`graves.ts`) mean for a record. A write is *buried* if a reaped tombstone had
- * superseded it. Such a write never counts again, whoever brings it. Every other write of the same
- * record counts, because it may be the only copy.
+ * Prevents the resurrection of deleted values, by applying graves (`graves.ts`) to a record. A
+ * write is *buried* if a reaped tombstone had superseded it. Such a write never counts again,
+ * whoever brings it. Every other write of the same record counts, because it may be the only copy.
  */
 import { toHex } from '../../core/bytes/bytes.ts'
 import { encodeUtf8 } from '../../core/bytes/codec.ts'

@@ -1,6 +1,7 @@
 /**
- * Reports one dot with two values. Writes are not signed, so a record does not show who made it. A
- * peer is accused only if it sent both values as new writes of its own.
+ * Detects and reports equivocation: one dot with two values. Writes are not signed, so a record
+ * does not show who made it. A peer is accused only if it sent both values as new writes of its
+ * own.
  */
 import type { PeerId, RequestId } from '../../core/identifiers.ts'
 import { claimsMax } from '../../core/limits.ts'
@@ -25,7 +26,7 @@ export class Equivocations extends Machine<{ readonly witness: Witness }> {
       this.#claims[this.#next++ % claimsMax] = { peer, dot: write.dot, request: write.request }
   }
 
-  #report({ peer, as }: Source, key: Uint8Array, held: Sibling, told: Sibling): void {
+  #report({ peer, as }: Source, key: Uint8Array, held: Sibling, received: Sibling): void {
     const { witness } = this.parts
     const first = this.#claims.find(
       ({ dot, request }) => request === held.request && compareDots(dot, held.dot) === 0
@@ -33,8 +34,8 @@ export class Equivocations extends Machine<{ readonly witness: Witness }> {
     const claimed = first === undefined ? '' : `, which ${first} sent as its own write`
     const evidence =
       `The dot ${formatDot(held.dot)} has two values: ` +
-      `that of request ${held.request}${claimed}, and that of request ${told.request}.`
-    if (as === 'own' && first === peer && held.request !== told.request)
+      `that of request ${held.request}${claimed}, and that of request ${received.request}.`
+    if (as === 'own' && first === peer && held.request !== received.request)
       witness.accuse('equivocation', peer, evidence, key)
     else
       witness.notice(

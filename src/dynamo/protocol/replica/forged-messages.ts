@@ -1,6 +1,6 @@
 /**
- * Well-formed messages that no honest peer sends. The rules need no state and are the same at every
- * peer, so an honest peer never holds such content and cannot pass it on.
+ * Detects well-formed messages that no honest peer sends. The rules need no state and are the same
+ * at every peer, so an honest peer never holds such content and cannot pass it on.
  */
 import { forgedMin } from '../../core/ceiling.ts'
 import { heldSiblingsMax, replicasMax } from '../../core/limits.ts'

@@ -1,4 +1,4 @@
-/** Makes graves (`grave-rows.ts`), and gives their keys, their ranges and their sums. */
+/** Makes graves (`graves.ts`), and computes their storage keys, key ranges and fingerprints. */
 import { concatBytes } from '../../core/bytes/bytes.ts'
 import { partitionOf, positionBytes, type Position } from '../../core/ring/position.ts'
 import { recordHashBytes } from '../../core/versions/record-hash.ts'
@@ -9,8 +9,8 @@ import { rowCodec, uint } from '../wire/fields.ts'
 import type { Grave } from '../wire/messages.ts'
 import { graveRow, placeOf } from './grave-rows.ts'
 
-/** So few that sums of marks are exact in a number. */
-export const markBytes = 6
+/** So few that sums of fingerprints are exact in a number. */
+export const fingerprintBytes = 6
 
 /**
  * Meta row with the cluster times at which this storage began to keep graves, and before which it
@@ -48,18 +48,21 @@ export function partitionOfGrave(storageKey: Uint8Array, partitions: number): nu
 }
 
 /** 48 bits that tell a grave from all others: the end of the position, mixed with the hash. */
-export function markOf(storageKey: Uint8Array): Uint8Array {
+export function fingerprintOf(storageKey: Uint8Array): Uint8Array {
   const end = 1 + positionBytes
   return Uint8Array.from(
-    storageKey.subarray(end - markBytes, end),
+    storageKey.subarray(end - fingerprintBytes, end),
     (byte, at) => byte ^ (storageKey[end + at] ?? 0)
   )
 }
 
-/** A sum of marks, with that of one more grave, or one less. */
+/** The hash of a partition's graves is the sum of their fingerprints. This adds or removes one. */
 export function sumWith(sum: number, storageKey: Uint8Array, sign: 1 | -1): number {
-  const end = 2 ** (8 * markBytes)
-  return (sum + end + sign * markOf(storageKey).reduce((mark, byte) => mark * 256 + byte, 0)) % end
+  const end = 2 ** (8 * fingerprintBytes)
+  return (
+    (sum + end + sign * fingerprintOf(storageKey).reduce((mark, byte) => mark * 256 + byte, 0)) %
+    end
+  )
 }
 
 /** The rows of one partition. */

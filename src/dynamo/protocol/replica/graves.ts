@@ -1,11 +1,11 @@
 /**
  * A *grave* is what stays of a reaped tombstone. It is the owners' proof that they had some writes
- * and deleted them, so a copy that turns up weeks later need not be believed (`buried-writes.ts`).
- * Without such proof no write is dropped.
+ * and deleted them, so a copy that turns up weeks later can be recognised as deleted
+ * (`buried-writes.ts`). Without such proof no write is dropped.
  *
  * A grave is no key. It is in no index, list, feed or count of keys, and is read only when a write
  * of its key arrives. Graves follow their partition (`absence/grave-exchange.ts`). Once they take
- * too much room, the oldest are forgotten.
+ * too much space, the oldest are forgotten.
  */
 import { concatBytes, toMapKey } from '../../core/bytes/bytes.ts'
 import { graveBatchMax, gravesBytesMaxDefault } from '../../core/limits.ts'
@@ -46,8 +46,8 @@ export interface GravesParts {
 
 export class Graves extends Machine<GravesParts> {
   /**
-   * By partition that has graves: the sum of their marks. Peers with equal sums have the same
-   * graves.
+   * By partition that has graves: their hash, which is the sum of their fingerprints. Peers with
+   * equal hashes have the same graves.
    */
   readonly sums: Map<number, number> = new Map()
   /** True once the rows were counted after the start. Until then any key may have a grave. */
@@ -57,17 +57,17 @@ export class Graves extends Machine<GravesParts> {
   #bytes = 0
   #times = { beganMs: this.parts.time.latestMs, forgottenMs: 0 }
   /**
-   * How many graves have each 30 bits of a position. So a write of a key without graves reads
-   * nothing.
+   * A counting filter: how many graves have each 30 bits of a position. So a write of a key without
+   * graves reads nothing.
    */
-  readonly #places = new Map<number, number>()
+  readonly #positionFilter = new Map<number, number>()
   readonly #found = new RecentMap<string, readonly StoredRecord[]>(foundMax)
   /** Reads under way. One whose entry is gone has been overtaken by a new grave. */
   readonly #reading = new Map<string, object>()
   /** Graves from other peers that are not stored yet, by position. */
   readonly #arriving = new Set<ReadonlyMap<string, readonly Grave[]>>()
-  /** One change at a time, so that the sums match the rows. */
-  readonly #changing = new Semaphore(1)
+  /** A mutex, so that the hashes match the rows. */
+  readonly #mutex = new Semaphore(1)
 
   constructor(parts: GravesParts, bytesMax: number = gravesBytesMaxDefault) {
     super(parts)
@@ -80,7 +80,7 @@ export class Graves extends Machine<GravesParts> {
   }
 
   start(): void {
-    spawn(this.#changing.run(this.#countAll()))
+    spawn(this.#mutex.run(this.#countAll()))
   }
 
   timesRow(): BatchOperation {
@@ -102,9 +102,9 @@ export class Graves extends Machine<GravesParts> {
   }
 
   /**
-   * Takes graves that other peers have dug. They count for arriving writes at once, and are stored
-   * when `dropBuried` has succeeded: a grave that is stored is not fetched again. False if the
-   * storage failed.
+   * Takes graves from other peers. They count for arriving writes at once, and are stored when
+   * `dropBuried` has succeeded: a grave that is stored is not fetched again. False if the storage
+   * failed.
    */
   *receive(graves: readonly Grave[], dropBuried: Task<boolean>): Task<boolean> {
     const byPlace = new Map<string, readonly Grave[]>()
@@ -118,18 +118,18 @@ export class Graves extends Machine<GravesParts> {
 
   /** Stores those graves that are new here, and not older than those that were forgotten. */
   add(graves: readonly Grave[]): Task<'stored' | StorageFailure> {
-    return this.#changing.run(this.#add(graves))
+    return this.#mutex.run(this.#add(graves))
   }
 
-  /** Drops the graves of a partition, if they still have this sum. */
+  /** Drops the graves of a partition, if they still have this hash. */
   drop(partition: number, sum: number): Task {
-    return this.#changing.run(this.#drop(partition, sum))
+    return this.#mutex.run(this.#drop(partition, sum))
   }
 
   #storedOf(key: Uint8Array): readonly StoredRecord[] | 'wait' {
-    if (this.isCounted && this.#places.size === 0) return none
+    if (this.isCounted && this.#positionFilter.size === 0) return none
     const place = positionOf(key)
-    if (this.isCounted && !this.#places.has(bitsOf(place))) return none
+    if (this.isCounted && !this.#positionFilter.has(bitsOf(place))) return none
     const name = toMapKey(place)
     const found = this.#found.get(name)
     if (found === undefined && !this.#reading.has(name)) spawn(this.#read(place, name))
@@ -172,7 +172,7 @@ export class Graves extends Machine<GravesParts> {
       after = rows?.at(-1)?.key ?? after
       if (rows === undefined) yield* this.io.sleep(storageRetryMs)
       else if (rows.length < graveBatchMax) this.isCounted = true
-      else yield* this.#giveWay()
+      else yield* this.#throttle()
     }
     this.parts.gravesChanged()
   }
@@ -182,22 +182,22 @@ export class Graves extends Machine<GravesParts> {
     const rows = [...new Map(young.map(row => [toMapKey(row.key), row])).values()]
     const held = rows.length === 0 ? [] : yield* this.io.read(rows.map(({ key }) => key))
     if (held === undefined) return 'failed'
-    const news = rows.filter((_, index) => held[index] === undefined)
-    if (news.length === 0) return 'stored'
-    const batch = news.map((row): BatchOperation => ({ type: 'put', ...row }))
+    const newRows = rows.filter((_, index) => held[index] === undefined)
+    if (newRows.length === 0) return 'stored'
+    const batch = newRows.map((row): BatchOperation => ({ type: 'put', ...row }))
     const result = yield* wait<'stored' | StorageFailure>(done =>
       this.io.emit({ kind: 'write', batch, done: () => done('stored'), fail: done })
     )
     if (result !== 'stored') return result
-    for (const row of news) this.#count(row, 1)
-    if (this.#bytes > this.bytesMax) spawn(this.#changing.run(this.#forgetOldest()))
+    for (const row of newRows) this.#count(row, 1)
+    if (this.#bytes > this.bytesMax) spawn(this.#mutex.run(this.#forgetOldest()))
     this.parts.gravesChanged()
     return result
   }
 
   *#drop(partition: number, sum: number): Task {
     if (this.sums.get(partition) !== sum) return
-    // What is left of the sum is from rows that were damaged.
+    // What is left of the hash is from rows that were damaged.
     if (
       yield* this.#deleteAll(
         graveRange(partition, this.parts.routing.ring().partitions),
@@ -208,15 +208,15 @@ export class Graves extends Machine<GravesParts> {
   }
 
   /**
-   * Makes room for a quarter of the bound, so that the two walks over all graves are rare. After a
-   * failure the next grave tries again.
+   * Frees a quarter of `bytesMax`, so that the two walks over all graves are rare. After a failure
+   * the next grave tries again.
    */
   *#forgetOldest(): Task {
     if (this.#bytes <= this.bytesMax) return
     const range = { prefix: prefixes.grave }
     const bytesByTime = new Map<number, number>()
     const isRead = yield* this.#deleteAll(range, row => {
-      bytesByTime.set(dugMsOf(row), (bytesByTime.get(dugMsOf(row)) ?? 0) + bytesOf(row))
+      bytesByTime.set(reapedMsOf(row), (bytesByTime.get(reapedMsOf(row)) ?? 0) + bytesOf(row))
       return false
     })
     if (!isRead) return
@@ -227,15 +227,18 @@ export class Graves extends Machine<GravesParts> {
     this.#times = { ...this.#times, forgottenMs: Math.max(this.#times.forgottenMs, lastMs + 1) }
     this.io.count('graves.forgotten')
     if (yield* this.io.write([this.timesRow()]))
-      yield* this.#deleteAll(range, row => dugMsOf(row) <= lastMs)
+      yield* this.#deleteAll(range, row => reapedMsOf(row) <= lastMs)
   }
 
   /** False if the storage failed. */
-  *#deleteAll(range: Omit<Page, 'limit'>, goes: (row: ScannedRow) => boolean): Task<boolean> {
-    for (let { after } = range; ; yield* this.#giveWay()) {
+  *#deleteAll(
+    range: Omit<Page, 'limit'>,
+    shouldDelete: (row: ScannedRow) => boolean
+  ): Task<boolean> {
+    for (let { after } = range; ; yield* this.#throttle()) {
       const rows = yield* this.io.scan({ ...range, after, limit: graveBatchMax })
       if (rows === undefined) return false
-      const gone = rows.filter(goes)
+      const gone = rows.filter(shouldDelete)
       if (
         gone.length > 0 &&
         !(yield* this.io.write(gone.map(({ key }) => ({ type: 'delete', key }))))
@@ -247,7 +250,7 @@ export class Graves extends Machine<GravesParts> {
     }
   }
 
-  *#giveWay(): Task {
+  *#throttle(): Task {
     this.parts.admission.spend(graveBatchMax / 16)
     yield* this.parts.admission.acquire()
   }
@@ -256,7 +259,11 @@ export class Graves extends Machine<GravesParts> {
     const place = placeOf(row.key)
     const partition = partitionOfGrave(row.key, this.parts.routing.ring().partitions)
     setOrDelete(this.sums, partition, sumWith(this.sums.get(partition) ?? 0, row.key, sign))
-    setOrDelete(this.#places, bitsOf(place), (this.#places.get(bitsOf(place)) ?? 0) + sign)
+    setOrDelete(
+      this.#positionFilter,
+      bitsOf(place),
+      (this.#positionFilter.get(bitsOf(place)) ?? 0) + sign
+    )
     this.#bytes += sign * bytesOf(row)
     this.#found.take(toMapKey(place))
     this.#reading.delete(toMapKey(place))
@@ -277,7 +284,7 @@ function bytesOf({ key, value }: ScannedRow): number {
   return key.length + value.length
 }
 
-function dugMsOf({ value }: ScannedRow): number {
+function reapedMsOf({ value }: ScannedRow): number {
   return graveRow.decode(value)?.dugMs ?? 0
 }
 

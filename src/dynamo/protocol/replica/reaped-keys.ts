@@ -32,7 +32,7 @@ export class ReapedKeys extends Machine {
   /** The oldest first. */
   readonly #keys = new Map<string, Reaped>()
   /**
-   * Reaped keys that other peers still hold. A key beyond the bound waits for the next comparison.
+   * Reaped keys that other peers still hold. A key beyond the limit waits for the next comparison.
    */
   readonly #held = new Map<string, ReapEntry>()
 

@@ -101,12 +101,12 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
   readonly #keysMax: number
   readonly #isSpareKey: (key: Uint8Array) => boolean
   /** New keys whose rows are not durable yet. They count toward the limit. */
-  #births = 0
+  #pendingNewKeys = 0
   /**
    * Dots of recently superseded writes, by key and request. They detect retries, since a record
    * names only some of them.
    */
-  readonly #met = new RecentMap<string, SupersededWrite>(rememberedRequestsMax)
+  readonly #superseded = new RecentMap<string, SupersededWrite>(rememberedRequestsMax)
 
   constructor(
     parts: ReplicaOperationsParts,
@@ -126,7 +126,7 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
    */
   mint(from: PeerId, write: PutCall, listener: MintListener): void {
     let isMinted = false
-    let births = 0
+    let newKeys = 0
     const isTrusted = this.parts.gate.isMember(from)
     const apply: RowOperation['apply'] = row => {
       const told = isTrusted
@@ -145,15 +145,15 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
         return { row }
       }
       isMinted = change.row !== row
-      births = this.#countBirth(row, change)
+      newKeys = this.#countNewKey(row, change)
       return change
     }
     const settled = (): void => {
-      this.#births -= births
+      this.#pendingNewKeys -= newKeys
       listener.settled()
     }
     const fail = (failure: ReplicaFailure): void => {
-      this.#births -= births
+      this.#pendingNewKeys -= newKeys
       if (isMinted) this.mintingId = this.#ownId(freshReplicaId(this.#random))
       listener.fail(failure)
     }
@@ -178,9 +178,9 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
   }
 
   /**
-   * Mints the dot of a companion on the write `beside`. No limit refuses it, and it waits for
-   * nothing. Its key is `rewritable`, or it is new: then it has no grave, and may use that write's
-   * epoch.
+   * Mints the dot of a companion write, which shares the commit of the write `beside`. No limit
+   * refuses it, and it waits for nothing. Its key is `rewritable`, or it is new: then it has no
+   * grave, and may use that write's epoch.
    */
   mintCompanion(
     companion: PutCall,
@@ -219,7 +219,7 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
   merge(source: Source, key: Uint8Array, record: StoredRecord, listener: MergeListener): void {
     const isTrusted = this.parts.gate.isMember(source.peer)
     const theirs = withStampsUpTo(record, ceilingAt(this.io.now.wallMs))
-    let births = 0
+    let newKeys = 0
     this.parts.replica.change(key, {
       from: source.peer,
       bytes: bytesAtHand(record),
@@ -228,28 +228,28 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
         if (graves === 'wait') return graves
         const taken = takenOf(isTrusted ? theirs : this.#ofClient(source.peer, theirs, row), graves)
         const change = this.#merge(source, row, key, taken, listener)
-        births = this.#countBirth(row, change)
+        newKeys = this.#countNewKey(row, change)
         return change
       },
       settled: () => {
-        this.#births -= births
+        this.#pendingNewKeys -= newKeys
         listener.settled()
       },
       fail: failure => {
-        this.#births -= births
+        this.#pendingNewKeys -= newKeys
         listener.fail(failure)
       }
     })
   }
 
-  #countBirth(row: LocalRow | undefined, change: RowChange | 'wait'): number {
+  #countNewKey(row: LocalRow | undefined, change: RowChange | 'wait'): number {
     if (row !== undefined || change === 'wait' || change.row === undefined) return 0
-    this.#births += 1
+    this.#pendingNewKeys += 1
     return 1
   }
 
-  /** The limit that leaves no room for `record` in place of `row`, if any. */
-  #limitOf(
+  /** The limit that `record` would exceed in place of `row`, if any. */
+  #exceededLimit(
     source: Source,
     key: Uint8Array,
     row: LocalRow | undefined,
@@ -275,7 +275,7 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
       !reserves.take(source, key, {
         kind: 'key-flood',
         name: '',
-        used: index.keys + this.#births,
+        used: index.keys + this.#pendingNewKeys,
         more: 1,
         max: this.#keysMax + (this.#isSpareKey(key) ? spareKeysMax : 0)
       })
@@ -285,7 +285,7 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
   }
 
   /** The row, with its tombstone put back if the put is a retry of a buried write. */
-  #unearthed(
+  #withRestoredTombstone(
     row: LocalRow | undefined,
     write: PutCall,
     graves: readonly StoredRecord[]
@@ -306,10 +306,10 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
   ): RowChange | 'wait' | Limit | 'rejected' {
     const graves = this.parts.graves.of(write.key)
     if (graves === 'wait') return graves
-    const row = this.#unearthed(held, write, graves)
+    const row = this.#withRestoredTombstone(held, write, graves)
     if (row === 'wait') return row
     const record = row?.record ?? this.parts.reaped.contextOf(write.key) ?? emptyRecord
-    const earlier = row && (writeOf(record, write.request) ?? this.#metBefore(record, write))
+    const earlier = row && (writeOf(record, write.request) ?? this.#earlierAttempt(record, write))
     const repeated =
       row && earlier && repeat(row, earlier, listener, this.parts.replica.partBytesMax)
     if (repeated !== undefined) return repeated
@@ -334,10 +334,11 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
     const delta = deltaOf(record, seen, written)
     if (!listener.admits(record, delta, written)) return 'rejected'
     const merged = mergeRecords(record, delta)
-    if (crowded(merged, record) && !this.#mayCrowd(from, write, merged)) return 'too-many-siblings'
-    const limit = this.#limitOf({ peer: from, as: 'own' }, write.key, row, merged, listener)
+    if (exceedsPutLimits(merged, record) && !this.#mayExceedPutLimits(from, write, merged))
+      return 'too-many-siblings'
+    const limit = this.#exceededLimit({ peer: from, as: 'own' }, write.key, row, merged, listener)
     if (limit !== undefined) return limit
-    this.#noteSuperseded(write.key, record, merged)
+    this.#rememberSuperseded(write.key, record, merged)
     return storing(
       { epoch: mint.epoch, minted: mint.minted, record: merged },
       dot,
@@ -348,10 +349,14 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
   }
 
   /**
-   * A write that its device accepted offline is not refused like a put. A member's has as much room
-   * as the copies that it hands off.
+   * A write that its device accepted offline is not refused like a put. A member's has the same
+   * limits as the copies that it hands off.
    */
-  #mayCrowd(from: PeerId, { key, request, madeAtMs }: PutCall, merged: StoredRecord): boolean {
+  #mayExceedPutLimits(
+    from: PeerId,
+    { key, request, madeAtMs }: PutCall,
+    merged: StoredRecord
+  ): boolean {
     return (
       madeAtMs > 0 &&
       (this.parts.gate.isMember(from) || this.parts.reserves.takeExcess(from, key, request, merged))
@@ -372,33 +377,33 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
     const merged = mergeRecords(copy, confirmed)
     if (row === undefined && this.parts.index.keys >= this.#keysMax)
       throw new StoreError('ERR_MAX_KEYS', 'There is no room for another key.')
-    // Deletes and hidden siblings take room too.
+    // Deletes and hidden siblings count towards the limit too.
     const isFull =
       merged.siblings.length > Math.max(2 * siblingsMax, copy.siblings.length) ||
       valueBytes(merged) > Math.max(recordBytesMax, valueBytes(copy))
-    if (isFull || crowded(merged, copy))
+    if (isFull || exceedsPutLimits(merged, copy))
       throw new StoreError('ERR_TOO_MANY_SIBLINGS', 'The key has too many siblings.')
     return confirmed
   }
 
-  #noteSuperseded(key: Uint8Array, before: StoredRecord, after: StoredRecord): void {
+  #rememberSuperseded(key: Uint8Array, before: StoredRecord, after: StoredRecord): void {
     if (before === after || before.siblings.length === 0) return
     const current = new Set(after.siblings.map(({ request }) => request))
     for (const { request, dot } of before.siblings)
-      if (!current.has(request)) this.#met.set(nameOf(key, request), { request, dot })
+      if (!current.has(request)) this.#superseded.set(nameOf(key, request), { request, dot })
   }
 
   /**
    * An earlier write of this request that `writeOf` does not find. A dot outside the context is
    * from a write that failed.
    */
-  #metBefore(
+  #earlierAttempt(
     { context, siblings }: StoredRecord,
     { key, request, isUpdate }: PutCall
   ): EarlierWrite | undefined {
     const met =
       siblings.find(held => withoutValue(held.request) === withoutValue(request)) ??
-      this.#met.get(nameOf(key, request))
+      this.#superseded.get(nameOf(key, request))
     const isSame = met !== undefined && (isUpdate || met.request === request)
     return isSame && covers(context, met.dot) ? { dot: met.dot, current: undefined } : undefined
   }
@@ -439,13 +444,15 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
       return { row }
     }
     const limit =
-      record.siblings.length === 0 ? undefined : this.#limitOf(source, key, row, record, listener)
+      record.siblings.length === 0
+        ? undefined
+        : this.#exceededLimit(source, key, row, record, listener)
     if (limit !== undefined) {
       listener.refused(limit)
       return { row }
     }
-    this.#noteSuperseded(key, copy, record)
-    this.#noteSuperseded(key, theirs, record)
+    this.#rememberSuperseded(key, copy, record)
+    this.#rememberSuperseded(key, theirs, record)
     if (row !== undefined && record === row.record) return { row, operations: hints(record), then }
     // All writes of the record were deleted, and the tombstone was reaped.
     if (row === undefined && record.siblings.length === 0) {
@@ -472,7 +479,7 @@ export interface MintedWrite extends Pick<
 type Limit = 'too-many-siblings' | 'max-keys' | 'hints-full'
 
 interface WriteListener {
-  /** False if the hints for this record find no room. */
+  /** False if the hints for this record would exceed their limit. */
   takesHints?(record: StoredRecord): boolean
   /** Nothing was or will be stored. */
   refused(limit: Limit): void
@@ -592,7 +599,7 @@ function withTombstones(seen: Seen, { siblings }: StoredRecord): Seen {
 }
 
 /** True when a put would leave more than the limits allow and is not itself a reduction. */
-function crowded(after: StoredRecord, before: StoredRecord): boolean {
+function exceedsPutLimits(after: StoredRecord, before: StoredRecord): boolean {
   const values = (record: StoredRecord): number =>
     maximalSiblings(record).filter(({ value }) => value !== undefined).length
   if (after.siblings.length > siblingsMax && values(after) > Math.max(siblingsMax, values(before)))

@@ -1,5 +1,5 @@
 /**
- * This peer's copies: a row cache, and a queue of operations for each key.
+ * This peer's copies: an LRU cache of rows, and a queue of operations for each key.
  *
  * Operations that arrive while a row is read or written wait, and are then applied together. So a
  * hot key costs one row write per commit, however many writes it gets. Reads return the last
@@ -49,7 +49,7 @@ class Slot {
   writing: Writing | undefined
   /** True when the index row on disk does not match the row. */
   isMisindexed = false
-  isResting = false
+  isEvictable = false
   /** True while queued operations run. One that they queue in turn must see their result. */
   isApplying = false
   /** True while operations that drop the copy are asked again, after the store has kept it. */
@@ -127,7 +127,7 @@ export class Replica extends Machine<ReplicaParts> {
   alsoWritten: readonly BatchOperation[] = []
   readonly #slots = new InFlightMap<string, Slot>()
   /** Idle rows, least recently used first. Only these may leave the cache. */
-  readonly #resting = new Set<Slot>()
+  readonly #evictable = new Set<Slot>()
   /** Work that waits for storage, by the peer that asked for it. */
   readonly #work = new FairShare<PeerId>()
   readonly #stalled = new Set<Slot>()
@@ -175,10 +175,10 @@ export class Replica extends Machine<ReplicaParts> {
   read(key: Uint8Array, reading: RowReading): void {
     const slot = this.#slot(key)
     if (slot.loaded) {
-      this.#rest(slot)
+      this.#markUsed(slot)
       return reading.done(slot.row)
     }
-    if (!this.#admit(reading, slot.readings.length)) return this.#turnAway(slot, reading)
+    if (!this.#admit(reading, slot.readings.length)) return this.#refuseOverloaded(slot, reading)
     slot.readings = appended(slot.readings, reading)
     this.#load(slot)
   }
@@ -186,7 +186,7 @@ export class Replica extends Machine<ReplicaParts> {
   /** Queues a change of the key's row. */
   change(key: Uint8Array, operation: RowOperation): void {
     const slot = this.#slot(key)
-    if (!this.#admit(operation, slot.waiting.length)) return this.#turnAway(slot, operation)
+    if (!this.#admit(operation, slot.waiting.length)) return this.#refuseOverloaded(slot, operation)
     slot.waiting = appended(slot.waiting, operation)
     this.#advance(slot)
   }
@@ -194,7 +194,9 @@ export class Replica extends Machine<ReplicaParts> {
   /** The key's row, if it is cached and no change of it is under way. */
   idleRow(key: Uint8Array): LocalRow | undefined {
     const slot = this.#slots.get(toMapKey(key))
-    return slot?.isResting === true && !slot.isApplying && !this.isBusy(key) ? slot.row : undefined
+    return slot?.isEvictable === true && !slot.isApplying && !this.isBusy(key)
+      ? slot.row
+      : undefined
   }
 
   /**
@@ -208,7 +210,7 @@ export class Replica extends Machine<ReplicaParts> {
     slot.waiting = [operation]
     let write: RowWrite | undefined
     this.#write(slot, this.#applyInOrder(slot), made => void (write = made))
-    this.#rest(slot)
+    this.#markUsed(slot)
     return write
   }
 
@@ -242,7 +244,7 @@ export class Replica extends Machine<ReplicaParts> {
     slot.loading = false
     slot.loaded = true
     // A damaged copy counts as lost. The other owners refill it.
-    this.#hold(slot, value && unlessRefused(decodeRow, value))
+    this.#setRow(slot, value && unlessRefused(decodeRow, value))
     const isLost = value !== undefined && slot.row === undefined
     if (isLost) this.io.report({ type: 'row-damaged', storageKey: rowKey(slot.key) })
     // The row is the truth: an index row that disagrees is written again.
@@ -251,7 +253,7 @@ export class Replica extends Machine<ReplicaParts> {
     // Keys that are read once must not push out the rows in use. One in eight is cached, so a hot
     // key soon is.
     const isUncached = slot.readings[0]?.from !== undefined && ++this.#reads % 8 > 0
-    this.#leave(slot.readings)
+    this.#releaseWork(slot.readings)
     for (const reading of slot.takeReadings()) reading.done(slot.row)
     this.#advance(slot, !isUncached)
     this.#trim()
@@ -267,7 +269,7 @@ export class Replica extends Machine<ReplicaParts> {
     slot.isMisindexed = false
     this.#announce(slot, writing.row)
     const isNew = slot.row === undefined
-    this.#hold(slot, writing.row)
+    this.#setRow(slot, writing.row)
     slot.writing = undefined
     this.#settled(writing.operations)
     // A stream of new keys must not push out the rows that are in use.
@@ -300,7 +302,7 @@ export class Replica extends Machine<ReplicaParts> {
   #load(slot: Slot): void {
     if (slot.loading) return
     slot.loading = true
-    this.#rest(slot)
+    this.#markUsed(slot)
     this.io.emit({
       kind: 'read',
       keys: [rowKey(slot.key)],
@@ -314,7 +316,7 @@ export class Replica extends Machine<ReplicaParts> {
       if (slot.loaded) this.#applyWaiting(slot)
       else this.#load(slot)
     }
-    this.#rest(slot, isWanted)
+    this.#markUsed(slot, isWanted)
   }
 
   /** Applies the queued operations in order, and writes the result once. */
@@ -439,12 +441,12 @@ export class Replica extends Machine<ReplicaParts> {
   }
 
   #fail(operations: readonly (RowOperation | RowReading)[], failure: StorageFailure): void {
-    this.#leave(operations)
+    this.#releaseWork(operations)
     for (const operation of operations) operation.fail(failure)
   }
 
   #settled(operations: readonly RowOperation[]): void {
-    this.#leave(operations)
+    this.#releaseWork(operations)
     for (const operation of operations) operation.settled?.()
   }
 
@@ -462,7 +464,7 @@ export class Replica extends Machine<ReplicaParts> {
       this.io.report({ type: 'key-dropped', key: slot.key, record: slot.row.record })
   }
 
-  #hold(slot: Slot, row: LocalRow | undefined): void {
+  #setRow(slot: Slot, row: LocalRow | undefined): void {
     slot.row = row
     this.#cachedBytes -= slot.valueBytes
     slot.valueBytes = row === undefined ? 0 : valueBytes(row.record)
@@ -473,17 +475,17 @@ export class Replica extends Machine<ReplicaParts> {
    * Marks a row as the most recently used, if it is idle. Of those not wanted, one in four stays
    * until the cache is half full.
    */
-  #rest(slot: Slot, isWanted = true): void {
-    if (slot.isResting) this.#resting.delete(slot)
-    slot.isResting = !slot.loading && slot.writing === undefined && slot.waiting.length === 0
-    if (!slot.isResting) return
-    // V8 judges by the first few hundred rows. If most of those stayed, it would allocate all rows
-    // in the old generation, which costs a stream of puts a tenth of its rate.
+  #markUsed(slot: Slot, isWanted = true): void {
+    if (slot.isEvictable) this.#evictable.delete(slot)
+    slot.isEvictable = !slot.loading && slot.writing === undefined && slot.waiting.length === 0
+    if (!slot.isEvictable) return
+    // V8 decides on pretenuring by the first few hundred rows. If most of those stayed, it would
+    // allocate all rows in the old generation, which costs a stream of puts a tenth of its rate.
     if (
       isWanted ||
       this.#slots.size <= (++this.#unwanted % 4 === 0 ? rowCacheMax / 2 : allCachedRowsMax)
     )
-      this.#resting.add(slot)
+      this.#evictable.add(slot)
     else this.#forget(slot)
   }
 
@@ -495,16 +497,16 @@ export class Replica extends Machine<ReplicaParts> {
     const isWithin = (share: number): boolean =>
       this.#slots.size <= rowCacheMax * share && this.#cachedBytes <= rowCacheBytesMax * share
     if (isWithin(1)) return
-    for (const slot of this.#resting) {
+    for (const slot of this.#evictable) {
       if (isWithin(15 / 16)) return
       this.#forget(slot)
     }
   }
 
   #forget(slot: Slot): void {
-    this.#resting.delete(slot)
+    this.#evictable.delete(slot)
     this.#slots.delete(slot.mapKey)
-    this.#hold(slot, undefined)
+    this.#setRow(slot, undefined)
   }
 
   #admit(operation: Asked, queued: number): boolean {
@@ -515,12 +517,12 @@ export class Replica extends Machine<ReplicaParts> {
     return true
   }
 
-  #turnAway(slot: Slot, refused: Pick<RowOperation, 'fail'>): void {
-    this.#rest(slot)
+  #refuseOverloaded(slot: Slot, refused: Pick<RowOperation, 'fail'>): void {
+    this.#markUsed(slot)
     refused.fail('overloaded')
   }
 
-  #leave(operations: readonly Asked[]): void {
+  #releaseWork(operations: readonly Asked[]): void {
     for (const operation of operations)
       if (operation.from !== undefined) this.#work.giveBack(operation.from, workOf(operation))
   }

@@ -1,6 +1,6 @@
 /**
- * Keeps one peer from filling a limit for all: that on keys, on the siblings of a key, or on the
- * hints for a peer.
+ * Fair sharing: keeps one peer from filling a limit for all: that on keys, on the siblings of a
+ * key, or on the hints for a peer.
  *
  * The last part of each limit is a reserve for new writes. A peer may use as much of it as is still
  * free, so one alone gets half. Handoff gets none of it, because honest peers hand on a flood too.
@@ -75,7 +75,7 @@ export class Reserves extends Machine<ReservesParts> {
     return true
   }
 
-  /** True if there is room, which then counts as taken. */
+  /** True if the peer's share allows the growth, which then counts as taken. */
   take({ peer, as }: Source, key: Uint8Array, { kind, name, used, more, max }: Demand): boolean {
     const reserve = Math.floor(max * reservedShare)
     if (more <= 0 || used + more <= max - reserve) return true

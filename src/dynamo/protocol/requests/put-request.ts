@@ -20,7 +20,7 @@ import {
   waits
 } from '../partition/routing.ts'
 import { type PutCall, nothingWritten } from '../wire/messages.ts'
-import { turnsSince, type WireVersions } from '../wire/versions.ts'
+import { orderedPutsSince, type WireVersions } from '../wire/versions.ts'
 import type { CheckedPuts } from './checked-puts.ts'
 import type { PutAnswer, PutCoordinator } from './put-coordinator.ts'
 import type { RequestDependencies } from './quorum-request.ts'
@@ -138,7 +138,8 @@ export class PutRequest extends Machine<PutRequestDependencies> {
   #forwardInOrder(via: PeerId): void {
     if (this.#forwards.length > 0 && this.parts.routing.isReachable(via)) return
     // For a peer that is older or not connected, the order would be left out of the message.
-    if (this.#tried.has(via) || this.parts.wireVersions.with(via) < turnsSince) return this.#fail()
+    if (this.#tried.has(via) || this.parts.wireVersions.with(via) < orderedPutsSince)
+      return this.#fail()
     this.#tried.add(via)
     this.#forward(via)
   }

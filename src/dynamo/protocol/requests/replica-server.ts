@@ -19,7 +19,7 @@ import type { Gaps } from '../handoff/gaps.ts'
 import { Machine } from '../machine/io.ts'
 import type { LocalRow } from '../machine/storage-layout.ts'
 import { spawn } from '../machine/task.ts'
-import { isInCharge, partitionOfKey } from '../partition/routing.ts'
+import { ownsInEitherRing, partitionOfKey } from '../partition/routing.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { ReplicaFailure } from '../replica/row-operation.ts'
 import type { ValueReader } from '../replica/value-reader.ts'
@@ -172,7 +172,7 @@ export class ReplicaServer extends Machine<ReplicaServerDependencies> {
   #refusal({ key, hintFor }: MessageOf<'replicate'>): ReplicaStatus | undefined {
     const { routing } = this.parts
     const ring = routing.ring()
-    if (hintFor.length === 0) return isInCharge(routing, key) ? undefined : 'not-owner'
+    if (hintFor.length === 0) return ownsInEitherRing(routing, key) ? undefined : 'not-owner'
     if (
       !ring.isMember(routing.self) ||
       hintFor.some(target => target === routing.self || !ring.isMember(target))

@@ -352,13 +352,13 @@ export abstract class CommonPeer implements Routing {
   }
 
   membersChanged(peers: readonly PeerId[]): void {
-    const { areOtherRings, hopeful } = this.neighbourhood.update(this.view, peers)
+    const { areOtherRings, reachableAgain } = this.neighbourhood.update(this.view, peers)
     if (areOtherRings) {
       this.ringsChanged()
       for (const request of this.openRequests()) request.ringChanged?.()
       this.reviewFeeds()
     }
-    for (const peer of hopeful) this.detector.trust(peer)
+    for (const peer of reachableAgain) this.detector.trust(peer)
   }
 
   protected peerReachable(peer: PeerId): void {

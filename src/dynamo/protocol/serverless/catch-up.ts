@@ -53,7 +53,7 @@ export class CatchUp extends Machine<{ readonly routing: Routing }> {
     if (rings !== digestOfBoth(routing.rings()) || queriedAtMs === undefined) return
     this.#pending.delete(from)
     this.#completeAtMs.set(from, queriedAtMs)
-    // The other members were told to compare later, while the first one was giving.
+    // The other members were told to compare later, while the first one was the donor.
     if (!this.hasCompleted && this.isUnderWay) this.#timer.after(0)
     this.hasCompleted ||= routing.ring().isMember(from)
   }

@@ -76,7 +76,7 @@ import {
   type ValuesOf
 } from './fields.ts'
 import { digestBytes, entryBytes, packPrefixes, prefixBytes, unpackPrefixes } from './trie-lists.ts'
-import { orphansSince, turnsSince, verdictsSince } from './versions.ts'
+import { orphansSince, orderedPutsSince, verdictsSince } from './versions.ts'
 import { replicasOfAll } from '../../core/ring/full-replication.ts'
 
 const replicaStatuses = [
@@ -157,8 +157,8 @@ export const parts = {
   /** A tombstone, by the hash of its record. */
   ReapEntry: { key: key(1), hash: digest(2) },
   /**
-   * A state of a list: the sum of its records (`feed/list-sums.ts`), and a cluster time at which it
-   * had that sum.
+   * A state of a list: the hash of its records (`feed/list-sums.ts`), and a cluster time at which
+   * it had that hash.
    */
   ListState: { sum: uint(1, 2 ** 48 - 1), atMs: uint(2) },
   /** A visitor of the sender. */
@@ -193,7 +193,7 @@ export const parts = {
     dugMs: uint(2),
     record: needed(record(3))
   },
-  /** The sum of the marks of a partition's graves, modulo 2^48; 0 for none. */
+  /** The sum of the fingerprints of a partition's graves, modulo 2^48; 0 for none. */
   GraveSum: { partition: uint(1, partitionsMax - 1), sum: uint(2) },
   /** Locks a peer out. */
   Revocation: {
@@ -327,11 +327,14 @@ export const messages = {
      * has replaced.
      */
     series: { ...list(hex<RequestId>(12, identifierBytes.request), seriesMax), since: 2 },
-    /** The name by which later puts of the sender follow this one; absent if none will. */
-    turn: { ...optionalHex(13, 8), since: turnsSince },
-    /** The put is tried only when the puts with these turns have been acknowledged here. */
-    after: { ...list(hex(14, 8), turnsBeforeMax), since: turnsSince },
-    /** On whose behalf a member writes, for the application's notes. A client's is ignored. */
+    /** The sequence id by which later puts of the sender follow this one; absent if none will. */
+    turn: { ...optionalHex(13, 8), since: orderedPutsSince },
+    /** The put is tried only when the puts with these sequence ids have been acknowledged here. */
+    after: { ...list(hex(14, 8), turnsBeforeMax), since: orderedPutsSince },
+    /**
+     * On whose behalf a member writes, for the application's change events and history. A client's
+     * is ignored.
+     */
     author: { ...optionalBytes(15, authorBytesMax), since: verdictsSince }
   }),
   'put-result': message(2, 'asked', {
@@ -465,7 +468,7 @@ export const messages = {
     status: word(2, replicaStatuses),
     /** The sender reaches no other owner, or has found one ahead. */
     mayLag: bool(3),
-    /** The sum that the page begins at. */
+    /** The hash of the state that the page begins at. */
     from: uint(4),
     /** The state that the page leads to. Absent: the sender has had no state of the cursor. */
     state: listState(5),
@@ -478,9 +481,9 @@ export const messages = {
     last: optionalBytes(7, keyBytesMax),
     /** The reader has caught up. Only then do the next two fields count. */
     isEnd: bool(8),
-    /** Live pages follow this version of the list; 0 when there was no room for a lease. */
+    /** Live pages follow this version of the list; 0 when no lease was granted. */
     version: uint(9),
-    /** The sum over the list's visible values. */
+    /** The checksum over the list's visible values. */
     check: uint(10),
     /** The earlier owners of the partition were evicted before they had handed it over. */
     isOrphaned: { ...bool(11), since: orphansSince }
@@ -513,8 +516,8 @@ export const messages = {
     copies: list(keyCopy(3))
   }),
   /**
-   * The sender's Merkle sums at some prefixes. It asks where the receiver differs, before it hands
-   * off copies.
+   * The sender's Merkle hashes at some prefixes. It asks where the receiver differs, before it
+   * hands off copies.
    */
   compare: message(
     11,
@@ -574,13 +577,13 @@ export const messages = {
   /** The tombstones that the sender holds, or has dropped. */
   reaped: message(16, 'asked', tombstones),
   /**
-   * The sums of the sender's graves. The receiver fetches those that it lacks of its own
+   * The hashes of the sender's graves. The receiver fetches those that it lacks of its own
    * partitions.
    */
   'compare-graves': message(120, 'member', { id: id(), sums: graveSums }),
   'compared-graves': message(121, 'asked', {
     id: id(),
-    /** The sender's own sums, where it has other graves. */
+    /** The sender's own hashes, where it has other graves. */
     sums: graveSums,
     /** Partitions that the sender does not own, or of which it may lack graves. */
     lacking: partitionSet(3)
@@ -593,7 +596,7 @@ export const messages = {
     after: bytes(3, 32),
     /** The key of the page's last row; empty: to the end. */
     until: bytes(4, 32),
-    /** The marks of the graves of this page that the sender has, 6 bytes each. */
+    /** The fingerprints of the graves of this page that the sender has, 6 bytes each. */
     known: bytes(5, 6 * graveBatchMax, 6)
   }),
   'fetched-graves': message(123, 'asked', {
@@ -669,7 +672,7 @@ export const messages = {
   'flush-backup': message(150, 'anyone', { id: id() }),
   /** The sender's continuous backup has all its commits, or counts as away, or it has none. */
   'flushed-backup': message(151, 'asked', { id: id() }),
-  /** News of who may get in. Of a client, only its ticket counts. */
+  /** Updates of tickets and revocations. Of a client, only its ticket counts. */
   tickets: message(21, 'anyone', {
     /** Replaces the one in the sender's hello. */
     ticket: bytes(1, ticketBytesMax),
@@ -850,14 +853,14 @@ export function fetchOf(
   }
 }
 
-export function ticketsOf(news: Partial<Of<'tickets'>>): MessageOf<'tickets'> {
+export function ticketsOf(update: Partial<Of<'tickets'>>): MessageOf<'tickets'> {
   return {
     type: 'tickets',
     ticket: new Uint8Array(),
     revocations: [],
     digests: new Uint8Array(),
     isAnswer: false,
-    ...news
+    ...update
   }
 }
 
@@ -900,12 +903,12 @@ function isBranchCount(count: number): boolean {
 
 function isCover(covers: Uint8Array): boolean {
   const count = 2 ** (covers[0] ?? 0)
-  const spare = covers.length === 2 ? (covers[1] ?? 0) >> count : 0
+  const unusedBits = covers.length === 2 ? (covers[1] ?? 0) >> count : 0
   return (
     count > 1 &&
     isBranchCount(count) &&
     covers.length === 1 + Math.ceil(count / 8) &&
-    (count >= 8 || spare === 0)
+    (count >= 8 || unusedBits === 0)
   )
 }
 

@@ -17,7 +17,7 @@ import type { PeerId } from '../../core/identifiers.ts'
 export const protocolVersions = { min: 2, max: 5 } as const
 
 /** The version from which a coordinator keeps the order of puts that have sequence numbers. */
-export const turnsSince = 3
+export const orderedPutsSince = 3
 
 /** The version from which a client reads the members in a server's hello. */
 export const helloMembersSince = 3

@@ -1,4 +1,4 @@
-/** Checks what a ticket is to say, and signs it. */
+/** Issues a ticket: validates its terms, and signs it. */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { sha256 } from '../../../dynamo/core/bytes/hash.ts'
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
@@ -29,7 +29,7 @@ export function issuedTicket(
     'lifetimeMs',
     'fitsOlderPages'
   ])
-  const need = (holds: boolean, problem: string): void =>
+  const check = (holds: boolean, problem: string): void =>
     holds ? undefined : reader.problem('ERR_OPTIONS', problem)
   const [pasted, named = 'client', grants = []] = ['peerId', 'role', 'grants'].map(name =>
     reader.get(name)
@@ -37,21 +37,21 @@ export function issuedTicket(
   const peer = typeof pasted === 'string' ? pasted.trim() : pasted
   const role = roles.find(each => each === named) ?? 'client'
   const isClient = role === 'client'
-  need(role === named, `role must be one of ${roles.join(', ')}`)
-  need(reader.get('cluster') !== undefined, 'cluster is missing')
-  need(
+  check(role === named, `role must be one of ${roles.join(', ')}`)
+  check(reader.get('cluster') !== undefined, 'cluster is missing')
+  check(
     typeof peer === 'string' && isPeerId(peer),
     'peerId must be the whole id of the peer that asks'
   )
-  need(
+  check(
     Array.isArray(grants) && grants.length <= grantsMax,
     `grants must be an array of at most ${grantsMax}`
   )
-  need(
+  check(
     isClient || reader.get('grants') === undefined,
     'grants are for clients: other roles may read and write every key'
   )
-  need(isClient || reader.get('limits') === undefined, 'limits are for clients')
+  check(isClient || reader.get('limits') === undefined, 'limits are for clients')
   const cluster = reader.text('cluster', '', nameBytesMax)
   const lifetimeMs = reader.integer(
     'lifetimeMs',

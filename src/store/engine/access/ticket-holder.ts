@@ -1,7 +1,7 @@
 /**
- * This peer's ticket in a cluster with an authority. It is fetched at the start and when half of
- * its time is left. The last one is stored, so a peer that starts offline knows its role and
- * grants.
+ * Token refresh for a cluster with an authority. This peer's ticket is fetched at the start and
+ * when half of its time is left. The last one is stored, so a peer that starts offline knows its
+ * role and grants.
  *
  * Tabs that share the peer each have a `ticket` function, and their logins may differ. A valid
  * ticket with all rights of the held one is taken from any tab, and so is whatever `renewTicket()`
@@ -316,7 +316,7 @@ export class TicketHolder {
     const taken = this.#taken
     const isOver = (): boolean => this.#taken !== taken
     // While the held ticket is valid, a slow usual tab gets as much time as if it were alone.
-    const mayDo = (tab: string, { ticket }: Answer): boolean =>
+    const isAcceptable = (tab: string, { ticket }: Answer): boolean =>
       ticket !== undefined && (tab === usualTab || !this.#isValid(this.held))
     await askTabs(
       {
@@ -324,18 +324,22 @@ export class TicketHolder {
         sources: this.#sources,
         ask: tab => this.#ask(tab),
         isOver,
-        mayDo
+        isAcceptable
       },
       usualTab,
       answers
     )
     if (isOver()) return
-    const judged = (ticket: HeldTicket | undefined): (HeldTicket & Candidate) | undefined =>
+    const asCandidate = (ticket: HeldTicket | undefined): (HeldTicket & Candidate) | undefined =>
       ticket && { ...ticket, isValid: this.#isValid(ticket) }
     const others = [...answers].flatMap(([tab, { ticket }]) =>
-      tab === usualTab ? [] : (judged(ticket) ?? [])
+      tab === usualTab ? [] : (asCandidate(ticket) ?? [])
     )
-    const best = nextBest(judged(this.held), judged(answers.get(usualTab)?.ticket), others)
+    const best = nextBest(
+      asCandidate(this.held),
+      asCandidate(answers.get(usualTab)?.ticket),
+      others
+    )
     if (best !== undefined) return this.#take(best)
     const failed = [...answers.values()].find(({ ticket }) => ticket === undefined)
     throw failed === undefined

@@ -52,12 +52,13 @@ interface Round<Answer> {
   /** True once a ticket has been taken, so that no further answer is needed. */
   isOver(): boolean
   /** True if this answer may be taken when no better one comes. */
-  mayDo(tab: string, answer: Answer): boolean
+  isAcceptable(tab: string, answer: Answer): boolean
 }
 
 /**
- * Asks `firstTab`, and then all others, also those that open meanwhile. A tab that is slow or
- * silent holds up no other. It fills `answers`, and skips the tabs that have one there already.
+ * A hedged request: asks `firstTab`, and then all others, also those that open meanwhile. A tab
+ * that is slow or silent holds up no other. It fills `answers`, and skips the tabs that have one
+ * there already.
  */
 export async function askTabs<Answer>(
   round: Round<Answer>,
@@ -72,7 +73,8 @@ export async function askTabs<Answer>(
     asked.add(tab)
     const answer = await round.ask(tab)
     answers.set(tab, answer)
-    if (round.mayDo(tab, answer)) untilMs = Math.min(untilMs, clock.monotonicMs() + betterWaitMs)
+    if (round.isAcceptable(tab, answer))
+      untilMs = Math.min(untilMs, clock.monotonicMs() + betterWaitMs)
     wake()
   }
   const nextAnswer = (): Promise<void> => within(clock, firstAloneMs, done => (wake = done))

@@ -1,14 +1,14 @@
 /**
  * A ticket as applications pass it around: base64url. That of a replica or operator is followed by
  * a dot and the key that seals contexts. This key never goes on the wire, so clients and visitors
- * cannot forge a context that a replica would believe.
+ * cannot forge a context that a replica would trust.
  */
 import { fromBase64Url, toBase64Url } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import { readTicket, termsOf, ticketBytesMax } from '../../../dynamo/core/members/ticket.ts'
 import { bareToken } from '../../../dynamo/core/text/pasted-text.ts'
 
-/** Room for comments and line breaks around the longest ticket. */
+/** Allows for comments and line breaks around the longest ticket. */
 const pastedLengthMax = 3 * ticketBytesMax
 /** The first byte of every ticket: field 1, a number. */
 const ROLE_TAG = 0x08
@@ -34,14 +34,14 @@ export function parseTicketText(text: unknown): TicketParts {
   if (ticket === undefined || role === undefined || !isWhole)
     throw new StoreError(
       'ERR_NOT_ADMITTED',
-      `This is not a ticket: ${flawOf(bare, ticket)}. ` +
+      `This is not a ticket: ${problemOf(bare, ticket)}. ` +
         'Pass the text that issueTicket or "dynamesh ticket" made.'
     )
   return { ticket, contextKey }
 }
 
 /** The text is not quoted: it may hold the key that seals contexts. */
-function flawOf(bare: string | undefined, ticket: Uint8Array | undefined): string {
+function problemOf(bare: string | undefined, ticket: Uint8Array | undefined): string {
   if (bare === undefined) return 'it is no text, or far too long'
   if (bare === '') return 'it is empty, or has only comments'
   if (bare.startsWith('dynamesh-key-')) return 'it is the key of a cluster'

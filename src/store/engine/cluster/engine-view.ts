@@ -1,4 +1,7 @@
-/** The engine's side of `store/extension/hooks.ts`. */
+/**
+ * What extensions, such as the app framework, may see of a running engine.
+ * `store/extension/hooks.ts` declares it.
+ */
 import { verdictsSince } from '../../../dynamo/protocol/wire/versions.ts'
 import { valueBytesMax } from '../../../dynamo/core/limits.ts'
 import type { EngineView } from '../../extension/hooks.ts'

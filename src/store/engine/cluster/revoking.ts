@@ -76,7 +76,10 @@ export async function expireTickets(
   return { peerId, confirmed, warnings: [] }
 }
 
-/** Publishes a note in a step of the protocol. Resolves to true once another member has it. */
+/**
+ * Publishes a signed statement in a step of the protocol. Resolves to true once another member has
+ * it.
+ */
 async function published(
   { ringPeer, calls, driver }: MemberRun,
   signal: AbortSignal | undefined,

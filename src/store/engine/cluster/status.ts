@@ -35,7 +35,7 @@ export interface Unsent {
 }
 
 /** The part of a status that a single run does not know. */
-interface Life extends Pick<PeerStatus, 'startedEmpty' | 'networkCut'> {
+interface LifecycleStatus extends Pick<PeerStatus, 'startedEmpty' | 'networkCut'> {
   readonly phase: 'running' | 'storage-lost' | 'stopped'
 }
 
@@ -45,7 +45,7 @@ const noMoves = { give: nothingMoves, take: nothingMoves } as const
 export function statusOf(
   run: Run,
   unsent: Unsent,
-  { phase, startedEmpty, networkCut }: Life
+  { phase, startedEmpty, networkCut }: LifecycleStatus
 ): PeerStatus {
   const { ringPeer, network, storage, options, connectivity, tickets, protocol } = run
   return {

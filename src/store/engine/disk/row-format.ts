@@ -34,8 +34,8 @@ export const formatKeys: readonly Uint8Array[] = [
 ]
 
 /**
- * Formats 1 and 2 do not store their number. The first is known by its spare rows, which a later
- * release leaves alone until it migrates.
+ * Formats 1 and 2 do not store their number. The first is known by the keys of its duplicated meta
+ * rows, which a later release leaves alone until it migrates.
  *
  * @throws `ERR_STORE_VERSION` for a later format
  */
@@ -88,7 +88,9 @@ async function beginsWithFirstFormat(storage: Storage): Promise<boolean> {
     () => undefined
   )) {
     const reader = new Reader(value)
-    const [, , tag] = [reader.varint(), reader.varint(), reader.varint()]
+    reader.varint() // the tag of the epoch
+    reader.varint() // the epoch
+    const tag = reader.varint()
     return tag === RECORD_IN_FIELD_2
   }
   return false

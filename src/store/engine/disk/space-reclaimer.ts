@@ -13,7 +13,7 @@ import type { Storage } from '../../../dynamo/ports/storage.ts'
 /** Time without drops before compaction starts. */
 const quietMs = 5000
 /** Pause between ranges, as a multiple of the time that the last range took. */
-const restShare = 3
+const pauseFactor = 3
 
 export class SpaceReclaimer {
   readonly #storage: Pick<Storage, 'reclaim'>
@@ -52,7 +52,7 @@ export class SpaceReclaimer {
     try {
       const next = await this.#storage.reclaim?.(after, reclaimStretchRows)
       if (next === undefined) return this.#end()
-      const restMs = (this.#clock.monotonicMs() - sinceMs) * restShare
+      const restMs = (this.#clock.monotonicMs() - sinceMs) * pauseFactor
       this.#cancel = this.#clock.schedule(restMs, () => void this.#run(next))
     } catch {
       this.#isRunning = false

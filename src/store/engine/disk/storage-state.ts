@@ -140,16 +140,16 @@ export async function loadStorageState(
   const description = utf8(
     JSON.stringify([configuration.cluster, configuration.partitions, configuration.replicas])
   )
-  const { format, ticketKeys, ...marks } = await loadMarks(storage)
+  const { format, ticketKeys, ...marks } = await loadMetadata(storage)
   await migrateFrom(format, storage, {
     description,
     checkCluster: stored => checkCluster(stored, configuration),
     logger,
     advanced
   })
-  const seed = await loadTwice(storage, seedKeys, made, remembered?.seed)
-  const cluster = await loadTwice(storage, clusterKeys, made, remembered && description)
-  const { memory, made: minted } = await loadMemory(storage, random, found)
+  const seed = await loadDuplicated(storage, seedKeys, made, remembered?.seed)
+  const cluster = await loadDuplicated(storage, clusterKeys, made, remembered && description)
+  const { memory, made: minted } = await loadBookkeeping(storage, random, found)
   made.push(...minted)
   const keepTwice = (keys: TwoKeys, value: Uint8Array): Uint8Array => {
     made.push(...rowsOf(keys, value))
@@ -171,8 +171,8 @@ export async function loadStorageState(
     ...memory,
     ...marks,
     view,
-    revocationRows: await loadNotes(storage, revocationKey(), configuration, found),
-    cutoffRows: await loadNotes(storage, cutoffKey(), configuration, found),
+    revocationRows: await loadStatements(storage, revocationKey(), configuration, found),
+    cutoffRows: await loadStatements(storage, cutoffKey(), configuration, found),
     hintRows: await collect(intactRows(storage, { prefix: prefixes.hint }, found)),
     damagedRows
   }
@@ -183,7 +183,7 @@ export async function loadStorageState(
   return { ...state, sums: await storedSums(storage) }
 }
 
-/** A storage that has become full must start again, but a new one must have room. */
+/** A storage that has become full must start again, but a new one must have free space. */
 async function writeAtStart(
   storage: Storage,
   rows: readonly StorageOperation[],
@@ -198,8 +198,8 @@ async function writeAtStart(
  */
 export async function ensureSeed(storage: Storage, random: Random): Promise<Uint8Array> {
   // A later format is refused: it may keep its key pair elsewhere.
-  const { format } = await loadMarks(storage)
-  const stored = await loadTwice(
+  const { format } = await loadMetadata(storage)
+  const stored = await loadDuplicated(
     storage,
     format === 1 ? [metaKey('seed'), firstFormatSpareKey('seed')] : seedKeys,
     [],
@@ -249,7 +249,7 @@ export async function describeStorage(
     for await (const _row of intactRows(storage, { prefix }, () => undefined)) rows += 1
     return rows
   }
-  // The spares come first: during a migration the cluster's own row has a notice for earlier
+  // The second copies come first: during a migration the cluster's own row has a notice for earlier
   // releases.
   const fixed = (name: string): Promise<Uint8Array | undefined> =>
     firstIntact(storage, [spareKey(name), firstFormatSpareKey(name), metaKey(name)])
@@ -279,7 +279,7 @@ function rowsOf(keys: TwoKeys, value: Uint8Array): readonly StorageOperation[] {
  * Loads a value stored in two rows, or uses `remembered` if neither is readable. Adds rewrites of
  * missing or damaged rows to `made`.
  */
-async function loadTwice(
+async function loadDuplicated(
   storage: Storage,
   keys: TwoKeys,
   made: StorageOperation[],
@@ -312,7 +312,7 @@ type Memory = Pick<
 >
 
 /** Loads the replica's bookkeeping. Discards all of it if any part was lost. */
-async function loadMemory(
+async function loadBookkeeping(
   storage: Storage,
   random: Random,
   damaged: (key: Uint8Array) => void
@@ -325,23 +325,23 @@ async function loadMemory(
     replica === 'damaged' ||
     lease === 'damaged' ||
     settled === 'damaged'
-  const contactRow = unless(contact)
-  if (replica === undefined && !isLost) return newMemory(random, undefined, contactRow)
+  const contactRow = unlessDamaged(contact)
+  if (replica === undefined && !isLost) return newBookkeeping(random, undefined, contactRow)
   if (isLost || replica === undefined)
-    return newMemory(random, await firstEpochBehindCopies(storage, damaged), contactRow)
+    return newBookkeeping(random, await firstEpochBehindCopies(storage, damaged), contactRow)
   const memory: Memory = {
     replica: textOf(replica) as ReplicaId,
     epochLease: lease === undefined ? 1 : decodeNumber(lease),
     settledRing: settled === undefined ? '' : textOf(settled),
     contactRow,
     // The original may have gone on minting dots under that id.
-    mintingId: storage.mayBeCopy?.() === true ? undefined : unless(mintingId)
+    mintingId: storage.mayBeCopy?.() === true ? undefined : unlessDamaged(mintingId)
   }
   return { memory, made: [] }
 }
 
 /** A new replica id. Its rows are durable before anything is written under it. */
-function newMemory(
+function newBookkeeping(
   random: Random,
   firstEpoch: number | undefined,
   contactRow: Uint8Array | undefined
@@ -392,7 +392,7 @@ function epochOf(value: Uint8Array): number {
 }
 
 /** A row, or nothing where it is damaged. */
-function unless(row: Uint8Array | 'damaged' | undefined): Uint8Array | undefined {
+function unlessDamaged(row: Uint8Array | 'damaged' | undefined): Uint8Array | undefined {
   return row === 'damaged' ? undefined : row
 }
 
@@ -423,13 +423,13 @@ export function parseDescription(stored: Uint8Array): readonly unknown[] {
 }
 
 /** What a few small rows say about the whole storage. */
-interface Marks extends Pick<StorageState, 'unreceivedRow' | 'unsharedRow'> {
+interface StorageMetadata extends Pick<StorageState, 'unreceivedRow' | 'unsharedRow'> {
   readonly format: number
   readonly ticketKeys: Uint8Array | undefined
   readonly hasExpiries: boolean
 }
 
-async function loadMarks(storage: Storage): Promise<Marks> {
+async function loadMetadata(storage: Storage): Promise<StorageMetadata> {
   const keys = [keysKey, expiryMark.key, unreceivedKey, unsharedKey, ...formatKeys]
   const damaged: Uint8Array[] = []
   const values = await intactValues(storage, keys, key => void damaged.push(key))
@@ -438,9 +438,9 @@ async function loadMarks(storage: Storage): Promise<Marks> {
   )
   return {
     format: await formatOf(storage, formatRows),
-    ticketKeys: unless(ticketKeys),
+    ticketKeys: unlessDamaged(ticketKeys),
     hasExpiries: expiry !== undefined,
-    unreceivedRow: unless(unreceived),
+    unreceivedRow: unlessDamaged(unreceived),
     unsharedRow: unshared === 'damaged' ? new Uint8Array(0) : unshared
   }
 }
@@ -490,8 +490,8 @@ function memberRows(view: MembershipView | undefined): readonly StorageOperation
   }))
 }
 
-/** An operator's notes about peers. An open cluster has none. */
-async function loadNotes(
+/** An operator's signed statements: revocations or cutoffs. An open cluster has none. */
+async function loadStatements(
   storage: Storage,
   prefix: Uint8Array,
   { keys = [] }: ClusterConfiguration,

@@ -48,7 +48,7 @@ export async function ensureIndexed(storage: Storage, load: LoadDerivedRows): Pr
   await writer.flush()
 }
 
-/** Loads the stored partition sums. */
+/** Loads the stored Merkle hashes of the partitions. */
 export async function storedSums(storage: Storage): Promise<StoredSums> {
   const damaged: Uint8Array[] = []
   const rows: StorageRow[] = []

@@ -1,6 +1,6 @@
 /**
- * Takes what a backup holds beside copies: revocations and graves. Both go to the other members by
- * the protocol's usual ways.
+ * Restores what a backup holds beside copies: revocations and graves. Both go to the other members
+ * by the protocol's usual ways.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { all, spawn, type Task } from '../../../dynamo/protocol/machine/task.ts'
@@ -10,7 +10,7 @@ import type { Grave, KeyCopy, Revocation } from '../../../dynamo/protocol/wire/m
 import { pause } from '../../support/pause.ts'
 import type { MemberRun } from './run.ts'
 
-const lookEveryMs = 20
+const pollEveryMs = 20
 
 export async function restoreRevocations(
   run: MemberRun,
@@ -44,15 +44,15 @@ export async function gravesDelivered(
 ): Promise<void> {
   const isOwed = (): boolean =>
     otherMembers(ringPeer).some(member => ringPeer.graveExchange.owes(member))
-  for (let waitedMs = 0; waitedMs < options.timeoutMs; waitedMs += lookEveryMs) {
+  for (let waitedMs = 0; waitedMs < options.timeoutMs; waitedMs += pollEveryMs) {
     if (signal?.aborted === true || driver.step(isOwed) !== true) return
-    await pause(clock, lookEveryMs)
+    await pause(clock, pollEveryMs)
   }
 }
 
 /**
- * The copies, in which each value that the owners have buried is a new write. Only so can it come
- * back.
+ * The copies, in which each value that the owners have buried is a new write. A grave would drop it
+ * otherwise.
  */
 export async function unburied(
   run: MemberRun,

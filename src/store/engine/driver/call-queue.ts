@@ -21,16 +21,16 @@ export interface QueuedCall {
   /** Memory held by the call. */
   readonly bytes: number
   readonly timeoutMs: number
-  /** True if its time counts from the last call that was served before it left the queue. */
-  readonly isPatient?: boolean | undefined
+  /** True if its timeout counts from the last call that was served before it left the queue. */
+  readonly hasIdleTimeout?: boolean | undefined
   /** Starts the call, which has used `waitedMs` of its time in the queue. */
   begin(waitedMs: number): void
   /** Refuses the call: it timed out, or the queue is full. */
   refuse(isLate: boolean): void
 }
 
-/** A call's place in the queue. Not a literal, for the reason given in `calls.ts`. */
-export class Place {
+/** A call's entry in the queue. Not a literal, for the reason given in `calls.ts`. */
+export class QueueEntry {
   readonly number: number
   readonly call: QueuedCall
   state: 'waiting' | 'begun' | 'over' = 'waiting'
@@ -46,7 +46,7 @@ export class Place {
 /** Bytes that count as much as a call. */
 const callBytes = 16_384
 /** Concurrency limit until latencies are known. */
-const atFirst = 64
+const initialConcurrency = 64
 /** Latency above the recent minimum that signals overload. */
 const slowerByMs = 400
 /**
@@ -56,32 +56,32 @@ const busyMs = 1000
 /** How long the quickest call is remembered at least. */
 const recentMs = 60_000
 /** Interval between checks for timed-out calls. */
-const lookMs = 50
+const sweepEveryMs = 50
 
 export class CallQueue {
   readonly #clock: Clock
   /** Oldest first, starting at `#first`. Calls that have ended are skipped. */
-  #waiting: Place[] = []
+  #waiting: QueueEntry[] = []
   #first = 0
   #waitingCount = 0
   /** Running calls, oldest first. */
-  readonly #begun = new InFlightMap<number, Place>()
-  #places = 0
+  readonly #begun = new InFlightMap<number, QueueEntry>()
+  #entries = 0
   #work = 0
   #bytes = 0
-  #atOnce = atFirst
+  #concurrency = initialConcurrency
   #isNewestNext = true
   #reducedMs = Number.NEGATIVE_INFINITY
   #servedMs = Number.NEGATIVE_INFINITY
   /** Typical recent latency. */
   #usualMs = 0
   readonly #quickest = {
-    read: new Quickest(),
-    range: new Quickest(),
-    write: new Quickest(),
-    other: new Quickest()
+    read: new MinimumLatency(),
+    range: new MinimumLatency(),
+    write: new MinimumLatency(),
+    other: new MinimumLatency()
   }
-  #isLooking = false
+  #isSweepScheduled = false
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -94,143 +94,146 @@ export class CallQueue {
 
   /** The current concurrency limit. */
   get atOnce(): number {
-    return Math.floor(this.#atOnce)
+    return Math.floor(this.#concurrency)
   }
 
-  /** Makes room for `bytes` by refusing the oldest queued calls; false if that is not enough. */
-  hasRoom(bytes: number): boolean {
+  /**
+   * Frees capacity for `bytes` by refusing the oldest queued calls; false if that is not enough.
+   */
+  ensureCapacity(bytes: number): boolean {
     while (this.#bytes + bytes > requestBytesInFlightMax) if (!this.refuseOldest()) return false
     return true
   }
 
   /** False if the queue is empty. */
   refuseOldest(): boolean {
-    const place = this.#take(false)
-    if (place !== undefined) this.#refuse(place, false)
-    return place !== undefined
+    const entry = this.#take(false)
+    if (entry !== undefined) this.#refuse(entry, false)
+    return entry !== undefined
   }
 
-  place(call: QueuedCall): Place {
-    return new Place(++this.#places, call, this.#clock.monotonicMs())
+  entry(call: QueuedCall): QueueEntry {
+    return new QueueEntry(++this.#entries, call, this.#clock.monotonicMs())
   }
 
   /** Begins a call now or later, or refuses it when it times out. {@link leave} must follow. */
-  join(place: Place): void {
-    this.#bytes += place.call.bytes
-    this.#waiting.push(place)
+  join(entry: QueueEntry): void {
+    this.#bytes += entry.call.bytes
+    this.#waiting.push(entry)
     this.#waitingCount += 1
-    this.#next(place.sinceMs)
+    this.#next(entry.sinceMs)
   }
 
   /**
    * Removes a call that has ended, whether or not it ran. The latency of served calls adjusts the
    * concurrency limit.
    */
-  leave(place: Place, isServed: boolean): void {
-    const { state, call, sinceMs } = place
+  leave(entry: QueueEntry, isServed: boolean): void {
+    const { state, call, sinceMs } = entry
     if (state === 'over') return
-    place.state = 'over'
+    entry.state = 'over'
     this.#bytes -= call.bytes
     if (state === 'waiting') this.#waitingCount -= 1
     else {
       const nowMs = this.#clock.monotonicMs()
       if (isServed) this.#servedMs = nowMs
-      if (isServed && call.bytes <= callBytes) this.#learn(nowMs, call.kind, nowMs - sinceMs)
-      this.#makeWay(place)
+      if (isServed && call.bytes <= callBytes)
+        this.#adjustConcurrency(nowMs, call.kind, nowMs - sinceMs)
+      this.#makeWay(entry)
       this.#next(nowMs)
     }
   }
 
-  /** Begins calls while there is room. */
+  /** Begins calls up to the concurrency limit. */
   #next(nowMs: number): void {
-    for (let place = this.#begun.oldest; place !== undefined; place = this.#begun.oldest) {
-      if (nowMs - place.sinceMs < busyMs) break
-      this.#makeWay(place)
+    for (let entry = this.#begun.oldest; entry !== undefined; entry = this.#begun.oldest) {
+      if (nowMs - entry.sinceMs < busyMs) break
+      this.#makeWay(entry)
     }
-    while (this.#work < this.#atOnce) {
-      const place = this.#take(this.#isNewestNext)
-      if (place === undefined) break
+    while (this.#work < this.#concurrency) {
+      const entry = this.#take(this.#isNewestNext)
+      if (entry === undefined) break
       this.#isNewestNext = !this.#isNewestNext
-      if (this.#isLate(place, nowMs)) this.#refuse(place, true)
-      else this.#begin(place, nowMs)
+      if (this.#isLate(entry, nowMs)) this.#refuse(entry, true)
+      else this.#begin(entry, nowMs)
     }
-    if (this.#waitingCount > 0 && !this.#isLooking) {
-      this.#isLooking = true
-      this.#clock.schedule(lookMs, () => this.#look())
+    if (this.#waitingCount > 0 && !this.#isSweepScheduled) {
+      this.#isSweepScheduled = true
+      this.#clock.schedule(sweepEveryMs, () => this.#sweep())
     }
   }
 
-  #begin(place: Place, nowMs: number): void {
-    const waitedMs = this.#waitedMs(place, nowMs)
-    place.state = 'begun'
-    place.sinceMs = nowMs
+  #begin(entry: QueueEntry, nowMs: number): void {
+    const waitedMs = this.#waitedMs(entry, nowMs)
+    entry.state = 'begun'
+    entry.sinceMs = nowMs
     this.#waitingCount -= 1
-    this.#begun.set(place.number, place)
-    this.#work += workOf(place)
-    place.call.begin(waitedMs)
+    this.#begun.set(entry.number, entry)
+    this.#work += workOf(entry)
+    entry.call.begin(waitedMs)
   }
 
-  #makeWay(place: Place): void {
-    if (this.#begun.delete(place.number)) this.#work -= workOf(place)
+  #makeWay(entry: QueueEntry): void {
+    if (this.#begun.delete(entry.number)) this.#work -= workOf(entry)
   }
 
   /** True for a call that has too little time left to be likely to finish. */
-  #isLate(place: Place, nowMs: number): boolean {
-    const waitedMs = this.#waitedMs(place, nowMs)
-    const { timeoutMs } = place.call
+  #isLate(entry: QueueEntry, nowMs: number): boolean {
+    const waitedMs = this.#waitedMs(entry, nowMs)
+    const { timeoutMs } = entry.call
     return waitedMs > 0 && waitedMs + Math.min(this.#usualMs, timeoutMs / 2) >= timeoutMs
   }
 
-  #waitedMs({ sinceMs, call }: Place, nowMs: number): number {
-    return nowMs - (call.isPatient === true ? Math.max(sinceMs, this.#servedMs) : sinceMs)
+  #waitedMs({ sinceMs, call }: QueueEntry, nowMs: number): number {
+    return nowMs - (call.hasIdleTimeout === true ? Math.max(sinceMs, this.#servedMs) : sinceMs)
   }
 
   /** Refuses calls that have timed out. */
-  #look(): void {
-    this.#isLooking = false
+  #sweep(): void {
+    this.#isSweepScheduled = false
     const nowMs = this.#clock.monotonicMs()
     const late = this.#waiting.filter(
-      place => place.state === 'waiting' && this.#isLate(place, nowMs)
+      entry => entry.state === 'waiting' && this.#isLate(entry, nowMs)
     )
-    for (const place of late) this.#refuse(place, true)
+    for (const entry of late) this.#refuse(entry, true)
     this.#next(nowMs)
   }
 
-  #refuse(place: Place, isLate: boolean): void {
-    this.leave(place, false)
-    place.call.refuse(isLate)
+  #refuse(entry: QueueEntry, isLate: boolean): void {
+    this.leave(entry, false)
+    entry.call.refuse(isLate)
   }
 
   /** Dequeues the newest or the oldest call. */
-  #take(isNewest: boolean): Place | undefined {
+  #take(isNewest: boolean): QueueEntry | undefined {
     while (this.#first < this.#waiting.length) {
-      const place = isNewest ? this.#waiting.pop() : this.#waiting[this.#first++]
+      const entry = isNewest ? this.#waiting.pop() : this.#waiting[this.#first++]
       if (this.#first * 2 > this.#waiting.length) {
         this.#waiting = this.#waiting.slice(this.#first)
         this.#first = 0
       }
-      if (place?.state === 'waiting') return place
+      if (entry?.state === 'waiting') return entry
     }
     return undefined
   }
 
-  #learn(nowMs: number, kind: QueuedCall['kind'], tookMs: number): void {
+  #adjustConcurrency(nowMs: number, kind: QueuedCall['kind'], tookMs: number): void {
     this.#usualMs += (tookMs - this.#usualMs) / 16
     const allowedMs = this.#quickest[kind].after(nowMs, tookMs) + slowerByMs
     if (tookMs <= allowedMs) {
       // Raise the limit only when it is in full use: otherwise it is untested.
-      if (this.#work >= this.#atOnce - 1)
-        this.#atOnce = Math.min(this.#atOnce + 4 / this.#atOnce, callsAtOnceMax)
+      if (this.#work >= this.#concurrency - 1)
+        this.#concurrency = Math.min(this.#concurrency + 4 / this.#concurrency, callsAtOnceMax)
     } else if (nowMs - this.#reducedMs >= tookMs) {
       // Calls that began before the last reduction say nothing about the new limit.
-      this.#atOnce = Math.max(this.#atOnce * 0.7, callsAtOnceMin)
+      this.#concurrency = Math.max(this.#concurrency * 0.7, callsAtOnceMin)
       this.#reducedMs = nowMs
     }
   }
 }
 
 /** The time of the quickest call of the last minute or two. */
-class Quickest {
+class MinimumLatency {
   #sinceMs = Number.NEGATIVE_INFINITY
   #beforeMs = Number.POSITIVE_INFINITY
   #ms = Number.POSITIVE_INFINITY
@@ -246,6 +249,6 @@ class Quickest {
   }
 }
 
-function workOf({ call }: Place): number {
+function workOf({ call }: QueueEntry): number {
   return 1 + call.bytes / callBytes
 }

@@ -9,7 +9,7 @@ import { requestBytesInFlightMax, requestsInFlightMax } from '../../../dynamo/co
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import type { Metrics } from '../../../dynamo/ports/metrics.ts'
 import type { CallOutcome } from '../../../dynamo/protocol/machine/effect.ts'
-import { CallQueue, type Place, type QueuedCall } from './call-queue.ts'
+import { CallQueue, type QueueEntry, type QueuedCall } from './call-queue.ts'
 
 /** The details of a call that are needed to settle it. */
 export interface CallSubject {
@@ -20,8 +20,8 @@ export interface CallSubject {
   /** Bytes of a write's key and value. */
   readonly bytes: number
   readonly timeoutMs: number
-  /** See {@link isPatient}. */
-  readonly isPatient?: boolean
+  /** See {@link hasIdleTimeout}. */
+  readonly hasIdleTimeout?: boolean
 }
 
 /**
@@ -29,7 +29,7 @@ export interface CallSubject {
  * queue is long and nothing is wrong. A server sheds load instead, and a `timeoutMs` that the call
  * names counts from the call.
  */
-export function isPatient(
+export function hasIdleTimeout(
   { durable }: { readonly durable: boolean },
   { named }: { readonly named: readonly string[] }
 ): boolean {
@@ -51,11 +51,11 @@ class Waiting implements QueuedCall {
   readonly kind: QueuedCall['kind']
   readonly bytes: number
   readonly timeoutMs: number
-  readonly isPatient: boolean
+  readonly hasIdleTimeout: boolean
   readonly request: CallSubject['request']
   readonly begin: QueuedCall['begin']
   readonly refuse: QueuedCall['refuse']
-  readonly place: Place
+  readonly entry: QueueEntry
   resolve!: (outcome: CallOutcome) => void
   reject!: (error: StoreError) => void
   release: (() => void) | undefined
@@ -70,11 +70,11 @@ class Waiting implements QueuedCall {
     this.kind = subject.kind
     this.bytes = subject.bytes
     this.timeoutMs = subject.timeoutMs
-    this.isPatient = subject.isPatient === true
+    this.hasIdleTimeout = subject.hasIdleTimeout === true
     this.request = subject.request
     this.begin = begin
     this.refuse = refuse
-    this.place = queue.place(this)
+    this.entry = queue.entry(this)
   }
 }
 
@@ -116,10 +116,10 @@ export class Calls {
   }
 
   /**
-   * Makes room for an operation. At the limit, it refuses the oldest queued call, here or in
+   * Frees capacity for an operation. At the limit, it refuses the oldest queued call, here or in
    * `others`.
    */
-  mustHaveRoom(others?: { refuseOldest(error: StoreError): boolean }): void {
+  mustHaveCapacity(others?: { refuseOldest(error: StoreError): boolean }): void {
     if (this.#operations < this.#inFlightMax || this.#queue.refuseOldest()) return
     const error = this.#overloaded(tooMany(this.#inFlightMax))
     if (others?.refuseOldest(error) !== true) throw error
@@ -133,11 +133,11 @@ export class Calls {
   /** An operation has taken one of many steps. */
   advanced(): void {
     this.steps += 1
-    this.#noteProgress()
+    this.#recordProgress()
   }
 
   ended(): void {
-    this.#noteProgress()
+    this.#recordProgress()
     this.#operations -= 1
     if (this.#operations === 0) for (const resolve of this.#idle.splice(0)) resolve()
   }
@@ -150,7 +150,7 @@ export class Calls {
     const { signal, bytes, timeoutMs } = subject
     if (signal?.aborted === true) return Promise.reject(aborted(undefined, signal))
     if (this.#closed !== undefined) return Promise.reject(ended(this.#closed, undefined))
-    if (!this.#queue.hasRoom(bytes))
+    if (!this.#queue.ensureCapacity(bytes))
       return Promise.reject(this.#overloaded(tooMany(this.#inFlightMax)))
     this.#last += 1
     const call = this.#last
@@ -180,7 +180,7 @@ export class Calls {
       waiting.reject = reject
       waiting.release = this.#listen(call, signal)
       this.#waiting.set(call, waiting)
-      this.#queue.join(waiting.place)
+      this.#queue.join(waiting.entry)
     })
   }
 
@@ -206,7 +206,7 @@ export class Calls {
     }
   }
 
-  #noteProgress(): void {
+  #recordProgress(): void {
     if (this.#idle.length > 0) this.progressMs = this.#deps.clock.monotonicMs()
   }
 
@@ -231,7 +231,7 @@ export class Calls {
     if (waiting === undefined) return undefined
     this.#waiting.delete(call)
     waiting.release?.()
-    this.#queue.leave(waiting.place, isServed)
+    this.#queue.leave(waiting.entry, isServed)
     return waiting
   }
 

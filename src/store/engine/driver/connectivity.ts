@@ -21,7 +21,7 @@ import type { PeerEventEmitter } from './peer-events.ts'
  * - `online`: the peer has a connection.
  * - `connecting`: it has none, but one may open within the time that a request would wait for it.
  * - `offline`: that time is over.
- * - `refused`: that time is over, and a peer that it dialled has turned it away.
+ * - `refused`: that time is over, and a peer that it dialled has refused it.
  */
 type ConnectivityState = 'connecting' | 'online' | 'offline' | 'refused'
 
@@ -32,11 +32,11 @@ const firstWaitMs = { device: 250, server: waits.replyMs } as const
 
 /**
  * The longest wait of an edit for a connection that is being dialled: one takes about eight round
- * trips. And how often the dials are looked at.
+ * trips. And how often the dials are polled.
  */
-const diallingMs = { longest: 4000, look: 50 } as const
+const diallingMs = { longest: 4000, poll: 50 } as const
 
-/** Events after which a starting peer looks again whether it has waited enough. */
+/** Events after which a starting peer checks again whether it has waited enough. */
 const wakeEvents = [
   'members:known',
   'member:up',
@@ -76,7 +76,7 @@ export class Connectivity {
   readonly #refusing = new Set<PeerId | undefined>()
   #added: readonly string[]
   /** When `connecting` ends; `Infinity` while the peer is `online`. */
-  #patientUntilMs = 0
+  #connectingUntilMs = 0
   #refusal: JoinRefusal | undefined
   /** True while a refusal may still fail the start. Keeps it from being reported twice. */
   #isStarting = true
@@ -85,7 +85,7 @@ export class Connectivity {
   #diallingUntilMs = 0
   /** {@link isReaching}, until the members or the connections change. */
   #isReaching: boolean | undefined
-  #cancelLook: (() => void) | undefined
+  #cancelPoll: (() => void) | undefined
   #isCut = false
   #isStopped = false
 
@@ -93,17 +93,18 @@ export class Connectivity {
   constructor(deps: ConnectivityDeps, added: readonly string[]) {
     this.#deps = deps
     this.#added = added
-    this.#bePatient()
+    this.#beginConnecting()
   }
 
   get state(): ConnectivityState {
     if (this.isOnline) return 'online'
-    if (!this.#isCut && this.#deps.clock.monotonicMs() < this.#patientUntilMs) return 'connecting'
+    if (!this.#isCut && this.#deps.clock.monotonicMs() < this.#connectingUntilMs)
+      return 'connecting'
     return this.#refusal === undefined ? 'offline' : 'refused'
   }
 
   get isOnline(): boolean {
-    return this.#patientUntilMs === Infinity
+    return this.#connectingUntilMs === Infinity
   }
 
   /** True when it is of no use to wait for other peers. */
@@ -132,16 +133,18 @@ export class Connectivity {
   }
 
   /**
-   * True when this peer knows that it reaches nobody. It is more patient than {@link isOnItsOwn}
-   * while a dial is under way, because an edit that is made to a stale copy does harm, and a read
-   * of one does not. It is also true on a link that is open and silent.
+   * True when this peer knows that it reaches nobody. It waits longer than {@link isOnItsOwn} while
+   * a dial is under way, because an edit that is made to a stale copy does harm, and a read of one
+   * does not. It is also true on a link that is open and silent.
    */
   get isOffline(): boolean {
     if (this.isReaching) return false
     const { clock, network, ringPeer } = this.#deps
     if (this.#isCut || network.obstacle?.(ringPeer.self)?.reason === 'offline') return true
     const isDialling =
-      clock.monotonicMs() < this.#diallingUntilMs && this.#refusal === undefined && this.#hasHope()
+      clock.monotonicMs() < this.#diallingUntilMs &&
+      this.#refusal === undefined &&
+      this.#hasUnfailedTarget()
     return !isDialling && this.state !== 'connecting'
   }
 
@@ -198,7 +201,7 @@ export class Connectivity {
 
   /** The network has started. The time for a first connection counts from now. */
   dialling(): void {
-    this.#bePatient()
+    this.#beginConnecting()
     this.redialling()
   }
 
@@ -208,7 +211,7 @@ export class Connectivity {
    */
   cut(isCut: boolean): void {
     this.#isCut = isCut
-    if (isCut) for (const go of this.#waiting) go()
+    if (isCut) for (const resume of this.#waiting) resume()
     this.redialling()
   }
 
@@ -230,54 +233,54 @@ export class Connectivity {
   }
 
   /**
-   * Resolves when `isSo`, which may depend on this object only, or when the signal aborts or the
+   * Resolves when `condition`, which may depend on this object only, or when the signal aborts or the
    * run ends.
    */
-  async when(isSo: () => boolean, signal: AbortSignal | undefined): Promise<void> {
-    const isOver = (): boolean => this.#isStopped || signal?.aborted === true || isSo()
+  async when(condition: () => boolean, signal: AbortSignal | undefined): Promise<void> {
+    const isOver = (): boolean => this.#isStopped || signal?.aborted === true || condition()
     if (isOver()) return
     const { promise, resolve } = Promise.withResolvers<void>()
-    const look = (): void => (isOver() ? resolve() : undefined)
-    const unsubscribe = this.onChange(look)
-    signal?.addEventListener('abort', look)
+    const poll = (): void => (isOver() ? resolve() : undefined)
+    const unsubscribe = this.onChange(poll)
+    signal?.addEventListener('abort', poll)
     await promise
     unsubscribe()
-    signal?.removeEventListener('abort', look)
+    signal?.removeEventListener('abort', poll)
   }
 
   /** The members, the connections, or who answers on them have changed. */
   changed(): void {
     this.#isReaching = undefined
     // This is called within steps of the protocol, and listeners begin steps of their own.
-    void Promise.resolve().then(() => this.#tell())
+    void Promise.resolve().then(() => this.#notify())
   }
 
   stop(): void {
     this.#isStopped = true
-    this.#tell()
+    this.#notify()
   }
 
-  #bePatient(): void {
+  #beginConnecting(): void {
     const { clock, options } = this.#deps
     if (!this.isOnline)
-      this.#patientUntilMs =
+      this.#connectingUntilMs =
         clock.monotonicMs() + firstWaitMs[options.durable ? 'server' : 'device']
   }
 
-  #tell(): void {
+  #notify(): void {
     this.#isReaching = undefined
     if (this.isOnline && this.isReaching) this.#diallingUntilMs = 0
-    this.#cancelLook?.()
-    this.#cancelLook = undefined
+    this.#cancelPoll?.()
+    this.#cancelPoll = undefined
     const { clock, options } = this.#deps
-    // The network does not report failed dials, so an undecided device looks at them.
+    // The network does not report failed dials, so an undecided device polls them.
     if (!this.#isStopped && !options.durable && !this.isReaching && !this.isOffline)
-      this.#cancelLook = clock.schedule(diallingMs.look, () => this.#tell())
+      this.#cancelPoll = clock.schedule(diallingMs.poll, () => this.#notify())
     for (const listener of [...this.#listeners]) listener()
   }
 
   /** True if some address or durable member has not failed to answer yet. */
-  #hasHope(): boolean {
+  #hasUnfailedTarget(): boolean {
     const { network, ringPeer } = this.#deps
     const servers = ringPeer.view
       .all()
@@ -300,30 +303,30 @@ export class Connectivity {
     this.#refusal = undefined
     // The connection may have closed again already.
     if (this.#deps.network.connections().length === 0) return
-    this.#patientUntilMs = Infinity
-    for (const go of this.#waiting) go()
+    this.#connectingUntilMs = Infinity
+    for (const resume of this.#waiting) resume()
     this.changed()
   }
 
   disconnected(): void {
     const { clock, network } = this.#deps
     if (network.connections().length === 0)
-      this.#patientUntilMs = clock.monotonicMs() + waits.replyMs
+      this.#connectingUntilMs = clock.monotonicMs() + waits.replyMs
     this.changed()
   }
 
   /**
-   * Records that a peer which this one dialled has refused it. Returns false for a refusal that
-   * will pass by itself.
+   * Records that a peer which this one dialled has refused it. Returns false for a transient
+   * refusal.
    */
   refused(peer: PeerId | undefined, refusal: Refusal): boolean {
     const { options, ringPeer } = this.#deps
-    const lasting = joinRefusalOf(options, peer, refusal, ringPeer.membership.record?.ticket)
-    if (lasting === undefined) return false
-    this.#refusal = lasting
+    const persistent = joinRefusalOf(options, peer, refusal, ringPeer.membership.record?.ticket)
+    if (persistent === undefined) return false
+    this.#refusal = persistent
     this.#refusing.add(peer)
     if (!this.#isStarting) this.#warn()
-    this.#deps.events.emit('join:refused', lasting)
+    this.#deps.events.emit('join:refused', persistent)
     return true
   }
 
@@ -331,11 +334,11 @@ export class Connectivity {
   async decided(): Promise<void> {
     if (this.state !== 'connecting') return
     const { clock } = this.#deps
-    let go = (): void => undefined
-    await within(clock, this.#patientUntilMs - clock.monotonicMs(), done =>
-      this.#waiting.add((go = done))
+    let resume = (): void => undefined
+    await within(clock, this.#connectingUntilMs - clock.monotonicMs(), done =>
+      this.#waiting.add((resume = done))
     )
-    this.#waiting.delete(go)
+    this.#waiting.delete(resume)
   }
 
   /**
@@ -366,7 +369,7 @@ export class Connectivity {
     onStepped.add(stepped)
     // The last copies end the wait at once. The timer is for failed dials, which are no steps.
     while (!isOver() && this.#mayGetCopies())
-      await within(clock, diallingMs.look, done => (wake = done))
+      await within(clock, diallingMs.poll, done => (wake = done))
     onStepped.delete(stepped)
   }
 
@@ -376,7 +379,7 @@ export class Connectivity {
     // The first member to answer may be a newcomer too, who has nothing yet.
     if (catchUp?.isUnderWay === true || network.mayBeIntroduced?.() === true) return true
     if (catchUp?.hasCompleted === true) return false
-    if (!ringPeer.membership.knowsMembers) return this.isOnline || this.#hasHope()
+    if (!ringPeer.membership.knowsMembers) return this.isOnline || this.#hasUnfailedTarget()
     return otherMembers(ringPeer).some(
       peer => ringPeer.isReachable(peer) || network.obstacle?.(peer) === undefined
     )

@@ -363,7 +363,7 @@ export class Driver {
     })
   }
 
-  /** Notes an error of the storage, and returns the step that tells the peer. */
+  /** Records an error of the storage, and returns the step that tells the peer. */
   #failure(error: unknown, fail: Then<StorageFailure> | undefined): Step<void> {
     const code = isStoreError(error) ? error.code : 'ERR_IO'
     this.#deps.metrics.count(`storage.failed.${code}`)

@@ -18,8 +18,8 @@ const startKey = metaKey('expiry-start')
 export const plausibleStepMs: number = 2 * 86_400_000
 
 /**
- * The wall time that an earlier start confirms, and notes this start for the next. A clock that is
- * far ahead confirms only what was due at that earlier start. Never rejects.
+ * Returns the wall time that an earlier start confirms, and records this start for the next. A
+ * clock that is far ahead confirms only what was due at that earlier start. Never rejects.
  */
 export async function confirmedByEarlierStart(storage: Storage, startMs: number): Promise<number> {
   const earlierMs = await storage

@@ -21,7 +21,7 @@ import { confirmedByEarlierStart, plausibleStepMs } from './earlier-start.ts'
 import type { Run } from './run.ts'
 
 /**
- * The pause before a due value is looked at again; the least and the longest sleep; a jump of the
+ * The pause before a due value is checked again; the least and the longest sleep; a jump of the
  * clock.
  */
 const expiryMs = {
@@ -42,7 +42,7 @@ export class Expiry {
   /** The trusted wall time less the monotonic time. */
   #offsetMs: number
   #jumpedAtMs: number | undefined
-  /** Only for the only server, once it has looked at its values. */
+  /** Only for the only server, once it has scanned its values. */
   #confirmedMs: number | undefined
   #dueMs = Infinity
   #state: 'idle' | 'sweeping' | 'stopped' = 'idle'
@@ -102,7 +102,7 @@ export class Expiry {
   }
 
   /**
-   * Returns when to look again. A due row stays until its delete has arrived here, so failures are
+   * Returns when to sweep again. A due row stays until its delete has arrived here, so failures are
    * retried.
    */
   async #sweep(): Promise<number> {

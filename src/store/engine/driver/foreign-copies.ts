@@ -15,7 +15,7 @@ import {
 } from '../../../dynamo/core/versions/record.ts'
 import { isWhole } from '../../../dynamo/core/versions/record-values.ts'
 
-const lookEveryMs = 20
+const pollEveryMs = 20
 
 const refusals = {
   ERR_QUOTA: 'The storage is full. Make room',
@@ -50,7 +50,7 @@ export async function mergeAll(
 
 /**
  * Makes a replica of a cached copy that the owners lack, unless their graves show that it was
- * deleted. Resolves to the copy, with the tombstones of those graves. If there is no room for the
+ * deleted. Resolves to the copy, with the tombstones of those graves. If there is no space for the
  * replica, the next read tries again.
  */
 export async function restoreCopy(
@@ -92,10 +92,10 @@ function* merge(
       hints: merged => [...hints.store(targets, key, merged), ...unshared.began(id)],
       refused: limit => (refusal = limit === 'max-keys' ? 'ERR_MAX_KEYS' : 'ERR_TOO_MANY_SIBLINGS'),
       settled: () => resume(refusal),
-      fail: failure =>
-        resume(
-          failure === 'full' ? 'ERR_QUOTA' : failure === 'overloaded' ? 'ERR_OVERLOADED' : 'ERR_IO'
-        )
+      fail: failure => {
+        if (failure === 'full') resume('ERR_QUOTA')
+        else resume(failure === 'overloaded' ? 'ERR_OVERLOADED' : 'ERR_IO')
+      }
     })
   )
   unshared.ended(id)
@@ -110,11 +110,8 @@ export async function delivered(
 ): Promise<void> {
   const { hints } = ringPeer
   await pause(clock, 0)
-  for (
-    let [least, stalledMs] = [Infinity, 0];
-    stalledMs < options.timeoutMs;
-    stalledMs += lookEveryMs
-  ) {
+  let least = Infinity
+  for (let stalledMs = 0; stalledMs < options.timeoutMs; stalledMs += pollEveryMs) {
     const behind = hints
       .waiting()
       .filter(
@@ -123,7 +120,10 @@ export async function delivered(
       )
     const left = behind.reduce((sum, { count }) => sum + count, 0)
     if (left === 0 || signal?.aborted === true) return
-    if (left < least) [least, stalledMs] = [left, 0]
-    await pause(clock, lookEveryMs)
+    if (left < least) {
+      least = left
+      stalledMs = 0
+    }
+    await pause(clock, pollEveryMs)
   }
 }

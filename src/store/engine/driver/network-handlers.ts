@@ -4,7 +4,7 @@ import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import { greetedPeersMax } from '../../../dynamo/core/limits.ts'
 import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
 import type { Admission } from '../../../dynamo/ports/network.ts'
-import { refusalWords } from '../../../dynamo/protocol/access/gate.ts'
+import { refusalMessages } from '../../../dynamo/protocol/access/gate.ts'
 import {
   encodeHello,
   validateHello,
@@ -14,7 +14,7 @@ import {
   type Refusal
 } from '../../../dynamo/protocol/membership/hello.ts'
 import { restoresSince } from '../../../dynamo/protocol/wire/versions.ts'
-import type { PeerHandlers } from './forwarding/parts.ts'
+import type { PeerHandlers } from './forwarding/common.ts'
 import type { HelloSeal } from './plain-hello.ts'
 import type { Run } from './run.ts'
 
@@ -46,17 +46,17 @@ export function handlers(
     reasons.take(peer)
     // A visitor's clock may be far behind, so it checks only the expiry, in its gate.
     const nowMs = ringPeer.gate.isClient ? 0 : platform.clock.wallMs()
-    const judged = validateHello(
+    const validated = validateHello(
       configuration,
       peer,
       () => seal.open(peer, hello),
       platform.verifier,
       nowMs
     )
-    if ('refusal' in judged) return { admit: false, ...judged.refusal }
+    if ('refusal' in validated) return { admit: false, ...validated.refusal }
     const refusal = ringPeer.gate.refusal(
       peer,
-      judged.greeting,
+      validated.greeting,
       platform.clock.wallMs(),
       isForwarded
     )
@@ -65,9 +65,9 @@ export function handlers(
       return { admit: false, code: refusal.code, message: refusal.message }
     }
     // Only a client learns the members this way, and only from a server.
-    const takesMembers = ringPeer.gate.isClient && judged.greeting.member.durable
-    admitted.set(peer, takesMembers ? judged.greeting : { ...judged.greeting, members: [] })
-    const { restoredAtMs: atMs, backupAgeMs = 0, lostAgesMs = [] } = judged.greeting
+    const takesMembers = ringPeer.gate.isClient && validated.greeting.member.durable
+    admitted.set(peer, takesMembers ? validated.greeting : { ...validated.greeting, members: [] })
+    const { restoredAtMs: atMs, backupAgeMs = 0, lostAgesMs = [] } = validated.greeting
     if (takesMembers && atMs !== undefined)
       connectivity.onRestore?.({
         atMs,
@@ -76,8 +76,8 @@ export function handlers(
       })
     return { admit: true }
   }
-  const restoreFor = (guest: Greeting | undefined): Partial<Greeting> => {
-    if (connectivity.ownRestore === undefined || (guest?.version ?? 0) < restoresSince) return {}
+  const restoreFor = (dialler: Greeting | undefined): Partial<Greeting> => {
+    if (connectivity.ownRestore === undefined || (dialler?.version ?? 0) < restoresSince) return {}
     const { atMs, backupAtMs, lostSpansMs = [] } = connectivity.ownRestore
     const ageOf = (timeMs: number): number =>
       Math.max(Math.ceil(platform.clock.wallMs() - timeMs), 1)
@@ -87,12 +87,12 @@ export function handlers(
       lostAgesMs: lostSpansMs.map(ageOf)
     }
   }
-  const ownHello = (guest: PeerId | undefined, isForwarded: boolean): Uint8Array => {
+  const ownHello = (dialler: PeerId | undefined, isForwarded: boolean): Uint8Array => {
     const member = ringPeer.membership.record
     const time = ringPeer.time
     if (member === undefined)
       throw new StoreError('ERR_INTERNAL', 'The peer was asked for its hello before it started.')
-    const greeting = guest !== undefined && member.durable ? admitted.get(guest) : undefined
+    const greeting = dialler !== undefined && member.durable ? admitted.get(dialler) : undefined
     // A gateway has told its client the members, but may not know of a restore.
     const members =
       greeting === undefined || isForwarded ? [] : membersFor(greeting, ringPeer.membership.shared)
@@ -107,7 +107,7 @@ export function handlers(
     )
   }
   return {
-    hello: guest => ownHello(guest, false),
+    hello: dialler => ownHello(dialler, false),
     helloForwarded: client => ownHello(client, true),
     admit: (peer, hello) => admit(peer, hello, false),
     admitForwarded: (peer, hello) => admit(peer, hello, true),
@@ -137,7 +137,7 @@ export function handlers(
     },
     refused: (peer, refusal) => {
       metrics.count('hello.refused')
-      if (refusal.by === 'other' && refusal.message === refusalWords.cutOff) tickets?.cutOff()
+      if (refusal.by === 'other' && refusal.message === refusalMessages.cutOff) tickets?.cutOff()
       else if (refusal.by === 'other' && refusal.code === 'ERR_NOT_ADMITTED') tickets?.doubt()
       // If this peer refuses members and has no other connection, the cluster has rotated its
       // secret: this peer is the one locked out.

@@ -7,7 +7,7 @@ import type { PeerId } from '../../../dynamo/core/identifiers.ts'
  * How every hello of the preview release begins: versions 1 to 1, then the cluster's name. A sealed
  * hello cannot, for it never has 8 keys.
  */
-const firstReleaseStart = Uint8Array.of(0x08, 0x01, 0x10, 0x01, 0x1a)
+const previewHelloStart = Uint8Array.of(0x08, 0x01, 0x10, 0x01, 0x1a)
 
 export interface HelloSeal {
   /** Encrypts the hello of `self`. */
@@ -34,8 +34,8 @@ export const noSeal: HelloSeal = {
  * release.
  */
 export function keysOfHello(sealed: Uint8Array): number {
-  if (equalBytes(sealed.subarray(0, firstReleaseStart.length), firstReleaseStart))
-    throw firstRelease()
+  if (equalBytes(sealed.subarray(0, previewHelloStart.length), previewHelloStart))
+    throw previewReleaseError()
   return sealed[0] ?? 0
 }
 
@@ -44,10 +44,10 @@ export function refused(why: string): StoreError {
 }
 
 /**
- * Both peers log these words, so they do not say which of the two is "this" one. They tell an
+ * Both peers log this message, so it does not say which of the two is "this" one. It tells an
  * unauthenticated peer nothing about the cluster.
  */
-function firstRelease(): StoreError {
+function previewReleaseError(): StoreError {
   return new StoreError(
     'ERR_WIRE_UNSUPPORTED',
     'One of the two peers runs release ab2b810 of dynamesh, ' +

@@ -1,6 +1,6 @@
 /**
- * What the store asks of the protocol, by name. The folders that serve callers know the protocol
- * only through this class, so its inner parts can change without them.
+ * A facade over the protocol. The folders that serve callers know the protocol only through this
+ * class, so its inner parts can change without them.
  */
 import { concatBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import type { StoreError } from '../../../dynamo/core/errors.ts'
@@ -11,7 +11,7 @@ import type { Position } from '../../../dynamo/protocol/feed/cursor.ts'
 import { Follower } from '../../../dynamo/protocol/feed/follower.ts'
 import { spawn } from '../../../dynamo/protocol/machine/task.ts'
 import { takeMintingId } from '../../../dynamo/protocol/membership/minting-id.ts'
-import { backupFlushesSince, turnsSince } from '../../../dynamo/protocol/wire/versions.ts'
+import { backupFlushesSince, orderedPutsSince } from '../../../dynamo/protocol/wire/versions.ts'
 import {
   isFullReplica,
   areUnproven,
@@ -202,7 +202,7 @@ export class Protocol {
     const isFar = (owner: PeerId): number => Number(peer.neighbourhood.isBehindGateway(owner))
     return this.owners(key)
       .filter(owner => peer.isDurable(owner) && peer.isReachable(owner) && !peer.isJoining(owner))
-      .filter(owner => peer.wireVersions.with(owner) >= turnsSince)
+      .filter(owner => peer.wireVersions.with(owner) >= orderedPutsSince)
       .toSorted((a, b) => isFar(a) - isFar(b))
   }
 
@@ -349,14 +349,14 @@ export class Protocol {
     this.#driver.step(() => this.#peer.gate.present(ticket))
   }
 
-  /** Sends what was held back, because the network is about to end. */
-  releaseSpares(): void {
+  /** Sends the deferred copies, because the network is about to end. */
+  flushDeferredCopies(): void {
     this.#driver.step(() => this.#peer.member?.deferredCopies.releaseAll())
   }
 
   /**
-   * Stores the sums of the partitions, and takes no further step. Resolves when the storage is
-   * idle.
+   * Stores the Merkle hashes of the partitions, and takes no further step. Resolves when the
+   * storage is idle.
    */
   stop(): Promise<void> {
     this.#driver.step(() => this.#peer.member?.index.sums.rest())

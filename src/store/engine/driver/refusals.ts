@@ -6,15 +6,15 @@ import { StoreError, type ErrorCode } from '../../../dynamo/core/errors.ts'
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import { termsOf } from '../../../dynamo/core/members/ticket.ts'
 import type { Refusal } from '../../../dynamo/ports/network.ts'
-import { refusalWords } from '../../../dynamo/protocol/access/gate.ts'
+import { refusalMessages } from '../../../dynamo/protocol/access/gate.ts'
 import { adviceForVersion1 } from '../../../dynamo/protocol/membership/hello.ts'
 import type { JoinRefusal } from '../../api/status.ts'
 import type { CheckedPeerOptions } from '../input/options.ts'
 
 /** Transient refusals: overload and timeout. */
-const passing: ReadonlySet<string> = new Set(['ERR_OVERLOADED', 'ERR_WIRE_IDLE'])
+const transientCodes: ReadonlySet<string> = new Set(['ERR_OVERLOADED', 'ERR_WIRE_IDLE'])
 
-/** The refusal as users see it; `undefined` for one that will pass by itself. */
+/** The refusal as users see it; `undefined` for a transient one. */
 export function joinRefusalOf(
   options: CheckedPeerOptions,
   peer: PeerId | undefined,
@@ -28,9 +28,9 @@ export function joinRefusalOf(
       code: 'ERR_WIRE_UNSUPPORTED',
       message: `The peer ${peer ?? 'at an address to join by'} ${newer}`
     }
-  return passing.has(refusal.code)
+  return transientCodes.has(refusal.code)
     ? undefined
-    : { peer, code: codeOf(refusal), message: wordsOf(options, peer, refusal) }
+    : { peer, code: codeOf(refusal), message: explanationOf(options, peer, refusal) }
 }
 
 /** An earlier release names only the field of the ticket that it does not know. */
@@ -40,6 +40,7 @@ function newerGrantOf(
 ): string | undefined {
   const terms = by === 'other' ? termsOf(ownTicket) : undefined
   const grants = terms?.grants ?? []
+  // Field 9 of a ticket is `barsOlderPeers`, and field 6 of a grant is its suffix.
   if (/field [69] is unknown/.test(message) && terms?.barsOlderPeers === true)
     return (
       "is of dynamesh 0.5.0 or earlier, which cannot check writes against the app's model. " +
@@ -59,7 +60,7 @@ function newerGrantOf(
   return undefined
 }
 
-function wordsOf(
+function explanationOf(
   { cluster, secrets, authorities }: CheckedPeerOptions,
   peer: PeerId | undefined,
   { code, message, by }: Refusal
@@ -97,7 +98,7 @@ export function notAdmitted({ code, message, peer }: JoinRefusal): StoreError {
 
 /** A remote peer can send any code. Unexpected ones become `ERR_CLUSTER_CONFIG_MISMATCH`. */
 function codeOf({ code, message, by }: Refusal): ErrorCode {
-  if (by === 'other' && message === refusalWords.revoked) return 'ERR_REVOKED'
+  if (by === 'other' && message === refusalMessages.revoked) return 'ERR_REVOKED'
   if (
     code === 'ERR_NOT_ADMITTED' ||
     code === 'ERR_DUPLICATE_IDENTITY' ||

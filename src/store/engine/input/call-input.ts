@@ -47,10 +47,8 @@ export interface CheckedListing {
 export function checkListing(options: unknown): CheckedListing {
   const reader = new OptionReader('keys options', options, ['prefix', 'limit', 'after'])
   const limit = reader.integer('limit', undefined, 1, Number.MAX_SAFE_INTEGER)
-  const [prefix = new Uint8Array(0), after] = [
-    boundOf(reader.get('prefix')),
-    boundOf(reader.get('after'))
-  ]
+  const prefix = boundOf(reader.get('prefix')) ?? new Uint8Array(0)
+  const after = boundOf(reader.get('after'))
   reader.finish()
   return { prefix, after, limit }
 }
@@ -171,7 +169,7 @@ export function checkChanges(
     )
   reader.finish()
   const { list } = checkRange(name, undefined)
-  // Throws for a name that leaves no room for an item.
+  // Throws for a name that leaves no bytes of the key for an item.
   keyBytes([list, Uint8Array.of(0)])
   return { asked: { list, cursor: cursor as string | undefined }, signal }
 }
@@ -186,7 +184,7 @@ export function checkLists(call: string, given: unknown): readonly Uint8Array[] 
         `${call} needs collections or the names of lists, got ${kindOf(each)}.`
       )
     const list = partBytes(name)
-    // Throws for a name that leaves no room for an item.
+    // Throws for a name that leaves no bytes of the key for an item.
     keyBytes([list, Uint8Array.of(0)])
     return list
   })
@@ -195,7 +193,7 @@ export function checkLists(call: string, given: unknown): readonly Uint8Array[] 
 const rangeOptions = ['from', 'to', 'limit', 'reverse']
 
 /**
- * Checks the arguments of a watch of a list. Unlike a range, it arrives in pieces, so its limit has
+ * Checks the arguments of a watch of a list. Unlike a range, it arrives in pages, so its limit has
  * no ceiling. Without a `limitDefault`, that of a range counts.
  */
 export function checkRangeWatch(
@@ -222,7 +220,7 @@ export function checkRangeWatch(
     to: reader.get('to'),
     reverse
   })
-  // Throws for a name that leaves no room for an item.
+  // Throws for a name that leaves no bytes of the key for an item.
   keyBytes([range.list, Uint8Array.of(0)])
   return { range: { ...range, limit: limit ?? range.limit }, signal }
 }

@@ -50,6 +50,7 @@ function iceServer(given: unknown): IceServer | undefined {
     : undefined
 }
 
+/** Such as `stun:host:3478` or `turns:host:443?transport=tcp`, without a path or credentials. */
 function isIceUrl(url: unknown): url is string {
   return (
     typeof url === 'string' &&

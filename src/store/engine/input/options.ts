@@ -224,6 +224,7 @@ const MULTIADDR =
 function onOwnOrigin(address: string): string {
   const origin = (globalThis as { readonly location?: { readonly origin: string } }).location
     ?.origin
+  // One leading slash: `//host` names another origin.
   const isPath = /^\/(?!\/)/.test(address) && !MULTIADDR.test(address)
   return isPath && origin?.startsWith('http') === true ? origin + address : address
 }
@@ -510,12 +511,11 @@ function storageOption(reader: OptionReader): string | Storage {
   if (typeof given === 'string' && given.length > 0) return given
   const storage = reader.parts<Storage>('storage', STORAGE_FUNCTIONS)
   if (storage !== undefined) return storage
-  const got =
-    given === ''
-      ? 'an empty text'
-      : typeof given === 'object' && given !== null
-        ? 'an object without all of open, close, read, write, scan, status'
-        : kindOf(given)
+  let got: string
+  if (given === '') got = 'an empty text'
+  else if (typeof given === 'object' && given !== null)
+    got = 'an object without all of open, close, read, write, scan, status'
+  else got = kindOf(given)
   reader.problem(
     'ERR_OPTIONS',
     `storage must be a folder or database name, 'memory' or a Storage, got ${got}`

@@ -14,7 +14,9 @@ const BETWEEN = /[\s,;](?=["'<(]?(?:\/(?:ip[46]|dns[46]?|dnsaddr)\/|(?:http|ws)s
  * Mail programs put a link behind its text, as in `text<url>`, and Markdown writes `[text](url)`.
  */
 const LINK = /^(?:\S{1,300}<|\[[^\]]{0,300}\]\()((?:http|ws)s?:\/\/[^\s>)]+)[>)]/i
+/** Before an address: a shell assignment such as `export JOIN=`, quotes and opening brackets. */
 const BEFORE = /^(?:(?:export\s+)?\w+\s*=)?[\s"'`“‘<([]*/
+/** One character after an address: a quote, a closing bracket or a separator. */
 const AFTER = /[\s"'`”’>),;/]/
 
 /**
@@ -23,6 +25,7 @@ const AFTER = /[\s"'`”’>),;/]/
  */
 export function pastedAddresses(text: string): readonly string[] {
   if (text.length > addressBytesMax * joinAddressesMax) return [text]
+  // Removes invisible formatting characters, and the `>` of a quoted mail.
   const lines = trimmedLines(text.replace(/\p{Cf}/gu, ''))
     .map(line => line.replace(/^[>\s]+/, '').replace(LINK, '$1'))
     .filter(line => !isCommentLine(line) && !line.startsWith('#'))

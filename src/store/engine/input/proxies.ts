@@ -1,4 +1,4 @@
-/** The option `proxies`. */
+/** Validates the option `proxies`: the reverse proxies whose `X-Forwarded-For` is trusted. */
 import { joinAddressesMax } from '../../../dynamo/core/limits.ts'
 import type { OptionReader } from '../../support/option-reader.ts'
 
@@ -10,6 +10,7 @@ export function proxiesOption(reader: OptionReader): readonly string[] {
 }
 
 function isNetwork(text: string): boolean {
+  // An IP address, or a network in CIDR notation such as `10.0.0.0/8`.
   const [, address = '', bits = '0'] = /^([\d.:a-f]+)(?:\/(\d{1,3}))?$/i.exec(text) ?? []
   if (address.includes(':')) return URL.canParse(`http://[${address}]`) && Number(bits) <= 128
   // A URL also takes short and octal forms, and writes them differently.

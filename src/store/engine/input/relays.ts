@@ -1,4 +1,4 @@
-/** The option `relays`. */
+/** Validates the option `relays`: the URLs of `dynamesh relay` servers. */
 import { addressBytesMax, relaysMax } from '../../../dynamo/core/limits.ts'
 import type { OptionReader } from '../../support/option-reader.ts'
 import { isGeneratedSecret } from './secret.ts'

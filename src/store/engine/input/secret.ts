@@ -14,12 +14,12 @@ const bitsMin = 90
 /** A word is guessed as a whole, whatever its length. */
 const wordsMin = 6
 /** Rows and columns of the usual keyboards. */
-const KEYS =
+const KEYBOARD_RUNS =
   '1234567890qwertyuiopasdfghjklzxcvbnm qwertzuiop yxcv azertyuiopqsdfghjklmwxcv !@#$%^&*() ' +
   '1qaz2wsx3edc4rfv5tgb6yhn7ujm qazwsxedcrfvtgbyhnujm'
-const WALKS = `${KEYS} ${KEYS.split('').reverse().join('')}`
+const WALKS = `${KEYBOARD_RUNS} ${KEYBOARD_RUNS.split('').reverse().join('')}`
 /** Matches {@link newSecret} output and padded base64. Any words in these are coincidence. */
-const MADE = new RegExp(`^([${LETTERS}]{${groupLetters}}(-|$)){${groups}}$|^[\\w+/]+=+$`)
+const GENERATED = new RegExp(`^([${LETTERS}]{${groupLetters}}(-|$)){${groups}}$|^[\\w+/]+=+$`)
 /** Longest secret in characters. */
 export const secretLengthMax = 1024
 
@@ -36,7 +36,7 @@ export function newSecret(random: Random): string {
 
 /** True for a secret that has the form of those from {@link newSecret}. */
 export function isGeneratedSecret(secret: string): boolean {
-  return MADE.test(secret) && !secret.endsWith('=')
+  return GENERATED.test(secret) && !secret.endsWith('=')
 }
 
 /** The secret that a text stands for. Spaces around it have never counted. */
@@ -77,8 +77,11 @@ export function secretProblem(secret: unknown): string | undefined {
 }
 
 function isFewWords(secret: string): boolean {
-  if (MADE.test(secret) || /[^ -~]/.test(secret)) return false
+  // Words are recognised only in printable ASCII.
+  if (GENERATED.test(secret) || /[^ -~]/.test(secret)) return false
+  // `blueHorse42` and `BLUE-HORSE-42` each have three words.
   const words = secret.match(/[a-z]/.test(secret) ? /[A-Z][a-z]*|[a-z]+|\d+/g : /[A-Z]+|\d+/g) ?? []
+  // Up to four digits, or something pronounceable: it has a vowel, and no four consonants in a row.
   const isPlain = (word: string): boolean =>
     /^\d{1,4}$|^(?=.*[aeiouy])(?!.*[^aeiouy]{4}).{1,25}$/i.test(word)
   return words.length > 0 && words.length < wordsMin && words.every(isPlain)
@@ -90,20 +93,20 @@ function isFewWords(secret: string): boolean {
  */
 function bitsOf(secret: string): number {
   const kinds = [/\d/, /[a-z]/, /[A-Z]/, /[^\da-zA-Z]/]
-  const choice = [10, 26, 26, 32].reduce(
+  const alphabetSize = [10, 26, 26, 32].reduce(
     (sum, count, kind) => sum + (kinds[kind]?.test(secret) === true ? count : 0),
     0
   )
   const isStep = (place: number): boolean =>
     Math.abs(secret.charCodeAt(place) - secret.charCodeAt(place - 1)) <= 1
-  let surprises = 0
+  let unpredictable = 0
   for (let place = 0; place < secret.length; place++) {
     // Require a run of three: two adjacent characters often occur by chance.
     const three = secret.slice(place - 2, place + 1)
     const isRun =
       place >= 2 && ((isStep(place) && isStep(place - 1)) || WALKS.includes(three.toLowerCase()))
     const isRepeated = place >= 3 && secret.slice(0, place).includes(three)
-    if (!isRun && !isRepeated) surprises += 1
+    if (!isRun && !isRepeated) unpredictable += 1
   }
-  return surprises * Math.log2(Math.max(choice, 2))
+  return unpredictable * Math.log2(Math.max(alphabetSize, 2))
 }

@@ -46,6 +46,7 @@ export function namedFields({ cluster, secret, join }: NamedInvite): Field[] {
 function checkAddress(address: string): void {
   if (!address.startsWith('/'))
     throw inviteError('is damaged: what follows "join=" is not an address that starts with "/".')
+  // It must end in a whole peer id: in base58 (`12D3KooW…`, `Qm…`), or as a lower-case CID.
   if (!/\/p2p\/((12D3KooW|Qm)[1-9A-HJ-NP-Za-km-z]{44}|[a-z0-9]{50,128})$/.test(address))
     throw inviteError(
       'is cut short: an address does not end in a whole peer id. Ask for the whole link.'

@@ -162,11 +162,11 @@ export function collectionReads<Value>(
     part: string | WatchRangeOptions
   ): Hydration<State> => {
     const rendered = fitting(initial, { peer, list }, part)
-    if (rendered !== undefined) mirrors.noteRendered(rendered)
+    if (rendered !== undefined) mirrors.addRendered(rendered)
     let last: unknown
     return {
       onShown: ({ rows, isKnown }) => {
-        if (last !== undefined && rows !== last) mirrors.noteChange(list)
+        if (last !== undefined && rows !== last) mirrors.recordChange(list)
         // The step from rendered rows to the peer's is no change.
         last = isKnown && !(rendered && isShownAlone(rendered)) ? rows : undefined
       },

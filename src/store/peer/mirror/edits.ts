@@ -211,7 +211,7 @@ export class PendingEdits {
   }
 
   /** A mirror has got this item. If it has an edit, it also has those before it. */
-  noteArrival(mirror: Mirror, key: string, item: ViewItem): void {
+  onItem(mirror: Mirror, key: string, item: ViewItem): void {
     const queue = this.#queues.get(key)
     if (queue === undefined) return
     const { siblings } = item
@@ -223,7 +223,7 @@ export class PendingEdits {
    * A new mirror will have the edits that another one has had. It may never see their request ids,
    * because another tab's edit may have superseded them, and they must not hide that edit.
    */
-  noteNewMirror(mirror: Mirror): void {
+  onNewMirror(mirror: Mirror): void {
     for (const queue of this.#queues.values())
       for (const { arrivedIn } of queue) if (arrivedIn.size > 0) arrivedIn.add(mirror)
   }

@@ -1,6 +1,6 @@
 /**
- * The mirrors of one tab, and the two ways to read them: a watch, which its reader pulls, and a
- * live value, which calls its listeners.
+ * The mirrors of one tab, which are its copies of watched ranges (`mirror.ts`), and the two ways to
+ * read them: a watch, which its reader pulls, and a live value, which calls its listeners.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
@@ -42,12 +42,12 @@ export class Mirrors {
   }
 
   /** A live value of this list has shown a change. */
-  noteChange(list: string): void {
+  recordChange(list: string): void {
     this.#changedAtMs.set(list, this.#link.clock.wallMs() - this.#link.clockLeadMs)
   }
 
   /** A live value is about to begin with these rows. */
-  noteRendered(rendered: Rendered): void {
+  addRendered(rendered: Rendered): void {
     const isOlder = rendered.readAt < (this.#changedAtMs.get(rendered.list) ?? 0)
     if (isOlder && !this.#rendered.has(rendered)) outdatedRows.add(rendered)
   }
@@ -173,14 +173,14 @@ export class Mirrors {
     const others = (): readonly Mirror[] =>
       this.#mirrors.get(prefix)?.filter(each => each !== mirror) ?? []
     const mirror: Mirror = new Mirror(this.#link, subject, {
-      itemReceived: (key, item) => this.edits.noteArrival(mirror, key, item),
+      itemReceived: (key, item) => this.edits.onItem(mirror, key, item),
       ended: () =>
         void (others().length > 0
           ? this.#mirrors.set(prefix, others())
           : this.#mirrors.delete(prefix))
     })
     this.#mirrors.set(prefix, [...others(), mirror])
-    this.edits.noteNewMirror(mirror)
+    this.edits.onNewMirror(mirror)
     return mirror
   }
 

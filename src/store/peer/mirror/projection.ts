@@ -86,22 +86,19 @@ export class Projection<Row, Fault> implements MirrorReader {
     const { names, all } = this.#rows
     // An edit that adds an entry pushes the last one out of a full window.
     const isCut = names.length > this.limit
-    const next = isCut
-      ? order.after(names[this.limit - 1] as string)
-      : isKnown
-        ? this.#endCursor
-        : order.end
+    let next = isKnown ? this.#endCursor : order.end
+    if (isCut) next = order.after(names[this.limit - 1] as string)
     const last = this.#last?.projected
+    // Unchanged rows and an unchanged cursor keep their identity.
+    let rows = all
+    if (last !== undefined && all === this.#last?.all) rows = last.rows
+    else if (isCut) rows = all.slice(0, this.limit)
+    let nextBytes = last?.next
+    if (next !== this.#last?.next) nextBytes = next === order.end ? undefined : fromMapKey(next)
     const projected: Projected<Row, Fault> = {
-      rows:
-        last !== undefined && all === this.#last?.all
-          ? last.rows
-          : isCut
-            ? all.slice(0, this.limit)
-            : all,
+      rows,
       faults: this.#faults.all,
-      next:
-        next === this.#last?.next ? last?.next : next === order.end ? undefined : fromMapKey(next),
+      next: nextBytes,
       from,
       isWhole,
       isKnown,

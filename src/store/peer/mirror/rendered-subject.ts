@@ -64,7 +64,7 @@ export function renderedSubject(
   rendered: Rendered,
   isDataType: boolean
 ): Subject {
-  const first = new HandOver(link, plain, rendered, isDataType)
+  const first = new Hydration(link, plain, rendered, isDataType)
   return {
     ...plain,
     first,
@@ -72,7 +72,7 @@ export function renderedSubject(
   }
 }
 
-class HandOver implements FirstRows {
+class Hydration implements FirstRows {
   readonly #link: Link
   readonly #plain: Subject
   readonly #rendered: Rendered
@@ -81,7 +81,7 @@ class HandOver implements FirstRows {
   readonly #span: ReturnType<typeof spanRead>
   readonly #writes: ReadonlyMap<string, readonly RenderedWrite[]>
   /** The device's items within the span, by name. Those beyond it go to the mirror as they are. */
-  readonly #kept = new Map<string, ReceivedItem>()
+  readonly #cached = new Map<string, ReceivedItem>()
   /** Requests that were shown while they were unsent. They stay, whatever time they get. */
   readonly #own = new Set<string>()
   #isOver = false
@@ -135,7 +135,10 @@ class HandOver implements FirstRows {
         }
         const { view } = patch
         const isFirst = patch.isFirst || view?.isKnown === false
-        if (isFirst) [mark, hasMore] = [-1, false]
+        if (isFirst) {
+          mark = -1
+          hasMore = false
+        }
         const beyond = this.#withhold({ ...patch, isFirst }, touched)
         hasMore ||= beyond.changed.length > 0
         if (view === undefined) {
@@ -150,10 +153,10 @@ class HandOver implements FirstRows {
         const names = [...touched]
         touched.clear()
         const items = isOver
-          ? names.map(name => this.#kept.get(name))
+          ? names.map(name => this.#cached.get(name))
           : await this.#mergedItems(names, signal)
         if (signal.aborted) return
-        this.#noteMerged(isOver)
+        this.#markMerged(isOver)
         yield {
           isFirst,
           changed: [...items.filter(item => item !== undefined), ...beyond.changed],
@@ -163,7 +166,7 @@ class HandOver implements FirstRows {
       }
     } catch (error) {
       // The live value tries again, and must not show what the user may no longer read.
-      if (!signal.aborted) this.#noteMerged(true)
+      if (!signal.aborted) this.#markMerged(true)
       throw error
     }
   }
@@ -184,7 +187,7 @@ class HandOver implements FirstRows {
     )
     const merged = await this.#mergedItems(names, signal)
     const differs = (name: string, item: Siblings | undefined): boolean =>
-      versionOf(item) !== versionOf(this.#kept.get(name))
+      versionOf(item) !== versionOf(this.#cached.get(name))
     const request = checkRequestOptions(this.#link.options, 'get', { signal })
     const reads = names
       .filter((name, at) => differs(name, merged[at]))
@@ -199,20 +202,20 @@ class HandOver implements FirstRows {
     return (await Promise.all(reads)).includes(true)
   }
 
-  #noteMerged(isOver: boolean): void {
+  #markMerged(isOver: boolean): void {
     mergedRows.add(this.#rendered)
     this.#isOver = isOver
-    if (isOver) this.#kept.clear()
+    if (isOver) this.#cached.clear()
   }
 
   /** Takes the items within the span out of a patch, and adds their names to `touched`. */
   #withhold(patch: ReceivedPatch, touched: Set<string>): ReceivedPatch {
-    if (patch.isFirst) this.#kept.clear()
+    if (patch.isFirst) this.#cached.clear()
     for (const item of patch.changed.filter(({ name }) => this.#has(name))) {
-      this.#kept.set(item.name, item)
+      this.#cached.set(item.name, item)
       touched.add(item.name)
     }
-    for (const name of patch.removed) if (this.#kept.delete(name)) touched.add(name)
+    for (const name of patch.removed) if (this.#cached.delete(name)) touched.add(name)
     return {
       ...patch,
       changed: patch.changed.filter(({ name }) => !this.#has(name)),
@@ -228,7 +231,7 @@ class HandOver implements FirstRows {
     const differing = names.filter(name =>
       this.#writes
         .get(name)
-        ?.some(([dot]) => !this.#kept.get(name)?.siblings.some(kept => kept.dot === dot))
+        ?.some(([dot]) => !this.#cached.get(name)?.siblings.some(kept => kept.dot === dot))
     )
     const keys = differing.map(name => this.#keyOf(name))
     const found = keys.length === 0 ? [] : await this.#link.call('localRecords', { signal }, keys)
@@ -239,7 +242,7 @@ class HandOver implements FirstRows {
   /** Without a `record`, the device's item has all rendered writes. */
   #mergedItem(name: string, record: WholeRecord | undefined): ReceivedItem | undefined {
     const writes = this.#writes.get(name) ?? []
-    const item = this.#kept.get(name)
+    const item = this.#cached.get(name)
     const kept = record ? siblingInfos(record, { ofReplica: () => undefined }) : item?.siblings
     for (const { dot, requestId } of kept ?? [])
       if (isProvisional(parseDot(dot))) this.#own.add(requestId)
@@ -278,7 +281,7 @@ class HandOver implements FirstRows {
     !isProvisional(parseDot(sibling.dot))
 
   get #names(): readonly string[] {
-    return [...new Set([...this.#writes.keys(), ...this.#kept.keys()])]
+    return [...new Set([...this.#writes.keys(), ...this.#cached.keys()])]
   }
 
   #keyOf(name: string): Uint8Array {

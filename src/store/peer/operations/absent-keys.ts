@@ -1,4 +1,7 @@
-/** Spares an import into a lone server the read of each new key. */
+/**
+ * A fast path for an import into a lone server: if all its keys are new, none has to be read before
+ * its write.
+ */
 import { rowKey } from '../../../dynamo/protocol/machine/storage-layout.ts'
 import type { Peer } from '../../api/peer.ts'
 import { runOf } from '../service/direct-link.ts'

@@ -1,4 +1,7 @@
-/** The asking side of `dynamo/protocol/inspection/inspector.ts`. */
+/**
+ * The RPC by which `dynamesh top`, `repair` and `browse` query a member.
+ * `dynamo/protocol/inspection/inspector.ts` serves it.
+ */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import { spawn } from '../../../dynamo/protocol/machine/task.ts'

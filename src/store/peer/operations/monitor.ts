@@ -32,6 +32,7 @@ const alerting = {
 }
 /** A disk that ends no write for so long hangs. */
 const stallMs = 60_000
+/** The names in `peer.metrics()` that are gauges. All others are counters. */
 const GAUGES = /^(moves|background)\./
 
 export interface Health {
@@ -160,7 +161,7 @@ function ringMetrics(ringPeer: RingPeer): readonly string[] {
   const isThere = (peer: PeerId): boolean => ringPeer.isReachable(peer)
   const owners = Array.from({ length: ring.partitions }, (_, partition) => ring.owners(partition))
   const complete = owners.filter(all => all.length > 0 && all.every(isThere)).length
-  const orphaned = owners.filter(
+  const withoutServer = owners.filter(
     all => !all.some(owner => isThere(owner) && ringPeer.isDurable(owner))
   ).length
   const servers = serversOf(ringPeer)
@@ -176,7 +177,7 @@ function ringMetrics(ringPeer: RingPeer): readonly string[] {
       'partitions_without_server',
       'gauge',
       'Partitions with no durable owner that can be reached.',
-      orphaned
+      withoutServer
     ),
     metric('servers', 'gauge', 'Durable members that own partitions.', servers.length),
     metric(

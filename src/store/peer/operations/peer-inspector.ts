@@ -1,4 +1,7 @@
-/** `inspectPeer`. Only `dynamesh/inspect` imports this file, so it is in no other bundle. */
+/**
+ * `inspectPeer`, a debugging aid that shows each replica of a key, and the vector clock in a
+ * context. Only `dynamesh/inspect` imports this file, so it is in no other bundle.
+ */
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import type { CausalContext } from '../../../dynamo/core/versions/causal-context.ts'
 import { openContext } from '../../../dynamo/core/versions/context-token.ts'

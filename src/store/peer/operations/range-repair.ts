@@ -84,27 +84,27 @@ class RangeRepair {
   async *batch(partitions: readonly number[]): AsyncIterable<RepairProgress> {
     const { ringPeer } = this.#deps
     const ring = ringPeer.ring()
-    const givers = (partition: number): readonly PeerId[] =>
+    const donors = (partition: number): readonly PeerId[] =>
       ring.owners(partition).filter(owner => ringPeer.isDurable(owner))
     const owners = new Set(partitions.flatMap(partition => ring.owners(partition)))
     for (const owner of owners)
       if (ringPeer.opinion(owner) === 'suspect') this.#unfinished.add(owner)
-    for (const giver of new Set(partitions.flatMap(givers)))
+    for (const donor of new Set(partitions.flatMap(donors)))
       for (const taker of owners) {
         const shared = partitions.filter(
-          each => taker !== giver && ring.isOwner(giver, each) && ring.isOwner(taker, each)
+          each => taker !== donor && ring.isOwner(donor, each) && ring.isOwner(taker, each)
         )
-        yield* this.#pair(giver, taker, shared)
+        yield* this.#pair(donor, taker, shared)
       }
     this.#counts.compared += partitions.length
     this.#counts.incomplete += partitions
-      .map(givers)
+      .map(donors)
       .filter(all => all.length === 0 || all.some(each => this.#unfinished.has(each))).length
     yield this.progress()
   }
 
   async *#pair(
-    giver: PeerId,
+    donor: PeerId,
     taker: PeerId,
     shared: readonly number[]
   ): AsyncIterable<RepairProgress> {
@@ -113,7 +113,7 @@ class RangeRepair {
     let stalled = 0
     for (
       let replies = 0;
-      partitions.length > 0 && !this.#unfinished.has(giver) && !this.#unfinished.has(taker);
+      partitions.length > 0 && !this.#unfinished.has(donor) && !this.#unfinished.has(taker);
       replies++
     ) {
       if (stalled >= repliesMax.stalled || replies >= repliesMax.all)
@@ -121,11 +121,11 @@ class RangeRepair {
       if (stalled > 0) await pauseBeforeRetry(this.#deps, this.#signal)
       const reply = await inspect(
         this.#deps,
-        giver,
+        donor,
         { task: 'repair', owners: [taker], partitions },
         this.#signal
       )
-      if (reply === undefined) return void this.#unfinished.add(giver)
+      if (reply === undefined) return void this.#unfinished.add(donor)
       const later = partitions.filter(partition => reply.later.includes(partition))
       stalled =
         reply.copies > 0 || reply.hints < hints || later.length < partitions.length

@@ -37,8 +37,8 @@ export async function topKeys(
   { limit, timeoutMs }: TopOptions,
   signal: AbortSignal
 ): Promise<TopKeys> {
-  const parts = runOf(peer)
-  const { ringPeer, clock } = parts
+  const run = runOf(peer)
+  const { ringPeer, clock } = run
   const { serving, next } = ringPeer.rings()
   const untilMs = clock.monotonicMs() + timeoutMs
   const members = new Set(
@@ -51,13 +51,13 @@ export async function topKeys(
   const clients: ClientStats[] = []
   let copies = 0
   const ask = async (member: PeerId): Promise<void> => {
-    let reply = await inspect(parts, member, { task: 'hot' }, signal)
+    let reply = await inspect(run, member, { task: 'hot' }, signal)
     clients.push(...(reply?.clients ?? []))
     while (reply !== undefined) {
       keys = leaders([...keys, ...reply.keys], hotKeysMax)
       copies += reply.copies
       if (clock.monotonicMs() >= untilMs) return
-      reply = await inspect(parts, member, { task: 'scan', after: reply.last }, signal)
+      reply = await inspect(run, member, { task: 'scan', after: reply.last }, signal)
       if (reply?.copies === 0) return void finished.add(member)
     }
   }

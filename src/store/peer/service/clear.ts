@@ -45,7 +45,8 @@ export async function clearLists(
       do {
         const page = await read(list, next, pageItems)
         peer.run.calls.advanced()
-        // A clear takes many commits, so its mark can only say that it has begun.
+        // A clear takes many commits, so its deduplication mark (`../tabs/README.md`) can only say
+        // that it has begun.
         if (call !== undefined && taken.own(call) === undefined) await taken.begin(call)
         const deletes = page.entries.map(async ({ key, context }) => {
           if ((await peer.requests.delete(key, context, request)).existed) deleted++

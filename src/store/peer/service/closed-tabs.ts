@@ -20,7 +20,7 @@ import type { OtherTabs } from '../../engine/runtime/platform.ts'
 import type { Lifecycle } from './lifecycle.ts'
 
 /** Polling interval for a connection and for the end of the handoff. */
-const lookEveryMs = 500
+const pollEveryMs = 500
 /** Timeout for handing off one tab's writes. The rest waits for the next tab that opens. */
 const timeoutMs = 60_000
 /**
@@ -77,7 +77,7 @@ export class ClosedTabs {
         // all the same.
         await storage.open()
         storages.push(storage)
-        if (await isOwing(storage, refusalReasons)) inDoubt += 1
+        if (await hasUnsentWrites(storage, refusalReasons)) inDoubt += 1
       }
     }
     const failed = (error: unknown): void => void (inDoubt += isInUse(error) ? 0 : 1)
@@ -98,7 +98,7 @@ export class ClosedTabs {
   async #send(peer: Lifecycle, mayGoOn: () => boolean): Promise<void> {
     if ((await this.#storagesBeside(peer)).length === 0) return
     while (mayGoOn() && peer.run.network.connections().length === 0)
-      await pause(this.#tabs.clock, lookEveryMs)
+      await pause(this.#tabs.clock, pollEveryMs)
     for (const storage of await this.#storagesBeside(peer)) {
       if (!mayGoOn()) return
       // The storage may be in use or unreadable. The next tab that opens it sends its writes.
@@ -111,7 +111,7 @@ export class ClosedTabs {
     await storage.open()
     try {
       // A write that was refused for want of a grant goes if the next ticket has one.
-      if (!(await isOwing(storage, ['forbidden']))) return
+      if (!(await hasUnsentWrites(storage, ['forbidden']))) return
     } finally {
       await storage.close()
     }
@@ -151,7 +151,10 @@ function isInUse(error: unknown): boolean {
  * True if the storage has writes to hand off: entries of its outbox, hints, or writes made before
  * the tab met any peer.
  */
-async function isOwing(storage: Storage, refused: readonly RefusalReason[]): Promise<boolean> {
+async function hasUnsentWrites(
+  storage: Storage,
+  refused: readonly RefusalReason[]
+): Promise<boolean> {
   if ((await hasUnsentEntries(storage, refused)) || (await someRows(storage, prefixes.hint)) > 0)
     return true
   return (
@@ -174,9 +177,9 @@ async function sendAll(
     (await someRows(storage, prefixes.row)) > 0 || hasUnsentEntries(storage)
   try {
     // The peer may just be taking refused entries up again.
-    await pause(clock, lookEveryMs)
+    await pause(clock, pollEveryMs)
     while (mayGoOn() && clock.monotonicMs() < untilMs && (await hasWrites()))
-      await pause(clock, lookEveryMs)
+      await pause(clock, pollEveryMs)
   } finally {
     await peer.stop()
   }

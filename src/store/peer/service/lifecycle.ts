@@ -82,7 +82,7 @@ export class Lifecycle {
   #requests: Requests
   #phase: 'running' | 'storage-lost' | 'stopped' = 'running'
   /** The restart after a storage loss; resolves to true if the peer is running. */
-  #returning: Promise<boolean> = Promise.resolve(true)
+  #recovering: Promise<boolean> = Promise.resolve(true)
   #endPause: () => void = () => undefined
   #stopping: Promise<void> | undefined
   #departure: Departure | undefined
@@ -241,11 +241,11 @@ export class Lifecycle {
       new StoreError('ERR_CLOSED', 'The request was ended by forget().'),
       erase
     )
-    this.#returning = erased.then(
+    this.#recovering = erased.then(
       () => false,
       () => this.#reopen()
     )
-    await this.#returning
+    await this.#recovering
     await erased
     // Before the event, because a listener may call `stop`, and the first reason stays.
     const stopping = this.stop(forgottenError())
@@ -266,7 +266,7 @@ export class Lifecycle {
     outbox.dependents.tabs = this.tabsWithParts
     this.sync.notify()
     void storageGone.then(error => {
-      if (this.#phase === 'running') this.#returning = this.#return(error)
+      if (this.#phase === 'running') this.#recovering = this.#recover(error)
     })
     void broken.then(async error => {
       // No call can be answered any more, so none gets the grace period of an ordinary stop.
@@ -290,7 +290,7 @@ export class Lifecycle {
    * Recovers from a lost storage. Nothing is served until it reopens. If it is empty then, the peer
    * is the same member with a new replica, which the other owners refill.
    */
-  async #return(error: StoreError): Promise<boolean> {
+  async #recover(error: StoreError): Promise<boolean> {
     this.#phase = 'storage-lost'
     const { events, options } = this.run
     options.logger.warn('the storage is gone', { code: error.code, message: error.message })
@@ -345,7 +345,7 @@ export class Lifecycle {
     // for that.
     const cancel = this.run.clock.schedule(drainTimeoutMs / 2, () => this.#requests.hurryAll())
     try {
-      if (await this.#returning)
+      if (await this.#recovering)
         await this.#end(
           new StoreError('ERR_CLOSED', 'The peer was stopped before the request was answered.')
         )
@@ -369,7 +369,7 @@ export class Lifecycle {
     const outboxStopped = outbox.stop(reason)
     calls.close(reason)
     release()
-    protocol.releaseSpares()
+    protocol.flushDeferredCopies()
     await network.stop()
     await protocol.stop()
     await outboxStopped

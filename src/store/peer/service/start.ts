@@ -55,7 +55,7 @@ import { withShare } from '../../engine/disk/reserve-share.ts'
 /** How long startup waits for the key count. */
 const indexWaitMs = 100
 
-interface Occasion {
+interface StartContext {
   /** The peer ran in another tab until now. Calls are waiting, so it waits for no other peer. */
   readonly isTakeover?: boolean
   /** The id of the tab that runs the peer for all tabs. */
@@ -77,7 +77,7 @@ interface Occasion {
 export async function startPeer(
   platform: PeerPlatform,
   options: unknown,
-  occasion: Occasion = {}
+  occasion: StartContext = {}
 ): Promise<DirectLink> {
   const peer = await startLifecycle(platform, options, occasion)
   // Nobody has the peer yet, so only a broken invariant can have stopped it.
@@ -91,7 +91,7 @@ export async function startPeer(
 async function startLifecycle(
   platform: PeerPlatform,
   options: unknown,
-  { isTakeover = false, tabId, advanced }: Occasion,
+  { isTakeover = false, tabId, advanced }: StartContext,
   shared?: TicketSources
 ): Promise<Lifecycle> {
   const given = checkPeerOptions(platform, options, addressCheck(platform))
@@ -106,7 +106,7 @@ async function startLifecycle(
     checked.secrets.map(secret => platform.clusterKey(secret, checked.cluster))
   )
   const ticketSources = shared ?? new TicketSources(checked.ticket, tabId)
-  const lasting: LastingDeps = {
+  const longLived: LongLivedDeps = {
     metrics: counters(),
     events: new PeerEventEmitter(),
     watchers: new Map(),
@@ -116,10 +116,10 @@ async function startLifecycle(
     isTakeover,
     advanced
   }
-  let started = await startRun(platform, checked, storage, lasting)
+  let started = await startRun(platform, checked, storage, longLived)
   const { connectivity, tickets } = started.run
   const forgetGoodbye = platform.onGoodbye(() => {
-    started.run.protocol.releaseSpares()
+    started.run.protocol.flushDeferredCopies()
     started.run.network.goodbye()
   })
   const { otherTabs } = platform
@@ -140,7 +140,7 @@ async function startLifecycle(
         platform,
         checked,
         storage,
-        { ...lasting, added: started.run.connectivity.added },
+        { ...longLived, added: started.run.connectivity.added },
         remembered
       )
       started.run.connectivity.started()
@@ -195,15 +195,15 @@ async function startRun(
   platform: PeerPlatform,
   options: CheckedPeerOptions,
   storage: Storage,
-  lasting: LastingDeps,
+  longLived: LongLivedDeps,
   remembered?: RememberedPeer
 ): Promise<Started> {
   await storage.open(options.logger)
-  lasting.advanced?.()
+  longLived.advanced?.()
   const { repaired } = storage.status()
   if (repaired !== undefined) options.logger.warn('the storage was repaired', { repaired })
   try {
-    return await startOn(platform, options, storage, lasting, remembered)
+    return await startOn(platform, options, storage, longLived, remembered)
   } catch (error) {
     // Report the original error, not a failure to close.
     await storage.close().catch(() => undefined)
@@ -212,7 +212,7 @@ async function startRun(
 }
 
 /** The parts of a peer that survive the loss of its storage. */
-interface LastingDeps extends Pick<Run, 'metrics' | 'events'> {
+interface LongLivedDeps extends Pick<Run, 'metrics' | 'events'> {
   readonly watchers: Watchers
   /** The cluster's keys, the new one first; none without a secret. */
   readonly issuers: Promise<readonly Identity[]>
@@ -220,7 +220,7 @@ interface LastingDeps extends Pick<Run, 'metrics' | 'events'> {
   readonly added: readonly string[]
   readonly ticketSources: TicketSources
   readonly isTakeover: boolean
-  readonly advanced: Occasion['advanced']
+  readonly advanced: StartContext['advanced']
 }
 
 /** What stands in for a member's code. A client has no copies, and its cluster has no secret. */
@@ -230,13 +230,13 @@ async function startOn(
   platform: PeerPlatform,
   given: CheckedPeerOptions,
   storage: Storage,
-  lasting: LastingDeps,
+  longLived: LongLivedDeps,
   remembered: RememberedPeer | undefined
 ): Promise<Started> {
-  const { metrics, events, watchers, added } = lasting
+  const { metrics, events, watchers, added } = longLived
   const { cluster, partitions, replicas, logger, authorities } = given
   const hasAuthority = authorities.length > 0
-  const issuers = await lasting.issuers
+  const issuers = await longLived.issuers
   const configuration: ClusterConfiguration = {
     cluster,
     partitions,
@@ -251,7 +251,7 @@ async function startOn(
     recordOf: inspection?.recordOf,
     issuers,
     mayBeUnguarded: !given.isLocalOnly,
-    advanced: lasting.advanced,
+    advanced: longLived.advanced,
     logger
   })
   const tickets = hasAuthority
@@ -260,10 +260,10 @@ async function startOn(
         given,
         storage,
         platform.identity(state.seed).peerId,
-        lasting.ticketSources
+        longLived.ticketSources
       )
     : undefined
-  if (tickets !== undefined) await tickets.load(lasting.isTakeover)
+  if (tickets !== undefined) await tickets.load(longLived.isTakeover)
   const isClient = tickets?.isClient === true
   const located = given.lan ? await withLanPeers(platform, given, state, issuers) : given
   const options = isClient
@@ -377,7 +377,7 @@ async function startOn(
   })
   try {
     await network.start(handlers(deps, configuration, role.helloSeal(issuers, random)))
-    await outbox.open(lasting.advanced)
+    await outbox.open(longLived.advanced)
   } catch (error) {
     hasIndexed()
     cache.firstScan.release()

@@ -15,8 +15,8 @@ export function carriedChanges(
 ): AsyncIterable<ListChanges> {
   return pulled<ListChanges>(signal, async (push, over) => {
     const rest = { ...asked }
-    // The first page of the next leader waits its turn, or it would replace one that the reader has
-    // not taken yet.
+    // The first page of the next leader waits for the page before it, or it would replace one that
+    // the reader has not taken yet.
     let taken = Promise.resolve()
     const next = (page: ListChanges): Promise<void> => {
       rest.cursor = page.cursor

@@ -75,7 +75,7 @@ export class CarriedUpdates {
     }
     const beforeResending = (): void => {
       asked.call.isRepeated = true
-      // An earlier leader may have written the edit, or sent its draft, without this tab's word.
+      // An earlier leader may have written the edit, or sent its draft, without asking this tab.
       asked.requestId ??= requestId ?? draftId ?? shown?.requestId
     }
     const attempt = (): Decide => {
@@ -107,7 +107,7 @@ export class CarriedUpdates {
 
   /**
    * Makes an update to its offer, and those behind it on top. They become one write. Without an
-   * offer, the leader is asked to hurry.
+   * offer, the leader is asked to stop waiting for the owners.
    */
   #leave(key: Uint8Array, head: OpenUpdate): void {
     if (head.first !== undefined) return

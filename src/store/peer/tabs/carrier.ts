@@ -47,13 +47,13 @@ export function carrier(tab: Tab): Link['call'] {
       | ((caller: unknown, ...input: readonly unknown[]) => unknown)
       | undefined
     return (
-      carry === undefined ? plainly(tab, name, caller, input) : carry(caller, ...input)
+      carry === undefined ? forwardPlainCall(tab, name, caller, input) : carry(caller, ...input)
     ) as AnswerOf<typeof name>
   }
 }
 
 /** A stream cannot be rewound, so one that has begun fails at a takeover. */
-function plainly(
+function forwardPlainCall(
   tab: Tab,
   name: CallName,
   caller: Partial<AskedCaller<never>>,
@@ -96,9 +96,9 @@ function oneAttempt<Question, Answer>(
   }
 }
 
-type Careful = { readonly [Name in CallName]?: Carry<Name> }
+type SpecialCalls = { readonly [Name in CallName]?: Carry<Name> }
 
-function reads(tab: Tab): Careful {
+function reads(tab: Tab): SpecialCalls {
   /** The watches, by id. The next leader gets each with its latest limit and mark. */
   const streams = new Map<
     string,
@@ -133,12 +133,12 @@ function reads(tab: Tab): Careful {
         return push
       }
       try {
-        // Each piece waits until the one before it was taken. The watch does not wait for the last,
+        // Each patch waits until the one before it was taken. The watch does not wait for the last,
         // which its own first patch replaces.
         let taken: Promise<void> | undefined
-        for (const piece of (await tab.readEarly(read)) ?? []) {
+        for (const earlyPatch of (await tab.readEarly(read)) ?? []) {
           await untilAborted([signal], async () => taken)
-          taken = push(piece)
+          taken = push(earlyPatch)
         }
         await follow({ signal, attempt, showsWrites: true })
       } catch (error) {
@@ -210,7 +210,7 @@ function reads(tab: Tab): Careful {
 
 const ignore = async (): Promise<void> => undefined
 
-function writes(tab: Tab): Careful {
+function writes(tab: Tab): SpecialCalls {
   const updates = new CarriedUpdates(tab)
   const numbers = new WriteNumbers(tab.id)
   let count = Number.parseInt(toHex(tab.platform.random.bytes(4)), 16)
@@ -218,9 +218,9 @@ function writes(tab: Tab): Careful {
   const idOf = ({ requestId }: CheckedRequestOptions): RequestId =>
     requestId ?? numberedRequest(tab.mirror.replicaId, (count = (count + 1) >>> 0))
   const failed = (scope: CheckedScope): void => {
-    const noting = tab.calls.run('writeFailed', [scope])
-    // If the tab stops before a leader has noted the failure, the state stays.
-    tab.unawaited(noting.then(tab.sync.hold('refused', scopesOf(scope))))
+    const recording = tab.calls.run('writeFailed', [scope])
+    // If the tab stops before a leader has recorded the failure, the state stays.
+    tab.unawaited(recording.then(tab.sync.hold('refused', scopesOf(scope))))
   }
   /** Lets the sync state tell of a write that no leader may have got. */
   const counted = async <Result>(
@@ -320,7 +320,7 @@ function writes(tab: Tab): Careful {
 }
 
 /** The calls that change the tab too, or name it. */
-function others(tab: Tab): Careful {
+function others(tab: Tab): SpecialCalls {
   return {
     join: (caller, addresses) => {
       const remember = (): void =>

@@ -104,16 +104,16 @@ export class EarlyReads {
   /** What a watch of the key shows first. */
   async keyPatches(key: Uint8Array): Promise<Iterable<KeyPatch> | undefined> {
     const found = await this.get(key)
-    return found && [{ ...found, key: key.slice(), ...standing }]
+    return found && [{ ...found, key: key.slice(), ...earlyState }]
   }
 
   /** What a watch of the range shows first. */
   async rangePatches(range: CheckedRange): Promise<Iterable<RangePatch> | undefined> {
     const found = await this.#range({ ...range, limit: Math.min(range.limit, listedMax) })
-    return found && this.#pieces(found)
+    return found && this.#patches(found)
   }
 
-  *#pieces({ items, next, isWhole }: StoredRange): Generator<RangePatch> {
+  *#patches({ items, next, isWhole }: StoredRange): Generator<RangePatch> {
     for (let start = 0; start === 0 || start < items.length; start += patchMax.items) {
       const changed = items
         .slice(start, start + patchMax.items)
@@ -122,7 +122,7 @@ export class EarlyReads {
       const view =
         start + changed.length < items.length
           ? undefined
-          : ({ from: 'kept', isWhole, next, ...standing } as const)
+          : ({ from: 'kept', isWhole, next, ...earlyState } as const)
       yield { isFirst: start === 0, changed, removed: [], view, reader }
     }
   }
@@ -179,4 +179,4 @@ export class EarlyReads {
   }
 }
 
-const standing = { isKnown: true, isEditable: false, mark: 0 } as const
+const earlyState = { isKnown: true, isEditable: false, mark: 0 } as const

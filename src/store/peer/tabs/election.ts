@@ -18,7 +18,7 @@ import { FollowerSession } from './follower-session.ts'
 import type { Leader, Term } from './leader.ts'
 import { tickMs, type Route } from './route.ts'
 
-/** Ticks without a word from the holder of the lock before it is stolen. */
+/** Ticks without a message from the holder of the lock before it is stolen. */
 const silentTicksMax = 5
 
 /** A tick that is this late is kept from running by long work. */
@@ -49,7 +49,7 @@ export interface Candidate {
   failed(error: StoreError): void
   /** This tab cannot use the peer any more. */
   refused(error: StoreError): void
-  /** See {@route Term.ended}. */
+  /** See {@link Term.ended}. */
   ended(isForgotten: boolean): void
 }
 
@@ -68,7 +68,7 @@ export class Election {
   #term: string | undefined
   #session: FollowerSession | undefined
   #silentTicks = 0
-  /** When this tab last gave a sign of life, and when it last told of the progress of its start. */
+  /** When this tab last sent a heartbeat, and when it last told of the progress of its start. */
   #aliveMs = 0
   #advancedMs = 0
   #failures = 0

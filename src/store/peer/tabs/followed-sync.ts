@@ -12,7 +12,7 @@ export class FollowedSync {
   /** Each is called when a state may have changed. */
   readonly listeners = new Set<() => void>()
   /**
-   * The scopes of this tab's open writes, and of its failures that the leader has not noted yet.
+   * The scopes of this tab's open writes, and of its failures that the leader has not recorded yet.
    */
   readonly #own = { saving: new Counts<string>(), refused: new Counts<string>() }
   /** The open writes that this tab has begun as the leader. Each starts to count when it is called. */

@@ -31,7 +31,7 @@ export class LeaderSession {
     { readonly controller: AbortController; readonly settledKey: Uint8Array | undefined }
   >()
   readonly #questions = new Map<number, PromiseWithResolvers<unknown> & { readonly name: string }>()
-  #mirroring: Promise<void> | undefined
+  #sendingStateCopy: Promise<void> | undefined
   #lastId = 0
   #silentTicks = 0
   #isClosed = false
@@ -42,7 +42,7 @@ export class LeaderSession {
     this.#channel = openSessionChannel(origin, name, (message: FollowerMessage) =>
       this.#receive(message)
     )
-    void this.#sendMirror()
+    void this.#sendStateCopy()
   }
 
   tick(): void {
@@ -84,7 +84,7 @@ export class LeaderSession {
       case 'abort':
         return this.#calls.get(message.id)?.controller.abort()
       case 'ping':
-        return void this.#sendMirror()
+        return void this.#sendStateCopy()
       case 'close':
         return this.close()
       default:
@@ -100,7 +100,7 @@ export class LeaderSession {
       name === 'listen' ? frequentEvents.test(String(input[0])) : callTable[name].isFrequent
     const back = async (asked: unknown): Promise<unknown> => {
       // A listener may call `members()`, and must see what the event announced.
-      if (!isFrequent) await this.#sendMirror()
+      if (!isFrequent) await this.#sendStateCopy()
       if (signal.aborted || this.#isClosed) throw new CallerGone()
       const question = name === 'watchList' ? forAnotherTab(asked as RangePatch) : asked
       const answer = { ...Promise.withResolvers(), name }
@@ -113,17 +113,17 @@ export class LeaderSession {
       return await this.#route.call(name, input, { signal, back })
     } finally {
       this.#calls.delete(call)
-      if (!isFrequent) await this.#sendMirror()
+      if (!isFrequent) await this.#sendStateCopy()
     }
   }
 
   /** Once for all events of a step. */
-  #sendMirror(): Promise<void> {
-    this.#mirroring ??= Promise.resolve().then(() => {
-      this.#mirroring = undefined
+  #sendStateCopy(): Promise<void> {
+    this.#sendingStateCopy ??= Promise.resolve().then(() => {
+      this.#sendingStateCopy = undefined
       this.#channel.post({ type: 'mirror', mirror: this.#route.mirror })
     })
-    return this.#mirroring
+    return this.#sendingStateCopy
   }
 }
 

@@ -136,7 +136,7 @@ export class Leader {
 
 function routeOver(link: DirectLink): Route {
   return {
-    mirror: mirrorOf(link),
+    mirror: stateCopyOf(link),
     call: async (name, input, caller) => {
       const answer: unknown = link.call(name, caller, ...(input as []))
       if (callTable[name].answer !== 'stream') return answer
@@ -150,7 +150,7 @@ function routeOver(link: DirectLink): Route {
 }
 
 /** Each part is computed when it is read. */
-function mirrorOf(link: DirectLink): PeerStateCopy {
+function stateCopyOf(link: DirectLink): PeerStateCopy {
   const sync = link.sync({})
   return {
     peerId: link.peerId,

@@ -1,6 +1,6 @@
 /**
  * The link of a tab, whether or not that tab runs the peer. Calls go to whichever tab leads, and
- * the rest is answered from the mirror.
+ * the rest is answered from this tab's copy of the peer's state.
  */
 import { createRing, type Ring } from '../../../dynamo/core/ring/ring.ts'
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
@@ -24,7 +24,7 @@ import { carrier } from './carrier.ts'
 import type { Tab } from './tab.ts'
 import type { GroupState } from '../../api/group.ts'
 
-const lookAgainMs = 250
+const recheckMs = 250
 
 export class TabLink implements Link {
   readonly options: CheckedPeerOptions
@@ -102,26 +102,26 @@ export class TabLink implements Link {
       tab.direct === undefined
         ? (tab.sync.state(scopes) ?? tab.mirror.sync)
         : asLeader(tab.direct.sync(scope).snapshot())
-    let noteRead: ((state: SyncState) => void) | undefined
+    let onRead: ((state: SyncState) => void) | undefined
     const follow = (set: (state: SyncState) => void, signal: AbortSignal): void => {
       let told: SyncState | undefined
       let cancel: (() => void) | undefined
-      const look = (): void => set(read())
+      const refresh = (): void => set(read())
       // React draws a snapshot that says 'saving'. The peer may never tell of so short a state, and
       // then it does not tell of its end either.
-      const lookAgain = (state: SyncState): void => {
+      const recheckLater = (state: SyncState): void => {
         if (tab.direct === undefined || state === told || signal.aborted) return
-        cancel ??= this.clock.schedule(lookAgainMs, () => {
+        cancel ??= this.clock.schedule(recheckMs, () => {
           cancel = undefined
-          look()
-          lookAgain(read())
+          refresh()
+          recheckLater(read())
         })
       }
-      noteRead = lookAgain
-      look()
-      tab.sync.listeners.add(look)
+      onRead = recheckLater
+      refresh()
+      tab.sync.listeners.add(refresh)
       signal.addEventListener('abort', () => {
-        tab.sync.listeners.delete(look)
+        tab.sync.listeners.delete(refresh)
         cancel?.()
       })
       // This call is for the time in which this tab leads.
@@ -131,7 +131,7 @@ export class TabLink implements Link {
     }
     return live<SyncState>('saving', follow, () => {
       const state = read()
-      noteRead?.(state)
+      onRead?.(state)
       return state
     })
   }

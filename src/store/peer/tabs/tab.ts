@@ -105,7 +105,7 @@ export class Tab {
   #following: AbortController | undefined
   #refusedWrites: Live<readonly RefusedWrite[]> | undefined
   #wasLinked = false
-  #lonelyTicks = 0
+  #leaderlessTicks = 0
   #stopping: Promise<void> | undefined
 
   constructor(platform: TabPlatform, options: CheckedPeerOptions) {
@@ -154,7 +154,7 @@ export class Tab {
     )
   }
 
-  /** Resolves when there is a mirror: the leader's, or that of the last run. */
+  /** Resolves when there is a copy of the peer's state: the leader's, or that of the last run. */
   start(): Promise<void> {
     const { ticket } = this.options
     // As the first call, it reaches each leader before any `renewTicket` of this tab does.
@@ -231,9 +231,9 @@ export class Tab {
 
   /** The peer's data is deleted, so this tab stops. */
   forgotten(): Promise<void> {
-    const isNews = !this.isStopped
+    const wasRunning = !this.isStopped
     const stopping = this.stop(forgottenError())
-    if (isNews) this.events.emit('storage:forgotten', { location: this.platform.name })
+    if (wasRunning) this.events.emit('storage:forgotten', { location: this.platform.name })
     return stopping
   }
 
@@ -285,7 +285,7 @@ export class Tab {
     // The next user has started a new peer meanwhile, which must not get this tab's calls.
     if (route !== undefined && before !== undefined && route.mirror.peerId !== before.peerId)
       return void this.forgotten()
-    // The mirror of a peer that has resigned would say that it is stopped.
+    // The state of a peer that has resigned would say that it is stopped.
     this.#source = route ?? (before && { mirror: { ...before } })
     if (route !== undefined && before?.status.networkCut === true)
       this.direct?.call('cutNetwork', {}, true)
@@ -366,7 +366,9 @@ export class Tab {
     if (this.platform.load !== undefined || this.#source !== undefined) return
     // A service worker would wait for ever.
     const check = (isFree: boolean): void =>
-      !isFree && ++this.#lonelyTicks * tickMs < leaderWaitMs ? undefined : this.#refused(noTab())
+      !isFree && ++this.#leaderlessTicks * tickMs < leaderWaitMs
+        ? undefined
+        : this.#refused(noTab())
     const { origin, name } = this.platform
     origin.requestLock(name, 'give up', check).ended.catch(() => this.#refused(noTab()))
   }

@@ -6,7 +6,7 @@
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import {
   isFullReplica,
-  isInCharge,
+  ownsInEitherRing,
   otherMembers
 } from '../../../dynamo/protocol/partition/routing.ts'
 import type { RingPeer } from '../../../dynamo/protocol/ring-peer.ts'
@@ -75,7 +75,9 @@ export function mayBeUnsent(
   key: Uint8Array
 ): boolean {
   const isLoneDevice = !options.durable && otherMembers(ringPeer).length === 0
-  return ringPeer.member?.hints.holds(key) === true || !isInCharge(ringPeer, key) || isLoneDevice
+  return (
+    ringPeer.member?.hints.holds(key) === true || !ownsInEitherRing(ringPeer, key) || isLoneDevice
+  )
 }
 
 /** True if other members have stored all of this peer's writes that have left its outbox. */

@@ -23,7 +23,7 @@ export class Drafts {
    */
   store(write: Write, calls: readonly TabCall[]): OutboxEntry {
     const draft = this.#steps.maker.entryOf(write)
-    this.#steps.mustHaveRoom(draft.bytes)
+    this.#steps.mustHaveCapacity(draft.bytes)
     const stopReason = this.#steps.stopReason()
     if (stopReason !== undefined) throw stopReason
     draft.rank = this.#steps.entries.at.waiting.order.rankFor([draft.key])

@@ -32,7 +32,7 @@ export interface OutboxSteps {
   /** Why the outbox takes no more writes; `undefined` while it runs. */
   stopReason(): StoreError | undefined
   /** @throws `ERR_HINTS_FULL` unless one more write of this size fits */
-  mustHaveRoom(bytes: number): void
+  mustHaveCapacity(bytes: number): void
   /** Drops the oldest delivered entries that are past their bound. */
   forgetOldest(): void
   /** Calls `Outbox.onChange`. */

@@ -151,7 +151,7 @@ export class Outbox implements Overlay, SendingOutbox {
       invariants: this.invariants,
       isEnding: () => this.isEnding,
       stopReason: () => this.#stopReason,
-      mustHaveRoom: bytes => this.mustHaveRoom(bytes),
+      mustHaveCapacity: bytes => this.mustHaveCapacity(bytes),
       forgetOldest: () => forgetOldest(this.entries, this.isDevice, this.#forget),
       notifyChange: () => this.onChange?.(),
       show: entry => this.#show(entry),
@@ -271,7 +271,7 @@ export class Outbox implements Overlay, SendingOutbox {
     if (this.#hasTooManySiblings(entry))
       return Promise.resolve(unsentOutcome(this.#deps, entry, 'too-many-siblings'))
     const replaced = this.#coalescing.replacedBy(entry, write)
-    this.mustHaveRoom(entry.bytes, replaced)
+    this.mustHaveCapacity(entry.bytes, replaced)
     if (replaced.length > 0 && entry.hasCallersRequestId)
       entry = this.maker.withFreshRequestId(entry)
     entry.rank = this.entries.at.waiting.order.rankFor([entry.key])
@@ -320,7 +320,7 @@ export class Outbox implements Overlay, SendingOutbox {
       this.#coalescing.replacedBy(entry, writes[index] as Write)
     )
     const bytes = entries.reduce((sum, entry) => sum + entry.bytes, 0)
-    this.mustHaveRoom(bytes, replaced.flat(), entries.length)
+    this.mustHaveCapacity(bytes, replaced.flat(), entries.length)
     // All rows share one commit, so any entry can bring the mark.
     if (options.call !== undefined && entries[0] !== undefined)
       entries[0].marks = [this.taken.markOf(options.call)]
@@ -369,7 +369,7 @@ export class Outbox implements Overlay, SendingOutbox {
   /**
    * @throws `ERR_HINTS_FULL` unless writes of `moreBytes` have room in place of `replaced`
    */
-  mustHaveRoom(moreBytes: number, replaced: readonly OutboxEntry[] = [], moreWrites = 1): void {
+  mustHaveCapacity(moreBytes: number, replaced: readonly OutboxEntry[] = [], moreWrites = 1): void {
     const { waiting, held, refused } = this.entries.at
     const count = waiting.size + held.size + refused.size - replaced.length
     const bytes =

@@ -19,7 +19,7 @@ import {
   type CheckedRequestOptions
 } from '../../engine/input/options.ts'
 import type { Reading, Reads } from './reads.ts'
-import { isPatient } from '../../engine/driver/calls.ts'
+import { hasIdleTimeout } from '../../engine/driver/calls.ts'
 import type { Run } from '../../engine/driver/run.ts'
 import { TimeSlice } from '../../engine/runtime/time-slice.ts'
 import type { LocalView } from '../local/local-view.ts'
@@ -221,7 +221,13 @@ export class Ranges {
       timeoutMs
     }
     const outcome = await calls.run(
-      { kind: 'range', signal, bytes: 0, timeoutMs, isPatient: isPatient(options, request) },
+      {
+        kind: 'range',
+        signal,
+        bytes: 0,
+        timeoutMs,
+        hasIdleTimeout: hasIdleTimeout(options, request)
+      },
       (id, failed, leftMs) => protocol.read(id, { ...call, timeoutMs: leftMs }, failed)
     )
     return outcome as RangeOutcome

@@ -11,7 +11,7 @@ import {
   type WholeRecord
 } from '../../../dynamo/core/versions/record.ts'
 import type { GetOutcome, QuorumOutcome } from '../../../dynamo/protocol/machine/effect.ts'
-import { aborted, isPatient } from '../../engine/driver/calls.ts'
+import { aborted, hasIdleTimeout } from '../../engine/driver/calls.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../../engine/input/options.ts'
 import type { Answer, LocalView } from '../local/local-view.ts'
 import type { Run } from '../../engine/driver/run.ts'
@@ -202,7 +202,13 @@ export class Reads {
     const { r, timeoutMs, sloppy, signal } = request
     metrics.count('get.started')
     const outcome = calls.run(
-      { kind: 'read', signal, bytes: 0, timeoutMs, isPatient: isPatient(options, request) },
+      {
+        kind: 'read',
+        signal,
+        bytes: 0,
+        timeoutMs,
+        hasIdleTimeout: hasIdleTimeout(options, request)
+      },
       (call, failed, leftMs) =>
         protocol.read(call, { key, r, timeoutMs: leftMs, sloppy, known }, failed)
     )

@@ -325,7 +325,7 @@ export class Requests {
     this.#mustRun()
     this.#warnOfQuorumGap(request)
     // Updates that wait for a busy key must not keep calls of other keys out.
-    this.#run.calls.mustHaveRoom(wouldWait ? undefined : this.#locks)
+    this.#run.calls.mustHaveCapacity(wouldWait ? undefined : this.#locks)
   }
 
   /**

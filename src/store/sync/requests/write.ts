@@ -12,7 +12,7 @@ import { nothingSeen, type Seen } from '../../../dynamo/core/versions/record.ts'
 import type { PutOutcome } from '../../../dynamo/protocol/machine/effect.ts'
 import { waits } from '../../../dynamo/protocol/partition/routing.ts'
 import type { DeleteResult, SiblingInfo } from '../../api/requests.ts'
-import { aborted, isPatient, type BeginCall } from '../../engine/driver/calls.ts'
+import { aborted, hasIdleTimeout, type BeginCall } from '../../engine/driver/calls.ts'
 import { mustFit } from '../../support/key-input.ts'
 import { utf8 } from '../../support/text.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../../engine/input/options.ts'
@@ -255,7 +255,8 @@ export class Writes {
     let entry: OutboxEntry
     let quorum: number
     // A direct write stays in the outbox too if only tabs acknowledge it, so it needs room there.
-    if (this.#outbox.entries.at.held.size > 0) this.#outbox.mustHaveRoom(key.length + valueBytes)
+    if (this.#outbox.entries.at.held.size > 0)
+      this.#outbox.mustHaveCapacity(key.length + valueBytes)
     const begin: BeginCall = (call, failed, leftMs) => {
       quorum = mustBeMet(options, 'w') ? options.w : protocol.writeQuorum(key, options.w)
       const w = mayAcceptBelowQuorum && connectivity.isOnItsOwn ? 1 : quorum
@@ -306,7 +307,7 @@ export class Writes {
       signal,
       bytes: key.length + valueBytes,
       timeoutMs,
-      isPatient: isPatient(this.#run.options, options)
+      hasIdleTimeout: hasIdleTimeout(this.#run.options, options)
     } as const
     return calls.run(subject, begin).then(outcome => ended(outcome as PutOutcome))
   }

@@ -1,7 +1,10 @@
-/** A client chooses a gateway, and reaches the other members through it. */
+/**
+ * A client's side of forwarding (`forwarding-network.ts`): it chooses one server as its gateway,
+ * and reaches the other members through it.
+ */
 import { ForwardedMembers } from './forwarded-members.ts'
 import { GatewayChoice } from './gateway-choice.ts'
-import type { ForwardingDeps, ForwardingRole } from './parts.ts'
+import type { ForwardingDeps, ForwardingRole } from './common.ts'
 
 export function clientRole(deps: ForwardingDeps): ForwardingRole {
   const { handlers, network, ringPeer, direct } = deps

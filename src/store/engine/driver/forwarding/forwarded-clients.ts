@@ -10,32 +10,32 @@ import type { Writer } from '../../../../dynamo/core/bytes/codec.ts'
 import type { PeerId } from '../../../../dynamo/core/identifiers.ts'
 import type { Lane } from '../../../../dynamo/ports/network.ts'
 import type { Envelope } from '../../../../dynamo/protocol/wire/envelope.ts'
-import { encoded, noBytes, post, type ForwardingDeps } from './parts.ts'
+import { encoded, noBytes, post, type ForwardingDeps } from './common.ts'
 
-interface Way {
+interface Route {
   readonly gateway: PeerId
   readonly session: number
 }
 
 export class ForwardedClients {
   readonly #deps: ForwardingDeps
-  readonly #ways = new Map<PeerId, Way>()
+  readonly #routes = new Map<PeerId, Route>()
 
   constructor(deps: ForwardingDeps) {
     this.#deps = deps
   }
 
   has(client: PeerId): boolean {
-    return this.#ways.has(client)
+    return this.#routes.has(client)
   }
 
   received(gateway: PeerId, lane: Lane, { kind, peer: client, session, bytes }: Envelope): void {
-    const way = { gateway, session }
-    const known = this.#ways.get(client)
+    const route = { gateway, session }
+    const known = this.#routes.get(client)
     const isOpen = known?.gateway === gateway && known.session === session
     if (kind === 'closed') return isOpen ? this.ended(client) : undefined
-    if (kind === 'hello') return this.#greeted(client, way, isOpen, bytes)
-    if (!isOpen) return void this.#post(client, way, 'closed', noBytes)
+    if (kind === 'hello') return this.#greeted(client, route, isOpen, bytes)
+    if (!isOpen) return void this.#post(client, route, 'closed', noBytes)
     try {
       this.#deps.handlers.frame(client, lane, bytes)
     } catch {
@@ -45,47 +45,47 @@ export class ForwardedClients {
   }
 
   send(client: PeerId, lane: Lane, encode: (out: Writer) => void): boolean {
-    const way = this.#ways.get(client)
-    return way !== undefined && this.#post(client, way, 'frame', encoded(encode), lane)
+    const route = this.#routes.get(client)
+    return route !== undefined && this.#post(client, route, 'frame', encoded(encode), lane)
   }
 
   close(client: PeerId): void {
-    const way = this.#ways.get(client)
-    if (way !== undefined) this.#post(client, way, 'closed', noBytes)
+    const route = this.#routes.get(client)
+    if (route !== undefined) this.#post(client, route, 'closed', noBytes)
     this.ended(client)
   }
 
   ended(client: PeerId): void {
-    if (!this.#ways.delete(client)) return
+    if (!this.#routes.delete(client)) return
     this.#deps.ringPeer.gate.forwarded.delete(client)
     this.#deps.handlers.disconnected(client)
   }
 
   gatewayGone(gateway: PeerId): void {
-    for (const [client, way] of this.#ways) if (way.gateway === gateway) this.ended(client)
+    for (const [client, route] of this.#routes) if (route.gateway === gateway) this.ended(client)
   }
 
   /** A hello comes again if the answer was lost. */
-  #greeted(client: PeerId, way: Way, isOpen: boolean, hello: Uint8Array): void {
+  #greeted(client: PeerId, route: Route, isOpen: boolean, hello: Uint8Array): void {
     const { handlers, ringPeer, network, direct } = this.#deps
-    if (isOpen) return void this.#post(client, way, 'hello', handlers.helloForwarded(client))
-    if (!ringPeer.isDurable(way.gateway) || !handlers.admitForwarded(client, hello.slice()).admit)
-      return void this.#post(client, way, 'closed', noBytes)
+    if (isOpen) return void this.#post(client, route, 'hello', handlers.helloForwarded(client))
+    if (!ringPeer.isDurable(route.gateway) || !handlers.admitForwarded(client, hello.slice()).admit)
+      return void this.#post(client, route, 'closed', noBytes)
     this.close(client)
     if (direct.has(client)) {
       // The client has given up its connection to this peer, which has not noticed yet.
       handlers.disconnected(client)
       network.disconnect(client)
     }
-    this.#ways.set(client, way)
+    this.#routes.set(client, route)
     ringPeer.gate.forwarded.add(client)
-    this.#post(client, way, 'hello', handlers.helloForwarded(client))
+    this.#post(client, route, 'hello', handlers.helloForwarded(client))
     handlers.connected(client)
   }
 
   #post(
     peer: PeerId,
-    { gateway, session }: Way,
+    { gateway, session }: Route,
     kind: Envelope['kind'],
     bytes: Uint8Array,
     lane: Lane = 'request'

@@ -11,7 +11,7 @@ import { forwardedIdleMs, parcelsMax } from '../../../../dynamo/core/limits.ts'
 import type { Lane } from '../../../../dynamo/ports/network.ts'
 import { waits } from '../../../../dynamo/protocol/partition/routing.ts'
 import type { Envelope } from '../../../../dynamo/protocol/wire/envelope.ts'
-import { encoded, noBytes, post, type ForwardingDeps } from './parts.ts'
+import { encoded, noBytes, post, type ForwardingDeps } from './common.ts'
 
 /** How often a hello is sent before the member counts as out of reach. */
 const hellosMax = 2
@@ -22,7 +22,7 @@ interface Session {
   isOpen: boolean
   /** Messages that wait until it is open. */
   readonly waiting: Uint8Array[]
-  /** Something was sent since the last look. */
+  /** Something was sent since the last idle check. */
   isUsed: boolean
   cancelTimer: () => void
 }

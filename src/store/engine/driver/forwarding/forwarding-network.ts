@@ -19,7 +19,7 @@ import type {
 } from '../../../../dynamo/ports/network.ts'
 import { envelopeIn } from '../../../../dynamo/protocol/wire/envelope.ts'
 import type { JoiningNetwork } from '../../runtime/platform.ts'
-import type { ForwardingDeps, ForwardingRole, PeerHandlers } from './parts.ts'
+import type { ForwardingDeps, ForwardingRole, PeerHandlers } from './common.ts'
 
 interface Setting extends Omit<ForwardingDeps, 'direct' | 'handlers'> {
   readonly roleOf: (deps: ForwardingDeps) => ForwardingRole

@@ -5,7 +5,7 @@
  */
 import type { PeerId } from '../../../../dynamo/core/identifiers.ts'
 import type { WantedPeer } from '../../../../dynamo/ports/network.ts'
-import type { ForwardingDeps } from './parts.ts'
+import type { ForwardingDeps } from './common.ts'
 
 /**
  * The time after which the next member is tried, and the time for which a gateway may be a suspect
@@ -21,7 +21,7 @@ export class GatewayChoice {
   /** The members that are being tried, the latest last. */
   #tried: readonly WantedPeer[] = []
   /** Starts at random, so that the clients of a lost gateway spread over the others. */
-  #turn: number
+  #roundRobin: number
   #told = ''
   #cancelNext: (() => void) | undefined
   readonly #suspects = new Map<PeerId, () => void>()
@@ -29,7 +29,7 @@ export class GatewayChoice {
 
   constructor(deps: ForwardingDeps) {
     this.#deps = deps
-    this.#turn = deps.random.bytes(2).reduce((sum, byte) => sum * 256 + byte, 0)
+    this.#roundRobin = deps.random.bytes(2).reduce((sum, byte) => sum * 256 + byte, 0)
   }
 
   /** The gateways that answer. */
@@ -51,13 +51,9 @@ export class GatewayChoice {
     if (direct.size > 0) this.#stopTrying(gateways)
     else if (this.#cancelNext === undefined) this.#tryNext()
     const kept = gateways.slice(0, gatewaysMax).map(peer => this.#wanted(peer))
-    network.want(
-      gateways.length > 0
-        ? kept
-        : direct.size > 0 || this.#tried.length === 0
-          ? this.#asked
-          : this.#tried
-    )
+    if (gateways.length > 0) network.want(kept)
+    else if (direct.size > 0 || this.#tried.length === 0) network.want(this.#asked)
+    else network.want(this.#tried)
     for (const [peer, cancel] of this.#suspects)
       if ((!gateways.includes(peer) || reachable.length > 0) && this.#suspects.delete(peer))
         cancel()
@@ -82,8 +78,8 @@ export class GatewayChoice {
   }
 
   /**
-   * While there is no connection, the member that is being tried stands for those that wait for
-   * their turn.
+   * While there is no connection, the member that is being tried stands for those that have yet to
+   * be tried.
    */
   standIn(target: string): string {
     const { ringPeer } = this.#deps
@@ -110,7 +106,7 @@ export class GatewayChoice {
   #tryNext(): void {
     const { ringPeer, clock } = this.#deps
     const servers = ringPeer.view.present.filter(peer => ringPeer.isDurable(peer))
-    const next = servers[this.#turn++ % servers.length]
+    const next = servers[this.#roundRobin++ % servers.length]
     if (next === undefined) return
     this.#tried = [...this.#tried.filter(({ peer }) => peer !== next), this.#wanted(next)].slice(
       -gatewaysMax

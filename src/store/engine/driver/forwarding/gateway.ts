@@ -12,7 +12,7 @@ import {
 import type { Envelope } from '../../../../dynamo/protocol/wire/envelope.ts'
 import { readMessage, writeMessage } from '../../../../dynamo/protocol/wire/messages.ts'
 import { refusalOf } from '../../../../dynamo/protocol/wire/refusals.ts'
-import { encoded, noBytes, post, type ForwardingDeps } from './parts.ts'
+import { encoded, noBytes, post, type ForwardingDeps } from './common.ts'
 
 export class Gateway {
   readonly #deps: ForwardingDeps
@@ -67,7 +67,7 @@ export class Gateway {
   }
 
   /**
-   * A request past the client's limits is answered here, so that it takes no room on the links
+   * A request past the client's limits is answered here, so that it takes no bandwidth on the links
    * between servers.
    */
   #isWithinQuota(client: PeerId, envelope: Envelope): boolean {
@@ -76,7 +76,7 @@ export class Gateway {
     const { quotas, wireVersions } = member
     const request = requestIn(envelope)
     const nowMs = this.#deps.clock.monotonicMs()
-    if (request === undefined) return quotas.takesUpkeep(client, nowMs, envelope.bytes.length)
+    if (request === undefined) return quotas.takesControlFrame(client, nowMs, envelope.bytes.length)
     if (quotas.takes(client, request, nowMs, envelope.bytes.length)) return true
     const bytes = encoded(out =>
       writeMessage(out, refusalOf(request, 'overloaded'), wireVersions.with(client))

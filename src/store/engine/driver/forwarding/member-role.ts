@@ -1,7 +1,10 @@
-/** A member forwards for its own clients, and serves those of other gateways. */
+/**
+ * A member's side of forwarding (`forwarding-network.ts`): it is the gateway of its own clients,
+ * and serves the clients of other gateways.
+ */
 import { ForwardedClients } from './forwarded-clients.ts'
 import { Gateway } from './gateway.ts'
-import type { ForwardingDeps, ForwardingRole } from './parts.ts'
+import type { ForwardingDeps, ForwardingRole } from './common.ts'
 
 export function memberRole(deps: ForwardingDeps): ForwardingRole {
   const { handlers, network, ringPeer } = deps

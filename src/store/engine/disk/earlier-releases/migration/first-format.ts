@@ -7,8 +7,8 @@
  * tells an entry from a plain key with a colon, so each key that may be an entry is stored under
  * both.
  *
- * The second release opened such a storage without noticing, so some rows may be in the second
- * format already. They stay as they are.
+ * Release 0.1.0 opened such a storage without noticing, so some rows may be in the second format
+ * already. They stay as they are.
  */
 import { Reader, decodeUtf8 } from '../../../../../dynamo/core/bytes/codec.ts'
 import { isStoreError, StoreError } from '../../../../../dynamo/core/errors.ts'

@@ -66,8 +66,8 @@ const percentStep = 10
 const reclaimedRowsMax = 16_384
 
 /**
- * @throws `ERR_QUOTA` without room for the new rows; `ERR_STORE_CLUSTER`; whatever the storage
- * throws. Nothing is lost by any of them.
+ * @throws `ERR_QUOTA` without space for the new rows; `ERR_STORE_CLUSTER`; whatever the storage
+ *   throws. Nothing is lost by any of them.
  */
 export async function migrate(
   storage: Storage,
@@ -98,7 +98,7 @@ class Migration {
   readonly #from: number
   readonly #step: MigrationStep
   readonly #options: MigrationOptions
-  #toldPercent = Number.NEGATIVE_INFINITY
+  #reportedPercent = Number.NEGATIVE_INFINITY
 
   constructor(storage: Storage, from: number, options: MigrationOptions) {
     const step = steps[from]
@@ -112,7 +112,7 @@ class Migration {
 
   async run(): Promise<void> {
     const storage = this.#storage
-    this.#tell(0)
+    this.#reportProgress(0)
     // A storage reports lost rows only until its next write. Without its id the replica is still
     // refilled after a crash.
     if (storage.status().recovered > 0)
@@ -145,7 +145,7 @@ class Migration {
             page.rows.map(({ key, value }) => put(concatBytes(prefixes.draft, key), value))
           )
         readBytes += page.readBytes
-        this.#tell(readBytes / bytes / 2)
+        this.#reportProgress(readBytes / bytes / 2)
       }
       const closing = [
         put(spareClusterKey, this.#options.description),
@@ -154,10 +154,10 @@ class Migration {
       await storage.write([...closing, ...distrustIndex, put(decidedKey, encodeNumber(this.#from))])
     } catch (error) {
       if (!isStoreError(error) || error.code !== 'ERR_QUOTA') throw error
-      // If there is not even room for this, the next attempt deletes the draft.
+      // If there is not even space for this, the next attempt deletes the draft.
       await this.#deleteAll(prefixes.draft).catch(() => undefined)
       await reclaim(storage)
-      throw noRoomError(location, bytes, error)
+      throw noSpaceError(location, bytes, error)
     }
   }
 
@@ -180,7 +180,7 @@ class Migration {
         ])
       )
       movedBytes += bytesOf(rows)
-      this.#tell((1 + movedBytes / draftBytes) / 2)
+      this.#reportProgress((1 + movedBytes / draftBytes) / 2)
     }
     return isWhole
   }
@@ -193,14 +193,14 @@ class Migration {
   }
 
   /** As a warning, because an operator sees only those, and must know why a start takes long. */
-  #tell(share: number): void {
+  #reportProgress(share: number): void {
     this.#options.advanced?.()
     const percent = Math.min(
       Math.floor((share * 100) / percentStep) * percentStep,
       100 - percentStep
     )
-    if (percent <= this.#toldPercent) return
-    this.#toldPercent = percent
+    if (percent <= this.#reportedPercent) return
+    this.#reportedPercent = percent
     this.#options.logger?.warn('the storage is being migrated from an earlier format', {
       format: this.#from,
       percent
@@ -223,7 +223,7 @@ function deletion(key: Uint8Array): StorageOperation {
   return { type: 'delete', key }
 }
 
-function noRoomError(location: string, bytes: number, cause: StoreError): StoreError {
+function noSpaceError(location: string, bytes: number, cause: StoreError): StoreError {
   const neededBytes = 2 * bytes
   const message =
     `The storage ${location} has an earlier format, and there is no room to migrate it: ` +

@@ -1,4 +1,7 @@
-/** What the three roles of forwarding have in common. */
+/**
+ * What the three roles of forwarding have in common: the client, its gateway, and the member behind
+ * that. `forwarding-network.ts` has the overview.
+ */
 import type { Writer } from '../../../../dynamo/core/bytes/codec.ts'
 import type { PeerId } from '../../../../dynamo/core/identifiers.ts'
 import { borrowWriter, finishBorrowed } from '../../../../dynamo/core/bytes/scratch.ts'

@@ -17,33 +17,33 @@ export interface MemberRows {
   readonly batch: readonly BatchOperation[]
 }
 
-export class MemberKeeper extends Machine<{ allKept(): void }> {
+export class MemberWriter extends Machine<{ allDurable(): void }> {
   /** Each member's newest rows, until they are durable. */
-  readonly #unkept = new Map<PeerId, MemberRows>()
-  readonly #retry = new Timer(this.io, () => this.keep([...this.#unkept.values()]))
+  readonly #pending = new Map<PeerId, MemberRows>()
+  readonly #retry = new Timer(this.io, () => this.write([...this.#pending.values()]))
 
   /** True when all that is known of this member is durable. */
-  isKept(peer: PeerId): boolean {
-    return !this.#unkept.has(peer)
+  isDurable(peer: PeerId): boolean {
+    return !this.#pending.has(peer)
   }
 
-  get isAllKept(): boolean {
-    return this.#unkept.size === 0
+  get isAllDurable(): boolean {
+    return this.#pending.size === 0
   }
 
   /**
-   * Writes one batch. `told` is called when the write succeeds or fails, or at once if there is
+   * Writes one batch. `done` is called when the write succeeds or fails, or at once if there is
    * nothing to write.
    */
-  keep(members: readonly MemberRows[], told?: () => void): void {
-    if (members.length === 0) return told?.()
-    for (const rows of members) this.#unkept.set(rows.peer, rows)
+  write(members: readonly MemberRows[], done?: () => void): void {
+    if (members.length === 0) return done?.()
+    for (const rows of members) this.#pending.set(rows.peer, rows)
     spawn(this.io.write(members.flatMap(({ batch }) => batch)), isDurable => {
-      told?.()
+      done?.()
       if (!isDurable) return this.#retry.by(this.nowMs + storageRetryMs)
       for (const rows of members)
-        if (this.#unkept.get(rows.peer) === rows) this.#unkept.delete(rows.peer)
-      if (this.isAllKept) this.parts.allKept()
+        if (this.#pending.get(rows.peer) === rows) this.#pending.delete(rows.peer)
+      if (this.isAllDurable) this.parts.allDurable()
     })
   }
 }

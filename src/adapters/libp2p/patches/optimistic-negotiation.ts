@@ -21,7 +21,7 @@ interface Upgrader {
 }
 
 /** A service of the host: the handshake of Noise leaves together with the proposal to use it. */
-export function presumedEncryption(components: { readonly upgrader: unknown }): object {
+export function optimisticEncryption(components: { readonly upgrader: unknown }): object {
   const upgrader = optionalPart<Upgrader>(optionalParts.upgrader, components.upgrader)
   if (upgrader === undefined) return {}
   const encrypt = upgrader._encryptOutbound.bind(upgrader)
@@ -33,7 +33,7 @@ export function presumedEncryption(components: { readonly upgrader: unknown }): 
 }
 
 /** The same muxer; the first bytes of a stream of these protocols leave with the proposal. */
-export function presumingStreams(
+export function optimisticStreams(
   create: () => StreamMuxerFactory,
   protocols: readonly string[]
 ): () => StreamMuxerFactory {
@@ -84,7 +84,7 @@ class UnsupportedProtocolError extends Error {
   override readonly name = 'UnsupportedProtocolError'
 }
 
-/** The names are short, so their length takes one byte. */
+/** One message of multistream-select. The names are short, so their length takes one byte. */
 function lineOf(name: string): Uint8Array {
   return concatBytes(Uint8Array.of(name.length + 1), encodeUtf8(`${name}\n`))
 }

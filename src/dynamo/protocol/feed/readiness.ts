@@ -8,18 +8,18 @@ import type { Io } from '../machine/io.ts'
 import { isFullReplica, type Routing } from '../partition/routing.ts'
 import type { ListLog } from './list-logs.ts'
 
-export interface StandingParts {
+export interface ReadinessParts {
   readonly io: Io
   readonly routing: Routing
   readonly gaps: Pick<Gaps, 'isOwner' | 'isIn'>
 }
 
 /** False where an absent item may only be missing here. */
-export function holdsList({ routing, gaps }: StandingParts, partition: number): boolean {
+export function holdsList({ routing, gaps }: ReadinessParts, partition: number): boolean {
   return !routing.isClosed() && gaps.isOwner(partition) && !gaps.isIn(partition)
 }
 
-export function servesFeed(parts: StandingParts, partition: number): boolean {
+export function servesFeed(parts: ReadinessParts, partition: number): boolean {
   return holdsList(parts, partition) && !leavesItToOthers(parts.routing, partition)
 }
 
@@ -39,7 +39,7 @@ function leavesItToOthers(routing: Routing, partition: number): boolean {
  * not moved since.
  */
 export function mayLag(
-  { routing, io }: StandingParts,
+  { routing, io }: ReadinessParts,
   { partition, tally, lag }: ListLog
 ): boolean {
   if (isFullReplica(routing)) return false
