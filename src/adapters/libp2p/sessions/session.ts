@@ -224,7 +224,8 @@ export class Session {
   async #openRequestLane(): Promise<void> {
     try {
       const stream = await this.#newStream('request')
-      // The hello leaves before the other end has agreed to the protocol: `optimistic-negotiation.ts`.
+      // The hello leaves before the other end has agreed to the protocol:
+      // `optimistic-negotiation.ts`.
       stream.addEventListener('close', event => {
         if ('error' in event && isUnsupported(event.error)) this.#unsupportedProtocol()
       })

@@ -1,7 +1,6 @@
 /**
  * Detects an absence that was long enough for tombstones to be reaped without this peer, which
- * could resurrect deleted values (as when a Cassandra node is down for longer than
- * `gc_grace_seconds`).
+ * could resurrect deleted values.
  *
  * A peer that was out of the ring meanwhile still holds the deleted values. Owners refuse them, but
  * the peer must not show them either. So each peer records up to which cluster time it knows all

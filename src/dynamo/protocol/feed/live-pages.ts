@@ -70,7 +70,7 @@ export class LivePages extends Machine<LivePagesParts> {
 
   /**
    * Begins or renews a lease, for all changes after the returned version. 0 at the limit of
-   * watchers, or the peer has gone meanwhile.
+   * watchers, or if the peer has gone meanwhile.
    */
   lease(log: ListLog, peer: PeerId): number {
     if (this.#lists.get(log.name)?.leases.has(peer) !== true) {

@@ -1,6 +1,6 @@
 /**
- * Fair sharing: keeps one peer from filling a limit for all: that on keys, on the siblings of a
- * key, or on the hints for a peer.
+ * Fair sharing, which keeps one peer from filling a limit for all: that on keys, on the siblings of
+ * a key, or on the hints for a peer.
  *
  * The last part of each limit is a reserve for new writes. A peer may use as much of it as is still
  * free, so one alone gets half. Handoff gets none of it, because honest peers hand on a flood too.

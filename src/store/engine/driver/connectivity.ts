@@ -233,8 +233,8 @@ export class Connectivity {
   }
 
   /**
-   * Resolves when `condition`, which may depend on this object only, or when the signal aborts or the
-   * run ends.
+   * Resolves when `condition` holds, which may depend on this object only, or when the signal
+   * aborts or the run ends.
    */
   async when(condition: () => boolean, signal: AbortSignal | undefined): Promise<void> {
     const isOver = (): boolean => this.#isStopped || signal?.aborted === true || condition()

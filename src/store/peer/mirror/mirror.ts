@@ -167,7 +167,7 @@ export class Mirror {
         isOver = slice.isOverAfterRow() || isOver
       }
       if (patch.view !== undefined) this.#show(patch.view)
-      // In the leading tab, nothing else lets the page draw between the pages of a long list.
+      // In the leading tab, nothing else lets the page draw between the patches of a long list.
       else if (isOver) await pause(clock, 0)
       if (isOver || patch.view !== undefined) slice = undefined
     }
