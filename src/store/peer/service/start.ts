@@ -334,7 +334,7 @@ async function startOn(
   const { clock, random } = platform
   const connectivity = new Connectivity({ ringPeer, network, events, clock, options }, added)
   const protocol = new Protocol(ringPeer, driver, clock.wallMs())
-  const deps = {
+  const run = {
     platform,
     clock,
     random,
@@ -350,13 +350,13 @@ async function startOn(
     connectivity,
     tickets
   }
-  const outbox: Outbox = new Outbox(deps, cache.makingRoom())
-  const view = new LocalView(deps, cache, outbox)
+  const outbox: Outbox = new Outbox(run, cache.makingRoom())
+  const view = new LocalView(run, cache, outbox)
   outbox.view = view
   const upkeep: ReplicaUpkeep | undefined =
-    memberCode && new memberCode.ReplicaUpkeep(deps, view, watchers)
-  const reads = new Reads(deps, view, upkeep?.restoreCopy)
-  const tell = reporter(deps, { watchers, ofReplica: upkeep?.report, describe: describer(deps) })
+    memberCode && new memberCode.ReplicaUpkeep(run, view, watchers)
+  const reads = new Reads(run, view, upkeep?.restoreCopy)
+  const tell = reporter(run, { watchers, ofReplica: upkeep?.report, describe: describer(run) })
   cache.onFailure = error => driver.checkGone(error)
   void cache.load()
   protocol.start()
@@ -376,7 +376,7 @@ async function startOn(
     }
   })
   try {
-    await network.start(handlers(deps, configuration, role.helloSeal(issuers, random)))
+    await network.start(handlers(run, configuration, role.helloSeal(issuers, random)))
     await outbox.open(longLived.advanced)
   } catch (error) {
     hasIndexed()
@@ -393,7 +393,7 @@ async function startOn(
   protocol.announce(network.addresses())
   return {
     run: {
-      ...deps,
+      ...run,
       seal:
         tickets === undefined
           ? sealOf(cluster, issuers)
