@@ -392,13 +392,7 @@ async function startOn(
   upkeep?.resume(outbox, state.hasExpiries)
   protocol.announce(network.addresses())
   return {
-    run: {
-      ...run,
-      seal:
-        tickets === undefined
-          ? sealOf(cluster, issuers)
-          : contextSeal(cluster, tickets.held?.contextKey)
-    },
+    run: { ...run, seal: sealOfRun(cluster, issuers, tickets) },
     view,
     outbox,
     reads,
@@ -417,6 +411,17 @@ async function startOn(
     startedEmpty: emptinessOf(state, remembered),
     hasMetOthers: state.view.size > 1
   }
+}
+
+/** Under an authority, the key that seals contexts comes with the ticket. */
+function sealOfRun(
+  cluster: string,
+  issuers: readonly Identity[],
+  tickets: TicketHolder | undefined
+): Run['seal'] {
+  return tickets === undefined
+    ? sealOf(cluster, issuers)
+    : contextSeal(cluster, tickets.held?.contextKey)
 }
 
 /** A client has copies only if it once was a member, or wrote offline with release 0.1.0. */
