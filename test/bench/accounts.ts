@@ -42,7 +42,7 @@ const auths = {
   dynamesh: betterAuth({ ...quickOptions, database: dynameshAdapter(mesh) }),
   SQLite: betterAuth({ ...quickOptions, database: sqlite })
 }
-const store = { peer: mesh.peer, surroundings: realEnvironment, name: 'main' }
+const store = { peer: mesh.peer, environment: realEnvironment, name: 'main' }
 const bodyOf = (at: number) => ({ name: 'User', email: `user${at}@tasks.example`, password })
 const median = (times: number[]) =>
   `${times.sort((a, b) => a - b)[times.length >> 1]?.toFixed(2)} ms`

@@ -12,7 +12,7 @@ import { Gossip } from '../../src/dynamo/protocol/membership/gossip.ts'
 import {
   Membership,
   type MembershipOptions,
-  type MembershipParts
+  type MembershipDependencies
 } from '../../src/dynamo/protocol/membership/membership.ts'
 import type { Compared } from '../../src/dynamo/protocol/partition/comparison.ts'
 import { MemberPeer } from '../../src/dynamo/protocol/roles/member-peer.ts'
@@ -73,7 +73,7 @@ export function peerOf(
 }
 
 /** What a `Membership` needs of a peer without connections. */
-function loneParts(io: Io): MembershipParts {
+function loneParts(io: Io): MembershipDependencies {
   const nothing = (): void => undefined
   const others = {
     detector: { connectedPeers: () => [], ping: nothing },

@@ -71,11 +71,11 @@ const abandoned = refused(
 
 /** How much longer this back end leaves the action to the runner that it has seen last. */
 export function runnerLeftMs(
-  { group, surroundings }: RunDependencies,
+  { group, environment }: RunDependencies,
   { other }: RetryState
 ): number {
   if (other === undefined) return 0
-  const leftMs = other.sinceMs + runnerMsMax - surroundings.monotonicMs()
+  const leftMs = other.sinceMs + runnerMsMax - environment.monotonicMs()
   return Math.max(Math.min(group.goneInMs(other.runner?.id), leftMs), 0)
 }
 
@@ -100,15 +100,15 @@ export class ActionRun implements Attempt {
     dependencies: RunDependencies,
     { sender, action, inbox, retryState, isNew }: RunOptions
   ) {
-    const { surroundings } = dependencies
+    const { environment } = dependencies
     this.dependencies = dependencies
     this.sender = sender
     this.action = action
     this.name = `${sender.name}:${action.id}`
     this.retryState = retryState
-    this.expiresAt = recordExpiry(surroundings, inbox?.writtenMs ?? 0)
+    this.expiresAt = recordExpiry(environment, inbox?.writtenMs ?? 0)
     this.mayBeForgotten =
-      inbox?.isOfOldPage === true && surroundings.wallMs() - inbox.writtenMs > actionRecordMsMax
+      inbox?.isOfOldPage === true && environment.wallMs() - inbox.writtenMs > actionRecordMsMax
     this.claims = new Claims(dependencies, this.expiresAt)
     this.#proposer = new Proposer(dependencies, decisionKey(this.name), this.expiresAt)
     this.#proposer.prepareEarly(isNew)
@@ -121,7 +121,7 @@ export class ActionRun implements Attempt {
 
   /** Whether its failure makes the action stuck. A few attempts that time out would take minutes. */
   get makesStuck(): boolean {
-    const tookMs = this.dependencies.surroundings.monotonicMs() - this.#beganMs
+    const tookMs = this.dependencies.environment.monotonicMs() - this.#beganMs
     return this.attempts >= stuckAfterAttempts || tookMs >= actionStepMsMax
   }
 
@@ -153,7 +153,7 @@ export class ActionRun implements Attempt {
 
   async #agree(): Promise<Agreement | LeftToAnother> {
     const { retryState, dependencies } = this
-    this.#beganMs = dependencies.surroundings.monotonicMs()
+    this.#beganMs = dependencies.environment.monotonicMs()
     let own: Decision | undefined
     let wasAgreed = false as boolean
     const decision = await this.#proposer.propose(async (agreed, { ballot: [rounds] }) => {
@@ -216,7 +216,7 @@ export class ActionRun implements Attempt {
       lastSeen?.id !== runner?.id ||
       lastSeen?.attempt !== runner?.attempt
     )
-      retryState.other = { runner, sinceMs: dependencies.surroundings.monotonicMs() }
+      retryState.other = { runner, sinceMs: dependencies.environment.monotonicMs() }
     return runnerLeftMs(dependencies, retryState) === 0 && this.#canHandle(agreed)
   }
 

@@ -130,7 +130,7 @@ export class Answers {
   }
 
   async #readChanges(): Promise<void> {
-    const { peer, surroundings, signal } = this.#dependencies
+    const { peer, environment, signal } = this.#dependencies
     this.#isReading = true
     while (this.#unread.length > 0 && !signal.aborted) {
       const ids = this.#unread.splice(0)
@@ -142,7 +142,7 @@ export class Answers {
       }
       await Promise.all(Array.from({ length: readsAtOnce }, read))
       if (this.#dependencies.signal.aborted) break
-      await pause(surroundings, peer.status().tab === 'follower' ? followerLagMs : 0, signal)
+      await pause(environment, peer.status().tab === 'follower' ? followerLagMs : 0, signal)
       for (const id of ids) this.#show(id)
       this.#onChange()
     }
@@ -151,13 +151,13 @@ export class Answers {
 
   /** An entry that this device may not read is on none of its screens. */
   async #read(key: readonly [string, string]): Promise<void> {
-    const { peer, surroundings, signal } = this.#dependencies
+    const { peer, environment, signal } = this.#dependencies
     for (let failures = 1; !signal.aborted; failures++) {
       try {
         return void (await peer.get(key, majorityOf(peer).read))
       } catch (error) {
         if (!isStoreError(error) || !error.retryable) return
-        await pause(surroundings, jitteredBackoffMs(surroundings, failures, backoff), signal)
+        await pause(environment, jitteredBackoffMs(environment, failures, backoff), signal)
       }
     }
   }

@@ -62,8 +62,8 @@ export interface Attempt {
 }
 
 /** `writtenMs` is that of the sender's inbox. With it, one slow clock shortens no record's life. */
-export function recordExpiry(surroundings: Environment, writtenMs: number): number {
-  return Math.max(Math.floor(surroundings.wallMs()), writtenMs) + actionRecordMsMax
+export function recordExpiry(environment: Environment, writtenMs: number): number {
+  return Math.max(Math.floor(environment.wallMs()), writtenMs) + actionRecordMsMax
 }
 
 export function factsOf({
@@ -81,12 +81,12 @@ export function factsOf({
  * it.
  */
 export async function withTimeout<Result>(
-  { surroundings, signal }: Pick<RunDependencies, 'surroundings' | 'signal'>,
+  { environment, signal }: Pick<RunDependencies, 'environment' | 'signal'>,
   work: Result | Promise<Result>,
   timeoutMs: number = actionStepMsMax
 ): Promise<Result> {
   const { promise: timeout, reject } = Promise.withResolvers<never>()
-  const cancel = surroundings.schedule(timeoutMs, () =>
+  const cancel = environment.schedule(timeoutMs, () =>
     reject(new StoreError('ERR_USAGE', `The function has not ended in ${timeoutMs} ms.`))
   )
   const onStop = (): void => reject(new StoreError('ERR_CLOSED', 'The peer has stopped.'))

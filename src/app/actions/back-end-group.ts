@@ -43,9 +43,9 @@ export class BackEndGroup<Extra extends object = object> {
     onChange: () => void,
     roomName: string = actionsName
   ) {
-    const { peer, surroundings, signal } = dependencies
+    const { peer, environment, signal } = dependencies
     this.#dependencies = dependencies
-    this.id = toHex(surroundings.randomBytes(8))
+    this.id = toHex(environment.randomBytes(8))
     this.#own = peer.presence(roomName)
     this.#state = { id: this.id, isStopping: false }
     this.show({})
@@ -92,7 +92,7 @@ export class BackEndGroup<Extra extends object = object> {
    */
   goneInMs(id = legacyId): number {
     if (this.#present.has(id)) return Infinity
-    const nowMs = this.#dependencies.surroundings.monotonicMs()
+    const nowMs = this.#dependencies.environment.monotonicMs()
     const sinceMs = this.#absentSinceMs.get(id) ?? nowMs
     this.#absentSinceMs.set(id, sinceMs)
     const goneMs =
@@ -103,7 +103,7 @@ export class BackEndGroup<Extra extends object = object> {
   }
 
   #onVisitors(visitors: Visitors<MemberState>): void {
-    const nowMs = this.#dependencies.surroundings.monotonicMs()
+    const nowMs = this.#dependencies.environment.monotonicMs()
     const present = new Set(visitors.map(({ state }) => state?.id ?? legacyId))
     for (const id of this.#present) if (!present.has(id)) this.#absentSinceMs.set(id, nowMs)
     this.#heardSinceMs = present.has(this.id) ? (this.#heardSinceMs ?? nowMs) : undefined

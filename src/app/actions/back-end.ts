@@ -56,14 +56,14 @@ export class BackEnd implements ActionServer {
   #stopped: Promise<void> | undefined
 
   constructor(
-    surroundings: Environment,
+    environment: Environment,
     peer: Peer,
     definitions: ReadonlyMap<string, ActionDefinition>,
     onError: (failure: ActionFailure) => unknown
   ) {
     this.#ending = endingWith(peer)
     const { signal } = this.#ending
-    const basics = { peer, surroundings, signal }
+    const basics = { peer, environment, signal }
     const wake = (): void => this.#queues.forEach(queue => queue.wake())
     this.#dependencies = {
       ...basics,
@@ -71,7 +71,7 @@ export class BackEnd implements ActionServer {
       definitions,
       group: new BackEndGroup(basics, wake),
       stuck: new StuckActions(basics),
-      semaphore: new FairSemaphore(surroundings),
+      semaphore: new FairSemaphore(environment),
       isPaused: async () => {
         const { values } = await peer.get(pauseKey, { ...majorityOf(peer).read, signal })
         return (this.#isPaused = values.length > 0)
@@ -95,7 +95,7 @@ export class BackEnd implements ActionServer {
     // An app that only stops its peer has not crashed either.
     const removeStopHook = holdUpStop(peer, ({ timeoutMs }) => {
       void this.stop()
-      return pause(surroundings, timeoutMs, signal)
+      return pause(environment, timeoutMs, signal)
     })
     signal.addEventListener('abort', removeStopHook)
     this.#feeds = [
@@ -166,7 +166,7 @@ export class BackEnd implements ActionServer {
   }
 
   #gauges(): Record<Gauge, number> {
-    const nowMs = this.#dependencies.surroundings.monotonicMs()
+    const nowMs = this.#dependencies.environment.monotonicMs()
     const current = Number(this.#currentLists.size === this.#feeds.length)
     const paused = Number(this.#isPaused && this.#queues.size > 0)
     const stuck = this.#dependencies.stuck.count

@@ -93,19 +93,19 @@ export class Claims {
   }
 
   async #stillHolds(holder: string, claim: string): Promise<boolean> {
-    const { peer, surroundings, signal } = this.#dependencies
+    const { peer, environment, signal } = this.#dependencies
     const options = { ...majorityOf(peer).read, signal }
     if ((await peer.get(releaseOf(claim, holder), options)).values.length > 0) return false
     const at = holder.lastIndexOf(':')
     const sender = holder.slice(0, at)
     const id = holder.slice(at + 1)
-    const deadlineMs = surroundings.monotonicMs() + holderTimeoutMs
+    const deadlineMs = environment.monotonicMs() + holderTimeoutMs
     for (let poll = 1; ; poll++) {
       const [kept] = (await peer.get(keptClaimsKey(holder), options)).values
       if (kept !== undefined) return (anyJson.decode(kept) as readonly string[]).includes(claim)
       const { values: answers } = await peer.get([answersList(sender), id], options)
-      if (answers.length > 0 || surroundings.monotonicMs() >= deadlineMs) break
-      await pause(surroundings, jitteredBackoffMs(surroundings, poll, polling), signal)
+      if (answers.length > 0 || environment.monotonicMs() >= deadlineMs) break
+      await pause(environment, jitteredBackoffMs(environment, poll, polling), signal)
     }
     // A holder that is still undecided is refused, or it could be accepted with a claim it has
     // lost.
@@ -121,8 +121,8 @@ export class Claims {
     claim: string,
     change: (holder: string | undefined) => Next
   ): Promise<Next> {
-    const { peer, surroundings, signal } = this.#dependencies
-    return agreeIn<Next>(surroundings, peer, claimKey(claim), change, { signal })
+    const { peer, environment, signal } = this.#dependencies
+    return agreeIn<Next>(environment, peer, claimKey(claim), change, { signal })
   }
 }
 

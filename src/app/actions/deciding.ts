@@ -31,7 +31,7 @@ const failed = refused('failed', 'The server has failed at this. Nothing was cha
 /** `rounds` counts the Paxos rounds of all back ends for this action. */
 export async function decide(attempt: Attempt, rounds: number): Promise<Decision> {
   const { dependencies, action, retryState } = attempt
-  const { definitions, surroundings } = dependencies
+  const { definitions, environment } = dependencies
   if (attempt.mayBeForgotten)
     return refused('old', 'This was sent over 60 days ago, and may have been done then.')
   if (action.lost !== undefined) return refused('abandoned', lostReason)
@@ -41,8 +41,8 @@ export async function decide(attempt: Attempt, rounds: number): Promise<Decision
   if (await isEarlierTryAccepted(attempt)) return refused('conflict', 'This has been done already.')
   const definition = definitions.get(action.name)
   if (definition === undefined) {
-    retryState.unknown.sinceMs ??= surroundings.monotonicMs()
-    if (surroundings.monotonicMs() - retryState.unknown.sinceMs >= unknownWaitMs)
+    retryState.unknown.sinceMs ??= environment.monotonicMs()
+    if (environment.monotonicMs() - retryState.unknown.sinceMs >= unknownWaitMs)
       return refused('unknown', 'The server does not know this action. Reload the page.')
     await markUnknown(attempt)
     attempt.stage = 'decide'
@@ -56,8 +56,8 @@ export async function decide(attempt: Attempt, rounds: number): Promise<Decision
     return markers.around(ask)
   }
   // Those calls may only be slow, until they have had the time that any call gets.
-  retryState.unendedSinceMs ??= surroundings.monotonicMs()
-  if (surroundings.monotonicMs() - retryState.unendedSinceMs > actionStepMsMax) return failed
+  retryState.unendedSinceMs ??= environment.monotonicMs()
+  if (environment.monotonicMs() - retryState.unendedSinceMs > actionStepMsMax) return failed
   attempt.stage = 'decide'
   throw suspectedCrashError()
 }
@@ -91,10 +91,10 @@ async function isEarlierTryAccepted({
  * Without this status marker, a developer who has mistyped a name would see nothing for minutes.
  */
 async function markUnknown({ dependencies, sender, action }: Attempt): Promise<void> {
-  const { peer, surroundings, signal } = dependencies
+  const { peer, environment, signal } = dependencies
   const key = [answersList(sender.name), unknownMarkerId(action.id)] as const
   const marker: StoredAnswer = { changed: [] }
-  const expiresAt = Math.ceil(surroundings.wallMs()) + unknownWaitMs
+  const expiresAt = Math.ceil(environment.wallMs()) + unknownWaitMs
   await peer.update(key, () => anyJson.encode(marker), { expiresAt, signal })
 }
 
@@ -176,10 +176,10 @@ function nameOf({
   action: { id, name },
   dependencies
 }: Attempt): Pick<Accepted, 'name' | 'salted'> {
-  const { surroundings } = dependencies
-  return Math.abs(surroundings.wallMs() - sentAtMs(id)) < actionRecordMsMax / 2
+  const { environment } = dependencies
+  return Math.abs(environment.wallMs() - sentAtMs(id)) < actionRecordMsMax / 2
     ? { name }
-    : { name: '', salted: { name, salt: toHex(surroundings.randomBytes(8)) } }
+    : { name: '', salted: { name, salt: toHex(environment.randomBytes(8)) } }
 }
 
 function reasonFor(issues: readonly StandardSchemaV1.Issue[]): string {

@@ -16,11 +16,11 @@ const handOverMs = 250
 
 export class EarlierWork {
   readonly #peer: Peer
-  readonly #surroundings: Environment
+  readonly #environment: Environment
 
-  constructor(peer: Peer, surroundings: Environment) {
+  constructor(peer: Peer, environment: Environment) {
     this.#peer = peer
-    this.#surroundings = surroundings
+    this.#environment = environment
   }
 
   /** The kinds of the parts that have stored work now. An action names them, since they open later. */
@@ -40,7 +40,7 @@ export class EarlierWork {
         const flushing = (async () => part.sent?.(signal))().finally(() => pending.delete(part))
         if (part.kind === 'document') return flushing
         const timer = new AbortController()
-        await Promise.race([flushing, pause(this.#surroundings, handOverMs, timer.signal)]).finally(
+        await Promise.race([flushing, pause(this.#environment, handOverMs, timer.signal)]).finally(
           () => timer.abort()
         )
       })

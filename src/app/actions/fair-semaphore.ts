@@ -20,15 +20,15 @@ export interface Permit {
 }
 
 export class FairSemaphore {
-  readonly #surroundings: Pick<Environment, 'schedule'>
+  readonly #environment: Pick<Environment, 'schedule'>
   readonly #heldByUser = new Counts<string>()
   readonly #heldByName = new Counts<string>()
   readonly #globalPermits = new Set<Permit>()
   /** By name, and then by user. Whichever has waited longest comes first. */
   readonly #waiting = new Map<string, Map<string, (() => void)[]>>()
 
-  constructor(surroundings: Pick<Environment, 'schedule'>) {
-    this.#surroundings = surroundings
+  constructor(environment: Pick<Environment, 'schedule'>) {
+    this.#environment = environment
   }
 
   async run(
@@ -63,7 +63,7 @@ export class FairSemaphore {
       this.#globalPermits.delete(permit)
       this.#grantFreePermits()
     }
-    const cancel = this.#surroundings.schedule(globalPermitMs, releaseGlobal)
+    const cancel = this.#environment.schedule(globalPermitMs, releaseGlobal)
     try {
       await work(permit)
     } finally {

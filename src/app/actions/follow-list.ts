@@ -12,7 +12,7 @@ export async function followList(
   list: string,
   onPage: (page: Omit<ListChanges, 'cursor'>) => void
 ): Promise<void> {
-  const { peer, surroundings, signal } = dependencies
+  const { peer, environment, signal } = dependencies
   while (!signal.aborted) {
     try {
       for await (const page of peer.changes(list, { signal })) onPage(page)
@@ -21,6 +21,6 @@ export async function followList(
         dependencies.failed({ stage: 'store', action: undefined, error })
     }
     onPage({ changes: [], reset: false, isCurrent: false })
-    await pause(surroundings, retryMs, signal)
+    await pause(environment, retryMs, signal)
   }
 }

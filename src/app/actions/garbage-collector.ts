@@ -123,16 +123,16 @@ export class GarbageCollector {
       work: undefined
     }
     this.#cleanups.set(sender.name, cleanup)
-    cleanup.changedMs = this.#dependencies.surroundings.monotonicMs()
+    cleanup.changedMs = this.#dependencies.environment.monotonicMs()
     if (cleanup.cancel === undefined && cleanup.work === undefined)
       this.#schedule(cleanup, waitMs.primary)
     return cleanup
   }
 
   #schedule(cleanup: Cleanup, delayMs: number): void {
-    const { surroundings, signal } = this.#dependencies
+    const { environment, signal } = this.#dependencies
     if (this.#isStopping || signal.aborted) return
-    cleanup.cancel = surroundings.schedule(delayMs, () => {
+    cleanup.cancel = environment.schedule(delayMs, () => {
       cleanup.cancel = undefined
       if (this.#dependencies.isBusy() && cleanup.postponements++ < postponementsMax)
         return this.#schedule(cleanup, waitMs.primary)
@@ -161,13 +161,13 @@ export class GarbageCollector {
 
   /** Returns the delay until the next attempt, if it is too early for the stubs. */
   async #collect(cleanup: Cleanup): Promise<number | undefined> {
-    const { group, surroundings } = this.#dependencies
+    const { group, environment } = this.#dependencies
     await this.#expireSeen(cleanup)
     const { sender, inbox, changedMs } = cleanup
     if (inbox === undefined || !hasInputs(inbox) || this.#dependencies.isBusy(sender.name))
       return undefined
     const quietMs = group.isPrimaryFor(sender.name) ? waitMs.primary : waitMs.secondary
-    const leftMs = changedMs + quietMs - surroundings.monotonicMs()
+    const leftMs = changedMs + quietMs - environment.monotonicMs()
     if (leftMs > 0) return Math.min(Math.ceil(leftMs), waitMs.primary)
     await this.#replaceByStubs(cleanup, inbox)
     return undefined
@@ -181,7 +181,7 @@ export class GarbageCollector {
     )
     const unread = seen.filter(id => !written.has(id))
     const read = await readAnswers(this.#dependencies, sender.name, unread)
-    const expiresAt = recordExpiry(this.#dependencies.surroundings, inbox?.writtenMs ?? 0)
+    const expiresAt = recordExpiry(this.#dependencies.environment, inbox?.writtenMs ?? 0)
     await inBatches(seen, async id => {
       const entry = read.get(id)
       const known = written.get(id) ?? (entry && !expires(entry) ? answerIn(entry) : undefined)
@@ -194,7 +194,7 @@ export class GarbageCollector {
 
   /** A refusal is shown with its input, which therefore moves to its answer. */
   async #replaceByStubs({ sender, written }: Cleanup, inbox: InboxValue): Promise<void> {
-    const { peer, signal, surroundings } = this.#dependencies
+    const { peer, signal, environment } = this.#dependencies
     const ids = inbox.actions.map(({ id }) => id)
     const read = await readAnswers(this.#dependencies, sender.name, ids)
     const answered = inbox.actions.flatMap(action => {
@@ -205,7 +205,7 @@ export class GarbageCollector {
       const moved = isMoving ? { input: action.input } : known.answer.moved
       return { id: action.id, known, moved, isMoving, isExpiring: expires(entry) }
     })
-    const isYoung = surroundings.wallMs() - inbox.writtenMs < retainedMs
+    const isYoung = environment.wallMs() - inbox.writtenMs < retainedMs
     const mustKeepRefusals =
       (inbox.isOfOldPage || isYoung) && answered.some(({ isMoving }) => isMoving)
     const mayCompact =

@@ -37,7 +37,7 @@ export class Inbox {
   #nextBatch: { readonly additions: Addition[]; readonly stored: Promise<List> } | undefined
   #lastFlush: Promise<unknown> = Promise.resolve()
 
-  constructor(peer: Peer, surroundings: Environment, sender: string, signal: AbortSignal) {
+  constructor(peer: Peer, environment: Environment, sender: string, signal: AbortSignal) {
     const group = inboxGroupOf(sender)
     const open = (codec: Codec<List>): CodecCollection<List> =>
       peer.collection<List>(actionsName, { codec, merge: mergedInbox }).in(group)
@@ -46,7 +46,7 @@ export class Inbox {
     this.#sender = sender
     this.key = keyBytes([inboxList(group), sender])
     this.live = this.#entries.liveEntry(sender)
-    this.earlierWork = new EarlierWork(peer, surroundings)
+    this.earlierWork = new EarlierWork(peer, environment)
     this.#sync = peer.sync({ key: this.key })
     this.#signal = signal
   }

@@ -38,7 +38,7 @@ const retryMs = 1000
 const lingeringBytesMax = 1024
 
 export class PageActions implements Actions {
-  readonly #surroundings: Environment
+  readonly #environment: Environment
   readonly #inbox: Inbox
   readonly #answers: Answers
   /** The actions of this tab whose `send` is under way. The inbox may not show them yet. */
@@ -57,12 +57,12 @@ export class PageActions implements Actions {
   #isRemoving = false
   #isUpdateDue = false
 
-  constructor(surroundings: Environment, peer: Peer, sender: string) {
-    this.#surroundings = surroundings
+  constructor(environment: Environment, peer: Peer, sender: string) {
+    this.#environment = environment
     const { signal } = endingWith(peer)
-    this.#inbox = new Inbox(peer, surroundings, sender, signal)
+    this.#inbox = new Inbox(peer, environment, sender, signal)
     this.#signal = signal
-    this.#answers = new Answers({ peer, surroundings, signal }, sender, this.#update)
+    this.#answers = new Answers({ peer, environment, signal }, sender, this.#update)
     const work = workOfActions({
       peer,
       inboxKey: this.#inbox.key,
@@ -110,10 +110,10 @@ export class PageActions implements Actions {
   ): Promise<string> {
     if (typeof name !== 'string' || name === '' || name.length > nameLengthMax)
       throw new StoreError('ERR_OPTIONS', `An action needs a name of 1..${nameLengthMax} letters.`)
-    this.#lastMs = Math.max(Math.floor(this.#surroundings.wallMs()), this.#lastMs + 1)
+    this.#lastMs = Math.max(Math.floor(this.#environment.wallMs()), this.#lastMs + 1)
     const plainId =
       replaces === undefined
-        ? newId(this.#lastMs, this.#surroundings.randomBytes(8))
+        ? newId(this.#lastMs, this.#environment.randomBytes(8))
         : retryIdOf(replaces)
     // The marker replaces the dash and the first six random digits, so the id keeps its format.
     const id = isRemoval(name, input) ? plainId.replace(/-.{6}/, removalMark) : plainId
@@ -223,7 +223,7 @@ export class PageActions implements Actions {
     while (hasFlags() && !this.#signal.aborted) {
       // The state has the inbox's errors, and an action that stays held has lost nothing.
       await this.#inbox.clearHeldFlags().catch(() => undefined)
-      if (hasFlags()) await pause(this.#surroundings, retryMs, this.#signal)
+      if (hasFlags()) await pause(this.#environment, retryMs, this.#signal)
     }
     this.#isClearingFlags = false
   }
@@ -301,7 +301,7 @@ export class PageActions implements Actions {
       // that is rolled back, which a full server would refuse again at once.
       async (error: unknown) => {
         if (isStoreError(error) && error.code === 'ERR_QUOTA')
-          await pause(this.#surroundings, retryMs, this.#signal)
+          await pause(this.#environment, retryMs, this.#signal)
         this.#isRemoving = false
       }
     )

@@ -70,7 +70,7 @@ export class SenderQueue {
     this.#dependencies = dependencies
     this.#sender = sender
     this.#answered = new Set(answered)
-    this.stalledSinceMs = dependencies.surroundings.monotonicMs()
+    this.stalledSinceMs = dependencies.environment.monotonicMs()
   }
 
   get isIdle(): boolean {
@@ -118,7 +118,7 @@ export class SenderQueue {
 
   /** Resolves when nothing waits, or the back end has stopped. It never rejects. */
   async drain(): Promise<void> {
-    const { surroundings, signal, stopping } = this.#dependencies
+    const { environment, signal, stopping } = this.#dependencies
     while (!this.isIdle && !stopping.aborted) {
       const waitMs = this.#isPaused || !this.#isMine() ? pollMs : this.#runnerLeftMs()
       if (waitMs > 0) await this.#sleep(Math.min(Math.ceil(waitMs), pollMs))
@@ -132,19 +132,19 @@ export class SenderQueue {
         await this.#report(error)
         // Back ends that alternate at a stuck action do not each begin with a short backoff.
         const failures = Math.max(this.failures, this.#running?.attempts ?? 0)
-        await this.#sleep(jitteredBackoffMs(surroundings, failures, backoff))
+        await this.#sleep(jitteredBackoffMs(environment, failures, backoff))
       }
     }
   }
 
   async #sleep(delayMs: number): Promise<void> {
-    const { surroundings, stopping } = this.#dependencies
+    const { environment, stopping } = this.#dependencies
     if (this.#hasOrder || stopping.aborted) {
       this.#hasOrder = false
       return
     }
     this.#sleeping = new AbortController()
-    await pause(surroundings, delayMs, this.#sleeping.signal)
+    await pause(environment, delayMs, this.#sleeping.signal)
     this.#sleeping = undefined
   }
 
@@ -167,7 +167,7 @@ export class SenderQueue {
   }
 
   async #serve(permit: Permit): Promise<void> {
-    const { peer, surroundings, stopping } = this.#dependencies
+    const { peer, environment, stopping } = this.#dependencies
     if (stopping.aborted) return
     this.#running = undefined
     const waiting = this.waiting()
@@ -185,7 +185,7 @@ export class SenderQueue {
     ])
     this.#isPaused = isPaused
     for (const id of answers.keys()) await this.#markAnswered(id)
-    const stalledMs = surroundings.monotonicMs() - this.stalledSinceMs
+    const stalledMs = environment.monotonicMs() - this.stalledSinceMs
     this.#hasTakenOver ||= !isPaused && first?.id === this.waiting()[0]?.id && stalledMs >= pollMs
     if (!isPaused && this.#isMine() && this.#runnerLeftMs() === 0) {
       const endBacklog = ids.length > 1 ? hooksOf(peer).beginBackupBacklog?.() : undefined
@@ -242,7 +242,7 @@ export class SenderQueue {
     run: ActionRun,
     next: ActionRun | undefined
   ): ReturnType<ActionRun['complete']> {
-    const { peer, surroundings } = this.#dependencies
+    const { peer, environment } = this.#dependencies
     let deciding: Promise<void> | undefined
     try {
       return await run.complete(async () => {
@@ -250,7 +250,7 @@ export class SenderQueue {
         if (!hasBackup || next === undefined || !this.#mayBegin(permit, next)) return
         const decided = new AbortController()
         deciding = next.decideAhead().then(() => decided.abort())
-        await pause(surroundings, lingerMs, decided.signal)
+        await pause(environment, lingerMs, decided.signal)
       })
     } catch (error) {
       // The next attempt must not call `decide` beside this one.
@@ -278,7 +278,7 @@ export class SenderQueue {
    * copy keeps the order too.
    */
   async #copiedBatch(unanswered: ReadonlySet<string>): Promise<readonly StoredAction[]> {
-    const { peer, surroundings, signal } = this.#dependencies
+    const { peer, environment, signal } = this.#dependencies
     for (const { actions, isOwn } of this.#copies.values())
       if (isOwn && this.#unanswered(actions).length > 0) return this.#unanswered(actions)
     const actions: StoredAction[] = []
@@ -292,7 +292,7 @@ export class SenderQueue {
       if (bytes > actionsBytesMax) break
     }
     if (actions.length === 0) return actions
-    const item = `${this.#sender.name}:${toHex(surroundings.randomBytes(8))}`
+    const item = `${this.#sender.name}:${toHex(environment.randomBytes(8))}`
     const options = { ...majorityOf(peer).write, signal }
     const { context } = await peer.put([begunList, item], null, anyJson.encode(actions), options)
     this.#copies.set(item, { actions, context, isOwn: true })
@@ -318,7 +318,7 @@ export class SenderQueue {
     if (retryState?.other !== undefined) this.#hasTakenOver = false
     this.#retryStates.delete(id)
     this.failures = 0
-    this.stalledSinceMs = this.#dependencies.surroundings.monotonicMs()
+    this.stalledSinceMs = this.#dependencies.environment.monotonicMs()
     await this.#dependencies.stuck.clear(`${this.#sender.name}:${id}`)
     this.#answered.add(id)
   }

@@ -69,14 +69,14 @@ export class StuckActions {
 
   /** The page does not get the error, which may have an address or a key in it. */
   async report(run: FailedRun, stage: StuckRecord['stage'], error: unknown): Promise<void> {
-    const { peer, surroundings, signal } = this.#dependencies
+    const { peer, environment, signal } = this.#dependencies
     const record: StuckRecord = {
       ...run.subject,
       peerId: run.sender.peerId,
       stage,
       attempts: run.attempts,
       error: textOfError(error).slice(0, errorLengthMax).toWellFormed(),
-      failedAt: Math.floor(surroundings.wallMs())
+      failedAt: Math.floor(environment.wallMs())
     }
     this.#items.add(run.name)
     await peer.update([stuckList, run.name], () => anyJson.encode(record), { signal })

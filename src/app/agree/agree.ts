@@ -69,7 +69,7 @@ export function agree<Value = Json>(
 }
 
 export async function agreeIn<Value>(
-  surroundings: Environment,
+  environment: Environment,
   peer: Peer,
   key: KeyInput,
   change: (value: Value | undefined) => Value,
@@ -99,7 +99,7 @@ export async function agreeIn<Value>(
   if (!byKey.has(name)) {
     byKey.set(name, calls)
     void (async () => {
-      const dependencies = { peer, surroundings, signal: new AbortController().signal }
+      const dependencies = { peer, environment, signal: new AbortController().signal }
       while (calls.length > 0)
         await proposeFor(calls.splice(0), new Proposer(dependencies, bytes), hasChanged =>
           valueBackedUp(peer, name, hasChanged)

@@ -55,7 +55,7 @@ export interface StateStore {
 
 export interface ProposerDependencies {
   readonly peer: Peer
-  readonly surroundings: Environment
+  readonly environment: Environment
   readonly signal: AbortSignal
 }
 
@@ -106,10 +106,10 @@ export class Paxos<Value> {
   async propose<Next extends Value | undefined>(
     change: (value: Value | undefined, round: Round) => Next | Promise<Next>
   ): Promise<Next> {
-    const { surroundings, signal } = this.#dependencies
+    const { environment, signal } = this.#dependencies
     for (let round = 1; round <= agreeRoundsMax; round++) {
       if (round > 1)
-        await pause(surroundings, jitteredBackoffMs(surroundings, round - 1, backoff), signal)
+        await pause(environment, jitteredBackoffMs(environment, round - 1, backoff), signal)
       const prepared = await (this.#prepared ?? this.#prepare())
       this.#prepared = undefined
       if (prepared === undefined) continue
@@ -153,7 +153,7 @@ export class Paxos<Value> {
 export class Proposer<Value> extends Paxos<Value> {
   /** An expiry forgets the ballots too, so it suits only a key that is not used after that time. */
   constructor(dependencies: ProposerDependencies, key: KeyInput, expiresAt = Infinity) {
-    const { peer, surroundings, signal } = dependencies
+    const { peer, environment, signal } = dependencies
     super(dependencies, {
       read: async () => {
         const { values, context } = await peer.get(key, { ...majorityOf(peer).read, signal })
@@ -165,14 +165,14 @@ export class Proposer<Value> extends Paxos<Value> {
         if (bytes.length > valueBytesMax) bytes = codec.encode({ ...state, lineage: undefined })
         return peer.put(key, context, bytes, { ...majorityOf(peer).write, expiresAt, signal })
       },
-      newTieBreaker: () => authorOf(peer, surroundings) + toHex(surroundings.randomBytes(6))
+      newTieBreaker: () => authorOf(peer, environment) + toHex(environment.randomBytes(6))
     })
   }
 }
 
 /** How all tie-breakers of this proposer begin. */
-export function authorOf(proposer: object, surroundings: Environment): string {
-  const author = authors.get(proposer) ?? toHex(surroundings.randomBytes(authorBytes))
+export function authorOf(proposer: object, environment: Environment): string {
+  const author = authors.get(proposer) ?? toHex(environment.randomBytes(authorBytes))
   authors.set(proposer, author)
   return author
 }

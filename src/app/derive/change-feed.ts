@@ -84,7 +84,7 @@ export class ChangeFeed<Value> {
       if (signal.aborted) continue
       this.isCurrent = false
       lifetime.notify()
-      await pause(lifetime.surroundings, reopenMs, signal)
+      await pause(lifetime.environment, reopenMs, signal)
     }
   }
 
@@ -114,6 +114,6 @@ export class ChangeFeed<Value> {
     this.cursor = cursor
     if (this.#mustSkip) this.#consumer.skipped?.(reason)
     this.#mustSkip = false
-    if (isCurrent) this.currentAtMs = Math.floor(this.#lifetime.surroundings.wallMs())
+    if (isCurrent) this.currentAtMs = Math.floor(this.#lifetime.environment.wallMs())
   }
 }

@@ -78,8 +78,8 @@ export class CheckpointStore {
   async save(checkpoint: Checkpoint): Promise<void> {
     const whole = JSON.stringify(checkpoint)
     if (whole === this.#storedText) return
-    const { peer, surroundings } = this.#lifetime
-    const save = toHex(surroundings.randomBytes(8))
+    const { peer, environment } = this.#lifetime
+    const save = toHex(environment.randomBytes(8))
     const count = Math.ceil(whole.length / chunkLength)
     for (let at = 0; at < count; at++) {
       const text = whole.slice(at * chunkLength, (at + 1) * chunkLength)

@@ -11,7 +11,7 @@ import { oneUserGroup, storedGroups } from './stored-groups.ts'
 import type { DerivedList, DerivedRow, Lists } from './types.ts'
 import { ownList, type SourcePath, type View } from './view.ts'
 
-interface BackEnd extends Pick<ProposerDependencies, 'peer' | 'surroundings'> {
+interface BackEnd extends Pick<ProposerDependencies, 'peer' | 'environment'> {
   readonly model: CheckedModel
   readonly namesUnder: NamesUnder
   /** The result of `tracedNames`. */
@@ -26,7 +26,7 @@ export function deriveDeclared(
   into: string,
   { from, rows, subgroups, version }: DerivedList
 ): DeclaredDerivation {
-  const { peer, surroundings, model, onError } = backEnd
+  const { peer, environment, model, onError } = backEnd
   const listsOf = (name: string): Lists<unknown> =>
     Reflect.get(model.open(peer).all, name) as Lists<unknown>
   const scope = model.collections.get(into)?.scope
@@ -84,5 +84,5 @@ export function deriveDeclared(
     followsSubgroups: subgroups === true,
     tracesHooks: backEnd.traced.includes(tracedName(into))
   }
-  return new Deriver(surroundings, peer, view, onError)
+  return new Deriver(environment, peer, view, onError)
 }

@@ -41,12 +41,12 @@ export class Deriver implements Derivation {
   #stopped: Promise<void> | undefined
 
   constructor(
-    surroundings: Environment,
+    environment: Environment,
     peer: Peer,
     view: View,
     onError: (error: unknown) => unknown
   ) {
-    const lifetime = new Lifetime(surroundings, peer, onError)
+    const lifetime = new Lifetime(environment, peer, onError)
     const reads = new Reads(lifetime)
     const lists = new FollowedLists(lifetime, view, {
       changed: (list, page) => this.#changed(list, page),
@@ -107,7 +107,7 @@ export class Deriver implements Derivation {
     const saved = new AbortController()
     void this.#save().then(() => saved.abort())
     lifetime.end()
-    await pause(lifetime.surroundings, Math.min(timeoutMs, lastSaveMsMax), saved.signal)
+    await pause(lifetime.environment, Math.min(timeoutMs, lastSaveMsMax), saved.signal)
   }
 
   async #run(): Promise<void> {
@@ -115,7 +115,7 @@ export class Deriver implements Derivation {
     this.#header = await this.#resume()
     this.#discovery.poll()
     for (;;) {
-      const nowMs = Math.floor(lifetime.surroundings.wallMs())
+      const nowMs = Math.floor(lifetime.environment.wallMs())
       if (Math.abs(nowMs - this.#header.scrubbedAtMs) >= scrubEveryMs) {
         lists.scanAll('both', 'scrub')
         this.#header = { ...this.#header, scrubbedAtMs: nowMs }
@@ -135,7 +135,7 @@ export class Deriver implements Derivation {
     lists.open(checkpoint)
     await lifetime.retrying(() => this.#discovery.findAll())
     if (checkpoint === undefined)
-      return { layout, code, scrubbedAtMs: Math.floor(lifetime.surroundings.wallMs()) }
+      return { layout, code, scrubbedAtMs: Math.floor(lifetime.environment.wallMs()) }
     lists.scanForVanished()
     if (checkpoint.code !== code) lists.scanAll('source', 'rebuild')
     // The text of `rows` does not show its helpers and constants. Only the app can vouch for those.

@@ -34,9 +34,9 @@ export class Discovery {
     lifetime.spawn(async () => {
       for (let round = 1, restMs = 0; ; round++) {
         await lifetime.sleep(Math.max(restMs, backoffMs(pace === 'steady' ? 1 : round, pollMs)))
-        const beganMs = lifetime.surroundings.monotonicMs()
+        const beganMs = lifetime.environment.monotonicMs()
         await lifetime.retrying(find)
-        restMs = Math.min((lifetime.surroundings.monotonicMs() - beganMs) * restFactor, 60_000)
+        restMs = Math.min((lifetime.environment.monotonicMs() - beganMs) * restFactor, 60_000)
       }
     })
   }

@@ -14,7 +14,7 @@ export const hasCode = (error: unknown, code: RegExp): boolean =>
 
 export class Lifetime {
   readonly peer: Peer
-  readonly surroundings: Environment
+  readonly environment: Environment
   readonly signal: AbortSignal
   readonly startedAtMs: number
   errors = 0
@@ -22,10 +22,10 @@ export class Lifetime {
   readonly #onError: (error: unknown) => unknown
   readonly #waiters = new Set<() => void>()
 
-  constructor(surroundings: Environment, peer: Peer, onError: (error: unknown) => unknown) {
+  constructor(environment: Environment, peer: Peer, onError: (error: unknown) => unknown) {
     this.peer = peer
-    this.surroundings = surroundings
-    this.startedAtMs = Math.floor(surroundings.wallMs())
+    this.environment = environment
+    this.startedAtMs = Math.floor(environment.wallMs())
     this.#onError = onError
     this.#ending = endingWith(peer)
     this.signal = this.#ending.signal
@@ -62,7 +62,7 @@ export class Lifetime {
       const { promise, resolve } = Promise.withResolvers<void>()
       const check = (): void => (isOver() ? resolve() : undefined)
       const cancel =
-        timeoutMs === undefined ? undefined : this.surroundings.schedule(timeoutMs, resolve)
+        timeoutMs === undefined ? undefined : this.environment.schedule(timeoutMs, resolve)
       this.#waiters.add(check)
       await promise
       this.#waiters.delete(check)
@@ -77,7 +77,7 @@ export class Lifetime {
   }
 
   backoffMs(failures: number): number {
-    return jitteredBackoffMs(this.surroundings, failures, backoff)
+    return jitteredBackoffMs(this.environment, failures, backoff)
   }
 
   /** Tries until `work` succeeds. The peer reports an outage itself. */

@@ -44,7 +44,7 @@ export class Retries {
 
   /** `work` adds itself again if it fails again. */
   add(key: string, reason: Reason, work: Retry['work']): void {
-    const nowMs = this.#lifetime.surroundings.monotonicMs()
+    const nowMs = this.#lifetime.environment.monotonicMs()
     const failures = reason === 'unconfirmed' ? 0 : (this.#waiting.get(key)?.failures ?? 0) + 1
     if (this.#waiting.size < retriesMax || this.#waiting.has(key)) {
       const dueAtMs = nowMs + this.#lifetime.backoffMs(failures)
@@ -72,6 +72,6 @@ export class Retries {
 
   #isDue({ reason, dueAtMs }: Retry): boolean {
     if (reason === 'unconfirmed' && this.#reads.isDegraded) return false
-    return dueAtMs <= this.#lifetime.surroundings.monotonicMs()
+    return dueAtMs <= this.#lifetime.environment.monotonicMs()
   }
 }

@@ -67,7 +67,7 @@ export class RowWriter {
     const attempts = this.#attemptsAt(row)
     if (attempts.accepted !== undefined && attempts.accepted === digestOf(held)) return 'right'
     // Two versions of `rows` overwrite each other during a deploy, so they back off.
-    const nowMs = this.#lifetime.surroundings.monotonicMs()
+    const nowMs = this.#lifetime.environment.monotonicMs()
     if (attempts.count > 1 && nowMs < attempts.notBeforeMs) return 'failed'
     const author = await row.author()
     this.#lifetime.signal.throwIfAborted()
@@ -84,7 +84,7 @@ export class RowWriter {
   }
 
   #attemptsAt({ target, id, wanted: value, run }: Row): Attempts {
-    const nowMs = this.#lifetime.surroundings.monotonicMs()
+    const nowMs = this.#lifetime.environment.monotonicMs()
     const wanted = digestOf(value)
     const known = this.#recent.get(target.key + id)
     const attempts = known?.wanted === wanted ? known : { wanted, count: 0, notBeforeMs: 0, run }
@@ -100,7 +100,7 @@ export class RowWriter {
     const isNew = row.wanted !== undefined && (await this.#put(row, attempts)) === undefined
     attempts.count += 1
     attempts.isRefused = false
-    attempts.notBeforeMs = lifetime.surroundings.monotonicMs() + lifetime.backoffMs(attempts.count)
+    attempts.notBeforeMs = lifetime.environment.monotonicMs() + lifetime.backoffMs(attempts.count)
     if (attempts.count === writesBeforeAlarm) lifetime.report(unsteady(row.target.list.list))
     return isNew ? 'created' : 'repaired'
   }

@@ -92,9 +92,9 @@ export class Scans<List> {
       const [list] = queue
       if (list === undefined) continue
       queue.delete(list)
-      const beganMs = lifetime.surroundings.monotonicMs()
+      const beganMs = lifetime.environment.monotonicMs()
       await this.#step(list, this.#states.get(list) as ScanState)
-      const tookMs = lifetime.surroundings.monotonicMs() - beganMs
+      const tookMs = lifetime.environment.monotonicMs() - beganMs
       // Even a rebuild yields to the event loop, which a storage in memory never does.
       await lifetime.sleep(kind === 'scrub' ? Math.min(tookMs * restFactor, restMsMax) : 0)
     }

@@ -15,7 +15,7 @@ import { extended } from './typing.ts'
 
 /** `keepMs` is 0 for ever. */
 export async function writeRecord(
-  { peer, surroundings, signal }: ProposerDependencies,
+  { peer, environment, signal }: ProposerDependencies,
   change: RecordedChange,
   { keepMs, keepsValues }: { readonly keepMs: number; readonly keepsValues: boolean }
 ): Promise<void> {
@@ -27,7 +27,7 @@ export async function writeRecord(
   const range = { from, to: `${id}!`, reverse: true, limit: nearbyRecords }
   const { entries } = await records.entries({ ...read, ...range, signal })
   if (entries.some(({ value }) => includes(value, record))) return
-  const expiresAt = keepMs === 0 ? Infinity : Math.ceil(surroundings.wallMs()) + keepMs
+  const expiresAt = keepMs === 0 ? Infinity : Math.ceil(environment.wallMs()) + keepMs
   const options = { ...write, expiresAt, signal }
   const [previous] = entries
   const burst = previous && extended(previous.value, record)

@@ -28,7 +28,7 @@ export interface BackgroundDependencies {
   readonly teams: InnerTeamServer | undefined
   readonly namesUnder: NamesUnder
   readonly onError: ((error: unknown) => void) | undefined
-  readonly surroundings?: Environment
+  readonly environment?: Environment
   readonly nowMs?: () => number
 }
 
@@ -43,9 +43,9 @@ export interface Background {
 
 export function startBackground(given: BackgroundDependencies, declared: Declared): Background {
   const dependencies = workerDependencies(given, declared)
-  const { peer, surroundings, model, hooks } = dependencies
+  const { peer, environment, model, hooks } = dependencies
   const ending = endingWith(peer)
-  const basics = { ...given, surroundings, signal: ending.signal }
+  const basics = { ...given, environment, signal: ending.signal }
   const start = jobStartOf(dependencies, new TakenIds(dependencies))
   jobHooksOf(peer).startJob = start
   const traced = tracedNames(declared.derived, hooks.keys())
@@ -81,7 +81,7 @@ export function startBackground(given: BackgroundDependencies, declared: Declare
     derivations,
     jobs: {
       start: async (name, input, options) => {
-        await start(name, input, options, () => toHex(surroundings.randomBytes(16)))
+        await start(name, input, options, () => toHex(environment.randomBytes(16)))
         // No device has a copy of a job.
         await backedUp(peer)
       },
@@ -103,10 +103,10 @@ export function keepHistories(given: BackgroundDependencies): Worker | undefined
 }
 
 function workerDependencies(given: BackgroundDependencies, declared: Declared): WorkerDependencies {
-  const { peer, teams, surroundings = realEnvironment, onError = printFailure } = given
-  const { nowMs = () => surroundings.wallMs() } = given
+  const { peer, teams, environment = realEnvironment, onError = printFailure } = given
+  const { nowMs = () => environment.wallMs() } = given
   const model = teams?.memberships.rules.model
   const counts = teams?.enforcement.counts
   const app = { teams, collections: model?.open(peer) } as unknown as WorkerDependencies['app']
-  return { ...declared, peer, surroundings, nowMs, onError, app, model, counts }
+  return { ...declared, peer, environment, nowMs, onError, app, model, counts }
 }

@@ -52,7 +52,7 @@ export async function callApp(
   call: Call,
   work: (tools: JobTools) => unknown
 ): Promise<void> {
-  const { peer, surroundings } = dependencies
+  const { peer, environment } = dependencies
   const { lane, id, author } = call
   const known = memories.get(lane)
   const memory: Memory =
@@ -63,7 +63,7 @@ export async function callApp(
     ...memory,
     action: stuckNameOf(id),
     isRepeated: call.attempts !== 1,
-    expiresAt: recordExpiry(surroundings, 0),
+    expiresAt: recordExpiry(environment, 0),
     report
   })
   const tools = {
@@ -75,7 +75,7 @@ export async function callApp(
     step,
     startJob
   }
-  const beganMs = surroundings.monotonicMs()
+  const beganMs = environment.monotonicMs()
   try {
     await writingAs(author, () => runSteps(dependencies, begun, () => work(tools), call.timeoutMs))
   } catch (error) {
@@ -84,7 +84,7 @@ export async function callApp(
     report(error)
     const attempts = Math.max((memory.failures += 1), call.attempts ?? 0)
     const failure = new FailedCall(error)
-    const delayMs = surroundings.monotonicMs() - beganMs + failure.retryAfterMs
+    const delayMs = environment.monotonicMs() - beganMs + failure.retryAfterMs
     if (attempts >= stuckAfterAttempts || delayMs >= actionStepMsMax)
       await listAsStuck(dependencies, { ...call, attempts }, error)
     throw failure

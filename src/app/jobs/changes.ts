@@ -83,7 +83,7 @@ export class Changes {
 
   /** `undefined` for a write that has changed nothing, and for an entry that is being erased. */
   async #changeIn(item: string, first: Uint8Array): Promise<Change | undefined> {
-    const { peer, surroundings, signal, model } = this.#dependencies
+    const { peer, environment, signal, model } = this.#dependencies
     const keys = furtherKeysOf(item, first)
     const chunks = [first]
     for (const key of keys) {
@@ -94,7 +94,7 @@ export class Changes {
     }
     const event = decodeEvent(chunks)
     const collection = model?.collections.get(nameOf(item))
-    const mayWait = surroundings.wallMs() - event.at <= waitMsMax
+    const mayWait = environment.wallMs() - event.at <= waitMsMax
     if (collection?.options === undefined || chunks.length <= keys.length) {
       if (!mayWait) return undefined
       throw lacking(
@@ -107,7 +107,7 @@ export class Changes {
     const before = mergedValue(options, event.before)
     const after = mergedValue(options, event.after)
     if (isSameValue(before, after)) return undefined
-    if (await this.#erased.has({ ...event, scope }, surroundings.monotonicMs())) return undefined
+    if (await this.#erased.has({ ...event, scope }, environment.monotonicMs())) return undefined
     return { ...event, before, after, team: scope === 'team' ? teamOfName(event.list) : undefined }
   }
 }

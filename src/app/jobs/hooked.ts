@@ -35,7 +35,7 @@ export async function publishHooked(
   dependencies: ProposerDependencies,
   names: readonly string[]
 ): Promise<void> {
-  const { peer, surroundings, signal } = dependencies
+  const { peer, environment, signal } = dependencies
   const sorted = names.toSorted()
   while (!signal.aborted)
     try {
@@ -44,7 +44,7 @@ export async function publishHooked(
       return
     } catch {
       // An outage and a full server are reported elsewhere.
-      await pause(surroundings, againMs, signal)
+      await pause(environment, againMs, signal)
     }
 }
 

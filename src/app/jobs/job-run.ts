@@ -94,12 +94,12 @@ export async function runJob(
   item: string,
   bytes: Uint8Array
 ): Promise<number | undefined> {
-  const { group, stuck, surroundings } = dependencies
+  const { group, stuck, environment } = dependencies
   const job = anyJson.decode(bytes) as StoredJob
   const leftMs = timeOf(item) - dependencies.nowMs()
   if (job.isDue !== true && leftMs > 0) return leftMs
   const { timeoutMs = actionStepMsMax } = dependencies.jobs.get(nameOf(item)) ?? {}
-  const proposer = new Proposer<Agreed>(dependencies, runKey(job.id), recordExpiry(surroundings, 0))
+  const proposer = new Proposer<Agreed>(dependencies, runKey(job.id), recordExpiry(environment, 0))
   if (ended.get(lane) !== job.id && !stuck.isAbandoned(stuckNameOf(item))) {
     const agreed = await proposer.propose((old = { attempts: 0 }) =>
       old === 'done' || isRunByAnother(dependencies, lane, old, timeoutMs)
@@ -147,14 +147,14 @@ async function attempt(
 }
 
 function isRunByAnother(
-  { group, surroundings }: JobDependencies,
+  { group, environment }: JobDependencies,
   lane: Lane,
   { runner, attempts }: Exclude<Agreed, 'done'>,
   timeoutMs: number
 ): boolean {
   if (runner === undefined || runner === group.id) return false
   const met = awaited.get(lane)
-  const nowMs = surroundings.monotonicMs()
+  const nowMs = environment.monotonicMs()
   const sinceMs = met?.attempts === attempts ? met.sinceMs : nowMs
   awaited.set(lane, { attempts, sinceMs })
   return group.goneInMs(runner) > 0 && nowMs - sinceMs < timeoutMs + endingMsMax

@@ -16,7 +16,7 @@ export async function publishSchedules(
   schedules: readonly Schedule[],
   startedAtMs: number
 ): Promise<boolean> {
-  const { peer, surroundings, signal } = dependencies
+  const { peer, environment, signal } = dependencies
   const names = schedules.map(({ name }) => name)
   while (!signal.aborted)
     try {
@@ -32,7 +32,7 @@ export async function publishSchedules(
       return true
     } catch {
       // An outage and a full server are reported elsewhere.
-      await pause(surroundings, againMs, signal)
+      await pause(environment, againMs, signal)
     }
   return false
 }

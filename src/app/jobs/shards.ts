@@ -63,7 +63,7 @@ export class Shards {
   }
 
   #rebalance(): void {
-    const { surroundings, signal } = this.#dependencies
+    const { environment, signal } = this.#dependencies
     if (signal.aborted) return
     const { group } = this
     const present = new Map(group.backEnds.map(shown => [shown.id, shown]))
@@ -76,14 +76,14 @@ export class Shards {
       .sort()
     this.#owners.clear()
     this.#show()
-    const nowMs = surroundings.monotonicMs()
+    const nowMs = environment.monotonicMs()
     this.#unheardSinceMs = own === undefined ? (this.#unheardSinceMs ?? nowMs) : undefined
     const isWaiting = nowMs - (this.#unheardSinceMs ?? -Infinity) < unheardMsMax
     this.#isAgreed =
       !isWaiting && [...this.#others.values()].every(({ view }) => view === this.#shown.view)
     this.#cancelLook?.()
     if (isWaiting || [...this.#others.keys()].some(id => !present.has(id)))
-      this.#cancelLook = surroundings.schedule(lookMs, () => this.#rebalance())
+      this.#cancelLook = environment.schedule(lookMs, () => this.#rebalance())
     this.#onChange()
   }
 

@@ -25,7 +25,7 @@ import { Shards } from './shards.ts'
 import { firstOf, groupOf, isChange, keyOf, laneOf, queueLists, queueOf, timeOf } from './stored.ts'
 
 export type WorkerDependencies = Declared &
-  Pick<JobDependencies, 'peer' | 'surroundings' | 'app' | 'nowMs'> &
+  Pick<JobDependencies, 'peer' | 'environment' | 'app' | 'nowMs'> &
   Pick<ChangeDependencies, 'model' | 'counts'> & {
     readonly onError: (failure: ActionFailure) => unknown
     /** The result of `publishSchedules`. */
@@ -70,10 +70,10 @@ export class Worker {
   #stopped: Promise<void> | undefined
 
   constructor(given: WorkerDependencies) {
-    const { peer, surroundings, schedules } = given
+    const { peer, environment, schedules } = given
     this.#ending = endingWith(peer)
     const { signal } = this.#ending
-    const basics = { peer, surroundings, signal }
+    const basics = { peer, environment, signal }
     this.#intake = this.#lanes(given, intakeAtOnce, lane => this.#record(lane))
     this.#calls = this.#lanes(given, actionTurnsMax, lane => this.#call(lane))
     this.#schedules = this.#lanes(given, 1, async ({ name }) =>
@@ -112,7 +112,7 @@ export class Worker {
     this.#changes = new Changes(this.#dependencies)
     const letGo = holdUpStop(peer, ({ timeoutMs }) => {
       void this.stop()
-      return pause(surroundings, timeoutMs, signal)
+      return pause(environment, timeoutMs, signal)
     })
     signal.addEventListener('abort', () => {
       letGo()
@@ -179,14 +179,14 @@ export class Worker {
   }
 
   #lanes(
-    { surroundings }: WorkerDependencies,
+    { environment }: WorkerDependencies,
     atOnce: number,
     run: LanesDependencies['run'],
     mayRun = (lane: string): boolean =>
       this.#loaded.has(stuckList) && this.#loaded.has(queueOf(lane)) && this.#shards.isMine(lane)
   ): Lanes {
     return new Lanes({
-      surroundings,
+      environment,
       signal: this.#stopping.signal,
       atOnce,
       groupOf,
@@ -199,7 +199,7 @@ export class Worker {
       },
       onError: error => {
         // An outage fails all lanes alike.
-        const nowMs = surroundings.monotonicMs()
+        const nowMs = environment.monotonicMs()
         if (error instanceof FailedCall || nowMs - this.#reportedMs < reportEveryMs) return
         this.#reportedMs = nowMs
         this.#dependencies.failed({ stage: 'store', action: undefined, error })
@@ -357,8 +357,8 @@ export class Worker {
 
   /** The runs of one second share a read. */
   #isPaused(): Promise<boolean> {
-    const { peer, surroundings, signal } = this.#dependencies
-    const askedMs = surroundings.monotonicMs()
+    const { peer, environment, signal } = this.#dependencies
+    const askedMs = environment.monotonicMs()
     if (this.#pause === undefined || askedMs - this.#pause.askedMs > lookMs) {
       const read = peer.get(pauseKey, { ...majorityOf(peer).read, signal })
       this.#pause = { askedMs, isPaused: read.then(({ values }) => values.length > 0) }

@@ -48,7 +48,7 @@ export function processQueue<Row>(
 
   const backoff = { firstMs: 2000, longestMs: 300_000 }
   const lanes = new Lanes({
-    surroundings: realEnvironment,
+    environment: realEnvironment,
     signal,
     atOnce: 8,
     backoff,

@@ -13,7 +13,7 @@ export interface Lane {
 }
 
 export interface LanesDependencies {
-  readonly surroundings: Environment
+  readonly environment: Environment
   /** No run begins after it has aborted. */
   readonly signal: AbortSignal
   /** The concurrency of each group. So a silent mail server delays no webhook. */
@@ -174,7 +174,7 @@ export class Lanes {
   }
 
   async #run(lane: LaneState, group: Group): Promise<void> {
-    const { surroundings, signal, onRunEnd } = this.#dependencies
+    const { environment, signal, onRunEnd } = this.#dependencies
     // The caller of `add` may have further items for this lane, and earlier ones among them.
     await Promise.resolve()
     lane.wakeReason = undefined
@@ -183,14 +183,14 @@ export class Lanes {
     this.#running.delete(lane.name)
     if (lane.items.size === 0) this.#drop(lane)
     else if (sleepMs <= 0 || signal.aborted) group.back.push(lane)
-    else lane.cancelSleep = surroundings.schedule(Math.ceil(sleepMs), () => this.#endSleep(lane))
+    else lane.cancelSleep = environment.schedule(Math.ceil(sleepMs), () => this.#endSleep(lane))
     onRunEnd?.()
     this.#dispatch(group)
   }
 
   /** Resolves to the time for which the lane sleeps. */
   async #attempt(lane: LaneState): Promise<number> {
-    const { surroundings, signal, backoff, run, onError, sleepMsAfter } = this.#dependencies
+    const { environment, signal, backoff, run, onError, sleepMsAfter } = this.#dependencies
     try {
       const waitMs = (await run(lane)) ?? 0
       lane.failures = 0
@@ -202,7 +202,7 @@ export class Lanes {
       if (!signal.aborted) onError(error)
       if (lane.wakeReason === 'hurry') return 0
       return Math.max(
-        jitteredBackoffMs(surroundings, lane.failures, backoff),
+        jitteredBackoffMs(environment, lane.failures, backoff),
         Math.min(this.failing * retryEveryMs, sleepMsMax),
         sleepMsAfter?.(error) ?? 0
       )

@@ -41,7 +41,7 @@ export async function accountsStore(access: Access, name: string): Promise<Store
       return { entries, next: last && concatBytes(last, Uint8Array.of(0)) }
     }
   }
-  return { peer, surroundings: realEnvironment, name: checkedName(name) }
+  return { peer, environment: realEnvironment, name: checkedName(name) }
 }
 
 /** The user who has this address, in any letter case, or this id. */

@@ -56,7 +56,7 @@ export function dynameshAdapter(
   const reader = new OptionReader('dynameshAdapter options', options, ['name'])
   const name = reader.text('name', defaultName, 256)
   reader.finish()
-  const store = { peer, surroundings: realEnvironment, name: checkedName(name) }
+  const store = { peer, environment: realEnvironment, name: checkedName(name) }
 
   return authOptions => {
     mustBeSupported(runningVersion())

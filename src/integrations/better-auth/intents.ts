@@ -31,9 +31,9 @@ export async function writeIntent(
   intent: Intent,
   purpose: Purpose
 ): Promise<() => Promise<unknown>> {
-  const { peer, surroundings } = store
+  const { peer, environment } = store
   const { write } = majorityOf(peer)
-  const id = (purpose === 'sign-up' ? signUpMark : '') + toHex(surroundings.randomBytes(12))
+  const id = (purpose === 'sign-up' ? signUpMark : '') + toHex(environment.randomBytes(12))
   const key = [intentsList(store), id] as const
   const text = JSON.stringify(intent) + (purpose === 'removal' ? accountRemovalMark : '')
   const { context } = await peer.put(key, null, text, write)
@@ -44,10 +44,10 @@ export async function finishAbandoned(
   store: Store,
   cleanUp: (intent: Intent) => Promise<void>
 ): Promise<void> {
-  const { peer, surroundings } = store
+  const { peer, environment } = store
   for await (const { itemText = '', siblings, context } of itemsOf(store, intentsList(store))) {
     const { text, wallTimeMs = 0 } = siblings.find(({ value }) => value) ?? {}
-    if (text === undefined || wallTimeMs + abandonedAfterMs > surroundings.wallMs()) continue
+    if (text === undefined || wallTimeMs + abandonedAfterMs > environment.wallMs()) continue
     await cleanUp(JSON.parse(text) as Intent)
     await peer.delete([intentsList(store), itemText], context, majorityOf(peer).write)
   }

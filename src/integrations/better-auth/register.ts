@@ -104,13 +104,13 @@ export class Register {
 
   /** Gives a change that is under way about two seconds to end. Its proposer may have crashed. */
   async awaitPendingChange(): Promise<void> {
-    const { surroundings } = this.#store
+    const { environment } = this.#store
     for (
       let attempt = 1;
       attempt <= polling.most && !isSettled((await this.#read()).state);
       attempt++
     )
-      await pause(surroundings, jitteredBackoffMs(surroundings, attempt, polling))
+      await pause(environment, jitteredBackoffMs(environment, attempt, polling))
   }
 
   change(change: Change): Promise<Changed> {
@@ -118,16 +118,16 @@ export class Register {
   }
 
   async #propose(author: object, change: Change): Promise<Changed> {
-    const { surroundings } = this.#store
+    const { environment } = this.#store
     const proposals: (Changed & { readonly ballot: Ballot })[] = []
     let last!: Reading
     let changed!: Changed
     const paxos = new Paxos<Value>(
-      { surroundings, signal: new AbortController().signal },
+      { environment, signal: new AbortController().signal },
       {
         read: async () => (last = await this.#read()),
         write: (state, context) => this.#write(state as RowState, context),
-        newTieBreaker: () => authorOf(author, surroundings) + toHex(surroundings.randomBytes(2))
+        newTieBreaker: () => authorOf(author, environment) + toHex(environment.randomBytes(2))
       }
     )
     const value = await paxos.propose(async (old, { ballot, lineage }) => {
@@ -164,11 +164,11 @@ export class Register {
   }
 
   #write(state: RowState, context: Context | null): Promise<{ readonly siblings: number }> {
-    const { peer, surroundings } = this.#store
+    const { peer, environment } = this.#store
     const stored = rowIn(state.value)
     const expiresAt = stored
       ? (stored.expiresAtMs ?? Infinity)
-      : Math.ceil(surroundings.wallMs()) + ballotsKeptMs
+      : Math.ceil(environment.wallMs()) + ballotsKeptMs
     const text = JSON.stringify(state) + (this.#isRemoval ? accountRemovalMark : '')
     return peer.put(this.#key, context, text, { ...majorityOf(peer).write, expiresAt })
   }

@@ -32,7 +32,7 @@ export interface AccountsPeer extends Pick<Peer, 'ring'> {
 
 export interface Store {
   readonly peer: AccountsPeer
-  readonly surroundings: Environment
+  readonly environment: Environment
   /** Which of the app's sets of accounts this is. */
   readonly name: string
   /** True for the read-only view of a machine in island mode, which asks only its own replica. */
@@ -61,8 +61,8 @@ export const listOf = ({ name }: Store, ...parts: readonly string[]): string =>
 
 /** The items of a list, or those that begin with `group` and a slash. */
 export async function* itemsOf(store: Store, list: string, group?: string): AsyncIterable<Item> {
-  const { peer, surroundings } = store
-  const [randomByte = 0] = surroundings.randomBytes(1)
+  const { peer, environment } = store
+  const [randomByte = 0] = environment.randomBytes(1)
   // The digit 0 follows the slash.
   const to = group && `${group}0`
   let from: string | Uint8Array | undefined = group && `${group}/`

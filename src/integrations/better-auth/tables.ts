@@ -104,16 +104,16 @@ export class Tables {
 
   /** Adds a user and her first way to log in, such as a password. Readers see both or neither. */
   async signUp(user: Row, table: string, row: Row): Promise<void> {
-    const { surroundings } = this.#store
+    const { environment } = this.#store
     // Otherwise the row would count at once, as a way into that other user's account.
     if (await this.first(userTable, [{ field: 'id', value: user.id }]))
       throw uniqueViolation(userTable, ['id'])
     const intent = { table: userTable, id: user.id, entries: [], referred: { id: user.id } }
-    const deadlineMs = surroundings.wallMs() + abandonedAfterMs / 2
+    const deadlineMs = environment.wallMs() + abandonedAfterMs / 2
     const deleteIntent = await writeIntent(this.#store, intent, 'sign-up')
     try {
       await this.insert(table, row, user.id)
-      if (surroundings.wallMs() > deadlineMs)
+      if (environment.wallMs() > deadlineMs)
         throw new StoreError('ERR_ABORTED', 'This sign-up has taken too long. Try again.')
       await this.insert(userTable, user)
     } catch (error) {
@@ -342,7 +342,7 @@ export class Tables {
     const field = this.#schema.get(table)?.expiry
     const dueMs = field === undefined ? NaN : Date.parse(String(row[field]))
     if (Number.isNaN(dueMs)) return { format: 1, row }
-    const nowMs = Math.ceil(this.#store.surroundings.wallMs())
+    const nowMs = Math.ceil(this.#store.environment.wallMs())
     return { format: 1, row, expiresAtMs: Math.max(dueMs, nowMs) + keptAfterExpiryMs }
   }
 

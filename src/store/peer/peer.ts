@@ -116,7 +116,7 @@ export class PublicPeer extends EventTarget implements Peer {
   readonly #mirrors: Mirrors
   readonly #clearings: Clearings
   readonly #collections: Collections
-  readonly #batchDeps: BatchDependencies
+  readonly #batchDependencies: BatchDependencies
   readonly #parts = new TabParts(caller => this.#link.call('offerParts', caller))
   #refused: Live<RefusedWrites> | undefined
   #group: Live<GroupState> | undefined
@@ -139,7 +139,7 @@ export class PublicPeer extends EventTarget implements Peer {
       notices,
       mustRun: () => link.mustRun()
     })
-    this.#batchDeps = {
+    this.#batchDependencies = {
       link,
       collections: this.#collections,
       editor,
@@ -218,7 +218,7 @@ export class PublicPeer extends EventTarget implements Peer {
   }
 
   batch(fill: (batch: Batch) => void, options?: BatchOptions): Promise<BatchResult> {
-    return writeBatch(this.#batchDeps, fill, options)
+    return writeBatch(this.#batchDependencies, fill, options)
   }
 
   deleteList(list: KeyPart, options?: ClearOptions): Promise<ClearResult> {

@@ -76,6 +76,7 @@ export function putProductInto(tree: string, build: string): void {
       appendFileSync(join(tree, module), text)
     }
   keepSignerOfBrowserTests(tree)
+  renameEnvironmentField(tree)
   // Each package is linked by itself, so that the caches beside them are the tree's own.
   mkdirSync(join(tree, 'node_modules'))
   for (const name of readdirSync(join(build, 'node_modules')))
@@ -106,5 +107,16 @@ function keepSignerOfBrowserTests(tree: string): void {
     if (!text.includes(signer)) continue
     writeFileSync(join(tree, kept), execFileSync('git', ['show', `HEAD:${signer}`], { cwd: tree }))
     writeFileSync(file, text.replace(signer, kept))
+  }
+}
+
+/** Earlier tests pass the environment to private classes under the field's former name. */
+function renameEnvironmentField(tree: string): void {
+  if (!existsSync(join(tree, 'src/store/support/environment.ts'))) return
+  for (const file of globSync(join(tree, 'test/**/*.ts'))) {
+    const text = readFileSync(file, 'utf8')
+    // The paths of imports stay.
+    const renamed = text.replaceAll(/\bsurroundings\b(?!\.ts)/g, 'environment')
+    if (renamed !== text) writeFileSync(file, renamed)
   }
 }

@@ -10,7 +10,7 @@ import { createSecret } from '../../../src/platforms/secret.ts'
 import { choosePorts, type EdgePlan } from '../../../src/cli/dev/demo/layout.ts'
 import { newFolder } from '../../setup/folders.ts'
 
-async function edgeProcess(surroundings: Partial<EdgeEnvironment>): Promise<EdgeProcess> {
+async function edgeProcess(environment: Partial<EdgeEnvironment>): Promise<EdgeProcess> {
   const folder = newFolder('edge')
   const plan: EdgePlan = {
     name: 'edge-1',
@@ -26,7 +26,7 @@ async function edgeProcess(surroundings: Partial<EdgeEnvironment>): Promise<Edge
     joinOf: () => [],
     note: () => undefined,
     ready: () => Promise.resolve(),
-    ...surroundings
+    ...environment
   })
   onTestFinished(async () => {
     await edge.stop()

@@ -36,7 +36,7 @@ export async function openNote(
   const { time, random } = cluster
   const errors: StoreError[] = []
   let isFrozen = false
-  const surroundings: DocEnvironment = {
+  const environment: DocEnvironment = {
     ...realEnvironment,
     ...sizes,
     schedule: (delayMs, act) => {
@@ -56,7 +56,7 @@ export async function openNote(
       key,
       doc,
       { awareness, onError: error => errors.push(error) },
-      surroundings
+      environment
     ),
     text: () => doc.getText().toJSON(),
     type: letters => doc.getText().insert(doc.getText().length, letters),

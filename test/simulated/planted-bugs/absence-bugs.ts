@@ -82,7 +82,7 @@ export const absenceBugs: readonly PlantedBug[] = [
     name: 'servers-forgotten-for-a-newcomer',
     breaks: 'a device takes a new server of its own cluster for a rebuilt cluster',
     file: 'dynamo/protocol/membership/recognition.ts',
-    find: '=\n      serving.length === 0 ||\n      servers.some(server => this.parts.membership.view.get(server) !== undefined)',
+    find: '=\n      serving.length === 0 ||\n      servers.some(server => this.dependencies.membership.view.get(server) !== undefined)',
     replace: '= serving.length === 0 || servers.length === 0',
     foundBy: rebuilt
   },

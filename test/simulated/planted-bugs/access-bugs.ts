@@ -52,7 +52,7 @@ export const accessBugs: readonly PlantedBug[] = [
     name: 'cutoff-not-checked-in-hello',
     breaks: 'a device is let in with a ticket that was ended',
     file: 'dynamo/protocol/access/gate.ts',
-    find: '(this.parts.cutoffs.ends(peer, terms))\n     ',
+    find: '(this.dependencies.cutoffs.ends(peer, terms))\n     ',
     replace: '(terms.issuedMs < 0)',
     foundBy: cutoffs
   },
@@ -60,7 +60,7 @@ export const accessBugs: readonly PlantedBug[] = [
     name: 'cutoff-not-checked-in-renewal',
     breaks: 'a device gets a lost grant back by showing its earlier ticket',
     file: 'dynamo/protocol/access/gate.ts',
-    find: 'if (this.parts.cutoffs.ends(peer, terms)) return\n',
+    find: 'if (this.dependencies.cutoffs.ends(peer, terms)) return\n',
     replace: '\n',
     foundBy: cutoffs
   },

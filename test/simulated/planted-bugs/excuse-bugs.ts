@@ -64,7 +64,7 @@ const ofRing: readonly PlantedBug[] = [
     file: 'store/sync/watch/watched-items.ts',
     find: 'const order = compareRecords(item.record, record)',
     replace:
-      "const { protocol } = this.#deps.peer.run; const order = protocol.orderingCoordinators(key).length === protocol.owners(key).length ? compareRecords(item.record, record) : 'older'",
+      "const { protocol } = this.#dependencies.peer.run; const order = protocol.orderingCoordinators(key).length === protocol.owners(key).length ? compareRecords(item.record, record) : 'older'",
     faults: cuts,
     check: takenBack
   }

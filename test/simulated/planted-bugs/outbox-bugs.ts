@@ -133,8 +133,8 @@ export const outboxBugs: readonly PlantedBug[] = [
     name: 'held-write-is-on-the-server',
     breaks: 'a write that only tabs have counts as safe',
     file: 'store/sync/outbox/acknowledgements.ts',
-    find: '!durable && hasServers(this.#deps)',
-    replace: '!durable && !hasServers(this.#deps)',
+    find: '!durable && hasServers(this.#dependencies)',
+    replace: '!durable && !hasServers(this.#dependencies)',
     foundBy
   },
   {
@@ -173,7 +173,7 @@ export const outboxBugs: readonly PlantedBug[] = [
     name: 'repeated-write-is-given-up',
     breaks: 'a repeated write that its owners have lost counts as deleted',
     file: 'store/sync/outbox/delivered-writes.ts',
-    find: 'willNotBeResent && !isTooYoungToBeReaped(this.#deps, entry)',
+    find: 'willNotBeResent &&\n      !isTooYoungToBeReaped(this.#dependencies, entry)',
     replace: '!receipt.isUnreadResend',
     foundBy
   },

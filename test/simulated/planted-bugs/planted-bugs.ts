@@ -214,8 +214,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'feed-reports-reaps',
     breaks: 'a reap is sent to the watchers as a change',
     file: 'dynamo/protocol/feed/list-logs.ts',
-    find: 'if (after !== undefined) this.parts.livePages.changed(log, key, after)',
-    replace: 'this.parts.livePages.changed(log, key, after ?? (before as StoredRecord))',
+    find: 'if (after !== undefined) this.dependencies.livePages.changed(log, key, after)',
+    replace: 'this.dependencies.livePages.changed(log, key, after ?? (before as StoredRecord))',
     foundBy: 'simulated/dynamo/feed.test.ts'
   },
   {
@@ -238,7 +238,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'feed-grant-not-checked',
     breaks: 'a watcher gets live pages after its ticket has shrunk',
     file: 'dynamo/protocol/feed/live-pages.ts',
-    find: ' || !this.parts.rights.mayList(peer, prefix)',
+    find: ' || !this.dependencies.rights.mayList(peer, prefix)',
     replace: '',
     foundBy: 'simulated/dynamo/feed.test.ts'
   },
@@ -506,7 +506,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'failed-write-stays',
     breaks: 'a row whose write failed is kept in memory as if it were stored',
     file: 'dynamo/protocol/replica/replica.ts',
-    find: 'if (slot.writing !== undefined) this.parts.hints.written(slot.key, false)',
+    find: 'if (slot.writing !== undefined) this.dependencies.hints.written(slot.key, false)',
     replace: 'if (slot.writing !== undefined) this.#setRow(slot, slot.writing.row)'
   },
 
@@ -598,9 +598,9 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'joining-peer-forgets-gaps',
     breaks: 'a peer that restarts while it joins says "not found" for keys that it never got',
     file: 'dynamo/protocol/handoff/transfer.ts',
-    find: "if (!isSettled) this.parts.gaps.doubtAll('restart')",
+    find: "if (!isSettled) this.dependencies.gaps.doubtAll('restart')",
     replace:
-      "if (!isSettled && !this.parts.routing.isJoining(this.parts.routing.self)) this.parts.gaps.doubtAll('restart')",
+      "if (!isSettled && !this.dependencies.routing.isJoining(this.dependencies.routing.self)) this.dependencies.gaps.doubtAll('restart')",
     foundBy: 'simulated/dynamo/reads-while-moving.test.ts'
   },
   {
@@ -789,7 +789,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     breaks: 'a transfer is not resumed after a crash',
     file: 'dynamo/protocol/handoff/transfer.ts',
     find: 'else if (serving !== next || !this.isSettled) {',
-    replace: 'else if (this.parts.comparisons.ringChanges > 0 && !this.isSettled) {'
+    replace: 'else if (this.dependencies.comparisons.ringChanges > 0 && !this.isSettled) {'
   },
   {
     name: 'obligation-lost-on-full-disk',
@@ -837,8 +837,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'newcomers-get-nothing',
     breaks: 'owners do not send their copies to pending owners',
     file: 'dynamo/protocol/handoff/transfer.ts',
-    find: 'if (!this.#isEmpty(partition)) this.parts.sender.owe',
-    replace: 'if (partition < 0) this.parts.sender.owe'
+    find: 'if (!this.#isEmpty(partition)) this.dependencies.sender.owe',
+    replace: 'if (partition < 0) this.dependencies.sender.owe'
   },
   {
     name: 'lost-owner-keeps-copy',
@@ -880,7 +880,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'left-peer-joins-again',
     breaks: 'a peer that has left rejoins after a long absence, and stops with acknowledged writes',
     file: 'dynamo/protocol/absence/absence.ts',
-    find: "with them.\n    if (this.parts.membership.status === 'left') return",
+    find: "with them.\n    if (this.dependencies.membership.status === 'left') return",
     replace: 'with them.',
     foundBy: 'simulated/dynamo/last-word.test.ts'
   },
@@ -993,7 +993,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'deletes-aged-by-the-wall-clock',
     breaks: 'a tombstone is dated by the wall clock of its coordinator',
     file: 'dynamo/protocol/replica/replica-operation.ts',
-    find: 'this.parts.time.ofWrite(this.io.now)\n    const { request',
+    find: 'this.dependencies.time.ofWrite(this.io.now)\n    const { request',
     replace: 'Math.max(this.io.now.wallMs - 1_700_000_000_000, 1)\n    const { request'
   },
   {

@@ -75,7 +75,7 @@ export const presenceBugs: readonly PlantedBug[] = [
     name: 'batch-without-grant',
     breaks: 'a visitor whose ticket has shrunk still gets states',
     file: 'dynamo/protocol/presence/room-readers.ts',
-    find: ' || !this.parts.mayRead(reader.peer)',
+    find: ' || !this.dependencies.mayRead(reader.peer)',
     replace: '',
     foundBy
   },

@@ -230,7 +230,7 @@ export const ruleBugs: readonly PlantedBug[] = [
     breaks: 'a repeated step sends its email again',
     file: 'app/actions/steps.ts',
     find: 'name => this.#optionsOf(name)',
-    replace: 'name => this.#optionsOf(name, this.#dependencies.surroundings.monotonicMs())',
+    replace: 'name => this.#optionsOf(name, this.#dependencies.environment.monotonicMs())',
     foundBy
   },
   {

@@ -14,7 +14,7 @@ export const viewBugs: readonly PlantedBug[] = [
     breaks: "a server's own write leaves its watch if the feed is late",
     file: 'store/sync/outbox/acknowledgements.ts',
     find: 'if (!isRepetition) this.#steps.confirm(',
-    replace: 'if (!isRepetition && !this.#deps.options.durable) this.#steps.confirm(',
+    replace: 'if (!isRepetition && !this.#dependencies.options.durable) this.#steps.confirm(',
     foundBy: 'simulated/store/watching.test.ts'
   },
   {

@@ -17,7 +17,7 @@ const demandDialMs = 10_000
 /** Connections that are left free for newcomers. */
 export const spareConnections = 8
 
-export interface DistantPeersDeps {
+export interface DistantPeersDependencies {
   readonly clock: Clock
   readonly table: SessionTable
   readonly dialler: Dialler
@@ -30,22 +30,22 @@ export interface DistantPeersDeps {
 }
 
 export class DistantPeers {
-  readonly #deps: DistantPeersDeps
+  readonly #dependencies: DistantPeersDependencies
   readonly #demand: DialOnDemand
   readonly #idle = new IdleConnections()
 
-  constructor(deps: DistantPeersDeps) {
-    this.#deps = deps
+  constructor(dependencies: DistantPeersDependencies) {
+    this.#dependencies = dependencies
     this.#demand = new DialOnDemand({
       dial: peer => this.#dial(peer),
-      send: (peer, lane, encode) => deps.table.send(peer, lane, encode),
-      failed: peer => deps.unreachable(peer)
+      send: (peer, lane, encode) => dependencies.table.send(peer, lane, encode),
+      failed: peer => dependencies.unreachable(peer)
     })
   }
 
   /** Dials a distant peer for a message; false for any other, and when too many messages wait. */
   send(peer: PeerId, lane: Lane, encode: (out: Writer) => void): boolean {
-    return this.#deps.addresses(peer) !== undefined && this.#demand.send(peer, lane, encode)
+    return this.#dependencies.addresses(peer) !== undefined && this.#demand.send(peer, lane, encode)
   }
 
   /** Records traffic with a connected peer. */
@@ -59,7 +59,7 @@ export class DistantPeers {
 
   /** Ends connections that are idle, and further ones near the connection limit. */
   closeIdle(connections: number): void {
-    const { clock, table, connectionsMax } = this.#deps
+    const { clock, table, connectionsMax } = this.#dependencies
     const surplus = connections - connectionsMax + spareConnections
     const closable = table
       .currents()
@@ -74,14 +74,16 @@ export class DistantPeers {
    */
   #mayClose({ peer, isOpener }: Session, isScarce: boolean): boolean {
     return (
-      (isOpener || isScarce) && this.#deps.addresses(peer) !== undefined && !this.#deps.isKept(peer)
+      (isOpener || isScarce) &&
+      this.#dependencies.addresses(peer) !== undefined &&
+      !this.#dependencies.isKept(peer)
     )
   }
 
   async #dial(peer: PeerId): Promise<void> {
-    await this.#deps.dialler.dial(
+    await this.#dependencies.dialler.dial(
       peer,
-      this.#deps.addresses(peer) ?? [],
+      this.#dependencies.addresses(peer) ?? [],
       'not',
       AbortSignal.timeout(demandDialMs)
     )

@@ -19,7 +19,7 @@ import {
 } from '../membership/contact-checkpoint.ts'
 import type { PutCoordinator } from '../requests/put-coordinator.ts'
 import type { MessageOf } from '../wire/messages.ts'
-import type { Rejoin, RejoinParts } from './rejoin.ts'
+import type { Rejoin, RejoinDependencies } from './rejoin.ts'
 import { Vouchers } from './vouchers.ts'
 import { ceilingAt } from '../../core/ceiling.ts'
 import { discardKey } from '../machine/storage-layout.ts'
@@ -31,19 +31,19 @@ import { isFullyReplicated } from '../../core/ring/full-replication.ts'
  */
 const absenceMs = { tick: 5000, checkpoint: 300_000, margin: 2000 } as const
 
-export interface AbsenceParts extends Pick<
-  RejoinParts,
+export interface AbsenceDependencies extends Pick<
+  RejoinDependencies,
   'io' | 'routing' | 'membership' | 'detector' | 'time'
 > {
   readonly member:
-    | (Pick<RejoinParts, 'gaps' | 'graves' | 'transfer'> & {
+    | (Pick<RejoinDependencies, 'gaps' | 'graves' | 'transfer'> & {
         readonly coordinator: PutCoordinator
         rejoinAfterAbsence(toldMs: number, isResumed: boolean): Rejoin
       })
     | undefined
 }
 
-export class Absence extends Machine<AbsenceParts> {
+export class Absence extends Machine<AbsenceDependencies> {
   readonly vouchers: Vouchers
   /** Set while this peer doubts its copies: some may have been deleted during its absence. */
   rejoin: Rejoin | undefined
@@ -64,18 +64,18 @@ export class Absence extends Machine<AbsenceParts> {
   /**
    * The absence that raises doubt. It is shorter than the grace period, because checkpoints lag.
    */
-  readonly #limitMs = Math.floor((this.parts.time.graceMs * 7) / 8)
+  readonly #limitMs = Math.floor((this.dependencies.time.graceMs * 7) / 8)
   /** Time in contact after which anti-entropy has brought what this peer had missed. */
-  readonly #settleMs = Math.floor(this.parts.time.graceMs / 24)
+  readonly #settleMs = Math.floor(this.dependencies.time.graceMs / 24)
 
   /** `checkpoint` is from {@link contactKey}. */
-  constructor(parts: AbsenceParts, checkpoint: Uint8Array | undefined) {
-    super(parts)
+  constructor(dependencies: AbsenceDependencies, checkpoint: Uint8Array | undefined) {
+    super(dependencies)
     this.#checkpoint = decodeCheckpoint(checkpoint)
     this.#wasInDoubt = this.#checkpoint?.isInDoubt ?? false
     this.#knownMs = this.#checkpoint?.knownMs ?? 0
     this.confirmedMs = this.#checkpoint?.confirmedMs ?? 0
-    this.vouchers = new Vouchers(parts.routing, this.#checkpoint?.vouchers ?? new Map())
+    this.vouchers = new Vouchers(dependencies.routing, this.#checkpoint?.vouchers ?? new Map())
   }
 
   *run(): Task {
@@ -99,14 +99,14 @@ export class Absence extends Machine<AbsenceParts> {
    * hello.
    */
   met(from: PeerId, helloMs?: number): void {
-    if (this.parts.membership.status === 'left') return
+    if (this.dependencies.membership.status === 'left') return
     if (this.rejoin === undefined) this.#heard(from, helloMs !== undefined)
     else if (helloMs !== undefined) this.rejoin.timer.after(0)
     if (helloMs !== undefined) this.#onClusterTime(helloMs)
   }
 
   pinged(from: PeerId, { id, timeMs, missed }: MessageOf<'ping'>): void {
-    const { routing, membership, member, detector, time } = this.parts
+    const { routing, membership, member, detector, time } = this.dependencies
     if (timeMs > 0) this.#onClusterTime(timeMs)
     // Nobody pings a client.
     if (member === undefined) return
@@ -152,7 +152,7 @@ export class Absence extends Machine<AbsenceParts> {
   }
 
   get #isAlone(): boolean {
-    const { routing } = this.parts
+    const { routing } = this.dependencies
     return routing.ring().members.length === (routing.ring().isMember(routing.self) ? 1 : 0)
   }
 
@@ -165,13 +165,13 @@ export class Absence extends Machine<AbsenceParts> {
   }
 
   #knowAll(): void {
-    this.parts.time.heard(this.io.now)
+    this.dependencies.time.heard(this.io.now)
     this.#contactSinceMs = this.nowMs
-    this.#knownMs = this.parts.time.latestMs
+    this.#knownMs = this.dependencies.time.latestMs
   }
 
   #heard(from: PeerId, isHello: boolean): void {
-    const { time } = this.parts
+    const { time } = this.dependencies
     this.#advanceIfAlone()
     this.#heardFrom = from
     if (!time.isRunning(this.io.now)) this.#contactSinceMs = this.nowMs
@@ -191,14 +191,14 @@ export class Absence extends Machine<AbsenceParts> {
     }
     if (this.#isAlone) this.#knownMs = Math.max(this.#knownMs, timeMs)
     else if (this.isFarAhead(timeMs)) return this.#doubt(timeMs)
-    this.parts.time.follow(timeMs)
+    this.dependencies.time.follow(timeMs)
   }
 
   #doubt(toldMs: number): void {
     // Back in the ring, it would acknowledge writes and then stop with them.
-    if (this.parts.membership.status === 'left') return
+    if (this.dependencies.membership.status === 'left') return
     this.count += 1
-    const { member, time, routing } = this.parts
+    const { member, time, routing } = this.dependencies
     // A full replica has shown its copies all along. Catching up brings the graves that it lacks.
     if (member === undefined || isFullyReplicated(routing.ring())) {
       // After a suspension, nobody has told the time yet.
@@ -216,7 +216,7 @@ export class Absence extends Machine<AbsenceParts> {
    * heard last.
    */
   #tick(): void {
-    const { time, member } = this.parts
+    const { time, member } = this.dependencies
     this.#advanceIfAlone()
     if (member?.transfer.isRunning !== true) this.vouchers.prune()
     const before = this.#checkpoint
@@ -234,7 +234,7 @@ export class Absence extends Machine<AbsenceParts> {
   }
 
   #writeCheckpoint(): void {
-    const { time } = this.parts
+    const { time } = this.dependencies
     const times = {
       timeMs: time.at(this.io.now),
       countedMs: time.counted(this.io.now),

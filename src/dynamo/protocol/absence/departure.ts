@@ -15,18 +15,18 @@ import { spawn, wait, type Task } from '../machine/task.ts'
 import { storingMembers } from '../membership/wanted-peers.ts'
 import { otherMembers } from '../partition/routing.ts'
 import type { PutCoordinator } from '../requests/put-coordinator.ts'
-import type { RejoinParts } from './rejoin.ts'
+import type { RejoinDependencies } from './rejoin.ts'
 
 const askEveryMs = 1000
 /** Time for settling devices to notice that the last owner is leaving, and to become its heirs. */
 const heirsMs = 5000
 export const departureAckTimeoutMs = 30_000
 
-export interface DepartureParts extends RejoinParts {
+export interface DepartureDependencies extends RejoinDependencies {
   readonly coordinator: PutCoordinator
 }
 
-export class Departure extends Machine<DepartureParts> {
+export class Departure extends Machine<DepartureDependencies> {
   /** True from the call until the announcement. */
   isUnderWay = false
   /** True once all reachable members know that this peer is leaving. */
@@ -39,7 +39,7 @@ export class Departure extends Machine<DepartureParts> {
   /** `heirs` are the other members at the time when this peer was asked to leave. */
   begin(heirs: readonly PeerId[]): void {
     for (const heir of heirs) this.#heirs.add(heir)
-    if (!this.isUnderWay && this.parts.membership.status !== 'left') spawn(this.#leave())
+    if (!this.isUnderWay && this.dependencies.membership.status !== 'left') spawn(this.#leave())
   }
 
   /** Something happened that the departure may wait for. */
@@ -51,12 +51,12 @@ export class Departure extends Machine<DepartureParts> {
 
   /** This member has the same view as this peer, on its disk. */
   heard(from: PeerId): void {
-    this.#isAcknowledged ||= otherMembers(this.parts.routing).includes(from)
+    this.#isAcknowledged ||= otherMembers(this.dependencies.routing).includes(from)
     this.check()
   }
 
   *#leave(): Task {
-    const { membership, completion, transfer, routing, detector, hints } = this.parts
+    const { membership, completion, transfer, routing, detector, hints } = this.dependencies
     this.isUnderWay = true
     this.#updateHeirs()
     membership.setStatus('leaving')
@@ -84,7 +84,7 @@ export class Departure extends Machine<DepartureParts> {
   }
 
   *#awaitHeirs(): Task {
-    const { routing, detector, membership } = this.parts
+    const { routing, detector, membership } = this.dependencies
     const maySettle = (peer: PeerId): boolean =>
       !routing.isDurable(peer) && (membership.view.get(peer)?.weight ?? 0) === 0
     const isAwaited = (): boolean =>
@@ -99,7 +99,8 @@ export class Departure extends Machine<DepartureParts> {
   }
 
   #hasHandedOver(): boolean {
-    const { routing, hints, coordinator, membership, transfer, index, graveExchange } = this.parts
+    const { routing, hints, coordinator, membership, transfer, index, graveExchange } =
+      this.dependencies
     this.#updateHeirs()
     if (transfer.isRunning) return false
     const knowsOthers = storingMembers(membership.view, routing.self).length > 0
@@ -115,8 +116,8 @@ export class Departure extends Machine<DepartureParts> {
   }
 
   #updateHeirs(): void {
-    for (const heir of otherMembers(this.parts.routing)) this.#heirs.add(heir)
+    for (const heir of otherMembers(this.dependencies.routing)) this.#heirs.add(heir)
     for (const heir of this.#heirs)
-      if (this.parts.membership.view.get(heir)?.status === 'left') this.#heirs.delete(heir)
+      if (this.dependencies.membership.view.get(heir)?.status === 'left') this.#heirs.delete(heir)
   }
 }

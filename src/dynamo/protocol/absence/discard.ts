@@ -8,7 +8,7 @@
  * have it.
  */
 import { epochOf } from '../../core/identifiers.ts'
-import type { CompletionParts } from '../handoff/completion.ts'
+import type { CompletionDependencies } from '../handoff/completion.ts'
 import { hintsStored } from '../handoff/hint-index.ts'
 import type { Effect, ScannedRow } from '../machine/effect.ts'
 import { keyOfRow, prefixes, type LocalRow } from '../machine/storage-layout.ts'
@@ -25,17 +25,17 @@ interface Extent {
   readonly confirmedMs: number
 }
 
-export function* discard(parts: CompletionParts, extent: Extent): Task {
+export function* discard(dependencies: CompletionDependencies, extent: Extent): Task {
   const keysOf = (rows: readonly ScannedRow[]): readonly Uint8Array[] =>
     rows.map(({ key }) => keyOfRow(key))
-  yield* updateAll(parts, { prefix: prefixes.row }, keysOf, (key, row) =>
-    discardCopy(parts, extent, key, row)
+  yield* updateAll(dependencies, { prefix: prefixes.row }, keysOf, (key, row) =>
+    discardCopy(dependencies, extent, key, row)
   )
-  for (const partition of extent.partitions) parts.gaps.lost(partition)
+  for (const partition of extent.partitions) dependencies.gaps.lost(partition)
 }
 
 function discardCopy(
-  { hints, routing }: CompletionParts,
+  { hints, routing }: CompletionDependencies,
   extent: Extent,
   key: Uint8Array,
   row: LocalRow | undefined

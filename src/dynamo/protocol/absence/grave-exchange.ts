@@ -20,7 +20,7 @@ import type { MemberRecord } from '../../core/members/member-record.ts'
 import { RecentMap } from '../../core/containers/recent-map.ts'
 import { highestStamp } from '../../core/versions/causal-context.ts'
 import type { StoredRecord } from '../../core/versions/record.ts'
-import type { CompletionParts } from '../handoff/completion.ts'
+import type { CompletionDependencies } from '../handoff/completion.ts'
 import type { ScannedRow } from '../machine/effect.ts'
 import { Machine, Timer } from '../machine/io.ts'
 import { prefixes } from '../machine/storage-layout.ts'
@@ -47,7 +47,7 @@ const catchUpAttemptsMax = 3
 const highestHash: Uint8Array = new Uint8Array(8).fill(0xff)
 const noBytes: Uint8Array = new Uint8Array(0)
 
-export interface GraveExchangeParts extends CompletionParts {
+export interface GraveExchangeDependencies extends CompletionDependencies {
   readonly graves: Graves
   readonly time: ClusterTime
   gravesConfirmed(): void
@@ -62,7 +62,7 @@ interface Confirmed {
   readonly sums: Map<number, number>
 }
 
-export class GraveExchange extends Machine<GraveExchangeParts> {
+export class GraveExchange extends Machine<GraveExchangeDependencies> {
   readonly #timer = new Timer(this.io, () => this.#tick())
   readonly #confirmed = new Map<PeerId, Confirmed>()
   readonly #sendingTo = new Set<PeerId>()
@@ -82,7 +82,7 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
    * little later.
    */
   gravesChanged(): void {
-    if (this.parts.graves.sums.size > 0) this.#timer.by(this.nowMs + exchangeMs.tick)
+    if (this.dependencies.graves.sums.size > 0) this.#timer.by(this.nowMs + exchangeMs.tick)
   }
 
   /** An owner that lost a partition meanwhile has dropped its graves. */
@@ -93,7 +93,7 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
   /** True while an owner may lack graves that are here. It is then told at once. */
   owes(peer: PeerId): boolean {
     if (!this.#canExchangeWith(peer)) return false
-    if (!this.parts.graves.isCounted) return true
+    if (!this.dependencies.graves.isCounted) return true
     const isOwed = this.#owedTo(peer).length > 0
     if (isOwed) this.#sendHashes(peer)
     return isOwed
@@ -104,7 +104,7 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
    * send their hashes later.
    */
   *catchUp(): Task {
-    const { routing, index } = this.parts
+    const { routing, index } = this.dependencies
     const asked = new Map<PeerId, number[]>()
     for (let partition = 0; partition < routing.ring().partitions; partition++)
       for (const owner of index.isSurelyEmpty(partition)
@@ -116,7 +116,7 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
 
   /** Handles the hashes of another peer's graves. */
   compared(from: PeerId, { id, sums }: MessageOf<'compare-graves'>): void {
-    const { routing, graves } = this.parts
+    const { routing, graves } = this.dependencies
     const isMine = ({ partition }: GraveSum): boolean =>
       partition < routing.ring().partitions && routing.ring().isOwner(routing.self, partition)
     const lacking = sums.filter(told => !isMine(told) || !this.#hasAll(told))
@@ -137,7 +137,7 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
 
   /** Replies with the graves of one page that the other peer lacks. */
   *give(to: PeerId, { id, partition, after, until, known }: MessageOf<'fetch-graves'>): Task {
-    if (partition >= this.parts.routing.ring().partitions) return
+    if (partition >= this.dependencies.routing.ring().partitions) return
     const asked = yield* this.#page(partition, after, until)
     if (asked === undefined) return
     const theirs = new Set(
@@ -167,18 +167,19 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
    * the storage failed.
    */
   *take(graves: readonly Grave[]): Task<boolean> {
-    const { time } = this.parts
+    const { time } = this.dependencies
     const sound = graves
       .filter(({ record }) => highestStamp(record.context) <= ceilingAt(this.io.now.wallMs))
       .map(grave => ({ ...grave, dugMs: Math.min(grave.dugMs, time.at(this.io.now)) }))
     return (
-      sound.length === 0 || (yield* this.parts.graves.receive(sound, this.#dropAllBuried(sound)))
+      sound.length === 0 ||
+      (yield* this.dependencies.graves.receive(sound, this.#dropAllBuried(sound)))
     )
   }
 
   /** The tombstones in the graves of a key, as the first owner that answers has them. */
   *ofOwners(key: Uint8Array): Task<readonly StoredRecord[]> {
-    const { routing, rpc } = this.parts
+    const { routing, rpc } = this.dependencies
     const owners = ownersOf(routing, key)
     const after = concatBytes(prefixes.grave, positionOf(key))
     if (owners.includes(routing.self))
@@ -207,7 +208,7 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
     for (let attempt = 0; attempt < catchUpAttemptsMax && this.#canExchangeWith(owner); attempt++) {
       const sums = partitions.map(partition => ({
         partition,
-        sum: this.parts.graves.sums.get(partition) ?? 0
+        sum: this.dependencies.graves.sums.get(partition) ?? 0
       }))
       const reply = yield* this.#compare(owner, sums)
       if (reply !== undefined && (yield* this.#fetchAll(owner, reply.sums))) return
@@ -220,7 +221,7 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
    */
   *#dropAllBuried(graves: readonly Grave[]): Task<boolean> {
     const underWay = new Map(
-      this.parts.replica.keysUnderWay().map(key => [toMapKey(positionOf(key)), key])
+      this.dependencies.replica.keysUnderWay().map(key => [toMapKey(positionOf(key)), key])
     )
     return (yield* all(graves, grave =>
       this.#dropBuried(grave, underWay.get(toMapKey(grave.place)))
@@ -235,8 +236,8 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
     const [key = known] = indexedKeys(rows ?? [])
     if (key === undefined) return rows !== undefined
     // The watches of a full replica follow its own feed, and only a tombstone shows up there.
-    const bury = isFullReplica(this.parts.routing) ? takenOf : withoutBuried
-    return yield* this.parts.replica.update(key, row => {
+    const bury = isFullReplica(this.dependencies.routing) ? takenOf : withoutBuried
+    return yield* this.dependencies.replica.update(key, row => {
       const record = row && bury(row.record, [tombstone])
       if (row === undefined || record === undefined || record === row.record) return { row }
       if (record.siblings.length > 0) return { row: { ...row, record } }
@@ -253,7 +254,7 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
   }
 
   #tick(): void {
-    const { routing, graves, detector } = this.parts
+    const { routing, graves, detector } = this.dependencies
     this.gravesChanged()
     if (!graves.isCounted) return
     for (const owner of new Set(
@@ -273,7 +274,7 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
     this.#sendingTo.add(owner)
     spawn(this.#sendUntilConfirmed(owner), () => {
       this.#sendingTo.delete(owner)
-      this.parts.gravesConfirmed()
+      this.dependencies.gravesConfirmed()
     })
   }
 
@@ -302,7 +303,7 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
     const different: GraveSum[] = []
     for (let at = 0; at < told.length; at += messageEntriesMax) {
       const sums = told.slice(at, at + messageEntriesMax)
-      const reply = yield* this.parts.rpc.call(
+      const reply = yield* this.dependencies.rpc.call(
         owner,
         id => ({ type: 'compare-graves', id, sums }),
         'compared-graves',
@@ -311,7 +312,9 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
       if (typeof reply === 'string') return undefined
       for (const partition of reply.lacking) lacking.add(partition)
       different.push(
-        ...reply.sums.filter(({ partition }) => partition < this.parts.routing.ring().partitions)
+        ...reply.sums.filter(
+          ({ partition }) => partition < this.dependencies.routing.ring().partitions
+        )
       )
     }
     return { lacking, sums: different }
@@ -348,7 +351,7 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
         until: page[graveBatchMax - 1]?.key ?? noBytes,
         known: concatBytes(...page.map(({ key }) => fingerprintOf(key)))
       }
-      const reply = yield* this.parts.rpc.call(
+      const reply = yield* this.dependencies.rpc.call(
         from,
         id => ({ type: 'fetch-graves', id, ...asked }),
         'fetched-graves',
@@ -372,7 +375,7 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
     after: Uint8Array,
     until = noBytes
   ): Task<readonly ScannedRow[] | undefined> {
-    const range = graveRange(partition, this.parts.routing.ring().partitions)
+    const range = graveRange(partition, this.dependencies.routing.ring().partitions)
     const before = until.length === 0 ? range.before : concatBytes(until, Uint8Array.of(0))
     return this.io.scan({
       ...range,
@@ -383,7 +386,7 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
   }
 
   *#dropHandedOver(): Task {
-    const { routing, graves } = this.parts
+    const { routing, graves } = this.dependencies
     this.#isDropping = true
     for (const [partition, sum] of graves.sums) {
       const owners = ownersInBoth(routing.rings(), partition)
@@ -398,13 +401,13 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
   #hasAll({ partition, sum }: GraveSum): boolean {
     return (
       sum === 0 ||
-      this.parts.graves.sums.get(partition) === sum ||
+      this.dependencies.graves.sums.get(partition) === sum ||
       this.#fetched.get(`${partition}/${sum}`) === true
     )
   }
 
   #owedTo(owner: PeerId): readonly GraveSum[] {
-    const { routing, graves } = this.parts
+    const { routing, graves } = this.dependencies
     if (graves.sums.size === 0) return []
     const confirmed = this.#confirmedBy(owner)
     return routing
@@ -417,7 +420,7 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
   }
 
   #confirmedBy(owner: PeerId): Map<number, number> {
-    const member = this.parts.membership.view.get(owner)
+    const member = this.dependencies.membership.view.get(owner)
     const known = this.#confirmed.get(owner)
     const confirmed =
       known !== undefined && known.member === member
@@ -429,7 +432,7 @@ export class GraveExchange extends Machine<GraveExchangeParts> {
 
   /** Graves go only between connected members. A client may not ask for any. */
   #canExchangeWith(peer: PeerId): boolean {
-    const { routing, detector, gate } = this.parts
+    const { routing, detector, gate } = this.dependencies
     return !gate.isClient && routing.isReachable(peer) && detector.isConnected(peer)
   }
 }

@@ -19,7 +19,7 @@ import type { EpochLease } from '../replica/epoch-lease.ts'
 import type { OpenReads } from '../requests/open-reads.ts'
 import type { MessageOf } from '../wire/messages.ts'
 import { discard } from './discard.ts'
-import type { GraveExchange, GraveExchangeParts } from './grave-exchange.ts'
+import type { GraveExchange, GraveExchangeDependencies } from './grave-exchange.ts'
 import type { Vouchers } from './vouchers.ts'
 
 /**
@@ -28,12 +28,12 @@ import type { Vouchers } from './vouchers.ts'
  */
 const rejoinMs = { ask: 500, askMax: 8000, others: 10_000 } as const
 
-export interface RejoinParts extends GraveExchangeParts {
+export interface RejoinDependencies extends GraveExchangeDependencies {
   readonly graveExchange: GraveExchange
   readonly completion: Completion
   readonly lease: EpochLease
   readonly reads: OpenReads
-  readonly absence: GraveExchangeParts['absence'] & {
+  readonly absence: GraveExchangeDependencies['absence'] & {
     readonly confirmedMs: number
     readonly vouchers: Vouchers
     isFarAhead(timeMs: number): boolean
@@ -41,14 +41,14 @@ export interface RejoinParts extends GraveExchangeParts {
   }
 }
 
-export class Rejoin extends Machine<RejoinParts> {
+export class Rejoin extends Machine<RejoinDependencies> {
   /** The latest cluster time that a member told. */
   toldMs: number
   /** True once the view was compared with a member's. */
   knowsMembers = false
   readonly timer: Timer = new Timer(this.io, () => this.#ask())
   readonly #id = this.io.nextId()
-  readonly #keptFrom = this.parts.lease.next
+  readonly #keptFrom = this.dependencies.lease.next
   readonly #membersBefore: string
   readonly #answered = new Set<PeerId>()
   /**
@@ -64,14 +64,14 @@ export class Rejoin extends Machine<RejoinParts> {
    * `isResumed`: the last run ended in doubt, so the stored view is no longer the one from before
    * the absence.
    */
-  constructor(parts: RejoinParts, toldMs: number, isResumed: boolean) {
-    super(parts)
+  constructor(dependencies: RejoinDependencies, toldMs: number, isResumed: boolean) {
+    super(dependencies)
     this.toldMs = toldMs
     this.#membersBefore = isResumed ? '' : this.#members()
   }
 
   begin(): void {
-    const { transfer, membership, reads } = this.parts
+    const { transfer, membership, reads } = this.dependencies
     this.timer.after(0)
     transfer.hold()
     if (membership.status !== 'leaving') membership.setStatus('joining')
@@ -80,8 +80,8 @@ export class Rejoin extends Machine<RejoinParts> {
   }
 
   replied(from: PeerId, { id, timeMs, gravesMs, mayVouch, gaps }: MessageOf<'pong'>): void {
-    if (id !== this.#id || !otherMembers(this.parts.routing).includes(from)) return
-    const isGraveless = this.parts.absence.isFarAhead(timeMs - gravesMs)
+    if (id !== this.#id || !otherMembers(this.dependencies.routing).includes(from)) return
+    const isGraveless = this.dependencies.absence.isFarAhead(timeMs - gravesMs)
     // A member that doubts or lacks copies may vouch for more in a moment. It is asked again.
     if (!isGraveless || (mayVouch && gaps.size === 0)) this.#answered.add(from)
     if (isGraveless && mayVouch) this.#graveless.set(from, gaps)
@@ -91,7 +91,7 @@ export class Rejoin extends Machine<RejoinParts> {
   }
 
   #ask(): void {
-    const { routing } = this.parts
+    const { routing } = this.dependencies
     if (this.#isDecided) return
     this.timer.after(this.#pauseMs)
     this.#pauseMs = Math.min(this.#pauseMs * 2, rejoinMs.askMax)
@@ -106,7 +106,7 @@ export class Rejoin extends Machine<RejoinParts> {
    * for.
    */
   #decideIfReady(): void {
-    const { routing } = this.parts
+    const { routing } = this.dependencies
     const haveAll = otherMembers(routing).every(
       peer => this.#answered.has(peer) || routing.isJoining(peer)
     )
@@ -121,12 +121,12 @@ export class Rejoin extends Machine<RejoinParts> {
 
   /** The doubt ends only afterwards, so a peer that crashes meanwhile begins again. */
   *#dropDeleted(): Task {
-    const { absence, graveExchange, time, transfer, completion } = this.parts
+    const { absence, graveExchange, time, transfer, completion } = this.dependencies
     const partitions = this.#partitionsToDiscard()
     time.follow(this.toldMs)
     this.io.count(partitions.size === 0 ? 'absence.kept' : 'absence.discarded')
     if (partitions.size > 0)
-      yield* discard(this.parts, {
+      yield* discard(this.dependencies, {
         keptFrom: this.#keptFrom,
         partitions,
         confirmedMs: absence.confirmedMs
@@ -138,7 +138,7 @@ export class Rejoin extends Machine<RejoinParts> {
   }
 
   #partitionsToDiscard(): ReadonlySet<number> {
-    const { routing, absence } = this.parts
+    const { routing, absence } = this.dependencies
     // Reaping needs all owners. So if the ring never changed, nothing that this peer owns was
     // reaped.
     if (this.knowsMembers && this.#membersBefore === this.#members()) return new Set()
@@ -154,7 +154,7 @@ export class Rejoin extends Machine<RejoinParts> {
    * again.
    */
   #members(): string {
-    const { view, record } = this.parts.membership
-    return `${this.parts.routing.ring().digest} ${view.lastEnding} ${record?.incarnation ?? 0}`
+    const { view, record } = this.dependencies.membership
+    return `${this.dependencies.routing.ring().digest} ${view.lastEnding} ${record?.incarnation ?? 0}`
   }
 }

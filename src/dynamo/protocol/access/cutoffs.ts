@@ -17,7 +17,7 @@ import { metaKey } from '../machine/storage-layout.ts'
 import type { ServerClocks } from '../membership/server-clocks.ts'
 import { rowCodec } from '../wire/fields.ts'
 import { parts as wireParts, type Cutoff, type MessageOf } from '../wire/messages.ts'
-import { SignedList, type SignedListOptions, type SignedListParts } from './signed-list.ts'
+import { SignedList, type SignedListOptions, type SignedListDependencies } from './signed-list.ts'
 
 /**
  * Cutoffs end on the hour. So members whose clocks differ a little disagree about their lists only
@@ -39,19 +39,19 @@ export interface CutoffsOptions extends SignedListOptions {
 
 type Payload = Pick<Cutoff, 'peer' | 'atMs' | 'untilMs'>
 
-type CutoffsParts = SignedListParts & {
+type CutoffsDependencies = SignedListDependencies & {
   readonly clocks: ServerClocks
   readonly islands: { refuses(terms: TicketTerms): boolean }
 }
 
-export class Cutoffs extends Machine<CutoffsParts> {
+export class Cutoffs extends Machine<CutoffsDependencies> {
   readonly list: SignedList<Payload>
   readonly #sweep = new Timer(this.io, () => this.#forgetExpired())
   #allUntilMs = -1
 
-  constructor(parts: CutoffsParts, options: CutoffsOptions) {
-    super(parts)
-    this.list = new SignedList<Payload>(parts, options, options.cutoffRows ?? [], {
+  constructor(dependencies: CutoffsDependencies, options: CutoffsOptions) {
+    super(dependencies)
+    this.list = new SignedList<Payload>(dependencies, options, options.cutoffRows ?? [], {
       statementsMax: cutoffsMax,
       row: rowCodec('a cutoff', wireParts.Cutoff),
       rowKey: cutoffKey,
@@ -61,7 +61,7 @@ export class Cutoffs extends Machine<CutoffsParts> {
         (a.atMs - b.atMs ||
           a.untilMs - b.untilMs ||
           Number(a.peer > b.peer) - Number(a.peer < b.peer)) < 0,
-      isOutlived: ({ untilMs }) => untilMs <= parts.clocks.agreedMs(this.io.now),
+      isOutlived: ({ untilMs }) => untilMs <= dependencies.clocks.agreedMs(this.io.now),
       took: cutoff => this.#apply(cutoff)
     })
   }
@@ -72,7 +72,7 @@ export class Cutoffs extends Machine<CutoffsParts> {
    */
   ends(peer: PeerId, terms: TicketTerms): boolean {
     const { role, issuedMs } = terms
-    if (role === 'client' && this.parts.islands.refuses(terms)) return true
+    if (role === 'client' && this.dependencies.islands.refuses(terms)) return true
     return (
       role === 'client' && issuedMs <= Math.max(this.list.get(peer)?.atMs ?? -1, this.#allUntilMs)
     )
@@ -83,7 +83,7 @@ export class Cutoffs extends Machine<CutoffsParts> {
    * was set back must not end those that are issued from now on.
    */
   endAllUntil(atMs: number): void {
-    const { gate } = this.parts
+    const { gate } = this.dependencies
     this.#allUntilMs = Math.min(atMs, Math.floor(this.io.now.wallMs) - 1)
     for (const [peer, { terms }] of gate.clients) if (this.ends(peer, terms)) gate.disconnect(peer)
   }
@@ -103,7 +103,7 @@ export class Cutoffs extends Machine<CutoffsParts> {
   }
 
   #apply(cutoff: Cutoff): void {
-    const { self, gate } = this.parts
+    const { self, gate } = this.dependencies
     const { peer, atMs } = cutoff
     this.#sweep.by(this.#nextHourMs)
     if (peer === self && gate.isClient) this.io.report({ type: 'cut-off', atMs })

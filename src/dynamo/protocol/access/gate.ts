@@ -53,7 +53,7 @@ export interface GateOptions {
   readonly userLimit?: UserLimit
 }
 
-export interface GateParts {
+export interface GateDependencies {
   readonly io: Io
   readonly self: PeerId
   readonly membership: Membership
@@ -61,7 +61,7 @@ export interface GateParts {
   readonly cutoffs: { ends(peer: PeerId, terms: TicketTerms): boolean }
 }
 
-export class Gate extends Machine<GateParts> {
+export class Gate extends Machine<GateDependencies> {
   readonly isClient: boolean
   /** An open cluster has no tickets. */
   readonly isOpen: boolean
@@ -76,8 +76,8 @@ export class Gate extends Machine<GateParts> {
       this.#watchExpiry(peer, terms)
   })
 
-  constructor(parts: GateParts, options: GateOptions) {
-    super(parts)
+  constructor(dependencies: GateDependencies, options: GateOptions) {
+    super(dependencies)
     this.#options = options
     this.isClient = options.isClient ?? false
     this.isOpen = (options.configuration.keys ?? []).length === 0
@@ -96,7 +96,7 @@ export class Gate extends Machine<GateParts> {
         message: 'Not admitted: only clients come through a gateway.'
       }
     if (this.isOpen) return undefined
-    if (this.parts.revocations.has(peer))
+    if (this.dependencies.revocations.has(peer))
       return { code: 'ERR_NOT_ADMITTED', message: refusalMessages.revoked }
     const terms = termsOf(ticket)
     if (terms === undefined || hasExpired(terms, wallMs))
@@ -105,7 +105,7 @@ export class Gate extends Machine<GateParts> {
         message: 'Not admitted: the ticket of the peer has expired.'
       }
     if (terms.role !== 'client') return undefined
-    if (this.parts.cutoffs.ends(peer, terms))
+    if (this.dependencies.cutoffs.ends(peer, terms))
       return { code: 'ERR_NOT_ADMITTED', message: refusalMessages.cutOff, reason: 'cut off' }
     if (this.isClient)
       return {
@@ -134,7 +134,7 @@ export class Gate extends Machine<GateParts> {
     this.disconnected(peer)
     const ticket = greeting?.member.ticket
     const terms = termsOf(ticket)
-    const { revocations, cutoffs } = this.parts
+    const { revocations, cutoffs } = this.dependencies
     if (
       ticket === undefined ||
       terms === undefined ||
@@ -167,7 +167,7 @@ export class Gate extends Machine<GateParts> {
    * trust than a client.
    */
   isMember(peer: PeerId): boolean {
-    if (this.isOpen || peer === this.parts.self) return true
+    if (this.isOpen || peer === this.dependencies.self) return true
     const pass = this.members.get(peer)
     return pass !== undefined && !hasExpired(pass.terms, this.io.now.wallMs)
   }
@@ -183,7 +183,7 @@ export class Gate extends Machine<GateParts> {
    * refuted.
    */
   accepts(record: MemberRecord): boolean {
-    const { self, revocations, membership } = this.parts
+    const { self, revocations, membership } = this.dependencies
     if (record.peerId === self) return !this.isClient
     if (revocations.has(record.peerId)) return isGone(record.status)
     if (record.status !== 'evicted' || this.isOperator(record.ticket)) return true
@@ -192,9 +192,9 @@ export class Gate extends Machine<GateParts> {
 
   /** Shows this peer's new ticket on its open connections. */
   present(ticket: Uint8Array): void {
-    this.parts.membership.setTicket(ticket)
+    this.dependencies.membership.setTicket(ticket)
     const show = (): void => {
-      if (this.parts.membership.record?.ticket !== ticket) return
+      if (this.dependencies.membership.record?.ticket !== ticket) return
       for (const peer of [...this.members.keys(), ...this.clients.keys()])
         this.io.send(peer, ticketsOf({ ticket }))
     }
@@ -217,7 +217,7 @@ export class Gate extends Machine<GateParts> {
       this.isClient ? 0 : this.io.now.wallMs
     )
     if ((terms.role === 'client') !== this.clients.has(peer)) return this.disconnect(peer)
-    if (this.parts.cutoffs.ends(peer, terms)) return
+    if (this.dependencies.cutoffs.ends(peer, terms)) return
     // The new ticket may be that of another user.
     if (this.#exceedsUserLimit(peer, terms)) return this.disconnect(peer)
     pass.terms = terms

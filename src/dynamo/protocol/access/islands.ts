@@ -16,13 +16,13 @@ import { islandGrantPrefix, type IslandMode } from '../../core/members/island.ts
 import { Machine, Timer } from '../machine/io.ts'
 import type { MessageOf } from '../wire/messages.ts'
 import { islandsSince, type WireVersions } from '../wire/versions.ts'
-import type { Gate, GateParts } from './gate.ts'
+import type { Gate, GateDependencies } from './gate.ts'
 
 const anyIsland = encodeUtf8(islandGrantPrefix(''))
 /** A notice can be lost, and so can that of the end. So an island repeats it, and it expires. */
 const noticeMs = { repeat: 5000, expire: 16_000 } as const
 
-interface IslandsDependencies extends GateParts {
+interface IslandsDependencies extends GateDependencies {
   readonly gate: Gate
   readonly wireVersions: WireVersions
   readonly followers: { review(): void }
@@ -47,7 +47,7 @@ export class Islands extends Machine<IslandsDependencies> {
   }
 
   enter(mode: IslandMode): void {
-    const { gate, self } = this.parts
+    const { gate, self } = this.dependencies
     this.#mode = mode
     this.#setIsland(self, mode.id)
     this.#notifyAll()
@@ -59,7 +59,8 @@ export class Islands extends Machine<IslandsDependencies> {
   }
 
   connected(peer: PeerId): void {
-    if (this.#mode.state === 'island' && this.parts.gate.clients.has(peer)) this.#notify(peer)
+    if (this.#mode.state === 'island' && this.dependencies.gate.clients.has(peer))
+      this.#notify(peer)
   }
 
   disconnected(peer: PeerId): void {
@@ -68,7 +69,7 @@ export class Islands extends Machine<IslandsDependencies> {
 
   /** `from` is a member. */
   receive(from: PeerId, { island }: MessageOf<'island'>): void {
-    const terms = termsOf(this.parts.membership.record?.ticket)
+    const terms = termsOf(this.dependencies.membership.record?.ticket)
     if (terms?.role !== 'client') return
     this.#setIsland(from, island)
     if (island !== undefined) this.#expiry.after(noticeMs.expire)
@@ -79,16 +80,16 @@ export class Islands extends Machine<IslandsDependencies> {
     if (id !== undefined && this.servers.has(server)) return
     if (id === undefined) this.servers.delete(server)
     else this.servers.add(server)
-    this.parts.followers.review()
+    this.dependencies.followers.review()
   }
 
   #notifyAll(): void {
-    for (const client of this.parts.gate.clients.keys()) this.#notify(client)
+    for (const client of this.dependencies.gate.clients.keys()) this.#notify(client)
     if (this.#mode.state === 'island') this.#repeat.after(noticeMs.repeat)
   }
 
   #notify(client: PeerId): void {
-    if (this.parts.wireVersions.with(client) >= islandsSince)
+    if (this.dependencies.wireVersions.with(client) >= islandsSince)
       this.io.send(client, { type: 'island', island: this.#mode.id })
   }
 }

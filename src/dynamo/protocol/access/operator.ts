@@ -8,19 +8,19 @@ import { clockSkewMsMax } from '../../core/members/ticket.ts'
 import { Machine } from '../machine/io.ts'
 import { wait, type Task } from '../machine/task.ts'
 import type { Revocation } from '../wire/messages.ts'
-import type { SignedListParts } from './signed-list.ts'
+import type { SignedListDependencies } from './signed-list.ts'
 import { hourMs, type Cutoffs } from './cutoffs.ts'
 import type { Revocations } from './revocations.ts'
 import { Publisher } from './publisher.ts'
 
-interface OperatorDependencies extends SignedListParts {
+interface OperatorDependencies extends SignedListDependencies {
   readonly revocations: Revocations
   readonly cutoffs: Cutoffs
 }
 
 export class Operator extends Machine<OperatorDependencies> {
-  readonly #revocations = new Publisher(this.parts, this.parts.revocations.list)
-  readonly #cutoffs = new Publisher(this.parts, this.parts.cutoffs.list)
+  readonly #revocations = new Publisher(this.dependencies, this.dependencies.revocations.list)
+  readonly #cutoffs = new Publisher(this.dependencies, this.dependencies.cutoffs.list)
 
   /** False while one more would push out a revocation whose peer may still have a valid ticket. */
   hasRoomToRevoke(wallMs: number): boolean {
@@ -36,7 +36,7 @@ export class Operator extends Machine<OperatorDependencies> {
     const known = this.#revocations.list.get(peer)
     const atMs = Math.max(Math.floor(this.io.now.wallMs), (known?.atMs ?? 0) + 1)
     const wasMember =
-      known?.wasMember === true || this.parts.membership.view.get(peer) !== undefined
+      known?.wasMember === true || this.dependencies.membership.view.get(peer) !== undefined
     this.#revocations.publish({ peer, atMs, wasMember }, timeoutMs, done)
   }
 
@@ -45,7 +45,7 @@ export class Operator extends Machine<OperatorDependencies> {
    * cluster.
    */
   *restoreRevocations(revocations: readonly Revocation[]): Task<number> {
-    if (this.parts.gate.isOpen) return revocations.length
+    if (this.dependencies.gate.isOpen) return revocations.length
     const { valid, refused } = yield* this.#revocations.list.checked(revocations)
     yield* wait(written => this.#revocations.list.take(valid, written))
     return refused

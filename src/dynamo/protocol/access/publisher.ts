@@ -1,15 +1,17 @@
 /** Signs an operator's statement, adds it to its list, and waits until another member has it. */
 import type { PeerId } from '../../core/identifiers.ts'
 import { Machine } from '../machine/io.ts'
-import type { SignedList, SignedListParts } from './signed-list.ts'
+import type { SignedList, SignedListDependencies } from './signed-list.ts'
 
-export class Publisher<Payload extends { readonly peer: PeerId }> extends Machine<SignedListParts> {
+export class Publisher<
+  Payload extends { readonly peer: PeerId }
+> extends Machine<SignedListDependencies> {
   readonly list: SignedList<Payload>
   /** Callers that wait until another member passes their statement back. */
   readonly #waiting = new Set<{ readonly payload: Payload; end(isConfirmed: boolean): void }>()
 
-  constructor(parts: SignedListParts, list: SignedList<Payload>) {
-    super(parts)
+  constructor(dependencies: SignedListDependencies, list: SignedList<Payload>) {
+    super(dependencies)
     this.list = list
     list.onReceived = statements => this.#onReceived(statements)
   }
@@ -19,7 +21,7 @@ export class Publisher<Payload extends { readonly peer: PeerId }> extends Machin
    * alone waits only for its disk.
    */
   publish(payload: Payload, timeoutMs: number, done: (isConfirmed: boolean) => void): void {
-    const { self, membership } = this.parts
+    const { self, membership } = this.dependencies
     const waiter = {
       payload,
       end: (isConfirmed: boolean): void =>

@@ -34,18 +34,18 @@ class Account {
   }
 }
 
-export interface QuotasParts {
+export interface QuotasDependencies {
   readonly gate: { readonly clients: ReadonlyMap<PeerId, { readonly terms: TicketTerms }> }
   ring(): { owners(partition: number): readonly PeerId[] }
 }
 
 /** It is given the time, because a gateway asks between the steps of the protocol. */
 export class Quotas {
-  readonly #parts: QuotasParts
+  readonly #dependencies: QuotasDependencies
   readonly #accounts = new RecentMap<PeerId, Account>(clientsMax + forwardedClientsMax)
 
-  constructor(parts: QuotasParts) {
-    this.#parts = parts
+  constructor(dependencies: QuotasDependencies) {
+    this.#dependencies = dependencies
   }
 
   /**
@@ -53,7 +53,7 @@ export class Quotas {
    * frame.
    */
   takes(client: PeerId, request: ClientRequest, nowMs: number, frameBytes = 0): boolean {
-    const terms = this.#parts.gate.clients.get(client)?.terms
+    const terms = this.#dependencies.gate.clients.get(client)?.terms
     if (terms === undefined) return false
     const { requestsPerSecond, writtenBytesPerSecond } = limitsOf(terms)
     const account = this.#accountOf(client)
@@ -105,7 +105,7 @@ export class Quotas {
     if (request.type === 'handoff') return request.entries.length
     const isRead =
       request.type === 'fetch-range' || (request.type === 'fetch' && request.waitMs === 0)
-    return isRead ? 1 / Math.max(this.#parts.ring().owners(0).length, 1) : 1
+    return isRead ? 1 / Math.max(this.#dependencies.ring().owners(0).length, 1) : 1
   }
 
   #accountOf(client: PeerId): Account {

@@ -17,7 +17,7 @@ import {
   compareEveryMs,
   SignedList,
   type SignedListOptions,
-  type SignedListParts
+  type SignedListDependencies
 } from './signed-list.ts'
 
 export const revocationRow = rowCodec('a revocation', wireParts.Revocation)
@@ -36,12 +36,12 @@ export interface RevocationsOptions extends SignedListOptions {
 
 type Payload = Pick<Revocation, 'peer' | 'atMs' | 'wasMember'>
 
-export class Revocations extends Machine<SignedListParts> {
+export class Revocations extends Machine<SignedListDependencies> {
   readonly list: SignedList<Payload>
 
-  constructor(parts: SignedListParts, options: RevocationsOptions) {
-    super(parts)
-    this.list = new SignedList<Payload>(parts, options, options.revocationRows ?? [], {
+  constructor(dependencies: SignedListDependencies, options: RevocationsOptions) {
+    super(dependencies)
+    this.list = new SignedList<Payload>(dependencies, options, options.revocationRows ?? [], {
       statementsMax: options.revocationsMax ?? revocationsMax,
       row: revocationRow,
       rowKey: revocationKey,
@@ -62,12 +62,13 @@ export class Revocations extends Machine<SignedListParts> {
 
   /** A crash may have kept a revocation and lost its eviction. */
   start(): void {
-    for (const peer of this.parts.membership.view.present) if (this.has(peer)) this.#lockOut(peer)
+    for (const peer of this.dependencies.membership.view.present)
+      if (this.has(peer)) this.#lockOut(peer)
     this.list.start()
   }
 
   connected(peer: PeerId): void {
-    const { gate, membership } = this.parts
+    const { gate, membership } = this.dependencies
     this.list.connected(peer)
     if (this.list.size === 0 || !gate.clients.has(peer)) return
     const ofMembers = membership.view.all().flatMap(({ peerId }) => this.list.get(peerId) ?? [])
@@ -81,7 +82,7 @@ export class Revocations extends Machine<SignedListParts> {
 
   /** Clients compare no digests, so they are told more than once. */
   #tellClients(fresh: readonly Revocation[]): void {
-    const { gate, membership } = this.parts
+    const { gate, membership } = this.dependencies
     // The issuer may not have known that the peer had become a member.
     const ofMembers = fresh.filter(
       ({ peer, wasMember }) => wasMember || membership.view.get(peer) !== undefined
@@ -93,7 +94,7 @@ export class Revocations extends Machine<SignedListParts> {
   }
 
   #lockOut(peer: PeerId): void {
-    const { self, gate, member } = this.parts
+    const { self, gate, member } = this.dependencies
     if (peer === self) return
     gate.disconnect(peer)
     if (!gate.isClient) member?.evictions.evict(peer)

@@ -47,7 +47,7 @@ interface RightsDependencies {
 export class Rights extends Machine<RightsDependencies> {
   /** Takes a message of a peer that is no member. Returns it if it is a request to be served. */
   fromClient(from: PeerId, message: Message): ClientRequest | undefined {
-    if (this.#termsOfClient(from) === undefined) this.parts.gate.disconnect(from)
+    if (this.#termsOfClient(from) === undefined) this.dependencies.gate.disconnect(from)
     else if (isForAnyone(message)) return this.#screen(from, message)
     this.io.count('refused.ERR_FORBIDDEN')
     return undefined
@@ -58,30 +58,30 @@ export class Rights extends Machine<RightsDependencies> {
    * under.
    */
   mayRead(peer: PeerId, key: Uint8Array): boolean {
-    return this.parts.gate.isMember(peer) || grantsKey(this.#grantsOf(peer), 'read', key)
+    return this.dependencies.gate.isMember(peer) || grantsKey(this.#grantsOf(peer), 'read', key)
   }
 
   /** The same for all items of a list. */
   mayList(peer: PeerId, prefix: Uint8Array): boolean {
-    return this.parts.gate.isMember(peer) || grantsList(this.#grantsOf(peer), prefix)
+    return this.dependencies.gate.isMember(peer) || grantsList(this.#grantsOf(peer), prefix)
   }
 
   /** To see the visitors of a room takes the right to read, and to be seen the right to write. */
   mayVisit(peer: PeerId, right: Right, room: Uint8Array): boolean {
-    return this.parts.gate.isMember(peer) || grantsRoom(this.#grantsOf(peer), right, room)
+    return this.dependencies.gate.isMember(peer) || grantsRoom(this.#grantsOf(peer), right, room)
   }
 
   /** A handoff would bypass the application's validator, and devices send their writes as puts. */
   mayHandOff(peer: PeerId, entry: KeyCopy): boolean {
-    if (this.parts.gate.isMember(peer)) return true
+    if (this.dependencies.gate.isMember(peer)) return true
     const grants = this.#grantsOf(peer)
-    if (this.parts.writeCheck.validator !== undefined || hasLabels(grants)) return false
+    if (this.dependencies.writeCheck.validator !== undefined || hasLabels(grants)) return false
     return isOwnWrite(peer, grants, entry)
   }
 
   /** The item limit of the list in which this peer writes an item, if it has one. */
   itemsMax(peer: PeerId, key: Uint8Array): number | undefined {
-    const grants = this.parts.gate.clients.get(peer)?.terms.grants
+    const grants = this.dependencies.gate.clients.get(peer)?.terms.grants
     return grants && itemsMaxOf(grants, key)
   }
 
@@ -90,21 +90,21 @@ export class Rights extends Machine<RightsDependencies> {
    * client gets twice its watches.
    */
   leasesMax(peer: PeerId): number {
-    const terms = this.parts.gate.clients.get(peer)?.terms
+    const terms = this.dependencies.gate.clients.get(peer)?.terms
     return terms === undefined ? Number.POSITIVE_INFINITY : 2 * limitsOf(terms).watches
   }
 
   /** A client is told the time and the members. What it says about them is ignored. */
   #screen(from: PeerId, message: ClientMessage): ClientRequest | undefined {
-    if (message.type === 'tickets') this.parts.gate.renewed(from, message.ticket)
+    if (message.type === 'tickets') this.dependencies.gate.renewed(from, message.ticket)
     else if (message.type === 'ping')
-      this.parts.absence.pinged(from, { ...message, timeMs: 0, missed: [] })
+      this.dependencies.absence.pinged(from, { ...message, timeMs: 0, missed: [] })
     else if (message.type === 'view-summary' || message.type === 'view-records')
       this.#answerView(from, message)
-    else if (message.type === 'recognise') this.parts.recognition.answer(from, message)
-    else if (message.type === 'flush-backup') this.parts.backupFlushes.answer(from, message)
-    else if (message.type === 'clock') this.parts.clocks.tell(from, message.askedMs)
-    else if (!this.parts.quotas.takes(from, message, this.nowMs)) {
+    else if (message.type === 'recognise') this.dependencies.recognition.answer(from, message)
+    else if (message.type === 'flush-backup') this.dependencies.backupFlushes.answer(from, message)
+    else if (message.type === 'clock') this.dependencies.clocks.tell(from, message.askedMs)
+    else if (!this.dependencies.quotas.takes(from, message, this.nowMs)) {
       this.io.count('refused.ERR_OVERLOADED')
       this.io.send(from, refusalOf(message, 'overloaded'))
     } else if (isGranted(this.#grantsOf(from), message)) return message
@@ -117,7 +117,7 @@ export class Rights extends Machine<RightsDependencies> {
 
   /** Tells a client what it lacks, and changes nothing here. */
   #answerView(client: PeerId, message: MessageOf<'view-summary' | 'view-records'>): void {
-    const { membership } = this.parts
+    const { membership } = this.dependencies
     const view = membership.shared
     if (message.type === 'view-records')
       membership.sendRecords(client, [...new Set(message.wanted)])
@@ -135,7 +135,7 @@ export class Rights extends Machine<RightsDependencies> {
   }
 
   #termsOfClient(peer: PeerId): TicketTerms | undefined {
-    const terms = this.parts.gate.clients.get(peer)?.terms
+    const terms = this.dependencies.gate.clients.get(peer)?.terms
     return terms === undefined || hasExpired(terms, this.io.now.wallMs) ? undefined : terms
   }
 }

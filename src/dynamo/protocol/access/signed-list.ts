@@ -19,7 +19,7 @@ import { Machine, Timer } from '../machine/io.ts'
 import { Semaphore, spawn, type Task } from '../machine/task.ts'
 import { MemberWriter, type MemberRows } from '../membership/member-writer.ts'
 import type { Message } from '../wire/messages.ts'
-import type { Gate, GateOptions, GateParts } from './gate.ts'
+import type { Gate, GateOptions, GateDependencies } from './gate.ts'
 
 export const compareEveryMs = 2000
 
@@ -65,14 +65,14 @@ export interface SignedListOptions extends GateOptions {
   readonly signer: MemberSigner
 }
 
-export type SignedListParts = Pick<GateParts, 'io' | 'self' | 'membership'> & {
+export type SignedListDependencies = Pick<GateDependencies, 'io' | 'self' | 'membership'> & {
   readonly gate: Gate
   readonly member: { readonly evictions: { evict(peer: PeerId): void } } | undefined
 }
 
 export class SignedList<
   Payload extends { readonly peer: PeerId }
-> extends Machine<SignedListParts> {
+> extends Machine<SignedListDependencies> {
   /** Is called with the statements that a member sends, known or not. */
   onReceived: ((statements: readonly Payload[]) => void) | undefined
   readonly #options: SignedListOptions
@@ -87,12 +87,12 @@ export class SignedList<
   #roundRobin = 0
 
   constructor(
-    parts: SignedListParts,
+    dependencies: SignedListDependencies,
     options: SignedListOptions,
     rows: readonly ScannedRow[],
     kind: StatementKind<Payload>
   ) {
-    super(parts)
+    super(dependencies)
     this.#options = options
     this.kind = kind
     for (const statement of rows.map(({ value }) => kind.row.decode(value)))
@@ -122,7 +122,7 @@ export class SignedList<
   }
 
   connected(peer: PeerId): void {
-    const { gate } = this.parts
+    const { gate } = this.dependencies
     if (this.size > 0 && !gate.isClient && gate.members.has(peer)) this.#sendDigests(peer, false)
   }
 
@@ -131,7 +131,7 @@ export class SignedList<
     from: PeerId,
     { notes: statements, digests, isAnswer }: ListUpdate<Signed<Payload>>
   ): void {
-    if (this.parts.gate.isOpen) return
+    if (this.dependencies.gate.isOpen) return
     this.onReceived?.(statements)
     // Those beyond the queue's limit come again with a comparison.
     if (statements.length > 0 && this.#arrivals < arrivalsMax) {
@@ -183,7 +183,7 @@ export class SignedList<
 
   /** Valid statements take effect at once, and are passed on when their write has ended. */
   take(statements: readonly Signed<Payload>[], told?: () => void): void {
-    const { gate } = this.parts
+    const { gate } = this.dependencies
     const kind = this.kind
     const rows: MemberRows[] = []
     const fresh: Signed<Payload>[] = []
@@ -222,7 +222,7 @@ export class SignedList<
   }
 
   #compare(): void {
-    const { gate } = this.parts
+    const { gate } = this.dependencies
     if (gate.isClient || this.size === 0) return
     this.#timer.after(compareEveryMs)
     const peer = [...gate.members.keys()][this.#roundRobin++ % gate.members.size]
@@ -247,7 +247,7 @@ export class SignedList<
     try {
       checkTicket(ticket, issuer, configuration, verifier)
       return (
-        this.parts.gate.isOperator(ticket) &&
+        this.dependencies.gate.isOperator(ticket) &&
         verifier.verify(issuer, this.kind.signedBytes(statement), signature)
       )
     } catch (error) {

@@ -17,7 +17,7 @@ import type { Prng } from '../../core/prng.ts'
 import { RecentMap } from '../../core/containers/recent-map.ts'
 import type { Ring } from '../../core/ring/ring.ts'
 import type { Absence } from '../absence/absence.ts'
-import type { Transfer, TransferParts } from '../handoff/transfer.ts'
+import type { Transfer, TransferDependencies } from '../handoff/transfer.ts'
 import { Machine, Timer } from '../machine/io.ts'
 import { spawn, type Task } from '../machine/task.ts'
 import { byPartitionsShared } from '../membership/wanted-peers.ts'
@@ -40,15 +40,15 @@ export const antiEntropyMs = {
   again: 2000
 } as const
 
-export interface AntiEntropyParts extends TransferParts {
+export interface AntiEntropyDependencies extends TransferDependencies {
   readonly transfer: Transfer
   readonly absence: Absence
   readonly unshared: UnsharedWrites
   readonly random: Prng
 }
 
-export class AntiEntropy extends Machine<AntiEntropyParts> {
-  readonly #random = this.parts.random.fork('anti-entropy')
+export class AntiEntropy extends Machine<AntiEntropyDependencies> {
+  readonly #random = this.dependencies.random.fork('anti-entropy')
   readonly #timer = new Timer(this.io, () => this.#next())
   readonly #comparedAtMs = new RecentMap<PeerId, number>(membersMax)
   /** The root hash that was here when a co-owner was last found to lack nothing. */
@@ -62,7 +62,7 @@ export class AntiEntropy extends Machine<AntiEntropyParts> {
 
   /** Takes the co-owner that has waited longest. */
   #next(): void {
-    const { admission, index, routing } = this.parts
+    const { admission, index, routing } = this.dependencies
     if (!admission.mayStart()) return this.#timer.after(admission.waitMs())
     const ring = routing.ring()
     if (this.#known?.ring !== ring)
@@ -91,7 +91,7 @@ export class AntiEntropy extends Machine<AntiEntropyParts> {
   #withoutQuiet(coOwners: readonly PeerId[]): readonly PeerId[] {
     const root = this.#rootOfFullReplica()
     if (root === undefined) return coOwners
-    const { unshared } = this.parts
+    const { unshared } = this.dependencies
     const isQuiet = (peer: PeerId): boolean => {
       const agreed = this.#agreedRoots.get(peer)
       return (
@@ -105,16 +105,16 @@ export class AntiEntropy extends Machine<AntiEntropyParts> {
   }
 
   #rootOfFullReplica(): TrieSum | undefined {
-    const { routing, index } = this.parts
+    const { routing, index } = this.dependencies
     if (!isFullReplica(routing) || !index.isComplete) return undefined
     const partitions = routing.ring().partitionsOf(routing.self)
     return new SharedTrie(index.trie, partitions).sum({ depth: 0, prefix: 0 })
   }
 
   *#synchronize(peer: PeerId): Task {
-    const { comparisons, sender, absence, routing } = this.parts
+    const { comparisons, sender, absence, routing } = this.dependencies
     const { ringChanges } = comparisons
-    const markShared = this.parts.unshared.checkpoint(peer)
+    const markShared = this.dependencies.unshared.checkpoint(peer)
     const root = this.#rootOfFullReplica()
     this.#agreedRoots.take(peer)
     let found = yield* this.#compare(peer)
@@ -144,19 +144,22 @@ export class AntiEntropy extends Machine<AntiEntropyParts> {
 
   #compare(peer: PeerId): Task<Compared> {
     this.io.count('comparison.opened')
-    return this.parts.comparisons.compare(peer, [{ depth: 0, prefix: 0 }])
+    return this.dependencies.comparisons.compare(peer, [{ depth: 0, prefix: 0 }])
   }
 
   #report(peer: PeerId, differences: readonly Difference[]): void {
     const found = new Counts<number>()
     for (const { depth, prefix, sum } of differences)
-      found.add(Math.floor(prefix / 2 ** (depth - this.parts.index.trie.partitionBits)), sum.count)
+      found.add(
+        Math.floor(prefix / 2 ** (depth - this.dependencies.index.trie.partitionBits)),
+        sum.count
+      )
     for (const [partition, copies] of found)
       this.io.report({ type: 'difference-found', peer, partition, copies })
   }
 
   #isFree(peer: PeerId): boolean {
-    const { routing, comparisons, transfer } = this.parts
+    const { routing, comparisons, transfer } = this.dependencies
     return (
       routing.isReachable(peer) &&
       !routing.isJoining(peer) &&

@@ -2,7 +2,7 @@
  * Repairs corrupt rows of a member's replica: copies, index rows and hints. `damaged-rows.ts`
  * collects the reports, and repairs the rows that a client has too.
  */
-import type { CompletionParts } from '../handoff/completion.ts'
+import type { CompletionDependencies } from '../handoff/completion.ts'
 import type { BatchOperation, ScannedRow } from '../machine/effect.ts'
 import { Machine } from '../machine/io.ts'
 import { keyOfRow, prefixes, rowKey, settledRingKey } from '../machine/storage-layout.ts'
@@ -15,20 +15,20 @@ import type { Graves } from '../replica/graves.ts'
 import { parseTombstoneKey, tombstoneOperations } from '../replica/tombstone-index.ts'
 import { parseValueKey } from './value-key.ts'
 
-export interface DamagedCopiesParts extends CompletionParts {
+export interface DamagedCopiesDependencies extends CompletionDependencies {
   readonly logs: { broke(): void }
   readonly graves: Graves
   copyLost(key: Uint8Array): void
 }
 
-export class DamagedCopies extends Machine<DamagedCopiesParts> {
+export class DamagedCopies extends Machine<DamagedCopiesDependencies> {
   /** `gone` deletes the damaged row. */
   *repair(gone: BatchOperation): Task<unknown> {
-    const { values, index } = this.parts
+    const { values, index } = this.dependencies
     const storageKey = gone.key
     switch (storageKey[0]) {
       case prefixes.row[0]:
-        this.parts.copyLost(keyOfRow(storageKey))
+        this.dependencies.copyLost(keyOfRow(storageKey))
         return yield* this.#repairCopy(gone, keyOfRow(storageKey))
       case prefixes.value[0]:
         return yield* values.lose(parseValueKey(storageKey))
@@ -43,7 +43,7 @@ export class DamagedCopies extends Machine<DamagedCopiesParts> {
         return index.sums.mend(storageKey) || (yield* this.io.write([gone]))
       // The log of a list.
       default:
-        this.parts.logs.broke()
+        this.dependencies.logs.broke()
         return yield* this.io.write([gone])
     }
   }
@@ -65,7 +65,7 @@ export class DamagedCopies extends Machine<DamagedCopiesParts> {
 
   /** The meta rows of the replica, as they are in memory. */
   metaRows(): readonly BatchOperation[] {
-    const { transfer, index, graves, lineage, unshared } = this.parts
+    const { transfer, index, graves, lineage, unshared } = this.dependencies
     return [
       transfer.settledRow(),
       index.sums.summedRow(),
@@ -77,7 +77,7 @@ export class DamagedCopies extends Machine<DamagedCopiesParts> {
 
   /** Writes a copy again with its index and tombstone rows. */
   #repairCopy(gone: BatchOperation, key: Uint8Array): Task<boolean> {
-    const { replica, hints, routing } = this.parts
+    const { replica, hints, routing } = this.dependencies
     return replica.update(key, row => {
       if (row === undefined)
         return { row, operations: [gone, { type: 'delete', key: rowKey(key) }], isReindexed: true }
@@ -102,7 +102,7 @@ export class DamagedCopies extends Machine<DamagedCopiesParts> {
    * copy; after a crash, the next start makes that pass.
    */
   *#repairHint(gone: BatchOperation): Task {
-    const { replica, hints, routing, transfer } = this.parts
+    const { replica, hints, routing, transfer } = this.dependencies
     const { target, key } = parseHintKey(gone.key) ?? { target: routing.self, key: gone.key }
     const copy = { isFound: false }
     const isDurable = yield* replica.update(key, row => {

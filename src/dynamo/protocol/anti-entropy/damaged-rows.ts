@@ -31,7 +31,7 @@ import { takeMintingId } from '../membership/minting-id.ts'
 import type { EpochLease } from '../replica/epoch-lease.ts'
 import type { DamagedCopies } from './damaged-copies.ts'
 
-export interface DamagedRowsParts {
+export interface DamagedRowsDependencies {
   readonly io: Io
   readonly absence: Absence
   readonly membership: Membership
@@ -40,7 +40,7 @@ export interface DamagedRowsParts {
   readonly member: { readonly damagedCopies: DamagedCopies; readonly lease: EpochLease } | undefined
 }
 
-export class DamagedRows extends Machine<DamagedRowsParts> {
+export class DamagedRows extends Machine<DamagedRowsDependencies> {
   /** Rows under repair. They may be found again meanwhile. */
   readonly #repairing = new Set<string>()
 
@@ -59,7 +59,7 @@ export class DamagedRows extends Machine<DamagedRowsParts> {
   }
 
   *#repair(storageKey: Uint8Array): Task<unknown> {
-    const { membership, member } = this.parts
+    const { membership, member } = this.dependencies
     const gone: BatchOperation = { type: 'delete', key: storageKey }
     switch (storageKey[0]) {
       case prefixes.member[0]:
@@ -85,7 +85,7 @@ export class DamagedRows extends Machine<DamagedRowsParts> {
   }
 
   *#repairMeta({ key }: BatchOperation): Task {
-    const { absence, membership, member, fixedRows } = this.parts
+    const { absence, membership, member, fixedRows } = this.dependencies
     if (equalBytes(key, epochLeaseKey)) return member?.lease.renew()
     if (equalBytes(key, contactKey)) return absence.rewriteCheckpoint()
     const rows: readonly BatchOperation[] = [

@@ -38,7 +38,7 @@ const reapMs = { scanMin: 1000, scanMax: 600_000, page: 50, reply: 2000 } as con
 /** How often a question and an order are sent to an owner. */
 const attemptsMax = { question: 3, order: 5 } as const
 
-export interface TombstoneReaperParts {
+export interface TombstoneReaperDependencies {
   readonly rpc: Rpc
   readonly routing: Routing
   readonly replica: Replica
@@ -50,15 +50,15 @@ export interface TombstoneReaperParts {
   readonly isSteady: boolean
 }
 
-export class TombstoneReaper extends Machine<TombstoneReaperParts> {
+export class TombstoneReaper extends Machine<TombstoneReaperDependencies> {
   *run(): Task {
     const everyMs = Math.min(
-      Math.max(Math.floor(this.parts.time.graceMs / 24), reapMs.scanMin),
+      Math.max(Math.floor(this.dependencies.time.graceMs / 24), reapMs.scanMin),
       reapMs.scanMax
     )
     for (let after: Uint8Array | undefined; ;) {
       yield* this.io.sleep(everyMs)
-      while (this.parts.isSteady) {
+      while (this.dependencies.isSteady) {
         const rows: readonly ScannedRow[] | undefined = yield* this.io.scan({
           prefix: prefixes.tombstone,
           after,
@@ -69,7 +69,9 @@ export class TombstoneReaper extends Machine<TombstoneReaperParts> {
           this.#isOld(parseTombstoneKey(key)?.atMs ?? 0)
         )
         after = old[reapBatchMax - 1]?.key
-        const again = this.parts.reaped.takeHeldElsewhere().filter(({ key }) => this.#isMine(key))
+        const again = this.dependencies.reaped
+          .takeHeldElsewhere()
+          .filter(({ key }) => this.#isMine(key))
         const due = yield* all(old, row => this.#entryIfDue(row))
         yield* this.#reap(
           [...again, ...due.filter(entry => entry !== undefined)].slice(0, reapBatchMax)
@@ -85,7 +87,7 @@ export class TombstoneReaper extends Machine<TombstoneReaperParts> {
    * that are gone.
    */
   *answer(from: PeerId, message: MessageOf<'reap'>): Task {
-    const { routing, isSteady } = this.parts
+    const { routing, isSteady } = this.dependencies
     const isTheirs = ({ key }: ReapEntry): boolean =>
       ownersOf(routing, key)[0] === from && ownersOf(routing, key).includes(routing.self)
     const entries =
@@ -102,13 +104,13 @@ export class TombstoneReaper extends Machine<TombstoneReaperParts> {
 
   /** A delete without a time is aged by the first owner alone. */
   #isOld(atMs: number): boolean {
-    const { time } = this.parts
+    const { time } = this.dependencies
     return atMs === 0 || atMs + time.graceMs <= time.at(this.io.now)
   }
 
   /** True when this peer is the first owner of the key, and may reap it now. */
   #isMine(key: Uint8Array): boolean {
-    const { routing, hints, replica } = this.parts
+    const { routing, hints, replica } = this.dependencies
     const [first, ...others] = ownersOf(routing, key)
     const areUp = others.every(owner => routing.isReachable(owner) && !routing.isJoining(owner))
     return first === routing.self && areUp && !hints.holds(key) && !replica.isBusy(key)
@@ -119,7 +121,7 @@ export class TombstoneReaper extends Machine<TombstoneReaperParts> {
    * record.
    */
   *#entryIfDue({ key: storageKey, value }: ScannedRow): Task<ReapEntry | undefined> {
-    const { replica, time } = this.parts
+    const { replica, time } = this.dependencies
     const tombstone = parseTombstoneKey(storageKey)
     if (tombstone === undefined) return undefined
     const { key, atMs } = tombstone
@@ -139,7 +141,7 @@ export class TombstoneReaper extends Machine<TombstoneReaperParts> {
   }
 
   *#reap(entries: readonly ReapEntry[]): Task {
-    const { routing } = this.parts
+    const { routing } = this.dependencies
     const ring = routing.ring().digest
     const agreed = yield* this.#acceptedByAll(ring, entries, false)
     if (routing.ring().digest !== ring) return
@@ -154,7 +156,7 @@ export class TombstoneReaper extends Machine<TombstoneReaperParts> {
     entries: readonly ReapEntry[],
     isOrder: boolean
   ): Task<readonly ReapEntry[]> {
-    const { routing } = this.parts
+    const { routing } = this.dependencies
     const owners = entries.map(({ key }) => ownersOf(routing, key))
     const others = [...new Set(owners.flat())].filter(owner => owner !== routing.self)
     const ownedBy = (owner: PeerId): readonly ReapEntry[] =>
@@ -176,7 +178,7 @@ export class TombstoneReaper extends Machine<TombstoneReaperParts> {
     let entries = asked
     for (let attempt = 1; ; attempt++) {
       const againAtMs = this.nowMs + reapMs.reply
-      const reply = yield* this.parts.rpc.call(
+      const reply = yield* this.dependencies.rpc.call(
         owner,
         id => ({ type: 'reap', id, ring, entries, isOrder }),
         'reaped',
@@ -191,7 +193,7 @@ export class TombstoneReaper extends Machine<TombstoneReaperParts> {
   }
 
   *#agrees(entry: ReapEntry, from: PeerId): Task<boolean> {
-    const { replica, reaped } = this.parts
+    const { replica, reaped } = this.dependencies
     const row = yield* replica.load(entry.key, from)
     if (row === undefined) return reaped.holds(entry.key, entry.hash)
     return row !== 'failed' && this.#isReapable(entry, row) && !replica.isBusy(entry.key)
@@ -203,7 +205,7 @@ export class TombstoneReaper extends Machine<TombstoneReaperParts> {
       atMs !== undefined &&
       this.#isOld(atMs) &&
       recordHash(record) === hash &&
-      !this.parts.hints.holds(key)
+      !this.dependencies.hints.holds(key)
     )
   }
 
@@ -212,7 +214,7 @@ export class TombstoneReaper extends Machine<TombstoneReaperParts> {
    * not kept full for that.
    */
   *#bury(entries: readonly ReapEntry[], from: PeerId | undefined): Task<readonly boolean[]> {
-    const { replica, graves, time } = this.parts
+    const { replica, graves, time } = this.dependencies
     const rows = yield* all(entries, ({ key }) => replica.load(key, from))
     const dug = entries.map((entry, index) => {
       const row = rows[index]
@@ -232,7 +234,7 @@ export class TombstoneReaper extends Machine<TombstoneReaperParts> {
 
   /** Drops the record if it is still the one that all agreed on. True when it is gone. */
   *#drop(entry: ReapEntry, from: PeerId | undefined): Task<boolean> {
-    const { replica, reaped } = this.parts
+    const { replica, reaped } = this.dependencies
     const { key } = entry
     const found = { isAbsent: false, isReaped: false }
     const drop = (row: LocalRow | undefined): RowChange => {

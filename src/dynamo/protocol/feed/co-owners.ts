@@ -8,7 +8,7 @@ import type { PeerId } from '../../core/identifiers.ts'
 import { Machine, Timer } from '../machine/io.ts'
 import { spawn, type Task } from '../machine/task.ts'
 import type { ClusterTime } from '../membership/cluster-time.ts'
-import { FeedOwners, type FeedOwnersParts } from './feed-owners.ts'
+import { FeedOwners, type FeedOwnersDependencies } from './feed-owners.ts'
 import type { ListLog } from './list-logs.ts'
 
 /**
@@ -17,11 +17,11 @@ import type { ListLog } from './list-logs.ts'
  */
 const compareMs = { every: 60_000, retry: 5000, lag: 1000 } as const
 
-export interface CoOwnersParts extends FeedOwnersParts {
+export interface CoOwnersDependencies extends FeedOwnersDependencies {
   readonly time: ClusterTime
 }
 
-export class CoOwners extends Machine<CoOwnersParts> {
+export class CoOwners extends Machine<CoOwnersDependencies> {
   readonly #log: ListLog
   readonly #owners: FeedOwners
   readonly #lags: () => void
@@ -35,10 +35,10 @@ export class CoOwners extends Machine<CoOwnersParts> {
   #hasEnded = false
 
   /** `lags` is called when this owner has turned out to lag. */
-  constructor(parts: CoOwnersParts, log: ListLog, lags: () => void) {
-    super(parts)
+  constructor(dependencies: CoOwnersDependencies, log: ListLog, lags: () => void) {
+    super(dependencies)
     this.#log = log
-    this.#owners = new FeedOwners(parts, log.prefix)
+    this.#owners = new FeedOwners(dependencies, log.prefix)
     this.#lags = lags
     this.#roundRobinTimer.after(compareMs.every)
     this.review()
@@ -46,7 +46,7 @@ export class CoOwners extends Machine<CoOwnersParts> {
 
   /** Asks the owners that are new, or back. */
   review(): void {
-    const others = this.#owners.inOrder().filter(peer => peer !== this.parts.routing.self)
+    const others = this.#owners.inOrder().filter(peer => peer !== this.dependencies.routing.self)
     for (const peer of this.#asked) if (!others.includes(peer)) this.#asked.delete(peer)
     for (const peer of others) if (!this.#asked.has(peer)) spawn(this.#compare(peer))
   }
@@ -64,7 +64,7 @@ export class CoOwners extends Machine<CoOwnersParts> {
   *#compare(other: PeerId): Task {
     const log = this.#log
     const sum = log.tally?.sum ?? 0
-    const cursor = [{ sum, atMs: this.parts.time.at(this.io.now) }]
+    const cursor = [{ sum, atMs: this.dependencies.time.at(this.io.now) }]
     this.#asked.add(other)
     const answer = yield* this.#owners.ask(other, { task: 'compare', cursor, after: undefined })
     // An owner refuses while it is being given its copies, and needs its log right after that.

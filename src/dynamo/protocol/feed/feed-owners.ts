@@ -40,7 +40,7 @@ export interface OwnersPage extends Omit<MessageOf<'list-page'>, 'items'> {
   readonly isReset: boolean
 }
 
-export interface FeedOwnersParts {
+export interface FeedOwnersDependencies {
   readonly io: Io
   readonly routing: Routing
   readonly gate: { readonly isClient: boolean }
@@ -49,15 +49,15 @@ export interface FeedOwnersParts {
   readonly detector: Pick<FailureDetector, 'isConnected' | 'missed' | 'ping' | 'times'>
 }
 
-export class FeedOwners extends Machine<FeedOwnersParts> {
+export class FeedOwners extends Machine<FeedOwnersDependencies> {
   readonly #prefix: Uint8Array
   readonly partition: number
   #workMs: number = workMs.least
 
-  constructor(parts: FeedOwnersParts, prefix: Uint8Array) {
-    super(parts)
+  constructor(dependencies: FeedOwnersDependencies, prefix: Uint8Array) {
+    super(dependencies)
     this.#prefix = prefix
-    this.partition = partitionOfList(parts.routing.ring(), prefix)
+    this.partition = partitionOfList(dependencies.routing.ring(), prefix)
   }
 
   /**
@@ -71,7 +71,7 @@ export class FeedOwners extends Machine<FeedOwnersParts> {
 
   /** How many durable owners can be asked now. */
   get connectedServers(): number {
-    return this.inOrder().filter(peer => this.parts.routing.isDurable(peer)).length
+    return this.inOrder().filter(peer => this.dependencies.routing.isDurable(peer)).length
   }
 
   /**
@@ -80,24 +80,24 @@ export class FeedOwners extends Machine<FeedOwnersParts> {
    */
   dial(except: ReadonlySet<PeerId>): PeerId | undefined {
     const owner = this.#ranked().find(peer => this.isUnconnected(peer) && !except.has(peer))
-    if (owner !== undefined) this.parts.detector.ping(owner)
+    if (owner !== undefined) this.dependencies.detector.ping(owner)
     return owner
   }
 
   isUnconnected(peer: PeerId): boolean {
-    return this.parts.routing.isReachable(peer) && !this.#isConnected(peer)
+    return this.dependencies.routing.isReachable(peer) && !this.#isConnected(peer)
   }
 
   /** True if no owner is missing among these peers, whether it can be reached or not. */
   areAll(peers: readonly PeerId[]): boolean {
-    return ownersInBoth(this.parts.routing.rings(), this.partition).every(owner =>
+    return ownersInBoth(this.dependencies.routing.rings(), this.partition).every(owner =>
       peers.includes(owner)
     )
   }
 
   /** True for this peer, if it is a browser whose replica may be stale without its knowing. */
   isUnproven(peer: PeerId): boolean {
-    const { routing } = this.parts
+    const { routing } = this.dependencies
     return peer === routing.self && mayMissWrites(routing, this.partition)
   }
 
@@ -161,12 +161,12 @@ export class FeedOwners extends Machine<FeedOwnersParts> {
     // The owner may have gone since it was chosen.
     if (!this.has(owner)) return undefined
     const sentAtMs = this.nowMs
-    const overdue = new Timer(this.io, () => this.parts.detector.missed(owner, sentAtMs))
-    overdue.at(this.parts.detector.times.dueMs(owner, sentAtMs, waits.replyMs))
-    const reply = yield* this.parts.rpc.call(owner, request, replyType, this.#workMs)
+    const overdue = new Timer(this.io, () => this.dependencies.detector.missed(owner, sentAtMs))
+    overdue.at(this.dependencies.detector.times.dueMs(owner, sentAtMs, waits.replyMs))
+    const reply = yield* this.dependencies.rpc.call(owner, request, replyType, this.#workMs)
     overdue.stop()
     const isSilent = reply === 'silent' && this.has(owner)
-    if (isSilent) this.parts.detector.missed(owner, this.nowMs)
+    if (isSilent) this.dependencies.detector.missed(owner, this.nowMs)
     this.#workMs = Math.min(
       Math.max(this.#workMs * (isSilent ? 2 : 0.5), workMs.least),
       workMs.most
@@ -178,7 +178,7 @@ export class FeedOwners extends Machine<FeedOwnersParts> {
   }
 
   #ranked(preferred?: PeerId): readonly PeerId[] {
-    const { routing, gate, neighbourhood } = this.parts
+    const { routing, gate, neighbourhood } = this.dependencies
     const isFar = (peer: PeerId): boolean =>
       gate.isClient ? neighbourhood.isBehindGateway(peer) : peer !== routing.self
     const rank = (peer: PeerId): number =>
@@ -193,13 +193,13 @@ export class FeedOwners extends Machine<FeedOwnersParts> {
   }
 
   #reachable(): PeerId[] {
-    const { routing } = this.parts
+    const { routing } = this.dependencies
     if (isFullReplica(routing)) return [routing.self]
     return ownersInBoth(routing.rings(), this.partition).filter(peer => routing.isReachable(peer))
   }
 
   #isConnected(peer: PeerId): boolean {
-    return peer === this.parts.routing.self || this.parts.detector.isConnected(peer)
+    return peer === this.dependencies.routing.self || this.dependencies.detector.isConnected(peer)
   }
 }
 

@@ -33,7 +33,7 @@ import type { Replica } from '../replica/replica.ts'
 import type { KeyCopy, ListState, MessageOf, ReplicaStatus } from '../wire/messages.ts'
 import { noListPage } from '../wire/refusals.ts'
 import type { Cursor } from './cursor.ts'
-import { FeedOwners, type FeedOwnersParts } from './feed-owners.ts'
+import { FeedOwners, type FeedOwnersDependencies } from './feed-owners.ts'
 import type { ListLog, ListLogs } from './list-logs.ts'
 import { minus, plus } from './list-sums.ts'
 import { copiesIn, isLastPage, type ListTally } from './list-tally.ts'
@@ -41,7 +41,7 @@ import type { LivePages } from './live-pages.ts'
 import { changeKey, changeOf, changesPrefix } from './log-rows.ts'
 import { bytesOfItem } from './page-items.ts'
 import { noItems, packItems, packItemsAt } from './page-packer.ts'
-import { mayLag, servesFeed, type ReadinessParts } from './readiness.ts'
+import { mayLag, servesFeed, type ReadinessDependencies } from './readiness.ts'
 import type { Lineage } from '../serverless/lineage.ts'
 
 /** Larger replies take the bulk lane. */
@@ -87,7 +87,8 @@ interface CachedPage {
   readonly changes: number | undefined
 }
 
-export interface FeedServerParts extends ReadinessParts, Omit<FeedOwnersParts, 'gate'> {
+export interface FeedServerDependencies
+  extends ReadinessDependencies, Omit<FeedOwnersDependencies, 'gate'> {
   readonly lineage: Lineage
   readonly logs: ListLogs
   readonly livePages: LivePages
@@ -97,7 +98,7 @@ export interface FeedServerParts extends ReadinessParts, Omit<FeedOwnersParts, '
   readonly rights: Rights
 }
 
-export class FeedServer extends Machine<FeedServerParts> {
+export class FeedServer extends Machine<FeedServerDependencies> {
   readonly #asked = new FairShare<PeerId>()
   /** A page is held in memory while it is made, and many readers must not starve other requests. */
   readonly #reads = new Semaphore(rangeScansMax)
@@ -122,8 +123,8 @@ export class FeedServer extends Machine<FeedServerParts> {
   }
 
   follow(from: PeerId, request: Request): void {
-    if (request.task === 'end') return this.parts.livePages.release(request.list, from)
-    const { routing, lineage } = this.parts
+    if (request.task === 'end') return this.dependencies.livePages.release(request.list, from)
+    const { routing, lineage } = this.dependencies
     // The partition may arrive while the page is read, and the page would still lack it.
     const partition = partitionOfList(routing.ring(), request.list)
     const wasOrphaned = lineage.isOrphaned(partition)
@@ -147,9 +148,9 @@ export class FeedServer extends Machine<FeedServerParts> {
   }
 
   *#answer(from: PeerId, request: Request): Task<Answer | ReplicaStatus> {
-    const { routing, logs, livePages, time, rights } = this.parts
+    const { routing, logs, livePages, time, rights } = this.dependencies
     const partition = partitionOfList(routing.ring(), request.list)
-    if (!servesFeed(this.parts, partition)) return 'not-owner'
+    if (!servesFeed(this.dependencies, partition)) return 'not-owner'
     const log = yield* logs.open(request.list)
     const tally = log?.tally
     if (log === undefined || tally === undefined) return 'failed'
@@ -167,11 +168,11 @@ export class FeedServer extends Machine<FeedServerParts> {
       request.cursor.length === 0 ? present : yield* this.#find(log, present, request.cursor)
     const found =
       typeof start === 'string' ? start : yield* this.#page(log, request, start, present)
-    if (!servesFeed(this.parts, partition)) return 'not-owner'
+    if (!servesFeed(this.dependencies, partition)) return 'not-owner'
     if (!rights.mayList(from, log.prefix)) return 'forbidden'
     // A row that turned out to be damaged is in the hash, and not in the page.
     if (found === 'failed' || log.tally !== tally) return 'failed'
-    const lagStatus = { mayLag: mayLag(this.parts, log) }
+    const lagStatus = { mayLag: mayLag(this.dependencies, log) }
     if (typeof start === 'string' || found === 'unknown') return lagStatus
     const { place, items, last } = found
     const isEnd = last === undefined && place.sum === present.sum && place.number === present.number
@@ -201,8 +202,8 @@ export class FeedServer extends Machine<FeedServerParts> {
       this.#compared.has(log)
     )
       return
-    const { routing, time } = this.parts
-    const owners = new FeedOwners(this.parts, log.prefix)
+    const { routing, time } = this.dependencies
+    const owners = new FeedOwners(this.dependencies, log.prefix)
     const other = owners.inOrder().find(peer => peer !== routing.self)
     if (other === undefined) return
     this.#compared.add(log)
@@ -233,7 +234,7 @@ export class FeedServer extends Machine<FeedServerParts> {
     present: LogPosition,
     cursor: Cursor
   ): Task<LogPosition | 'unknown' | 'failed'> {
-    const { logs, time } = this.parts
+    const { logs, time } = this.dependencies
     // "Create, delete, reap" brings a hash back, and a reader that has lost its last cursor may
     // still have the item. That takes a grace period, so the owner must have reached the hash soon
     // after the reader.
@@ -321,7 +322,7 @@ export class FeedServer extends Machine<FeedServerParts> {
 
   *#load(prefix: Uint8Array, item: Uint8Array, loaded: Map<string, KeyCopy>): Task<boolean> {
     const key = concatBytes(prefix, item)
-    const row = yield* this.parts.replica.load(key)
+    const row = yield* this.dependencies.replica.load(key)
     if (row !== 'failed')
       loaded.set(toMapKey(item), sized({ key, record: row?.record ?? emptyRecord }))
     return row !== 'failed'
@@ -359,7 +360,7 @@ export class FeedServer extends Machine<FeedServerParts> {
     })
     if (rows === undefined) return 'failed'
     const items: KeyCopy[] = []
-    const packed = (): Uint8Array => packItemsAt(this.parts.routing, prefix, items)
+    const packed = (): Uint8Array => packItemsAt(this.dependencies.routing, prefix, items)
     let bytes = 0
     for (const row of rows) {
       for (const copy of copiesIn([row]).filter(({ record }) => !isDeleted(record))) {

@@ -15,7 +15,7 @@ import { spawn, wait, type Task } from '../machine/task.ts'
 import type { ClusterTime } from '../membership/cluster-time.ts'
 import type { KeyCopy, ListState, MessageOf } from '../wire/messages.ts'
 import { advanced, type Cursor, type Position } from './cursor.ts'
-import { FeedOwners, type FeedOwnersParts, type OwnersPage } from './feed-owners.ts'
+import { FeedOwners, type FeedOwnersDependencies, type OwnersPage } from './feed-owners.ts'
 import { bytesOfItem } from './page-items.ts'
 import type { Orphans } from '../serverless/orphans.ts'
 
@@ -68,12 +68,12 @@ export interface LivePage extends Pick<MessageOf<'list-changed'>, 'version' | 's
   readonly items: readonly KeyCopy[]
 }
 
-export interface FollowerParts extends FeedOwnersParts {
+export interface FollowerDependencies extends FeedOwnersDependencies {
   readonly time: ClusterTime
   readonly orphans: Orphans
 }
 
-export class Follower extends Machine<FollowerParts> {
+export class Follower extends Machine<FollowerDependencies> {
   readonly following: Following
   /** The page that waits for the reader, until {@link proceed}. */
   page: FollowedPage | undefined
@@ -96,10 +96,10 @@ export class Follower extends Machine<FollowerParts> {
   #hasEnded = false
   #resume: { readonly at: 'notification' | 'page'; readonly run: () => void } | undefined
 
-  constructor(parts: FollowerParts, following: Following) {
-    super(parts)
+  constructor(dependencies: FollowerDependencies, following: Following) {
+    super(dependencies)
     this.following = following
-    this.#owners = new FeedOwners(parts, following.prefix)
+    this.#owners = new FeedOwners(dependencies, following.prefix)
     const { start } = following
     this.#isFromNow = start === 'now'
     this.#cursor = start === 'now' ? [] : start.cursor
@@ -160,10 +160,12 @@ export class Follower extends Machine<FollowerParts> {
         continue
       }
       retryMs = followMs.retryMin
-      this.parts.orphans.told(this.#owners.partition, answer.isOrphaned)
+      this.dependencies.orphans.told(this.#owners.partition, answer.isOrphaned)
       // An owner that may miss writes is followed only until a better one answers.
       this.#preferred =
-        answer.mayLag || !this.parts.routing.isDurable(answer.owner) ? undefined : answer.owner
+        answer.mayLag || !this.dependencies.routing.isDurable(answer.owner)
+          ? undefined
+          : answer.owner
       const isCurrent = answer.isEnd && this.#isTrusted(answer)
       yield* this.#take(answer, isCurrent)
       // A list may be quiet for long, and a server may have 1,000 readers that would each keep a
@@ -199,8 +201,8 @@ export class Follower extends Machine<FollowerParts> {
         .find(peer => peer === owner || !asked.has(peer))
       if (
         first !== undefined &&
-        this.parts.routing.isDurable(first) &&
-        !this.parts.routing.isDurable(owner)
+        this.dependencies.routing.isDurable(first) &&
+        !this.dependencies.routing.isDurable(owner)
       )
         asked.delete(owner)
       else if (answer !== undefined && hasNewest(answer) && !answer.mayLag) return answer
@@ -290,7 +292,7 @@ export class Follower extends Machine<FollowerParts> {
    */
   #reach(state: ListState): void {
     const [newest] = this.#cursor
-    if (newest?.sum !== state.sum || state.atMs - newest.atMs > this.parts.time.graceMs / 8)
+    if (newest?.sum !== state.sum || state.atMs - newest.atMs > this.dependencies.time.graceMs / 8)
       this.#cursor = advanced(this.#cursor, state)
   }
 
@@ -310,7 +312,8 @@ export class Follower extends Machine<FollowerParts> {
       )
         return
       // A server that is back hands its writes to a browser in any order, so it is asked itself.
-      if (!this.parts.routing.isDurable(owner) && this.#owners.connectedServers > servers) return
+      if (!this.dependencies.routing.isDurable(owner) && this.#owners.connectedServers > servers)
+        return
       const live = this.#live
       this.#live = undefined
       if (live === undefined || live.version <= version) yield* this.#untilNotified(renewAtMs)
@@ -353,7 +356,7 @@ export class Follower extends Machine<FollowerParts> {
       isCurrent: false,
       check: undefined,
       owner: this.owner,
-      isOrphaned: this.parts.orphans.has(this.#owners.partition),
+      isOrphaned: this.dependencies.orphans.has(this.#owners.partition),
       ...page
     }
     this.#currentAt = this.page.isCurrent ? this.page.owner : undefined

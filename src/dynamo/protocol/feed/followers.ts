@@ -7,9 +7,9 @@ import type { PeerId } from '../../core/identifiers.ts'
 import { Machine } from '../machine/io.ts'
 import type { MessageOf } from '../wire/messages.ts'
 import { itemsIn } from './feed-owners.ts'
-import type { Follower, FollowerParts } from './follower.ts'
+import type { Follower, FollowerDependencies } from './follower.ts'
 
-export class Followers extends Machine<FollowerParts> {
+export class Followers extends Machine<FollowerDependencies> {
   readonly #byList = new Map<string, Set<Follower>>()
 
   add(follower: Follower): void {

@@ -78,7 +78,7 @@ export class ListLog {
   }
 }
 
-export interface ListLogsParts {
+export interface ListLogsDependencies {
   readonly io: Io
   readonly routing: Routing
   readonly time: ClusterTime
@@ -90,7 +90,7 @@ export interface ListLogsParts {
   }
 }
 
-export class ListLogs extends Machine<ListLogsParts> implements Trailers {
+export class ListLogs extends Machine<ListLogsDependencies> implements Trailers {
   /** The number of the latest change that is durable. */
   durable: number
   #numbered: number
@@ -106,15 +106,15 @@ export class ListLogs extends Machine<ListLogsParts> implements Trailers {
   readonly #scans = new Semaphore(rangeScansMax)
 
   /** `epochLease` is the first epoch that was never leased. */
-  constructor(parts: ListLogsParts, epochLease: number, sums: StoredSums) {
-    super(parts)
+  constructor(dependencies: ListLogsDependencies, epochLease: number, sums: StoredSums) {
+    super(dependencies)
     this.#savedTallies = new Map(savedTalliesIn(sums).map(each => [toMapKey(each.prefix), each]))
     this.#numbered = Math.floor(epochLease / epochLeaseSize) * numbersPerRun
     this.durable = this.#numbered
   }
 
   get #clusterMs(): number {
-    return this.parts.time.at(this.io.now)
+    return this.dependencies.time.at(this.io.now)
   }
 
   *run(): Task {
@@ -125,8 +125,8 @@ export class ListLogs extends Machine<ListLogsParts> implements Trailers {
     for (const resume of waiting) resume()
     for (;;) {
       if (this.#logs.size > 0) yield* this.io.write([this.#unbrokenRow()])
-      yield* this.io.sleep(this.parts.time.graceMs / 8)
-      const { routing } = this.parts
+      yield* this.io.sleep(this.dependencies.time.graceMs / 8)
+      const { routing } = this.dependencies
       for (const log of this.#logs.values())
         if (
           this.#clusterMs - log.head.followedMs > logMsMax ||
@@ -154,13 +154,13 @@ export class ListLogs extends Machine<ListLogsParts> implements Trailers {
     const earlier = log.tally
     if (log.tally?.hasFailed !== false)
       log.tally = ListTally.fromRows(
-        { io: this.io, replica: this.parts.replica, scans: this.#scans },
+        { io: this.io, replica: this.dependencies.replica, scans: this.#scans },
         log.prefix
       )
     const { tally } = log
     if (!(yield* tally.counted()) || log.tally !== tally) return undefined
     if (tally !== earlier && tally.items >= savedItemsMin)
-      this.parts.index.sums.trailerChanged(log.partition)
+      this.dependencies.index.sums.trailerChanged(log.partition)
     if (tally.items > Math.max(log.head.items, logRowsMin))
       spawn(this.#save(log, { items: tally.items }))
     else log.head = { ...log.head, items: tally.items }
@@ -213,7 +213,7 @@ export class ListLogs extends Machine<ListLogsParts> implements Trailers {
     log.tally?.changed(key, before, after)
     if (before === undefined || after === undefined)
       log.head = { ...log.head, items: Math.max(log.head.items + (after ? 1 : -1), 0) }
-    if (after !== undefined) this.parts.livePages.changed(log, key, after)
+    if (after !== undefined) this.dependencies.livePages.changed(log, key, after)
     if (log.room-- === 0) spawn(this.#upkeep.run(this.#cut(log)))
   }
 
@@ -258,7 +258,7 @@ export class ListLogs extends Machine<ListLogsParts> implements Trailers {
 
   #dropTally(log: ListLog): void {
     log.tally = undefined
-    this.parts.livePages.interrupt(log)
+    this.dependencies.livePages.interrupt(log)
   }
 
   #logOf(key: Uint8Array): ListLog | undefined {
@@ -278,7 +278,7 @@ export class ListLogs extends Machine<ListLogsParts> implements Trailers {
   }
 
   #logWith(prefix: Uint8Array, head: LogHead): ListLog {
-    return new ListLog(prefix, partitionOfList(this.parts.routing.ring(), prefix), head)
+    return new ListLog(prefix, partitionOfList(this.dependencies.routing.ring(), prefix), head)
   }
 
   *#load(): Task<boolean> {
@@ -312,7 +312,7 @@ export class ListLogs extends Machine<ListLogsParts> implements Trailers {
    * peer was away.
    */
   #noteBreak(): void {
-    if (this.#clusterMs - this.#unbroken.untilMs > this.parts.time.graceMs / 2) this.broke()
+    if (this.#clusterMs - this.#unbroken.untilMs > this.dependencies.time.graceMs / 2) this.broke()
   }
 
   #unbrokenRow(): BatchOperation {

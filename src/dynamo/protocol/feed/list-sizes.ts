@@ -15,14 +15,14 @@ import type { Task } from '../machine/task.ts'
 import { partitionOfList } from '../partition/routing.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { ListLogs } from './list-logs.ts'
-import { holdsList, type ReadinessParts } from './readiness.ts'
+import { holdsList, type ReadinessDependencies } from './readiness.ts'
 
-export interface ListSizesParts extends ReadinessParts {
+export interface ListSizesDependencies extends ReadinessDependencies {
   readonly logs: ListLogs
   readonly replica: Replica
 }
 
-export class ListSizes extends Machine<ListSizesParts> {
+export class ListSizes extends Machine<ListSizesDependencies> {
   /**
    * For each list, the new items that are being written. The tally has them only once they are
    * durable.
@@ -39,10 +39,10 @@ export class ListSizes extends Machine<ListSizesParts> {
    * counted already.
    */
   *reserve(key: Uint8Array, itemsMax: number): Task<ListReservation> {
-    const { routing, logs, replica } = this.parts
+    const { routing, logs, replica } = this.dependencies
     const prefix = prefixOf(key)
     // A fallback cannot count the list. The device keeps its write, and tries again.
-    if (!holdsList(this.parts, partitionOfList(routing.ring(), prefix))) return 'overloaded'
+    if (!holdsList(this.dependencies, partitionOfList(routing.ring(), prefix))) return 'overloaded'
     const log = yield* logs.open(prefix)
     const tally = log?.tally
     const row = yield* replica.load(key)

@@ -16,7 +16,7 @@ import { checkOf, minus, plus, sumOf } from './list-sums.ts'
 
 type Copy = readonly [key: Uint8Array, record: StoredRecord | undefined]
 
-export interface TallyParts {
+export interface TallyDependencies {
   readonly io: Io
   readonly replica: Pick<Replica, 'beforeOpenWrites'>
   /** Bounds the pages of all counts that are in memory at a time. */
@@ -45,10 +45,10 @@ export class ListTally {
    */
   readonly #changed = new Map<string, Copy>()
 
-  static fromRows(parts: TallyParts, prefix: Uint8Array): ListTally {
+  static fromRows(dependencies: TallyDependencies, prefix: Uint8Array): ListTally {
     const tally = new ListTally()
     tally.#reached = toMapKey(prefix)
-    spawn(tally.#count(parts, prefix), isCounted => {
+    spawn(tally.#count(dependencies, prefix), isCounted => {
       tally.#state = isCounted ? 'counted' : 'failed'
       tally.#changed.clear()
       for (const resume of tally.#waiting.splice(0)) resume()
@@ -104,7 +104,7 @@ export class ListTally {
       Number(before !== undefined && !isDeleted(before))
   }
 
-  *#count({ io, replica, scans }: TallyParts, prefix: Uint8Array): Task<boolean> {
+  *#count({ io, replica, scans }: TallyDependencies, prefix: Uint8Array): Task<boolean> {
     for (let after: Uint8Array | undefined = rowKey(prefix); ;) {
       this.#changed.clear()
       const page: Page = {

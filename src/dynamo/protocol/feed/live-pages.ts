@@ -22,11 +22,11 @@ import type { StoredRecord } from '../../core/versions/record.ts'
 import type { Rights } from '../access/rights.ts'
 import { Machine, Timer } from '../machine/io.ts'
 import type { KeyCopy, MessageOf } from '../wire/messages.ts'
-import { CoOwners, type CoOwnersParts } from './co-owners.ts'
+import { CoOwners, type CoOwnersDependencies } from './co-owners.ts'
 import type { ListLog } from './list-logs.ts'
 import { bytesOfItem } from './page-items.ts'
 import { noItems, packItemsAt } from './page-packer.ts'
-import { mayLag, servesFeed, type ReadinessParts } from './readiness.ts'
+import { mayLag, servesFeed, type ReadinessDependencies } from './readiness.ts'
 
 /** The time between two pages of a list that keeps changing. A screen needs them no faster. */
 const pageEveryMs = 100
@@ -58,13 +58,13 @@ interface LiveList {
   sentAtMs: number
 }
 
-export interface LivePagesParts extends ReadinessParts, CoOwnersParts {
+export interface LivePagesDependencies extends ReadinessDependencies, CoOwnersDependencies {
   /** Has every connected peer, clients too. */
   readonly wireVersions: ReadonlyMap<PeerId, number>
   readonly rights: Rights
 }
 
-export class LivePages extends Machine<LivePagesParts> {
+export class LivePages extends Machine<LivePagesDependencies> {
   readonly #lists = new Map<string, LiveList>()
   readonly #held = new FairShare<PeerId>()
 
@@ -74,9 +74,10 @@ export class LivePages extends Machine<LivePagesParts> {
    */
   lease(log: ListLog, peer: PeerId): number {
     if (this.#lists.get(log.name)?.leases.has(peer) !== true) {
-      const isConnected = peer === this.parts.routing.self || this.parts.wireVersions.has(peer)
+      const isConnected =
+        peer === this.dependencies.routing.self || this.dependencies.wireVersions.has(peer)
       if (!isConnected || !this.#held.hasRoom(peer, watchersMax)) return 0
-      if (this.#held.heldBy(peer) >= this.parts.rights.leasesMax(peer)) return 0
+      if (this.#held.heldBy(peer) >= this.dependencies.rights.leasesMax(peer)) return 0
       this.#held.take(peer, 1)
     }
     const live = this.#lists.get(log.name) ?? this.#begin(log)
@@ -124,7 +125,7 @@ export class LivePages extends Machine<LivePagesParts> {
   }
 
   #isStatusUnchanged({ log, mayLag: told }: LiveList): boolean {
-    return servesFeed(this.parts, log.partition) && mayLag(this.parts, log) === told
+    return servesFeed(this.dependencies, log.partition) && mayLag(this.dependencies, log) === told
   }
 
   #begin(log: ListLog): LiveList {
@@ -139,8 +140,8 @@ export class LivePages extends Machine<LivePagesParts> {
         for (const [peer, { untilMs }] of live.leases)
           if (untilMs <= this.nowMs) this.#release(live, peer)
       }),
-      coOwners: new CoOwners(this.parts, log, () => this.review()),
-      mayLag: mayLag(this.parts, log),
+      coOwners: new CoOwners(this.dependencies, log, () => this.review()),
+      mayLag: mayLag(this.dependencies, log),
       bytes: 0,
       version,
       sentVersion: version,
@@ -160,9 +161,9 @@ export class LivePages extends Machine<LivePagesParts> {
       list: prefix,
       version,
       span: version - live.sentVersion,
-      state: { sum: tally.sum, atMs: this.parts.time.at(this.io.now) },
+      state: { sum: tally.sum, atMs: this.dependencies.time.at(this.io.now) },
       check: tally.check,
-      items: packItemsAt(this.parts.routing, prefix, [...changed.values()])
+      items: packItemsAt(this.dependencies.routing, prefix, [...changed.values()])
     }
     changed.clear()
     live.bytes = 0
@@ -171,7 +172,8 @@ export class LivePages extends Machine<LivePagesParts> {
     for (const [peer, lease] of live.leases) {
       lease.bytesLeft -= page.items.length
       // A lease may outlive the ticket that it was taken under.
-      if (lease.bytesLeft < 0 || !this.parts.rights.mayList(peer, prefix)) this.#dismiss(live, peer)
+      if (lease.bytesLeft < 0 || !this.dependencies.rights.mayList(peer, prefix))
+        this.#dismiss(live, peer)
       else this.io.send(peer, page)
     }
   }

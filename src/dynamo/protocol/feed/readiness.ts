@@ -8,19 +8,19 @@ import type { Io } from '../machine/io.ts'
 import { isFullReplica, type Routing } from '../partition/routing.ts'
 import type { ListLog } from './list-logs.ts'
 
-export interface ReadinessParts {
+export interface ReadinessDependencies {
   readonly io: Io
   readonly routing: Routing
   readonly gaps: Pick<Gaps, 'isOwner' | 'isIn'>
 }
 
 /** False where an absent item may only be missing here. */
-export function holdsList({ routing, gaps }: ReadinessParts, partition: number): boolean {
+export function holdsList({ routing, gaps }: ReadinessDependencies, partition: number): boolean {
   return !routing.isClosed() && gaps.isOwner(partition) && !gaps.isIn(partition)
 }
 
-export function servesFeed(parts: ReadinessParts, partition: number): boolean {
-  return holdsList(parts, partition) && !leavesItToOthers(parts.routing, partition)
+export function servesFeed(dependencies: ReadinessDependencies, partition: number): boolean {
+  return holdsList(dependencies, partition) && !leavesItToOthers(dependencies.routing, partition)
 }
 
 /**
@@ -39,7 +39,7 @@ function leavesItToOthers(routing: Routing, partition: number): boolean {
  * not moved since.
  */
 export function mayLag(
-  { routing, io }: ReadinessParts,
+  { routing, io }: ReadinessDependencies,
   { partition, tally, lag }: ListLog
 ): boolean {
   if (isFullReplica(routing)) return false

@@ -18,7 +18,7 @@ import { storingMembers } from '../membership/wanted-peers.ts'
 import type { ComparisonServer } from '../partition/comparison-server.ts'
 import { waits } from '../partition/routing.ts'
 import type { MessageOf } from '../wire/messages.ts'
-import type { Transfer, TransferParts } from './transfer.ts'
+import type { Transfer, TransferDependencies } from './transfer.ts'
 import { ConcernedMembers } from './concerned-members.ts'
 import type { Lineage } from '../serverless/lineage.ts'
 import type { UnsharedWrites } from '../serverless/unshared-writes.ts'
@@ -29,7 +29,7 @@ import type { UnsharedWrites } from '../serverless/unshared-writes.ts'
  */
 const completionMs = { check: 500, repeat: 500, meet: 2000 } as const
 
-export interface CompletionParts extends TransferParts {
+export interface CompletionDependencies extends TransferDependencies {
   readonly transfer: Transfer
   readonly detector: FailureDetector
   readonly membership: Membership
@@ -45,7 +45,7 @@ export interface CompletionParts extends TransferParts {
   completed(): void
 }
 
-export class Completion extends Machine<CompletionParts> {
+export class Completion extends Machine<CompletionDependencies> {
   /**
    * Queries of other peers, with the pass in which their copies began to be sent. A new pass has to
    * begin again.
@@ -58,7 +58,7 @@ export class Completion extends Machine<CompletionParts> {
   readonly #given = new Map<PeerId, string>()
   readonly #queried = new Map<PeerId, { readonly rings: string; readonly atMs: number }>()
   readonly #pingedAtMs = new Map<PeerId, number>()
-  readonly #concerned = new ConcernedMembers(this.parts)
+  readonly #concerned = new ConcernedMembers(this.dependencies)
   readonly #timer = new Timer(this.io, () => this.#query())
   /** Set while this peer queries. */
   #beganAtMs: number | undefined
@@ -82,14 +82,15 @@ export class Completion extends Machine<CompletionParts> {
     this.answerQueries()
     // A full replica repeats its query as soon as another donor has finished
     // (`../serverless/catch-up.ts`).
-    if (isFullyReplicated(this.parts.routing.ring())) this.parts.sender.compareNow(from)
+    if (isFullyReplicated(this.dependencies.routing.ring()))
+      this.dependencies.sender.compareNow(from)
   }
 
   given(from: PeerId, done: MessageOf<'transfer-done'>): void {
     this.#given.set(from, done.rings)
-    this.parts.comparisonServer.gave(from)
-    this.parts.gaps.gave(from, done)
-    this.parts.transfer.settle()
+    this.dependencies.comparisonServer.gave(from)
+    this.dependencies.gaps.gave(from, done)
+    this.dependencies.transfer.settle()
     this.answerQueries()
     this.#completeIfReady()
   }
@@ -97,14 +98,14 @@ export class Completion extends Machine<CompletionParts> {
   /** Sends the querying peers what they lack, and replies to those that have everything. */
   answerQueries(): void {
     if (this.#queries.size === 0) return
-    const { routing, transfer, gaps, membership, graveExchange } = this.parts
+    const { routing, transfer, gaps, membership, graveExchange } = this.dependencies
     const rings = digestOfBoth(routing.rings())
     for (const [peer, query] of this.#queries) {
       // It queries again when it is back.
       if (!routing.isReachable(peer)) this.#queries.delete(peer)
       if (!this.#queries.has(peer) || query.rings !== rings) continue
       if (query.pass !== transfer.pass) transfer.fill(peer)
-      query.markShared ??= this.parts.unshared.checkpoint(peer)
+      query.markShared ??= this.dependencies.unshared.checkpoint(peer)
       query.pass = transfer.pass
       if (transfer.owes(peer)) continue
       if (graveExchange.owes(peer)) continue
@@ -120,19 +121,19 @@ export class Completion extends Machine<CompletionParts> {
         type: 'transfer-done',
         rings,
         lacking: gaps.lackedFor(peer),
-        unreceived: this.parts.lineage.unreceived
+        unreceived: this.dependencies.lineage.unreceived
       })
       query.markShared?.()
     }
   }
 
   #query(): void {
-    const { routing, absence } = this.parts
+    const { routing, absence } = this.dependencies
     const rings = digestOfBoth(routing.rings())
     this.#timer.after(completionMs.check)
     for (const member of this.#concerned.peers()) {
       // Nobody owes a client anything.
-      if (this.parts.gate.isClient) this.#given.set(member, rings)
+      if (this.dependencies.gate.isClient) this.#given.set(member, rings)
       if (!routing.isReachable(member) || this.#given.get(member) === rings) continue
       this.#ping(member)
       const last = this.#queried.get(member)
@@ -148,7 +149,7 @@ export class Completion extends Machine<CompletionParts> {
   }
 
   #ping(member: PeerId): void {
-    const { detector } = this.parts
+    const { detector } = this.dependencies
     const lastMs = this.#pingedAtMs.get(member)
     if (lastMs !== undefined && this.nowMs < detector.times.dueMs(member, lastMs, waits.replyMs))
       return
@@ -159,7 +160,7 @@ export class Completion extends Machine<CompletionParts> {
 
   #completeIfReady(): void {
     if (this.#beganAtMs === undefined) return
-    const { routing, detector, membership } = this.parts
+    const { routing, detector, membership } = this.dependencies
     const members = this.#concerned.peers()
     const hasNotMetAll = (): boolean =>
       members.some(member => detector.opinion(member) === 'unknown') || this.#mayMissTheCluster()
@@ -173,7 +174,7 @@ export class Completion extends Machine<CompletionParts> {
     this.#beganAtMs = undefined
     this.#timer.stop()
     for (const map of [this.#given, this.#queried, this.#pingedAtMs]) map.clear()
-    this.parts.completed()
+    this.dependencies.completed()
   }
 
   /**
@@ -181,7 +182,7 @@ export class Completion extends Machine<CompletionParts> {
    * other first. If they founded a ring then, they would answer "not found" for all of its keys.
    */
   #mayMissTheCluster(): boolean {
-    const { membership, entryPeers } = this.parts
+    const { membership, entryPeers } = this.dependencies
     const isFounding = membership.view.all().every(({ status }) => status === 'joining')
     return isFounding && entryPeers.some(peer => membership.view.get(peer as PeerId) === undefined)
   }

@@ -21,7 +21,7 @@ export class ConcernedMembers extends Machine<ConcernedDependencies> {
   #known: { readonly ring: Ring; readonly peers: readonly PeerId[] } | undefined
 
   peers(): readonly PeerId[] {
-    const { routing, membership, neighbourhood } = this.parts
+    const { routing, membership, neighbourhood } = this.dependencies
     const ring = routing.ring()
     if (!neighbourhood.hasDistant) return storingMembers(membership.view, routing.self)
     if (this.#known?.ring !== ring) this.#known = { ring, peers: this.#ownersWithAndWithout() }
@@ -35,7 +35,7 @@ export class ConcernedMembers extends Machine<ConcernedDependencies> {
   }
 
   #ownersWithAndWithout(): readonly PeerId[] {
-    const { routing, membership, neighbourhood } = this.parts
+    const { routing, membership, neighbourhood } = this.dependencies
     const ring = routing.ring()
     const others = ring.members.filter(({ peerId }) => peerId !== routing.self)
     const isIn = others.length < ring.members.length

@@ -24,7 +24,7 @@ import { decodeRow, rowKey } from '../machine/storage-layout.ts'
 import { all, spawn, wait, type Task } from '../machine/task.ts'
 import type { FailureDetector } from '../membership/failure-detector.ts'
 import type { KeyCopy } from '../wire/messages.ts'
-import type { HintedHandoff, HintedHandoffParts } from './hinted-handoff.ts'
+import type { HintedHandoff, HintedHandoffDependencies } from './hinted-handoff.ts'
 import type { MoveTally } from './move-tally.ts'
 
 /** Rows of the first read. Nothing tells yet how large they are. */
@@ -35,7 +35,7 @@ const firstRows = 16
  */
 const joiningTargetMs = 250
 
-export interface DeliveryParts extends HintedHandoffParts {
+export interface DeliveryDependencies extends HintedHandoffDependencies {
   readonly hints: HintedHandoff
   readonly moves: MoveTally
   readonly detector: Pick<FailureDetector, 'times'>
@@ -54,7 +54,7 @@ interface Slice {
   bytes: number
 }
 
-export class Delivery extends Machine<DeliveryParts> {
+export class Delivery extends Machine<DeliveryDependencies> {
   /**
    * While this is false, every copy gets a hint. A slice of which the target stores nothing makes
    * it so.
@@ -72,8 +72,8 @@ export class Delivery extends Machine<DeliveryParts> {
   #inFlightBytes = 0
   #sliceEnded: (() => void) | undefined
 
-  constructor(parts: DeliveryParts, target: PeerId, isStopped: () => boolean) {
-    super(parts)
+  constructor(dependencies: DeliveryDependencies, target: PeerId, isStopped: () => boolean) {
+    super(dependencies)
     this.#target = target
     this.#isStopped = isStopped
   }
@@ -110,18 +110,19 @@ export class Delivery extends Machine<DeliveryParts> {
   get #slicesMax(): number {
     if (this.#mayUseFullSpeed) return this.#window
     const isPipelined =
-      isFullyReplicated(this.parts.routing.ring()) && this.#inFlightBytes < handoffBytesMax / 2
+      isFullyReplicated(this.dependencies.routing.ring()) &&
+      this.#inFlightBytes < handoffBytesMax / 2
     return isPipelined ? transferSlicesMax : 1
   }
 
   /** Many large slices at once would keep requests waiting, or hold the main thread of a page. */
   get #mayUseFullSpeed(): boolean {
-    const { admission, routing } = this.parts
+    const { admission, routing } = this.dependencies
     return admission.isQuiet && routing.isDurable(routing.self) && routing.isDurable(this.#target)
   }
 
   *#read(missing: Missing[]): Task<Slice> {
-    const { routing, hints } = this.parts
+    const { routing, hints } = this.dependencies
     const slice: Slice = { entries: [], hinted: [], bytes: 0 }
     const isOffered = this.isTaking && routing.isReachable(this.#target)
     const wanted: Missing[] = []
@@ -164,7 +165,7 @@ export class Delivery extends Machine<DeliveryParts> {
   #smallRecord(row: Uint8Array | undefined): StoredRecord | undefined {
     try {
       const record = row && decodeRow(row).record
-      return record !== undefined && isWhole(record) && this.parts.hints.isSmall(record)
+      return record !== undefined && isWhole(record) && this.dependencies.hints.isSmall(record)
         ? record
         : undefined
     } catch (error) {
@@ -174,7 +175,7 @@ export class Delivery extends Machine<DeliveryParts> {
   }
 
   *#deliver({ entries, hinted, bytes }: Slice): Task {
-    const { hints, moves } = this.parts
+    const { hints, moves } = this.dependencies
     const stored = entries.length === 0 ? new Set() : yield* this.#offer(entries, bytes)
     const left = entries.flatMap(({ key }, index) =>
       stored.has(index) ? [] : [{ key, isVersion: false }]
@@ -189,7 +190,7 @@ export class Delivery extends Machine<DeliveryParts> {
 
   /** The indexes of the entries that the target has stored. */
   *#offer(entries: readonly KeyCopy[], bytes: number): Task<ReadonlySet<number>> {
-    const { admission, hints, detector, routing } = this.parts
+    const { admission, hints, detector, routing } = this.dependencies
     const sentAtMs = this.nowMs
     // At full speed, the window alone sets the pace, without admission control.
     if (!this.#mayUseFullSpeed) admission.spend(workOf(entries.length, bytes))

@@ -26,7 +26,7 @@ const askAgainMs = 1000
  */
 const askSoonMs = 30
 
-export interface GapsParts {
+export interface GapsDependencies {
   readonly routing: Routing
   readonly membership: Pick<Membership, 'knowsMembers' | 'view'>
   readonly detector: Pick<FailureDetector, 'connectedPeers' | 'isAwaited'>
@@ -35,7 +35,7 @@ export interface GapsParts {
   readonly absence: { heldBy(peer: PeerId, partitions: readonly number[]): void }
 }
 
-export class Gaps extends Machine<GapsParts> {
+export class Gaps extends Machine<GapsDependencies> {
   /**
    * Sources by partition, and whether each was an owner. A non-owner holds only what it took while
    * an owner was unreachable.
@@ -52,7 +52,7 @@ export class Gaps extends Machine<GapsParts> {
    * Peers that have sent `transfer-done` since the last ring change, with the rings that it named.
    */
   readonly #finishedSources = new Map<PeerId, string>()
-  #before = this.parts.routing.rings()
+  #before = this.dependencies.routing.rings()
   readonly #timer = new Timer(this.io, () => this.#query())
   #isWorkedThrough = false
   /** At a durable peer: the partitions whose gaps are from its restart. */
@@ -64,7 +64,7 @@ export class Gaps extends Machine<GapsParts> {
    * may be wrong. One that has met nobody even takes itself for the whole cluster.
    */
   isOwner(partition: number): boolean {
-    const { routing, neighbourhood, detector, membership } = this.parts
+    const { routing, neighbourhood, detector, membership } = this.dependencies
     if (routing.isJoining(routing.self) && membership.view.size <= 1) return false
     if (this.#isNew && (!neighbourhood.isAlone || detector.connectedPeers().length > 0))
       return false
@@ -79,7 +79,7 @@ export class Gaps extends Machine<GapsParts> {
   /** True while a gap has a reachable source. */
   get isFilling(): boolean {
     const hasSource = (partition: number): boolean =>
-      this.#awaitedSources(partition).some(peer => this.parts.routing.isReachable(peer))
+      this.#awaitedSources(partition).some(peer => this.dependencies.routing.isReachable(peer))
     return this.#lacking.size > 0 && this.#owned().some(hasSource)
   }
 
@@ -109,7 +109,7 @@ export class Gaps extends Machine<GapsParts> {
    * peer knows no other owner, and gets none.
    */
   doubtAll(reason: 'restart' | 'rollback'): void {
-    const { routing } = this.parts
+    const { routing } = this.dependencies
     const rings = routing.rings()
     this.#resumed.clear()
     // A server that is still joining may never have got the writes of tabs.
@@ -125,7 +125,7 @@ export class Gaps extends Machine<GapsParts> {
       this.#lackOwners(
         partition,
         isOnlyOwner
-          ? (without ??= this.parts.neighbourhood.ringOf(others)).owners(partition)
+          ? (without ??= this.dependencies.neighbourhood.ringOf(others)).owners(partition)
           : owners
       )
     }
@@ -137,7 +137,7 @@ export class Gaps extends Machine<GapsParts> {
    * owners have been queried.
    */
   lost(partition: number): void {
-    const { routing } = this.parts
+    const { routing } = this.dependencies
     const owners = ownersInBoth(routing.rings(), partition)
     if (!owners.includes(routing.self)) return
     this.#given.delete(partition)
@@ -146,7 +146,7 @@ export class Gaps extends Machine<GapsParts> {
   }
 
   ringChanged(): void {
-    const { routing } = this.parts
+    const { routing } = this.dependencies
     const { self } = routing
     const before = this.#before
     const rings = routing.rings()
@@ -171,14 +171,14 @@ export class Gaps extends Machine<GapsParts> {
         ...(this.#isNew ? [] : ownersInBoth(before, partition)),
         ...rings.serving.owners(partition)
       ]
-      if (!this.parts.index.isSurelyEmpty(partition)) this.#empty.delete(partition)
+      if (!this.dependencies.index.isSurelyEmpty(partition)) this.#empty.delete(partition)
       else {
         this.#empty.add(partition)
         for (const peer of new Set(others)) addHolder(peer, partition)
       }
       this.#lackOwners(partition, others)
     }
-    for (const [peer, partitions] of held) this.parts.absence.heldBy(peer, partitions)
+    for (const [peer, partitions] of held) this.dependencies.absence.heldBy(peer, partitions)
     this.#query()
   }
 
@@ -188,7 +188,7 @@ export class Gaps extends Machine<GapsParts> {
    */
   gave(from: PeerId, { rings, lacking }: MessageOf<'transfer-done'>): void {
     this.#finishedSources.set(from, rings)
-    const { routing } = this.parts
+    const { routing } = this.dependencies
     if (rings !== digestOfBoth(routing.rings())) return
     // A tab that is gone for good adds nothing to a durable peer's copies; see `#awaitedSources`.
     const isClosedTab = (peer: PeerId): boolean =>
@@ -210,7 +210,7 @@ export class Gaps extends Machine<GapsParts> {
       }
       if (peers?.size === 0) this.#end(partition)
     }
-    if (held.length > 0 && lacking.length === 0) this.parts.absence.heldBy(from, held)
+    if (held.length > 0 && lacking.length === 0) this.dependencies.absence.heldBy(from, held)
     if (this.#lacking.size > 0) this.#timer.by(this.nowMs + askAgainMs)
   }
 
@@ -219,7 +219,7 @@ export class Gaps extends Machine<GapsParts> {
    * handed over in full.
    */
   lackedFor(peer: PeerId): readonly PeerId[] {
-    const ring = this.parts.routing.ring()
+    const ring = this.dependencies.routing.ring()
     const lacking = [...this.#lacking]
       .filter(([partition]) => ring.isOwner(peer, partition))
       .flatMap(([partition, peers]) =>
@@ -237,7 +237,7 @@ export class Gaps extends Machine<GapsParts> {
   }
 
   #query(): void {
-    const { routing } = this.parts
+    const { routing } = this.dependencies
     this.#skipClosedTabs()
     if (this.#lacking.size > 0)
       this.#timer.after(Math.min(askSoonMs + this.nowMs - this.#changedAtMs, askAgainMs))
@@ -252,7 +252,7 @@ export class Gaps extends Machine<GapsParts> {
    * confirm that to another.
    */
   #skipClosedTabs(): void {
-    const { routing, detector } = this.parts
+    const { routing, detector } = this.dependencies
     for (const partition of this.#resumed) {
       const peers = this.#lacking.get(partition) ?? new Map<PeerId, boolean>()
       for (const peer of peers.keys())
@@ -264,7 +264,7 @@ export class Gaps extends Machine<GapsParts> {
 
   /** The partitions with gaps that this peer owns in the next ring. */
   #owned(): readonly number[] {
-    const { routing } = this.parts
+    const { routing } = this.dependencies
     return [...this.#lacking.keys()].filter(partition =>
       routing.ring().isOwner(routing.self, partition)
     )
@@ -274,17 +274,17 @@ export class Gaps extends Machine<GapsParts> {
     const sources = new Set<PeerId>()
     for (const partition of this.#owned())
       for (const peer of this.#awaitedSources(partition))
-        if (this.parts.routing.isReachable(peer)) sources.add(peer)
+        if (this.dependencies.routing.isReachable(peer)) sources.add(peer)
     return sources
   }
 
   get #isNew(): boolean {
-    const { routing, membership } = this.parts
+    const { routing, membership } = this.dependencies
     return !membership.knowsMembers && routing.isJoining(routing.self)
   }
 
   #awaitedSources(partition: number): readonly PeerId[] {
-    const { routing } = this.parts
+    const { routing } = this.dependencies
     const owners = routing.ring().owners(partition)
     const given = this.#given.get(partition)
     const lacked = [...(this.#lacking.get(partition) ?? [])]
@@ -303,7 +303,7 @@ export class Gaps extends Machine<GapsParts> {
 
   /** The new owners track the gaps of partitions that were handed over. */
   #forget(before: Rings): void {
-    const { self } = this.parts.routing
+    const { self } = this.dependencies.routing
     if (this.#isWorkedThrough)
       for (const partition of this.#lacking.keys())
         if (!ownersInBoth(before, partition).includes(self)) this.#end(partition)
@@ -319,9 +319,10 @@ export class Gaps extends Machine<GapsParts> {
 
   #lackOwners(partition: number, owners: readonly PeerId[]): void {
     // A full replica answers with what it has, because the other owners may be away for weeks.
-    if (isFullReplica(this.parts.routing)) return
+    if (isFullReplica(this.dependencies.routing)) return
     for (const peer of owners)
-      if (peer !== this.parts.routing.self && this.#mayGive(peer)) this.#add(partition, peer, true)
+      if (peer !== this.dependencies.routing.self && this.#mayGive(peer))
+        this.#add(partition, peer, true)
   }
 
   #add(partition: number, peer: PeerId, isOwner: boolean): void {
@@ -336,7 +337,7 @@ export class Gaps extends Machine<GapsParts> {
 
   /** An evicted peer may still be reachable. */
   #mayGive(peer: PeerId): boolean {
-    const { routing, neighbourhood } = this.parts
+    const { routing, neighbourhood } = this.dependencies
     return !neighbourhood.isGone(peer) || routing.isReachable(peer)
   }
 }

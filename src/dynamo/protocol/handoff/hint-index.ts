@@ -29,7 +29,7 @@ export interface Hint {
   held: StoredRecord | 'some-version' | undefined
 }
 
-export class HintIndex<Parts> extends Machine<Parts> {
+export class HintIndex<Dependencies> extends Machine<Dependencies> {
   /** A target's hints are in the order in which they are delivered. */
   readonly targets: Map<PeerId, { readonly hints: Map<string, Hint>; bytes: number }> = new Map()
   /** True when hints were added since deliveries were last started. */

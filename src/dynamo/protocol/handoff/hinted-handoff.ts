@@ -50,7 +50,7 @@ const pauseMs = {
 /** Refusals in a row after which they are reported. That takes about six seconds. */
 const refusalsBeforeReport = 8
 
-export interface HintedHandoffParts {
+export interface HintedHandoffDependencies {
   readonly io: Io
   readonly rpc: Rpc
   readonly routing: Routing
@@ -66,7 +66,7 @@ interface OutgoingCopy extends KeyCopy {
   readonly copy: StoredRecord
 }
 
-export class HintedHandoff extends HintIndex<HintedHandoffParts> {
+export class HintedHandoff extends HintIndex<HintedHandoffDependencies> {
   /**
    * Hints that were delivered and are being dropped. The next batch does not wait for that, unless
    * they are too many.
@@ -81,9 +81,9 @@ export class HintedHandoff extends HintIndex<HintedHandoffParts> {
 
   /** Adds hints for a copy that is stored already. False when they could not be written. */
   *keep(targets: readonly PeerId[], key: Uint8Array, held?: Hint['held']): Task<boolean> {
-    const others = targets.filter(target => target !== this.parts.routing.self)
+    const others = targets.filter(target => target !== this.dependencies.routing.self)
     if (others.length === 0) return true
-    return yield* this.parts.replica.update(key, row => {
+    return yield* this.dependencies.replica.update(key, row => {
       // A hint stands for the copy as it is at delivery, so one for each target is enough.
       const fresh = others.filter(target => this.find(target, key) === undefined)
       return row === undefined
@@ -101,7 +101,7 @@ export class HintedHandoff extends HintIndex<HintedHandoffParts> {
    * delivery.
    */
   giveUp(key: Uint8Array): Task<boolean> {
-    return this.parts.replica.update(key, () => {
+    return this.dependencies.replica.update(key, () => {
       const targets = [...this.targets.keys()].filter(
         target => this.find(target, key) !== undefined
       )
@@ -126,7 +126,7 @@ export class HintedHandoff extends HintIndex<HintedHandoffParts> {
       const ofOwners = owners.includes(target)
         ? 0
         : Math.max(0, ...owners.map(owner => this.targets.get(owner)?.bytes ?? 0))
-      return this.parts.reserves.take(source, key, {
+      return this.dependencies.reserves.take(source, key, {
         kind: 'hint-flood',
         name: target,
         used: used + ofOwners,
@@ -142,7 +142,7 @@ export class HintedHandoff extends HintIndex<HintedHandoffParts> {
     entries: readonly KeyCopy[],
     messagesAhead = 0
   ): Task<MessageOf<'handed-off'> | 'silent' | 'unsent'> {
-    return this.parts.rpc.call(
+    return this.dependencies.rpc.call(
       target,
       id => ({ type: 'handoff', id, entries }),
       'handed-off',
@@ -155,7 +155,7 @@ export class HintedHandoff extends HintIndex<HintedHandoffParts> {
    * must not carry it twice.
    */
   isSmall(copy: StoredRecord): boolean {
-    return valueBytes(copy) <= Math.min(handoffBytesMax, this.parts.replica.partBytesMax)
+    return valueBytes(copy) <= Math.min(handoffBytesMax, this.dependencies.replica.partBytesMax)
   }
 
   /** Starts a delivery to each target that has none. */
@@ -169,7 +169,7 @@ export class HintedHandoff extends HintIndex<HintedHandoffParts> {
     this.#delivering.add(target)
     try {
       for (let refusals = 0; ;) {
-        yield* this.parts.admission.acquire()
+        yield* this.dependencies.admission.acquire()
         const { owed, strays } = this.#nextBatch(target, refusals > 0)
         if (owed.length + strays.length === 0) return
         const isReaddressed = (yield* all(strays, ({ key }) => this.#readdress(target, key))).every(
@@ -186,7 +186,7 @@ export class HintedHandoff extends HintIndex<HintedHandoffParts> {
           yield* this.io.sleep(Math.min(pauseMs.refused * 2 ** refusals++, pauseMs.refusedMax))
         else if (result === 'ok' && isReaddressed) refusals = 0
         // A target that comes back is served at once.
-        else if (result === 'silent' && !this.parts.routing.isReachable(target)) return
+        else if (result === 'silent' && !this.dependencies.routing.isReachable(target)) return
         else yield* this.io.sleep(pauseMs[result === 'ok' ? 'failed' : result])
       }
     } finally {
@@ -196,7 +196,7 @@ export class HintedHandoff extends HintIndex<HintedHandoffParts> {
 
   /** The next hints to deliver, and strays: hints for keys that the target is no longer owed. */
   #nextBatch(target: PeerId, isRefusing: boolean): Record<'owed' | 'strays', readonly Hint[]> {
-    const { routing, replica } = this.parts
+    const { routing, replica } = this.dependencies
     const owed: Hint[] = []
     const strays: Hint[] = []
     let bytes = 0
@@ -230,7 +230,7 @@ export class HintedHandoff extends HintIndex<HintedHandoffParts> {
       if (loaded[index] === 'failed') this.defer(target, key)
     const { entries, bytes } = fitting(loaded.filter(parcel => typeof parcel !== 'string'))
     if (entries.length === 0) return loaded.includes('failed') ? 'failed' : 'ok'
-    this.parts.admission.spend(workOf(entries.length, bytes))
+    this.dependencies.admission.spend(workOf(entries.length, bytes))
     const reply = yield* this.offer(target, entries)
     if (typeof reply === 'string') return reply
     const stored = new Set(reply.stored)
@@ -271,7 +271,7 @@ export class HintedHandoff extends HintIndex<HintedHandoffParts> {
   }
 
   *#load(target: PeerId, { key, held }: Hint): Task<OutgoingCopy | 'absent' | 'failed'> {
-    const { replica, values } = this.parts
+    const { replica, values } = this.dependencies
     const row = yield* replica.load(key)
     if (row === 'failed') return row
     if (row === undefined)
@@ -292,7 +292,7 @@ export class HintedHandoff extends HintIndex<HintedHandoffParts> {
    * owned nor owed goes with it.
    */
   #dropHint(target: PeerId, key: Uint8Array, delivered: StoredRecord | undefined): Task<boolean> {
-    const { replica, routing, transfer } = this.parts
+    const { replica, routing, transfer } = this.dependencies
     return replica.update(key, row => {
       if (
         row !== undefined &&
@@ -312,8 +312,8 @@ export class HintedHandoff extends HintIndex<HintedHandoffParts> {
 
   /** Replaces a stray hint by hints for the current owners. */
   #readdress(target: PeerId, key: Uint8Array): Task<boolean> {
-    return this.parts.replica.update(key, row => {
-      const heirs = this.#ownersOwed(key).filter(owner => owner !== this.parts.routing.self)
+    return this.dependencies.replica.update(key, row => {
+      const heirs = this.#ownersOwed(key).filter(owner => owner !== this.dependencies.routing.self)
       return {
         row,
         operations: [
@@ -325,7 +325,7 @@ export class HintedHandoff extends HintIndex<HintedHandoffParts> {
   }
 
   #ownersOwed(key: Uint8Array): readonly PeerId[] {
-    const { routing } = this.parts
+    const { routing } = this.dependencies
     return ownersOwed(routing, partitionOfKey(routing.ring(), key))
   }
 }

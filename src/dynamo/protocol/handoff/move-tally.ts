@@ -45,7 +45,7 @@ export class MoveTally extends Machine<{ readonly hints: Pick<HintedHandoff, 'wa
   })
 
   get progress(): MoveProgress {
-    const hintBytes = this.parts.hints.waiting().reduce((sum, { bytes }) => sum + bytes, 0)
+    const hintBytes = this.dependencies.hints.waiting().reduce((sum, { bytes }) => sum + bytes, 0)
     return { give: this.#tallies.give.count(hintBytes), take: this.#tallies.take.count(0) }
   }
 

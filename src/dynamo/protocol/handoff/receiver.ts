@@ -20,7 +20,7 @@ import type { ReplicaOperations } from '../replica/replica-operation.ts'
 import type { KeyCopy, MessageOf } from '../wire/messages.ts'
 import type { HintedHandoff } from './hinted-handoff.ts'
 
-export interface ReceiverParts {
+export interface ReceiverDependencies {
   readonly io: Io
   readonly routing: Routing
   readonly gate: Gate
@@ -42,11 +42,11 @@ interface Offer extends KeyCopy {
 }
 
 export function* receiveHandoff(
-  parts: ReceiverParts,
+  dependencies: ReceiverDependencies,
   from: PeerId,
   { id, entries }: MessageOf<'handoff'>
 ): Task {
-  const ring = parts.routing.ring()
+  const ring = dependencies.routing.ring()
   // A key that is a view would keep the whole message in memory, and its position would not be
   // cached.
   const offers = entries.map(({ key: view, record }) => {
@@ -59,19 +59,19 @@ export function* receiveHandoff(
     let open = offers.length
     if (open === 0) resume()
     for (const [index, offer] of offers.entries())
-      admit(parts, from, offer, result => {
+      admit(dependencies, from, offer, result => {
         results[index] = result
         if (--open === 0) resume()
       })
   })
   const stored = [...results.keys()].filter(index => results[index] === 'stored')
-  if (parts.gate.isMember(from))
+  if (dependencies.gate.isMember(from))
     recordReceived(
-      parts,
+      dependencies,
       from,
       offers.filter((_, index) => results[index] === 'stored')
     )
-  parts.io.send(from, {
+  dependencies.io.send(from, {
     type: 'handed-off',
     id,
     stored,
@@ -80,12 +80,12 @@ export function* receiveHandoff(
 }
 
 function admit(
-  parts: ReceiverParts,
+  dependencies: ReceiverDependencies,
   from: PeerId,
   offer: Offer,
   done: (result: Result) => void
 ): void {
-  const { routing, rights, listSizes } = parts
+  const { routing, rights, listSizes } = dependencies
   const { key, record, partition } = offer
   if (!rights.mayHandOff(from, offer)) return done('refused')
   // The sender may drop its copy. If non-owners accepted, two peers with different rings could rely
@@ -94,10 +94,10 @@ function admit(
   const itemsMax = record.siblings.some(({ value }) => value !== undefined)
     ? rights.itemsMax(from, key)
     : undefined
-  if (itemsMax === undefined) return store(parts, from, offer, done)
+  if (itemsMax === undefined) return store(dependencies, from, offer, done)
   spawn(listSizes.reserve(key, itemsMax), place => {
     if (typeof place === 'string') return done('refused')
-    store(parts, from, offer, result => {
+    store(dependencies, from, offer, result => {
       place?.release()
       done(result)
     })
@@ -105,12 +105,12 @@ function admit(
 }
 
 function store(
-  parts: ReceiverParts,
+  dependencies: ReceiverDependencies,
   from: PeerId,
   { key, record }: KeyCopy,
   done: (result: Result) => void
 ): void {
-  const { routing, operations, hints, gate } = parts
+  const { routing, operations, hints, gate } = dependencies
   const isMember = gate.isMember(from)
   // An owner that offers an older version is owed the newer one.
   const isStale = (merged: StoredRecord): boolean =>
@@ -137,7 +137,7 @@ function store(
 }
 
 function recordReceived(
-  { comparisonServer }: ReceiverParts,
+  { comparisonServer }: ReceiverDependencies,
   from: PeerId,
   offers: readonly Offer[]
 ): void {

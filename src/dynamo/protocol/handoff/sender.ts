@@ -24,7 +24,7 @@ import { all, Semaphore, spawn, wait, type Task } from '../machine/task.ts'
 import type { Comparisons, Difference } from '../partition/comparison.ts'
 import { indexedKeys, indexRange } from '../partition/index-rows.ts'
 import type { KeyIndex } from '../partition/key-index.ts'
-import { Delivery, type DeliveryParts, type Missing } from './delivery.ts'
+import { Delivery, type DeliveryDependencies, type Missing } from './delivery.ts'
 import { listDensely, type MissingRange } from './dense-listing.ts'
 
 const senderMs = {
@@ -62,17 +62,17 @@ const inKeyOrder = { keysMax: 65_536, denseRangesMin: 256 } as const
  */
 const comparedShare = 1 / 8
 
-export interface SenderParts extends DeliveryParts {
+export interface SenderDependencies extends DeliveryDependencies {
   readonly index: KeyIndex
   readonly comparisons: Comparisons
-  readonly transfer: DeliveryParts['transfer'] & {
+  readonly transfer: DeliveryDependencies['transfer'] & {
     /** `target` has confirmed the partition as it was when it had this Merkle hash. */
     confirmed(target: PeerId, partition: number, sum: TrieSum): void
     progressed(): void
   }
 }
 
-export class Sender extends Machine<SenderParts> {
+export class Sender extends Machine<SenderDependencies> {
   readonly #handovers = new Map<PeerId, Handover>()
   readonly #semaphore = new Semaphore(givesMax)
 
@@ -85,7 +85,8 @@ export class Sender extends Machine<SenderParts> {
   owe(target: PeerId, partition: number): void {
     this.#handoverTo(target).partitions.set(
       partition,
-      this.nowMs + (this.parts.routing.isJoining(target) ? senderMs.delayJoining : senderMs.delay)
+      this.nowMs +
+        (this.dependencies.routing.isJoining(target) ? senderMs.delayJoining : senderMs.delay)
     )
   }
 
@@ -111,10 +112,10 @@ export class Sender extends Machine<SenderParts> {
   #handoverTo(target: PeerId): Handover {
     const known = this.#handovers.get(target)
     if (known !== undefined) return known
-    const handover = new Handover(this.parts, target, this.#semaphore)
+    const handover = new Handover(this.dependencies, target, this.#semaphore)
     const done = (): void => {
       this.#handovers.delete(target)
-      this.parts.transfer.progressed()
+      this.dependencies.transfer.progressed()
     }
     this.#handovers.set(target, handover)
     this.io.at(this.nowMs, () => spawn(handover.run(), done, () => handover.isStopped))
@@ -123,7 +124,7 @@ export class Sender extends Machine<SenderParts> {
 }
 
 /** All that one target is owed. */
-class Handover extends Machine<SenderParts> {
+class Handover extends Machine<SenderDependencies> {
   /** Partitions to compare, each with its earliest time. */
   readonly partitions = new Map<number, number>()
   isStopped = false
@@ -141,11 +142,11 @@ class Handover extends Machine<SenderParts> {
   /** Set while no partition is due. */
   #alarm: Timer | undefined
 
-  constructor(parts: SenderParts, target: PeerId, semaphore: Semaphore) {
-    super(parts)
+  constructor(dependencies: SenderDependencies, target: PeerId, semaphore: Semaphore) {
+    super(dependencies)
     this.#target = target
     this.#semaphore = semaphore
-    this.#delivery = new Delivery(parts, target, () => this.isStopped)
+    this.#delivery = new Delivery(dependencies, target, () => this.isStopped)
   }
 
   /** Neighbours become one range, because a scan costs as much as dozens of its rows. */
@@ -180,7 +181,7 @@ class Handover extends Machine<SenderParts> {
       const compared = this.#ranges.length > 0 ? [] : yield* this.#compareNext()
       yield* this.#giveMissing()
       for (const [partition, sum] of compared ?? [])
-        if (!this.isStopped) this.parts.transfer.confirmed(this.#target, partition, sum)
+        if (!this.isStopped) this.dependencies.transfer.confirmed(this.#target, partition, sum)
     }
   }
 
@@ -190,11 +191,11 @@ class Handover extends Machine<SenderParts> {
    */
   *#pace(): Task {
     for (;;) {
-      const backlog = this.parts.hints.count(this.#target)
+      const backlog = this.dependencies.hints.count(this.#target)
       if (backlog < this.#backlog) this.#deliveredAtMs = this.#heardAtMs = this.nowMs
       this.#backlog = backlog
       if (backlog <= transferHintsMax || this.nowMs - this.#deliveredAtMs >= senderMs.stalled)
-        return yield* this.parts.admission.acquire()
+        return yield* this.dependencies.admission.acquire()
       yield* this.io.sleep(senderMs.backlog)
     }
   }
@@ -204,7 +205,7 @@ class Handover extends Machine<SenderParts> {
    * now, it waits and returns nothing.
    */
   *#compareNext(): Task<ReadonlyMap<number, TrieSum> | void> {
-    const { index, routing, comparisons } = this.parts
+    const { index, routing, comparisons } = this.dependencies
     yield* this.#pace()
     this.#isGivenUp ||=
       this.nowMs - Math.max(this.#heardAtMs, this.#delivery.storedAtMs) > senderMs.giveUp
@@ -233,7 +234,7 @@ class Handover extends Machine<SenderParts> {
 
   /** The partitions of the next comparison. */
   #due(): readonly number[] {
-    const { index } = this.parts
+    const { index } = this.dependencies
     const partitionsMax = Math.min(index.trie.partitions * comparedShare, givenPartitionsMax)
     const due: number[] = []
     let keys = 0
@@ -247,13 +248,15 @@ class Handover extends Machine<SenderParts> {
 
   #take(partitions: readonly number[]): Map<number, TrieSum> {
     for (const partition of partitions) this.partitions.delete(partition)
-    return new Map(partitions.map(partition => [partition, this.parts.index.sumOf(partition)]))
+    return new Map(
+      partitions.map(partition => [partition, this.dependencies.index.sumOf(partition)])
+    )
   }
 
   *#compare(partitions: readonly number[]): Task<ReadonlyMap<number, TrieSum>> {
     const sums = this.#take(partitions)
     const prefixes = partitions.map(prefix => ({
-      depth: this.parts.index.trie.partitionBits,
+      depth: this.dependencies.index.trie.partitionBits,
       prefix,
       isVersion: false
     }))
@@ -261,7 +264,10 @@ class Handover extends Machine<SenderParts> {
       this.add(prefixes)
       return sums
     }
-    const { status, lacking, later } = yield* this.parts.comparisons.compare(this.#target, prefixes)
+    const { status, lacking, later } = yield* this.dependencies.comparisons.compare(
+      this.#target,
+      prefixes
+    )
     const isOk = status === 'ok'
     if (isOk) this.#heardAtMs = this.nowMs
     const pauseMs = Math.min(senderMs.busy + (this.nowMs - this.#beganAtMs) / 2, senderMs.busyMax)
@@ -280,7 +286,7 @@ class Handover extends Machine<SenderParts> {
     while (this.#ranges.length + missing.length > 0) {
       yield* this.#delivery.awaitCapacity()
       yield* this.#pace()
-      const isSorted = isFullyReplicated(this.parts.routing.ring())
+      const isSorted = isFullyReplicated(this.dependencies.routing.ring())
       if (isSorted && missing.length === 0) yield* this.#listInKeyOrder(missing)
       else if (isSorted || missing.length >= transferPageRows || this.#ranges.length === 0)
         yield* this.#semaphore.run(this.#delivery.begin(missing))

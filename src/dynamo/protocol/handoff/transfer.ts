@@ -23,11 +23,11 @@ import { ownsInEitherRing, partitionOfKey } from '../partition/routing.ts'
 import { ownersOwed } from '../partition/co-owners.ts'
 import { updateAll } from '../replica/row-walk.ts'
 import type { Gaps } from './gaps.ts'
-import type { Sender, SenderParts } from './sender.ts'
+import type { Sender, SenderDependencies } from './sender.ts'
 
 const unsettled: BatchOperation = { type: 'delete', key: settledRingKey }
 
-export interface TransferParts extends SenderParts {
+export interface TransferDependencies extends SenderDependencies {
   readonly sender: Sender
   readonly gate: { readonly isClient: boolean }
   readonly gaps: Gaps
@@ -54,7 +54,7 @@ class Pass {
   readonly dropping: number[] = []
 }
 
-export class Transfer extends Machine<TransferParts> {
+export class Transfer extends Machine<TransferDependencies> {
   pass: Pass = new Pass()
   /** True until the pass has ended. */
   isRunning = false
@@ -64,13 +64,13 @@ export class Transfer extends Machine<TransferParts> {
   #isHeld = false
 
   /** `settledDigest` is from {@link settledRingKey}, and empty in a new storage. */
-  constructor(parts: TransferParts, settledDigest: string) {
-    super(parts)
+  constructor(dependencies: TransferDependencies, settledDigest: string) {
+    super(dependencies)
     this.#settledDigest = settledDigest
   }
 
   get isSettled(): boolean {
-    return this.#settledDigest === this.parts.routing.ring().digest
+    return this.#settledDigest === this.dependencies.routing.ring().digest
   }
 
   /**
@@ -78,7 +78,7 @@ export class Transfer extends Machine<TransferParts> {
    * confirmed it.
    */
   isMoving(key: Uint8Array): boolean {
-    return this.isRunning && this.mayOwe(partitionOfKey(this.parts.routing.ring(), key))
+    return this.isRunning && this.mayOwe(partitionOfKey(this.dependencies.routing.ring(), key))
   }
 
   mayOwe(partition: number): boolean {
@@ -89,8 +89,8 @@ export class Transfer extends Machine<TransferParts> {
   owes(peer: PeerId): boolean {
     return (
       (this.isRunning && !this.pass.isPlanned) ||
-      this.parts.sender.isSendingTo(peer) ||
-      this.parts.hints.count(peer) > 0
+      this.dependencies.sender.isSendingTo(peer) ||
+      this.dependencies.hints.count(peer) > 0
     )
   }
 
@@ -98,12 +98,12 @@ export class Transfer extends Machine<TransferParts> {
   start(): void {
     const { isSettled } = this
     if (this.pass.rings === undefined) this.ringChanged()
-    if (!isSettled) this.parts.gaps.doubtAll('restart')
+    if (!isSettled) this.dependencies.gaps.doubtAll('restart')
   }
 
   ringChanged(): void {
     if (this.#isHeld) return
-    const { serving, next } = this.parts.routing.rings()
+    const { serving, next } = this.dependencies.routing.rings()
     // The same partitions are owed to the same owners, so the pass goes on.
     if (this.isRunning && this.pass.rings?.next === next) this.pass.isOutdated = true
     else if (serving !== next || !this.isSettled) {
@@ -135,8 +135,8 @@ export class Transfer extends Machine<TransferParts> {
 
   /** Marks the ring as settled if nothing is left to send or to receive. */
   settle(): void {
-    const { serving, next } = this.parts.routing.rings()
-    if (!this.isRunning && serving === next && !this.isSettled && this.parts.gaps.isEmpty)
+    const { serving, next } = this.dependencies.routing.rings()
+    if (!this.isRunning && serving === next && !this.isSettled && this.dependencies.gaps.isEmpty)
       this.#writeDigest(next.digest)
   }
 
@@ -158,8 +158,8 @@ export class Transfer extends Machine<TransferParts> {
   /** An owner asks for whatever it lacks of its partitions. */
   fill(owner: PeerId): void {
     if (this.#isHeld) return
-    for (const partition of this.parts.routing.ring().partitionsOf(owner))
-      if (!this.#isEmpty(partition)) this.parts.sender.owe(owner, partition)
+    for (const partition of this.dependencies.routing.ring().partitionsOf(owner))
+      if (!this.#isEmpty(partition)) this.dependencies.sender.owe(owner, partition)
   }
 
   /**
@@ -174,12 +174,12 @@ export class Transfer extends Machine<TransferParts> {
 
   /** A leaving peer may not have to wait for a tab that went away (see `ownersOwed`). */
   unreachable(peer: PeerId): void {
-    const { routing, sender } = this.parts
+    const { routing, sender } = this.dependencies
     if (routing.isLeaving() && !routing.isDurable(peer) && sender.isSendingTo(peer)) this.restart()
   }
 
   confirmed(target: PeerId, partition: number, sum: TrieSum): void {
-    const { index, routing, moves } = this.parts
+    const { index, routing, moves } = this.dependencies
     const { rings } = this.pass
     const owed = this.pass.owed.get(partition)
     if (owed?.waiting.delete(target) !== true) return
@@ -198,12 +198,12 @@ export class Transfer extends Machine<TransferParts> {
 
   /** The pass has ended, or one owner has confirmed everything. */
   progressed(): void {
-    if (!this.isRunning) this.parts.gaps.workedThrough()
-    this.parts.completion.answerQueries()
+    if (!this.isRunning) this.dependencies.gaps.workedThrough()
+    this.dependencies.completion.answerQueries()
   }
 
   #newPass(isRunning: boolean): Pass {
-    this.parts.sender.stop()
+    this.dependencies.sender.stop()
     this.isRunning = isRunning
     this.pass = new Pass()
     return this.pass
@@ -219,7 +219,7 @@ export class Transfer extends Machine<TransferParts> {
   }
 
   *#plan(pass: Pass): Task {
-    const { routing, replica, hints } = this.parts
+    const { routing, replica, hints } = this.dependencies
     const targetsOf = (partition: number): readonly PeerId[] =>
       routing.ring().isOwner(routing.self, partition) ? [] : ownersOwed(routing, partition)
     pass.rings = routing.rings()
@@ -233,7 +233,7 @@ export class Transfer extends Machine<TransferParts> {
   }
 
   #owe(partition: number, targets: readonly PeerId[]): void {
-    const { routing, sender, moves, index } = this.parts
+    const { routing, sender, moves, index } = this.dependencies
     if (targets.length > 0)
       this.pass.owed.set(partition, { targets, waiting: new Set(targets), sums: [] })
     for (const target of targets) {
@@ -248,13 +248,13 @@ export class Transfer extends Machine<TransferParts> {
   }
 
   *#dropConfirmed(pass: Pass): Task {
-    const { routing, hints, index } = this.parts
+    const { routing, hints, index } = this.dependencies
     // After another ring change, the new owners have not confirmed the copy.
     const stays = (key: Uint8Array): boolean =>
       pass !== this.pass || ownsInEitherRing(routing, key) || hints.holds(key)
     while (pass.dropping[0] !== undefined) {
       const range = indexRange(index.trie.partitionBits, pass.dropping[0])
-      yield* updateAll(this.parts, range, indexedKeys, (key, row) => ({
+      yield* updateAll(this.dependencies, range, indexedKeys, (key, row) => ({
         row: stays(key) ? row : undefined
       }))
       pass.dropping.shift()
@@ -266,7 +266,7 @@ export class Transfer extends Machine<TransferParts> {
     const { isPlanned, isOutdated, owed, dropping, rings } = this.pass
     if (!this.isRunning || !isPlanned || owed.size + dropping.length > 0) return
     // The ring has changed in this step, and `ringChanged` follows.
-    if (rings !== undefined && rings.next !== this.parts.routing.ring()) return
+    if (rings !== undefined && rings.next !== this.dependencies.routing.ring()) return
     if (isOutdated) return this.restart()
     this.isRunning = false
     this.settle()
@@ -275,15 +275,18 @@ export class Transfer extends Machine<TransferParts> {
 
   #heldPartitions(): readonly number[] {
     // A client may not compare. All that it holds has hints.
-    if (this.parts.gate.isClient) return []
+    if (this.dependencies.gate.isClient) return []
     const held: number[] = []
-    for (let partition = 0; partition < this.parts.index.trie.partitions; partition++)
+    for (let partition = 0; partition < this.dependencies.index.trie.partitions; partition++)
       if (!this.#isEmpty(partition)) held.push(partition)
     return held
   }
 
   #isEmpty(partition: number): boolean {
-    return this.parts.index.trie.isKnown(partition) && this.parts.index.sizeOf(partition) === 0
+    return (
+      this.dependencies.index.trie.isKnown(partition) &&
+      this.dependencies.index.sizeOf(partition) === 0
+    )
   }
 
   /**
@@ -291,7 +294,7 @@ export class Transfer extends Machine<TransferParts> {
    * Otherwise a crash could leave it valid.
    */
   #writeDigest(digest: string): void {
-    const { replica } = this.parts
+    const { replica } = this.dependencies
     const write = ++this.#digestWrites
     this.#settledDigest = digest
     replica.alsoWritten = digest === '' ? [unsettled] : []

@@ -4,11 +4,11 @@ import type { MemberStatus } from '../../core/members/member-status.ts'
 import { isRoomKey } from '../../core/room-key.ts'
 import { Machine } from '../machine/io.ts'
 import { ownersOf, partitionOfKey } from '../partition/routing.ts'
-import type { CompletionParts } from './completion.ts'
+import type { CompletionDependencies } from './completion.ts'
 import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 
 interface UnsentDependencies extends Pick<
-  CompletionParts,
+  CompletionDependencies,
   'routing' | 'index' | 'hints' | 'transfer'
 > {
   readonly self: PeerId
@@ -25,7 +25,7 @@ export class UnsentCopies extends Machine<UnsentDependencies> {
     servers: readonly PeerId[],
     scope: (name: string) => boolean
   ): Generator<readonly [key: Uint8Array, isReached: boolean]> {
-    const { routing, hints } = this.parts
+    const { routing, hints } = this.dependencies
     for (const server of servers) {
       for (const [name, { key }] of hints.targets.get(server)?.hints ?? []) {
         if (!scope(name)) continue
@@ -38,7 +38,7 @@ export class UnsentCopies extends Machine<UnsentDependencies> {
 
   /** The keys in `counted` are left out, and the copies of `doomed` peers make nothing safe. */
   count(counted: ReadonlySet<string>, doomed: readonly PeerId[]): number {
-    const { routing, index, hints, coordinator } = this.parts
+    const { routing, index, hints, coordinator } = this.dependencies
     // With full replication, any other holder may have deleted its data since. So a copy is safe
     // only once a leave has handed it over, and has dropped it here.
     if (isFullyReplicated(routing.ring())) return index.keys + coordinator.open.size
@@ -73,7 +73,7 @@ export class UnsentCopies extends Machine<UnsentDependencies> {
    * a durable owner no tab counts.
    */
   #ownersWithCopies(partition: number): readonly PeerId[] {
-    const { self, status, routing, transfer, absence } = this.parts
+    const { self, status, routing, transfer, absence } = this.dependencies
     const owners = routing.ring().owners(partition)
     const others = owners.filter(owner => owner !== self)
     const durable = others.filter(owner => routing.isDurable(owner))

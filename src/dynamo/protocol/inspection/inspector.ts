@@ -10,7 +10,7 @@ import type { PeerId } from '../../core/identifiers.ts'
 import { inspectionsMax, topKeysMax } from '../../core/limits.ts'
 import { isDeleted, maximalSiblings, valueBytes } from '../../core/versions/record.ts'
 import type { Quotas } from '../access/quotas.ts'
-import type { Sender, SenderParts } from '../handoff/sender.ts'
+import type { Sender, SenderDependencies } from '../handoff/sender.ts'
 import { workOf } from '../machine/admission-control.ts'
 import type { ScannedRow } from '../machine/effect.ts'
 import { Machine } from '../machine/io.ts'
@@ -39,7 +39,7 @@ export interface Traffic {
 }
 
 export class Inspector extends Machine<
-  SenderParts & { readonly sender: Sender; readonly quotas: Quotas }
+  SenderDependencies & { readonly sender: Sender; readonly quotas: Quotas }
 > {
   /** Set while metrics are served. */
   traffic: Traffic | undefined
@@ -74,16 +74,16 @@ export class Inspector extends Machine<
 
   *#inspect({ task, after, owners: [owner], partitions }: MessageOf<'inspect'>): Task<Findings> {
     if (this.#open > inspectionsMax) return { status: 'overloaded' }
-    yield* this.parts.admission.acquire()
+    yield* this.dependencies.admission.acquire()
     if (task === 'scan') return yield* this.#scan(after)
     if (task === 'names') return yield* this.#names(after)
     if (task === 'repair')
       return owner === undefined ? { status: 'failed' } : yield* this.#repair(owner, partitions)
     const rates = this.#hot.rates(this.nowMs)
-    this.parts.admission.spend(rates.length)
+    this.dependencies.admission.spend(rates.length)
     return {
       keys: leaders(rates),
-      clients: heaviest(this.parts.quotas.rates(this.nowMs), topKeysMax)
+      clients: heaviest(this.dependencies.quotas.rates(this.nowMs), topKeysMax)
     }
   }
 
@@ -96,7 +96,7 @@ export class Inspector extends Machine<
     if (rows === undefined) return { status: 'failed' }
     const last = rows.at(-1)
     const bytes = rows.reduce((sum, { value }) => sum + value.length, 0)
-    this.parts.admission.spend(workOf(rows.length, bytes))
+    this.dependencies.admission.spend(workOf(rows.length, bytes))
     return last === undefined
       ? {}
       : {
@@ -121,7 +121,7 @@ export class Inspector extends Machine<
       if (rows === undefined) return { status: 'failed' }
       if (rows.length === 0) return { keys, copies }
       const read = rows.reduce((sum, { value }) => sum + value.length, 0)
-      this.parts.admission.spend(workOf(rows.length, read))
+      this.dependencies.admission.spend(workOf(rows.length, read))
       copies += rows.length
       bytes += read
       for (const row of rows) {
@@ -135,7 +135,7 @@ export class Inspector extends Machine<
   }
 
   *#repair(owner: PeerId, partitions: readonly number[]): Task<Findings> {
-    const { routing, comparisons, index, sender, hints, admission } = this.parts
+    const { routing, comparisons, index, sender, hints, admission } = this.dependencies
     const { ringChanges } = comparisons
     const ring = routing.ring()
     const isShared = (partition: number): boolean =>
@@ -172,7 +172,10 @@ export class Inspector extends Machine<
   /** True once the owner has stored all that this peer owes it. */
   *#delivered(owner: PeerId): Task<boolean> {
     const untilMs = this.nowMs + deliveryMs.most
-    while (this.parts.sender.isSendingTo(owner) || this.parts.hints.count(owner) > 0) {
+    while (
+      this.dependencies.sender.isSendingTo(owner) ||
+      this.dependencies.hints.count(owner) > 0
+    ) {
       if (this.nowMs >= untilMs) return false
       yield* this.io.sleep(deliveryMs.every)
     }

@@ -169,13 +169,13 @@ export class Timer {
  * A state machine of a peer. Its type parameter names the other machines that it uses. The peers in
  * `../roles/` have them all.
  */
-export class Machine<Parts = unknown> {
-  protected readonly parts: Parts
+export class Machine<Dependencies = unknown> {
+  protected readonly dependencies: Dependencies
   protected readonly io: Io
 
-  constructor(parts: Parts & { readonly io: Io }) {
-    this.parts = parts
-    this.io = parts.io
+  constructor(dependencies: Dependencies & { readonly io: Io }) {
+    this.dependencies = dependencies
+    this.io = dependencies.io
   }
 
   protected get nowMs(): number {

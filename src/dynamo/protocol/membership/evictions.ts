@@ -23,12 +23,12 @@ import { Machine } from '../machine/io.ts'
 import {
   membershipMs,
   type Membership,
-  type MembershipParts,
+  type MembershipDependencies,
   type MembershipOptions
 } from './membership.ts'
 
 interface EvictionsDependencies extends Pick<
-  MembershipParts,
+  MembershipDependencies,
   'io' | 'detector' | 'neighbourhood' | 'gate'
 > {
   readonly membership: Membership
@@ -46,27 +46,28 @@ export class Evictions extends Machine<EvictionsDependencies> {
    */
   #missed: readonly PeerId[] = []
 
-  constructor(parts: EvictionsDependencies, options: EvictionsOptions) {
-    super(parts)
+  constructor(dependencies: EvictionsDependencies, options: EvictionsOptions) {
+    super(dependencies)
     this.#options = options
   }
 
   /** Called at each heartbeat. */
   evictOverdue(): void {
-    const { membership } = this.parts
-    const connected = new Set(this.parts.detector.connectedPeers())
+    const { membership } = this.dependencies
+    const connected = new Set(this.dependencies.detector.connectedPeers())
     const isCutOff =
-      connected.size === 0 && !(this.parts.gate.clients.size > 0 && this.#isOnlyServer())
+      connected.size === 0 && !(this.dependencies.gate.clients.size > 0 && this.#isOnlyServer())
     const evicted: MemberRecord[] = []
     const before = this.#absentSinceMs
     this.#absentSinceMs = new Map()
     const missed: PeerId[] = []
-    for (const peer of this.parts.neighbourhood.neighbours) {
+    for (const peer of this.dependencies.neighbourhood.neighbours) {
       const record = membership.view.get(peer)
       if (record === undefined || connected.has(peer)) continue
       const isMeantToStay =
         record.durable &&
-        (record.status !== 'leaving' || !this.parts.gate.isOperator(membership.record?.ticket))
+        (record.status !== 'leaving' ||
+          !this.dependencies.gate.isOperator(membership.record?.ticket))
       if (isMeantToStay || isGone(record.status)) continue
       const sinceMs = before.get(peer) ?? this.nowMs
       this.#absentSinceMs.set(peer, sinceMs)
@@ -76,13 +77,14 @@ export class Evictions extends Machine<EvictionsDependencies> {
       else if (missed.length < messageEntriesMax) missed.push(peer)
     }
     this.#missed = missed
-    if (missed.length > 0) for (const peer of connected) this.parts.detector.ping(peer, missed)
+    if (missed.length > 0)
+      for (const peer of connected) this.dependencies.detector.ping(peer, missed)
     membership.merge(evicted)
     for (const record of evicted) this.io.emit({ kind: 'broadcast', bytes: encodeMember(record) })
   }
 
   #isOnlyServer(): boolean {
-    const { membership } = this.parts
+    const { membership } = this.dependencies
     const servers = membership.view
       .all()
       .filter(({ durable, status }) => durable && !isGone(status))
@@ -102,7 +104,7 @@ export class Evictions extends Machine<EvictionsDependencies> {
    * the eviction has been sent.
    */
   evict(peer: PeerId, done?: () => void): void {
-    const { membership } = this.parts
+    const { membership } = this.dependencies
     const record = membership.view.get(peer)
     if (record === undefined || isGone(record.status)) return done?.()
     const eviction = this.#evictionOf(record)
@@ -110,7 +112,7 @@ export class Evictions extends Machine<EvictionsDependencies> {
   }
 
   #evictionOf(record: MemberRecord): MemberRecord {
-    const { membership } = this.parts
+    const { membership } = this.dependencies
     return signMember(
       evictionOf(record, nextEnding(membership.view.lastEnding)),
       this.#options.configuration.cluster,
@@ -124,7 +126,7 @@ export class Evictions extends Machine<EvictionsDependencies> {
    * partitions since.
    */
   mayBeForgotten(record: MemberRecord): boolean {
-    const { membership } = this.parts
+    const { membership } = this.dependencies
     const isUp = membership.status === 'up' && record.status === 'up' && !isPassing(record)
     return (
       isUp &&

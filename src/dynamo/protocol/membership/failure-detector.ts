@@ -42,7 +42,7 @@ interface Health {
   readonly timer: Timer
 }
 
-export interface FailureDetectorParts {
+export interface FailureDetectorDependencies {
   readonly neighbourhood: {
     isDistant(peer: PeerId): boolean
     isBehindGateway(peer: PeerId): boolean
@@ -50,7 +50,7 @@ export interface FailureDetectorParts {
   reachabilityChanged(peer: PeerId, reachable: boolean): void
 }
 
-export class FailureDetector extends Machine<FailureDetectorParts> {
+export class FailureDetector extends Machine<FailureDetectorDependencies> {
   readonly #peers = new Map<PeerId, Health>()
   readonly times: ReplyTimes = new ReplyTimes()
   /** Peers that missed a reply and were pinged. */
@@ -67,7 +67,7 @@ export class FailureDetector extends Machine<FailureDetectorParts> {
   isReachable(peer: PeerId): boolean {
     const health = this.#peers.get(peer)
     if (health?.suspected === true) return false
-    return health?.connected === true || this.parts.neighbourhood.isDistant(peer)
+    return health?.connected === true || this.dependencies.neighbourhood.isDistant(peer)
   }
 
   /** `unknown` for a peer that was never connected since the start. */
@@ -96,7 +96,7 @@ export class FailureDetector extends Machine<FailureDetectorParts> {
     this.#checks.delete(peer)
     this.#peers.get(peer)?.timer.stop()
     this.#meet(peer, true)
-    if (!wasReachable) this.parts.reachabilityChanged(peer, true)
+    if (!wasReachable) this.dependencies.reachabilityChanged(peer, true)
   }
 
   disconnected(peer: PeerId): void {
@@ -106,8 +106,8 @@ export class FailureDetector extends Machine<FailureDetectorParts> {
     health.connected = false
     this.#checks.delete(peer)
     // Only the connection may have failed, so the peer is dialled at once.
-    if (health.suspected && this.parts.neighbourhood.isDistant(peer)) health.timer.after(0)
-    if (wasReachable && !this.isReachable(peer)) this.parts.reachabilityChanged(peer, false)
+    if (health.suspected && this.dependencies.neighbourhood.isDistant(peer)) health.timer.after(0)
+    if (wasReachable && !this.isReachable(peer)) this.dependencies.reachabilityChanged(peer, false)
   }
 
   /** Drops what is known of a peer that is no member. Visitors come and go without end. */
@@ -128,12 +128,12 @@ export class FailureDetector extends Machine<FailureDetectorParts> {
    */
   trust(peer: PeerId): void {
     const health = this.#peers.get(peer)
-    if (health?.connected === true || !this.parts.neighbourhood.isDistant(peer)) return
+    if (health?.connected === true || !this.dependencies.neighbourhood.isDistant(peer)) return
     if (health !== undefined) {
       health.suspected = false
       health.probeAfterMs = probeMs.first
     }
-    this.parts.reachabilityChanged(peer, true)
+    this.dependencies.reachabilityChanged(peer, true)
   }
 
   heard(peer: PeerId): void {
@@ -144,7 +144,7 @@ export class FailureDetector extends Machine<FailureDetectorParts> {
     if (!health.suspected) return
     health.suspected = false
     health.probeAfterMs = probeMs.first
-    if (this.isReachable(peer)) this.parts.reachabilityChanged(peer, true)
+    if (this.isReachable(peer)) this.dependencies.reachabilityChanged(peer, true)
   }
 
   /**
@@ -216,14 +216,14 @@ export class FailureDetector extends Machine<FailureDetectorParts> {
     health.suspected = true
     if (probeAfterMs > 0) health.timer.after(probeAfterMs)
     else this.#probe(peer, health)
-    if (wasReachable) this.parts.reachabilityChanged(peer, false)
+    if (wasReachable) this.dependencies.reachabilityChanged(peer, false)
   }
 
   #probe(peer: PeerId, health: Health): void {
-    if (!health.connected && !this.parts.neighbourhood.isDistant(peer)) return
+    if (!health.connected && !this.dependencies.neighbourhood.isDistant(peer)) return
     this.ping(peer)
     health.timer.after(health.probeAfterMs)
-    const isCheap = health.connected || this.parts.neighbourhood.isBehindGateway(peer)
+    const isCheap = health.connected || this.dependencies.neighbourhood.isBehindGateway(peer)
     health.probeAfterMs = Math.min(
       health.probeAfterMs * 2,
       isCheap ? probeMs.longest : probeMs.longestDistant

@@ -45,6 +45,6 @@ export class GossipBudget extends Machine<{ readonly witness: Witness }> {
     const evidence =
       `${repeatsPerSecondMax} outdated member records came again in one second, ` +
       `last version ${version}.`
-    this.parts.witness.notice('replayed-gossip', from, evidence)
+    this.dependencies.witness.notice('replayed-gossip', from, evidence)
   }
 }

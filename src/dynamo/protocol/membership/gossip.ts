@@ -16,9 +16,9 @@ import { hasRoomFor } from '../../core/members/membership-view.ts'
 import { Machine } from '../machine/io.ts'
 import { compareVersions } from './view-exchange.ts'
 import { GossipBudget } from './gossip-budget.ts'
-import type { Membership, MembershipOptions, MembershipParts } from './membership.ts'
+import type { Membership, MembershipOptions, MembershipDependencies } from './membership.ts'
 
-interface GossipDependencies extends Pick<MembershipParts, 'io' | 'witness' | 'gate'> {
+interface GossipDependencies extends Pick<MembershipDependencies, 'io' | 'witness' | 'gate'> {
   readonly membership: Membership
   readonly recognition: { ignores(record: MemberRecord): boolean }
 }
@@ -27,24 +27,24 @@ type GossipOptions = Pick<MembershipOptions, 'configuration' | 'verifier' | 'rec
 
 export class Gossip extends Machine<GossipDependencies> {
   readonly #options: GossipOptions
-  readonly #budget = new GossipBudget(this.parts)
+  readonly #budget = new GossipBudget(this.dependencies)
 
-  constructor(parts: GossipDependencies, options: GossipOptions) {
-    super(parts)
+  constructor(dependencies: GossipDependencies, options: GossipOptions) {
+    super(dependencies)
     this.#options = options
   }
 
   /** The network forwards only gossip that is accepted. */
   receive(from: PeerId, bytes: Uint8Array): 'accept' | 'ignore' | 'reject' {
     if (!this.#budget.take(from)) return 'ignore'
-    const { membership } = this.parts
+    const { membership } = this.dependencies
     try {
       const record = (this.#options.recordOf ?? decodeMember)(bytes)
       // A full view here is not the sender's fault.
       if (
         isPassing(record) ||
         !hasRoomFor(membership.view, record) ||
-        this.parts.recognition.ignores(record)
+        this.dependencies.recognition.ignores(record)
       )
         return 'ignore'
       const known = membership.view.get(record.peerId)
@@ -52,7 +52,8 @@ export class Gossip extends Machine<GossipDependencies> {
       if (known === record || (known !== undefined && equalBytes(encodeMember(known), bytes)))
         return 'accept'
       if (compareVersions(record, known) < 0) this.#budget.outdated(from, record)
-      if (compareVersions(record, known) < 0 || !this.parts.gate.accepts(record)) return 'ignore'
+      if (compareVersions(record, known) < 0 || !this.dependencies.gate.accepts(record))
+        return 'ignore'
       checkMember(record, this.#options.configuration, this.#options.verifier, known)
       membership.merge([record])
       return 'accept'
@@ -60,7 +61,7 @@ export class Gossip extends Machine<GossipDependencies> {
       if (!isStoreError(error)) throw error
       // An honest peer checks a record before it forwards it.
       if (error.code === 'ERR_MEMBER_RECORD_INVALID')
-        this.parts.witness.accuse('forged-member', from, error.message)
+        this.dependencies.witness.accuse('forged-member', from, error.message)
       return error.code === 'ERR_NOT_ADMITTED' ? 'ignore' : 'reject'
     }
   }

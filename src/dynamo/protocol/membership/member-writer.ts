@@ -43,7 +43,7 @@ export class MemberWriter extends Machine<{ allDurable(): void }> {
       if (!isDurable) return this.#retry.by(this.nowMs + storageRetryMs)
       for (const rows of members)
         if (this.#pending.get(rows.peer) === rows) this.#pending.delete(rows.peer)
-      if (this.isAllDurable) this.parts.allDurable()
+      if (this.isAllDurable) this.dependencies.allDurable()
     })
   }
 }

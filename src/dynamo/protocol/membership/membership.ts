@@ -83,7 +83,7 @@ export interface MembershipOptions {
   readonly recordOf?: (bytes: Uint8Array) => MemberRecord
 }
 
-export interface MembershipParts {
+export interface MembershipDependencies {
   readonly io: Io
   readonly witness: Witness
   readonly detector: Pick<FailureDetector, 'connectedPeers' | 'ping'>
@@ -116,7 +116,7 @@ export interface MembershipParts {
   rolledBack(replica: ReplicaId): void
 }
 
-export class Membership extends Machine<MembershipParts> {
+export class Membership extends Machine<MembershipDependencies> {
   #view: MembershipView
   #own: OwnMember
   #sequence: number
@@ -135,8 +135,8 @@ export class Membership extends Machine<MembershipParts> {
   #arrivals = 0
   readonly #checking = new Semaphore(1)
 
-  constructor(parts: MembershipParts, options: MembershipOptions) {
-    super(parts)
+  constructor(dependencies: MembershipDependencies, options: MembershipOptions) {
+    super(dependencies)
     this.#options = options
     this.#view = options.view
     this.#own = options.own
@@ -183,13 +183,14 @@ export class Membership extends Machine<MembershipParts> {
       // An evicted member that is still connected may have missed its eviction, and may itself take
       // this peer for evicted. Neither would ever begin an exchange.
       const isPartner = (each: PeerId): boolean =>
-        this.parts.neighbourhood.neighbours.has(each) || this.#view.get(each)?.status === 'evicted'
-      const peers = this.parts.detector.connectedPeers().filter(isPartner)
+        this.dependencies.neighbourhood.neighbours.has(each) ||
+        this.#view.get(each)?.status === 'evicted'
+      const peers = this.dependencies.detector.connectedPeers().filter(isPartner)
       const peer = peers[this.#options.random.below(Math.max(peers.length, 1))]
-      if (peer !== undefined && this.parts.viewPolling.takesTurn(peer)) this.compare(peer)
+      if (peer !== undefined && this.dependencies.viewPolling.takesTurn(peer)) this.compare(peer)
     })
     this.#every(membershipMs.heartbeat, () => {
-      if (!this.parts.gate.isClient) this.parts.member?.evictions.evictOverdue()
+      if (!this.dependencies.gate.isClient) this.dependencies.member?.evictions.evictOverdue()
       if (this.nowMs >= this.#broadcastAtMs) this.#broadcast()
     })
   }
@@ -251,7 +252,7 @@ export class Membership extends Machine<MembershipParts> {
     members: readonly MemberRecord[] = []
   ): void {
     if (record !== undefined) {
-      const { member, gate } = this.parts
+      const { member, gate } = this.dependencies
       const isForgotten = member?.evictions.mayBeForgotten(record) === true
       this.merge([record])
       if (isForgotten && !gate.isClient) member.evictions.evict(peer)
@@ -279,7 +280,7 @@ export class Membership extends Machine<MembershipParts> {
     if (this.#own.status === 'up') this.setStatus('joining')
     for (const peer of peers) this.#view = this.#view.without(peer)
     this.#writer.write(peers.map(noRow))
-    this.parts.membersChanged(peers)
+    this.dependencies.membersChanged(peers)
   }
 
   /** Begins a view exchange, unless the member has left. */
@@ -302,7 +303,7 @@ export class Membership extends Machine<MembershipParts> {
   tell(record: MemberRecord, done?: () => void): void {
     if (!isPassing(record)) {
       this.io.emit({ kind: 'broadcast', bytes: encodeMember(record) })
-      for (const peer of this.parts.detector.connectedPeers())
+      for (const peer of this.dependencies.detector.connectedPeers())
         this.io.send(peer, { type: 'view-records', records: [record], wanted: [] })
     }
     done?.()
@@ -313,7 +314,7 @@ export class Membership extends Machine<MembershipParts> {
       // No member begins an exchange with a transient client. If its first reply was lost, the
       // client would wait for ever.
       if (this.shared === this.#view && this.#view.get(from) === undefined) this.compare(from)
-      if (this.#own.status === 'left') this.parts.member?.departure.heard(from)
+      if (this.#own.status === 'left') this.dependencies.member?.departure.heard(from)
       else if (this.#view.get(from)?.status === 'left') this.#awaitingConfirmation.add(from)
       this.#confirmDepartures()
       this.#knowsMembers()
@@ -375,14 +376,14 @@ export class Membership extends Machine<MembershipParts> {
         if (!isStoreError(error) || error.code === 'ERR_INTERNAL') throw error
         this.io.count(`refused.${error.code}`)
         if (error.code === 'ERR_MEMBER_RECORD_INVALID')
-          this.parts.witness.accuse('forged-member', from, error.message)
+          this.dependencies.witness.accuse('forged-member', from, error.message)
         // A wrong ticket is not the sender's fault: it may accept a secret that this peer has given
         // up.
         if (error.code !== 'ERR_NOT_ADMITTED') return
       }
       if ((index + 1) % checksMax === 0) yield* this.io.sleep(0)
     }
-    this.merge(updates.filter(record => this.parts.gate.accepts(record)))
+    this.merge(updates.filter(record => this.dependencies.gate.accepts(record)))
     // Where another version wins, such as one of two evictions, the sender is told. It may never
     // begin a comparison itself.
     const winners = updates.flatMap(record =>
@@ -395,7 +396,7 @@ export class Membership extends Machine<MembershipParts> {
 
   #knowsMembers(): void {
     // A client's view may differ for ever, because nobody takes its records.
-    if (this.parts.gate.isClient) this.#agreed()
+    if (this.dependencies.gate.isClient) this.#agreed()
     if (this.#firstExchange === undefined) return
     this.#firstExchange = undefined
     this.io.report({ type: 'members-known' })
@@ -403,13 +404,13 @@ export class Membership extends Machine<MembershipParts> {
 
   /** After the first exchange with any member a joining peer knows the ring. */
   #agreed(): void {
-    if (this.#own.status === 'joining') this.parts.viewsAgreed()
+    if (this.#own.status === 'joining') this.dependencies.viewsAgreed()
   }
 
   /** False for an incarnation so high that its member might never outrank it. */
   #isRefutable({ peerId, issuer, incarnation }: MemberRecord): boolean {
     if (incarnation >= forgedMin)
-      this.parts.witness.accuse(
+      this.dependencies.witness.accuse(
         'forged-member',
         issuer,
         `It signed a record of ${peerId} with the incarnation ${incarnation}.`
@@ -449,7 +450,7 @@ export class Membership extends Machine<MembershipParts> {
     this.#writer.write([...rows, ...forgotten.map(noRow)], done)
     if (about !== undefined) this.#refute(about)
     const peers = changed.map(record => record.peerId)
-    this.parts.membersChanged(peers)
+    this.dependencies.membersChanged(peers)
   }
 
   /**
@@ -469,7 +470,7 @@ export class Membership extends Machine<MembershipParts> {
     this.#own = { ...this.#own, incarnation: record.incarnation + 1, replica, status }
     if (settlesAgain && hasStoringServer(this.#view)) this.#own = { ...this.#own, weight: 0 }
     this.#sequence = this.#options.own.sequence
-    if (forgotten) this.parts.rolledBack(replica)
+    if (forgotten) this.dependencies.rolledBack(replica)
     this.#publish()
   }
 
@@ -497,7 +498,7 @@ export class Membership extends Machine<MembershipParts> {
     this.#view = this.#view.with(record)
     const batch = [this.identityRow(), memberRow(record), takeMintingId]
     this.#writer.write([{ peer: signer.peerId, batch }], () => this.tell(record, done))
-    this.parts.membersChanged([signer.peerId])
+    this.dependencies.membersChanged([signer.peerId])
   }
 
   #broadcast(): void {

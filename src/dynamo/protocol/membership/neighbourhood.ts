@@ -50,10 +50,10 @@ export class Neighbourhood extends Machine<{ readonly detector: FailureDetector 
   #isWanted = false
 
   constructor(
-    parts: { readonly io: Io; readonly detector: FailureDetector },
+    dependencies: { readonly io: Io; readonly detector: FailureDetector },
     options: NeighbourhoodOptions
   ) {
-    super(parts)
+    super(dependencies)
     this.#self = options.signer.peerId
     this.#options = options.configuration
     this.#neighboursMax = options.neighboursMax ?? membersMax
@@ -123,7 +123,9 @@ export class Neighbourhood extends Machine<{ readonly detector: FailureDetector 
   /** True for another member that has no connection, and that no gateway would forward to. */
   needsDialling(peer: PeerId): boolean {
     return (
-      peer !== this.#self && !this.parts.detector.isConnected(peer) && !this.isForwardedTo(peer)
+      peer !== this.#self &&
+      !this.dependencies.detector.isConnected(peer) &&
+      !this.isForwardedTo(peer)
     )
   }
 
@@ -165,7 +167,7 @@ export class Neighbourhood extends Machine<{ readonly detector: FailureDetector 
     return (
       this.#view.get(peer)?.issuer === peer &&
       this.isDistant(peer) &&
-      !this.parts.detector.isReachable(peer)
+      !this.dependencies.detector.isReachable(peer)
     )
   }
 

@@ -27,7 +27,7 @@ import type { Neighbourhood } from './neighbourhood.ts'
 /** The time for a reply, and the pause before a server of another cluster is asked again. */
 const askMs = 1000
 
-export interface RecognitionParts {
+export interface RecognitionDependencies {
   readonly io: Io
   readonly self: PeerId
   readonly membership: Membership
@@ -36,7 +36,7 @@ export interface RecognitionParts {
   readonly rpc: Rpc
 }
 
-export class Recognition extends Machine<RecognitionParts> {
+export class Recognition extends Machine<RecognitionDependencies> {
   /** Connected peers whose records may be taken. */
   readonly #recognised = new Set<PeerId>()
   /** Connected servers that are not in the view yet, with the records from their hellos. */
@@ -51,7 +51,7 @@ export class Recognition extends Machine<RecognitionParts> {
   ): void {
     this.disconnected(peer)
     if (record === undefined || this.#mayTake(peer, [record]))
-      return this.parts.membership.connected(peer, record, members)
+      return this.dependencies.membership.connected(peer, record, members)
     this.#waiting.set(peer, record)
     this.#ask(peer)
   }
@@ -68,7 +68,7 @@ export class Recognition extends Machine<RecognitionParts> {
   receive(from: PeerId, message: MessageOf<'view-summary' | 'view-records'>): void {
     if (this.#waiting.has(from)) return
     if (message.type === 'view-records' && !this.#mayTake(from, message.records)) this.#ask(from)
-    else this.parts.membership.receive(from, message)
+    else this.dependencies.membership.receive(from, message)
   }
 
   /**
@@ -87,7 +87,7 @@ export class Recognition extends Machine<RecognitionParts> {
     const serving = this.#servers().filter(({ status }) => status !== 'joining')
     const isSame =
       serving.length === 0 ||
-      servers.some(server => this.parts.membership.view.get(server) !== undefined)
+      servers.some(server => this.dependencies.membership.view.get(server) !== undefined)
     this.io.send(from, {
       type: 'recognised',
       id,
@@ -97,7 +97,7 @@ export class Recognition extends Machine<RecognitionParts> {
   }
 
   #mayTake(from: PeerId, records: readonly MemberRecord[]): boolean {
-    const { membership } = this.parts
+    const { membership } = this.dependencies
     if (
       !this.#isDevice ||
       !records.some(record => this.#isUnknownServer(record)) ||
@@ -115,16 +115,16 @@ export class Recognition extends Machine<RecognitionParts> {
 
   *#askUntilKnown(peer: PeerId): Task {
     do {
-      const { view } = this.parts.membership
+      const { view } = this.dependencies.membership
       const servers = this.#servers().map(({ peerId }) => peerId)
       const question = (id: number): MessageOf<'recognise'> => ({
         type: 'recognise',
         id,
         servers: servers.slice(0, messageEntriesMax)
       })
-      const reply = yield* this.parts.rpc.call(peer, question, 'recognised', askMs)
+      const reply = yield* this.dependencies.rpc.call(peer, question, 'recognised', askMs)
       // A reply about other servers than those known by now says nothing.
-      if (typeof reply === 'string' || view.present !== this.parts.membership.view.present)
+      if (typeof reply === 'string' || view.present !== this.dependencies.membership.view.present)
         yield* this.io.sleep(askMs / 10)
       else if (this.#checkReply(peer, servers, reply)) return
       else yield* this.io.sleep(askMs)
@@ -137,7 +137,7 @@ export class Recognition extends Machine<RecognitionParts> {
     servers: readonly PeerId[],
     { isSame, hasServer }: MessageOf<'recognised'>
   ): boolean {
-    const { membership, detector } = this.parts
+    const { membership, detector } = this.dependencies
     if (!detector.isConnected(peer) || !(isSame || hasServer)) return false
     if (!isSame && servers.length > 0 && !servers.some(server => this.#reaches(server))) {
       if (servers.some(server => detector.isAwaited(server))) return false
@@ -151,7 +151,7 @@ export class Recognition extends Machine<RecognitionParts> {
   }
 
   #forgetMembers(): void {
-    const { membership, detector } = this.parts
+    const { membership, detector } = this.dependencies
     const gone = membership.view
       .all()
       .flatMap(({ peerId }) => (this.#reaches(peerId) ? [] : [peerId]))
@@ -163,21 +163,21 @@ export class Recognition extends Machine<RecognitionParts> {
 
   /** With full replication nobody waits for a server that is gone, so any two rings just merge. */
   get #isDevice(): boolean {
-    const { membership, neighbourhood } = this.parts
+    const { membership, neighbourhood } = this.dependencies
     return membership.record?.durable === false && !isFullyReplicated(neighbourhood.rings.next)
   }
 
   #isUnknownServer({ durable, peerId }: MemberRecord): boolean {
-    return durable && this.parts.membership.view.get(peerId) === undefined
+    return durable && this.dependencies.membership.view.get(peerId) === undefined
   }
 
   /** The durable members that have not gone. */
   #servers(): readonly MemberRecord[] {
-    const { view } = this.parts.membership
+    const { view } = this.dependencies.membership
     return view.present.flatMap(peer => view.get(peer) ?? []).filter(({ durable }) => durable)
   }
 
   #reaches(peer: PeerId): boolean {
-    return peer === this.parts.self || this.parts.detector.isConnected(peer)
+    return peer === this.dependencies.self || this.dependencies.detector.isConnected(peer)
   }
 }

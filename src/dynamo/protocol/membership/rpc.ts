@@ -42,7 +42,7 @@ export class Rpc extends Machine<{ readonly detector: Pick<FailureDetector, 'tim
     replyType: Type,
     workMs: number
   ): Task<MessageOf<Type> | NoReply> {
-    const { times } = this.parts.detector
+    const { times } = this.dependencies.detector
     return wait(resume => {
       const sentAtMs = this.nowMs
       const end = (result: MessageOf<Type> | NoReply): void => {
@@ -71,7 +71,7 @@ export class Rpc extends Machine<{ readonly detector: Pick<FailureDetector, 'tim
   replied(from: PeerId, reply: Reply): void {
     const waiter = this.#waiters.get(reply.id)
     if (waiter?.replyType === reply.type) waiter.replied(from, reply)
-    else this.parts.detector.times.repliedLate(this.io.now, from, reply.id)
+    else this.dependencies.detector.times.repliedLate(this.io.now, from, reply.id)
   }
 
   unsent(to: PeerId, message: Message): void {

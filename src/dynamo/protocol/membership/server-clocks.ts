@@ -59,7 +59,7 @@ export class ServerClocks extends Machine<{
    * answered, that adds to the lead. An update in that moment would replace a value that is alive.
    */
   get leadNowMs(): number {
-    if (this.parts.membership.record?.durable !== true) return this.leadMs
+    if (this.dependencies.membership.record?.durable !== true) return this.leadMs
     const ownOffsetMs = this.io.now.wallMs - this.nowMs
     let leadMs = this.leadMs
     for (const sample of this.#samples.values()) {
@@ -81,7 +81,7 @@ export class ServerClocks extends Machine<{
   agreedMs({ ms, wallMs }: Instant): number {
     const others = this.#otherServers()
     if (others.length === 0) {
-      const isTab = this.parts.membership.record?.durable === false
+      const isTab = this.dependencies.membership.record?.durable === false
       return isTab || ms - this.#startedMs >= clockDistrustMs ? wallMs : 0
     }
     const leadsMs = others.flatMap(peer => {
@@ -108,7 +108,7 @@ export class ServerClocks extends Machine<{
 
   /** Tells the time to a peer that has connected, or has asked. */
   tell(peer: PeerId, askedMs = 0): void {
-    if (this.parts.membership.record?.durable === true)
+    if (this.dependencies.membership.record?.durable === true)
       this.io.send(peer, { type: 'clock', wallMs: this.#wallMs, askedMs })
   }
 
@@ -161,7 +161,7 @@ export class ServerClocks extends Machine<{
   }
 
   #otherServers(): readonly PeerId[] {
-    const { self, membership } = this.parts
+    const { self, membership } = this.dependencies
     return membership.view.ringMembers
       .filter(({ peerId, durable, weight }) => durable && weight > 0 && peerId !== self)
       .map(({ peerId }) => peerId)

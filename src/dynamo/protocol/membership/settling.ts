@@ -20,27 +20,30 @@ export interface SettlingOptions {
   readonly settleMs: number
 }
 
-export interface SettlingParts {
+export interface SettlingDependencies {
   readonly io: Io
   readonly membership: Membership
   readonly detector: FailureDetector
   viewsAgreed(): void
 }
 
-export class Settling extends Machine<SettlingParts> {
+export class Settling extends Machine<SettlingDependencies> {
   readonly #options: SettlingOptions
   readonly #timer = new Timer(this.io, () => this.#tick())
   /** Counted in checks, so that time in which the device was suspended does not count. */
   #connectedMs = 0
 
-  constructor(parts: SettlingParts, options: SettlingOptions = { weight: 0, settleMs: 0 }) {
-    super(parts)
+  constructor(
+    dependencies: SettlingDependencies,
+    options: SettlingOptions = { weight: 0, settleMs: 0 }
+  ) {
+    super(dependencies)
     this.#options = options
   }
 
   /** True while this peer waits to become an owner. */
   get isUnderWay(): boolean {
-    const { record, status } = this.parts.membership
+    const { record, status } = this.dependencies.membership
     return (
       this.#options.weight > 0 && record?.weight === 0 && (status === 'joining' || status === 'up')
     )
@@ -53,13 +56,13 @@ export class Settling extends Machine<SettlingParts> {
 
   /** True if no server keeps the data. The other owners are tabs, which may close at any moment. */
   get #isNeeded(): boolean {
-    const { membership } = this.parts
+    const { membership } = this.dependencies
     return membership.knowsMembers && !hasStoringServer(membership.view)
   }
 
   #tick(): void {
     if (!this.isUnderWay) return
-    const { membership, detector } = this.parts
+    const { membership, detector } = this.dependencies
     const isConnected =
       membership.knowsMembers && detector.connectedPeers().some(peer => detector.isReachable(peer))
     this.#connectedMs = isConnected ? this.#connectedMs + checkEveryMs : 0
@@ -67,6 +70,6 @@ export class Settling extends Machine<SettlingParts> {
       return this.#timer.after(checkEveryMs)
     this.#connectedMs = 0
     membership.joinWith(this.#options.weight)
-    this.parts.viewsAgreed()
+    this.dependencies.viewsAgreed()
   }
 }

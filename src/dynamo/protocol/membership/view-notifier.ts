@@ -25,13 +25,13 @@ export class ViewNotifier extends Machine<ViewNotifierDependencies> {
 
   /** This peer's view has changed. */
   changed(): void {
-    if (this.parts.gate.clients.size === 0) return
+    if (this.dependencies.gate.clients.size === 0) return
     this.#sendsLeft = sendsPerChange
     this.#timer.by(Math.max(this.nowMs, this.#sentMs + notifyEveryMs))
   }
 
   #sendDigest(): void {
-    const { gate, membership } = this.parts
+    const { gate, membership } = this.dependencies
     const digest = viewDigest(membership.shared)
     for (const client of gate.clients.keys()) this.io.send(client, digest)
     this.#sentMs = this.nowMs

@@ -15,7 +15,7 @@ const compareEveryMs = 60_000
 /** A full replica uses every round for a while after its view has changed, and then only a few. */
 const fullReplicaMs = { afterChange: 6000, compareEvery: 30_000 } as const
 
-export interface ViewPollingParts {
+export interface ViewPollingDependencies {
   readonly gate: { readonly isClient: boolean }
   readonly membership: {
     readonly knowsMembers: boolean
@@ -26,13 +26,13 @@ export interface ViewPollingParts {
   readonly neighbourhood: Pick<Neighbourhood, 'needsDialling' | 'rings'>
 }
 
-export class ViewPolling extends Machine<ViewPollingParts> {
+export class ViewPolling extends Machine<ViewPollingDependencies> {
   #comparedMs = Number.NEGATIVE_INFINITY
   #lastChange = { digest: '', atMs: 0 }
 
   /** True if this peer should use this round to compare views with this neighbour. */
   takesTurn(neighbour: PeerId): boolean {
-    const { gate, membership, neighbourhood } = this.parts
+    const { gate, membership, neighbourhood } = this.dependencies
     if (!membership.knowsMembers) return true
     if (!gate.isClient)
       return !this.#isQuietFullReplica() || this.#isDue(fullReplicaMs.compareEvery)
@@ -42,7 +42,7 @@ export class ViewPolling extends Machine<ViewPollingParts> {
   }
 
   #isQuietFullReplica(): boolean {
-    const { self, neighbourhood, membership } = this.parts
+    const { self, neighbourhood, membership } = this.dependencies
     const ring = neighbourhood.rings.next
     if (!isFullyReplicated(ring) || !ring.isMember(self)) return false
     const { digest } = membership.view
@@ -52,7 +52,7 @@ export class ViewPolling extends Machine<ViewPollingParts> {
 
   #isDue(everyMs: number): boolean {
     // The messages also keep the cluster time running, which stops after a 24th of the grace period.
-    if (this.nowMs - this.#comparedMs < Math.min(everyMs, this.parts.time.graceMs / 96))
+    if (this.nowMs - this.#comparedMs < Math.min(everyMs, this.dependencies.time.graceMs / 96))
       return false
     this.#comparedMs = this.nowMs
     return true

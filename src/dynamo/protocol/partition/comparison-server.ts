@@ -38,7 +38,7 @@ const waitMsMax = 60_000
 const listedMax = 16
 const noBytes: Uint8Array = new Uint8Array(0)
 
-export interface ComparisonServerParts {
+export interface ComparisonServerDependencies {
   readonly routing: Routing
   readonly index: KeyIndex
   /** Counts what this peer takes because the ring changed. */
@@ -66,7 +66,7 @@ interface DonorLease {
   heardMs: number
 }
 
-export class ComparisonServer extends Machine<ComparisonServerParts> {
+export class ComparisonServer extends Machine<ComparisonServerDependencies> {
   /** The donor of each partition, and when it was last heard. */
   readonly #donors = new Map<number, DonorLease>()
   /** Since when a peer has waited for the donor of a partition. */
@@ -85,7 +85,8 @@ export class ComparisonServer extends Machine<ComparisonServerParts> {
     const lease = this.#donors.get(partition)
     if (lease?.donor !== from) return
     lease.heardMs = this.nowMs
-    if (this.parts.gaps.isIn(partition)) this.parts.moves.moved('take', records, bytes)
+    if (this.dependencies.gaps.isIn(partition))
+      this.dependencies.moves.moved('take', records, bytes)
   }
 
   /** A peer has given everything. */
@@ -97,7 +98,7 @@ export class ComparisonServer extends Machine<ComparisonServerParts> {
   *answer(from: PeerId, question: MessageOf<'compare'>): Task {
     const { id, ring, prefixes } = question
     const refuse = (): void => this.io.send(from, refusalOf(question, 'not-owner'), 'bulk')
-    const { routing, index } = this.parts
+    const { routing, index } = this.dependencies
     const trie = new SharedTrie(index.trie, sharedPartitions(routing, from))
     // Above the partition level both peers need the same ring, or their hashes would cover
     // different partitions.
@@ -173,7 +174,7 @@ export class ComparisonServer extends Machine<ComparisonServerParts> {
     asked: SummedPrefix
   ): TrieSum | 'same' | 'closer' | 'later' {
     const from = lease.donor
-    const { index } = this.parts
+    const { index } = this.dependencies
     const { partitionBits } = index.trie
     const partitions = trie.partitions(asked)
     if (partitions.some(partition => !index.trie.isKnown(partition) || index.isLosing(partition)))
@@ -193,15 +194,15 @@ export class ComparisonServer extends Machine<ComparisonServerParts> {
     }
     if (asked.depth < partitionBits || partition === undefined) return sum
     if (asked.sum.count > sum.count && !this.#mayDonate(lease, partition)) return 'later'
-    if (this.parts.gaps.isIn(partition))
-      this.parts.moves.planned('take', partition, asked.sum.count)
+    if (this.dependencies.gaps.isIn(partition))
+      this.dependencies.moves.planned('take', partition, asked.sum.count)
     return sum.count === 0 ? sum : 'closer'
   }
 
   /** A joining peer skips admission control, because it is not in the serving ring yet. */
   #mayDonate(asking: DonorLease, partition: number): boolean {
     const from = asking.donor
-    const { admission, detector, routing } = this.parts
+    const { admission, detector, routing } = this.dependencies
     const lease = this.#donors.get(partition)
     const name = `${partition}/${from}`
     const sinceMs = this.#waitingSinceMs.take(name) ?? this.nowMs
@@ -220,11 +221,11 @@ export class ComparisonServer extends Machine<ComparisonServerParts> {
 
   #isComplete(partition: number): void {
     this.#donors.delete(partition)
-    this.parts.moves.finished('take', partition)
+    this.dependencies.moves.finished('take', partition)
   }
 
   #isOwner(partition: number): boolean {
-    const { routing } = this.parts
+    const { routing } = this.dependencies
     return routing.ring().isOwner(routing.self, partition)
   }
 }

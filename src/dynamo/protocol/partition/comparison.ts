@@ -44,7 +44,7 @@ export interface Compared {
   readonly later: ReadonlySet<number>
 }
 
-export interface ComparisonParts {
+export interface ComparisonDependencies {
   readonly routing: Routing
   readonly rpc: Rpc
   readonly witness: Witness
@@ -60,7 +60,7 @@ interface Comparison {
   readonly later: Set<number>
 }
 
-export class Comparisons extends Machine<ComparisonParts> {
+export class Comparisons extends Machine<ComparisonDependencies> {
   /** What a comparison found is void after a ring change, also if the same ring comes back. */
   ringChanges = 0
   readonly #open = new Counts<PeerId>()
@@ -78,7 +78,7 @@ export class Comparisons extends Machine<ComparisonParts> {
    * count.
    */
   *compare(peer: PeerId, prefixes: readonly Prefix[]): Task<Compared> {
-    const { index, routing } = this.parts
+    const { index, routing } = this.dependencies
     const trie = new SharedTrie(
       index.trie,
       prefixes.some(({ depth }) => depth === 0) ? sharedPartitions(routing, peer) : []
@@ -104,7 +104,7 @@ export class Comparisons extends Machine<ComparisonParts> {
 
   /** One round trip. */
   *#ask(peer: PeerId, comparison: Comparison): Task<Compared['status']> {
-    const { rpc, routing, detector, index } = this.parts
+    const { rpc, routing, detector, index } = this.dependencies
     const { trie, later } = comparison
     const prefixes = this.#nextPrefixes(comparison)
     const ring = routing.ring().digest
@@ -143,7 +143,7 @@ export class Comparisons extends Machine<ComparisonParts> {
 
   #invalid(peer: PeerId, what: string): 'refused' {
     this.io.count('refused.ERR_AE_INVALID')
-    this.parts.witness.accuse('false-sums', peer, `Its reply in a comparison ${what}.`)
+    this.dependencies.witness.accuse('false-sums', peer, `Its reply in a comparison ${what}.`)
     return 'refused'
   }
 
@@ -158,7 +158,7 @@ export class Comparisons extends Machine<ComparisonParts> {
       next = open.at(-1)
     ) {
       const [partition = 0] = trie.isBelowPartitions(next) ? trie.partitions(next) : []
-      if (!partitions.has(partition)) entries += this.parts.index.sizeOf(partition)
+      if (!partitions.has(partition)) entries += this.dependencies.index.sizeOf(partition)
       if (about.length > 0 && entries > comparedEntriesMax) break
       partitions.add(partition)
       about.push(next)
@@ -198,7 +198,7 @@ export class Comparisons extends Machine<ComparisonParts> {
 
   /** All copies below a prefix, split by partition. */
   #whole(trie: SharedTrie, prefix: SummedPrefix): readonly Difference[] {
-    const { partitionBits: depth } = this.parts.index.trie
+    const { partitionBits: depth } = this.dependencies.index.trie
     if (prefix.depth >= depth) return [{ ...prefix, isVersion: false }]
     const partitions = trie.partitions(prefix).map(partition => ({ depth, prefix: partition }))
     return partitions

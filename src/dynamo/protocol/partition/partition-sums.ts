@@ -67,7 +67,7 @@ export class PartitionSums extends Machine<{
   recount(partition: number): Task<boolean>
 }> {
   trailers: Trailers | undefined
-  readonly #trie = this.parts.trie
+  readonly #trie = this.dependencies.trie
   readonly #open = new Map<number, OpenPartition>()
   /**
    * Numbers the writes across all partitions, so that a reopened partition never matches the number
@@ -186,7 +186,7 @@ export class PartitionSums extends Machine<{
       else if (!open.isSure) {
         open.quietAtMs = Number.POSITIVE_INFINITY
         spawn(
-          this.parts.recount(partition),
+          this.dependencies.recount(partition),
           isCounted => isCounted || this.doubt(partition, quietMs)
         )
       } else if (open.underWay === 0) ready.push(partition)

@@ -15,7 +15,7 @@ import type { Rights } from '../access/rights.ts'
 import { Machine, Timer } from '../machine/io.ts'
 import type { MessageOf, Stay, VisitStatus } from '../wire/messages.ts'
 import { Hosts } from './hosts.ts'
-import { RoomLink, type LinkHolder, type LinkParts } from './room-link.ts'
+import { RoomLink, type LinkHolder, type LinkDependencies } from './room-link.ts'
 import { RoomLog } from './room-log.ts'
 import { RoomReaders } from './room-readers.ts'
 import { nameOf, presenceMs, Roster } from './roster.ts'
@@ -26,7 +26,7 @@ import { nameOf, presenceMs, Roster } from './roster.ts'
  */
 const lateMs = 500
 
-export interface HostedParts extends LinkParts {
+export interface HostedDependencies extends LinkDependencies {
   readonly gate: Gate
   readonly rights: Rights
 }
@@ -38,7 +38,7 @@ export interface HostResources {
   readonly nextVersion: () => number
 }
 
-export class HostedRoom extends Machine<HostedParts> implements LinkHolder {
+export class HostedRoom extends Machine<HostedDependencies> implements LinkHolder {
   readonly room: Uint8Array
   readonly roster: Roster = new Roster(this.io, (name, entry) => {
     this.#log.set(name, entry)
@@ -57,16 +57,21 @@ export class HostedRoom extends Machine<HostedParts> implements LinkHolder {
   readonly #ended: () => void
   #sweepMs: number
 
-  constructor(parts: HostedParts, resources: HostResources, room: Uint8Array, ended: () => void) {
-    super(parts)
+  constructor(
+    dependencies: HostedDependencies,
+    resources: HostResources,
+    room: Uint8Array,
+    ended: () => void
+  ) {
+    super(dependencies)
     this.room = room
     this.#capacity = resources.capacity
-    this.#hosts = new Hosts(parts, room)
+    this.#hosts = new Hosts(dependencies, room)
     this.#log = new RoomLog(resources.nextVersion)
     this.#readers = new RoomReaders({
       io: this.io,
       log: this.#log,
-      mayRead: peer => parts.rights.mayVisit(peer, 'read', room)
+      mayRead: peer => dependencies.rights.mayVisit(peer, 'read', room)
     })
     this.#ended = ended
     this.#sweepMs = this.nowMs + presenceMs.lease
@@ -89,7 +94,7 @@ export class HostedRoom extends Machine<HostedParts> implements LinkHolder {
   review(): void {
     const wanted = new Set(
       this.#otherHosts().filter(
-        host => host !== this.parts.routing.self && this.#hosts.isReady(host)
+        host => host !== this.dependencies.routing.self && this.#hosts.isReady(host)
       )
     )
     for (const [host, link] of this.#links) {
@@ -98,7 +103,7 @@ export class HostedRoom extends Machine<HostedParts> implements LinkHolder {
       this.#links.delete(host)
     }
     for (const host of wanted)
-      if (!this.#links.has(host)) this.#links.set(host, new RoomLink(this.parts, this, host))
+      if (!this.#links.has(host)) this.#links.set(host, new RoomLink(this.dependencies, this, host))
   }
 
   stays(): readonly Stay[] {
@@ -109,7 +114,7 @@ export class HostedRoom extends Machine<HostedParts> implements LinkHolder {
   answered(): void {}
 
   #otherHosts(): readonly PeerId[] {
-    const { routing, gate } = this.parts
+    const { routing, gate } = this.dependencies
     const readers = [...this.#readers.all.values()]
     if (gate.isClient || readers.every(({ isHost }) => isHost)) return []
     const candidates = this.#hosts.candidates()
@@ -121,7 +126,7 @@ export class HostedRoom extends Machine<HostedParts> implements LinkHolder {
 
   #admit(from: PeerId, { said, renewed }: MessageOf<'visit'>): VisitStatus {
     if (said.length + renewed.length === 0) return 'ok'
-    if (!this.parts.rights.mayVisit(from, 'write', this.room)) return 'read-only'
+    if (!this.dependencies.rights.mayVisit(from, 'write', this.room)) return 'read-only'
     const refused = said.filter(stay => !this.#enter(from, stay))
     for (const id of [...renewed, ...said.map(stay => stay.id)]) {
       const lease = this.#leases.get(nameOf(from, id))

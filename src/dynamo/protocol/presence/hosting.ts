@@ -6,9 +6,9 @@ import { roomPlacesMax } from '../../core/limits.ts'
 import { Machine } from '../machine/io.ts'
 import type { MessageOf } from '../wire/messages.ts'
 import { refusalOf } from '../wire/refusals.ts'
-import { HostedRoom, type HostedParts, type HostResources } from './hosted-room.ts'
+import { HostedRoom, type HostedDependencies, type HostResources } from './hosted-room.ts'
 
-export class Hosting extends Machine<HostedParts> {
+export class Hosting extends Machine<HostedDependencies> {
   readonly #hosted = new Map<string, HostedRoom>()
   #version = 0
   readonly #resources: HostResources = {
@@ -34,7 +34,7 @@ export class Hosting extends Machine<HostedParts> {
     }
     const hosted =
       known ??
-      new HostedRoom(this.parts, this.#resources, visit.room.slice(), () =>
+      new HostedRoom(this.dependencies, this.#resources, visit.room.slice(), () =>
         this.#hosted.delete(name)
       )
     this.#hosted.set(name, hosted)

@@ -10,19 +10,19 @@ import { partitionOfKey, type Routing } from '../partition/routing.ts'
 /** Candidates that are considered at a time. */
 const candidatesMax = 3
 
-export interface HostParts {
+export interface HostDependencies {
   readonly routing: Routing
   readonly detector: FailureDetector
   readonly neighbourhood: { needsDialling(peer: PeerId): boolean }
 }
 
 export class Hosts {
-  readonly #parts: HostParts
+  readonly #dependencies: HostDependencies
   readonly #partition: number
 
-  constructor(parts: HostParts, room: Uint8Array) {
-    this.#parts = parts
-    this.#partition = partitionOfKey(parts.routing.ring(), roomKey(room))
+  constructor(dependencies: HostDependencies, room: Uint8Array) {
+    this.#dependencies = dependencies
+    this.#partition = partitionOfKey(dependencies.routing.ring(), roomKey(room))
   }
 
   /**
@@ -30,7 +30,7 @@ export class Hosts {
    * may be closed at any time.
    */
   candidates(): readonly PeerId[] {
-    const { routing } = this.#parts
+    const { routing } = this.#dependencies
     const first = (peers: readonly PeerId[], isDurable: boolean): readonly PeerId[] =>
       peers
         .filter(peer => routing.isDurable(peer) === isDurable && routing.isReachable(peer))
@@ -44,7 +44,7 @@ export class Hosts {
 
   /** True if the peer can be asked now. A distant one is dialled, so that it can be asked later. */
   isReady(peer: PeerId): boolean {
-    const { detector, neighbourhood } = this.#parts
+    const { detector, neighbourhood } = this.#dependencies
     if (!neighbourhood.needsDialling(peer)) return true
     if (detector.isReachable(peer)) detector.ping(peer)
     return false

@@ -11,7 +11,7 @@ import { Machine, Timer, type Io } from '../machine/io.ts'
 import type { Rpc } from '../membership/rpc.ts'
 import { waits } from '../partition/routing.ts'
 import type { MessageOf, RoomChanges, Stay, VisitStatus } from '../wire/messages.ts'
-import type { HostParts } from './hosts.ts'
+import type { HostDependencies } from './hosts.ts'
 import { costOf, flow, expiredEntry } from './room-flow.ts'
 import { nameOf, presenceMs, type Entry, type Roster, type Source } from './roster.ts'
 
@@ -20,7 +20,7 @@ const sendEveryMs = 50
 /** Renewals without an answer, after which the copy counts as lost. */
 const unansweredMax = 5
 
-export interface LinkParts extends HostParts {
+export interface LinkDependencies extends HostDependencies {
   readonly io: Io
   readonly rpc: Rpc
 }
@@ -36,7 +36,7 @@ export interface LinkHolder {
   answered(status: VisitStatus): void
 }
 
-export class RoomLink extends Machine<LinkParts> {
+export class RoomLink extends Machine<LinkDependencies> {
   readonly replyType = 'visitors'
   readonly host: PeerId
   readonly #holder: LinkHolder
@@ -53,11 +53,11 @@ export class RoomLink extends Machine<LinkParts> {
   #unanswered = 0
   #toldMs = Number.NEGATIVE_INFINITY
 
-  constructor(parts: LinkParts, holder: LinkHolder, host: PeerId) {
-    super(parts)
+  constructor(dependencies: LinkDependencies, holder: LinkHolder, host: PeerId) {
+    super(dependencies)
     this.host = host
     this.#holder = holder
-    this.#id = parts.rpc.expect<'visitors'>(this)
+    this.#id = dependencies.rpc.expect<'visitors'>(this)
     this.#source = holder.roster.open()
     this.renew()
   }
@@ -70,14 +70,14 @@ export class RoomLink extends Machine<LinkParts> {
   renew(): void {
     this.#askedMs = this.nowMs
     this.#unanswered += 1
-    this.#renewal.at(this.parts.detector.times.dueMs(this.host, this.nowMs, waits.replyMs))
+    this.#renewal.at(this.dependencies.detector.times.dueMs(this.host, this.nowMs, waits.replyMs))
     this.#send(true, this.#holder.stays())
   }
 
   end(): void {
     this.#renewal.stop()
     this.#sendTimer.stop()
-    this.parts.rpc.forget(this.#id)
+    this.dependencies.rpc.forget(this.#id)
     this.#holder.roster.fade(this.#source)
   }
 
@@ -143,12 +143,12 @@ export class RoomLink extends Machine<LinkParts> {
     if (unanswered >= unansweredMax && this.#version > 0) this.#beginAgain()
     this.renew()
     // This comes last, because the holder ends the link when the host becomes a suspect.
-    if (unanswered > 0) this.parts.detector.missed(this.host, askedMs)
+    if (unanswered > 0) this.dependencies.detector.missed(this.host, askedMs)
   }
 
   #beginAgain(): void {
     this.end()
-    this.#id = this.parts.rpc.expect<'visitors'>(this)
+    this.#id = this.dependencies.rpc.expect<'visitors'>(this)
     this.#source = this.#holder.roster.open()
     this.#slots = new Map()
     this.#version = 0
@@ -157,7 +157,7 @@ export class RoomLink extends Machine<LinkParts> {
   }
 
   #send(isRenewal: boolean, stays: readonly Stay[]): void {
-    if (this.parts.neighbourhood.needsDialling(this.host)) return
+    if (this.dependencies.neighbourhood.needsDialling(this.host)) return
     const said = stays.filter(stay => !this.#isKept(stay))
     const renewed = isRenewal ? stays.filter(stay => this.#isKept(stay)).map(({ id }) => id) : []
     const { room, isHost } = this.#holder
@@ -169,7 +169,7 @@ export class RoomLink extends Machine<LinkParts> {
 
   /** True if the host has this state from this peer itself. */
   #isKept({ id, version }: Stay): boolean {
-    const entry = this.#source.get(nameOf(this.parts.routing.self, id))
+    const entry = this.#source.get(nameOf(this.dependencies.routing.self, id))
     return entry !== undefined && !entry.isRelayed && entry.version >= version
   }
 }

@@ -72,7 +72,7 @@ export class RoomReaders extends Machine<ReaderDependencies> {
         to: reader.sent,
         changes: undefined
       })
-    if (reader.sent !== this.parts.log.version) this.changed()
+    if (reader.sent !== this.dependencies.log.version) this.changed()
   }
 
   /** The log may have changed. */
@@ -81,12 +81,12 @@ export class RoomReaders extends Machine<ReaderDependencies> {
   }
 
   #sendBatches(): void {
-    const { log } = this.parts
+    const { log } = this.dependencies
     for (const reader of this.all.values()) {
       const isFull = reader.underWay.reduce((sum, { cost }) => sum + cost, 0) >= flow.window
       // The grant is checked for each batch, because a lease may outlive the ticket that it was
       // taken under.
-      if (reader.sent === log.version || isFull || !this.parts.mayRead(reader.peer)) continue
+      if (reader.sent === log.version || isFull || !this.dependencies.mayRead(reader.peer)) continue
       const { from, changes, cost } = log.since(reader.sent)
       this.io.send(reader.peer, {
         type: 'visitors',

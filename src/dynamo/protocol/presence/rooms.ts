@@ -10,14 +10,14 @@ import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { Machine } from '../machine/io.ts'
 import type { Stay } from '../wire/messages.ts'
-import { VisitedRoom, type RoomState, type VisitedParts } from './visited-room.ts'
+import { VisitedRoom, type RoomState, type VisitedDependencies } from './visited-room.ts'
 
-export class Rooms extends Machine<VisitedParts> {
+export class Rooms extends Machine<VisitedDependencies> {
   readonly #visited = new Map<string, VisitedRoom>()
 
   /** Rooms that this peer visits, and rooms that it hosts. */
   get size(): number {
-    return this.#visited.size + (this.parts.member?.hosting.size ?? 0)
+    return this.#visited.size + (this.dependencies.member?.hosting.size ?? 0)
   }
 
   /**
@@ -28,7 +28,8 @@ export class Rooms extends Machine<VisitedParts> {
   show(room: Uint8Array, stay: Stay, changed: () => void): void {
     const name = toMapKey(room)
     const visited =
-      this.#visited.get(name) ?? new VisitedRoom(this.parts, room, () => this.#visited.delete(name))
+      this.#visited.get(name) ??
+      new VisitedRoom(this.dependencies, room, () => this.#visited.delete(name))
     this.#visited.set(name, visited)
     visited.show(stay, changed)
   }
@@ -39,8 +40,9 @@ export class Rooms extends Machine<VisitedParts> {
 
   /** The ring has changed, or this peer has become reachable or unreachable. */
   review(peer?: PeerId): void {
-    if (this.size === 0 || (peer !== undefined && !this.parts.routing.ring().isMember(peer))) return
+    if (this.size === 0 || (peer !== undefined && !this.dependencies.routing.ring().isMember(peer)))
+      return
     for (const room of this.#visited.values()) room.review()
-    this.parts.member?.hosting.review()
+    this.dependencies.member?.hosting.review()
   }
 }

@@ -12,7 +12,7 @@ import type { Stay, VisitStatus } from '../wire/messages.ts'
 import type { Hosting } from './hosting.ts'
 import { Hosts } from './hosts.ts'
 import { LocalEcho } from './local-echo.ts'
-import { RoomLink, type LinkHolder, type LinkParts } from './room-link.ts'
+import { RoomLink, type LinkHolder, type LinkDependencies } from './room-link.ts'
 import { presenceMs, Roster, type Entry } from './roster.ts'
 
 /**
@@ -29,7 +29,7 @@ export interface RoomState {
   readonly status: VisitStatus
 }
 
-export interface VisitedParts extends LinkParts {
+export interface VisitedDependencies extends LinkDependencies {
   readonly member: { readonly hosting: Hosting } | undefined
 }
 
@@ -40,7 +40,7 @@ interface OwnStay {
   readonly changed: () => void
 }
 
-export class VisitedRoom extends Machine<VisitedParts> implements LinkHolder, RoomState {
+export class VisitedRoom extends Machine<VisitedDependencies> implements LinkHolder, RoomState {
   readonly room: Uint8Array
   readonly roster: Roster = new Roster(this.io, (name, entry) => this.#changed(name, entry))
   readonly isHost = false
@@ -52,10 +52,10 @@ export class VisitedRoom extends Machine<VisitedParts> implements LinkHolder, Ro
   readonly #ended: () => void
   #link: RoomLink | LocalEcho | undefined
 
-  constructor(parts: VisitedParts, room: Uint8Array, ended: () => void) {
-    super(parts)
+  constructor(dependencies: VisitedDependencies, room: Uint8Array, ended: () => void) {
+    super(dependencies)
     this.room = room
-    this.#hosts = new Hosts(parts, room)
+    this.#hosts = new Hosts(dependencies, room)
     this.#ended = ended
   }
 
@@ -79,11 +79,15 @@ export class VisitedRoom extends Machine<VisitedParts> implements LinkHolder, Ro
   /** The ring or the reachable peers may have changed. */
   review(): void {
     const candidates = this.#hosts.candidates()
-    const host = candidates.find(peer => this.#hosts.isReady(peer)) ?? this.parts.routing.self
+    const host =
+      candidates.find(peer => this.#hosts.isReady(peer)) ?? this.dependencies.routing.self
     if (host === this.#link?.host) return
     this.#link?.end()
-    const hasHost = host !== this.parts.routing.self || this.parts.member !== undefined
-    this.#link = hasHost ? new RoomLink(this.parts, this, host) : new LocalEcho(this.io, this, host)
+    const hasHost =
+      host !== this.dependencies.routing.self || this.dependencies.member !== undefined
+    this.#link = hasHost
+      ? new RoomLink(this.dependencies, this, host)
+      : new LocalEcho(this.io, this, host)
   }
 
   stays(): readonly Stay[] {

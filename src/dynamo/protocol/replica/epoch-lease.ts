@@ -19,8 +19,8 @@ export class EpochLease extends Machine<{ readonly replica: Replica }> {
   #renewing = false
 
   /** `leased` is the first epoch that was never leased, as read from {@link epochLeaseKey}. */
-  constructor(parts: { readonly io: Io; readonly replica: Replica }, leased: number) {
-    super(parts)
+  constructor(dependencies: { readonly io: Io; readonly replica: Replica }, leased: number) {
+    super(dependencies)
     this.#next = leased
     this.#limit = leased
   }
@@ -49,7 +49,7 @@ export class EpochLease extends Machine<{ readonly replica: Replica }> {
       this.#renewing = false
       if (failure === undefined) this.#limit += epochLeaseSize
       assert(this.#limit <= blockEnd, 'epochs are given out beyond the lease on the disk')
-      this.parts.replica.resume(failure)
+      this.dependencies.replica.resume(failure)
     }
     const batch = [{ type: 'put', key: epochLeaseKey, value }] as const
     this.io.emit({ kind: 'write', batch, done: () => ended(undefined), fail: ended })

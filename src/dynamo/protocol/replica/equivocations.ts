@@ -27,7 +27,7 @@ export class Equivocations extends Machine<{ readonly witness: Witness }> {
   }
 
   #report({ peer, as }: Source, key: Uint8Array, held: Sibling, received: Sibling): void {
-    const { witness } = this.parts
+    const { witness } = this.dependencies
     const first = this.#claims.find(
       ({ dot, request }) => request === held.request && compareDots(dot, held.dot) === 0
     )?.peer

@@ -35,7 +35,7 @@ import type { Replica } from './replica.ts'
 /** Keys whose graves stay in memory after they were read. */
 const foundMax = 1024
 
-export interface GravesParts {
+export interface GravesDependencies {
   readonly io: Io
   readonly routing: Routing
   readonly replica: Pick<Replica, 'resume'>
@@ -44,7 +44,7 @@ export interface GravesParts {
   gravesChanged(): void
 }
 
-export class Graves extends Machine<GravesParts> {
+export class Graves extends Machine<GravesDependencies> {
   /**
    * By partition that has graves: their hash, which is the sum of their fingerprints. Peers with
    * equal hashes have the same graves.
@@ -55,7 +55,7 @@ export class Graves extends Machine<GravesParts> {
   /** The simulator lowers it. */
   bytesMax: number
   #bytes = 0
-  #times = { beganMs: this.parts.time.latestMs, forgottenMs: 0 }
+  #times = { beganMs: this.dependencies.time.latestMs, forgottenMs: 0 }
   /**
    * A counting filter: how many graves have each 30 bits of a position. So a write of a key without
    * graves reads nothing.
@@ -69,8 +69,8 @@ export class Graves extends Machine<GravesParts> {
   /** A mutex, so that the hashes match the rows. */
   readonly #mutex = new Semaphore(1)
 
-  constructor(parts: GravesParts, bytesMax: number = gravesBytesMaxDefault) {
-    super(parts)
+  constructor(dependencies: GravesDependencies, bytesMax: number = gravesBytesMaxDefault) {
+    super(dependencies)
     this.bytesMax = bytesMax
   }
 
@@ -152,7 +152,7 @@ export class Graves extends Machine<GravesParts> {
       const records = gravesIn(all).map(({ record }) => record)
       if (page !== undefined) this.#found.set(name, records)
     }
-    this.parts.replica.resume(page === undefined ? 'failed' : undefined)
+    this.dependencies.replica.resume(page === undefined ? 'failed' : undefined)
   }
 
   *#countAll(): Task {
@@ -174,7 +174,7 @@ export class Graves extends Machine<GravesParts> {
       else if (rows.length < graveBatchMax) this.isCounted = true
       else yield* this.#throttle()
     }
-    this.parts.gravesChanged()
+    this.dependencies.gravesChanged()
   }
 
   *#add(graves: readonly Grave[]): Task<'stored' | StorageFailure> {
@@ -191,7 +191,7 @@ export class Graves extends Machine<GravesParts> {
     if (result !== 'stored') return result
     for (const row of newRows) this.#count(row, 1)
     if (this.#bytes > this.bytesMax) spawn(this.#mutex.run(this.#forgetOldest()))
-    this.parts.gravesChanged()
+    this.dependencies.gravesChanged()
     return result
   }
 
@@ -200,7 +200,7 @@ export class Graves extends Machine<GravesParts> {
     // What is left of the hash is from rows that were damaged.
     if (
       yield* this.#deleteAll(
-        graveRange(partition, this.parts.routing.ring().partitions),
+        graveRange(partition, this.dependencies.routing.ring().partitions),
         () => true
       )
     )
@@ -251,13 +251,13 @@ export class Graves extends Machine<GravesParts> {
   }
 
   *#throttle(): Task {
-    this.parts.admission.spend(graveBatchMax / 16)
-    yield* this.parts.admission.acquire()
+    this.dependencies.admission.spend(graveBatchMax / 16)
+    yield* this.dependencies.admission.acquire()
   }
 
   #count(row: ScannedRow, sign: 1 | -1): void {
     const place = placeOf(row.key)
-    const partition = partitionOfGrave(row.key, this.parts.routing.ring().partitions)
+    const partition = partitionOfGrave(row.key, this.dependencies.routing.ring().partitions)
     setOrDelete(this.sums, partition, sumWith(this.sums.get(partition) ?? 0, row.key, sign))
     setOrDelete(
       this.#positionFilter,

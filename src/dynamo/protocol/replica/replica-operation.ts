@@ -72,7 +72,7 @@ import { ceilingAt } from '../../core/ceiling.ts'
 import type { Reserves, Source } from './reserves.ts'
 import type { Equivocations } from './equivocations.ts'
 
-export interface ReplicaOperationsParts {
+export interface ReplicaOperationsDependencies {
   readonly io: Io
   readonly index: KeyIndex
   readonly replica: Replica
@@ -94,10 +94,10 @@ interface KeyLimits {
   readonly isSpareKey?: (key: Uint8Array) => boolean
 }
 
-export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
+export class ReplicaOperations extends Machine<ReplicaOperationsDependencies> {
   /** The replica id that new dots are minted under. */
   mintingId: ReplicaId
-  readonly #random = this.parts.random.fork('ids')
+  readonly #random = this.dependencies.random.fork('ids')
   readonly #keysMax: number
   readonly #isSpareKey: (key: Uint8Array) => boolean
   /** New keys whose rows are not durable yet. They count toward the limit. */
@@ -109,11 +109,11 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
   readonly #superseded = new RecentMap<string, SupersededWrite>(rememberedRequestsMax)
 
   constructor(
-    parts: ReplicaOperationsParts,
+    dependencies: ReplicaOperationsDependencies,
     replicaId: ReplicaId,
     { keysMax = keysMaxDefault, isSpareKey = () => false }: KeyLimits
   ) {
-    super(parts)
+    super(dependencies)
     this.mintingId = this.#ownId(replicaId)
     this.#keysMax = keysMax
     this.#isSpareKey = isSpareKey
@@ -127,7 +127,7 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
   mint(from: PeerId, write: PutCall, listener: MintListener): void {
     let isMinted = false
     let newKeys = 0
-    const isTrusted = this.parts.gate.isMember(from)
+    const isTrusted = this.dependencies.gate.isMember(from)
     const apply: RowOperation['apply'] = row => {
       const told = isTrusted
         ? write.seen
@@ -157,7 +157,7 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
       if (isMinted) this.mintingId = this.#ownId(freshReplicaId(this.#random))
       listener.fail(failure)
     }
-    this.parts.replica.change(write.key, {
+    this.dependencies.replica.change(write.key, {
       from,
       bytes: write.value?.length ?? 0,
       apply,
@@ -170,7 +170,7 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
    * The key's only value, if `mintCompanion` can replace it without a read and without a new epoch.
    */
   rewritable(key: Uint8Array): Uint8Array | undefined {
-    const row = this.parts.replica.idleRow(key)
+    const row = this.dependencies.replica.idleRow(key)
     if (row === undefined || row.record.siblings.length !== 1 || !isWhole(row.record))
       return undefined
     const { context, siblings } = row.record
@@ -193,7 +193,7 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
       const held = row?.record ?? emptyRecord
       const dot = row === undefined ? { actor: beside.actor, counter: 1 } : this.#dotAfter(row)
       const wallTime = timeOf(companion, [], this.io.now.wallMs)
-      const clusterMs = this.parts.time.ofWrite(this.io.now)
+      const clusterMs = this.dependencies.time.ofWrite(this.io.now)
       const written = {
         dot,
         request,
@@ -208,7 +208,7 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
       return storing(next, dot, delta, wallTime, listener)
     }
     const fail = (failure: ReplicaFailure): void => listener.fail(failure)
-    return this.parts.replica.prepare(key, { from: undefined, staysCached, apply, fail })
+    return this.dependencies.replica.prepare(key, { from: undefined, staysCached, apply, fail })
   }
 
   #dotAfter({ epoch, minted }: LocalRow): Dot {
@@ -217,14 +217,14 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
 
   /** Merges a record from another peer into the copy. */
   merge(source: Source, key: Uint8Array, record: StoredRecord, listener: MergeListener): void {
-    const isTrusted = this.parts.gate.isMember(source.peer)
+    const isTrusted = this.dependencies.gate.isMember(source.peer)
     const theirs = withStampsUpTo(record, ceilingAt(this.io.now.wallMs))
     let newKeys = 0
-    this.parts.replica.change(key, {
+    this.dependencies.replica.change(key, {
       from: source.peer,
       bytes: bytesAtHand(record),
       apply: row => {
-        const graves = this.parts.graves.of(key)
+        const graves = this.dependencies.graves.of(key)
         if (graves === 'wait') return graves
         const taken = takenOf(isTrusted ? theirs : this.#ofClient(source.peer, theirs, row), graves)
         const change = this.#merge(source, row, key, taken, listener)
@@ -256,7 +256,7 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
     record: StoredRecord,
     listener: WriteListener
   ): Limit | undefined {
-    const { reserves, index } = this.parts
+    const { reserves, index } = this.dependencies
     const used = row?.record.siblings.length ?? 0
     const more = record.siblings.length - used
     if (
@@ -266,7 +266,7 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
         name: toMapKey(key),
         used,
         more,
-        max: this.parts.heldSiblingsMax
+        max: this.dependencies.heldSiblingsMax
       })
     )
       return 'too-many-siblings'
@@ -292,7 +292,7 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
   ): LocalRow | undefined | 'wait' {
     const record = recordForRetry(row, write, graves)
     if (record === undefined) return row
-    const epoch = row?.epoch ?? this.parts.lease.take()
+    const epoch = row?.epoch ?? this.dependencies.lease.take()
     if (epoch === undefined) return 'wait'
     this.io.count('graves.retried')
     return { epoch, minted: row?.minted ?? 0, record }
@@ -304,14 +304,14 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
     write: PutCall,
     listener: MintListener
   ): RowChange | 'wait' | Limit | 'rejected' {
-    const graves = this.parts.graves.of(write.key)
+    const graves = this.dependencies.graves.of(write.key)
     if (graves === 'wait') return graves
     const row = this.#withRestoredTombstone(held, write, graves)
     if (row === 'wait') return row
-    const record = row?.record ?? this.parts.reaped.contextOf(write.key) ?? emptyRecord
+    const record = row?.record ?? this.dependencies.reaped.contextOf(write.key) ?? emptyRecord
     const earlier = row && (writeOf(record, write.request) ?? this.#earlierAttempt(record, write))
     const repeated =
-      row && earlier && repeat(row, earlier, listener, this.parts.replica.partBytesMax)
+      row && earlier && repeat(row, earlier, listener, this.dependencies.replica.partBytesMax)
     if (repeated !== undefined) return repeated
     if (row !== undefined && earlier === undefined && isOutdated(record, write))
       return outdated(row, listener)
@@ -324,7 +324,7 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
     )
     const beside = filtered(record.siblings, other => !covers(write.seen.context, other.dot))
     const wallTime = timeOf(write, beside, this.io.now.wallMs)
-    const clusterMs = this.parts.time.ofWrite(this.io.now)
+    const clusterMs = this.dependencies.time.ofWrite(this.io.now)
     const { request, value } = write
     const seen = withSeries(
       value === undefined ? withTombstones(write.seen, record) : write.seen,
@@ -359,12 +359,15 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
   ): boolean {
     return (
       madeAtMs > 0 &&
-      (this.parts.gate.isMember(from) || this.parts.reserves.takeExcess(from, key, request, merged))
+      (this.dependencies.gate.isMember(from) ||
+        this.dependencies.reserves.takeExcess(from, key, request, merged))
     )
   }
 
   #ownId(random: ReplicaId): ReplicaId {
-    return this.parts.gate.isClient ? clientMintingId(this.parts.self, random) : random
+    return this.dependencies.gate.isClient
+      ? clientMintingId(this.dependencies.self, random)
+      : random
   }
 
   /**
@@ -375,7 +378,7 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
     const copy = row?.record ?? emptyRecord
     const confirmed = confirmedRecord(client, record, copy)
     const merged = mergeRecords(copy, confirmed)
-    if (row === undefined && this.parts.index.keys >= this.#keysMax)
+    if (row === undefined && this.dependencies.index.keys >= this.#keysMax)
       throw new StoreError('ERR_MAX_KEYS', 'There is no room for another key.')
     // Deletes and hidden siblings count towards the limit too.
     const isFull =
@@ -419,7 +422,7 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
   ): Omit<LocalRow, 'record'> | undefined {
     if (row !== undefined && mayFollow(this.#dotAfter(row), held, context))
       return { epoch: row.epoch, minted: row.minted + 1 }
-    const epoch = this.parts.lease.take()
+    const epoch = this.dependencies.lease.take()
     if (epoch === undefined) return undefined
     // Only a forged context knows an epoch that has not begun. It may list millions, so the id
     // changes instead of the epoch.
@@ -436,8 +439,8 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
     listener: MergeListener
   ): RowChange | 'wait' {
     const { hints, lacks, then = [] } = listener
-    const copy = row?.record ?? this.parts.reaped.contextOf(key) ?? emptyRecord
-    this.parts.equivocations.check(source, key, copy, theirs)
+    const copy = row?.record ?? this.dependencies.reaped.contextOf(key) ?? emptyRecord
+    this.dependencies.equivocations.check(source, key, copy, theirs)
     const record = mergeHeld(copy, theirs)
     if (record === undefined) {
       lacks?.(copy)
@@ -456,12 +459,12 @@ export class ReplicaOperations extends Machine<ReplicaOperationsParts> {
     if (row !== undefined && record === row.record) return { row, operations: hints(record), then }
     // All writes of the record were deleted, and the tombstone was reaped.
     if (row === undefined && record.siblings.length === 0) {
-      this.parts.reaped.heldElsewhere(key, theirs)
+      this.dependencies.reaped.heldElsewhere(key, theirs)
       return { row, then }
     }
     // Each of the two copies had lost the other's writes to a grave.
     if (record.siblings.length === 0) return { row: undefined, then }
-    const epoch = row?.epoch ?? this.parts.lease.take()
+    const epoch = row?.epoch ?? this.dependencies.lease.take()
     if (epoch === undefined) return 'wait'
     return { row: { epoch, minted: row?.minted ?? 0, record }, operations: hints(record), then }
   }

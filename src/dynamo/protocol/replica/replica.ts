@@ -111,7 +111,7 @@ export interface RowLog {
   doubt(key: Uint8Array): void
 }
 
-export interface ReplicaParts {
+export interface ReplicaDependencies {
   readonly io: Io
   readonly index: KeyIndex
   readonly logs: RowLog
@@ -120,7 +120,7 @@ export interface ReplicaParts {
   copyChanged(key: Uint8Array): void
 }
 
-export class Replica extends Machine<ReplicaParts> {
+export class Replica extends Machine<ReplicaDependencies> {
   /** Bytes of values in one part of a copy. */
   readonly partBytesMax: number
   /** Goes into every batch. */
@@ -136,8 +136,8 @@ export class Replica extends Machine<ReplicaParts> {
   #reads = 0
   #unwanted = 0
 
-  constructor(parts: ReplicaParts, partBytesMax: number = partBytesMaxDefault) {
-    super(parts)
+  constructor(dependencies: ReplicaDependencies, partBytesMax: number = partBytesMaxDefault) {
+    super(dependencies)
     this.partBytesMax = partBytesMax
   }
 
@@ -248,7 +248,7 @@ export class Replica extends Machine<ReplicaParts> {
     const isLost = value !== undefined && slot.row === undefined
     if (isLost) this.io.report({ type: 'row-damaged', storageKey: rowKey(slot.key) })
     // The row is the truth: an index row that disagrees is written again.
-    if (!this.parts.index.matches(slot.key, slot.row, slot.place) || isLost)
+    if (!this.dependencies.index.matches(slot.key, slot.row, slot.place) || isLost)
       slot.waiting = appended(slot.waiting, rewriteIndex)
     // Keys that are read once must not push out the rows in use. One in eight is cached, so a hot
     // key soon is.
@@ -261,11 +261,16 @@ export class Replica extends Machine<ReplicaParts> {
 
   #written(slot: Slot, writing: Writing): void {
     assert(slot.writing === writing, 'a write of a key ended that was not under way')
-    this.parts.hints.written(slot.key, true)
+    this.dependencies.hints.written(slot.key, true)
     writing.change?.settle(true)
-    if (slot.isMisindexed) this.parts.logs.doubt(slot.key)
+    if (slot.isMisindexed) this.dependencies.logs.doubt(slot.key)
     if (writing.row?.record !== slot.row?.record)
-      this.parts.logs.written(slot.key, slot.row?.record, writing.row?.record, writing.logged)
+      this.dependencies.logs.written(
+        slot.key,
+        slot.row?.record,
+        writing.row?.record,
+        writing.logged
+      )
     slot.isMisindexed = false
     this.#announce(slot, writing.row)
     const isNew = slot.row === undefined
@@ -278,10 +283,10 @@ export class Replica extends Machine<ReplicaParts> {
   }
 
   #failed(slot: Slot, failure: StorageFailure): void {
-    if (slot.writing !== undefined) this.parts.hints.written(slot.key, false)
+    if (slot.writing !== undefined) this.dependencies.hints.written(slot.key, false)
     // The other owners may have what cannot be stored here.
-    if (slot.writing !== undefined) this.parts.copyChanged(slot.key)
-    if (slot.writing !== undefined && failure === 'failed') this.parts.logs.doubt(slot.key)
+    if (slot.writing !== undefined) this.dependencies.copyChanged(slot.key)
+    if (slot.writing !== undefined && failure === 'failed') this.dependencies.logs.doubt(slot.key)
     slot.writing?.change?.settle(false)
     const operations = slot.writing?.operations ?? slot.takeWaiting()
     slot.writing = undefined
@@ -400,7 +405,7 @@ export class Replica extends Machine<ReplicaParts> {
     const change =
       row === slot.row && !slot.isMisindexed
         ? undefined
-        : this.parts.index.change(slot.key, slot.row, row, slot.isMisindexed, slot.place)
+        : this.dependencies.index.change(slot.key, slot.row, row, slot.isMisindexed, slot.place)
     if (change !== undefined)
       batch.push(...change.operations, ...tombstoneOperations(slot.key, slot.row, row))
     if (batch.length === 0) {
@@ -411,7 +416,7 @@ export class Replica extends Machine<ReplicaParts> {
     const logRow =
       row?.record === slot.row?.record
         ? undefined
-        : this.parts.logs.rowOf(slot.key, slot.row?.record, row?.record)
+        : this.dependencies.logs.rowOf(slot.key, slot.row?.record, row?.record)
     if (logRow !== undefined) batch.push(logRow.operation)
     const writing = { row, operations: applied, change, logged: logRow?.number }
     slot.writing = writing
@@ -436,7 +441,7 @@ export class Replica extends Machine<ReplicaParts> {
 
   /** Together these operations make a row that exceeds the limits. */
   #refuse(slot: Slot, operations: readonly RowOperation[]): void {
-    this.parts.hints.written(slot.key, false)
+    this.dependencies.hints.written(slot.key, false)
     this.#fail(operations, 'failed')
   }
 
@@ -452,7 +457,7 @@ export class Replica extends Machine<ReplicaParts> {
 
   #announce(slot: Slot, row: LocalRow | undefined): void {
     if (row === slot.row) return
-    this.parts.copyChanged(slot.key)
+    this.dependencies.copyChanged(slot.key)
     if (row !== undefined)
       this.io.report({
         type: 'key-changed',

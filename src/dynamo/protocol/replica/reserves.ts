@@ -44,13 +44,13 @@ const origins = {
   handoff: 'in a handoff'
 } as const
 
-interface ReservesParts {
+interface ReservesDependencies {
   readonly self: PeerId
   readonly witness: Witness
   readonly heldSiblingsMax: number
 }
 
-export class Reserves extends Machine<ReservesParts> {
+export class Reserves extends Machine<ReservesDependencies> {
   /** What each peer has taken of each reserve. */
   readonly #taken = new RecentMap<string, number>(reserveUsersMax)
   /** By client and key, the offline write that was last let past the limits of a put. */
@@ -67,7 +67,7 @@ export class Reserves extends Machine<ReservesParts> {
     if (earlier !== request && record.siblings.some(sibling => sibling.request === earlier))
       return false
     if (
-      mayHaveRefused(record.siblings.length, this.parts.heldSiblingsMax) ||
+      mayHaveRefused(record.siblings.length, this.dependencies.heldSiblingsMax) ||
       valueBytes(record) > readBytesMax
     )
       return false
@@ -79,7 +79,7 @@ export class Reserves extends Machine<ReservesParts> {
   take({ peer, as }: Source, key: Uint8Array, { kind, name, used, more, max }: Demand): boolean {
     const reserve = Math.floor(max * reservedShare)
     if (more <= 0 || used + more <= max - reserve) return true
-    if (peer === this.parts.self && as !== 'handoff') return used + more <= max
+    if (peer === this.dependencies.self && as !== 'handoff') return used + more <= max
     const user = [kind, peer, name].join()
     // What was freed since counts as given back.
     const taken = Math.min(this.#taken.get(user) ?? 0, Math.max(used - (max - reserve), 0))
@@ -91,7 +91,7 @@ export class Reserves extends Machine<ReservesParts> {
       `${used} of ${max} ${units[kind]} are in use, ` +
       `and ${more} more ${origins[as]} found no room.`
     // No accusation: a busy application or a long outage looks the same.
-    this.parts.witness.notice(
+    this.dependencies.witness.notice(
       kind,
       peer,
       `${refused} The sender has taken ${taken} of the last ${reserve}.`,

@@ -29,14 +29,14 @@ export class ValueReader extends Machine<{
 
   /** The row of a value is gone or damaged. A copy that names it forgets that write. */
   lose({ key, dot }: { readonly key: Uint8Array; readonly dot: Dot }): Task<boolean> {
-    return this.parts.replica.update(key, row => {
+    return this.dependencies.replica.update(key, row => {
       const isNamed =
         row?.record.siblings.some(
           sibling => formatDot(sibling.dot) === formatDot(dot) && !isAtHand(sibling)
         ) === true
       if (row === undefined || !isNamed)
         return { row, operations: [{ type: 'delete', key: valueKey(key, dot) }] }
-      this.parts.copyLost(key)
+      this.dependencies.copyLost(key)
       const record = withoutEvent(row.record, dot)
       return { row: record.siblings.length === 0 ? undefined : { ...row, record } }
     })

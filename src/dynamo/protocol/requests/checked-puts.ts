@@ -75,7 +75,7 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
     put: PutCall,
     reply: ClientPut['reply']
   ): void {
-    const { writeCheck } = this.parts
+    const { writeCheck } = this.dependencies
     const validator = grants && writeCheck.validator
     const capture = writeCheck.capture?.covers(put.key) === true ? writeCheck.capture : undefined
     if (validator === undefined && grants !== undefined && hasLabels(grants))
@@ -83,12 +83,12 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
     else if (validator !== undefined || capture !== undefined) {
       const deadlineMs = this.nowMs + put.timeoutMs
       this.#coordinate({ client, grants, put, validator, capture, deadlineMs, reply }, unread)
-    } else this.parts.coordinator.start(client, put, reply)
+    } else this.dependencies.coordinator.start(client, put, reply)
   }
 
   #coordinate(call: ClientPut, read: Read): void {
     const { client, grants, put, validator, capture, reply } = call
-    const { routing, coordinator } = this.parts
+    const { routing, coordinator } = this.dependencies
     const owners = ownersOf(routing, put.key)
     const { serving, next } = routing.rings()
     const isAlone = serving === next && owners.length === 1 && owners[0] === routing.self
@@ -117,7 +117,7 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
           written,
           wallMs,
           seen,
-          rewritable: companionKey => this.parts.operations.rewritable(companionKey)
+          rewritable: companionKey => this.dependencies.operations.rewritable(companionKey)
         }
       }
       if (validator === undefined || grants === undefined) return true
@@ -157,26 +157,32 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
    * that.
    */
   #quorumOf(owners: readonly PeerId[]): number {
-    return this.parts.islands.mode.state === 'island' ? 1 : Math.floor(owners.length / 2) + 1
+    return this.dependencies.islands.mode.state === 'island' ? 1 : Math.floor(owners.length / 2) + 1
   }
 
   #readForCapture(call: ClientPut, owners: number): void {
     const timeoutMs = Math.min(Math.ceil(this.#leftMs(call) / 4), captureReadMsMax)
-    this.parts.reads.get({ key: call.put.key, r: owners, sloppy: false, timeoutMs }, outcome => {
-      if (this.parts.routing.isClosed())
-        return call.reply({ ...nothingWritten, status: 'not-owner' })
-      const read = outcome.status === 'ok' ? { record: outcome.record, owners } : unread
-      this.#coordinate({ ...call, hasReadForCapture: true }, read)
-    })
+    this.dependencies.reads.get(
+      { key: call.put.key, r: owners, sloppy: false, timeoutMs },
+      outcome => {
+        if (this.dependencies.routing.isClosed())
+          return call.reply({ ...nothingWritten, status: 'not-owner' })
+        const read = outcome.status === 'ok' ? { record: outcome.record, owners } : unread
+        this.#coordinate({ ...call, hasReadForCapture: true }, read)
+      }
+    )
   }
 
   #readAndCoordinate(call: ClientPut, owners: number): void {
     const timeoutMs = Math.ceil(this.#leftMs(call) / 2)
-    this.parts.reads.get({ key: call.put.key, r: owners, sloppy: false, timeoutMs }, outcome => {
-      if (outcome.status === 'ok' && !this.parts.routing.isClosed())
-        this.#coordinate(call, { record: outcome.record, owners })
-      else call.reply(this.#answerOf(call.client, noQuorum))
-    })
+    this.dependencies.reads.get(
+      { key: call.put.key, r: owners, sloppy: false, timeoutMs },
+      outcome => {
+        if (outcome.status === 'ok' && !this.dependencies.routing.isClosed())
+          this.#coordinate(call, { record: outcome.record, owners })
+        else call.reply(this.#answerOf(call.client, noQuorum))
+      }
+    )
   }
 
   #leftMs({ deadlineMs }: ClientPut): number {
@@ -185,7 +191,7 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
 
   #answerOf(client: PeerId, { status, reason }: Verdict): PutAnswer {
     this.io.count(`writes.${status}`)
-    if (this.parts.wireVersions.with(client) < verdictsSince)
+    if (this.dependencies.wireVersions.with(client) < verdictsSince)
       return { ...nothingWritten, status: earlierStatuses[status] }
     return { ...nothingWritten, status, reason: encodeUtf8(reason) }
   }

@@ -42,7 +42,7 @@ export class DeferredCopies extends Machine<{
 
   /** All but the `needed` fastest of these owners. */
   among(owners: readonly PeerId[], needed: number): readonly PeerId[] {
-    const { times } = this.parts.detector
+    const { times } = this.dependencies.detector
     return owners.length <= needed
       ? none
       : owners.toSorted((a, b) => times.usualMs(a) - times.usualMs(b)).slice(needed)
@@ -75,7 +75,9 @@ export class DeferredCopies extends Machine<{
       this.release(peer)
       if (sends.length > 0) this.#linger(peer)
     })
-    timer.after(Math.min(lingerInReplyTimes * this.parts.detector.times.usualMs(peer), lingerMsMax))
+    timer.after(
+      Math.min(lingerInReplyTimes * this.dependencies.detector.times.usualMs(peer), lingerMsMax)
+    )
     this.#batches.set(peer, { sends, timer })
   }
 }

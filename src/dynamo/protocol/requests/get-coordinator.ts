@@ -67,8 +67,13 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
   override finish(): void {
     super.finish()
     // A client does no read repair, because owners accept only its own writes from it.
-    if (this.parts.gate.isClient) return
-    this.parts.member?.readRepair.send(this.asked.key, this.partition, this.#merged, this.#copies)
+    if (this.dependencies.gate.isClient) return
+    this.dependencies.member?.readRepair.send(
+      this.asked.key,
+      this.partition,
+      this.#merged,
+      this.#copies
+    )
   }
 
   protected request(id: number, peer: PeerId): Message {
@@ -84,7 +89,7 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
   protected addReply(from: PeerId, { record }: Pick<MessageOf<'fetched'>, 'record'>): void {
     if (this.#discounted.includes(from)) return
     if (record !== undefined)
-      this.parts.equivocations.check(
+      this.dependencies.equivocations.check(
         { peer: from, as: 'handoff' },
         this.asked.key,
         this.#merged,
@@ -108,11 +113,11 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
     const isUnfinished = quorumStatus !== 'ok' && this.#firstMissing() !== undefined
     const siblings = siblingsFrom(this.#merged, undefined, readBytesMax)
     const isAll = siblings.length === this.#merged.siblings.length
-    const isTruncated = !isAll || mayHaveRefused(siblings.length, this.parts.heldSiblingsMax)
+    const isTruncated = !isAll || mayHaveRefused(siblings.length, this.dependencies.heldSiblingsMax)
     let status: GetOutcome['status'] = quorumStatus
     if (isUnfinished) status = 'unfinished'
     else if (quorumStatus === 'ok' && isTruncated) status = 'too-large'
-    const isHere = hasAll(this.#copies.get(this.parts.routing.self), this.#merged)
+    const isHere = hasAll(this.#copies.get(this.dependencies.routing.self), this.#merged)
     return {
       kind: 'get',
       status,
@@ -128,7 +133,7 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
     // After the answer, values are needed only for a repair. A large one is left to anti-entropy.
     if (
       this.isSettled &&
-      valueBytes(this.#merged) > firstReplyBytesMax(this.parts.partBytesMax, false)
+      valueBytes(this.#merged) > firstReplyBytesMax(this.dependencies.partBytesMax, false)
     )
       return false
     const from = this.#firstMissing()
@@ -174,7 +179,7 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
   }
 
   #nearestOwner(): PeerId | undefined {
-    const { routing } = this.parts
+    const { routing } = this.dependencies
     if (this.owners.includes(routing.self) && !routing.isJoining(routing.self)) return routing.self
     const dueMs = (peer: PeerId): number => this.overdueAtMs(peer, this.nowMs)
     return this.owners
@@ -186,11 +191,11 @@ export class GetCoordinator extends QuorumRead<GetCall, MessageOf<'fetched'>> {
     const source = this.#source
     return source === undefined
       ? this.#pausedUntilMs
-      : this.parts.detector.times.dueMs(source.peer, source.askedAtMs, valuesMs.reading)
+      : this.dependencies.detector.times.dueMs(source.peer, source.askedAtMs, valuesMs.reading)
   }
 
   #fetchValues(from: Dot): void {
-    const { routing, rpc, witness } = this.parts
+    const { routing, rpc, witness } = this.dependencies
     if (this.#source !== undefined) this.#failedSources.push(this.#source.peer)
     const peer = this.#holdersOf(from).find(
       holder => routing.isReachable(holder) && !this.#failedSources.includes(holder)

@@ -27,11 +27,11 @@ export class OpenReads extends Machine<ReadDependencies> {
 
   /** The outcome comes as a `settle` effect with the number of the call. */
   start(call: number, asked: GetCall | RangeCall): void {
-    const ring = this.parts.routing.ring()
+    const ring = this.dependencies.routing.ring()
     const read =
       'key' in asked
-        ? new GetCoordinator(this.parts, call, asked, partitionOfKey(ring, asked.key))
-        : new RangeCoordinator(this.parts, call, asked, partitionOfList(ring, asked.list))
+        ? new GetCoordinator(this.dependencies, call, asked, partitionOfKey(ring, asked.key))
+        : new RangeCoordinator(this.dependencies, call, asked, partitionOfList(ring, asked.list))
     this.byCall.set(call, read)
     read.start()
   }

@@ -91,7 +91,7 @@ export class PutCoordinator extends Machine<PutCoordinatorDependencies> {
 
   /** All puts that began before this cluster time have their copies or their hints. */
   get openSinceMs(): number {
-    return this.open.oldest?.startedClusterMs ?? this.parts.time.at(this.io.now)
+    return this.open.oldest?.startedClusterMs ?? this.dependencies.time.at(this.io.now)
   }
 
   /** True when the oldest put has spent half of its time waiting for the disk here. */
@@ -113,7 +113,7 @@ export class PutCoordinator extends Machine<PutCoordinatorDependencies> {
     done: (answer: PutAnswer) => void,
     check: PutCheck = unchecked
   ): void {
-    const ring = this.parts.routing.ring()
+    const ring = this.dependencies.routing.ring()
     const partition = partitionOfKey(ring, put.key)
     // Callers may use one request id for several keys.
     const name = put.request + toMapKey(put.key)
@@ -129,7 +129,7 @@ export class PutCoordinator extends Machine<PutCoordinatorDependencies> {
       underway.tally.needed === quorumFor(underway.firstOwners.length)
     )
       return void underway.callers.push(repeated)
-    const coordination = new Coordination(this.parts, from, put, name, partition)
+    const coordination = new Coordination(this.dependencies, from, put, name, partition)
     coordination.callers.push(done)
     this.lastMs = coordination.startedClusterMs
     this.open.set(coordination.id, coordination)
@@ -142,7 +142,7 @@ export class PutCoordinator extends Machine<PutCoordinatorDependencies> {
    * commit of the write `beside`.
    */
   startCompanion(companion: CompanionWrite, beside: Dot, request: RequestId): RowWrite | undefined {
-    const { routing } = this.parts
+    const { routing } = this.dependencies
     const put = {
       key: companion.key,
       value: companion.value,
@@ -157,7 +157,7 @@ export class PutCoordinator extends Machine<PutCoordinatorDependencies> {
       series: none
     }
     const partition = partitionOfKey(routing.ring(), companion.key)
-    const coordination = new Coordination(this.parts, routing.self, put, '', partition)
+    const coordination = new Coordination(this.dependencies, routing.self, put, '', partition)
     this.open.set(coordination.id, coordination)
     const { onStored, staysCached = false } = companion
     if (onStored !== undefined)
@@ -175,9 +175,9 @@ export class PutCoordinator extends Machine<PutCoordinatorDependencies> {
 class Coordination extends QuorumRequest<PutCoordinatorDependencies> {
   readonly replyType = 'replicated'
   readonly callers: ((answer: PutAnswer) => void)[] = []
-  readonly startedClusterMs: number = this.parts.time.at(this.io.now)
+  readonly startedClusterMs: number = this.dependencies.time.at(this.io.now)
   /** Owners in the next ring when the put began. */
-  readonly firstOwners: readonly PeerId[] = this.parts.routing.ring().owners(this.partition)
+  readonly firstOwners: readonly PeerId[] = this.dependencies.routing.ring().owners(this.partition)
   readonly id: number = this.expect<'replicated'>(this)
   readonly #from: PeerId
   readonly #put: PutCall
@@ -196,18 +196,19 @@ class Coordination extends QuorumRequest<PutCoordinatorDependencies> {
   #hasOwnValue: boolean
 
   constructor(
-    parts: PutCoordinatorDependencies,
+    dependencies: PutCoordinatorDependencies,
     from: PeerId,
     put: PutCall,
     name: string,
     partition: number
   ) {
-    super(parts, partition, put.w, put.timeoutMs)
+    super(dependencies, partition, put.w, put.timeoutMs)
     this.#from = from
     this.#put = put
     this.#name = name
-    this.#plan = sendingPlan(parts.routing, partition, put.sloppy)
-    this.#hasOwnValue = from !== parts.routing.self && (put.value?.length ?? 0) > smallValueBytesMax
+    this.#plan = sendingPlan(dependencies.routing, partition, put.sloppy)
+    this.#hasOwnValue =
+      from !== dependencies.routing.self && (put.value?.length ?? 0) > smallValueBytesMax
   }
 
   /**
@@ -215,16 +216,16 @@ class Coordination extends QuorumRequest<PutCoordinatorDependencies> {
    * that.
    */
   get isBeingWritten(): boolean {
-    return this.tally.pending.includes(this.parts.routing.self)
+    return this.tally.pending.includes(this.dependencies.routing.self)
   }
 
   start(check: PutCheck): void {
-    this.parts.operations.mint(this.#from, this.#put, this.#begin(check))
+    this.dependencies.operations.mint(this.#from, this.#put, this.#begin(check))
   }
 
   startBeside(write: Dot, staysCached: boolean): RowWrite | undefined {
     this.#isCompanion = true
-    return this.parts.operations.mintCompanion(
+    return this.dependencies.operations.mintCompanion(
       this.#put,
       write,
       staysCached,
@@ -233,7 +234,7 @@ class Coordination extends QuorumRequest<PutCoordinatorDependencies> {
   }
 
   #begin({ admits, companions }: PutCheck): MintListener {
-    const { routing, hints, coordinator, unshared } = this.parts
+    const { routing, hints, coordinator, unshared } = this.dependencies
     const { key, request } = this.#put
     let companionRows: readonly RowWrite[] = none
     const { ownHints } = this.#plan
@@ -252,7 +253,7 @@ class Coordination extends QuorumRequest<PutCoordinatorDependencies> {
       },
       minted: write => {
         this.#write = write
-        this.parts.inspector?.wrote(key, write.siblings)
+        this.dependencies.inspector?.wrote(key, write.siblings)
         for (const companion of companions())
           companionRows = companionRows.concat(
             coordinator.startCompanion(companion, write.dot, request) ?? []
@@ -280,7 +281,7 @@ class Coordination extends QuorumRequest<PutCoordinatorDependencies> {
 
   /** A replica replied; this peer's own does so too. */
   replied(from: PeerId, { status }: MessageOf<'replicated'>): void {
-    const { routing, admission, coordinator, deferredCopies } = this.parts
+    const { routing, admission, coordinator, deferredCopies } = this.dependencies
     if (!wasAsked(this.tally, from)) return
     this.recordReply(from, status === 'ok')
     // The caller has waited for this reply, so the peer's copies are not deferred: a faster owner
@@ -318,13 +319,13 @@ class Coordination extends QuorumRequest<PutCoordinatorDependencies> {
       coordinator.hasDiskFailed = false
       if (!this.#isReplicating) this.#replicate()
       this.reviewBy(this.nowMs + waits.replyMs)
-    } else this.parts.unshared.acknowledged(this.id, from)
+    } else this.dependencies.unshared.acknowledged(this.id, from)
     this.checkQuorum()
   }
 
   /** A put that still waits is sent to an owner that does not have it. */
   reachable(peer: PeerId): void {
-    const { routing } = this.parts
+    const { routing } = this.dependencies
     const { pending, acknowledged } = this.tally
     if (
       this.isSettled ||
@@ -346,13 +347,13 @@ class Coordination extends QuorumRequest<PutCoordinatorDependencies> {
 
   override end(): void {
     super.end()
-    this.parts.unshared.ended(this.id)
-    this.parts.coordinator.ended(this, this.#name)
+    this.dependencies.unshared.ended(this.id)
+    this.dependencies.coordinator.ended(this, this.#name)
   }
 
   protected checkQuorum(): void {
     const { acknowledged, pending } = this.tally
-    const isDurable = (peer: PeerId): boolean => this.parts.routing.isDurable(peer)
+    const isDurable = (peer: PeerId): boolean => this.dependencies.routing.isDurable(peer)
     if (this.isSettled || this.#hasQuorum()) {
       if (!this.isBeingWritten && (acknowledged.some(isDurable) || !pending.some(isDurable)))
         this.#settle('ok')
@@ -365,7 +366,7 @@ class Coordination extends QuorumRequest<PutCoordinatorDependencies> {
    * hints are kept here.
    */
   protected replace(peer: PeerId): void {
-    const { routing } = this.parts
+    const { routing } = this.dependencies
     const { recipients } = this.#plan
     const unserved = recipients.get(peer) ?? []
     recipients.delete(peer)
@@ -409,7 +410,7 @@ class Coordination extends QuorumRequest<PutCoordinatorDependencies> {
    */
   #hasQuorum(): boolean {
     const { acknowledged, pending, needed } = this.tally
-    const rings = this.parts.routing.rings()
+    const rings = this.dependencies.routing.rings()
     const mayReply = (owner: PeerId): boolean =>
       this.nowMs < this.deadlineMs &&
       (pending.includes(owner) || (this.nowMs < this.waitUntilMs && this.mayStillConnect(owner)))
@@ -440,7 +441,7 @@ class Coordination extends QuorumRequest<PutCoordinatorDependencies> {
    * changing ring needs more owners. A teammate may be watching the list at any owner.
    */
   #deferredOwners(): readonly PeerId[] {
-    const { routing, deferredCopies, coordinator, logs } = this.parts
+    const { routing, deferredCopies, coordinator, logs } = this.dependencies
     const { serving, next } = routing.rings()
     if (
       coordinator.open.size > lingeringPutsMax ||
@@ -460,7 +461,7 @@ class Coordination extends QuorumRequest<PutCoordinatorDependencies> {
     const record = peer === this.#from && this.#hasOwnValue ? sizesOnly(delta) : delta
     this.tally = ask(this.tally, peer)
     // A retry has no time of its own, and passes on what others wrote.
-    const isOwn = this.#from === this.parts.routing.self && this.#write.wallTime > 0
+    const isOwn = this.#from === this.dependencies.routing.self && this.#write.wallTime > 0
     const send = (): void =>
       this.send(peer, {
         type: 'replicate',
@@ -470,8 +471,8 @@ class Coordination extends QuorumRequest<PutCoordinatorDependencies> {
         hintFor,
         isOwn
       })
-    if (isDeferred) return this.parts.deferredCopies.send(peer, send)
-    this.parts.deferredCopies.release(peer)
+    if (isDeferred) return this.dependencies.deferredCopies.send(peer, send)
+    this.dependencies.deferredCopies.release(peer)
     send()
   }
 
@@ -480,7 +481,7 @@ class Coordination extends QuorumRequest<PutCoordinatorDependencies> {
    * do the rest.
    */
   #keepHints(owners: readonly PeerId[]): void {
-    if (this.#write !== undefined) spawn(this.parts.hints.keep(owners, this.#put.key))
+    if (this.#write !== undefined) spawn(this.dependencies.hints.keep(owners, this.#put.key))
   }
 
   #refuse(status: PutStatus): void {
@@ -507,10 +508,10 @@ class Coordination extends QuorumRequest<PutCoordinatorDependencies> {
       n: this.firstOwners.length,
       reason: undefined
     }
-    const { self } = this.parts.routing
+    const { self } = this.dependencies.routing
     // An answer to a caller here cannot get lost, and an owner's record detects a retry.
     if (status === 'ok' && (this.#from !== self || !this.firstOwners.includes(self)))
-      this.parts.coordinator.remembered.set(this.#name, answer)
+      this.dependencies.coordinator.remembered.set(this.#name, answer)
     for (const done of this.callers.splice(0)) done(answer)
   }
 }

@@ -67,8 +67,8 @@ export class PutRequest extends Machine<PutRequestDependencies> {
   #unconfirmedRefusal: { readonly from: PeerId; readonly answer: PutAnswer } | undefined
   #state: 'waiting' | 'coordinating' | 'ended' = 'waiting'
 
-  constructor(parts: PutRequestDependencies, call: number, put: PutCall) {
-    super(parts)
+  constructor(dependencies: PutRequestDependencies, call: number, put: PutCall) {
+    super(dependencies)
     this.#call = call
     this.put = put
     this.#deadlineMs = this.nowMs + put.timeoutMs
@@ -76,7 +76,7 @@ export class PutRequest extends Machine<PutRequestDependencies> {
 
   /** The outcome comes as a `settle` effect with the number of the call. */
   start(): void {
-    this.parts.puts.set(this.#call, this)
+    this.dependencies.puts.set(this.#call, this)
     this.#next()
   }
 
@@ -87,7 +87,7 @@ export class PutRequest extends Machine<PutRequestDependencies> {
   /** A suspect that is still connected may still answer. */
   unreachable(peer: PeerId): void {
     for (const forward of this.#forwards.filter(({ to }) => to === peer)) {
-      if (!this.parts.detector.isConnected(peer)) {
+      if (!this.dependencies.detector.isConnected(peer)) {
         this.#mayHaveWritten = true
         this.#close(forward)
       }
@@ -99,7 +99,7 @@ export class PutRequest extends Machine<PutRequestDependencies> {
   end(): void {
     this.#state = 'ended'
     this.#timer.stop()
-    this.parts.puts.delete(this.#call)
+    this.dependencies.puts.delete(this.#call)
     for (const forward of this.#forwards) this.#close(forward)
   }
 
@@ -111,7 +111,7 @@ export class PutRequest extends Machine<PutRequestDependencies> {
   /** Hands the put to the next coordinator. */
   #next(): void {
     if (this.#state !== 'waiting') return
-    const { routing, member } = this.parts
+    const { routing, member } = this.dependencies
     const { order } = this.put
     if (order !== undefined && order.after.length > 0) return this.#forwardInOrder(order.via)
     // A full replica reads only its own copies, so its writes must be there first.
@@ -136,9 +136,9 @@ export class PutRequest extends Machine<PutRequestDependencies> {
 
   /** No other coordinator knows the puts that this one must follow, so it has one chance. */
   #forwardInOrder(via: PeerId): void {
-    if (this.#forwards.length > 0 && this.parts.routing.isReachable(via)) return
+    if (this.#forwards.length > 0 && this.dependencies.routing.isReachable(via)) return
     // For a peer that is older or not connected, the order would be left out of the message.
-    if (this.#tried.has(via) || this.parts.wireVersions.with(via) < orderedPutsSince)
+    if (this.#tried.has(via) || this.dependencies.wireVersions.with(via) < orderedPutsSince)
       return this.#fail()
     this.#tried.add(via)
     this.#forward(via)
@@ -149,7 +149,7 @@ export class PutRequest extends Machine<PutRequestDependencies> {
    * whose disk hangs prefers any other that is as durable.
    */
   #chooseCoordinator(): PeerId | undefined {
-    const { routing, member, affinity, puts } = this.parts
+    const { routing, member, affinity, puts } = this.dependencies
     const partition = partitionOfKey(routing.ring(), this.put.key)
     if (this.put.notHere === 'ever' || (this.put.notHere !== undefined && this.#isUncertain))
       this.#tried.add(routing.self)
@@ -182,7 +182,7 @@ export class PutRequest extends Machine<PutRequestDependencies> {
 
   /** A client saves a hop if its gateway is an owner. */
   #gatewayAmong(owners: readonly PeerId[]): PeerId | undefined {
-    const { gate, neighbourhood } = this.parts
+    const { gate, neighbourhood } = this.dependencies
     return gate.isClient ? owners.find(owner => !neighbourhood.isBehindGateway(owner)) : undefined
   }
 
@@ -204,7 +204,7 @@ export class PutRequest extends Machine<PutRequestDependencies> {
    * asked after half of the time.
    */
   #forward(to: PeerId): void {
-    const { rpc, detector, affinity } = this.parts
+    const { rpc, detector, affinity } = this.dependencies
     const sentAtMs = this.nowMs
     const halfTimeMs = (this.nowMs + this.#deadlineMs) / 2
     const ended = (answer?: PutAnswer): void => {
@@ -245,7 +245,7 @@ export class PutRequest extends Machine<PutRequestDependencies> {
 
   #close(forward: Forward): void {
     this.#forwards = this.#forwards.filter(other => other !== forward)
-    this.parts.rpc.forget(forward.id)
+    this.dependencies.rpc.forget(forward.id)
     forward.timer.stop()
   }
 
@@ -267,7 +267,7 @@ export class PutRequest extends Machine<PutRequestDependencies> {
   }
 
   #confirmRefusal(from: PeerId, answer: PutAnswer): void {
-    const { routing } = this.parts
+    const { routing } = this.dependencies
     this.#unconfirmedRefusal = { from, answer }
     if (from === routing.self) return this.#fail()
     if (this.#forwards.length > 0) return
@@ -277,7 +277,7 @@ export class PutRequest extends Machine<PutRequestDependencies> {
   }
 
   get #selfIfUntried(): PeerId | undefined {
-    const { self } = this.parts.routing
+    const { self } = this.dependencies.routing
     return this.#tried.has(self) ? undefined : self
   }
 
@@ -294,7 +294,7 @@ export class PutRequest extends Machine<PutRequestDependencies> {
   }
 
   #settle(coordinator: PeerId | undefined, answer: PutAnswer, mayHaveHappened: boolean): void {
-    const { routing } = this.parts
+    const { routing } = this.dependencies
     const { request, key } = this.put
     const { status, dot, stamp, wallTime, acknowledged, hinted, siblings, reason } = answer
     this.end()

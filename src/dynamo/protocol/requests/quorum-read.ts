@@ -69,14 +69,14 @@ export abstract class QuorumRead<
   #retryPauseMs: number = waits.disagreementMs
   #isOverloaded = false
 
-  constructor(parts: ReadDependencies, call: number, asked: Call, partition: number) {
-    super(parts, partition, asked.r, asked.timeoutMs)
+  constructor(dependencies: ReadDependencies, call: number, asked: Call, partition: number) {
+    super(dependencies, partition, asked.r, asked.timeoutMs)
     this.#call = call
     this.asked = asked
   }
 
   start(): void {
-    const { routing } = this.parts
+    const { routing } = this.dependencies
     if (this.asked.r === 1 && isFullReplica(routing)) return this.#ask(routing.self)
     this.#askNext(quorumIn(routing.ring(), this.partition, replicasMax))
     for (const owner of this.owners)
@@ -95,8 +95,8 @@ export abstract class QuorumRead<
     const kind = replyKindOf(reply, request.isOwner || this.owners.includes(from))
     this.#replyKinds.set(from, kind)
     this.addReply(from, reply as Answer)
-    if (kind === 'not-owner' && from !== this.parts.routing.self)
-      this.parts.membership.compare(from)
+    if (kind === 'not-owner' && from !== this.dependencies.routing.self)
+      this.dependencies.membership.compare(from)
     if (this.#mayCountSoon(from)) this.#retryLater()
     this.checkQuorum()
   }
@@ -120,12 +120,12 @@ export abstract class QuorumRead<
 
   override end(): void {
     super.end()
-    this.parts.reads.ended(this.#call)
+    this.dependencies.reads.ended(this.#call)
   }
 
   /** Takes a reply out of the quorum, if other owners make a strict one without it. */
   protected discount(peer: PeerId): boolean {
-    const { serving, next } = this.parts.routing.rings()
+    const { serving, next } = this.dependencies.routing.rings()
     const others = (ring: Ring): number =>
       ring
         .owners(this.partition)
@@ -143,7 +143,7 @@ export abstract class QuorumRead<
   }
 
   protected startAgain(): void {
-    this.parts.reads.again(this.#call)
+    this.dependencies.reads.again(this.#call)
   }
 
   protected abstract request(id: number, peer: PeerId): Message
@@ -185,7 +185,7 @@ export abstract class QuorumRead<
       if (
         !isOpen &&
         this.#replyKinds.get(owner) !== 'complete' &&
-        this.parts.routing.isReachable(owner)
+        this.dependencies.routing.isReachable(owner)
       )
         this.#ask(owner)
     }
@@ -206,7 +206,7 @@ export abstract class QuorumRead<
    */
   #isAnswered(): boolean {
     const { partition, owners } = this
-    const { serving, next } = this.parts.routing.rings()
+    const { serving, next } = this.dependencies.routing.rings()
     if (this.#replyKinds.size < quorumIn(next, partition, this.asked.r)) return false
     if (this.#needsPendingReply()) return false
     const isLate = this.nowMs >= this.waitUntilMs
@@ -235,7 +235,7 @@ export abstract class QuorumRead<
    * browser waits for another owner, if the store would refuse the answer as unproven.
    */
   #needsPendingReply(): boolean {
-    const { routing } = this.parts
+    const { routing } = this.dependencies
     const { pending } = this.tally
     if (isFullReplica(routing)) return pending.includes(routing.self)
     const own = this.#replyKinds.get(routing.self)
@@ -253,7 +253,7 @@ export abstract class QuorumRead<
    * from its own stale copy and that of whichever fallback connects first.
    */
   #isAwaited(owner: PeerId): boolean {
-    const { routing, detector } = this.parts
+    const { routing, detector } = this.dependencies
     if (this.tally.failed.includes(owner) || this.#replyKinds.has(owner)) return false
     if (this.mayStillConnect(owner)) return true
     if (!routing.isJoining(owner) && !routing.isJoining(routing.self)) return false
@@ -264,7 +264,7 @@ export abstract class QuorumRead<
     const kind = this.#replyKinds.get(owner)
     return (
       kind === 'not-owner' ||
-      (kind === 'gaps' && this.parts.routing.rings().serving.isOwner(owner, this.partition))
+      (kind === 'gaps' && this.dependencies.routing.rings().serving.isOwner(owner, this.partition))
     )
   }
 
@@ -282,7 +282,7 @@ export abstract class QuorumRead<
   #resend(): void {
     for (const [peer, { id }] of this.#open) {
       const isOverdue = this.overdueAtMs(peer, this.sentAtMs.get(peer) ?? 0) <= this.nowMs
-      if (isOverdue && !this.#isAnswered() && this.parts.routing.isReachable(peer))
+      if (isOverdue && !this.#isAnswered() && this.dependencies.routing.isReachable(peer))
         this.io.send(peer, this.request(id, peer))
     }
   }
@@ -306,7 +306,7 @@ export abstract class QuorumRead<
   /** Asks further peers of the preference list. False when none is left. */
   #askNext(count: number): boolean {
     const peers = firstReachable(
-      this.parts.routing,
+      this.dependencies.routing,
       this.partition,
       count,
       !this.asked.sloppy,
@@ -321,12 +321,12 @@ export abstract class QuorumRead<
     const id = this.sentAtMs.has(peer) ? this.expect<ReadReply['type']>(this) : this.#id
     this.tally = askAgain(this.tally, peer)
     this.#open.set(peer, { id, isOwner: this.owners.includes(peer) })
-    this.parts.member?.deferredCopies.release(peer)
+    this.dependencies.member?.deferredCopies.release(peer)
     this.send(peer, this.request(id, peer))
   }
 
   #settle(status: QuorumOutcome['status']): void {
-    const ring = this.parts.routing.ring()
+    const ring = this.dependencies.routing.ring()
     const r = quorumIn(ring, this.partition, this.asked.r)
     const n = ring.owners(this.partition).length
     assert(
@@ -335,7 +335,7 @@ export abstract class QuorumRead<
     )
     this.isSettled = true
     const replied = [...this.#replyKinds.keys()]
-    this.parts.reads.answered(this.#call, this.outcome({ status, replied, r, n }))
+    this.dependencies.reads.answered(this.#call, this.outcome({ status, replied, r, n }))
   }
 }
 

@@ -39,10 +39,10 @@ export abstract class QuorumRequest<
   readonly #timer = new Timer(this.io, () => this.#review())
   #hasEnded = false
 
-  constructor(parts: Dependencies, partition: number, quorum: number, timeoutMs: number) {
-    super(parts)
+  constructor(dependencies: Dependencies, partition: number, quorum: number, timeoutMs: number) {
+    super(dependencies)
     this.partition = partition
-    this.tally = quorumTally(quorumIn(parts.routing.ring(), partition, quorum))
+    this.tally = quorumTally(quorumIn(dependencies.routing.ring(), partition, quorum))
     this.deadlineMs = this.nowMs + timeoutMs
     this.waitUntilMs = this.nowMs + Math.min(waits.replyMs, timeoutMs)
   }
@@ -60,7 +60,7 @@ export abstract class QuorumRequest<
   end(): void {
     this.#hasEnded = true
     this.#timer.stop()
-    for (const id of this.#ids) this.parts.rpc.forget(id)
+    for (const id of this.#ids) this.dependencies.rpc.forget(id)
   }
 
   /** Answers the caller or ends the request, if the replies allow it. */
@@ -73,12 +73,12 @@ export abstract class QuorumRequest<
 
   /** Owners in either ring. */
   protected get owners(): readonly PeerId[] {
-    return ownersInBoth(this.parts.routing.rings(), this.partition)
+    return ownersInBoth(this.dependencies.routing.rings(), this.partition)
   }
 
   /** A message id whose replies go to the waiter until this request ends. */
   protected expect<Type extends Reply['type']>(waiter: Waiter<Type>): number {
-    const id = this.parts.rpc.expect(waiter)
+    const id = this.dependencies.rpc.expect(waiter)
     this.#ids.push(id)
     return id
   }
@@ -91,7 +91,7 @@ export abstract class QuorumRequest<
 
   /** Only a reply that `isServed` counts for the quorum, and for the peer's round-trip estimate. */
   protected recordReply(peer: PeerId, isServed: boolean): void {
-    const { routing, detector } = this.parts
+    const { routing, detector } = this.dependencies
     this.#late?.delete(peer)
     if (!isServed) return
     this.tally = acknowledge(this.tally, peer)
@@ -106,7 +106,7 @@ export abstract class QuorumRequest<
   }
 
   protected overdueAtMs(peer: PeerId, sentAtMs: number): number {
-    return this.parts.detector.times.dueMs(peer, sentAtMs, waits.replyMs)
+    return this.dependencies.detector.times.dueMs(peer, sentAtMs, waits.replyMs)
   }
 
   protected reviewBy(atMs: number): void {
@@ -116,7 +116,7 @@ export abstract class QuorumRequest<
 
   /** True for a peer that this one, which has just started, may still connect to. */
   protected mayStillConnect(peer: PeerId): boolean {
-    return peer !== this.parts.routing.self && this.parts.detector.isAwaited(peer)
+    return peer !== this.dependencies.routing.self && this.dependencies.detector.isAwaited(peer)
   }
 
   /**
@@ -128,7 +128,8 @@ export abstract class QuorumRequest<
     return (
       isEarly ||
       [...(this.#late ?? [])].some(
-        peer => peer === this.parts.routing.self || this.parts.detector.isConnected(peer)
+        peer =>
+          peer === this.dependencies.routing.self || this.dependencies.detector.isConnected(peer)
       ) ||
       this.owners.some(peer => this.mayStillConnect(peer))
     )
@@ -141,7 +142,7 @@ export abstract class QuorumRequest<
     const dueMs = (peer: PeerId): number => this.overdueAtMs(peer, sentMs(peer))
     const overdue = this.tally.pending.filter(peer => dueMs(peer) <= this.nowMs)
     for (const peer of overdue) {
-      this.parts.detector.missed(peer, sentMs(peer))
+      this.dependencies.detector.missed(peer, sentMs(peer))
       this.unreachable(peer)
     }
     if (overdue.length === 0) this.checkQuorum()

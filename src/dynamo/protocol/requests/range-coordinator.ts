@@ -72,13 +72,13 @@ export class RangeCoordinator extends QuorumRead<RangeCall, MessageOf<'fetched-r
   }
 
   protected outcome(quorum: QuorumOutcome): RangeOutcome {
-    const own = this.#pages.get(this.parts.routing.self)?.entries ?? []
+    const own = this.#pages.get(this.dependencies.routing.self)?.entries ?? []
     const page = pageOf([...this.#pages.values()], own, this.asked)
     const ofOwners = [...this.#pages.values()].filter(
       ({ status, hasGaps }) => status === 'ok' && !hasGaps
     )
     if (ofOwners.length > 0)
-      this.parts.orphans.told(
+      this.dependencies.orphans.told(
         this.partition,
         ofOwners.every(({ isOrphaned }) => isOrphaned)
       )
@@ -87,7 +87,7 @@ export class RangeCoordinator extends QuorumRead<RangeCall, MessageOf<'fetched-r
   }
 
   #owningGateway(): PeerId | undefined {
-    const { gate, neighbourhood, routing } = this.parts
+    const { gate, neighbourhood, routing } = this.dependencies
     if (!gate.isClient || this.owners.length < 2) return undefined
     return this.owners.find(
       owner =>

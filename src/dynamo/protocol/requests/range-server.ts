@@ -36,7 +36,7 @@ export class RangeServer extends Machine<
   }
 
   *#serve(to: PeerId, fetch: MessageOf<'fetch-range'>): Task {
-    const { routing, gaps, lineage, replica } = this.parts
+    const { routing, gaps, lineage, replica } = this.dependencies
     const { id, list, limit, isBackwards } = fetch
     const partition = partitionOfList(routing.ring(), list)
     const wasOwner = gaps.isOwner(partition)

@@ -18,7 +18,7 @@ export class ReadRepair extends Machine<{
   readonly partBytesMax: number
 }> {
   send(key: Uint8Array, partition: number, merged: StoredRecord, replies: Replies): void {
-    const { routing, partBytesMax } = this.parts
+    const { routing, partBytesMax } = this.dependencies
     // The current owners: a peer that has lost the key since it replied would refuse the repair.
     const owners = routing.ring().owners(partition)
     for (const { target, records } of readRepairs(merged, replies, owners, partBytesMax)) {

@@ -46,10 +46,10 @@ export interface ReplicaServerDependencies extends CheckedPutsDependencies, PutR
 export class ReplicaServer extends Machine<ReplicaServerDependencies> {
   /** Deduplicates forwarded puts, by sender and message id. */
   readonly #forwards = new RecentMap<string, true>(rememberedRequestsMax)
-  readonly #sequencer = new PutSequencer(this.parts)
+  readonly #sequencer = new PutSequencer(this.dependencies)
 
   fetch(from: PeerId, fetch: MessageOf<'fetch'>, isRetry = false): void {
-    const { routing, replica, gaps, admission, values } = this.parts
+    const { routing, replica, gaps, admission, values } = this.dependencies
     const { id, key, known } = fetch
     const fail = (failure: ReplicaFailure): void => this.io.send(from, refusalOf(fetch, failure))
     if (!isRetry && !replica.takesNew(from)) return fail('overloaded')
@@ -92,13 +92,13 @@ export class ReplicaServer extends Machine<ReplicaServerDependencies> {
   }
 
   replicate(from: PeerId, message: MessageOf<'replicate'>): void {
-    const { operations, hints, admission } = this.parts
+    const { operations, hints, admission } = this.dependencies
     const { id, key, hintFor } = message
     const fail = (status: ReplicaStatus): void => this.io.send(from, refusalOf(message, status))
     const record = this.#withOwnValues(message.record)
     const refusal = isWhole(record) ? this.#refusal(message) : 'failed'
     if (refusal !== undefined) return fail(refusal)
-    this.parts.writeCheck.capture?.saw(key, record)
+    this.dependencies.writeCheck.capture?.saw(key, record)
     const askedMs = this.nowMs
     const source = { peer: from, as: message.isOwn ? 'own' : 'relayed' } as const
     operations.merge(source, key, record, {
@@ -124,12 +124,12 @@ export class ReplicaServer extends Machine<ReplicaServerDependencies> {
     const reply = (answer: PutAnswer): void =>
       this.io.send(from, { type: 'put-result', id: put.id, ...answer })
     // A client may have disconnected by the time that its put leaves the reorder buffer.
-    const grants = this.parts.gate.clients.get(from)?.terms.grants
+    const grants = this.dependencies.gate.clients.get(from)?.terms.grants
     if (put.turn === undefined && put.after.length === 0)
       return this.#start(from, grants, put, reply)
     this.#sequencer.inOrder(from, put, reply, (due, answered) =>
       // This peer may have begun to doubt its copies while the put waited.
-      this.parts.routing.isClosed()
+      this.dependencies.routing.isClosed()
         ? answered({ ...nothingWritten, status: 'not-owner' })
         : this.#start(from, grants, due, answered)
     )
@@ -142,7 +142,7 @@ export class ReplicaServer extends Machine<ReplicaServerDependencies> {
     put: MessageOf<'forward-put'>,
     reply: (answer: PutAnswer) => void
   ): void {
-    const { routing, replica, rights, listSizes, checked } = this.parts
+    const { routing, replica, rights, listSizes, checked } = this.dependencies
     if (!routing.ring().isMember(routing.self))
       return reply({ ...nothingWritten, status: 'not-owner' })
     if (!replica.takesNew(from)) return reply({ ...nothingWritten, status: 'overloaded' })
@@ -162,7 +162,9 @@ export class ReplicaServer extends Machine<ReplicaServerDependencies> {
    */
   #withOwnValues(record: StoredRecord): StoredRecord {
     if (isWhole(record)) return record
-    const values = new Map([...this.parts.puts.values()].map(({ put }) => [put.request, put.value]))
+    const values = new Map(
+      [...this.dependencies.puts.values()].map(({ put }) => [put.request, put.value])
+    )
     const siblings = record.siblings.map(held =>
       isAtHand(held) ? held : { ...held, value: values.get(held.request) ?? held.value }
     )
@@ -170,7 +172,7 @@ export class ReplicaServer extends Machine<ReplicaServerDependencies> {
   }
 
   #refusal({ key, hintFor }: MessageOf<'replicate'>): ReplicaStatus | undefined {
-    const { routing } = this.parts
+    const { routing } = this.dependencies
     const ring = routing.ring()
     if (hintFor.length === 0) return ownsInEitherRing(routing, key) ? undefined : 'not-owner'
     if (

@@ -29,7 +29,7 @@ export class WatchRequests extends Machine<RequestDependencies> {
   /** From now on, the event `watched-changed` reports its changes. */
   follow(watched: Watched): void {
     if (!this.leases.has(watchName(watched)))
-      this.leases.set(watchName(watched), new Lease(this.parts, watched))
+      this.leases.set(watchName(watched), new Lease(this.dependencies, watched))
   }
 
   unfollow(watched: Watched): void {
@@ -68,21 +68,22 @@ class Lease extends Machine<RequestDependencies> {
   #version = 0
   #isRefused = false
 
-  constructor(parts: RequestDependencies, watched: Watched) {
-    super(parts)
+  constructor(dependencies: RequestDependencies, watched: Watched) {
+    super(dependencies)
     this.#watched = watched
-    this.#partition = watchedPartition(parts.routing.ring(), watched)
+    this.#partition = watchedPartition(dependencies.routing.ring(), watched)
     this.#renew()
   }
 
   /** A joining owner may not get all writes yet, so it cannot report them all. */
   get isLive(): boolean {
-    const hasAllWrites = this.#owner !== undefined && !this.parts.routing.isJoining(this.#owner)
+    const hasAllWrites =
+      this.#owner !== undefined && !this.dependencies.routing.isJoining(this.#owner)
     return (hasAllWrites && this.#version !== 0 && !this.#isRefused) || this.#isOwner
   }
 
   get owner(): PeerId | undefined {
-    return this.#isOwner ? this.parts.routing.self : this.#owner
+    return this.#isOwner ? this.dependencies.routing.self : this.#owner
   }
 
   replied(from: PeerId, { status, version, hasGaps }: MessageOf<'fetched'>): void {
@@ -113,27 +114,28 @@ class Lease extends Machine<RequestDependencies> {
 
   ringChanged(): void {
     for (const peer of this.#cutOff)
-      if (!this.parts.routing.ring().isOwner(peer, this.#partition)) this.#cutOff.delete(peer)
+      if (!this.dependencies.routing.ring().isOwner(peer, this.#partition))
+        this.#cutOff.delete(peer)
     if (
       this.#owner === undefined ||
-      !this.parts.routing.ring().isOwner(this.#owner, this.#partition)
+      !this.dependencies.routing.ring().isOwner(this.#owner, this.#partition)
     )
       this.#renew()
   }
 
   end(): void {
     this.#renewal.stop()
-    this.parts.rpc.forget(this.#id)
+    this.dependencies.rpc.forget(this.#id)
   }
 
   /** A joining owner may not get all writes yet. */
   get #isOwner(): boolean {
-    const { routing } = this.parts
+    const { routing } = this.dependencies
     return !routing.isJoining(routing.self) && routing.ring().isOwner(routing.self, this.#partition)
   }
 
   #renew(): void {
-    const { routing, rpc } = this.parts
+    const { routing, rpc } = this.dependencies
     const rank = (peer: PeerId): number =>
       2 * Number(this.#cutOff.has(peer)) + Number(routing.isJoining(peer))
     const reachable = firstReachable(

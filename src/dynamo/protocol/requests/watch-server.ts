@@ -35,7 +35,7 @@ export class WatchServer extends Machine<{ readonly routing: Routing; readonly r
   #count = 0
 
   renew(from: PeerId, fetch: MessageOf<'fetch'>): void {
-    const { routing } = this.parts
+    const { routing } = this.dependencies
     const partition = watchedPartition(routing.ring(), fetch)
     if (!routing.ring().isOwner(routing.self, partition))
       return this.io.send(from, refusalOf(fetch, 'not-owner'))
@@ -56,7 +56,7 @@ export class WatchServer extends Machine<{ readonly routing: Routing; readonly r
     for (const name of watchNamesOf(key))
       for (const watcher of this.#watchers.get(name)?.values() ?? []) {
         watcher.version = this.io.nextId()
-        if (!this.parts.rights.mayRead(watcher.from, key)) watcher.untilMs = 0
+        if (!this.dependencies.rights.mayRead(watcher.from, key)) watcher.untilMs = 0
         else if (watcher.notifications === 0) this.#notify(watcher)
       }
   }
@@ -66,14 +66,14 @@ export class WatchServer extends Machine<{ readonly routing: Routing; readonly r
    * owner that still gets the writes.
    */
   unreachable(peer: PeerId): void {
-    const ring = this.parts.routing.ring()
+    const ring = this.dependencies.routing.ring()
     for (const watchers of this.#watchers.values())
       for (const watcher of watchers.values())
         if (ring.isOwner(peer, watcher.partition) && this.#isCutOff(watcher)) this.#notify(watcher)
   }
 
   #isCutOff({ partition }: Watcher): boolean {
-    const { routing } = this.parts
+    const { routing } = this.dependencies
     return routing
       .ring()
       .owners(partition)
@@ -83,7 +83,7 @@ export class WatchServer extends Machine<{ readonly routing: Routing; readonly r
   #add(name: string, from: PeerId, partition: number): Watcher | undefined {
     if (
       this.#count >= watchersMax ||
-      (this.#leasesByPeer.get(from) ?? 0) >= this.parts.rights.leasesMax(from)
+      (this.#leasesByPeer.get(from) ?? 0) >= this.dependencies.rights.leasesMax(from)
     )
       return undefined
     const watchers = this.#watchers.get(name) ?? new Map<PeerId, Watcher>()

@@ -14,12 +14,12 @@ import type { MembershipView } from '../../core/members/membership-view.ts'
 import type { Prng } from '../../core/prng.ts'
 import type { Ring } from '../../core/ring/ring.ts'
 import type { WriteCheck } from '../../core/write-check.ts'
-import { Absence, type AbsenceParts } from '../absence/absence.ts'
+import { Absence, type AbsenceDependencies } from '../absence/absence.ts'
 import { Cutoffs, type CutoffsOptions } from '../access/cutoffs.ts'
 import { Gate } from '../access/gate.ts'
 import { Islands } from '../access/islands.ts'
 import { Revocations, type RevocationsOptions } from '../access/revocations.ts'
-import { DamagedRows, type DamagedRowsParts } from '../anti-entropy/damaged-rows.ts'
+import { DamagedRows, type DamagedRowsDependencies } from '../anti-entropy/damaged-rows.ts'
 import { Followers } from '../feed/followers.ts'
 import type { BatchOperation, ScannedRow } from '../machine/effect.ts'
 import { Io } from '../machine/io.ts'
@@ -30,7 +30,7 @@ import type { ClusterConfiguration, Greeting } from '../membership/hello.ts'
 import {
   Membership,
   type MembershipOptions,
-  type MembershipParts
+  type MembershipDependencies
 } from '../membership/membership.ts'
 import { Neighbourhood, type NeighbourhoodOptions } from '../membership/neighbourhood.ts'
 import { Recognition } from '../membership/recognition.ts'
@@ -40,7 +40,7 @@ import { ServerClocks } from '../membership/server-clocks.ts'
 import { ViewPolling } from '../membership/view-polling.ts'
 import type { StoredSums } from '../partition/partition-sums.ts'
 import type { Routing } from '../partition/routing.ts'
-import type { VisitedParts } from '../presence/visited-room.ts'
+import type { VisitedDependencies } from '../presence/visited-room.ts'
 import { Rooms } from '../presence/rooms.ts'
 import { Equivocations } from '../replica/equivocations.ts'
 import { forgeryIn } from '../replica/forged-messages.ts'
@@ -128,16 +128,16 @@ export type OwnerMessage = MessageOf<
 >
 
 /** The machines that run in both roles. Each names what it uses of a member. */
-type CommonParts = AbsenceParts &
-  DamagedRowsParts &
-  VisitedParts &
-  MembershipParts &
+type CommonDependencies = AbsenceDependencies &
+  DamagedRowsDependencies &
+  VisitedDependencies &
+  MembershipDependencies &
   PutRequestDependencies &
   ReadDependencies
 
 export abstract class CommonPeer implements Routing {
   /** The machines that only a member has. */
-  abstract readonly member: CommonParts['member']
+  abstract readonly member: CommonDependencies['member']
   readonly self: PeerId
   readonly routing: Routing = this
   readonly io: Io

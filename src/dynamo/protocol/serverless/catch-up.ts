@@ -48,7 +48,7 @@ export class CatchUp extends Machine<{ readonly routing: Routing }> {
   }
 
   given(from: PeerId, { rings }: MessageOf<'transfer-done'>): void {
-    const { routing } = this.parts
+    const { routing } = this.dependencies
     const queriedAtMs = this.#pending.get(from)
     if (rings !== digestOfBoth(routing.rings()) || queriedAtMs === undefined) return
     this.#pending.delete(from)
@@ -59,7 +59,7 @@ export class CatchUp extends Machine<{ readonly routing: Routing }> {
   }
 
   #query(): void {
-    const { routing } = this.parts
+    const { routing } = this.dependencies
     const rings = digestOfBoth(routing.rings())
     for (const peer of this.#pending.keys()) {
       if (routing.isReachable(peer))

@@ -23,7 +23,7 @@ import { isServerless } from './orphans.ts'
 const lineageRow = rowCodec('the unreceived partitions', { partitions: partitionSet(1) })
 const noPartitions: ReadonlySet<number> = new Set()
 
-export interface LineageParts {
+export interface LineageDependencies {
   readonly io: Io
   readonly routing: Routing
   readonly meetsAtRelays: boolean
@@ -31,26 +31,26 @@ export interface LineageParts {
   readonly transfer: { mayOwe(partition: number): boolean }
 }
 
-export class Lineage extends Machine<LineageParts> {
+export class Lineage extends Machine<LineageDependencies> {
   /** Also has the partitions that this peer has handed over and dropped. */
   #unreceived: ReadonlySet<number>
-  #before = this.parts.routing.rings()
-  readonly #isNewcomer = this.parts.membership.view.size <= 1
+  #before = this.dependencies.routing.rings()
+  readonly #isNewcomer = this.dependencies.membership.view.size <= 1
 
   /** `row` is from {@link unreceivedKey}. */
-  constructor(parts: LineageParts, row: Uint8Array | undefined) {
-    super(parts)
+  constructor(dependencies: LineageDependencies, row: Uint8Array | undefined) {
+    super(dependencies)
     this.#unreceived = lineageRow.decode(row)?.partitions ?? noPartitions
   }
 
   /** What a `transfer-done` of this peer says. */
   get unreceived(): ReadonlySet<number> {
-    return isServerless(this.parts) ? this.#unreceived : noPartitions
+    return isServerless(this.dependencies) ? this.#unreceived : noPartitions
   }
 
   /** True while this peer owns a partition that it has not received. */
   get isLacking(): boolean {
-    const { routing } = this.parts
+    const { routing } = this.dependencies
     const { unreceived } = this
     return (
       unreceived.size > 0 &&
@@ -62,15 +62,15 @@ export class Lineage extends Machine<LineageParts> {
   }
 
   isOrphaned(partition: number): boolean {
-    return this.#unreceived.has(partition) && isServerless(this.parts)
+    return this.#unreceived.has(partition) && isServerless(this.dependencies)
   }
 
   /** Call it before the transfer hears of the change, and begins a new pass. */
   ringChanged(): void {
-    const { routing, membership, transfer } = this.parts
+    const { routing, membership, transfer } = this.dependencies
     const before = this.#before
     this.#before = routing.rings()
-    if (!isServerless(this.parts)) return this.#set([])
+    if (!isServerless(this.dependencies)) return this.#set([])
     // The first owners of a ring have nobody to receive anything from.
     const predecessors = membership.view.all().filter(member => this.#mayHaveOwned(member))
     if (predecessors.length === 0) return
@@ -83,7 +83,7 @@ export class Lineage extends Machine<LineageParts> {
 
   /** A member has given this peer all its copies of the partitions that this peer owns. */
   given({ rings, unreceived }: MessageOf<'transfer-done'>): void {
-    const { routing } = this.parts
+    const { routing } = this.dependencies
     if (rings !== digestOfBoth(routing.rings())) return
     this.#set(
       [...this.#unreceived].filter(
@@ -101,7 +101,7 @@ export class Lineage extends Machine<LineageParts> {
 
   /** The record of an eviction does not say what weight the member had. */
   #mayHaveOwned({ peerId, status, weight }: MemberRecord): boolean {
-    if (peerId === this.parts.routing.self) return false
+    if (peerId === this.dependencies.routing.self) return false
     return status === 'evicted' || (weight > 0 && (status === 'up' || status === 'leaving'))
   }
 
@@ -111,7 +111,7 @@ export class Lineage extends Machine<LineageParts> {
    * members still hold everything. Otherwise two founders would each wait for the other.
    */
   #hasFoundOlderRing(predecessors: readonly MemberRecord[]): boolean {
-    const { routing, membership } = this.parts
+    const { routing, membership } = this.dependencies
     if (!this.#isNewcomer || membership.knowsMembers) return false
     return (
       routing.isJoining(routing.self) ||

@@ -19,11 +19,11 @@ export function isServerless({ routing, membership, meetsAtRelays }: OrphansDepe
 }
 
 /** True if evicted tabs may have taken the last replicas of a write with them. */
-export function mayHaveOrphans(parts: OrphansDependencies): boolean {
-  const { view } = parts.membership
+export function mayHaveOrphans(dependencies: OrphansDependencies): boolean {
+  const { view } = dependencies.membership
   return (
     view.goneCount > 0 &&
-    isServerless(parts) &&
+    isServerless(dependencies) &&
     view.all().some(({ status }) => status === 'evicted')
   )
 }

@@ -16,7 +16,7 @@ import { spawn } from '../machine/task.ts'
 import type { Routing } from '../partition/routing.ts'
 import type { Membership } from '../membership/membership.ts'
 
-export interface UnsharedParts {
+export interface UnsharedDependencies {
   readonly io: Io
   readonly routing: Routing
   readonly membership: Pick<Membership, 'view'>
@@ -40,14 +40,14 @@ class Backlog {
   }
 }
 
-export class UnsharedWrites extends Machine<UnsharedParts> {
+export class UnsharedWrites extends Machine<UnsharedDependencies> {
   readonly #ofMembers: Backlog
   readonly #ofServers: Backlog
   #hasWritten: boolean
 
   /** `row` is from {@link unsharedKey}: a byte for each bit. An empty row was damaged. */
-  constructor(parts: UnsharedParts, row: Uint8Array | undefined) {
-    super(parts)
+  constructor(dependencies: UnsharedDependencies, row: Uint8Array | undefined) {
+    super(dependencies)
     this.#hasWritten = row !== undefined
     this.#ofMembers = new Backlog(row !== undefined && row[0] !== 0)
     this.#ofServers = new Backlog(row !== undefined && row[1] !== 0)
@@ -68,7 +68,7 @@ export class UnsharedWrites extends Machine<UnsharedParts> {
 
   /** This peer stores a put of its own, or an imported copy. Returns the rows for that batch. */
   began(id: number): readonly BatchOperation[] {
-    if (!isFullyReplicated(this.parts.routing.ring())) return none
+    if (!isFullyReplicated(this.dependencies.routing.ring())) return none
     this.#hasWritten = true
     for (const backlog of this.#both) backlog.open.add(id)
     return [this.row()]
@@ -86,7 +86,7 @@ export class UnsharedWrites extends Machine<UnsharedParts> {
 
   /** A member that leaves deletes its copies, and may have been the only other one with a write. */
   membersChanged(peers: readonly PeerId[]): void {
-    const { routing, membership } = this.parts
+    const { routing, membership } = this.dependencies
     const isLeaving = (peer: PeerId): boolean => {
       const status = membership.view.get(peer)?.status
       return peer !== routing.self && (status === 'leaving' || status === 'left')
@@ -112,7 +112,7 @@ export class UnsharedWrites extends Machine<UnsharedParts> {
       .map(backlog => ({ backlog, missed: backlog.missed }))
     return () => {
       // A peer that owns nothing lacks nothing.
-      if (!this.parts.routing.ring().isMember(peer)) return
+      if (!this.dependencies.routing.ring().isMember(peer)) return
       for (const { backlog, missed } of covered)
         backlog.verified = Math.max(backlog.verified, missed)
       this.#storeIfClean(covered.map(({ backlog }) => backlog))
@@ -124,7 +124,7 @@ export class UnsharedWrites extends Machine<UnsharedParts> {
   }
 
   #backlogsOf(peer: PeerId): readonly Backlog[] {
-    return this.parts.routing.isDurable(peer) ? this.#both : [this.#ofMembers]
+    return this.dependencies.routing.isDurable(peer) ? this.#both : [this.#ofMembers]
   }
 
   /** If this write fails, the next run says "not shared" until it meets a member. */

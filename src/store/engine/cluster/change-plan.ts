@@ -25,7 +25,7 @@ interface Planner extends Pick<RingPeer, 'self' | 'ring'> {
   rings(): { readonly serving: Ring }
 }
 
-export interface PlanDeps {
+export interface PlanDependencies {
   readonly ringPeer: Planner
   readonly cluster: string
   /** Bytes that this peer stores. */
@@ -45,8 +45,8 @@ interface CheckedRingChange {
  * @throws `ERR_OPTIONS` for an empty or contradictory change; `ERR_MEMBER_UNKNOWN`,
  * `ERR_MEMBER_AMBIGUOUS`
  */
-export function planChange(deps: PlanDeps, change: unknown): ChangePlan {
-  const { ringPeer, cluster } = deps
+export function planChange(dependencies: PlanDependencies, change: unknown): ChangePlan {
+  const { ringPeer, cluster } = dependencies
   const { join, leave, evict } = checkChange(ringPeer, change)
   const before = ringPeer.ring()
   const goes = new Set([...leave, ...evict])
@@ -62,7 +62,7 @@ export function planChange(deps: PlanDeps, change: unknown): ChangePlan {
     joining: join.map(({ peerId }) => peerId),
     leaving: leave,
     evicted: evict,
-    size: sizeOf(deps, planned),
+    size: sizeOf(dependencies, planned),
     warnings: warningsOf(planned)
   }
 }
@@ -133,7 +133,10 @@ function newMember(newcomer: unknown, index: number): RingMember {
  * Estimates the data that moves. For partitions that this peer does not own, it uses the mean of
  * its own.
  */
-function sizeOf({ ringPeer, bytes }: PlanDeps, { moves }: RingChange): MoveSize | undefined {
+function sizeOf(
+  { ringPeer, bytes }: PlanDependencies,
+  { moves }: RingChange
+): MoveSize | undefined {
   const ring = ringPeer.ring()
   const owned = ring.partitionsOf(ringPeer.self)
   const counts = ringPeer.member?.index

@@ -16,7 +16,7 @@ import type { HintInfo, KeyInfo, PeerStatus } from '../../api/status.ts'
 import type { Describer } from '../driver/reporter.ts'
 import type { Run } from '../driver/run.ts'
 import { textOf } from '../../support/text.ts'
-import type { PlanDeps } from './change-plan.ts'
+import type { PlanDependencies } from './change-plan.ts'
 import { joinFailures, links } from './links.ts'
 import { memberInfo, memberOf, misconductOf, peerState } from './peer-view.ts'
 import { ringInfo } from './ring-view.ts'
@@ -115,7 +115,7 @@ export function metricsOf({ metrics, ringPeer }: Run): Readonly<Record<string, n
   return metrics.snapshot()
 }
 
-export function plannerOf({ ringPeer, options, storage }: Run): PlanDeps {
+export function plannerOf({ ringPeer, options, storage }: Run): PlanDependencies {
   return { ringPeer, cluster: options.cluster, bytes: storage.status().bytes }
 }
 

@@ -26,7 +26,7 @@ import type { Inspection, NetworkSettings, Platform } from '../runtime/platform.
 import { utf8 } from '../../support/text.ts'
 import { ownTicket, type StorageState } from '../disk/storage-state.ts'
 import { ForwardingNetwork } from './forwarding/forwarding-network.ts'
-import type { ForwardingDeps, ForwardingRole } from './forwarding/common.ts'
+import type { ForwardingDependencies, ForwardingRole } from './forwarding/common.ts'
 import { freshIceServers } from './fresh-ice-servers.ts'
 import type { Run } from './run.ts'
 import { entryPeersOf, meetsAtRelays } from './connectivity.ts'
@@ -152,7 +152,7 @@ export function createNetwork(
     ringPeer
   }: Pick<Run, 'platform' | 'options' | 'metrics' | 'ringPeer'>,
   { seed, join, clusterKeys }: Pick<NetworkSettings, 'seed' | 'join' | 'clusterKeys'>,
-  roleOf: (deps: ForwardingDeps) => ForwardingRole
+  roleOf: (dependencies: ForwardingDependencies) => ForwardingRole
 ): ForwardingNetwork {
   const network = platform.network({
     seed,

@@ -78,7 +78,7 @@ class Waiting implements QueuedCall {
   }
 }
 
-export interface CallsDeps {
+export interface CallsDependencies {
   readonly clock: Clock
   readonly metrics: Metrics
   /** @default `requestsInFlightMax` */
@@ -94,7 +94,7 @@ export class Calls {
   steps = 0
   readonly #waiting = new InFlightMap<number, Waiting>()
   readonly #idle: (() => void)[] = []
-  readonly #deps: CallsDeps
+  readonly #dependencies: CallsDependencies
   readonly #queue: CallQueue
   readonly #inFlightMax: number
   #operations = 0
@@ -104,10 +104,10 @@ export class Calls {
     | { readonly reason: string; readonly atMs: number; readonly error: StoreError }
     | undefined
 
-  constructor(deps: CallsDeps) {
-    this.#deps = deps
-    this.#inFlightMax = deps.inFlightMax ?? requestsInFlightMax
-    this.#queue = new CallQueue(deps.clock)
+  constructor(dependencies: CallsDependencies) {
+    this.#dependencies = dependencies
+    this.#inFlightMax = dependencies.inFlightMax ?? requestsInFlightMax
+    this.#queue = new CallQueue(dependencies.clock)
   }
 
   /** Caller operations in progress. Each makes a sequence of calls and may wait between them. */
@@ -207,7 +207,7 @@ export class Calls {
   }
 
   #recordProgress(): void {
-    if (this.#idle.length > 0) this.progressMs = this.#deps.clock.monotonicMs()
+    if (this.#idle.length > 0) this.progressMs = this.#dependencies.clock.monotonicMs()
   }
 
   #listen(call: number, signal: AbortSignal | undefined): (() => void) | undefined {
@@ -222,7 +222,7 @@ export class Calls {
     if (waiting === undefined) return
     const error = aborted(writeOf(waiting), signal)
     this.#take(call)
-    this.#deps.abandon(call)
+    this.#dependencies.abandon(call)
     waiting.reject(error)
   }
 
@@ -240,8 +240,8 @@ export class Calls {
    * refusal.
    */
   #overloaded(reason: string): StoreError {
-    this.#deps.metrics.count('request.overloaded')
-    const nowMs = this.#deps.clock.monotonicMs()
+    this.#dependencies.metrics.count('request.overloaded')
+    const nowMs = this.#dependencies.clock.monotonicMs()
     if (this.#refusal?.reason === reason && nowMs - this.#refusal.atMs < sharedMs)
       return this.#refusal.error
     const error = new StoreError(

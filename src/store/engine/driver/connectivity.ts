@@ -45,7 +45,7 @@ const wakeEvents = [
   'join:refused'
 ] as const
 
-interface ConnectivityDeps {
+interface ConnectivityDependencies {
   readonly ringPeer: RingPeer
   readonly network: JoiningNetwork
   readonly events: PeerEventEmitter
@@ -70,7 +70,7 @@ export class Connectivity {
   onRestore: ((restore: Restore) => void) | undefined
   /** The outbox sets this. */
   hasUnsentWork: () => boolean = () => false
-  readonly #deps: ConnectivityDeps
+  readonly #dependencies: ConnectivityDependencies
   /** Requests that wait while the peer is `connecting`. */
   readonly #waiting = new Set<() => void>()
   readonly #refusing = new Set<PeerId | undefined>()
@@ -90,15 +90,15 @@ export class Connectivity {
   #isStopped = false
 
   /** `added` has the addresses that `join()` gave to earlier runs of this peer. */
-  constructor(deps: ConnectivityDeps, added: readonly string[]) {
-    this.#deps = deps
+  constructor(dependencies: ConnectivityDependencies, added: readonly string[]) {
+    this.#dependencies = dependencies
     this.#added = added
     this.#beginConnecting()
   }
 
   get state(): ConnectivityState {
     if (this.isOnline) return 'online'
-    if (!this.#isCut && this.#deps.clock.monotonicMs() < this.#connectingUntilMs)
+    if (!this.#isCut && this.#dependencies.clock.monotonicMs() < this.#connectingUntilMs)
       return 'connecting'
     return this.#refusal === undefined ? 'offline' : 'refused'
   }
@@ -118,7 +118,7 @@ export class Connectivity {
    * expects no other or is a full replica.
    */
   get isReaching(): boolean {
-    const { ringPeer } = this.#deps
+    const { ringPeer } = this.#dependencies
     const hasMetNobody = ringPeer.status === 'joining' && ringPeer.view.size <= 1
     const isAlone = (): boolean =>
       !ringPeer.gate.isClient &&
@@ -139,7 +139,7 @@ export class Connectivity {
    */
   get isOffline(): boolean {
     if (this.isReaching) return false
-    const { clock, network, ringPeer } = this.#deps
+    const { clock, network, ringPeer } = this.#dependencies
     if (this.#isCut || network.obstacle?.(ringPeer.self)?.reason === 'offline') return true
     const isDialling =
       clock.monotonicMs() < this.#diallingUntilMs &&
@@ -153,7 +153,7 @@ export class Connectivity {
    * one, does not change that.
    */
   get isIsolated(): boolean {
-    const { ringPeer } = this.#deps
+    const { ringPeer } = this.#dependencies
     const others = ringPeer.view
       .all()
       .filter(({ peerId, status }) => peerId !== ringPeer.self && !isGone(status))
@@ -165,7 +165,7 @@ export class Connectivity {
 
   /** `entry` is the id of a peer to join by, or its URL. */
   #isExpected(entry: string): boolean {
-    const { ringPeer } = this.#deps
+    const { ringPeer } = this.#dependencies
     // Servers often share one list of addresses, so a peer may find its own there.
     if (entry === ringPeer.self) return false
     if (!ringPeer.ring().isMember(ringPeer.self)) return true
@@ -185,7 +185,7 @@ export class Connectivity {
 
   /** The addresses to join by: those of the option `join`, and those given to `join()`. */
   get addresses(): readonly string[] {
-    return [...new Set([...this.#deps.options.join, ...this.#added])]
+    return [...new Set([...this.#dependencies.options.join, ...this.#added])]
   }
 
   /** The latest addresses given to `join()`. */
@@ -195,7 +195,7 @@ export class Connectivity {
 
   join(addresses: readonly string[]): void {
     this.#added = [...new Set([...this.#added, ...addresses])].slice(-joinAddressesMax)
-    this.#deps.network.join(addresses)
+    this.#dependencies.network.join(addresses)
     this.redialling()
   }
 
@@ -217,7 +217,7 @@ export class Connectivity {
 
   /** There are new addresses, or the network was cut or restored. */
   redialling(): void {
-    const { clock, options } = this.#deps
+    const { clock, options } = this.#dependencies
     if (!options.durable && !this.isReaching)
       this.#diallingUntilMs = clock.monotonicMs() + Math.min(diallingMs.longest, options.timeoutMs)
     this.changed()
@@ -261,7 +261,7 @@ export class Connectivity {
   }
 
   #beginConnecting(): void {
-    const { clock, options } = this.#deps
+    const { clock, options } = this.#dependencies
     if (!this.isOnline)
       this.#connectingUntilMs =
         clock.monotonicMs() + firstWaitMs[options.durable ? 'server' : 'device']
@@ -272,7 +272,7 @@ export class Connectivity {
     if (this.isOnline && this.isReaching) this.#diallingUntilMs = 0
     this.#cancelPoll?.()
     this.#cancelPoll = undefined
-    const { clock, options } = this.#deps
+    const { clock, options } = this.#dependencies
     // The network does not report failed dials, so an undecided device polls them.
     if (!this.#isStopped && !options.durable && !this.isReaching && !this.isOffline)
       this.#cancelPoll = clock.schedule(diallingMs.poll, () => this.#notify())
@@ -281,7 +281,7 @@ export class Connectivity {
 
   /** True if some address or durable member has not failed to answer yet. */
   #hasUnfailedTarget(): boolean {
-    const { network, ringPeer } = this.#deps
+    const { network, ringPeer } = this.#dependencies
     const servers = ringPeer.view
       .all()
       .filter(
@@ -302,14 +302,14 @@ export class Connectivity {
     this.#refusing.clear()
     this.#refusal = undefined
     // The connection may have closed again already.
-    if (this.#deps.network.connections().length === 0) return
+    if (this.#dependencies.network.connections().length === 0) return
     this.#connectingUntilMs = Infinity
     for (const resume of this.#waiting) resume()
     this.changed()
   }
 
   disconnected(): void {
-    const { clock, network } = this.#deps
+    const { clock, network } = this.#dependencies
     if (network.connections().length === 0)
       this.#connectingUntilMs = clock.monotonicMs() + waits.replyMs
     this.changed()
@@ -320,20 +320,20 @@ export class Connectivity {
    * refusal.
    */
   refused(peer: PeerId | undefined, refusal: Refusal): boolean {
-    const { options, ringPeer } = this.#deps
+    const { options, ringPeer } = this.#dependencies
     const persistent = joinRefusalOf(options, peer, refusal, ringPeer.membership.record?.ticket)
     if (persistent === undefined) return false
     this.#refusal = persistent
     this.#refusing.add(peer)
     if (!this.#isStarting) this.#warn()
-    this.#deps.events.emit('join:refused', persistent)
+    this.#dependencies.events.emit('join:refused', persistent)
     return true
   }
 
   /** Resolves when the peer is no longer `connecting`. */
   async decided(): Promise<void> {
     if (this.state !== 'connecting') return
-    const { clock } = this.#deps
+    const { clock } = this.#dependencies
     let resume = (): void => undefined
     await within(clock, this.#connectingUntilMs - clock.monotonicMs(), done =>
       this.#waiting.add((resume = done))
@@ -347,7 +347,7 @@ export class Connectivity {
    * for copies of its own.
    */
   async firstReadable(): Promise<void> {
-    const { ringPeer, options } = this.#deps
+    const { ringPeer, options } = this.#dependencies
     await this.#until(
       () =>
         (this.isOnline || (ringPeer.member?.index.keys ?? 0) > 0) && canRead(ringPeer, options.r),
@@ -360,7 +360,7 @@ export class Connectivity {
    * have given it their copies, or after its `timeoutMs`. Its first read would otherwise be empty.
    */
   async firstCaughtUp(onStepped: Set<() => void>): Promise<void> {
-    const { options, clock } = this.#deps
+    const { options, clock } = this.#dependencies
     const untilMs = clock.monotonicMs() + options.timeoutMs
     const isOver = (): boolean =>
       this.#isStopped || this.#isRefusedByAll() || clock.monotonicMs() >= untilMs
@@ -374,7 +374,7 @@ export class Connectivity {
   }
 
   #mayGetCopies(): boolean {
-    const { ringPeer, network } = this.#deps
+    const { ringPeer, network } = this.#dependencies
     const catchUp = ringPeer.member?.catchUp
     // The first member to answer may be a newcomer too, who has nothing yet.
     if (catchUp?.isUnderWay === true || network.mayBeIntroduced?.() === true) return true
@@ -391,13 +391,13 @@ export class Connectivity {
    */
   async firstMet(): Promise<void> {
     await this.#until(
-      () => this.isOnline && this.#deps.ringPeer.membership.knowsMembers,
+      () => this.isOnline && this.#dependencies.ringPeer.membership.knowsMembers,
       waits.replyMs
     )
   }
 
   async #until(isReady: () => boolean, timeoutMs: number): Promise<void> {
-    const { clock, events } = this.#deps
+    const { clock, events } = this.#dependencies
     const isDecided = (): boolean => this.#isRefusedByAll() || isReady()
     if (isDecided()) return
     const over = new AbortController()
@@ -414,7 +414,7 @@ export class Connectivity {
 
   #warn(): void {
     if (this.refusal !== undefined)
-      this.#deps.options.logger.warn('this peer is not let in', { ...this.refusal })
+      this.#dependencies.options.logger.warn('this peer is not let in', { ...this.refusal })
   }
 }
 

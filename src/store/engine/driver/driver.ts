@@ -40,7 +40,7 @@ import { intactRows, valuesAfter } from '../disk/intact-rows.ts'
 import type { Inspection, JoiningNetwork } from '../runtime/platform.ts'
 import { reasonOf } from '../../support/text.ts'
 
-export interface DriverDeps {
+export interface DriverDependencies {
   readonly peer: RingPeer
   readonly storage: Storage
   readonly network: JoiningNetwork
@@ -79,7 +79,7 @@ export class Driver {
   readonly writes = { begun: 0, ended: 0 }
   /** Are called after each batch of steps, when anything in the peer may have changed. */
   readonly onStepped: Set<() => void> = new Set()
-  readonly #deps: DriverDeps
+  readonly #dependencies: DriverDependencies
   /** Steps that follow from the last one, in order. */
   #queued: Step<unknown>[] = []
   readonly #idle: (() => void)[] = []
@@ -93,8 +93,8 @@ export class Driver {
   #wakeAtMs = Number.POSITIVE_INFINITY
   #cancelWake: () => void = () => undefined
 
-  constructor(deps: DriverDeps) {
-    this.#deps = deps
+  constructor(dependencies: DriverDependencies) {
+    this.#dependencies = dependencies
   }
 
   /** True once an invariant was found broken. */
@@ -141,15 +141,15 @@ export class Driver {
    * them. Throws if they are malformed.
    */
   frame(from: PeerId, frame: Uint8Array): void {
-    const read = this.#deps.inspection?.readMessage ?? readMessage
+    const read = this.#dependencies.inspection?.readMessage ?? readMessage
     const message = read(pooledCopy(frame))
-    this.step(() => this.#deps.peer.receive(from, message))
+    this.step(() => this.#dependencies.peer.receive(from, message))
   }
 
   /** Takes the error of any storage call, also of one that was made outside the protocol. */
   checkGone(error: unknown): void {
     if (!this.#stopped && isStoreError(error) && goneCodes.has(error.code))
-      this.#deps.storageGone(error)
+      this.#dependencies.storageGone(error)
   }
 
   /**
@@ -159,7 +159,7 @@ export class Driver {
     if (this.#isBroken) return
     this.#isBroken = true
     void this.stop()
-    this.#deps.broke(error)
+    this.#dependencies.broke(error)
     this.#report(error)
   }
 
@@ -171,12 +171,12 @@ export class Driver {
   }
 
   #now(): Instant {
-    return { ms: this.#deps.clock.monotonicMs(), wallMs: this.#deps.clock.wallMs() }
+    return { ms: this.#dependencies.clock.monotonicMs(), wallMs: this.#dependencies.clock.wallMs() }
   }
 
   #take<Answer>(step: Step<Answer>): Answer | undefined {
     if (this.#isBroken) return undefined
-    const effects = this.#deps.peer.io.begin(this.#now())
+    const effects = this.#dependencies.peer.io.begin(this.#now())
     let answer: Answer | undefined
     try {
       answer = step()
@@ -197,12 +197,12 @@ export class Driver {
   }
 
   #performOrThrow(effect: Effect): void {
-    if (this.#deps.inspection?.performs(effect) === false) return
+    if (this.#dependencies.inspection?.performs(effect) === false) return
     switch (effect.kind) {
       case 'send':
         return this.#send(effect)
       case 'broadcast':
-        return this.#deps.network.publish(effect.bytes)
+        return this.#dependencies.network.publish(effect.bytes)
       case 'read':
         return this.#read(effect)
       case 'scan':
@@ -212,18 +212,18 @@ export class Driver {
       case 'keep':
         return this.#keep(effect)
       case 'settle':
-        return this.#deps.settle(effect.call, effect.outcome)
+        return this.#dependencies.settle(effect.call, effect.outcome)
       case 'disconnect':
-        return this.#deps.network.disconnect(effect.peer)
+        return this.#dependencies.network.disconnect(effect.peer)
       case 'want':
-        return this.#deps.network.want(effect.peers)
+        return this.#dependencies.network.want(effect.peers)
       case 'report':
-        return this.#deps.report(effect.event)
+        return this.#dependencies.report(effect.event)
     }
   }
 
   #send({ to, lane, message }: Extract<Effect, { kind: 'send' }>): void {
-    const { peer, network, metrics } = this.#deps
+    const { peer, network, metrics } = this.#dependencies
     peer.member?.inspector?.traffic?.sent(message)
     if (to === peer.self) {
       this.#queued.push(() => peer.receive(to, message))
@@ -256,7 +256,7 @@ export class Driver {
     try {
       const values = await valuesAfter(
         failure,
-        this.#deps.storage,
+        this.#dependencies.storage,
         keys,
         key => void damaged.push(key)
       )
@@ -291,7 +291,7 @@ export class Driver {
       }
       let bytes = 0
       for await (const row of intactRows(
-        this.#deps.storage,
+        this.#dependencies.storage,
         range,
         key => void damaged.push(key)
       )) {
@@ -307,13 +307,13 @@ export class Driver {
 
   #write({ batch, then = none, done, fail }: Extract<Effect, { kind: 'write' }>): void {
     const written = (): void => {
-      for (const effect of then) this.#deps.peer.io.emit(effect)
+      for (const effect of then) this.#dependencies.peer.io.emit(effect)
       done?.()
-      this.#deps.peer.member?.written()
+      this.#dependencies.peer.member?.written()
     }
     this.writes.begun += 1
     this.#callStorage(
-      storage => storage.write(this.#deps.withReserve(batch)),
+      storage => storage.write(this.#dependencies.withReserve(batch)),
       () => this.#writeEnded(written),
       error => this.#writeEnded(this.#failure(error, fail))
     )
@@ -322,7 +322,7 @@ export class Driver {
   #keep(drop: Extract<Effect, { kind: 'keep' }>): void {
     const kept = (): void => this.#answered(none, drop.done)
     this.#callStorage(
-      () => this.#deps.keep(drop),
+      () => this.#dependencies.keep(drop),
       kept,
       error => {
         this.#threw(error)
@@ -345,7 +345,7 @@ export class Driver {
   ): void {
     this.#storageCalls += 1
     try {
-      call(this.#deps.storage).then(succeed, fail)
+      call(this.#dependencies.storage).then(succeed, fail)
     } catch (error) {
       fail(error)
     }
@@ -358,7 +358,7 @@ export class Driver {
       for (const resolve of this.#idle.splice(0)) resolve()
     if (damaged.length === 0) return this.step(step)
     this.step(() => {
-      this.#deps.peer.damaged.found(damaged)
+      this.#dependencies.peer.damaged.found(damaged)
       step()
     })
   }
@@ -366,10 +366,10 @@ export class Driver {
   /** Records an error of the storage, and returns the step that tells the peer. */
   #failure(error: unknown, fail: Then<StorageFailure> | undefined): Step<void> {
     const code = isStoreError(error) ? error.code : 'ERR_IO'
-    this.#deps.metrics.count(`storage.failed.${code}`)
+    this.#dependencies.metrics.count(`storage.failed.${code}`)
     this.checkGone(error)
     return () => {
-      this.#deps.peer.io.report({
+      this.#dependencies.peer.io.report({
         type: 'storage-failed',
         code: code === 'ERR_QUOTA' ? code : 'ERR_IO'
       })
@@ -387,7 +387,7 @@ export class Driver {
   async #schedule(): Promise<void> {
     this.#isScheduling = true
     await Promise.resolve()
-    const { peer, clock } = this.#deps
+    const { peer, clock } = this.#dependencies
     if (this.#hasWritten && peer.io.deadline() <= peer.io.now.ms) this.step(() => peer.wake())
     this.#hasWritten = false
     this.#isScheduling = false
@@ -408,8 +408,8 @@ export class Driver {
   }
 
   #report(error: unknown): void {
-    this.#deps.metrics.count('internal.errors')
-    this.#deps.threw(internalError(error))
+    this.#dependencies.metrics.count('internal.errors')
+    this.#dependencies.threw(internalError(error))
   }
 }
 

@@ -31,13 +31,13 @@ const expiryMs = {
   jump: 60_000
 } as const
 
-type ExpiryDeps = Pick<
+type ExpiryDependencies = Pick<
   Run,
   'ringPeer' | 'protocol' | 'driver' | 'calls' | 'clock' | 'storage' | 'options' | 'random'
 >
 
 export class Expiry {
-  readonly #deps: ExpiryDeps
+  readonly #dependencies: ExpiryDependencies
   readonly #startedWallMs: number
   /** The trusted wall time less the monotonic time. */
   #offsetMs: number
@@ -48,15 +48,15 @@ export class Expiry {
   #state: 'idle' | 'sweeping' | 'stopped' = 'idle'
   #cancel: () => void = () => undefined
 
-  constructor(deps: ExpiryDeps) {
-    this.#deps = deps
-    this.#startedWallMs = deps.clock.wallMs()
-    this.#offsetMs = deps.clock.wallMs() - deps.clock.monotonicMs()
+  constructor(dependencies: ExpiryDependencies) {
+    this.#dependencies = dependencies
+    this.#startedWallMs = dependencies.clock.wallMs()
+    this.#offsetMs = dependencies.clock.wallMs() - dependencies.clock.monotonicMs()
   }
 
   /** Looks for the values of earlier runs, once the other owners have had time to connect. */
   resume(): void {
-    this.#wakeAt(this.#nowMs() + (this.#deps.ringPeer.view.size > 1 ? expiryMs.retry : 0))
+    this.#wakeAt(this.#nowMs() + (this.#dependencies.ringPeer.view.size > 1 ? expiryMs.retry : 0))
   }
 
   stored(record: StoredRecord): void {
@@ -71,7 +71,7 @@ export class Expiry {
 
   /** A delete cannot be undone, so a clock that jumps ahead gets some time to be corrected. */
   #nowMs(): number {
-    const { clock } = this.#deps
+    const { clock } = this.#dependencies
     const ms = clock.monotonicMs()
     const offsetMs = clock.wallMs() - ms
     this.#jumpedAtMs ??= ms
@@ -90,7 +90,7 @@ export class Expiry {
       Math.max(this.#dueMs - this.#nowMs(), expiryMs.sleepMin),
       expiryMs.sleepMax
     )
-    this.#cancel = this.#deps.clock.schedule(delayMs, () => void this.#run())
+    this.#cancel = this.#dependencies.clock.schedule(delayMs, () => void this.#run())
   }
 
   async #run(): Promise<void> {
@@ -106,7 +106,7 @@ export class Expiry {
    * retried.
    */
   async #sweep(): Promise<number> {
-    const { storage, protocol, driver, ringPeer } = this.#deps
+    const { storage, protocol, driver, ringPeer } = this.#dependencies
     const batch: Promise<void>[] = []
     let nextMs = Infinity
     for await (const row of intactRows(storage, { prefix: prefixes.expiry }, key =>
@@ -137,13 +137,13 @@ export class Expiry {
   }
 
   #agreedMs(): number {
-    const { clock, ringPeer } = this.#deps
+    const { clock, ringPeer } = this.#dependencies
     return ringPeer.clocks.agreedMs({ ms: clock.monotonicMs(), wallMs: clock.wallMs() })
   }
 
   /** A tab's clock decides only where no owner is durable. */
   #decides(key: Uint8Array): boolean {
-    const { ringPeer } = this.#deps
+    const { ringPeer } = this.#dependencies
     const owners = ownersOf(ringPeer, key)
     const servers = owners.filter(owner => ringPeer.isDurable(owner))
     const first = (servers.length > 0 ? servers : owners).find(
@@ -153,7 +153,7 @@ export class Expiry {
   }
 
   async #expire(key: Uint8Array, atMs: number, rowName: Uint8Array): Promise<void> {
-    const { storage, calls, protocol, random, options } = this.#deps
+    const { storage, calls, protocol, random, options } = this.#dependencies
     const [row] = await storage.read([rowKey(key)])
     const record = row && decodeRow(row).record
     if (record === undefined || recordExpiryMs(record) !== atMs)
@@ -186,7 +186,7 @@ export class Expiry {
 
   /** An index row outlives a record that was damaged. */
   #dropIfStale(key: Uint8Array, atMs: number, rowName: Uint8Array): void {
-    const { driver, ringPeer } = this.#deps
+    const { driver, ringPeer } = this.#dependencies
     driver.step(() =>
       ringPeer.member?.replica.change(key, {
         from: undefined,

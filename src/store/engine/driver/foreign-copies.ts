@@ -32,14 +32,16 @@ interface Copy {
 }
 
 export async function mergeAll(
-  deps: MemberRun,
+  dependencies: MemberRun,
   entries: readonly Copy[],
   signal: AbortSignal | undefined
 ): Promise<void> {
-  const { calls, driver, ringPeer } = deps
+  const { calls, driver, ringPeer } = dependencies
   let code: keyof typeof refusals | undefined
   function* run(call: number): Task {
-    code = (yield* all(entries, entry => merge(deps, entry))).find(found => found !== undefined)
+    code = (yield* all(entries, entry => merge(dependencies, entry))).find(
+      found => found !== undefined
+    )
     ringPeer.io.emit({ kind: 'settle', call, outcome: { kind: 'import' } })
   }
   await calls.run({ kind: 'other', signal, bytes: 0, timeoutMs: Infinity }, (call, failed) =>

@@ -6,15 +6,15 @@ import { ownersOf, waits } from '../../../dynamo/protocol/partition/routing.ts'
 import { fetchOf } from '../../../dynamo/protocol/wire/messages.ts'
 import type { Run } from './run.ts'
 
-type Deps = Pick<Run, 'ringPeer' | 'driver'>
+type Dependencies = Pick<Run, 'ringPeer' | 'driver'>
 
 /** True if the ring has a durable member, whether or not it answers. */
-export function hasServers({ ringPeer }: Deps): boolean {
+export function hasServers({ ringPeer }: Dependencies): boolean {
   return ringPeer.ring().members.some(({ peerId }) => ringPeer.isDurable(peerId))
 }
 
 /** The durable owners of a key that answer. */
-export function reachableServers({ ringPeer }: Deps, key: Uint8Array): readonly PeerId[] {
+export function reachableServers({ ringPeer }: Dependencies, key: Uint8Array): readonly PeerId[] {
   return ownersOf(ringPeer, key).filter(
     owner => ringPeer.isDurable(owner) && ringPeer.isReachable(owner)
   )
@@ -24,13 +24,16 @@ export function reachableServers({ ringPeer }: Deps, key: Uint8Array): readonly 
  * The copies that those owners hold, without their values. A read cannot tell this, because it
  * merges them with the copies of tabs.
  */
-export function serverCopies(deps: Deps, key: Uint8Array): Promise<readonly StoredRecord[]> {
-  const { driver, ringPeer } = deps
+export function serverCopies(
+  dependencies: Dependencies,
+  key: Uint8Array
+): Promise<readonly StoredRecord[]> {
+  const { driver, ringPeer } = dependencies
   const ask = (server: PeerId) =>
     ringPeer.rpc.call(server, id => fetchOf(id, key, undefined, true), 'fetched', waits.replyMs)
   return new Promise((resolve, reject) => {
     const askAll = (): void =>
-      spawn(all(reachableServers(deps, key), ask), replies =>
+      spawn(all(reachableServers(dependencies, key), ask), replies =>
         resolve(
           replies.flatMap(reply =>
             typeof reply === 'string' || reply.record === undefined ? [] : [reply.record]

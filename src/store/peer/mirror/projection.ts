@@ -42,7 +42,11 @@ export interface ProjectionEvents {
 export class Projection<Row, Fault> implements MirrorReader {
   readonly limit: number
   readonly showsEdits: boolean
-  readonly #deps: { readonly mirror: Mirror; readonly edits: PendingEdits; readonly clock: Clock }
+  readonly #dependencies: {
+    readonly mirror: Mirror
+    readonly edits: PendingEdits
+    readonly clock: Clock
+  }
   readonly #decoder: RowDecoder<Row, Fault>
   readonly #events: ProjectionEvents
   readonly #rows: SortedRows<Row>
@@ -63,14 +67,14 @@ export class Projection<Row, Fault> implements MirrorReader {
   #cancelSlice: (() => void) | undefined
 
   constructor(
-    deps: { mirror: Mirror; edits: PendingEdits; clock: Clock },
+    dependencies: { mirror: Mirror; edits: PendingEdits; clock: Clock },
     decoder: RowDecoder<Row, Fault>,
     events: ProjectionEvents
   ) {
-    const { order } = deps.mirror.subject
+    const { order } = dependencies.mirror.subject
     this.limit = decoder.limit
     this.showsEdits = decoder.showsEdits
-    this.#deps = deps
+    this.#dependencies = dependencies
     this.#decoder = decoder
     this.#events = events
     this.#rows = new SortedRows(order)
@@ -80,7 +84,7 @@ export class Projection<Row, Fault> implements MirrorReader {
 
   /** The same object until something changes. */
   snapshot(): Projected<Row, Fault> {
-    const { order } = this.#deps.mirror.subject
+    const { order } = this.#dependencies.mirror.subject
     const { from = 'kept', isKnown = false } = this.#state ?? {}
     const isWhole = this.#state?.isWhole === true && this.#state.isOrphaned !== true
     const { names, all } = this.#rows
@@ -115,7 +119,7 @@ export class Projection<Row, Fault> implements MirrorReader {
 
   /** True while the mirror has a shorter range than this reader wants, and is loading the rest. */
   get isGrowing(): boolean {
-    const { state, items } = this.#deps.mirror
+    const { state, items } = this.#dependencies.mirror
     return (
       state?.from === 'owners' &&
       !(state.isWhole && (state.next === undefined || items.names.length >= this.limit))
@@ -137,7 +141,7 @@ export class Projection<Row, Fault> implements MirrorReader {
   }
 
   refresh(): void {
-    const { mirror, clock } = this.#deps
+    const { mirror, clock } = this.#dependencies
     this.#cancelSlice?.()
     this.#cancelSlice = undefined
     this.#moveEndCursor()
@@ -159,7 +163,7 @@ export class Projection<Row, Fault> implements MirrorReader {
   }
 
   caughtUp(): Promise<void> {
-    return this.#deps.mirror.caughtUp()
+    return this.#dependencies.mirror.caughtUp()
   }
 
   end(error: unknown): void {
@@ -169,11 +173,11 @@ export class Projection<Row, Fault> implements MirrorReader {
 
   close(): void {
     this.#cancelSlice?.()
-    this.#deps.mirror.remove(this)
+    this.#dependencies.mirror.remove(this)
   }
 
   #moveEndCursor(): void {
-    const { mirror, edits } = this.#deps
+    const { mirror, edits } = this.#dependencies
     const endCursor = mirror.endCursor(this.limit)
     if (endCursor === this.#endCursor) return
     this.#endCursor = endCursor
@@ -195,7 +199,7 @@ export class Projection<Row, Fault> implements MirrorReader {
 
   /** Decodes the items that have come within the limit. False if the slice ended first. */
   #decodeNewItems(slice: TimeSlice): boolean {
-    const { items, state, subject } = this.#deps.mirror
+    const { items, state, subject } = this.#dependencies.mirror
     if (state === undefined) return true
     const end = items.countBefore(this.#endCursor)
     for (let index = items.countBefore(this.#decodedCursor); index < end; index++) {
@@ -210,7 +214,7 @@ export class Projection<Row, Fault> implements MirrorReader {
 
   /** Returns the size of what the mirror has of the item. */
   #decode(name: string): number {
-    const { mirror, edits } = this.#deps
+    const { mirror, edits } = this.#dependencies
     if (!mirror.subject.order.isBefore(name, this.#endCursor)) return 0
     const mirrored = mirror.state && mirror.items.get(name)
     const item = (this.showsEdits ? edits.onTop(mirror, name) : undefined) ?? mirrored

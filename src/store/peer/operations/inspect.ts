@@ -23,12 +23,12 @@ type Question = Pick<MessageOf<'inspect'>, 'task'> &
  * `ERR_FORBIDDEN`.
  */
 export async function inspect(
-  deps: Run,
+  dependencies: Run,
   to: PeerId,
   question: Question,
   signal: AbortSignal
 ): Promise<MessageOf<'inspected'> | undefined> {
-  const { driver, ringPeer } = deps
+  const { driver, ringPeer } = dependencies
   // The members would drop the request without a reply.
   if (ringPeer.gate.isClient)
     throw new StoreError(
@@ -46,20 +46,20 @@ export async function inspect(
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     // The outer limit is for a peer that stops meanwhile: it takes no further step.
     const reply = await unlessAborted<MessageOf<'inspected'> | string>(
-      deps,
+      dependencies,
       4 * workMs,
       signal,
       done => driver.step(() => spawn(ringPeer.rpc.call(to, request, 'inspected', workMs), done))
     )
     if (typeof reply === 'object' && reply.status === 'ok') return reply
     if (reply === undefined || reply === 'silent') break
-    await pauseBeforeRetry(deps, signal)
+    await pauseBeforeRetry(dependencies, signal)
   }
   return undefined
 }
 
-export async function pauseBeforeRetry(deps: Run, signal: AbortSignal): Promise<void> {
-  await unlessAborted(deps, pauseMs, signal, () => undefined)
+export async function pauseBeforeRetry(dependencies: Run, signal: AbortSignal): Promise<void> {
+  await unlessAborted(dependencies, pauseMs, signal, () => undefined)
 }
 
 async function unlessAborted<Result>(

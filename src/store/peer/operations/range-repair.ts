@@ -43,8 +43,8 @@ export async function* repairRange(
   { first, last }: PartitionRange,
   signal: AbortSignal
 ): AsyncIterable<RepairProgress> {
-  const deps = runOf(peer)
-  const { partitions } = deps.ringPeer.ring()
+  const dependencies = runOf(peer)
+  const { partitions } = dependencies.ringPeer.ring()
   if (
     !Number.isInteger(first) ||
     !Number.isInteger(last) ||
@@ -56,7 +56,7 @@ export async function* repairRange(
       'ERR_OPTIONS',
       `The ring has the partitions 0..${partitions - 1}, and ${first}..${last} is no range of them.`
     )
-  const repair = new RangeRepair(deps, last - first + 1, signal)
+  const repair = new RangeRepair(dependencies, last - first + 1, signal)
   yield repair.progress()
   for (let from = first; from <= last; from += batchPartitions)
     yield* repair.batch(
@@ -65,14 +65,14 @@ export async function* repairRange(
 }
 
 class RangeRepair {
-  readonly #deps: Run
+  readonly #dependencies: Run
   readonly #signal: AbortSignal
   readonly #counts: Record<'partitions' | 'compared' | 'copies' | 'incomplete', number>
   /** They are not tried again, so each costs one wait. */
   readonly #unfinished = new Set<PeerId>()
 
-  constructor(deps: Run, partitions: number, signal: AbortSignal) {
-    this.#deps = deps
+  constructor(dependencies: Run, partitions: number, signal: AbortSignal) {
+    this.#dependencies = dependencies
     this.#signal = signal
     this.#counts = { partitions, compared: 0, copies: 0, incomplete: 0 }
   }
@@ -82,7 +82,7 @@ class RangeRepair {
   }
 
   async *batch(partitions: readonly number[]): AsyncIterable<RepairProgress> {
-    const { ringPeer } = this.#deps
+    const { ringPeer } = this.#dependencies
     const ring = ringPeer.ring()
     const donors = (partition: number): readonly PeerId[] =>
       ring.owners(partition).filter(owner => ringPeer.isDurable(owner))
@@ -118,9 +118,9 @@ class RangeRepair {
     ) {
       if (stalled >= repliesMax.stalled || replies >= repliesMax.all)
         return void this.#unfinished.add(taker)
-      if (stalled > 0) await pauseBeforeRetry(this.#deps, this.#signal)
+      if (stalled > 0) await pauseBeforeRetry(this.#dependencies, this.#signal)
       const reply = await inspect(
-        this.#deps,
+        this.#dependencies,
         donor,
         { task: 'repair', owners: [taker], partitions },
         this.#signal

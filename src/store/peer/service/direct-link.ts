@@ -11,7 +11,7 @@ import type { MemberInfo } from '../../api/members.ts'
 import type { Peer } from '../../api/peer.ts'
 import type { PeerStatus } from '../../api/status.ts'
 import type { RefusedWrite, SyncState } from '../../api/sync.ts'
-import type { PlanDeps } from '../../engine/cluster/change-plan.ts'
+import type { PlanDependencies } from '../../engine/cluster/change-plan.ts'
 import { membersOf, metricsOf, plannerOf, ringOf } from '../../engine/cluster/status.ts'
 import type { PeerEventEmitter } from '../../engine/driver/peer-events.ts'
 import type { Run } from '../../engine/driver/run.ts'
@@ -143,7 +143,7 @@ export class DirectLink implements Link {
     return ringOf(this.run)
   }
 
-  planner(): PlanDeps {
+  planner(): PlanDependencies {
     return plannerOf(this.run)
   }
 }

@@ -9,7 +9,7 @@ import type { MemberInfo } from '../../api/members.ts'
 import type { Peer } from '../../api/peer.ts'
 import type { PeerStatus } from '../../api/status.ts'
 import type { RefusedWrite, SyncState } from '../../api/sync.ts'
-import type { PlanDeps } from '../../engine/cluster/change-plan.ts'
+import type { PlanDependencies } from '../../engine/cluster/change-plan.ts'
 import type { PeerEventEmitter } from '../../engine/driver/peer-events.ts'
 import type { CheckedScope } from '../../engine/input/call-input.ts'
 import type { CheckedPeerOptions } from '../../engine/input/options.ts'
@@ -54,5 +54,5 @@ export interface Link {
   members(): readonly MemberInfo[]
   metrics(): Readonly<Record<string, number>>
   ring(): Ring
-  planner(): PlanDeps
+  planner(): PlanDependencies
 }

@@ -106,7 +106,7 @@ async function startLifecycle(
     checked.secrets.map(secret => platform.clusterKey(secret, checked.cluster))
   )
   const ticketSources = shared ?? new TicketSources(checked.ticket, tabId)
-  const longLived: LongLivedDeps = {
+  const longLived: LongLivedDependencies = {
     metrics: counters(),
     events: new PeerEventEmitter(),
     watchers: new Map(),
@@ -195,7 +195,7 @@ async function startRun(
   platform: PeerPlatform,
   options: CheckedPeerOptions,
   storage: Storage,
-  longLived: LongLivedDeps,
+  longLived: LongLivedDependencies,
   remembered?: RememberedPeer
 ): Promise<Started> {
   await storage.open(options.logger)
@@ -212,7 +212,7 @@ async function startRun(
 }
 
 /** The parts of a peer that survive the loss of its storage. */
-interface LongLivedDeps extends Pick<Run, 'metrics' | 'events'> {
+interface LongLivedDependencies extends Pick<Run, 'metrics' | 'events'> {
   readonly watchers: Watchers
   /** The cluster's keys, the new one first; none without a secret. */
   readonly issuers: Promise<readonly Identity[]>
@@ -230,7 +230,7 @@ async function startOn(
   platform: PeerPlatform,
   given: CheckedPeerOptions,
   storage: Storage,
-  longLived: LongLivedDeps,
+  longLived: LongLivedDependencies,
   remembered: RememberedPeer | undefined
 ): Promise<Started> {
   const { metrics, events, watchers, added } = longLived

@@ -33,7 +33,7 @@ import type { LastRun } from './last-run.ts'
  */
 const listedMax = 20_000
 
-export interface EarlyDeps {
+export interface EarlyDependencies {
   readonly rows: StoredRows
   readonly clock: Clock
   /** Fetches the code that reads the outbox. A page whose outbox is empty draws without it. */
@@ -54,13 +54,13 @@ export class EarlyReads {
   readonly run: LastRun
   readonly #rows: StoredRows
   readonly #clock: Clock
-  readonly #loadOutbox: EarlyDeps['loadOutbox']
+  readonly #loadOutbox: EarlyDependencies['loadOutbox']
   readonly #writers: Writers = {
     ofReplica: replica => this.run.mirror.members.find(({ replicaId }) => replicaId === replica)
   }
   #layers: Promise<readonly [own: OwnWrites, leadRow: Uint8Array | undefined]> | undefined
 
-  constructor({ rows, clock, loadOutbox }: EarlyDeps, run: LastRun) {
+  constructor({ rows, clock, loadOutbox }: EarlyDependencies, run: LastRun) {
     this.#loadOutbox = loadOutbox
     this.#rows = rows
     this.#clock = clock

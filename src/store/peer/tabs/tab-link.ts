@@ -11,7 +11,7 @@ import type { MemberInfo } from '../../api/members.ts'
 import type { Peer } from '../../api/peer.ts'
 import type { PeerStatus } from '../../api/status.ts'
 import type { RefusedWrite, SyncState } from '../../api/sync.ts'
-import type { PlanDeps } from '../../engine/cluster/change-plan.ts'
+import type { PlanDependencies } from '../../engine/cluster/change-plan.ts'
 import type { PeerEventEmitter } from '../../engine/driver/peer-events.ts'
 import type { CheckedScope } from '../../engine/input/call-input.ts'
 import type { CheckedPeerOptions } from '../../engine/input/options.ts'
@@ -174,7 +174,7 @@ export class TabLink implements Link {
   }
 
   /** A follower does not know the size of each partition, so it takes their mean. */
-  planner(): PlanDeps {
+  planner(): PlanDependencies {
     const { direct, mirror } = this.#tab
     if (direct !== undefined) return direct.planner()
     const { members, rings, status } = mirror

@@ -23,7 +23,7 @@ import {
   StopReason,
   type Stopped
 } from '../../engine/runtime/stop-reason.ts'
-import { EarlyReads, type EarlyDeps } from './early-reads.ts'
+import { EarlyReads, type EarlyDependencies } from './early-reads.ts'
 import { Election } from './election.ts'
 import { FollowedSync } from './followed-sync.ts'
 import { HeadStart } from './head-start.ts'
@@ -53,7 +53,7 @@ export interface TabPlatform {
   readonly clock: Clock
   readonly random: Random
   readonly rows: StoredRows
-  readonly loadOutbox: EarlyDeps['loadOutbox']
+  readonly loadOutbox: EarlyDependencies['loadOutbox']
   /**
    * Fetches the code of the peer. `undefined` in a service worker, which the browser ends too often
    * to run one.

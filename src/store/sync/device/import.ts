@@ -24,7 +24,7 @@ import { utf8 } from '../../support/text.ts'
 import type { Requests } from '../requests/requests.ts'
 
 export async function importBackup(
-  deps: MemberRun,
+  dependencies: MemberRun,
   requests: Requests,
   policy: ReplicaPolicy,
   source: BackupSource,
@@ -33,28 +33,32 @@ export async function importBackup(
   let copies = 0
   let skipped = 0
   let hasBegun = false
-  const filter = policy.beginImport<BackupEntry>(environmentOf(deps, requests))
+  const filter = policy.beginImport<BackupEntry>(environmentOf(dependencies, requests))
   let isOld: boolean | undefined
   const reportProgress = (total: number): void =>
-    deps.events.emit('backup:progress', {
+    dependencies.events.emit('backup:progress', {
       direction: 'import',
       copiesDone: copies + skipped,
       copies: total
     })
   const merge = async (entries: readonly BackupEntry[]): Promise<void> =>
-    mergeAll(deps, stale === 'restore' ? await unburied(deps, entries, signal) : entries, signal)
+    mergeAll(
+      dependencies,
+      stale === 'restore' ? await unburied(dependencies, entries, signal) : entries,
+      signal
+    )
   try {
     for await (const { head, entries, revocations, graves } of readBackup(source)) {
-      isOld ??= checkHead(deps, head, stale)
-      await restoreRevocations(deps, revocations, signal)
-      await restoreGraves(deps, graves, signal)
+      isOld ??= checkHead(dependencies, head, stale)
+      await restoreRevocations(dependencies, revocations, signal)
+      await restoreGraves(dependencies, graves, signal)
       hasBegun ||= revocations.length + graves.length > 0
-      const taken = stale === 'restore' ? entries : withoutStale(deps, entries, isOld)
+      const taken = stale === 'restore' ? entries : withoutStale(dependencies, entries, isOld)
       copies += copiesIn(taken)
       skipped += copiesIn(entries) - copiesIn(taken)
       await merge(await filter.before(taken))
       reportProgress(Math.max(head.copies, copies + skipped + 1))
-      await delivered(deps, transferHintsMax, signal)
+      await delivered(dependencies, transferHintsMax, signal)
     }
   } catch (error) {
     if (!isStoreError(error) || (copies === 0 && !hasBegun)) throw error
@@ -66,13 +70,13 @@ export async function importBackup(
       cause: error
     })
   }
-  await delivered(deps, 0, signal)
+  await delivered(dependencies, 0, signal)
   const deferred = filter.takeDeferred()
   if (deferred.length > 0) {
     await merge(deferred)
-    await delivered(deps, 0, signal)
+    await delivered(dependencies, 0, signal)
   }
-  await gravesDelivered(deps, signal)
+  await gravesDelivered(dependencies, signal)
   await filter.end()
   reportProgress(copies + skipped)
   return { copies, skipped }
@@ -107,17 +111,20 @@ function isStale({ protocol }: Run, ageMs: number): boolean {
  * and restarts in a rebuilt cluster.
  */
 function checkHead(
-  deps: Run,
+  dependencies: Run,
   { cluster, wallMs, clusterMs }: BackupHead,
   stale: ImportOptions['stale']
 ): boolean {
-  if (cluster !== deps.options.cluster)
+  if (cluster !== dependencies.options.cluster)
     throw new StoreError(
       'ERR_STORE_CLUSTER',
       `The backup is of cluster ${JSON.stringify(cluster)}. Import it into a cluster of that name.`
     )
-  const ageMs = Math.max(deps.clock.wallMs() - wallMs, deps.protocol.clusterMs - clusterMs)
-  if (stale !== undefined || !isStale(deps, ageMs)) return isStale(deps, ageMs)
+  const ageMs = Math.max(
+    dependencies.clock.wallMs() - wallMs,
+    dependencies.protocol.clusterMs - clusterMs
+  )
+  if (stale !== undefined || !isStale(dependencies, ageMs)) return isStale(dependencies, ageMs)
   const message =
     'The backup is so old that values which were deleted since could come back. ' +
     "Say stale: 'restore' to accept that, or stale: 'skip' to take only its unsent writes."
@@ -129,12 +136,12 @@ function checkHead(
  * has not been reaped.
  */
 function withoutStale(
-  deps: Run,
+  dependencies: Run,
   entries: readonly BackupEntry[],
   isOld: boolean
 ): readonly BackupEntry[] {
   const isYoung = ({ wallTime }: { readonly wallTime: number }): boolean =>
-    !isStale(deps, deps.clock.wallMs() - wallTimeMs(wallTime))
+    !isStale(dependencies, dependencies.clock.wallMs() - wallTimeMs(wallTime))
   return entries.filter(
     ({ kind, record }) =>
       kind === 'unsent' || (!isOld && (kind === 'replica' || record.siblings.every(isYoung)))

@@ -91,7 +91,7 @@ export class LocalView {
    * the watch of a key has.
    */
   readonly onCurrent = new Set<(key?: Uint8Array) => void>()
-  readonly #deps: Pick<Run, 'protocol' | 'storage' | 'options'>
+  readonly #dependencies: Pick<Run, 'protocol' | 'storage' | 'options'>
   /**
    * The keys that are being read from the disk. If owners answer for such a key meanwhile, the disk
    * is read again. Otherwise the caller could get an older value than another caller has just got.
@@ -99,17 +99,17 @@ export class LocalView {
   readonly #diskReads = new Map<string, { readers: number; answers: number }>()
 
   constructor(
-    deps: Pick<Run, 'protocol' | 'storage' | 'clock' | 'options'>,
+    dependencies: Pick<Run, 'protocol' | 'storage' | 'clock' | 'options'>,
     cache: CachedCopies,
     overlay: Overlay
   ) {
-    const { storage, clock, protocol } = deps
+    const { storage, clock, protocol } = dependencies
     const damaged = (row: Uint8Array): void => {
       if (row[0] === prefixes.kept[0]) cache.forgetDamaged(keyOfRow(row))
       else protocol.damaged(row)
       if (row[0] === prefixes.row[0]) cache.invalidateListOf(keyOfRow(row))
     }
-    this.#deps = deps
+    this.#dependencies = dependencies
     this.cache = cache
     this.pages = new ReadPages(cache, clock)
     this.overlay = overlay
@@ -156,7 +156,9 @@ export class LocalView {
    */
   isLeftToReplica(key: Uint8Array): boolean {
     return (
-      this.#deps.protocol.isLoneServer && !this.overlay.has(key) && this.watchesOf(key).length === 0
+      this.#dependencies.protocol.isLoneServer &&
+      !this.overlay.has(key) &&
+      this.watchesOf(key).length === 0
     )
   }
 
@@ -198,8 +200,8 @@ export class LocalView {
    */
   isReplicaWhole(list: Uint8Array): boolean {
     const anyItem = itemKey(list, Uint8Array.of(0))
-    if (!this.#deps.protocol.hasReceived(anyItem)) return false
-    return this.#deps.protocol.holds(anyItem) && !this.#mayMissWrites(anyItem)
+    if (!this.#dependencies.protocol.hasReceived(anyItem)) return false
+    return this.#dependencies.protocol.holds(anyItem) && !this.#mayMissWrites(anyItem)
   }
 
   /**
@@ -245,7 +247,7 @@ export class LocalView {
   keep(key: Uint8Array, record: WholeRecord, isInReplica: boolean): void {
     this.#outdateDiskReads(key)
     if (this.isLeftToReplica(key)) return this.cache.forget(key)
-    if (isInReplica && record.siblings.length > 0 && this.#deps.protocol.holds(key))
+    if (isInReplica && record.siblings.length > 0 && this.#dependencies.protocol.holds(key))
       this.cache.forget(key)
     else this.cache.keep(key, record)
   }
@@ -256,7 +258,7 @@ export class LocalView {
     this.#outdateDiskReads(key)
     for (const watch of this.watchesOf(key)) watch.mergeWrites(key, record)
     // The replica here gets the write from its coordinator.
-    return this.#deps.protocol.holds(key) ? undefined : this.cache.add(key, record, true)
+    return this.#dependencies.protocol.holds(key) ? undefined : this.cache.add(key, record, true)
   }
 
   /**
@@ -293,7 +295,7 @@ export class LocalView {
     if (!hasValue(before) && this.#mayMissWrites(key)) this.recordArrival(key, record, false)
     // The replica takes the place of the cached copy only once it has all of its writes. One that
     // lags may get one write and still lack another, which the user has seen and would then lose.
-    if (this.cache.mayHave(key) && this.#deps.protocol.holds(key))
+    if (this.cache.mayHave(key) && this.#dependencies.protocol.holds(key))
       void this.cache.forgetIf(key, async copy => hasAll(await this.stored.replica(key), copy))
     // The cached copy says that the key was absent, but this write has arrived since. Left there,
     // the copy could hide the write (`wasDeletedBy`).
@@ -306,9 +308,10 @@ export class LocalView {
     items: readonly { readonly key: Uint8Array; readonly record: StoredRecord }[]
   ): Promise<readonly boolean[]> {
     const list = items[0] && partsOf(items[0].key)?.[0]
-    if (list === undefined || !this.#deps.protocol.holds(itemKey(list, Uint8Array.of(0)))) return []
+    if (list === undefined || !this.#dependencies.protocol.holds(itemKey(list, Uint8Array.of(0))))
+      return []
     try {
-      const rows = await this.#deps.storage.read(items.map(({ key }) => rowKey(key)))
+      const rows = await this.#dependencies.storage.read(items.map(({ key }) => rowKey(key)))
       return items.map(({ record }, index) =>
         hasAll(rows[index] && decodeRow(rows[index]).record, record)
       )
@@ -319,7 +322,7 @@ export class LocalView {
   }
 
   #mayMissWrites(key: Uint8Array): boolean {
-    const { options, protocol } = this.#deps
+    const { options, protocol } = this.#dependencies
     if (protocol.isFullReplica) return false
     return !options.durable && protocol.owners(key).some(owner => owner !== protocol.peerId)
   }

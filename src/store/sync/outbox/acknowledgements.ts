@@ -13,18 +13,18 @@ import { Delivered, Held, Receipt } from './entry-state.ts'
 import type { OutboxSteps } from './outbox-steps.ts'
 import { isProvisional } from './provisional.ts'
 import { stampReceipt } from './retention.ts'
-import type { SenderDeps } from './sender.ts'
+import type { SenderDependencies } from './sender.ts'
 
 /** A restored server must validate the steps one by one again, so each step is retained. */
 const isRetainedStep = ({ endsStep, stage, receipt }: OutboxEntry): boolean =>
   endsStep && stage === 'delivered' && receipt?.isRetained === true
 
 export class Acknowledgements {
-  readonly #deps: SenderDeps
+  readonly #dependencies: SenderDependencies
   readonly #steps: OutboxSteps
 
-  constructor(deps: SenderDeps, steps: OutboxSteps) {
-    this.#deps = deps
+  constructor(dependencies: SenderDependencies, steps: OutboxSteps) {
+    this.#dependencies = dependencies
     this.#steps = steps
   }
 
@@ -100,7 +100,7 @@ export class Acknowledgements {
     receipt: Receipt,
     { durable, acknowledged }: PutOutcome
   ): void {
-    const { protocol, options } = this.#deps
+    const { protocol, options } = this.#dependencies
     // The heartbeats of a room are worth nothing a moment later.
     const isAtRisk = !options.durable && !isRoomKey(entry.key)
     const isInOwnReplica = protocol.holds(entry.key) && acknowledged.includes(protocol.peerId)
@@ -108,9 +108,9 @@ export class Acknowledgements {
     if (entry.isDependent && this.#steps.isDevice) this.#steps.journal?.keep(entry)
     receipt.isUnreadResend = entry.state.stage === 'waiting' && entry.state.isResend
     receipt.earlierEcho = entry.echo
-    stampReceipt(this.#deps, receipt)
+    stampReceipt(this.#dependencies, receipt)
     // A full replica keeps the write for good, so an absent server must not fill its outbox.
-    const isHeld = isAtRisk && !durable && hasServers(this.#deps) && !protocol.isFullReplica
+    const isHeld = isAtRisk && !durable && hasServers(this.#dependencies) && !protocol.isFullReplica
     this.#steps.entries.move(entry, isHeld ? new Held(receipt) : new Delivered(receipt))
   }
 

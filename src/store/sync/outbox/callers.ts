@@ -71,7 +71,7 @@ interface CallerHooks {
 const noCallers: readonly Caller[] = []
 
 export class Callers {
-  readonly #deps: Pick<Run, 'clock' | 'connectivity'>
+  readonly #dependencies: Pick<Run, 'clock' | 'connectivity'>
   readonly #hooks: CallerHooks
   readonly #invariants: Invariants
   /**
@@ -82,11 +82,11 @@ export class Callers {
   #cancel: (() => void) | undefined
 
   constructor(
-    deps: Pick<Run, 'clock' | 'connectivity'>,
+    dependencies: Pick<Run, 'clock' | 'connectivity'>,
     hooks: CallerHooks,
     invariants: Invariants
   ) {
-    this.#deps = deps
+    this.#dependencies = dependencies
     this.#hooks = hooks
     this.#invariants = invariants
   }
@@ -114,7 +114,7 @@ export class Callers {
     options: CheckedRequestOptions,
     isEdit: boolean
   ): Promise<PutOutcome> {
-    const { clock, connectivity } = this.#deps
+    const { clock, connectivity } = this.#dependencies
     const { signal } = options
     const caller = new Caller(entry, request, options, isEdit, clock.monotonicMs())
     caller.connectionWaitMs = connectivity.isOnItsOwn ? 0 : waits.replyMs
@@ -180,7 +180,7 @@ export class Callers {
   answerAllDue(): void {
     let answered = 0
     // Once for all callers: reading the clock costs more than the rest of a check.
-    const nowMs = this.#deps.clock.monotonicMs()
+    const nowMs = this.#dependencies.clock.monotonicMs()
     for (const [number, callers] of [...this.#byEntry]) {
       if (answered === 2 * writesPerStep) return
       const own = callers.filter(({ entry, isAnswered }) => entry.number === number && !isAnswered)
@@ -208,16 +208,16 @@ export class Callers {
   }
 
   #checkLater(): void {
-    this.#cancel ??= this.#deps.clock.schedule(checkEveryMs, () => {
+    this.#cancel ??= this.#dependencies.clock.schedule(checkEveryMs, () => {
       this.#cancel = undefined
       this.answerAllDue()
       if (this.#byEntry.size > 0) this.#checkLater()
     })
   }
 
-  #answerIfDue(caller: Caller, nowMs = this.#deps.clock.monotonicMs()): void {
+  #answerIfDue(caller: Caller, nowMs = this.#dependencies.clock.monotonicMs()): void {
     if (caller.isAnswered) return
-    const { connectivity } = this.#deps
+    const { connectivity } = this.#dependencies
     const { row, options, connectionWaitMs } = caller
     const waitedMs = nowMs - caller.sinceMs
     if (row === 'pending') {

@@ -6,14 +6,14 @@
 import { outboxBytesMax, outboxWritesMax, unsentStepsMax } from '../../../dynamo/core/limits.ts'
 import type { OutboxEntry, Write } from './entry.ts'
 import type { OutboxSteps } from './outbox-steps.ts'
-import type { SenderDeps } from './sender.ts'
+import type { SenderDependencies } from './sender.ts'
 
 export class Coalescing {
-  readonly #deps: SenderDeps
+  readonly #dependencies: SenderDependencies
   readonly #steps: OutboxSteps
 
-  constructor(deps: SenderDeps, steps: OutboxSteps) {
-    this.#deps = deps
+  constructor(dependencies: SenderDependencies, steps: OutboxSteps) {
+    this.#dependencies = dependencies
     this.#steps = steps
   }
 
@@ -34,7 +34,7 @@ export class Coalescing {
 
   /** True if the servers must validate `earlier` by itself first, as the page did. */
   #isStep(entry: OutboxEntry, { isStep }: Write, earlier: OutboxEntry): boolean {
-    if (this.#deps.tickets?.isChecked !== true || entry.isDependent) return false
+    if (this.#dependencies.tickets?.isChecked !== true || entry.isDependent) return false
     // As one write, a delete and an add would be an edit, which the role may lack.
     if (earlier.value === undefined) return entry.value !== undefined && earlier.stage === 'waiting'
     // The changes of two schema versions may have different units, and are rebased one by one.

@@ -16,15 +16,15 @@ import {
   mayHaveBeenReaped,
   mayNotBeBackedUp
 } from './retention.ts'
-import type { SenderDeps } from './sender.ts'
+import type { SenderDependencies } from './sender.ts'
 
 export class DeliveredWrites {
-  readonly #deps: SenderDeps
+  readonly #dependencies: SenderDependencies
   readonly #steps: OutboxSteps
   readonly #entries: Entries
 
-  constructor(deps: SenderDeps, steps: OutboxSteps) {
-    this.#deps = deps
+  constructor(dependencies: SenderDependencies, steps: OutboxSteps) {
+    this.#dependencies = dependencies
     this.#steps = steps
     this.#entries = steps.entries
   }
@@ -38,7 +38,7 @@ export class DeliveredWrites {
       if (entry.stage === 'waiting') this.#recordEcho(entry, record)
       if (entry.state.stage !== 'delivered') continue
       const { isRetained, isUnreadRepetition } = entry.state.receipt
-      if (mayHaveBeenReaped(this.#deps, entry)) this.#compareOld(entry, record)
+      if (mayHaveBeenReaped(this.#dependencies, entry)) this.#compareOld(entry, record)
       else if (!isRetained && !isUnreadRepetition) continue
       else if (!entry.isIn(record)) this.#steps.sender.verifySoon(entry)
       else this.foundAtOwners(entry, record)
@@ -48,7 +48,7 @@ export class DeliveredWrites {
   #compareOld(entry: OutboxEntry, record: WholeRecord): void {
     if (this.#steps.mayBeLost(entry)) return
     const isCurrent = record.siblings.some(({ request }) => request === entry.request)
-    if (!isRetainedForRestore(this.#deps, entry) || !isCurrent) this.#steps.remove(entry)
+    if (!isRetainedForRestore(this.#dependencies, entry) || !isCurrent) this.#steps.remove(entry)
   }
 
   /**
@@ -80,10 +80,10 @@ export class DeliveredWrites {
     if (receipt.isRetained && entry.hasExpiredIn(record)) return
     // Ben's edit contains Ada's. But after a restore, a server that validates writes takes her
     // change only from her.
-    const isChecked = this.#deps.tickets?.isChecked === true && !entry.isDependent
+    const isChecked = this.#dependencies.tickets?.isChecked === true && !entry.isDependent
     if (receipt.isRetained && isChecked && !isDeleted(record)) return
     // The later edit may be the back end's, of which no device has a copy.
-    if (mayNotBeBackedUp(this.#deps, entry) && !isDeleted(record)) return
+    if (mayNotBeBackedUp(this.#dependencies, entry) && !isDeleted(record)) return
     // The write is superseded, so there is no need to retain it.
     receipt.isRetained = false
     // A repeated write may be of any age, so its tombstone may be reaped at any time. The entry
@@ -100,7 +100,7 @@ export class DeliveredWrites {
       // moment.
       if (!receipt.isRetained && receipt.isUnreadRepetition) return
     }
-    this.#deps.metrics.count('outbox.resent')
+    this.#dependencies.metrics.count('outbox.resent')
     const state = new Waiting(true)
     state.isResend = true
     state.echo = receipt.earlierEcho
@@ -129,8 +129,12 @@ export class DeliveredWrites {
    */
   #wasDeletedAndReaped(entry: OutboxEntry, receipt: Receipt): boolean {
     if (this.#steps.mayBeLost(entry) && !receipt.isUnreadResend) return false
-    if (mayHaveBeenReaped(this.#deps, entry)) return true
+    if (mayHaveBeenReaped(this.#dependencies, entry)) return true
     const willNotBeResent = receipt.isUnreadResend || !receipt.isRetained
-    return receipt.isUnreadRepetition && willNotBeResent && !isTooYoungToBeReaped(this.#deps, entry)
+    return (
+      receipt.isUnreadRepetition &&
+      willNotBeResent &&
+      !isTooYoungToBeReaped(this.#dependencies, entry)
+    )
   }
 }

@@ -39,7 +39,7 @@ export class DependentWrites {
   tabs: ReadonlySet<AskParts> = new Set()
   /** True while the device gives restored servers the writes that dependent ones may need. */
   isPaused = false
-  readonly #deps: Pick<Run, 'clock' | 'connectivity' | 'platform'>
+  readonly #run: Pick<Run, 'clock' | 'connectivity' | 'platform'>
   readonly #entries: Entries
   readonly #send: (name: string) => void
   /** The writes whose earlier work has reached the server. */
@@ -53,11 +53,11 @@ export class DependentWrites {
   #isStopped = false
 
   constructor(
-    deps: Pick<Run, 'clock' | 'connectivity' | 'platform'>,
+    run: Pick<Run, 'clock' | 'connectivity' | 'platform'>,
     entries: Entries,
     send: (name: string) => void
   ) {
-    this.#deps = deps
+    this.#run = run
     this.#entries = entries
     this.#send = send
   }
@@ -83,7 +83,7 @@ export class DependentWrites {
    */
   mayReplace(earlier: OutboxEntry, later: OutboxEntry): boolean {
     const isFirst = this.#waitingOf(earlier.name)[0] === earlier
-    if (isFirst && this.#deps.connectivity.isReaching) return false
+    if (isFirst && this.#run.connectivity.isReaching) return false
     return this.#dependsOnlyOn(later, this.#dependenciesOf(earlier))
   }
 
@@ -142,11 +142,11 @@ export class DependentWrites {
   /** Ada's edit waits for space, and her removal of the member who fills the server must not. */
   #mayOvertake(entry: OutboxEntry): boolean {
     const isFull = this.#refusedAsFull !== undefined && isUnsent(this.#entries, this.#refusedAsFull)
-    return isFull && this.#deps.platform.outboxPolicy?.mayOvertake(entry) === true
+    return isFull && this.#run.platform.outboxPolicy?.mayOvertake(entry) === true
   }
 
   #dependenciesOf(entry: OutboxEntry): readonly Dependency[] {
-    return this.#deps.platform.outboxPolicy?.dependenciesOf(entry) ?? []
+    return this.#run.platform.outboxPolicy?.dependenciesOf(entry) ?? []
   }
 
   #dependsOnlyOn(entry: OutboxEntry, dependencies: readonly Dependency[]): boolean {
@@ -184,7 +184,7 @@ export class DependentWrites {
 
   /** All tabs share the work of a part, so the first answer counts, and a frozen tab does no harm. */
   async #partSent(name: string, dependency: Dependency): Promise<void> {
-    const { clock, connectivity } = this.#deps
+    const { clock, connectivity } = this.#run
     const answer = { isSent: false }
     const { id, waitMsMax = Infinity } = dependency
     let sinceMs = clock.monotonicMs()
@@ -210,7 +210,7 @@ export class DependentWrites {
 
   /** Any one tab may have this work, and it ends with that tab. So each that runs must answer. */
   async #tabsSent(name: string, dependency: Dependency): Promise<void> {
-    const { clock } = this.#deps
+    const { clock } = this.#run
     const asked = new Set<AskParts>()
     const busy = new Set<AskParts>()
     const askTab = async (ask: AskParts): Promise<void> => {

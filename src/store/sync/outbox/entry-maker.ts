@@ -11,15 +11,15 @@ import type { Entries } from './entries.ts'
 import { OutboxEntry, type Write } from './entry.ts'
 import { ownChangeOf } from './own-changes.ts'
 import { isUndotted, provisionalDot, withoutProvisional } from './provisional.ts'
-import type { SenderDeps } from './sender.ts'
+import type { SenderDependencies } from './sender.ts'
 
 export class EntryMaker {
-  readonly #deps: SenderDeps
+  readonly #dependencies: SenderDependencies
   readonly #entries: Entries
   #lastNumber = 0
 
-  constructor(deps: SenderDeps, entries: Entries) {
-    this.#deps = deps
+  constructor(dependencies: SenderDependencies, entries: Entries) {
+    this.#dependencies = dependencies
     this.#entries = entries
   }
 
@@ -29,7 +29,7 @@ export class EntryMaker {
   }
 
   isDependent(name: string): boolean {
-    return this.#deps.platform.outboxPolicy?.isDependent(name) === true
+    return this.#dependencies.platform.outboxPolicy?.isDependent(name) === true
   }
 
   /**
@@ -40,13 +40,13 @@ export class EntryMaker {
     write: Write,
     {
       hasCallersRequestId = false,
-      madeAtMs = Math.max(Math.floor(this.#deps.clock.wallMs()), 1)
+      madeAtMs = Math.max(Math.floor(this.#dependencies.clock.wallMs()), 1)
     }: Partial<Pick<OutboxEntry, 'hasCallersRequestId' | 'madeAtMs'>> = {}
   ): OutboxEntry {
     const entry = new OutboxEntry(++this.#lastNumber, write, madeAtMs, hasCallersRequestId)
     entry.isDependent = this.isDependent(entry.name)
     entry.seen = withoutProvisional(write.seen)
-    entry.change = ownChangeOf(this.#deps.protocol.peerId, write)
+    entry.change = ownChangeOf(this.#dependencies.protocol.peerId, write)
     const others = this.#entries.of(entry.name)
     const { context } = write.seen
     // The writer may also have seen an entry under its real dot. That is enough, except in two
@@ -57,7 +57,8 @@ export class EntryMaker {
     // 2. The earlier entry has a backup dot that the owners have missed. This entry brings it.
     const seenByRealDot = others.filter(
       other =>
-        other.isEchoedIn(context) || lacksBackupDot(this.#deps.protocol.peerId, context, other)
+        other.isEchoedIn(context) ||
+        lacksBackupDot(this.#dependencies.protocol.peerId, context, other)
     )
     if (entry.seen === write.seen && seenByRealDot.length === 0) return entry
     const named = write.seen.writes.filter(isUndotted).map(({ request }) => request)
@@ -83,7 +84,7 @@ export class EntryMaker {
    * The unsent edits that the entry replaces would be lost with it. So it goes under a fresh id.
    */
   withFreshRequestId(entry: OutboxEntry): OutboxEntry {
-    const { protocol, random } = this.#deps
+    const { protocol, random } = this.#dependencies
     const { key, seen, value, expiresAtMs, follows } = entry
     const request = requestOf((protocol.replicaId + toHex(random.bytes(8))) as RequestId, value)
     const renamed = this.entryOf({ key, seen, value, request, isUpdate: false, expiresAtMs })

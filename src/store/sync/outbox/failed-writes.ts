@@ -11,16 +11,16 @@ import { asWithdrawn, Refused, Waiting, type RefusalReason } from './entry-state
 import type { OutboxSteps } from './outbox-steps.ts'
 import { unsentOutcome } from './outcomes.ts'
 import { idOf, refusalError } from './refusals.ts'
-import type { SenderDeps } from './sender.ts'
+import type { SenderDependencies } from './sender.ts'
 
 export class FailedWrites {
-  readonly #deps: SenderDeps
+  readonly #dependencies: SenderDependencies
   readonly #steps: OutboxSteps
   readonly #entries: Entries
   #lastDeferral = ''
 
-  constructor(deps: SenderDeps, steps: OutboxSteps) {
-    this.#deps = deps
+  constructor(dependencies: SenderDependencies, steps: OutboxSteps) {
+    this.#dependencies = dependencies
     this.#steps = steps
     this.#entries = steps.entries
   }
@@ -42,7 +42,7 @@ export class FailedWrites {
     else if (isOwnersAnswer && outcome.status !== 'forbidden' && !isReliedOn)
       return this.#withdraw(entry, outcome)
     else if (isOwnersAnswer)
-      this.#deps.options.logger.warn(
+      this.#dependencies.options.logger.warn(
         'the owners cannot take a write at the moment; it is tried again',
         { status: outcome.status }
       )
@@ -55,8 +55,12 @@ export class FailedWrites {
     const message = `A write waits on this device, because no server takes it yet. ${textOf(reason)}`
     if (message === this.#lastDeferral) return
     this.#lastDeferral = message
-    this.#deps.options.logger.warn(message)
-    this.#deps.events.emit('error', { code: 'ERR_DEFERRED', message, outcome: 'indeterminate' })
+    this.#dependencies.options.logger.warn(message)
+    this.#dependencies.events.emit('error', {
+      code: 'ERR_DEFERRED',
+      message,
+      outcome: 'indeterminate'
+    })
   }
 
   /**
@@ -72,7 +76,7 @@ export class FailedWrites {
       if (state.isAccepted) each.accept()
     }
     const [next] = later
-    const failure = outcome ?? unsentOutcome(this.#deps, entry, reason)
+    const failure = outcome ?? unsentOutcome(this.#dependencies, entry, reason)
     if (next === undefined && !state.isAccepted) return this.#withdraw(entry, failure)
     if (next?.isReplaceable === true && entry.isReplaceable) this.#steps.replace(entry, next)
     else this.#keepAsRefused(entry, new Refused(reason, state, failure.reason?.slice()), failure)
@@ -87,7 +91,7 @@ export class FailedWrites {
       // A put that the owners have lost is sent again, and its deletes may have left by then.
       if (!each.mayBeStoredElsewhere)
         this.refused(each, state.reason, {
-          ...unsentOutcome(this.#deps, each, state.reason),
+          ...unsentOutcome(this.#dependencies, each, state.reason),
           reason: state.words
         })
   }
@@ -100,7 +104,7 @@ export class FailedWrites {
     // These callers' writes are part of the refused entry, and would be sent by its `retry()`.
     for (const { request, resolve } of callers)
       resolve({ ...failure, request, mayHaveHappened: true })
-    const { events, options, metrics } = this.#deps
+    const { events, options, metrics } = this.#dependencies
     const error = refusalError(entry, state)
     metrics.count('outbox.refused')
     options.logger.warn('a write was refused after its call had resolved: see peer.refused()', {
@@ -146,7 +150,8 @@ export class FailedWrites {
         state.stage === 'refused' &&
         state.reason === 'forbidden' &&
         !this.#entries.awaitsPuts(entry)
-      if (lackedGrant && this.#deps.tickets?.grants('write', key) === true) void this.retry(entry)
+      if (lackedGrant && this.#dependencies.tickets?.grants('write', key) === true)
+        void this.retry(entry)
     }
   }
 

@@ -23,20 +23,20 @@ interface OfflineKey {
 export class OfflineKeys implements Unsent {
   readonly byPartition = new Map<number, { readonly count: number; readonly bytes: number }>()
   newKeys = 0
-  readonly #deps: Pick<Run, 'protocol' | 'events'>
+  readonly #dependencies: Pick<Run, 'protocol' | 'events'>
   readonly #entries: Entries
   readonly #byName = new Map<string, OfflineKey>()
   /** Reused between the pages of a listing. */
   #sortedNames: readonly string[] | undefined
 
-  constructor(deps: Pick<Run, 'protocol' | 'events'>, entries: Entries) {
-    this.#deps = deps
+  constructor(dependencies: Pick<Run, 'protocol' | 'events'>, entries: Entries) {
+    this.#dependencies = dependencies
     this.#entries = entries
   }
 
   /** The entries of this key may have changed. */
   update({ key, name }: Pick<OutboxEntry, 'key' | 'name'>): void {
-    const { protocol } = this.#deps
+    const { protocol } = this.#dependencies
     const entries = this.#entries.of(name)
     const before = this.#byName.get(name)
     const latest = entries.findLast(entry => entry.isAcceptedAndWaiting)
@@ -84,7 +84,7 @@ export class OfflineKeys implements Unsent {
     name: Name,
     details: () => readonly PeerEvents[Name][]
   ): void {
-    const { events } = this.#deps
+    const { events } = this.#dependencies
     if (events.hears(name))
       for (const detail of details()) void Promise.resolve().then(() => events.emit(name, detail))
   }

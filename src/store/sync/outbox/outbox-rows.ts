@@ -27,7 +27,7 @@ import type { TakenCalls } from './taken-calls.ts'
  */
 const delayMs = { sent: 50, delivered: 2000 } as const
 
-interface RowDeps {
+interface RowDependencies {
   readonly storage: Storage
   readonly taken: TakenCalls
   readonly clock: Clock
@@ -51,7 +51,7 @@ interface RowUpdate {
 export class OutboxRows {
   /** When a commit last began or ended. A large one that has begun has its allowance added. */
   progressMs = -Infinity
-  readonly #deps: RowDeps
+  readonly #dependencies: RowDependencies
   /** The entries whose rows are outdated, and the numbers of those in the current commit. */
   readonly #changed = new InFlightMap<number, OutboxEntry>()
   readonly #writing = new Set<number>()
@@ -71,15 +71,21 @@ export class OutboxRows {
   /** Resolves when the last of the writes that are expected has entered. */
   #expected: Promise<void> | undefined
 
-  constructor(deps: RowDeps) {
-    this.#deps = deps
-    this.#sent = new DelayedRows(deps.clock, delayMs.sent, entry => this.update(entry))
-    this.#delivered = new DelayedRows(deps.clock, delayMs.delivered, entry => this.update(entry))
+  constructor(dependencies: RowDependencies) {
+    this.#dependencies = dependencies
+    this.#sent = new DelayedRows(dependencies.clock, delayMs.sent, entry => this.update(entry))
+    this.#delivered = new DelayedRows(dependencies.clock, delayMs.delivered, entry =>
+      this.update(entry)
+    )
   }
 
   /** The entries of earlier runs. A row that cannot be read is reported to `damaged`. */
   async *load(damaged: (row: Uint8Array) => void): AsyncGenerator<OutboxEntry> {
-    for await (const row of intactRows(this.#deps.storage, { prefix: prefixes.outbox }, damaged)) {
+    for await (const row of intactRows(
+      this.#dependencies.storage,
+      { prefix: prefixes.outbox },
+      damaged
+    )) {
       const entry = decodeEntry(row)
       if (entry === undefined) damaged(row.key.slice())
       else {
@@ -91,7 +97,7 @@ export class OutboxRows {
 
   /** Gives the loaded entries their own changes, and deletes the rows that belong to none. */
   async loadChanges(entries: readonly OutboxEntry[]): Promise<void> {
-    const { storage } = this.#deps
+    const { storage } = this.#dependencies
     const byRow = new Map(entries.map(entry => [toMapKey(changeRowKey(entry)), entry]))
     const orphans: StorageOperation[] = []
     const drop = (key: Uint8Array): void => void orphans.push({ type: 'delete', key: key.slice() })
@@ -118,7 +124,8 @@ export class OutboxRows {
   update(entry: OutboxEntry): void {
     this.#sent.delete(entry)
     this.#delivered.delete(entry)
-    if (!this.#deps.needsRow(entry) && !this.hasOrAwaitsRow(entry)) return this.#dropChange(entry)
+    if (!this.#dependencies.needsRow(entry) && !this.hasOrAwaitsRow(entry))
+      return this.#dropChange(entry)
     this.#changed.set(entry.number, entry)
     this.#flushing ??= this.#flush()
   }
@@ -162,7 +169,7 @@ export class OutboxRows {
   /** Holds the next commit back until the returned function is called, or the next task begins. */
   expect(): () => void {
     const { promise, resolve } = Promise.withResolvers<void>()
-    void promise.then(this.#deps.clock.schedule(0, resolve))
+    void promise.then(this.#dependencies.clock.schedule(0, resolve))
     this.#expected = promise
     return resolve
   }
@@ -199,7 +206,7 @@ export class OutboxRows {
   async #flush(): Promise<void> {
     // The changes of one step share a commit.
     await this.#expected
-    const { invariants } = this.#deps
+    const { invariants } = this.#dependencies
     try {
       while (this.#changed.size + this.#saves.length > 0) {
         if (invariants.broken !== undefined) break
@@ -208,11 +215,12 @@ export class OutboxRows {
         const failures = failure === undefined ? [] : await this.#writeEach(groups, failure)
         this.#writing.clear()
         for (const [index, changes] of groups.entries()) {
-          const tell = ({ entry }: RowUpdate): void => this.#deps.written(entry, failures[index])
+          const tell = ({ entry }: RowUpdate): void =>
+            this.#dependencies.written(entry, failures[index])
           // A batch that was not stored leaves the screen in one step.
           if (failures[index] !== undefined || changes.length <= writesPerStep)
             changes.forEach(tell)
-          else await inSteps(this.#deps.clock, changes, tell)
+          else await inSteps(this.#dependencies.clock, changes, tell)
         }
         const saves = this.#saves
         this.#saves = saves.filter(({ entry }) => this.#changed.get(entry.number) !== undefined)
@@ -253,13 +261,13 @@ export class OutboxRows {
   #changeOf(entry: OutboxEntry): RowUpdate {
     this.#dropChange(entry)
     this.#writing.add(entry.number)
-    const hasRow = this.#deps.needsRow(entry)
+    const hasRow = this.#dependencies.needsRow(entry)
     const replaced = this.#replaced.get(entry.number) ?? []
-    this.#deps.invariants.assert(
+    this.#dependencies.invariants.assert(
       !hasRow || !hasProvisionalDots(entry.seen.context),
       'a stored write has seen real dots only'
     )
-    this.#deps.invariants.assert(
+    this.#dependencies.invariants.assert(
       !replaced.includes(entry),
       'the commit that stores an entry does not delete it'
     )
@@ -286,7 +294,7 @@ export class OutboxRows {
   ): Promise<readonly (StoreError | undefined)[]> {
     const evicted =
       failure.code === 'ERR_QUOTA'
-        ? this.#deps.freeSpace().filter(entry => this.isStored(entry))
+        ? this.#dependencies.freeSpace().filter(entry => this.isStored(entry))
         : []
     if (evicted.length === 0 && groups.length === 1) return [failure]
     if (evicted.length > 0) await this.#write(evicted.map(entry => this.#changeOf(entry)))
@@ -294,14 +302,15 @@ export class OutboxRows {
   }
 
   async #write(changes: readonly RowUpdate[]): Promise<StoreError | undefined> {
-    const { clock } = this.#deps
+    const { clock } = this.#dependencies
     const bytes = changes.reduce((sum, { entry, hasRow }) => sum + (hasRow ? entry.bytes : 0), 0)
     this.progressMs = clock.monotonicMs() + commitAllowanceMs(changes.length, bytes)
     // The rows of a large batch have taken one step to encode, and take another to store.
     if (changes.length > writesPerStep) await pause(clock, 0)
-    if (this.#deps.invariants.broken !== undefined) return this.#deps.invariants.broken
+    if (this.#dependencies.invariants.broken !== undefined)
+      return this.#dependencies.invariants.broken
     try {
-      await this.#deps.taken.write(
+      await this.#dependencies.taken.write(
         changes.flatMap(({ operations }) => operations),
         changes.flatMap(({ entry }) => entry.marks)
       )

@@ -42,7 +42,7 @@ import { outboxFull, tooManyUnsentSiblings } from './refusals.ts'
 import { RestoreCheck } from './restore-check.ts'
 import { forgetOldest, isRetainedForRestore, mayHaveBeenReaped } from './retention.ts'
 import { RetriedWrites } from './retried-writes.ts'
-import { Sender, streamWritesMin, type SenderDeps, type SendingOutbox } from './sender.ts'
+import { Sender, streamWritesMin, type SenderDependencies, type SendingOutbox } from './sender.ts'
 import { TakenCalls } from './taken-calls.ts'
 import { DependentWrites } from './dependent-writes.ts'
 
@@ -96,7 +96,7 @@ export class Outbox implements Overlay, SendingOutbox {
    * durable when an entry has changed and none is `waiting` any more.
    */
   onChange: (() => void) | undefined
-  readonly #deps: SenderDeps
+  readonly #dependencies: SenderDependencies
   readonly #rows: OutboxRows
   readonly #callers: Callers
   readonly #coalescing: Coalescing
@@ -104,24 +104,24 @@ export class Outbox implements Overlay, SendingOutbox {
   #stopReason: StoreError | undefined
 
   /** `storage` evicts cached copies when it is full. */
-  constructor(deps: SenderDeps, storage: Storage) {
-    const { options, protocol } = deps
-    this.#deps = deps
+  constructor(dependencies: SenderDependencies, storage: Storage) {
+    const { options, protocol } = dependencies
+    this.#dependencies = dependencies
     this.isDevice = !options.durable && (protocol.isClient || options.weight > 0)
-    this.offlineKeys = new OfflineKeys(deps, this.entries)
-    this.maker = new EntryMaker(deps, this.entries)
-    this.taken = new TakenCalls(storage, deps.clock)
+    this.offlineKeys = new OfflineKeys(dependencies, this.entries)
+    this.maker = new EntryMaker(dependencies, this.entries)
+    this.taken = new TakenCalls(storage, dependencies.clock)
     this.#rows = new OutboxRows({
       storage,
       taken: this.taken,
-      clock: deps.clock,
+      clock: dependencies.clock,
       invariants: this.invariants,
       needsRow: entry => this.#needsRow(entry),
       written: (entry, failure) => this.#rowWritten(entry, failure),
       freeSpace: () => this.#evictRetainedWrites()
     })
     this.#callers = new Callers(
-      deps,
+      dependencies,
       {
         accepted: entry => {
           entry.accept()
@@ -134,8 +134,10 @@ export class Outbox implements Overlay, SendingOutbox {
       },
       this.invariants
     )
-    this.#sender = new Sender(deps, this)
-    this.dependents = new DependentWrites(deps, this.entries, name => this.#sender.wake(name, true))
+    this.#sender = new Sender(dependencies, this)
+    this.dependents = new DependentWrites(dependencies, this.entries, name =>
+      this.#sender.wake(name, true)
+    )
     this.entries.onMove = entry => this.dependents.moved(entry)
     const steps: OutboxSteps = {
       isDevice: this.isDevice,
@@ -145,7 +147,7 @@ export class Outbox implements Overlay, SendingOutbox {
       callers: this.#callers,
       sender: this.#sender,
       dependents: this.dependents,
-      journal: openJournal(deps, storage),
+      journal: openJournal(dependencies, storage),
       mayBeLost: entry => this.restores.mayHaveTaken(entry),
       taken: this.taken,
       invariants: this.invariants,
@@ -161,14 +163,14 @@ export class Outbox implements Overlay, SendingOutbox {
       confirm: (key, record) => void this.view?.confirm(key, record),
       storedHere: caller => this.#storedHere(caller)
     }
-    this.failed = new FailedWrites(deps, steps)
+    this.failed = new FailedWrites(dependencies, steps)
     this.drafts = new Drafts(steps)
-    this.retried = new RetriedWrites(deps, steps, this.failed)
-    this.acknowledgements = new Acknowledgements(deps, steps)
-    this.delivered = new DeliveredWrites(deps, steps)
-    this.rebasing = new Rebasing(deps, steps, this.delivered)
-    this.#coalescing = new Coalescing(deps, steps)
-    this.restores = new RestoreCheck(deps, steps, this)
+    this.retried = new RetriedWrites(dependencies, steps, this.failed)
+    this.acknowledgements = new Acknowledgements(dependencies, steps)
+    this.delivered = new DeliveredWrites(dependencies, steps)
+    this.rebasing = new Rebasing(dependencies, steps, this.delivered)
+    this.#coalescing = new Coalescing(dependencies, steps)
+    this.restores = new RestoreCheck(dependencies, steps, this)
   }
 
   /**
@@ -176,7 +178,7 @@ export class Outbox implements Overlay, SendingOutbox {
    * before this has ended.
    */
   async open(advanced?: () => void): Promise<void> {
-    const { protocol, connectivity } = this.#deps
+    const { protocol, connectivity } = this.#dependencies
     for await (const entry of this.#rows.load(row => protocol.damaged(row))) {
       advanced?.()
       entry.isDependent = this.maker.isDependent(entry.name)
@@ -192,8 +194,8 @@ export class Outbox implements Overlay, SendingOutbox {
       this.failed.refuseDeletesOf(entry)
     for (const entry of [...this.entries.at.delivered.entries.values()]) {
       if (entry.standsInForCachedCopy) this.#sender.verifySoon(entry)
-      else if (isRetainedForRestore(this.#deps, entry)) continue
-      else if (mayHaveBeenReaped(this.#deps, entry)) this.#remove(entry)
+      else if (isRetainedForRestore(this.#dependencies, entry)) continue
+      else if (mayHaveBeenReaped(this.#dependencies, entry)) this.#remove(entry)
     }
     this.failed.ticketChanged()
     for (const entry of [...this.entries.at.waiting.entries.values()])
@@ -231,7 +233,7 @@ export class Outbox implements Overlay, SendingOutbox {
     this.dependents.stop()
     this.restores.stop()
     this.#callers.stop(error)
-    this.#deps.driver.halt(error)
+    this.#dependencies.driver.halt(error)
   }
 
   // 1. A write enters.
@@ -241,7 +243,7 @@ export class Outbox implements Overlay, SendingOutbox {
    * even for `w: 1`. A dependent write needs it on any peer.
    */
   takes(key: Uint8Array, { named, sloppy, w, until }: CheckedRequestOptions): boolean {
-    const { protocol, connectivity } = this.#deps
+    const { protocol, connectivity } = this.#dependencies
     // A departure hands over the replica and not the outbox, so a write in it would stay behind.
     if (!sloppy || protocol.isLeaving) return false
     if (until === 'saved here' && this.maker.isDependent(toMapKey(key))) return true
@@ -269,7 +271,7 @@ export class Outbox implements Overlay, SendingOutbox {
     const retry = this.retried.retryOfWrite(write, options)
     if (retry !== undefined) return retry
     if (this.#hasTooManySiblings(entry))
-      return Promise.resolve(unsentOutcome(this.#deps, entry, 'too-many-siblings'))
+      return Promise.resolve(unsentOutcome(this.#dependencies, entry, 'too-many-siblings'))
     const replaced = this.#coalescing.replacedBy(entry, write)
     this.mustHaveCapacity(entry.bytes, replaced)
     if (replaced.length > 0 && entry.hasCallersRequestId)
@@ -277,7 +279,7 @@ export class Outbox implements Overlay, SendingOutbox {
     entry.rank = this.entries.at.waiting.order.rankFor([entry.key])
     if (options.call !== undefined)
       entry.marks = [this.taken.markOf(options.call, write.key, write.request)]
-    if (draft !== undefined) passOnChange(this.#deps.protocol.peerId, draft, entry)
+    if (draft !== undefined) passOnChange(this.#dependencies.protocol.peerId, draft, entry)
     this.#enter(entry, new Waiting(false), replaced)
     if (draft !== undefined) this.drafts.replace(draft, entry)
     const outcome = this.#callers.wait(entry, write.request, options, isEdit)
@@ -294,7 +296,7 @@ export class Outbox implements Overlay, SendingOutbox {
 
   /** True if a batch goes through the outbox. A whole cluster too needs it for its one commit. */
   get takesBatch(): boolean {
-    return this.isDevice && !this.#deps.protocol.isLeaving
+    return this.isDevice && !this.#dependencies.protocol.isLeaving
   }
 
   /**
@@ -338,7 +340,7 @@ export class Outbox implements Overlay, SendingOutbox {
   }
 
   #showAll(entries: readonly OutboxEntry[]): void {
-    const shown = inSteps(this.#deps.clock, entries, entry => this.#show(entry))
+    const shown = inSteps(this.#dependencies.clock, entries, entry => this.#show(entry))
     if (shown === undefined) return
     const showing = Promise.allSettled([this.showing, shown]).then(() => {
       if (this.showing === showing) this.showing = undefined
@@ -356,7 +358,7 @@ export class Outbox implements Overlay, SendingOutbox {
 
   #enter(entry: OutboxEntry, state: Waiting, replaced: readonly OutboxEntry[]): void {
     for (const mark of entry.marks) mark.isTaken = true
-    if (this.#deps.protocol.isClient) {
+    if (this.#dependencies.protocol.isClient) {
       const previous = this.entries.of(entry.name).findLast(other => entry.hasSeen(other))
       if (previous !== undefined) entry.nameOthersSeenBy(previous)
     }
@@ -438,7 +440,7 @@ export class Outbox implements Overlay, SendingOutbox {
   #isTooOldToShow(entry: OutboxEntry): boolean {
     const { state } = entry
     const isOnScreen = this.isDevice && state.stage === 'delivered' && state.isShownWithoutCopy
-    return mayHaveBeenReaped(this.#deps, entry) && !isOnScreen
+    return mayHaveBeenReaped(this.#dependencies, entry) && !isOnScreen
   }
 
   // 3. The write is sent: what the sender asks.
@@ -486,7 +488,7 @@ export class Outbox implements Overlay, SendingOutbox {
   async backedUp(names: readonly string[]): Promise<void> {
     if (this.#stopReason !== undefined) return
     const changed = names.flatMap(name =>
-      assignBackupDots(this.#deps.protocol.peerId, this.entries.of(name))
+      assignBackupDots(this.#dependencies.protocol.peerId, this.entries.of(name))
     )
     await Promise.all(changed.map(entry => this.#rows.save(entry)))
   }
@@ -509,7 +511,7 @@ export class Outbox implements Overlay, SendingOutbox {
   }
 
   #rowWritten(entry: OutboxEntry, failure: StoreError | undefined): void {
-    const { driver, events } = this.#deps
+    const { driver, events } = this.#dependencies
     if (failure !== undefined) driver.checkGone(failure)
     if (failure?.code === 'ERR_QUOTA' && (entry.stage === 'waiting' || entry.stage === 'draft'))
       events.emit('storage:full', {
@@ -543,7 +545,7 @@ export class Outbox implements Overlay, SendingOutbox {
     if (earlier.isAcceptedAndWaiting) later.accept()
     if (earlier.marks.length > 0)
       later.marks = [...earlier.marks.filter(mark => this.taken.has(mark)), ...later.marks]
-    passOnChange(this.#deps.protocol.peerId, earlier, later)
+    passOnChange(this.#dependencies.protocol.peerId, earlier, later)
     earlier.replacement = later
     this.entries.remove(earlier)
     this.#rows.replace(earlier, later)
@@ -571,7 +573,7 @@ export class Outbox implements Overlay, SendingOutbox {
     if (this.#sender.isStreaming && this.entries.contains(entry)) this.#rows.updateLater(entry)
     else this.#rows.update(entry)
     this.#show(entry)
-    if (!this.#deps.options.durable && this.entries.at.waiting.size === 0) this.onChange?.()
+    if (!this.#dependencies.options.durable && this.entries.at.waiting.size === 0) this.onChange?.()
   }
 
   #show(entry: OutboxEntry): void {
@@ -584,6 +586,6 @@ export class Outbox implements Overlay, SendingOutbox {
     request,
     options
   }: Pick<Caller, 'entry' | 'request' | 'options'>): PutOutcome {
-    return storedHereOutcome(this.#deps, this.entries, entry, request, options.w)
+    return storedHereOutcome(this.#dependencies, this.entries, entry, request, options.w)
   }
 }

@@ -11,11 +11,11 @@ import type { Entries } from './entries.ts'
 import type { OutboxEntry } from './entry.ts'
 import { provisionalDot } from './provisional.ts'
 
-type Deps = Omit<Run, 'seal'>
+type Dependencies = Omit<Run, 'seal'>
 
 /** The outcome of a write that no peer was asked to take. */
 export function unsentOutcome(
-  { protocol, options }: Deps,
+  { protocol, options }: Dependencies,
   { key, request }: OutboxEntry,
   status: PutOutcome['status']
 ): PutOutcome {
@@ -35,15 +35,15 @@ export function unsentOutcome(
  * The outcome of a write that a read has found at the owners. The view has that read, so the entry
  * needs no dot and leaves.
  */
-export function foundOutcome(deps: Deps, entry: OutboxEntry): PutOutcome {
+export function foundOutcome(dependencies: Dependencies, entry: OutboxEntry): PutOutcome {
   const found = {
     mayHaveHappened: true,
     dot: provisionalDot(entry.request),
     stamp: 1,
     siblings: 1,
-    durable: hasServers(deps)
+    durable: hasServers(dependencies)
   }
-  return { ...unsentOutcome(deps, entry, 'ok'), ...found }
+  return { ...unsentOutcome(dependencies, entry, 'ok'), ...found }
 }
 
 /**
@@ -51,19 +51,19 @@ export function foundOutcome(deps: Deps, entry: OutboxEntry): PutOutcome {
  * write that the entry stands for.
  */
 export function storedHereOutcome(
-  deps: Deps,
+  dependencies: Dependencies,
   entries: Entries,
   entry: OutboxEntry,
   request: RequestId,
   w: number
 ): PutOutcome {
-  const { protocol } = deps
+  const { protocol } = dependencies
   const { key, name, receipt } = entry
   const self = protocol.peerId
   const owners = protocol.owners(key)
   const others = entries.of(name).filter(other => other !== entry && other.stage === 'waiting')
   return {
-    ...unsentOutcome(deps, entry, 'ok'),
+    ...unsentOutcome(dependencies, entry, 'ok'),
     mayHaveHappened: true,
     request,
     dot: (request === entry.request ? receipt?.dot : undefined) ?? provisionalDot(request),
@@ -72,7 +72,7 @@ export function storedHereOutcome(
     coordinator: self,
     acknowledged: [self],
     hinted: owners.includes(self) ? [] : [self],
-    durable: entry.stage === 'delivered' && hasServers(deps),
+    durable: entry.stage === 'delivered' && hasServers(dependencies),
     siblings: 1 + others.filter(other => !entry.hasSeen(other) && !other.hasSeen(entry)).length,
     w: Math.min(protocol.writeQuorum(key, w), Math.max(owners.length, 1))
   }

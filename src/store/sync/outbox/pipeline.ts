@@ -27,7 +27,7 @@ export interface Flight {
 }
 
 export class Pipeline {
-  readonly #deps: Pick<Run, 'protocol' | 'random'>
+  readonly #dependencies: Pick<Run, 'protocol' | 'random'>
   readonly #order: SendOrder
   readonly #flights = new Set<Flight>()
   /** Halves with each failure, since all that is behind the failed write was sent in vain. */
@@ -36,8 +36,8 @@ export class Pipeline {
   #isBroken = false
   #lastSequenceNumber: number | undefined
 
-  constructor(deps: Pick<Run, 'protocol' | 'random'>, order: SendOrder) {
-    this.#deps = deps
+  constructor(dependencies: Pick<Run, 'protocol' | 'random'>, order: SendOrder) {
+    this.#dependencies = dependencies
     this.#order = order
   }
 
@@ -51,7 +51,7 @@ export class Pipeline {
   join(entry: OutboxEntry): Flight | undefined {
     if (this.#isBroken || !this.#order.hasSeveralRanks) return undefined
     const { key, rank } = entry
-    const coordinators = this.#deps.protocol.orderingCoordinators(key)
+    const coordinators = this.#dependencies.protocol.orderingCoordinators(key)
     const [first] = this.#flights
     const via = first?.via ?? this.#bestCoordinator(coordinators)
     if (via === undefined || !coordinators.includes(via)) return undefined
@@ -94,7 +94,7 @@ export class Pipeline {
   #bestCoordinator(coordinators: readonly PeerId[]): PeerId | undefined {
     const others = this.#order
       .someKeys()
-      .flatMap(key => this.#deps.protocol.orderingCoordinators(key))
+      .flatMap(key => this.#dependencies.protocol.orderingCoordinators(key))
     const listsOf = (peer: PeerId): number => others.filter(other => other === peer).length
     return coordinators.toSorted((a, b) => listsOf(b) - listsOf(a))[0]
   }
@@ -103,7 +103,7 @@ export class Pipeline {
    * The numbers begin at random, because a coordinator may still remember those of the last run.
    */
   #nextSequenceNumber(): string {
-    this.#lastSequenceNumber ??= Number.parseInt(toHex(this.#deps.random.bytes(6)), 16)
+    this.#lastSequenceNumber ??= Number.parseInt(toHex(this.#dependencies.random.bytes(6)), 16)
     return (++this.#lastSequenceNumber).toString(16).padStart(16, '0')
   }
 }

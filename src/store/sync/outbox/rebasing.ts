@@ -33,7 +33,7 @@ import { Waiting } from './entry-state.ts'
 import type { OutboxSteps } from './outbox-steps.ts'
 import { ofDataTypes } from './own-changes.ts'
 import { withoutProvisional } from './provisional.ts'
-import type { SenderDeps } from './sender.ts'
+import type { SenderDependencies } from './sender.ts'
 
 /** A write is rebased twice, unless the owners' value keeps changing under it. */
 const rebasesMax = 8
@@ -49,12 +49,12 @@ interface Rebased {
 }
 
 export class Rebasing {
-  readonly #deps: SenderDeps
+  readonly #dependencies: SenderDependencies
   readonly #steps: OutboxSteps
   readonly #delivered: DeliveredWrites
 
-  constructor(deps: SenderDeps, steps: OutboxSteps, delivered: DeliveredWrites) {
-    this.#deps = deps
+  constructor(dependencies: SenderDependencies, steps: OutboxSteps, delivered: DeliveredWrites) {
+    this.#dependencies = dependencies
     this.#steps = steps
     this.#delivered = delivered
   }
@@ -93,7 +93,7 @@ export class Rebasing {
     if (change === undefined || value === undefined) return 'rejected'
     const written = storeOfWrite(value, request)
     if (!isSameEntry(entry, written, record)) return 'rejected'
-    const rebase = { device: deviceOf(this.#deps.protocol.peerId), written, change }
+    const rebase = { device: deviceOf(this.#dependencies.protocol.peerId), written, change }
     const theirExpiryMs = recordExpiryMs(record) ?? 0
     const expiresAtMs = change.setsExpiry ? entry.expiresAtMs : theirExpiryMs
     const effectOf = (store: DotStore, expiryMs: number): string =>
@@ -127,7 +127,7 @@ export class Rebasing {
     entry.wasBuiltOnLost = buildsOnLost(entry, record)
     entries.rewrite(entry, { ...rebased, request, seen: seenAmong(record, entry) })
     if (formerDot !== undefined) entry.nameFormerDot(formerDot)
-    this.#deps.metrics.count('outbox.rebased')
+    this.#dependencies.metrics.count('outbox.rebased')
     rows.updateTogether([entry, ...entries.builtOn(entry)])
     this.#steps.show(entry)
     await rows.save(entry)

@@ -24,7 +24,7 @@ import type { FailedWrites } from './failed-writes.ts'
 import type { OutboxSteps } from './outbox-steps.ts'
 import { buildsOnLost } from './rebasing.ts'
 import { isRetainedForRestore, isOutlived } from './retention.ts'
-import type { SenderDeps } from './sender.ts'
+import type { SenderDependencies } from './sender.ts'
 
 interface CheckingOutbox {
   readonly delivered: DeliveredWrites
@@ -43,7 +43,7 @@ const othersResendMs = 12_000
 const marginMs = 2000
 
 export class RestoreCheck {
-  readonly #deps: SenderDeps
+  readonly #dependencies: SenderDependencies
   readonly #steps: OutboxSteps
   readonly #outbox: CheckingOutbox
   /** Of each rejected write: what the owners had of its key when it was last tried. */
@@ -54,11 +54,11 @@ export class RestoreCheck {
   #state: 'loading' | 'idle' | 'running' | 'stopped' = 'loading'
   #wake: (() => void) | undefined
 
-  constructor(deps: SenderDeps, steps: OutboxSteps, outbox: CheckingOutbox) {
-    this.#deps = deps
+  constructor(dependencies: SenderDependencies, steps: OutboxSteps, outbox: CheckingOutbox) {
+    this.#dependencies = dependencies
     this.#steps = steps
     this.#outbox = outbox
-    if (steps.isDevice) deps.connectivity.onRestore = restore => this.#onRestore(restore)
+    if (steps.isDevice) dependencies.connectivity.onRestore = restore => this.#onRestore(restore)
   }
 
   get isUnderWay(): boolean {
@@ -70,14 +70,14 @@ export class RestoreCheck {
    * again. Rebased, Ben's closing of a job would overtake Cleo's report, which needs an open job.
    */
   get areOthersResending(): boolean {
-    return this.#deps.clock.monotonicMs() - this.#verifyingSinceMs < othersResendMs
+    return this.#dependencies.clock.monotonicMs() - this.#verifyingSinceMs < othersResendMs
   }
 
   /** The outbox has its entries. */
   start(): void {
     if (this.#state === 'stopped') return
     this.#state = 'idle'
-    this.#deps.connectivity.onChange(() => this.#forgetOutlived())
+    this.#dependencies.connectivity.onChange(() => this.#forgetOutlived())
     if (this.isUnderWay) void this.#run()
   }
 
@@ -113,16 +113,19 @@ export class RestoreCheck {
         await this.#retryRejected()
       } catch (error) {
         if (!this.#isRunning) return
-        this.#deps.options.logger.warn('the check after a restore has failed, and is repeated', {
-          message: String(error)
-        })
+        this.#dependencies.options.logger.warn(
+          'the check after a restore has failed, and is repeated',
+          {
+            message: String(error)
+          }
+        )
         this.#resumeDependents()
       }
     } while (await this.#sleep(this.isUnderWay ? pollMs.later : pollMs.atRejected))
   }
 
   async #check(restore: Restore): Promise<void> {
-    const { storage } = this.#deps
+    const { storage } = this.#dependencies
     const row = await firstIntact(storage, [checkedKey])
     if (restore.atMs === 0 || (row && textOf(row)) !== String(restore.atMs)) {
       if (!(await this.#verifyWrites(restore))) return
@@ -145,7 +148,7 @@ export class RestoreCheck {
     const retained = [...entries.at.delivered.entries.values()].map(
       entry => [entry, entry.receipt] as const
     )
-    this.#verifyingSinceMs = this.#deps.clock.monotonicMs()
+    this.#verifyingSinceMs = this.#dependencies.clock.monotonicMs()
     sender.verifyRetainedWrites()
     for (let heldMs = 0; ; heldMs += pollMs.first) {
       if (!(await this.#sleep(heldMs < holdMsMax ? pollMs.first : pollMs.later))) return false
@@ -173,7 +176,7 @@ export class RestoreCheck {
   async #resubmitLost(): Promise<boolean> {
     const { journal, sender, entries } = this.#steps
     if (journal === undefined) return true
-    const { protocol, random, clock } = this.#deps
+    const { protocol, random, clock } = this.#dependencies
     const writes = await journal.lost(async key => {
       const record = await sender.ownersRecord(key)
       // A watch shows a lost answer for some seconds more. The page would take it for the answer to
@@ -213,10 +216,15 @@ export class RestoreCheck {
 
   /** Only a server can tell that there has been no restore, however long the device was away. */
   #forgetOutlived(): void {
-    if (this.isUnderWay || this.#state === 'stopped' || !this.#deps.connectivity.isReaching) return
+    if (this.isUnderWay || this.#state === 'stopped' || !this.#dependencies.connectivity.isReaching)
+      return
     for (const entry of [...this.#steps.entries.at.delivered.entries.values()]) {
       const isOnScreen = entry.state.stage === 'delivered' && entry.state.isShownWithoutCopy
-      if (isRetainedForRestore(this.#deps, entry) && isOutlived(this.#deps, entry) && !isOnScreen)
+      if (
+        isRetainedForRestore(this.#dependencies, entry) &&
+        isOutlived(this.#dependencies, entry) &&
+        !isOnScreen
+      )
         this.#steps.remove(entry)
     }
   }
@@ -233,12 +241,12 @@ export class RestoreCheck {
   }
 
   #mayRead({ key }: OutboxEntry): boolean {
-    return this.#deps.tickets?.grants('read', key) ?? true
+    return this.#dependencies.tickets?.grants('read', key) ?? true
   }
 
   /** Waits, and then until a server is reached. False if the peer has stopped. */
   async #sleep(delayMs: number): Promise<boolean> {
-    const { clock, connectivity } = this.#deps
+    const { clock, connectivity } = this.#dependencies
     if (this.#isRunning) await within(clock, delayMs, wake => void (this.#wake = wake))
     await connectivity.when(() => connectivity.isReaching || !this.#isRunning, undefined)
     return this.#isRunning

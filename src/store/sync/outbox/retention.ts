@@ -15,7 +15,7 @@ import type { Entries } from './entries.ts'
 import type { OutboxEntry } from './entry.ts'
 import type { Receipt } from './entry-state.ts'
 
-type Deps = Pick<Run, 'clock' | 'protocol'>
+type Dependencies = Pick<Run, 'clock' | 'protocol'>
 
 /** How long every acknowledged write is shown. No tombstone can be reaped in that time. */
 const recentMs = tombstoneGraceMsMin / 2
@@ -25,7 +25,7 @@ const backupLagMs = 10_000
 /**
  * Records when a write was acknowledged. Only a retained write needs times that survive a reload.
  */
-export function stampReceipt({ clock, protocol }: Deps, receipt: Receipt): void {
+export function stampReceipt({ clock, protocol }: Dependencies, receipt: Receipt): void {
   receipt.monotonicMs = clock.monotonicMs()
   receipt.absences = protocol.absences
   if (!receipt.isRetained) return
@@ -38,7 +38,10 @@ export function stampReceipt({ clock, protocol }: Deps, receipt: Receipt): void 
  * that cannot have happened. The wall clock may be set, and cluster time stands still on a device
  * that is away, so both must agree that the write is young.
  */
-export function mayHaveBeenReaped({ clock, protocol }: Deps, { receipt }: OutboxEntry): boolean {
+export function mayHaveBeenReaped(
+  { clock, protocol }: Dependencies,
+  { receipt }: OutboxEntry
+): boolean {
   if (receipt === undefined) return false
   if (
     clock.monotonicMs() - receipt.monotonicMs < recentMs &&
@@ -56,20 +59,23 @@ export function mayHaveBeenReaped({ clock, protocol }: Deps, { receipt }: Outbox
  * True for a retained write that stays when it is too old to show. Last night's backup may be a day
  * old, and a server tells its clients which of their writes a restore may have taken.
  */
-export function isRetainedForRestore({ protocol }: Deps, { receipt }: OutboxEntry): boolean {
+export function isRetainedForRestore(
+  { protocol }: Dependencies,
+  { receipt }: OutboxEntry
+): boolean {
   return protocol.isClient && receipt?.isRetained === true && !receipt.isUnreadRepetition
 }
 
 /** True if a retained write is so young that the server's continuous backup may still lack it. */
-export function mayNotBeBackedUp(deps: Deps, entry: OutboxEntry): boolean {
-  const ageMs = Math.abs(deps.clock.wallMs() - (entry.receipt?.wallMs ?? 0))
-  return ageMs < backupLagMs && isRetainedForRestore(deps, entry) && !entry.isDependent
+export function mayNotBeBackedUp(dependencies: Dependencies, entry: OutboxEntry): boolean {
+  const ageMs = Math.abs(dependencies.clock.wallMs() - (entry.receipt?.wallMs ?? 0))
+  return ageMs < backupLagMs && isRetainedForRestore(dependencies, entry) && !entry.isDependent
 }
 
 /** True if a retained write is older than any backup that should be restored. */
-export function isOutlived(deps: Deps, entry: OutboxEntry): boolean {
-  const ageMs = Math.abs(deps.clock.wallMs() - (entry.receipt?.wallMs ?? 0))
-  return ageMs >= retainedWriteMsMin && mayHaveBeenReaped(deps, entry)
+export function isOutlived(dependencies: Dependencies, entry: OutboxEntry): boolean {
+  const ageMs = Math.abs(dependencies.clock.wallMs() - (entry.receipt?.wallMs ?? 0))
+  return ageMs >= retainedWriteMsMin && mayHaveBeenReaped(dependencies, entry)
 }
 
 /**
@@ -77,7 +83,7 @@ export function isOutlived(deps: Deps, entry: OutboxEntry): boolean {
  * repeat a write of any age.
  */
 export function isTooYoungToBeReaped(
-  { clock }: Deps,
+  { clock }: Dependencies,
   { madeAtMs, hasCallersRequestId }: OutboxEntry
 ): boolean {
   return !hasCallersRequestId && Math.abs(clock.wallMs() - madeAtMs) < recentMs

@@ -9,15 +9,15 @@ import type { CheckedRequestOptions, TabCall } from '../../engine/input/options.
 import type { OutboxEntry, Write } from './entry.ts'
 import type { FailedWrites } from './failed-writes.ts'
 import type { OutboxSteps } from './outbox-steps.ts'
-import type { SenderDeps } from './sender.ts'
+import type { SenderDependencies } from './sender.ts'
 
 export class RetriedWrites {
-  readonly #deps: SenderDeps
+  readonly #dependencies: SenderDependencies
   readonly #steps: OutboxSteps
   readonly #failed: FailedWrites
 
-  constructor(deps: SenderDeps, steps: OutboxSteps, failed: FailedWrites) {
-    this.#deps = deps
+  constructor(dependencies: SenderDependencies, steps: OutboxSteps, failed: FailedWrites) {
+    this.#dependencies = dependencies
     this.#steps = steps
     this.#failed = failed
   }
@@ -82,7 +82,9 @@ export class RetriedWrites {
   /** The owners know best what has become of an acknowledged write, so they answer its retry. */
   #isRetryForOwners(entry: OutboxEntry, request: RequestId): boolean {
     return (
-      entry.request === request && entry.receipt !== undefined && this.#deps.connectivity.isReaching
+      entry.request === request &&
+      entry.receipt !== undefined &&
+      this.#dependencies.connectivity.isReaching
     )
   }
 

@@ -100,10 +100,10 @@ export interface SendingOutbox {
   ownersAnswered(key: Uint8Array, outcome: GetOutcome): void
 }
 
-export type SenderDeps = Omit<Run, 'seal'>
+export type SenderDependencies = Omit<Run, 'seal'>
 
 export class Sender {
-  readonly #deps: SenderDeps
+  readonly #dependencies: SenderDependencies
   readonly #outbox: SendingOutbox
   /**
    * Keys that may have something to do. Those whose callers wait do not queue behind a week of
@@ -134,11 +134,11 @@ export class Sender {
   #cancel: (() => void) | undefined
   #isStopped = false
 
-  constructor(deps: SenderDeps, outbox: SendingOutbox) {
-    this.#deps = deps
+  constructor(dependencies: SenderDependencies, outbox: SendingOutbox) {
+    this.#dependencies = dependencies
     this.#outbox = outbox
     this.#order = outbox.entries.at.waiting.order
-    this.#pipeline = new Pipeline(deps, this.#order)
+    this.#pipeline = new Pipeline(dependencies, this.#order)
   }
 
   get isStreaming(): boolean {
@@ -148,7 +148,7 @@ export class Sender {
   /** The key has something new to do. */
   wake(name: string, isUrgent: boolean): void {
     // While nobody is reached, the queues stay empty. `restart` finds all that there is to do.
-    if (!this.#deps.connectivity.isReaching) return
+    if (!this.#dependencies.connectivity.isReaching) return
     const queue = isUrgent ? this.#urgent : this.#backlog
     queue.push(name)
     this.#startRequests()
@@ -187,7 +187,8 @@ export class Sender {
 
   /** Another peer has become reachable, so everything is tried at once. */
   restart(): void {
-    if (this.#isStopped || !this.#deps.connectivity.isReaching) return this.#order.disconnected()
+    if (this.#isStopped || !this.#dependencies.connectivity.isReaching)
+      return this.#order.disconnected()
     const { waiting, held } = this.#outbox.entries.at
     this.#urgent.clear()
     this.#backlog.clear()
@@ -251,11 +252,11 @@ export class Sender {
   }
 
   #startRequests(): void {
-    while (!this.#isStopped && this.#deps.connectivity.isReaching) {
+    while (!this.#isStopped && this.#dependencies.connectivity.isReaching) {
       if (this.#inFlight.size >= outboxInFlightMax) return
       const waitMs = this.#rateLimiter.waitMs(
-        this.#deps.tickets?.held?.terms,
-        this.#deps.clock.monotonicMs()
+        this.#dependencies.tickets?.held?.terms,
+        this.#dependencies.clock.monotonicMs()
       )
       if (waitMs > 0) return this.#throttle(waitMs)
       this.#enqueueDue()
@@ -289,10 +290,13 @@ export class Sender {
    */
   #throttle(waitMs: number): void {
     // A new ticket may allow more, so a long wait is looked at again.
-    this.#cancelThrottle ??= this.#deps.clock.schedule(Math.min(waitMs, throttleMsMax), () => {
-      this.#cancelThrottle = undefined
-      this.#startRequests()
-    })
+    this.#cancelThrottle ??= this.#dependencies.clock.schedule(
+      Math.min(waitMs, throttleMsMax),
+      () => {
+        this.#cancelThrottle = undefined
+        this.#startRequests()
+      }
+    )
     for (let name = this.#urgent.shift(); name !== undefined; name = this.#urgent.shift()) {
       this.#backlog.push(name)
       const entry = this.#nextEntry(name)
@@ -303,7 +307,7 @@ export class Sender {
   #nextEntry(name: string): OutboxEntry | undefined {
     const entries = this.#outbox.entries.of(name)
     const mayAsk = ({ key }: OutboxEntry): boolean =>
-      !hasServers(this.#deps) || reachableServers(this.#deps, key).length > 0
+      !hasServers(this.#dependencies) || reachableServers(this.#dependencies, key).length > 0
     return (
       entries.find(({ stage }) => stage === 'waiting') ??
       entries.find(entry =>
@@ -317,7 +321,7 @@ export class Sender {
   async #attempt(entry: OutboxEntry, flight: Flight | undefined): Promise<void> {
     const { name, bytes, state, receipt } = entry
     this.#inFlight.add(name)
-    const sinceMs = this.#deps.clock.monotonicMs()
+    const sinceMs = this.#dependencies.clock.monotonicMs()
     this.#window.begun(bytes)
     this.#rateLimiter.sent(entry.stage === 'waiting' ? bytes : 0)
     let isDone = false
@@ -332,15 +336,15 @@ export class Sender {
     }
     if (flight !== undefined) this.#pipeline.ended(flight, false)
     this.#inFlight.delete(name)
-    this.#window.ended(bytes, this.#deps.clock.monotonicMs() - sinceMs, isDone)
+    this.#window.ended(bytes, this.#dependencies.clock.monotonicMs() - sinceMs, isDone)
     if (isDone) {
       this.#failures.delete(name)
       const next = this.#nextEntry(name)
       if (next !== undefined) this.#enqueue(name, next)
       if (state.stage === 'waiting' && entry.stage !== 'waiting') this.#order.answered(entry)
     } else {
-      if (entry.stage === 'waiting' && this.#deps.connectivity.isReaching)
-        this.#order.failed(entry, this.#deps.clock.monotonicMs())
+      if (entry.stage === 'waiting' && this.#dependencies.connectivity.isReaching)
+        this.#order.failed(entry, this.#dependencies.clock.monotonicMs())
       this.#failures.set(name, (this.#failures.get(name) ?? 0) + 1)
       this.#pause(name)
     }
@@ -354,7 +358,7 @@ export class Sender {
     if (!this.#isGranted('write', entry)) {
       const isDone = await this.#refuse(entry, 'forbidden', undefined)
       // This may take no request, so a week of refused work would otherwise be one long step.
-      await pause(this.#deps.clock, 0)
+      await pause(this.#dependencies.clock, 0)
       return isDone
     }
     const marked = wasSent ? undefined : this.#outbox.markSent(entry)
@@ -401,7 +405,8 @@ export class Sender {
         (this.#failures.get(entry.name) ?? 0) >= refusalTriesMax && this.#failed(entry, outcome)
       )
     const next = entry.isIn(record) ? 'arrived' : await rebasing.afterRejection(entry, record)
-    if (next === 'arrived') acknowledgements.take(entry, foundOutcome(this.#deps, entry), true)
+    if (next === 'arrived')
+      acknowledgements.take(entry, foundOutcome(this.#dependencies, entry), true)
     return next !== 'rejected' || this.#failed(entry, outcome)
   }
 
@@ -434,7 +439,7 @@ export class Sender {
     if (this.#isStopped || entry.stage !== 'waiting' || !this.#outbox.entries.contains(entry))
       return true
     if (record !== undefined && entry.isIn(record))
-      this.#outbox.acknowledgements.take(entry, foundOutcome(this.#deps, entry), true)
+      this.#outbox.acknowledgements.take(entry, foundOutcome(this.#dependencies, entry), true)
     else if (wasGranted || !this.#isGranted('write', entry))
       this.#outbox.failed.refused(entry, reason, outcome)
     return true
@@ -463,7 +468,7 @@ export class Sender {
     // The ticket here has the grant, so the owners have probably checked an earlier ticket. They
     // learn of a new one within seconds.
     if (reason === 'forbidden') return failures < forbiddenTriesMax
-    if (reason === 'rejected') return this.#deps.tickets?.hasNewLabels === true
+    if (reason === 'rejected') return this.#dependencies.tickets?.hasNewLabels === true
     if (reason !== 'list-full' || this.#outbox.callersOptions(entry) !== undefined) return false
     // Offline, a user deleted an item of a full list and added another. Different keys are sent
     // side by side, so the addition may have overtaken the delete that makes room for it.
@@ -483,7 +488,7 @@ export class Sender {
    * that risk only while no server can be reached, so that the other devices get the write.
    */
   #notHere({ key }: OutboxEntry, wasSent: boolean): PutCall['notHere'] {
-    if (reachableServers(this.#deps, key).length === 0) return undefined
+    if (reachableServers(this.#dependencies, key).length === 0) return undefined
     return wasSent ? 'ever' : 'once-forwarded'
   }
 
@@ -493,7 +498,7 @@ export class Sender {
     wasSent: boolean,
     flight: Flight | undefined
   ): Promise<PutOutcome> {
-    const { calls, protocol, options, metrics } = this.#deps
+    const { calls, protocol, options, metrics } = this.#dependencies
     const { key, value, request, isUpdate, expiresAtMs, bytes } = entry
     const asked = this.#outbox.callersOptions(entry) ?? options
     // A value that is too large for the link's speed gets more time at each attempt, or it would
@@ -548,8 +553,8 @@ export class Sender {
     const mayRead = this.#isGranted('read', entry)
     if (stage === 'held' && mayRead) {
       const isSafe =
-        !hasServers(this.#deps) ||
-        (await serverCopies(this.#deps, key)).some(copy => entry.isIn(copy))
+        !hasServers(this.#dependencies) ||
+        (await serverCopies(this.#dependencies, key)).some(copy => entry.isIn(copy))
       if (!isUnchanged()) return true
       if (isSafe) this.#outbox.acknowledgements.reachedServer(entry, receipt)
       // The devices that have the write hand it to a server as soon as they reach one. So they get
@@ -580,7 +585,7 @@ export class Sender {
   }
 
   #read(key: Uint8Array): Promise<GetOutcome> {
-    const { calls, protocol, options } = this.#deps
+    const { calls, protocol, options } = this.#dependencies
     const r = Math.max(Math.min(options.r, protocol.countedOwners(key).length), 1)
     const outcome = calls.run(
       { kind: 'read', signal: undefined, bytes: 0, timeoutMs: options.timeoutMs },
@@ -599,21 +604,21 @@ export class Sender {
   }
 
   #isGranted(right: 'read' | 'write', { key }: OutboxEntry): boolean {
-    return this.#deps.tickets?.grants(right, key) ?? true
+    return this.#dependencies.tickets?.grants(right, key) ?? true
   }
 
   #pause(name: string): void {
     if (this.#isStopped) return
     this.#paused.add(name)
-    if (this.#cancel !== undefined || !this.#deps.connectivity.isReaching) return
+    if (this.#cancel !== undefined || !this.#dependencies.connectivity.isReaching) return
     const delayMs = backoffMs(++this.#retries, backoff)
-    this.#cancel = this.#deps.clock.schedule(delayMs, () => this.#resume())
+    this.#cancel = this.#dependencies.clock.schedule(delayMs, () => this.#resume())
   }
 
   #resume(): void {
     this.#cancel?.()
     this.#cancel = undefined
-    if (!this.#deps.connectivity.isReaching) return
+    if (!this.#dependencies.connectivity.isReaching) return
     for (const name of this.#paused) this.#backlog.push(name)
     this.#paused.clear()
     this.#startRequests()
@@ -623,7 +628,11 @@ export class Sender {
     const message =
       'A write of the outbox could not be sent, and is tried again: ' +
       (error instanceof Error ? error.message : 'unknown')
-    this.#deps.events.emit('error', { code: 'ERR_INTERNAL', message, outcome: 'indeterminate' })
+    this.#dependencies.events.emit('error', {
+      code: 'ERR_INTERNAL',
+      message,
+      outcome: 'indeterminate'
+    })
   }
 }
 

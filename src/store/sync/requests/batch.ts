@@ -34,7 +34,7 @@ import {
   type PlannedWrite,
   type UpdateRound
 } from './update.ts'
-import type { WriteDeps, Writes } from './write.ts'
+import type { WriteDependencies, Writes } from './write.ts'
 
 /** One key of a batch. It is read with this wait policy, unless its write has a context. */
 export type BatchKey =
@@ -59,11 +59,11 @@ export interface BatchCall {
 const pageKeys = 256
 
 export class Batches {
-  readonly #deps: WriteDeps
+  readonly #dependencies: WriteDependencies
   readonly #writes: Writes
 
-  constructor(deps: WriteDeps, writes: Writes) {
-    this.#deps = deps
+  constructor(dependencies: WriteDependencies, writes: Writes) {
+    this.#dependencies = dependencies
     this.#writes = writes
   }
 
@@ -75,7 +75,7 @@ export class Batches {
     request: CheckedRequestOptions,
     releaseLocks: () => void
   ): Promise<BatchResult> {
-    const { run, outbox } = this.#deps
+    const { run, outbox } = this.#dependencies
     const { signal } = request
     const checking = inSteps(run.clock, call.keys, ({ key }) =>
       run.tickets?.mustGrant('write', key)
@@ -111,7 +111,7 @@ export class Batches {
     call.back('entered').catch(() => undefined)
     const all = await untilAborted([signal], () => durable)
     if (all === undefined) throw abortedLate(signal)
-    for (const { key } of writes) this.#deps.wrote(key)
+    for (const { key } of writes) this.#dependencies.wrote(key)
     outbox.taken.succeeded(request.call)
     return { durable: all.every(Boolean) }
   }
@@ -125,7 +125,7 @@ export class Batches {
     request: CheckedRequestOptions,
     later: readonly CallMark[]
   ): Promise<{ writes: Write[]; unsent: OutboxEntry[] }> {
-    const { run, outbox, basis } = this.#deps
+    const { run, outbox, basis } = this.#dependencies
     const made = { writes: [] as Write[], unsent: [] as OutboxEntry[] }
     const leftOut = new Set(later.map(({ overwritten }) => overwritten && toMapKey(overwritten)))
     const slice = new TimeSlice(run.clock)
@@ -161,7 +161,7 @@ export class Batches {
     reading: Reading | undefined,
     request: CheckedRequestOptions
   ): UpdateRound {
-    const { run } = this.#deps
+    const { run } = this.#dependencies
     const roundOf = (seen: Seen, siblings: readonly SiblingInfo[]): UpdateRound => ({
       siblings,
       plan: {
@@ -188,7 +188,7 @@ export class Batches {
       key,
       value === undefined
         ? planned
-        : { ...planned, seen: seenForPut(this.#deps.run, seen, expiresAtMs) },
+        : { ...planned, seen: seenForPut(this.#dependencies.run, seen, expiresAtMs) },
       false
     )
   }
@@ -214,7 +214,7 @@ export class Batches {
     } catch (error) {
       throw isStoreError(error) ? stoppedAfter(written, error) : error
     }
-    this.#deps.outbox.taken.succeeded(request.call)
+    this.#dependencies.outbox.taken.succeeded(request.call)
     return { durable }
   }
 }

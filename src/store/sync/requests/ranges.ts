@@ -51,24 +51,24 @@ interface Page<Entry> {
   readonly isEnd: boolean
 }
 
-type RangeDeps = Pick<Run, 'protocol' | 'calls' | 'clock' | 'tickets' | 'options'>
+type RangeDependencies = Pick<Run, 'protocol' | 'calls' | 'clock' | 'tickets' | 'options'>
 
 export class Ranges {
-  readonly #deps: RangeDeps
+  readonly #dependencies: RangeDependencies
   readonly #view: LocalView
   readonly #reads: Reads
 
-  constructor(deps: RangeDeps, view: LocalView, reads: Reads) {
+  constructor(dependencies: RangeDependencies, view: LocalView, reads: Reads) {
     this.#view = view
-    this.#deps = deps
+    this.#dependencies = dependencies
     this.#reads = reads
   }
 
   async read(range: AskedRange, asked: CheckedRequestOptions): Promise<RangeReading> {
-    this.#deps.tickets?.mustGrant('list', listPrefix(range.list))
+    this.#dependencies.tickets?.mustGrant('list', listPrefix(range.list))
     const markComplete = this.#view.pages.begin(range)
     const reading = await this.#read(range, asked)
-    if (this.#deps.protocol.isOrphaned(range.list)) return { ...reading, isWhole: false }
+    if (this.#dependencies.protocol.isOrphaned(range.list)) return { ...reading, isWhole: false }
     if (reading.status === 'ok' && reading.from === 'owners') markComplete(reading.next)
     return reading
   }
@@ -81,13 +81,13 @@ export class Ranges {
     const isQuorumExplicit = mustBeMet(asked, 'r')
     const anyItem = itemKey(range.list, ZERO)
     const request = isQuorumExplicit ? asked : { ...asked, r: this.#reads.quorum(anyItem, asked.r) }
-    const endsAtMs = this.#deps.clock.monotonicMs() + request.timeoutMs
+    const endsAtMs = this.#dependencies.clock.monotonicMs() + request.timeoutMs
     const items: RangeReading['items'][number][] = []
     let replied: RangeReading['replied'] | undefined
     let from: Reading['from'] = 'owners'
     const withTimeLeft = (): CheckedRequestOptions => ({
       ...request,
-      timeoutMs: Math.max(Math.ceil(endsAtMs - this.#deps.clock.monotonicMs()), 1)
+      timeoutMs: Math.max(Math.ceil(endsAtMs - this.#dependencies.clock.monotonicMs()), 1)
     })
     const first = boundsOf(range)
     let bounds = first
@@ -106,7 +106,7 @@ export class Ranges {
       quorum: Pick<Reading, 'replied' | 'r' | 'n'> & Partial<Page<Item>>
     ): Promise<RangeReading> => {
       if (bounds !== first) return page(quorum, startOf(range, bounds))
-      const untilMs = Math.max(endsAtMs, this.#deps.clock.monotonicMs() + localReadMs)
+      const untilMs = Math.max(endsAtMs, this.#dependencies.clock.monotonicMs() + localReadMs)
       const partialAnswers = (quorum.entries ?? []).flatMap(({ key, record }) =>
         isWhole(record) ? [{ key, record }] : []
       )
@@ -147,7 +147,11 @@ export class Ranges {
         : undefined
       if (outcome?.status !== 'ok')
         return withoutQuorum(
-          outcome ?? { replied: [], r: request.r, n: this.#deps.protocol.owners(anyItem).length }
+          outcome ?? {
+            replied: [],
+            r: request.r,
+            n: this.#dependencies.protocol.owners(anyItem).length
+          }
         )
       const { entries, isEnd } = joined(range, outcome, {
         entries: ownItems,
@@ -155,7 +159,7 @@ export class Ranges {
       })
       replied = inBoth(replied, outcome.replied)
       if (this.#reads.sourceOf(anyItem) === 'kept') from = 'kept'
-      const slice = new TimeSlice(this.#deps.clock)
+      const slice = new TimeSlice(this.#dependencies.clock)
       for (const [index, entry] of entries.entries()) {
         await slice.pauseIfOver()
         const { key } = entry
@@ -210,7 +214,7 @@ export class Ranges {
     page: Bounds & Pick<RangeCall, 'limit' | 'takesDigests'>,
     request: CheckedRequestOptions
   ): Promise<RangeOutcome> {
-    const { calls, protocol, options } = this.#deps
+    const { calls, protocol, options } = this.#dependencies
     const { r, sloppy, timeoutMs, signal } = request
     const call: RangeCall = {
       list: listPrefix(range.list),

@@ -18,7 +18,10 @@ import type { Run } from '../../engine/driver/run.ts'
 import { hasAll } from '../../../dynamo/protocol/requests/quorum-read.ts'
 import { hasValue } from '../local/stored-view.ts'
 
-type ReadDeps = Pick<Run, 'protocol' | 'calls' | 'metrics' | 'connectivity' | 'tickets' | 'options'>
+type ReadDependencies = Pick<
+  Run,
+  'protocol' | 'calls' | 'metrics' | 'connectivity' | 'tickets' | 'options'
+>
 
 /**
  * The result of a read, with its source. Any status but `ok` means that the key's state is unknown.
@@ -36,20 +39,20 @@ export interface Reading extends GetOutcome {
 export type RestoreCopy = (key: Uint8Array, cached: WholeRecord) => Promise<WholeRecord>
 
 export class Reads {
-  readonly #deps: ReadDeps
+  readonly #dependencies: ReadDependencies
   readonly #view: LocalView
   readonly #restore: RestoreCopy | undefined
 
   /** A client has no replica, and so no `restore`. */
-  constructor(deps: ReadDeps, view: LocalView, restore?: RestoreCopy) {
+  constructor(dependencies: ReadDependencies, view: LocalView, restore?: RestoreCopy) {
     this.#restore = restore
     this.#view = view
-    this.#deps = deps
+    this.#dependencies = dependencies
   }
 
   /** `known` holds confirmed values that the caller has already; they are not transferred again. */
   async read(key: Uint8Array, asked: CheckedRequestOptions, known?: WholeRecord): Promise<Reading> {
-    this.#deps.tickets?.mustGrant('read', key)
+    this.#dependencies.tickets?.mustGrant('read', key)
     const isQuorumExplicit = mustBeMet(asked, 'r')
     const r = isQuorumExplicit ? asked.r : this.quorum(key, asked.r)
     const request = r === asked.r ? asked : { ...asked, r }
@@ -57,7 +60,7 @@ export class Reads {
     if (!(await this.canAsk(key, request.r, isQuorumExplicit))) {
       const unasked = this.#unasked(key, request.r)
       const local = isQuorumExplicit ? undefined : await this.#fromLocalView(key, unasked)
-      const { protocol, connectivity, options } = this.#deps
+      const { protocol, connectivity, options } = this.#dependencies
       // A device that knows that it is offline does not keep its user waiting for a connection.
       const isWaitingPointless =
         protocol.hasMetNobody || (!options.durable && connectivity.isOffline)
@@ -66,7 +69,7 @@ export class Reads {
     }
     // Read the hinted copy first: it may be handed off and dropped here during the read, after the
     // owner has replied without it.
-    const hinted = this.#deps.protocol.hasHint(key) ? await this.hintedCopy(key) : undefined
+    const hinted = this.#dependencies.protocol.hasHint(key) ? await this.hintedCopy(key) : undefined
     const outcome = this.withQuorumChecked(key, asked, await this.#ask(key, request, known))
     const hintedCopy = this.mayLack(key, outcome)
       ? await this.lastCopy(key, outcome.record, hinted)
@@ -94,7 +97,7 @@ export class Reads {
    * deleted while it was away.
    */
   async hintedCopy(key: Uint8Array): Promise<WholeRecord | undefined> {
-    const { protocol } = this.#deps
+    const { protocol } = this.#dependencies
     return protocol.hasHint(key) && !protocol.isClosed ? this.#view.stored.replica(key) : undefined
   }
 
@@ -102,7 +105,7 @@ export class Reads {
   mayLack(key: Uint8Array, { status }: Pick<GetOutcome, 'status'>): boolean {
     return (
       status === 'ok' &&
-      this.#deps.protocol.mayHaveLastCopy(key) &&
+      this.#dependencies.protocol.mayHaveLastCopy(key) &&
       (this.#view.cache.mayHave(key) || this.#view.watchesOf(key).length > 0)
     )
   }
@@ -137,7 +140,7 @@ export class Reads {
   ): Reading {
     // The peer may have learned of its absence during the read.
     const answer =
-      given.hintedCopy !== undefined && this.#deps.protocol.isClosed
+      given.hintedCopy !== undefined && this.#dependencies.protocol.isClosed
         ? { ...given, hintedCopy: undefined }
         : given
     const from = this.sourceOf(key)
@@ -160,8 +163,8 @@ export class Reads {
    * about to open.
    */
   async canAsk(key: Uint8Array, r: number, isQuorumExplicit: boolean): Promise<boolean> {
-    const { connectivity } = this.#deps
-    if (this.#deps.protocol.hasMetNobody) return false
+    const { connectivity } = this.#dependencies
+    if (this.#dependencies.protocol.hasMetNobody) return false
     if (isQuorumExplicit || this.#isOwnedAlone(key, r)) return true
     if (!connectivity.isOnline) await connectivity.decided()
     return !connectivity.isOnItsOwn
@@ -169,7 +172,7 @@ export class Reads {
 
   /** R for a read without an explicit `r`. */
   quorum(key: Uint8Array, r: number): number {
-    return Math.max(Math.min(r, this.#deps.protocol.countedOwners(key).length), 1)
+    return Math.max(Math.min(r, this.#dependencies.protocol.countedOwners(key).length), 1)
   }
 
   /**
@@ -182,13 +185,16 @@ export class Reads {
     outcome: Outcome
   ): Outcome {
     const isAlone =
-      r > 1 && outcome.status === 'ok' && this.#deps.protocol.isUnproven(key, outcome.replied)
+      r > 1 &&
+      outcome.status === 'ok' &&
+      this.#dependencies.protocol.isUnproven(key, outcome.replied)
     return isAlone ? { ...outcome, status: 'quorum' } : outcome
   }
 
   /** The source to report. An owner that is cut off from the other owners may be stale. */
   sourceOf(key: Uint8Array): Reading['from'] {
-    return !this.#deps.connectivity.isOnline && this.#deps.protocol.countedOwners(key).length > 1
+    return !this.#dependencies.connectivity.isOnline &&
+      this.#dependencies.protocol.countedOwners(key).length > 1
       ? 'kept'
       : 'owners'
   }
@@ -198,7 +204,7 @@ export class Reads {
     request: CheckedRequestOptions,
     known: WholeRecord | undefined
   ): Promise<GetOutcome> {
-    const { calls, protocol, metrics, options } = this.#deps
+    const { calls, protocol, metrics, options } = this.#dependencies
     const { r, timeoutMs, sloppy, signal } = request
     metrics.count('get.started')
     const outcome = calls.run(
@@ -223,7 +229,7 @@ export class Reads {
     await this.#view.applyPartialAnswer(key, outcome.record)
     const found = await this.#view.find(key)
     if (found === undefined && outcome.record.siblings.length === 0) return undefined
-    this.#deps.metrics.count('get.kept')
+    this.#dependencies.metrics.count('get.kept')
     // Of equal records the first is taken. That of the view may come from a feed, and lack the
     // superseded writes.
     const confirmed = mergeRecords(outcome.record, found?.confirmed ?? emptyRecord)
@@ -238,13 +244,13 @@ export class Reads {
 
   /** True when this peer alone meets the read quorum. */
   #isOwnedAlone(key: Uint8Array, r: number): boolean {
-    const owners = this.#deps.protocol.countedOwners(key)
-    return Math.min(r, owners.length) <= 1 && owners.includes(this.#deps.protocol.peerId)
+    const owners = this.#dependencies.protocol.countedOwners(key)
+    return Math.min(r, owners.length) <= 1 && owners.includes(this.#dependencies.protocol.peerId)
   }
 
   /** The outcome of a read that was sent to no peer. */
   #unasked(key: Uint8Array, r: number): GetOutcome {
-    const n = this.#deps.protocol.owners(key).length
+    const n = this.#dependencies.protocol.owners(key).length
     return {
       kind: 'get',
       status: 'quorum',

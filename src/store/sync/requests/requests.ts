@@ -37,7 +37,7 @@ import { Writes, type PutOrigin } from './write.ts'
 import { waitOf, type ContextToken } from '../../engine/input/call-input.ts'
 import { isFullyReplicated } from '../../../dynamo/core/ring/full-replication.ts'
 
-export interface RequestDeps {
+export interface RequestDependencies {
   readonly run: Run
   readonly view: LocalView
   readonly reads: Reads
@@ -63,8 +63,8 @@ export class Requests {
   readonly #batches: Batches
   #hasWarnedOfQuorumGap = false
 
-  constructor({ run, view, reads, outbox, sync, wrote, mustRun }: RequestDeps) {
-    const deps = {
+  constructor({ run, view, reads, outbox, sync, wrote, mustRun }: RequestDependencies) {
+    const dependencies = {
       run,
       view,
       reads,
@@ -77,12 +77,12 @@ export class Requests {
     this.#sync = sync
     this.#mustRun = mustRun
     this.#locks = new KeyLocks(run.clock)
-    this.#basis = deps.basis
+    this.#basis = dependencies.basis
     this.#reads = reads
     this.#ranges = new Ranges(run, view, reads)
-    this.#writes = new Writes(deps)
-    this.#updates = new Updates(deps, this.#writes)
-    this.#batches = new Batches(deps, this.#writes)
+    this.#writes = new Writes(dependencies)
+    this.#updates = new Updates(dependencies, this.#writes)
+    this.#batches = new Batches(dependencies, this.#writes)
     this.#warnOfQuorumGap(run.options)
   }
 

@@ -39,7 +39,7 @@ import {
   writeResult
 } from './sealed-results.ts'
 import type { KeyLock } from './key-locks.ts'
-import { isRepetition, type WriteDeps, type Writes } from './write.ts'
+import { isRepetition, type WriteDependencies, type Writes } from './write.ts'
 
 /** Times that `update` reads and merges again while other writers keep adding siblings. */
 const updateRoundsMax = 8
@@ -118,7 +118,7 @@ export class Updates {
    */
   readonly #indeterminateWrites = new RecentMap<string, PlannedWrite>(indeterminateEditsMax)
 
-  constructor({ run, reads, basis, outbox }: WriteDeps, writes: Writes) {
+  constructor({ run, reads, basis, outbox }: WriteDependencies, writes: Writes) {
     this.#run = run
     this.#reads = reads
     this.#basis = basis

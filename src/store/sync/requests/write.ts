@@ -26,7 +26,7 @@ import { deleteRequest } from './retries.ts'
 import type { Run } from '../../engine/driver/run.ts'
 import { deleteResult, resultOf, seenIn } from './sealed-results.ts'
 
-export interface WriteDeps {
+export interface WriteDependencies {
   readonly run: Run
   readonly view: LocalView
   readonly reads: Reads
@@ -73,7 +73,7 @@ export class Writes {
   readonly #readsToMerge = new Map<string, Promise<Reading>>()
   #count: number
 
-  constructor({ run, view, reads, basis, outbox, wrote }: WriteDeps) {
+  constructor({ run, view, reads, basis, outbox, wrote }: WriteDependencies) {
     this.#run = run
     this.#view = view
     this.#reads = reads

@@ -16,7 +16,7 @@ const retryMs = 1000
 /** How often in a row a list is fetched again because the disk has lost some of it. */
 const refetchesMax = 2
 
-export interface FetchedListDeps {
+export interface FetchedListDependencies {
   readonly peer: WatchedPeer
   readonly watches: Watches
   /** The list, or what the disk has of it, may have changed. */
@@ -25,7 +25,7 @@ export interface FetchedListDeps {
 
 export class FetchedList {
   readonly list: Uint8Array
-  readonly #deps: FetchedListDeps
+  readonly #dependencies: FetchedListDependencies
   /** Is set from {@link start} until the list is given up. */
   #following: AbortController | undefined
   #watch: ListWatch | undefined
@@ -34,8 +34,8 @@ export class FetchedList {
   /** Where the span mark of the whole list is. */
   #mark: 'nowhere' | 'being written' | 'on the disk' = 'nowhere'
 
-  constructor(deps: FetchedListDeps, list: Uint8Array) {
-    this.#deps = deps
+  constructor(dependencies: FetchedListDependencies, list: Uint8Array) {
+    this.#dependencies = dependencies
     this.list = list
   }
 
@@ -46,7 +46,8 @@ export class FetchedList {
 
   /** A list on the disk cannot be read without its grant, as under a visitor's ticket. */
   get isReady(): boolean {
-    const isGranted = this.#deps.peer.run.tickets?.grants('list', listPrefix(this.list)) !== false
+    const isGranted =
+      this.#dependencies.peer.run.tickets?.grants('list', listPrefix(this.list)) !== false
     return this.#mark === 'on the disk' && isGranted
   }
 
@@ -56,7 +57,7 @@ export class FetchedList {
   }
 
   get status(): OfflineListStatus {
-    const kept = this.#deps.peer.view.cache.items(this.list).size
+    const kept = this.#dependencies.peer.view.cache.items(this.list).size
     const watched = this.#watch?.followsWholeList === true ? this.#watch.watched : undefined
     return {
       list: textOf(this.list),
@@ -83,7 +84,7 @@ export class FetchedList {
 
   /** Stops fetching a list that does not fit, and tells the application. */
   giveUp(why: string): void {
-    const { options, events } = this.#deps.peer.run
+    const { options, events } = this.#dependencies.peer.run
     const message =
       `The list ${JSON.stringify(textOf(this.list) ?? '')} cannot be kept offline: ${why}. ` +
       'Keep fewer lists offline, free some space, or raise keptBytesMax and storageBytesMax.'
@@ -96,7 +97,7 @@ export class FetchedList {
 
   /** Looks at what the disk has. True if it has lost some of the list, which is fetched again. */
   review(): boolean {
-    const { cache } = this.#deps.peer.view
+    const { cache } = this.#dependencies.peer.view
     if (!this.isFollowed || !cache.isWhole(this.list)) this.#mark = 'nowhere'
     else if (this.#mark === 'nowhere') void this.#awaitMark()
     if (this.#watch?.hasLostCopies !== true) return false
@@ -106,7 +107,7 @@ export class FetchedList {
   }
 
   async #awaitMark(): Promise<void> {
-    const { peer, changed } = this.#deps
+    const { peer, changed } = this.#dependencies
     this.#mark = 'being written'
     await peer.view.cache.written()
     this.#mark = peer.view.cache.isWhole(this.list) ? 'on the disk' : 'nowhere'
@@ -115,7 +116,7 @@ export class FetchedList {
   }
 
   async #follow(signal: AbortSignal): Promise<void> {
-    const { peer, watches, changed } = this.#deps
+    const { peer, watches, changed } = this.#dependencies
     while (!signal.aborted && !peer.isStopped) {
       try {
         await watches.holdList(this.list, signal, watch => {

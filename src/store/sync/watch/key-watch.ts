@@ -35,7 +35,7 @@ export interface KeyReader {
   take(): KeyPatch | undefined
 }
 
-export interface KeyWatchDeps {
+export interface KeyWatchDependencies {
   readonly peer: WatchedPeer
   readonly key: Uint8Array
   /** The watch of the key's list, if there is one. */
@@ -47,7 +47,7 @@ export interface KeyWatchDeps {
 }
 
 export class KeyWatch implements ViewWatch {
-  readonly #deps: KeyWatchDeps
+  readonly #dependencies: KeyWatchDependencies
   readonly #name: string
   readonly #leaseSubject: Watched
   readonly #items: WatchedItems
@@ -64,9 +64,9 @@ export class KeyWatch implements ViewWatch {
   #cancelWait: (() => void) | undefined
   #endLease: (() => void) | undefined
 
-  constructor(deps: KeyWatchDeps) {
-    const { peer, key, signal, failed } = deps
-    this.#deps = deps
+  constructor(dependencies: KeyWatchDependencies) {
+    const { peer, key, signal, failed } = dependencies
+    this.#dependencies = dependencies
     this.#name = toMapKey(key)
     this.#leaseSubject = { key, isList: false }
     this.#reads = new WatchReads(peer, signal)
@@ -90,7 +90,7 @@ export class KeyWatch implements ViewWatch {
       changeFlag: new ChangeFlag(),
       mark: 0,
       take: () => {
-        const { peer, key } = this.#deps
+        const { peer, key } = this.#dependencies
         const from = this.#from
         const isKnown = this.#isKnown
         const { isOffline } = peer.run.connectivity
@@ -114,13 +114,14 @@ export class KeyWatch implements ViewWatch {
   }
 
   connectionChanged(): void {
-    if (this.#from === 'kept' && this.#deps.peer.run.connectivity.isOnline) this.#invalidated.set()
+    if (this.#from === 'kept' && this.#dependencies.peer.run.connectivity.isOnline)
+      this.#invalidated.set()
     this.#wakeReaders()
   }
 
   async reopened(): Promise<void> {
     this.#invalidated.set()
-    this.#items.refresh(this.#deps.key)
+    this.#items.refresh(this.#dependencies.key)
   }
 
   confirmed(): WholeRecord | undefined {
@@ -128,7 +129,7 @@ export class KeyWatch implements ViewWatch {
   }
 
   isCurrent(): boolean {
-    const { protocol, connectivity } = this.#deps.peer.run
+    const { protocol, connectivity } = this.#dependencies.peer.run
     const isQuiet = this.#from === 'owners' && !this.#isReading && !this.#invalidated.isSet
     return (
       this.#sourceList === undefined &&
@@ -171,7 +172,7 @@ export class KeyWatch implements ViewWatch {
   }
 
   async #load(): Promise<void> {
-    const { peer, key } = this.#deps
+    const { peer, key } = this.#dependencies
     const stored = await peer.view.stored.confirmed(key).catch(() => undefined)
     if (stored === undefined) this.#items.refresh(key)
     else this.#items.load(stored)
@@ -180,7 +181,7 @@ export class KeyWatch implements ViewWatch {
   }
 
   async #run(): Promise<void> {
-    const { signal } = this.#deps
+    const { signal } = this.#dependencies
     while (!signal.aborted) {
       const isNotified = this.#invalidated.isSet
       this.#invalidated.clear()
@@ -190,7 +191,7 @@ export class KeyWatch implements ViewWatch {
   }
 
   async #readAndWait(isNotified: boolean): Promise<void> {
-    const { peer, signal } = this.#deps
+    const { peer, signal } = this.#dependencies
     const { clock } = peer.run
     this.#listenForInvalidations()
     const { absences } = peer.run.protocol
@@ -203,7 +204,7 @@ export class KeyWatch implements ViewWatch {
     const isDue = (): boolean => {
       const { protocol } = peer.run
       if (this.#usableList() !== undefined) return true
-      if (isCutOff(peer, this.#deps.key)) return this.#from !== 'kept'
+      if (isCutOff(peer, this.#dependencies.key)) return this.#from !== 'kept'
       if (
         absences !== protocol.absences ||
         this.#from === 'kept' ||
@@ -222,7 +223,7 @@ export class KeyWatch implements ViewWatch {
 
   /** The answer of the owners comes back through the local view, as that of any read does. */
   async #read(notifier: string | undefined): Promise<void> {
-    const { key, peer } = this.#deps
+    const { key, peer } = this.#dependencies
     const cancel =
       notifier === undefined
         ? undefined
@@ -245,8 +246,8 @@ export class KeyWatch implements ViewWatch {
    * this watch has shown is not used yet, or the user would see the value go back.
    */
   #usableList(): ListWatch | undefined {
-    const { key } = this.#deps
-    const list = this.#deps.list()
+    const { key } = this.#dependencies
+    const list = this.#dependencies.list()
     if (list === undefined) return undefined
     if (list === this.#sourceList)
       return list.followsWholeList || list.isCurrent(key) ? list : undefined
@@ -271,7 +272,7 @@ export class KeyWatch implements ViewWatch {
    * has brought it. If the copy came later, this watch would show the old value in between.
    */
   #copyFrom(list: ListWatch): void {
-    const { key } = this.#deps
+    const { key } = this.#dependencies
     if (list !== this.#usableList()) return this.#invalidated.set()
     this.#items.replace(key, list.watched.items.all.get(this.#name)?.record ?? emptyRecord)
     this.#setFrom(list.isCurrent(key) ? 'owners' : 'kept')
@@ -281,7 +282,7 @@ export class KeyWatch implements ViewWatch {
    * A ticket with fewer grants is a notice too. A read that is under way may take seconds to fail.
    */
   readonly #onInvalidation = (): void => {
-    const { peer, key, failed } = this.#deps
+    const { peer, key, failed } = this.#dependencies
     try {
       peer.run.tickets?.mustGrant('read', key)
       this.#invalidated.set()
@@ -291,7 +292,7 @@ export class KeyWatch implements ViewWatch {
   }
 
   #listenForInvalidations(): void {
-    const { peer } = this.#deps
+    const { peer } = this.#dependencies
     const name = watchName(this.#leaseSubject)
     peer.watchers.set(name, new Set([this.#onInvalidation]))
     this.#endLease = () => {
@@ -302,7 +303,7 @@ export class KeyWatch implements ViewWatch {
   }
 
   #setFrom(from: Source): void {
-    const { peer, key } = this.#deps
+    const { peer, key } = this.#dependencies
     const hasCaughtUp = from === 'owners' && this.#from === 'kept'
     this.#from = from
     this.#wakeReaders()

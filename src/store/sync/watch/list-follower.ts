@@ -52,7 +52,7 @@ const retryMs = 1000
  */
 const reportEveryMs = 60_000
 
-export interface FollowerDeps {
+export interface FollowerDependencies {
   readonly peer: WatchedPeer
   readonly watched: WatchedList
   readonly mismatches: Mismatches
@@ -87,7 +87,7 @@ export class ListFollower implements WindowFeed {
   readonly watched: WatchedList
   isLive = false
   followsWholeList = false
-  readonly #deps: FollowerDeps
+  readonly #dependencies: FollowerDependencies
   readonly #all: Span
   readonly #changeFlag = new ChangeFlag()
   #session: FeedSession | undefined
@@ -120,13 +120,13 @@ export class ListFollower implements WindowFeed {
   #cancelReset: (() => void) | undefined
   #cancelReport: (() => void) | undefined
 
-  constructor(deps: FollowerDeps) {
-    this.#deps = deps
-    this.watched = deps.watched
-    this.#all = spanOf({ list: deps.watched.list })
+  constructor(dependencies: FollowerDependencies) {
+    this.#dependencies = dependencies
+    this.watched = dependencies.watched
+    this.#all = spanOf({ list: dependencies.watched.list })
     this.#isDiskIntact = this.#guardDisk()
-    deps.signal.addEventListener('abort', () => this.#endSession())
-    this.#run().catch(deps.failed)
+    dependencies.signal.addEventListener('abort', () => this.#endSession())
+    this.#run().catch(dependencies.failed)
   }
 
   get isFilling(): boolean {
@@ -140,7 +140,7 @@ export class ListFollower implements WindowFeed {
   get downloaded(): readonly Span[] {
     if (this.followsWholeList) return this.#hasPartOfDownload ? [this.#all] : []
     if (this.#interrupted.length > 0) return this.#interrupted
-    return this.#deps.missingSpan() === undefined ? [] : this.watched.followed
+    return this.#dependencies.missingSpan() === undefined ? [] : this.watched.followed
   }
 
   get hasLostCopies(): boolean {
@@ -163,8 +163,8 @@ export class ListFollower implements WindowFeed {
   /** The windows or their items have changed. */
   fillWindows(): void {
     if (this.followsWholeList || this.#session === undefined) return
-    if (this.#deps.wantsAll()) this.#endSession()
-    else if (!this.#isFilling) this.#fillAll().catch(this.#deps.failed)
+    if (this.#dependencies.wantsAll()) this.#endSession()
+    else if (!this.#isFilling) this.#fillAll().catch(this.#dependencies.failed)
   }
 
   /** Items outside the windows were dropped from memory. */
@@ -175,7 +175,7 @@ export class ListFollower implements WindowFeed {
     this.#ownersChecksum = undefined
     this.#compareChecksums()
     if (wasWhole && !this.isLive) this.#endSession()
-    this.#deps.changed()
+    this.#dependencies.changed()
   }
 
   connectionChanged(): void {
@@ -191,7 +191,7 @@ export class ListFollower implements WindowFeed {
   }
 
   async #run(): Promise<void> {
-    const { peer, watched, signal, loaded, wantsAll } = this.#deps
+    const { peer, watched, signal, loaded, wantsAll } = this.#dependencies
     await peer.view.cache.load()
     const cursor = peer.view.cache.cursor(watched.list)
     if (
@@ -207,13 +207,14 @@ export class ListFollower implements WindowFeed {
       if (!this.#isCutOff()) await this.#follow()
       else {
         await this.#changeFlag.waitAtMost(peer.run.clock, retryMs)
-        if (watched.hasFailedToLoad) await watched.loadAgain(signal).then(this.#deps.changed)
+        if (watched.hasFailedToLoad)
+          await watched.loadAgain(signal).then(this.#dependencies.changed)
       }
     }
   }
 
   async #loadWholeList(): Promise<void> {
-    const { peer, watched, signal, loaded, changed } = this.#deps
+    const { peer, watched, signal, loaded, changed } = this.#dependencies
     this.#isDiskIntact = this.#guardDisk()
     await loaded()
     if (!isCovered(watched.loaded, this.#all))
@@ -226,7 +227,7 @@ export class ListFollower implements WindowFeed {
   }
 
   async #follow(): Promise<void> {
-    const { peer, watched, signal } = this.#deps
+    const { peer, watched, signal } = this.#dependencies
     if (signal.aborted) return
     const ended = new AbortController()
     const isFromNow = !this.followsWholeList && this.#interrupted.length === 0
@@ -267,7 +268,7 @@ export class ListFollower implements WindowFeed {
   }
 
   async #apply(session: FeedSession, page: FeedPage): Promise<void> {
-    const { peer, mismatches, changed } = this.#deps
+    const { peer, mismatches, changed } = this.#dependencies
     if (page.reset) {
       session.unlisted = this.#namesAfter('')
       this.#isDiskIntact = this.#guardDisk()
@@ -300,7 +301,7 @@ export class ListFollower implements WindowFeed {
   #setOrphaned(isOrphaned: boolean): void {
     if (isOrphaned === this.#isOrphaned) return
     this.#isOrphaned = isOrphaned
-    this.#deps.changed()
+    this.#dependencies.changed()
   }
 
   #followSpans(page: FeedPage, isWhole: boolean): void {
@@ -340,7 +341,7 @@ export class ListFollower implements WindowFeed {
     areInReplica: readonly boolean[],
     endsReset: boolean
   ): Generator<undefined> {
-    const { peer, watched, belongsInMemory } = this.#deps
+    const { peer, watched, belongsInMemory } = this.#dependencies
     const { view } = peer
     // A reset of several pages brings new items in the order of their keys, and not of their age.
     const isInOrder = session.unlisted === undefined || (page.reset && endsReset)
@@ -357,7 +358,7 @@ export class ListFollower implements WindowFeed {
       const confirmed = watched.items.applyAnswer(key, record, true)
       if (confirmed.siblings.length > 0 || view.cache.has(key))
         view.keep(key, confirmed, areInReplica[index] === true && hasAll(record, confirmed))
-      this.#deps.itemReceived(key, record, isUnproven)
+      this.#dependencies.itemReceived(key, record, isUnproven)
       if (page.isCurrent) view.overlay.confirmed(key, record)
     }
     if (session.unlisted !== undefined && isFromOwner(page)) {
@@ -384,7 +385,7 @@ export class ListFollower implements WindowFeed {
    * commit, and only saves a read of the own disk. The next renewal of the feed stores the cursor.
    */
   #isOwnLiveChange({ owner, items, isCurrent, reset }: FeedPage): boolean {
-    const { protocol } = this.#deps.peer.run
+    const { protocol } = this.#dependencies.peer.run
     const isLiveChange = this.isLive && isCurrent && !reset && items.length > 0
     return isLiveChange && owner === protocol.peerId && protocol.isFullReplica
   }
@@ -405,7 +406,7 @@ export class ListFollower implements WindowFeed {
     names: readonly string[],
     isListed: (name: string) => boolean
   ): Generator<undefined> {
-    const { peer, watched } = this.#deps
+    const { peer, watched } = this.#dependencies
     for (const name of names) {
       const item = watched.items.all.get(name)
       if (item?.sourceRecord === undefined || isListed(name) || !hasValue(item.sourceRecord))
@@ -416,14 +417,15 @@ export class ListFollower implements WindowFeed {
   }
 
   #markComplete(spans: readonly Span[]): void {
-    if (this.#deps.peer.run.protocol.isOrphaned(this.watched.list)) return
+    if (this.#dependencies.peer.run.protocol.isOrphaned(this.watched.list)) return
     for (const span of spans)
-      if (this.#isDiskIntact()) this.#deps.peer.view.cache.markComplete(this.watched.list, span)
+      if (this.#isDiskIntact())
+        this.#dependencies.peer.view.cache.markComplete(this.watched.list, span)
   }
 
   #keepCursor(): void {
     const cursor = this.#isDiskIntact() && this.#cursor?.length !== 0 ? this.#cursor : undefined
-    this.#deps.peer.view.cache.keepCursor(this.watched.list, cursor)
+    this.#dependencies.peer.view.cache.keepCursor(this.watched.list, cursor)
   }
 
   #checksumsAgree(): boolean {
@@ -445,12 +447,12 @@ export class ListFollower implements WindowFeed {
       this.#cancelReset = undefined
       if (this.#ownersChecksum !== undefined) this.#failedChecks = 0
     } else
-      this.#cancelReset ??= this.#deps.peer.run.clock.schedule(
+      this.#cancelReset ??= this.#dependencies.peer.run.clock.schedule(
         backoffMs(this.#failedChecks + 1, checkBackoff),
         () => {
           this.#cancelReset = undefined
           this.#failedChecks++
-          this.#deps.peer.run.metrics.count('watch.check-failed')
+          this.#dependencies.peer.run.metrics.count('watch.check-failed')
           this.#session?.feed.reset()
         }
       )
@@ -460,13 +462,13 @@ export class ListFollower implements WindowFeed {
   #setLive(isLive: boolean): void {
     if (isLive === this.isLive) return
     this.isLive = isLive
-    this.#deps.changed()
+    this.#dependencies.changed()
     this.#reportToOutbox()
   }
 
   /** Gives the outbox the owners' record of each of its keys, also if the key is absent. */
   #reportToOutbox(): void {
-    const { view, run } = this.#deps.peer
+    const { view, run } = this.#dependencies.peer
     this.#cancelReport?.()
     if (!this.isLive) return
     this.#cancelReport = run.clock.schedule(reportEveryMs, () => this.#reportToOutbox())
@@ -479,7 +481,7 @@ export class ListFollower implements WindowFeed {
   }
 
   async #fillAll(): Promise<void> {
-    const { peer, signal } = this.#deps
+    const { peer, signal } = this.#dependencies
     const reads = new WatchReads(peer, signal)
     const ended = new ChangeFlag()
     this.#isFilling = true
@@ -489,14 +491,14 @@ export class ListFollower implements WindowFeed {
       const [outdated, ...others] = intersection(this.#outdated, this.watched.followed)
       const next =
         outdated === undefined
-          ? this.#deps.missingSpan()
+          ? this.#dependencies.missingSpan()
           : { span: outdated, count: Infinity, reverse: false }
       this.#outdated = others
       if (next === undefined) break
       const rest = await this.#fillOnce(this.#session, reads, next)
       if (outdated !== undefined && rest !== undefined)
         this.#outdated = withSpan(this.#outdated, rest)
-      this.#deps.changed()
+      this.#dependencies.changed()
       if (rest === next.span) await ended.waitAtMost(peer.run.clock, retryMs)
     }
     signal.removeEventListener('abort', ended.set)
@@ -511,7 +513,7 @@ export class ListFollower implements WindowFeed {
     reads: WatchReads,
     { span, count, reverse }: MissingSpan
   ): Promise<Span | undefined> {
-    const { peer, watched } = this.#deps
+    const { peer, watched } = this.#dependencies
     const range = {
       ...boundsOf(watched.list, span),
       limit: Math.min(count, rangeRowsMax - 1),
@@ -560,9 +562,9 @@ export class ListFollower implements WindowFeed {
   }
 
   #guardDisk(): () => boolean {
-    const { view } = this.#deps.peer
+    const { view } = this.#dependencies.peer
     const isIntact = view.cache.guard(this.watched.list)
-    return () => view === this.#deps.peer.view && isIntact()
+    return () => view === this.#dependencies.peer.view && isIntact()
   }
 
   #isFollowed(name: string): boolean {
@@ -570,7 +572,10 @@ export class ListFollower implements WindowFeed {
   }
 
   #isUnproven(owner: PeerId | undefined): boolean {
-    return owner !== undefined && this.#deps.peer.run.protocol.isUnproven(this.#anyItem(), [owner])
+    return (
+      owner !== undefined &&
+      this.#dependencies.peer.run.protocol.isUnproven(this.#anyItem(), [owner])
+    )
   }
 
   /** True if an item that a reset passes without listing it was deleted. */
@@ -579,7 +584,7 @@ export class ListFollower implements WindowFeed {
   }
 
   #isCutOff(): boolean {
-    return isCutOff(this.#deps.peer, this.#anyItem())
+    return isCutOff(this.#dependencies.peer, this.#anyItem())
   }
 
   #anyItem(): Uint8Array {

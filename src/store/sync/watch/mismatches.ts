@@ -20,7 +20,7 @@ import type { WatchedPeer } from './watched-peer.ts'
 const waitMs = { first: 5000, longest: 60_000 } as const
 const concurrentReadsMax = 32
 
-export interface MismatchesDeps {
+export interface MismatchesDependencies {
   readonly peer: WatchedPeer
   readonly items: () => WatchedItems
   /** False while the source has not caught up, so that its next page may still end the mismatch. */
@@ -31,22 +31,22 @@ export interface MismatchesDeps {
 }
 
 export class Mismatches {
-  readonly #deps: MismatchesDeps
+  readonly #dependencies: MismatchesDependencies
   readonly #reads: WatchReads
   readonly #mismatches = new Map<string, { readonly sinceMs: number; readAtMs: number }>()
   /** Is set from when a round is scheduled until it has ended. */
   #cancel: (() => void) | undefined
 
-  constructor(deps: MismatchesDeps) {
-    this.#deps = deps
-    this.#reads = new WatchReads(deps.peer, deps.signal)
-    deps.signal.addEventListener('abort', () => this.#cancel?.())
+  constructor(dependencies: MismatchesDependencies) {
+    this.#dependencies = dependencies
+    this.#reads = new WatchReads(dependencies.peer, dependencies.signal)
+    dependencies.signal.addEventListener('abort', () => this.#cancel?.())
   }
 
   readonly track = (name: string, isMismatched: boolean): void => {
     if (!isMismatched) return void this.#mismatches.delete(name)
     if (this.#mismatches.has(name)) return
-    const sinceMs = this.#deps.peer.run.clock.monotonicMs()
+    const sinceMs = this.#dependencies.peer.run.clock.monotonicMs()
     this.#mismatches.set(name, { sinceMs, readAtMs: sinceMs + waitMs.first })
     this.#schedule()
   }
@@ -60,15 +60,15 @@ export class Mismatches {
   }
 
   #schedule(): void {
-    const { peer, signal, failed } = this.#deps
+    const { peer, signal, failed } = this.#dependencies
     if (this.#mismatches.size === 0 || signal.aborted) return
     this.#cancel ??= peer.run.clock.schedule(waitMs.first, () => void this.#round().catch(failed))
   }
 
   async #round(): Promise<void> {
-    const nowMs = this.#deps.peer.run.clock.monotonicMs()
+    const nowMs = this.#dependencies.peer.run.clock.monotonicMs()
     const due = [...this.#mismatches].filter(
-      ([name, { readAtMs }]) => readAtMs <= nowMs && this.#deps.isCurrent(name)
+      ([name, { readAtMs }]) => readAtMs <= nowMs && this.#dependencies.isCurrent(name)
     )
     for (const [, mismatch] of due)
       mismatch.readAtMs = nowMs + Math.min(nowMs - mismatch.sinceMs, waitMs.longest)
@@ -83,7 +83,7 @@ export class Mismatches {
   async #readAll(names: readonly string[], needsAllOwners: boolean): Promise<void> {
     for (
       let start = 0;
-      start < names.length && !this.#deps.signal.aborted;
+      start < names.length && !this.#dependencies.signal.aborted;
       start += concurrentReadsMax
     )
       await Promise.all(
@@ -98,7 +98,7 @@ export class Mismatches {
    * the screen. A full replica shows what it stores, so its own answer is enough.
    */
   async #read(name: string, needsAllOwners: boolean): Promise<void> {
-    const { peer, items } = this.#deps
+    const { peer, items } = this.#dependencies
     const item = items().all.get(name)
     if (item === undefined || !this.#mismatches.has(name)) return
     const { key, record, sourceRecord, learnedMs } = item

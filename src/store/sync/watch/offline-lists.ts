@@ -11,7 +11,7 @@ import { reasonOf, textOf } from '../../support/text.ts'
 import { readOfflineLists, writeOfflineLists } from '../local/offline-row.ts'
 import type { WatchedPeer } from './watched-peer.ts'
 import type { Watches } from './watches.ts'
-import { FetchedList, type FetchedListDeps } from './fetched-list.ts'
+import { FetchedList, type FetchedListDependencies } from './fetched-list.ts'
 import type { OfflineUpdate } from './patches.ts'
 
 /** How long changes are collected before the lists are looked at. */
@@ -19,7 +19,7 @@ const reviewMs = 50
 
 export class OfflineLists {
   readonly #peer: WatchedPeer
-  readonly #deps: FetchedListDeps
+  readonly #dependencies: FetchedListDependencies
   /** By name, in the order in which they were asked for. */
   readonly #lists = new Map<string, FetchedList>()
   readonly #listeners = new Set<(update: OfflineUpdate) => void>()
@@ -30,7 +30,7 @@ export class OfflineLists {
 
   constructor(peer: WatchedPeer, watches: Watches) {
     this.#peer = peer
-    this.#deps = { peer, watches, changed: this.#reviewSoon }
+    this.#dependencies = { peer, watches, changed: this.#reviewSoon }
     peer.run.events.add('storage:reopened', () => this.#attach(), undefined)
     peer.stopped.addEventListener('abort', () => {
       this.#cancelReview?.()
@@ -98,7 +98,7 @@ export class OfflineLists {
       cache.release(name)
     }
     for (const [name, list] of wanted) {
-      const fetched = this.#lists.get(name) ?? new FetchedList(this.#deps, list)
+      const fetched = this.#lists.get(name) ?? new FetchedList(this.#dependencies, list)
       this.#lists.set(name, fetched)
       fetched.start()
     }

@@ -58,7 +58,7 @@ class MutableItem implements WatchedItem {
   }
 }
 
-export interface WatchedItemsDeps {
+export interface WatchedItemsDependencies {
   readonly peer: WatchedPeer
   /**
    * True drops keys that are absent, or were deleted so long ago that no owner can have their
@@ -74,7 +74,7 @@ export interface WatchedItemsDeps {
 export class WatchedItems {
   /** The sum over the visible values in the source's records, to compare with an owner's. */
   checksum = 0
-  readonly #deps: WatchedItemsDeps
+  readonly #dependencies: WatchedItemsDependencies
   readonly #items = new Map<string, MutableItem>()
   readonly #reviews = new DeadlineQueue<MutableItem>()
   #cancelReview: (() => void) | undefined
@@ -83,9 +83,9 @@ export class WatchedItems {
   /** The wall time at which this peer was last found to be back from a long absence. */
   #returnedMs = -Infinity
 
-  constructor(deps: WatchedItemsDeps) {
-    this.#deps = deps
-    this.#absences = deps.peer.run.protocol.absences
+  constructor(dependencies: WatchedItemsDependencies) {
+    this.#dependencies = dependencies
+    this.#absences = dependencies.peer.run.protocol.absences
   }
 
   get all(): ReadonlyMap<string, WatchedItem> {
@@ -161,7 +161,7 @@ export class WatchedItems {
   drop(name: string): void {
     this.checksum = minus(this.checksum, this.#items.get(name)?.checksum ?? 0)
     this.#items.delete(name)
-    this.#deps.mismatchChanged(name, false)
+    this.#dependencies.mismatchChanged(name, false)
   }
 
   close(): void {
@@ -182,11 +182,11 @@ export class WatchedItems {
     // Otherwise a record that comes after the return would count as one from before it.
     this.#detectReturn()
     item.record = record
-    item.learnedMs = this.#deps.peer.run.clock.wallMs()
+    item.learnedMs = this.#dependencies.peer.run.clock.wallMs()
   }
 
   #detectReturn(): void {
-    const { protocol, clock } = this.#deps.peer.run
+    const { protocol, clock } = this.#dependencies.peer.run
     if (protocol.absences !== this.#absences) this.#returnedMs = clock.wallMs()
     this.#absences = protocol.absences
   }
@@ -205,7 +205,7 @@ export class WatchedItems {
    * mismatch has looked for a grave.
    */
   #cannotBeReaped({ key, learnedMs }: MutableItem): boolean {
-    const { protocol, clock } = this.#deps.peer.run
+    const { protocol, clock } = this.#dependencies.peer.run
     this.#detectReturn()
     const isRecent =
       learnedMs >= this.#returnedMs &&
@@ -214,7 +214,7 @@ export class WatchedItems {
   }
 
   #show(item: MutableItem): void {
-    const { peer, dropsAbsentKeys, changed, mismatchChanged } = this.#deps
+    const { peer, dropsAbsentKeys, changed, mismatchChanged } = this.#dependencies
     const { name, key, record, sourceRecord = emptyRecord } = item
     const shown = peer.view.stored.shown(key, record)
     const isMismatched =
@@ -242,7 +242,7 @@ export class WatchedItems {
    * back if that clock proves wrong.
    */
   #expiryMs(record: WholeRecord, shown: WholeRecord): number {
-    const { clock, protocol } = this.#deps.peer.run
+    const { clock, protocol } = this.#dependencies.peer.run
     let nextMs = Infinity
     for (const { value, expiresAtMs } of [...record.siblings, ...shown.siblings]) {
       if (value === undefined || expiresAtMs === undefined) continue
@@ -261,7 +261,7 @@ export class WatchedItems {
   }
 
   #scheduleReview(): void {
-    const { clock } = this.#deps.peer.run
+    const { clock } = this.#dependencies.peer.run
     this.#cancelReview?.()
     if (this.#isClosed || this.#reviews.next() === Infinity) return
     this.#cancelReview = clock.schedule(

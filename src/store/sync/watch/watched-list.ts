@@ -7,7 +7,7 @@ import { isStoreError } from '../../../dynamo/core/errors.ts'
 import { boundsOf, isIn, type Span } from '../local/spans.ts'
 import { endedBefore, intersection, withComplete, withSpan } from '../local/span-sets.ts'
 import { hasValue } from '../local/stored-view.ts'
-import { WatchedItems, type WatchedItemsDeps } from './watched-items.ts'
+import { WatchedItems, type WatchedItemsDependencies } from './watched-items.ts'
 import { forwards, SortedRows } from '../../engine/runtime/sorted-rows.ts'
 import type { WatchedPeer } from './watched-peer.ts'
 
@@ -41,7 +41,7 @@ export class WatchedList {
 
   constructor(
     list: Uint8Array,
-    { peer, changed, mismatchChanged }: Omit<WatchedItemsDeps, 'dropsAbsentKeys'>
+    { peer, changed, mismatchChanged }: Omit<WatchedItemsDependencies, 'dropsAbsentKeys'>
   ) {
     this.list = list
     this.#peer = peer

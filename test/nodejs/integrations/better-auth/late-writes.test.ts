@@ -6,7 +6,7 @@ import { startPeer } from '../../../setup/peers.ts'
 
 test("a crashed server's last write brings no ended login back, and is then deleted", async () => {
   const peer = await startPeer()
-  const tables = new Tables({ peer, surroundings: realEnvironment, name: 'main' }, new Map())
+  const tables = new Tables({ peer, environment: realEnvironment, name: 'main' }, new Map())
   const key = ['@accounts:main:session', 'one'] as const
   await tables.insert('session', { id: 'one' })
   const { context, texts } = await peer.get(key)
@@ -19,7 +19,7 @@ test("a crashed server's last write brings no ended login back, and is then dele
 test('a token that is used while its writer is paused is not added again', async () => {
   const peer = await startPeer()
   const open = (through: Peer) =>
-    new Tables({ peer: through, surroundings: realEnvironment, name: 'main' }, new Map())
+    new Tables({ peer: through, environment: realEnvironment, name: 'main' }, new Map())
   const used: unknown[] = []
   const pausing = new Proxy(peer, {
     get:

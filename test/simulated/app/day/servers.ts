@@ -239,7 +239,7 @@ export class Servers {
   }
 
   #submit(process: Process) {
-    const { peer, surroundings, isOver } = process
+    const { peer, environment, isOver } = process
     const [scene, ledger] = [this.#scene, this.#ledger]
     return defineAction({
       input: z.object({ token: z.string() }),
@@ -260,7 +260,7 @@ export class Servers {
         ledger.applies(work)
         if (invoice > 0) await step('mail', () => isOver() || this.invoices.mail(id, invoice))
         // A call to another service, such as a mail server.
-        await pause(surroundings, scene.pick([0, 0, 50, 400, 4000]), new AbortController().signal)
+        await pause(environment, scene.pick([0, 0, 50, 400, 4000]), new AbortController().signal)
         await update(entriesOf(peer, 'bills'), user, marked(token)).catch((error: unknown) => {
           // A full server refuses the app's own values, and an `apply` that throws is run again.
           if (isStoreError(error) && error.code === 'ERR_QUOTA') delete work.ranAtMs

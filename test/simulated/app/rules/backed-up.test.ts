@@ -25,8 +25,8 @@ test('numbers share a piece, and a read waits only for a change that is on its w
   const { stage, process, sendPiece } = await started()
   const told: number[] = []
   const add = (step: number): Promise<void> => {
-    const { surroundings, peer } = process
-    void agreeIn<number>(surroundings, peer, 'n', (last = 0) => last + step).then(n => told.push(n))
+    const { environment, peer } = process
+    void agreeIn<number>(environment, peer, 'n', (last = 0) => last + step).then(n => told.push(n))
     return stage.cluster.run(1000)
   }
   for (const step of [1, 1, 0]) await add(step)
@@ -76,7 +76,7 @@ async function backlog(decideMs: (number: number) => number = () => 0) {
   const mail = defineAction({
     input: z.number(),
     decide: async number => {
-      await pause(process.surroundings, decideMs(number))
+      await pause(process.environment, decideMs(number))
       told.push(`decision ${number}`)
       return number
     },

@@ -64,11 +64,11 @@ test('a start reads no more for long inputs of devices that have left than for s
     const { stage, cluster, serve, backEnds, passDays } = await openShop()
     const crowd = stage.addBackEnd(() => undefined)
     await cluster.run(3000)
-    const { surroundings } = stage.process(crowd) ?? expect.unreachable()
+    const { environment } = stage.process(crowd) ?? expect.unreachable()
     const send = (peer: Peer, at: number) =>
-      new PageActions(surroundings, peer, senderOf(`user${at}`, crowd)).send(
+      new PageActions(environment, peer, senderOf(`user${at}`, crowd)).send(
         at % 2 === 0 ? 'form' : 'unfit',
-        Array.from(surroundings.randomBytes(letters), byte => byte % 10).join('')
+        Array.from(environment.randomBytes(letters), byte => byte % 10).join('')
       )
     await cluster.ask(crowd, peer =>
       Promise.all(Array.from({ length: 20 }, (_, at) => send(peer, at)))

@@ -12,7 +12,7 @@ type Options = Partial<DeriveOptions<string, string, readonly string[]>>
 type App = Awaited<ReturnType<typeof careApp>>
 
 /** A visit is the name of its carer, and perhaps some notes. */
-async function careApp({ peer, surroundings }: Process) {
+async function careApp({ peer, environment }: Process) {
   const teams = peer.collection('teams', { of: register<readonly string[]>([]) })
   const from = peer.collection('visits', { of: text() })
   const into = peer.collection('rota', { of: text() })
@@ -37,7 +37,7 @@ async function careApp({ peer, surroundings }: Process) {
       },
       ...options
     })
-    return new Deriver(surroundings, peer, view, error => errors.push(error))
+    return new Deriver(environment, peer, view, error => errors.push(error))
   }
 
   async function rows(): Promise<readonly string[]> {
@@ -55,7 +55,7 @@ async function careApp({ peer, surroundings }: Process) {
     return rows()
   }
 
-  const passVirtualTime = (ms: number) => pause(surroundings, ms)
+  const passVirtualTime = (ms: number) => pause(environment, ms)
   return {
     peer,
     teams,

@@ -35,7 +35,7 @@ async function machinesOf(count: number, onChange = {}, first: object = newer) {
     const model = checkedRules(declared).model ?? expect.unreachable()
     const work = declaredIn({ onChange }, declared)
     captureWrites(process.peer, new ChangeCapture(process.peer, model, new Set(work.hooks.keys())))
-    const nowMs = (): number => process.surroundings.wallMs()
+    const nowMs = (): number => process.environment.wallMs()
     const unused = { counts: undefined, app: {} as never, onError() {} }
     return new Worker({ ...process, ...work, ...unused, model, nowMs })
   }

@@ -31,7 +31,7 @@ async function machinesWith(
   const serve = (process: Process): Worker => {
     const work = declaredIn(optionsOf(process), declared)
     captureWrites(process.peer, new ChangeCapture(process.peer, model, new Set(work.hooks.keys())))
-    const nowMs = (): number => process.surroundings.wallMs()
+    const nowMs = (): number => process.environment.wallMs()
     const worker = new Worker({
       changesMax,
       ...process,
@@ -60,10 +60,10 @@ test.each([3, 5])(
   'of %i machines with wrong clocks one is lost, and each change is told in order',
   async count => {
     const told = new Map(ids.map(id => [id, [] as unknown[]]))
-    const { cluster, machine } = await machinesWith(count, ({ surroundings }) => ({
+    const { cluster, machine } = await machinesWith(count, ({ environment }) => ({
       onChange: {
         async meters({ id, after }) {
-          await pause(surroundings, 2000, new AbortController().signal)
+          await pause(environment, 2000, new AbortController().signal)
           if (told.get(id)?.at(-1) !== after) told.get(id)?.push(after)
         }
       }
@@ -119,11 +119,11 @@ test.each([1, 3])('%i machines keep few changes in memory, and tell all in order
 
 test('a machine that comes begins no call that another is still making', async () => {
   const begun: string[] = []
-  const { cluster, machine, add } = await machinesWith(1, ({ surroundings, name }) => ({
+  const { cluster, machine, add } = await machinesWith(1, ({ environment, name }) => ({
     onChange: {
       meters({ id, after }) {
         begun.push(`${id}${after} ${name}`)
-        return pause(surroundings, 30_000, new AbortController().signal)
+        return pause(environment, 30_000, new AbortController().signal)
       }
     }
   }))

@@ -39,8 +39,8 @@ test('an error of decide that says retryable refuses nothing during an outage', 
 
 test('two tabs keep the order of their actions, and each hears an answer that the other has tidied up', async () => {
   const { stage, cluster, device, actions, serve, isAnswered, cutOff } = await openShop()
-  const { surroundings, peer } = stage.process(device) ?? expect.unreachable()
-  const tabs = [actions(), new PageActions(surroundings, peer, senderOf('ada', device))]
+  const { environment, peer } = stage.process(device) ?? expect.unreachable()
+  const tabs = [actions(), new PageActions(environment, peer, senderOf('ada', device))]
   const applied: number[] = []
   const apply = (at: number) => applied.push(at)
   serve(() => ({ note: defineAction({ input: z.number(), decide: at => at, apply }) }))
@@ -73,7 +73,7 @@ test('an action counts once if its device hears nothing of its upload', async ()
 test('a step counts once if apply catches its failure and tries it again', async () => {
   const { cluster, servers, serve, answerTo, sum } = await openShop()
   let [calls, repetitions] = [0, 0]
-  const backEnd = serve(({ peer, surroundings }) => ({
+  const backEnd = serve(({ peer, environment }) => ({
     add: doing(async ({ update }) => {
       const step = () =>
         update(countsOf(peer), 'sum', count => {
@@ -84,7 +84,7 @@ test('a step counts once if apply catches its failure and tries it again', async
       await step().catch(async () => {
         repetitions += 1
         cluster.heal()
-        await pause(surroundings, 20_000, new AbortController().signal)
+        await pause(environment, 20_000, new AbortController().signal)
         await step()
       })
     })
@@ -187,9 +187,9 @@ test('eight back ends that keep asking for numbers all get them, and none is ski
   await cluster.ask(backEnds[0] as PeerId, () =>
     Promise.all(
       backEnds.map(async name => {
-        const { surroundings, peer } = stage.process(name) ?? expect.unreachable()
+        const { environment, peer } = stage.process(name) ?? expect.unreachable()
         for (let count = 0; count < 8; count++)
-          numbers.push(await agreeIn<number>(surroundings, peer, 'last', addOne))
+          numbers.push(await agreeIn<number>(environment, peer, 'last', addOne))
       })
     )
   )
@@ -219,8 +219,8 @@ test('a slow decide is not taken for a crash, though ten back ends are in it at 
   const { serve, answerTo } = await openShop()
   const never = new AbortController().signal
   for (let count = 0; count < 10; count++)
-    serve(({ surroundings }) => {
-      const decide = () => pause(surroundings, 50_000, never)
+    serve(({ environment }) => {
+      const decide = () => pause(environment, 50_000, never)
       return { slow: defineAction({ input: z.null(), decide, apply() {} }) }
     })
   expect(await answerTo('slow')).toBe('accepted')
@@ -240,10 +240,10 @@ test.each([
       { durable: false, isEntrance: false }
     )
     await cluster.run(3000)
-    const { surroundings } = stage.process(device) ?? expect.unreachable()
+    const { environment } = stage.process(device) ?? expect.unreachable()
     const page = await cluster.ask(
       bob,
-      async peer => new PageActions(surroundings, peer, senderOf('bob', bob))
+      async peer => new PageActions(environment, peer, senderOf('bob', bob))
     )
     if (readingMs > 0) await cluster.run(readingMs)
     cutOff(bob)
@@ -263,10 +263,10 @@ test.each([
 test('a page whose ticket has never had the grants is told so before it sends anything', async () => {
   const { stage, cluster, device } = await openShop()
   const bob = await cluster.client({ grants: [{ prefix: 'other', read: true }] })
-  const { surroundings } = stage.process(device) ?? expect.unreachable()
+  const { environment } = stage.process(device) ?? expect.unreachable()
   const page = await cluster.ask(
     bob,
-    async peer => new PageActions(surroundings, peer, senderOf('bob', bob))
+    async peer => new PageActions(environment, peer, senderOf('bob', bob))
   )
   const codes: unknown[] = []
   page.live().subscribe(({ error }) => codes.push(error?.code))

@@ -44,7 +44,7 @@ async function decidedAfter(
   cluster.partition([device], others)
   await cluster.run(30_000)
   const everyMs: Repeat = (delayMs, act) =>
-    void stage.process(device)?.surroundings.schedule(delayMs, () => {
+    void stage.process(device)?.environment.schedule(delayMs, () => {
       act()
       everyMs(delayMs, act)
     })
@@ -138,11 +138,11 @@ test.for(Object.entries(words).flatMap(word => [false, true].map(is => [...word,
 
 test('actions get through while their user goes on writing and sending', async () => {
   const { stage, cluster, device, read, actions } = await publishing()
-  const { peer, surroundings } = stage.process(device) ?? expect.unreachable()
+  const { peer, environment } = stage.process(device) ?? expect.unreachable()
   let edits = 0
   const editAndPublish = (): void => {
     if (read.length > 0) return
-    surroundings.schedule(1, editAndPublish)
+    environment.schedule(1, editAndPublish)
     void recipesOf(peer)
       .put(edits === 0 ? 'soup' : `${edits}`, `Soup ${edits++}`, { until: 'saved here' })
       .then(() => actions().send('publish', null))

@@ -298,9 +298,9 @@ class RulesRun {
   }
 
   #startBackEnd(process: Process): void {
-    const { peer, surroundings } = process
+    const { peer, environment } = process
     const rest = (...delaysMs: readonly number[]): Promise<void> =>
-      pause(surroundings, this.#pick(delaysMs), new AbortController().signal)
+      pause(environment, this.#pick(delaysMs), new AbortController().signal)
     const apply = async (plan: Plan, applying: Applying): Promise<void> => {
       const { update, once, user } = applying
       const sent = this.#sent.get(plan.token)
@@ -343,7 +343,7 @@ class RulesRun {
       intoGroups: users,
       rows: rowsOf
     }
-    void new Deriver(surroundings, peer, viewOf({ ...options, version: 1 }), () => undefined)
+    void new Deriver(environment, peer, viewOf({ ...options, version: 1 }), () => undefined)
   }
 
   /** Faults at random times seldom hit the few milliseconds between two steps. */
@@ -487,7 +487,7 @@ class RulesRun {
       if (new Set(log).size < log.length) this.#problems.add(`AGREED TWICE: ${log.join()}`)
       this.#logs.push(log)
     }
-    unawaited(agreeIn(process.surroundings, process.peer, 'log', append).then(check))
+    unawaited(agreeIn(process.environment, process.peer, 'log', append).then(check))
   }
 
   #editCard(device: Device): void {

@@ -47,9 +47,9 @@ async function staged(servers: number, program: (stage: Stage, process: Process)
 }
 
 function take(stage: Stage, backEnd: PeerId, key: string): Promise<unknown> {
-  const { surroundings } = stage.process(backEnd) ?? expect.unreachable()
+  const { environment } = stage.process(backEnd) ?? expect.unreachable()
   return stage.cluster.ask(backEnd, peer =>
-    agreeIn<string>(surroundings, peer, key, old => old ?? 'mine').catch((error: unknown) => error)
+    agreeIn<string>(environment, peer, key, old => old ?? 'mine').catch((error: unknown) => error)
   )
 }
 

@@ -20,8 +20,8 @@ export const countsOf = (peer: Peer) => peer.collection('counts', { of: counter(
 export const addOne = (count = 0): number => count + 1
 export const doing = (apply: (applying: Applying) => unknown): ActionDefinition =>
   defineAction({ input: z.unknown(), decide: () => null, apply: (_plan, each) => apply(each) })
-export const taking = ({ surroundings }: Process, delayMs: number): Promise<void> =>
-  pause(surroundings, delayMs, new AbortController().signal)
+export const taking = ({ environment }: Process, delayMs: number): Promise<void> =>
+  pause(environment, delayMs, new AbortController().signal)
 
 export async function openShop(seed = 'shop') {
   const stage = new Stage({ partitions: 8, seed })

@@ -17,7 +17,7 @@ import { authority, GuardedCluster } from '../../authority.ts'
 export interface Process {
   readonly name: PeerId
   readonly peer: Peer
-  readonly surroundings: Environment
+  readonly environment: Environment
   readonly isOver: () => boolean
 }
 
@@ -65,12 +65,12 @@ export class Stage {
       { durable: false, isEntrance: false }
     )
     return this.#run(name, process =>
-      program(process, new PageActions(process.surroundings, process.peer, senderOf(user, name)))
+      program(process, new PageActions(process.environment, process.peer, senderOf(user, name)))
     )
   }
 
-  serve({ peer, surroundings, isOver }: Process, definitions: ActionDefinitions): BackEnd {
-    return new BackEnd(surroundings, peer, new Map(Object.entries(definitions)), failure => {
+  serve({ peer, environment, isOver }: Process, definitions: ActionDefinitions): BackEnd {
+    return new BackEnd(environment, peer, new Map(Object.entries(definitions)), failure => {
       if (!isOver()) this.failures.push(failure)
     })
   }
@@ -87,9 +87,9 @@ export class Stage {
       const { run } = host
       if (run === undefined) return
       const { clock, random } = run.platform()
-      const surroundings = { ...clock, randomBytes: (count: number) => random.bytes(count) }
+      const environment = { ...clock, randomBytes: (count: number) => random.bytes(count) }
       const started = run.call(async peer => {
-        const process = { name, peer, surroundings, isOver: () => run.isOver }
+        const process = { name, peer, environment, isOver: () => run.isOver }
         this.#processes.set(name, process)
         program(process)
       })

@@ -137,10 +137,10 @@ export async function runAccounts(seed: number) {
     await cluster.run(10_000)
     const process = stage.process(name) as Process
     // To this back end, the notes of the others are old enough.
-    const wallMs = () => process.surroundings.wallMs() + 2 * abandonedAfterMs
+    const wallMs = () => process.environment.wallMs() + 2 * abandonedAfterMs
     const store = {
       peer: process.peer,
-      surroundings: { ...process.surroundings, wallMs },
+      environment: { ...process.environment, wallMs },
       name: 'main'
     }
     for (let attempt = 1; ; attempt++) {

@@ -4,12 +4,12 @@
  */
 import { ForwardedMembers } from './forwarded-members.ts'
 import { GatewayChoice } from './gateway-choice.ts'
-import type { ForwardingDeps, ForwardingRole } from './common.ts'
+import type { ForwardingDependencies, ForwardingRole } from './common.ts'
 
-export function clientRole(deps: ForwardingDeps): ForwardingRole {
-  const { handlers, network, ringPeer, direct } = deps
-  const choice = new GatewayChoice(deps)
-  const members = new ForwardedMembers(deps, () => choice.reachable[0])
+export function clientRole(dependencies: ForwardingDependencies): ForwardingRole {
+  const { handlers, network, ringPeer, direct } = dependencies
+  const choice = new GatewayChoice(dependencies)
+  const members = new ForwardedMembers(dependencies, () => choice.reachable[0])
   ringPeer.neighbourhood.isForwardedTo = peer => members.takes(peer)
   return {
     handlers: {

@@ -28,7 +28,7 @@ export interface PeerHandlers extends NetworkHandlers {
   step(step: () => void): void
 }
 
-export interface ForwardingDeps {
+export interface ForwardingDependencies {
   /** The real network. */
   readonly network: JoiningNetwork
   /** The peers that it is connected to. */
@@ -58,7 +58,7 @@ export const noBytes: Uint8Array = new Uint8Array(0)
 
 /** Sends only on an open connection: an envelope is never worth a dial. */
 export function post(
-  { network, direct }: ForwardingDeps,
+  { network, direct }: ForwardingDependencies,
   to: PeerId,
   lane: Lane,
   envelope: Envelope

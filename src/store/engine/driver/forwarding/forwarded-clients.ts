@@ -10,7 +10,7 @@ import type { Writer } from '../../../../dynamo/core/bytes/codec.ts'
 import type { PeerId } from '../../../../dynamo/core/identifiers.ts'
 import type { Lane } from '../../../../dynamo/ports/network.ts'
 import type { Envelope } from '../../../../dynamo/protocol/wire/envelope.ts'
-import { encoded, noBytes, post, type ForwardingDeps } from './common.ts'
+import { encoded, noBytes, post, type ForwardingDependencies } from './common.ts'
 
 interface Route {
   readonly gateway: PeerId
@@ -18,11 +18,11 @@ interface Route {
 }
 
 export class ForwardedClients {
-  readonly #deps: ForwardingDeps
+  readonly #dependencies: ForwardingDependencies
   readonly #routes = new Map<PeerId, Route>()
 
-  constructor(deps: ForwardingDeps) {
-    this.#deps = deps
+  constructor(dependencies: ForwardingDependencies) {
+    this.#dependencies = dependencies
   }
 
   has(client: PeerId): boolean {
@@ -37,7 +37,7 @@ export class ForwardedClients {
     if (kind === 'hello') return this.#greeted(client, route, isOpen, bytes)
     if (!isOpen) return void this.#post(client, route, 'closed', noBytes)
     try {
-      this.#deps.handlers.frame(client, lane, bytes)
+      this.#dependencies.handlers.frame(client, lane, bytes)
     } catch {
       // The client is at fault, so the gateway's connection must stay.
       this.close(client)
@@ -57,8 +57,8 @@ export class ForwardedClients {
 
   ended(client: PeerId): void {
     if (!this.#routes.delete(client)) return
-    this.#deps.ringPeer.gate.forwarded.delete(client)
-    this.#deps.handlers.disconnected(client)
+    this.#dependencies.ringPeer.gate.forwarded.delete(client)
+    this.#dependencies.handlers.disconnected(client)
   }
 
   gatewayGone(gateway: PeerId): void {
@@ -67,7 +67,7 @@ export class ForwardedClients {
 
   /** A hello comes again if the answer was lost. */
   #greeted(client: PeerId, route: Route, isOpen: boolean, hello: Uint8Array): void {
-    const { handlers, ringPeer, network, direct } = this.#deps
+    const { handlers, ringPeer, network, direct } = this.#dependencies
     if (isOpen) return void this.#post(client, route, 'hello', handlers.helloForwarded(client))
     if (!ringPeer.isDurable(route.gateway) || !handlers.admitForwarded(client, hello.slice()).admit)
       return void this.#post(client, route, 'closed', noBytes)
@@ -90,6 +90,12 @@ export class ForwardedClients {
     bytes: Uint8Array,
     lane: Lane = 'request'
   ): boolean {
-    return post(this.#deps, gateway, lane, { kind, peer, session, isForClient: true, bytes })
+    return post(this.#dependencies, gateway, lane, {
+      kind,
+      peer,
+      session,
+      isForClient: true,
+      bytes
+    })
   }
 }

@@ -11,7 +11,7 @@ import { forwardedIdleMs, parcelsMax } from '../../../../dynamo/core/limits.ts'
 import type { Lane } from '../../../../dynamo/ports/network.ts'
 import { waits } from '../../../../dynamo/protocol/partition/routing.ts'
 import type { Envelope } from '../../../../dynamo/protocol/wire/envelope.ts'
-import { encoded, noBytes, post, type ForwardingDeps } from './common.ts'
+import { encoded, noBytes, post, type ForwardingDependencies } from './common.ts'
 
 /** How often a hello is sent before the member counts as out of reach. */
 const hellosMax = 2
@@ -28,14 +28,14 @@ interface Session {
 }
 
 export class ForwardedMembers {
-  readonly #deps: ForwardingDeps
+  readonly #dependencies: ForwardingDependencies
   readonly #gateway: () => PeerId | undefined
   readonly #sessions = new Map<PeerId, Session>()
   readonly #toDial = new Set<PeerId>()
 
   /** `gateway` gives the one to use for a new session. */
-  constructor(deps: ForwardingDeps, gateway: () => PeerId | undefined) {
-    this.#deps = deps
+  constructor(dependencies: ForwardingDependencies, gateway: () => PeerId | undefined) {
+    this.#dependencies = dependencies
     this.#gateway = gateway
   }
 
@@ -44,7 +44,7 @@ export class ForwardedMembers {
     if (this.#sessions.has(member)) return true
     return (
       !this.#toDial.has(member) &&
-      this.#deps.ringPeer.neighbourhood.isDistant(member) &&
+      this.#dependencies.ringPeer.neighbourhood.isDistant(member) &&
       this.#gateway() !== undefined
     )
   }
@@ -52,7 +52,7 @@ export class ForwardedMembers {
   send(member: PeerId, lane: Lane, encode: (out: Writer) => void): boolean {
     const session =
       this.#sessions.get(member) ?? (this.takes(member) ? this.#open(member) : undefined)
-    if (session === undefined) return this.#deps.network.send(member, lane, encode)
+    if (session === undefined) return this.#dependencies.network.send(member, lane, encode)
     session.isUsed = true
     if (session.isOpen) return this.#post(member, session, 'frame', encoded(encode))
     return session.waiting.length < parcelsMax && session.waiting.push(encoded(encode)) > 0
@@ -63,7 +63,7 @@ export class ForwardedMembers {
     lane: Lane,
     { kind, peer: member, session: number, bytes }: Envelope
   ): void {
-    const { handlers } = this.#deps
+    const { handlers } = this.#dependencies
     const session = this.#sessions.get(member)
     if (session?.gateway !== gateway || session.number !== number) return
     if (kind === 'closed') return this.#lost(member, session)
@@ -79,7 +79,8 @@ export class ForwardedMembers {
   /** A slow link to the gateway is one to every member behind it. */
   partMoved(gateway: PeerId): void {
     for (const [member, session] of this.#sessions)
-      if (session.gateway === gateway && session.isOpen) this.#deps.handlers.partMoved(member)
+      if (session.gateway === gateway && session.isOpen)
+        this.#dependencies.handlers.partMoved(member)
   }
 
   /** The dial of a member has ended, so the next attempt goes through the gateway again. */
@@ -93,7 +94,7 @@ export class ForwardedMembers {
     this.#post(member, session, 'closed', noBytes)
     session.cancelTimer()
     this.#sessions.delete(member)
-    if (session.isOpen) this.#deps.handlers.disconnected(member)
+    if (session.isOpen) this.#dependencies.handlers.disconnected(member)
   }
 
   /** Without a `gateway`, all sessions end. */
@@ -106,7 +107,7 @@ export class ForwardedMembers {
   #open(member: PeerId): Session | undefined {
     const gateway = this.#gateway()
     if (gateway === undefined) return undefined
-    const number = this.#deps.random.bytes(4).reduce((sum, byte) => sum * 256 + byte, 0)
+    const number = this.#dependencies.random.bytes(4).reduce((sum, byte) => sum * 256 + byte, 0)
     const session: Session = {
       gateway,
       number,
@@ -121,7 +122,7 @@ export class ForwardedMembers {
   }
 
   #greet(member: PeerId, session: Session, hellos: number): void {
-    const { clock, handlers, ringPeer } = this.#deps
+    const { clock, handlers, ringPeer } = this.#dependencies
     const nowMs = clock.monotonicMs()
     this.#post(member, session, 'hello', handlers.hello())
     session.cancelTimer = clock.schedule(
@@ -137,7 +138,7 @@ export class ForwardedMembers {
   #closeWhenIdle(member: PeerId, session: Session): void {
     session.cancelTimer()
     session.isUsed = false
-    session.cancelTimer = this.#deps.clock.schedule(forwardedIdleMs, () =>
+    session.cancelTimer = this.#dependencies.clock.schedule(forwardedIdleMs, () =>
       session.isUsed ? this.#closeWhenIdle(member, session) : this.close(member)
     )
   }
@@ -146,7 +147,7 @@ export class ForwardedMembers {
   #lost(member: PeerId, { isOpen }: Session): void {
     this.close(member)
     if (!isOpen) this.#toDial.add(member)
-    this.#deps.handlers.unreachable(member)
+    this.#dependencies.handlers.unreachable(member)
   }
 
   #post(
@@ -155,7 +156,7 @@ export class ForwardedMembers {
     kind: Envelope['kind'],
     bytes: Uint8Array
   ): boolean {
-    return post(this.#deps, gateway, 'request', {
+    return post(this.#dependencies, gateway, 'request', {
       kind,
       peer,
       session: number,

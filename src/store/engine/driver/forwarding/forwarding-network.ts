@@ -19,10 +19,10 @@ import type {
 } from '../../../../dynamo/ports/network.ts'
 import { envelopeIn } from '../../../../dynamo/protocol/wire/envelope.ts'
 import type { JoiningNetwork } from '../../runtime/platform.ts'
-import type { ForwardingDeps, ForwardingRole, PeerHandlers } from './common.ts'
+import type { ForwardingDependencies, ForwardingRole, PeerHandlers } from './common.ts'
 
-interface Setting extends Omit<ForwardingDeps, 'direct' | 'handlers'> {
-  readonly roleOf: (deps: ForwardingDeps) => ForwardingRole
+interface Setting extends Omit<ForwardingDependencies, 'direct' | 'handlers'> {
+  readonly roleOf: (dependencies: ForwardingDependencies) => ForwardingRole
 }
 
 export class ForwardingNetwork implements JoiningNetwork {

@@ -5,7 +5,7 @@
  */
 import type { PeerId } from '../../../../dynamo/core/identifiers.ts'
 import type { WantedPeer } from '../../../../dynamo/ports/network.ts'
-import type { ForwardingDeps } from './common.ts'
+import type { ForwardingDependencies } from './common.ts'
 
 /**
  * The time after which the next member is tried, and the time for which a gateway may be a suspect
@@ -15,7 +15,7 @@ const choiceMs = { next: 3000, suspect: 5000 } as const
 const gatewaysMax = 2
 
 export class GatewayChoice {
-  readonly #deps: ForwardingDeps
+  readonly #dependencies: ForwardingDependencies
   /** What the protocol would be connected to. */
   #asked: readonly WantedPeer[] = []
   /** The members that are being tried, the latest last. */
@@ -27,14 +27,14 @@ export class GatewayChoice {
   readonly #suspects = new Map<PeerId, () => void>()
   #isStopped = false
 
-  constructor(deps: ForwardingDeps) {
-    this.#deps = deps
-    this.#roundRobin = deps.random.bytes(2).reduce((sum, byte) => sum * 256 + byte, 0)
+  constructor(dependencies: ForwardingDependencies) {
+    this.#dependencies = dependencies
+    this.#roundRobin = dependencies.random.bytes(2).reduce((sum, byte) => sum * 256 + byte, 0)
   }
 
   /** The gateways that answer. */
   get reachable(): readonly PeerId[] {
-    return this.#gateways().filter(peer => this.#deps.ringPeer.isReachable(peer))
+    return this.#gateways().filter(peer => this.#dependencies.ringPeer.isReachable(peer))
   }
 
   want(peers: readonly WantedPeer[]): void {
@@ -45,7 +45,7 @@ export class GatewayChoice {
   /** To be called when a connection, or who answers on it, has changed. */
   review(): void {
     if (this.#isStopped) return
-    const { network, direct, handlers, ringPeer, clock } = this.#deps
+    const { network, direct, handlers, ringPeer, clock } = this.#dependencies
     const gateways = this.#gateways()
     const { reachable } = this
     if (direct.size > 0) this.#stopTrying(gateways)
@@ -72,7 +72,7 @@ export class GatewayChoice {
 
   /** A member behind a gateway has not answered. The gateway may be the one that is silent. */
   doubt(): void {
-    const { handlers, ringPeer, clock } = this.#deps
+    const { handlers, ringPeer, clock } = this.#dependencies
     for (const gateway of this.reachable)
       handlers.step(() => ringPeer.detector.missed(gateway, clock.monotonicMs()))
   }
@@ -82,7 +82,7 @@ export class GatewayChoice {
    * be tried.
    */
   standIn(target: string): string {
-    const { ringPeer } = this.#deps
+    const { ringPeer } = this.#dependencies
     const isWaiting =
       ringPeer.isDurable(target as PeerId) && !this.#tried.some(({ peer }) => peer === target)
     return isWaiting ? (this.#tried.at(-1)?.peer ?? target) : target
@@ -95,16 +95,16 @@ export class GatewayChoice {
   }
 
   #gateways(): readonly PeerId[] {
-    const { direct, ringPeer } = this.#deps
+    const { direct, ringPeer } = this.#dependencies
     return [...direct].filter(peer => ringPeer.isDurable(peer))
   }
 
   #wanted(peer: PeerId): WantedPeer {
-    return { peer, addresses: this.#deps.ringPeer.view.get(peer)?.addresses ?? [] }
+    return { peer, addresses: this.#dependencies.ringPeer.view.get(peer)?.addresses ?? [] }
   }
 
   #tryNext(): void {
-    const { ringPeer, clock } = this.#deps
+    const { ringPeer, clock } = this.#dependencies
     const servers = ringPeer.view.present.filter(peer => ringPeer.isDurable(peer))
     const next = servers[this.#roundRobin++ % servers.length]
     if (next === undefined) return
@@ -123,6 +123,6 @@ export class GatewayChoice {
     this.#cancelNext = undefined
     const surplus = this.#tried.filter(({ peer }) => gateways.indexOf(peer) >= gatewaysMax)
     this.#tried = []
-    for (const { peer } of surplus) this.#deps.network.disconnect(peer)
+    for (const { peer } of surplus) this.#dependencies.network.disconnect(peer)
   }
 }

@@ -12,20 +12,20 @@ import {
 import type { Envelope } from '../../../../dynamo/protocol/wire/envelope.ts'
 import { readMessage, writeMessage } from '../../../../dynamo/protocol/wire/messages.ts'
 import { refusalOf } from '../../../../dynamo/protocol/wire/refusals.ts'
-import { encoded, noBytes, post, type ForwardingDeps } from './common.ts'
+import { encoded, noBytes, post, type ForwardingDependencies } from './common.ts'
 
 export class Gateway {
-  readonly #deps: ForwardingDeps
+  readonly #dependencies: ForwardingDependencies
   /** For each client, its session with each member. */
   readonly #sessions = new Map<PeerId, Map<PeerId, number>>()
 
-  constructor(deps: ForwardingDeps) {
-    this.#deps = deps
+  constructor(dependencies: ForwardingDependencies) {
+    this.#dependencies = dependencies
   }
 
   /** The member checks the client's ticket and grants, as it does for a client of its own. */
   fromClient(client: PeerId, envelope: Envelope): void {
-    const { ringPeer, direct } = this.#deps
+    const { ringPeer, direct } = this.#dependencies
     const { peer: member, kind, session } = envelope
     const sessions = this.#sessions.get(client) ?? new Map<PeerId, number>()
     const isThere = direct.has(member) && ringPeer.gate.members.has(member)
@@ -33,13 +33,13 @@ export class Gateway {
       // In a large cluster it may only be distant. A ping has it dialled for the client's next
       // attempt.
       if (ringPeer.neighbourhood.isDistant(member) && kind === 'hello')
-        this.#deps.handlers.step(() => ringPeer.detector.ping(member))
+        this.#dependencies.handlers.step(() => ringPeer.detector.ping(member))
       return kind === 'closed' ? undefined : this.#close(client, member, session, true)
     }
     if (!this.#isWithinQuota(client, envelope)) return
     if (kind === 'hello') this.#sessions.set(client, sessions.set(member, session))
     else if (kind === 'closed' && sessions.get(member) === session) sessions.delete(member)
-    post(this.#deps, member, 'request', { ...envelope, peer: client, isForClient: false })
+    post(this.#dependencies, member, 'request', { ...envelope, peer: client, isForClient: false })
   }
 
   fromMember(member: PeerId, lane: Lane, envelope: Envelope): void {
@@ -51,7 +51,7 @@ export class Gateway {
       return
     }
     if (kind === 'closed') sessions.delete(member)
-    post(this.#deps, client, lane, { ...envelope, peer: member })
+    post(this.#dependencies, client, lane, { ...envelope, peer: member })
   }
 
   disconnected(peer: PeerId, wasClient: boolean): void {
@@ -71,23 +71,23 @@ export class Gateway {
    * between servers.
    */
   #isWithinQuota(client: PeerId, envelope: Envelope): boolean {
-    const { member } = this.#deps.ringPeer
+    const { member } = this.#dependencies.ringPeer
     if (member === undefined) return false
     const { quotas, wireVersions } = member
     const request = requestIn(envelope)
-    const nowMs = this.#deps.clock.monotonicMs()
+    const nowMs = this.#dependencies.clock.monotonicMs()
     if (request === undefined) return quotas.takesControlFrame(client, nowMs, envelope.bytes.length)
     if (quotas.takes(client, request, nowMs, envelope.bytes.length)) return true
     const bytes = encoded(out =>
       writeMessage(out, refusalOf(request, 'overloaded'), wireVersions.with(client))
     )
-    post(this.#deps, client, 'request', { ...envelope, isForClient: true, bytes })
+    post(this.#dependencies, client, 'request', { ...envelope, isForClient: true, bytes })
     return false
   }
 
   #close(to: PeerId, peer: PeerId, session: number, isForClient: boolean): void {
-    if (isForClient === this.#deps.ringPeer.gate.clients.has(to))
-      post(this.#deps, to, 'request', {
+    if (isForClient === this.#dependencies.ringPeer.gate.clients.has(to))
+      post(this.#dependencies, to, 'request', {
         kind: 'closed',
         peer,
         session,

@@ -4,12 +4,12 @@
  */
 import { ForwardedClients } from './forwarded-clients.ts'
 import { Gateway } from './gateway.ts'
-import type { ForwardingDeps, ForwardingRole } from './common.ts'
+import type { ForwardingDependencies, ForwardingRole } from './common.ts'
 
-export function memberRole(deps: ForwardingDeps): ForwardingRole {
-  const { handlers, network, ringPeer } = deps
-  const gateway = new Gateway(deps)
-  const clients = new ForwardedClients(deps)
+export function memberRole(dependencies: ForwardingDependencies): ForwardingRole {
+  const { handlers, network, ringPeer } = dependencies
+  const gateway = new Gateway(dependencies)
+  const clients = new ForwardedClients(dependencies)
   return {
     handlers: {
       ...handlers,

@@ -39,7 +39,7 @@ export class DayBucket {
 
   openFor(process: Process): SealedBucket {
     const calls = new BucketCalls(undefined, {
-      ...process.surroundings,
+      ...process.environment,
       randomBytes: count => Uint8Array.from({ length: count }, () => this.random.below(256))
     })
     return this.open(act => calls.run(() => this.#request(process, act)))

@@ -127,19 +127,19 @@ export class AfterWrites {
   }
 
   #serve(process: Process): void {
-    const [scene, { peer, surroundings, isOver }] = [this.#scene, process]
+    const [scene, { peer, environment, isOver }] = [this.#scene, process]
     const onChange = { orders: (change: ChangedEntry<Order>) => this.#hook(process, change) }
     captureOrders(peer)
     void new Worker({
       ...declaredIn({ onChange }, declared),
       peer,
-      surroundings,
+      environment,
       model,
       counts: undefined,
       // So few that changes wait on the disk, as they do after a large import.
       changesMax: scene.hasSmallBacklog ? 6 : undefined,
       app: { collections: collectionsOf(peer, declared), teams: undefined },
-      nowMs: () => surroundings.wallMs(),
+      nowMs: () => environment.wallMs(),
       onError: ({ error }) => {
         if (isOver() || error === webhookDown) return
         if (isStoreError(error)) scene.count(`failed background work: ${error.code}`)
@@ -148,9 +148,9 @@ export class AfterWrites {
     })
   }
 
-  async #hook({ surroundings, isOver }: Process, change: ChangedEntry<Order>): Promise<void> {
+  async #hook({ environment, isOver }: Process, change: ChangedEntry<Order>): Promise<void> {
     const [scene, { id, before, after }] = [this.#scene, change]
-    await pause(surroundings, scene.pick([0, 0, 50, 400, 2000]), new AbortController().signal)
+    await pause(environment, scene.pick([0, 0, 50, 400, 2000]), new AbortController().signal)
     if (isOver() || scene.nowMs < this.downUntilMs) {
       scene.count('hooks: a call fails')
       throw webhookDown

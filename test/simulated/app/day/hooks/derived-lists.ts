@@ -91,7 +91,7 @@ export class DerivedLists {
     return undefined
   }
 
-  #serve({ peer, surroundings, isOver }: Process): void {
+  #serve({ peer, environment, isOver }: Process): void {
     const scene = this.#scene
     const isChanged = scene.oneIn(3)
     const release = (this.#release += Number(isChanged))
@@ -104,7 +104,7 @@ export class DerivedLists {
       else scene.found('BROKE', `a derived list: ${String(error)}`)
     }
     for (const into of ['mine', 'board'])
-      deriveDeclared({ peer, surroundings, model, namesUnder, traced: [], onError }, into, {
+      deriveDeclared({ peer, environment, model, namesUnder, traced: [], onError }, into, {
         from: 'orders',
         version,
         rows: (source, { members }) => {
