@@ -58,7 +58,9 @@ export class EarlyDial {
     try {
       const url = urlOf()
       const socket = new WebSocket(url)
-      socket.addEventListener('message', ({ data }) => (this.firstMessage = data), { once: true })
+      socket.addEventListener('message', ({ data }) => void (this.firstMessage = data), {
+        once: true
+      })
       this.#socket = { url, socket }
     } catch {
       // As for a plain WebSocket from an https page. The dial explains that.
