@@ -8,11 +8,12 @@ import {
   mkdirSync,
   readdirSync,
   readFileSync,
+  realpathSync,
   rmSync,
   symlinkSync,
   writeFileSync
 } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { dirname, join, relative } from 'node:path'
 import { projectFolder } from '../../setup/project.ts'
 
 /** Private functions that earlier tests import and that are gone, as text to append to a module. */
@@ -77,6 +78,7 @@ export function putProductInto(tree: string, build: string): void {
     }
   keepSignerOfBrowserTests(tree)
   renameEnvironmentField(tree)
+  resolveModuleUrls(tree)
   // Each package is linked by itself, so that the caches beside them are the tree's own.
   mkdirSync(join(tree, 'node_modules'))
   for (const name of readdirSync(join(build, 'node_modules')))
@@ -119,4 +121,18 @@ function renameEnvironmentField(tree: string): void {
     const renamed = text.replaceAll(/\bsurroundings\b(?!\.ts)/g, 'environment')
     if (renamed !== text) writeFileSync(file, renamed)
   }
+}
+
+/** A page resolves the imports of a module against its URL, so the link at an old path is not enough. */
+function resolveModuleUrls(tree: string): void {
+  const present = (url: string): string =>
+    existsSync(join(tree, url))
+      ? `/${relative(realpathSync(tree), realpathSync(join(tree, url)))}`
+      : url
+  for (const file of globSync(join(tree, 'test/e2e/*.ts')))
+    // As in `import('/src/bindings/session/login.ts')`.
+    writeFileSync(
+      file,
+      readFileSync(file, 'utf8').replaceAll(/(?<=import\(')\/src\/[^']+/g, present)
+    )
 }
