@@ -88,6 +88,12 @@ export const listedFailures: Readonly<Record<string, readonly ListedFailure[]>> 
       ],
       kind: 'inside',
       reason: 'Its list of the messages that a client may send lacks `flush-backup`.'
+    },
+    {
+      file: 'test/e2e/site.test.ts',
+      titles: ['the site finds a page by search, fits a phone, and has llms.txt'],
+      kind: 'inside',
+      reason: 'Its site takes in the READMEs of `src/`, which link to pages that its manual lacks.'
     }
   ],
   '1176e24': [

@@ -26,7 +26,7 @@ import type { Inspection, NetworkSettings, Platform } from '../runtime/platform.
 import { utf8 } from '../../support/text.ts'
 import { ownTicket, type StorageState } from '../disk/storage-state.ts'
 import { ForwardingNetwork } from './forwarding/forwarding-network.ts'
-import type { ForwardingDependencies, ForwardingRole } from './forwarding/common.ts'
+import type { ForwardingDependencies, ForwardingRole } from './forwarding/role.ts'
 import { freshIceServers } from './fresh-ice-servers.ts'
 import type { Run } from './run.ts'
 import { entryPeersOf, meetsAtRelays } from './connectivity.ts'

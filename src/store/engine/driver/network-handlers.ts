@@ -14,7 +14,7 @@ import {
   type Refusal
 } from '../../../dynamo/protocol/membership/hello.ts'
 import { restoresSince } from '../../../dynamo/protocol/wire/versions.ts'
-import type { PeerHandlers } from './forwarding/common.ts'
+import type { PeerHandlers } from './forwarding/role.ts'
 import type { HelloSeal } from './plain-hello.ts'
 import type { Run } from './run.ts'
 

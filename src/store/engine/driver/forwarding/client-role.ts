@@ -4,7 +4,7 @@
  */
 import { ForwardedMembers } from './forwarded-members.ts'
 import { GatewayChoice } from './gateway-choice.ts'
-import type { ForwardingDependencies, ForwardingRole } from './common.ts'
+import type { ForwardingDependencies, ForwardingRole } from './role.ts'
 
 export function clientRole(dependencies: ForwardingDependencies): ForwardingRole {
   const { handlers, network, ringPeer, direct } = dependencies

@@ -10,7 +10,7 @@ import type { Writer } from '../../../../dynamo/core/bytes/codec.ts'
 import type { PeerId } from '../../../../dynamo/core/identifiers.ts'
 import type { Lane } from '../../../../dynamo/ports/network.ts'
 import type { Envelope } from '../../../../dynamo/protocol/wire/envelope.ts'
-import { encoded, noBytes, post, type ForwardingDependencies } from './common.ts'
+import { encoded, noBytes, post, type ForwardingDependencies } from './role.ts'
 
 interface Route {
   readonly gateway: PeerId

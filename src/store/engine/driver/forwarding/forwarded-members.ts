@@ -11,7 +11,7 @@ import { forwardedIdleMs, parcelsMax } from '../../../../dynamo/core/limits.ts'
 import type { Lane } from '../../../../dynamo/ports/network.ts'
 import { waits } from '../../../../dynamo/protocol/partition/routing.ts'
 import type { Envelope } from '../../../../dynamo/protocol/wire/envelope.ts'
-import { encoded, noBytes, post, type ForwardingDependencies } from './common.ts'
+import { encoded, noBytes, post, type ForwardingDependencies } from './role.ts'
 
 /** How often a hello is sent before the member counts as out of reach. */
 const hellosMax = 2

@@ -19,7 +19,7 @@ import type {
 } from '../../../../dynamo/ports/network.ts'
 import { envelopeIn } from '../../../../dynamo/protocol/wire/envelope.ts'
 import type { JoiningNetwork } from '../../runtime/platform.ts'
-import type { ForwardingDependencies, ForwardingRole, PeerHandlers } from './common.ts'
+import type { ForwardingDependencies, ForwardingRole, PeerHandlers } from './role.ts'
 
 interface Setting extends Omit<ForwardingDependencies, 'direct' | 'handlers'> {
   readonly roleOf: (dependencies: ForwardingDependencies) => ForwardingRole

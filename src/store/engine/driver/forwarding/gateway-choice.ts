@@ -5,7 +5,7 @@
  */
 import type { PeerId } from '../../../../dynamo/core/identifiers.ts'
 import type { WantedPeer } from '../../../../dynamo/ports/network.ts'
-import type { ForwardingDependencies } from './common.ts'
+import type { ForwardingDependencies } from './role.ts'
 
 /**
  * The time after which the next member is tried, and the time for which a gateway may be a suspect

@@ -12,7 +12,7 @@ import {
 import type { Envelope } from '../../../../dynamo/protocol/wire/envelope.ts'
 import { readMessage, writeMessage } from '../../../../dynamo/protocol/wire/messages.ts'
 import { refusalOf } from '../../../../dynamo/protocol/wire/refusals.ts'
-import { encoded, noBytes, post, type ForwardingDependencies } from './common.ts'
+import { encoded, noBytes, post, type ForwardingDependencies } from './role.ts'
 
 export class Gateway {
   readonly #dependencies: ForwardingDependencies

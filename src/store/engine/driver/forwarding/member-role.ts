@@ -4,7 +4,7 @@
  */
 import { ForwardedClients } from './forwarded-clients.ts'
 import { Gateway } from './gateway.ts'
-import type { ForwardingDependencies, ForwardingRole } from './common.ts'
+import type { ForwardingDependencies, ForwardingRole } from './role.ts'
 
 export function memberRole(dependencies: ForwardingDependencies): ForwardingRole {
   const { handlers, network, ringPeer } = dependencies
