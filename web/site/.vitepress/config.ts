@@ -37,7 +37,15 @@ export default defineConfig({
     config: adaptToRepository
   },
   themeConfig: {
-    search: { provider: 'local' },
+    search: {
+      provider: 'local',
+      options: {
+        miniSearch: {
+          // The pages beside the code are for contributors, so they rank below the manual.
+          searchOptions: { boostDocument: (id: string) => (id.startsWith('/src/') ? 0.3 : 1) }
+        }
+      }
+    },
     outline: [2, 3],
     nav: [{ text: 'Contents', link: linkTo('docs/contents.md') }],
     // A section opens when the reader is on one of its pages.
