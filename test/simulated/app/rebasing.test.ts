@@ -271,3 +271,55 @@ test.each(seeds)(
     }
   }
 )
+
+/** Ben ticks 'a' and then 'b' offline, as two steps. Meanwhile the office has locked 'a'. */
+async function firmWithRefusedSteps() {
+  const mayTick = ({ before = first, after = first }: { before?: Job; after?: Job }) =>
+    after.ticked.length <= before.ticked.length + 1 &&
+    !(before.tags.includes('locked') && after.ticked.includes('a'))
+  const technician = { jobs: { edit: ['ticked', 'hours'], if: mayTick } } as const
+  const firm = await checkedFirm<Job>(
+    defineModel({ collections: { jobs: { of: job } }, roles: { boss, technician } })
+  )
+  await firm.office.put(first)
+  const ben = await firm.device('technician')
+  await ben.read()
+  await ben.ask(async (_, peer) => void peer.refused())
+  await ben.offline(async () => {
+    for (const point of ['a', 'b']) await ben.edit(ticking(point))
+    await firm.office.edit(() => ({ tags: ['locked'] }))
+  })
+  expect(await ben.unsent()).toEqual(['refused', 'refused'])
+  const decide = async (at: number, decision: 'retry' | 'discard') => {
+    await ben.ask(async (_, peer) => peer.refused().snapshot()[at]?.[decision]())
+    await firm.cluster.run(30_000)
+  }
+  return { office: firm.office, ben, decide }
+}
+
+test('a refused step still counts if the step after it is retried first', async () => {
+  const { office, ben, decide } = await firmWithRefusedSteps()
+  await decide(1, 'retry')
+  await office.edit(() => ({ tags: [] }))
+  await decide(0, 'retry')
+  await decide(0, 'retry')
+  expect(await ben.unsent()).toEqual([])
+  expect(await office.read()).toMatchObject({ ticked: ['a', 'b'], hours: 2 })
+})
+
+test('a step arrives alone once the refused step before it is discarded', async () => {
+  const { office, ben, decide } = await firmWithRefusedSteps()
+  await decide(0, 'discard')
+  await decide(0, 'retry')
+  expect(await ben.unsent()).toEqual([])
+  expect(await office.read()).toMatchObject({ ticked: ['b'] })
+})
+
+test('a refused tick still counts after a new edit of the same job', async () => {
+  const { office, ben, decide } = await firmWithRefusedSteps()
+  await ben.edit(ticking('c'))
+  await office.edit(() => ({ tags: [] }))
+  await decide(0, 'retry')
+  await decide(0, 'retry')
+  expect(await office.read()).toMatchObject({ ticked: ['a', 'b', 'c'], hours: 3 })
+})

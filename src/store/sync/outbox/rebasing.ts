@@ -25,8 +25,13 @@ import { deviceOf } from '../../crdt/actors.ts'
 import { writtenBy } from '../../crdt/attempts.ts'
 import { decodeStore, encodeStore, textOfStore, type DotStore } from '../../crdt/dot-store.ts'
 import { mergeWithOriginals } from '../../crdt/originals.ts'
-import type { OwnChange } from '../../crdt/own-change.ts'
-import { rebasedStore, unseenRemovals, wasDeletedBetween } from '../../crdt/store-rebase.ts'
+import { isActorOf, type OwnChange } from '../../crdt/own-change.ts'
+import {
+  rebasedStore,
+  unseenRemovals,
+  wasDeletedBetween,
+  type Rebase
+} from '../../crdt/store-rebase.ts'
 import type { DeliveredWrites } from './delivered-writes.ts'
 import type { OutboxEntry } from './entry.ts'
 import { Waiting } from './entry-state.ts'
@@ -100,7 +105,8 @@ export class Rebasing {
       `${expiryMs} ${textOfStore(mergeWithOriginals([theirs ?? store, store]))}`
     const removals = buildsOnLost(entry, record) ? unseenRemovals(change, theirs) : new Map()
     const wasStored = entry.formerDot !== undefined
-    for (const keepsRestated of wasStored ? [true] : [true, false]) {
+    const mustKeepOwnDots = wasStored || this.#containsUnsent(entry, rebase, theirs)
+    for (const keepsRestated of mustKeepOwnDots ? [true] : [true, false]) {
       const store = rebasedStore({ ...rebase, keepsRestated }, theirs)
       if (store === undefined) break
       const effect = effectOf(store, expiresAtMs)
@@ -113,6 +119,26 @@ export class Rebasing {
         return { value: bytes, expiresAtMs, removals }
     }
     return 'rejected'
+  }
+
+  /**
+   * True if the value contains an earlier edit of this device that the user can still retry. Ben's
+   * tick is refused, and he retries his next step first. A value without that tick would still have
+   * seen its dot, and so remove it. The tick's own retry would then succeed without any effect.
+   */
+  #containsUnsent(
+    { name, number }: OutboxEntry,
+    { device, written }: Pick<Rebase, 'device' | 'written'>,
+    theirs: DotStore | undefined
+  ): boolean {
+    const isOwnAndNew = ([actor, counter]: readonly [string, number]): boolean =>
+      isActorOf(device, actor) &&
+      counter > (theirs?.seen.get(actor) ?? 0) &&
+      counter <= (written.seen.get(actor) ?? 0)
+    return this.#steps.entries
+      .of(name)
+      .filter(other => other.number < number && other.receipt === undefined)
+      .some(({ value }) => value !== undefined && [...decodeStore(value).seen].some(isOwnAndNew))
   }
 
   /** Resolves when the new form is on the disk, so that all later attempts have the same bytes. */
