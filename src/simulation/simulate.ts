@@ -16,7 +16,7 @@ import { Cluster } from './cluster/cluster.ts'
 import { ConductChecks } from './checks/conduct-checks.ts'
 import { DeleteChecks } from './checks/delete-checks.ts'
 import { agreedRecord, divergences } from './checks/convergence.ts'
-import { wrongSums } from './checks/stored-sums.ts'
+import { wrongHashes } from './checks/stored-sums.ts'
 import { FaultSchedule } from './faults/fault-schedule.ts'
 import { Faults } from './faults/faults.ts'
 import { peerName } from './cluster/simulated-identity.ts'
@@ -170,7 +170,7 @@ class Simulation {
       this.#problems.push(`not at rest ${restWithinMs / 1000} s after the faults stopped`)
     else await this.#converge()
     for (const divergence of divergences(cluster, this.#keys)) this.#problems.push(divergence)
-    for (const wrong of wrongSums(cluster)) this.#problems.push(wrong)
+    for (const wrong of wrongHashes(cluster)) this.#problems.push(wrong)
     if (this.#problems.length > 0) return
     await this.#awaitReaping()
     this.#problems.push(

@@ -76,7 +76,7 @@ const peer = new MemberPeer({
   epochLease: 1,
   settledRing: '',
   hintRows: [],
-  sums: { isComplete: true, rows: [], damaged: [] },
+  hashes: { isComplete: true, rows: [], damaged: [] },
   evictAfterMs: evictAfterMsDefault,
   tombstoneGraceMs: tombstoneGraceMsDefault,
   contactRow: undefined

@@ -63,7 +63,7 @@ export function peerOf(
     epochLease: 1,
     settledRing: '',
     hintRows: [],
-    sums: { isComplete: true, rows: [], damaged: [] },
+    hashes: { isComplete: true, rows: [], damaged: [] },
     evictAfterMs: evictAfterMsDefault,
     tombstoneGraceMs: tombstoneGraceMsDefault,
     contactRow: undefined

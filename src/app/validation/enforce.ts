@@ -32,7 +32,7 @@ export function enforceRules(
   const ending = endingWith(peer)
   const { signal } = ending
   const report = (error: unknown): void => {
-    if (!signal.aborted && !isPassing(error)) (onError ?? print)(error)
+    if (!signal.aborted && !isTransientError(error)) (onError ?? print)(error)
   }
   const counts = rules.space && new Counts({ peer, rules, namesUnder, signal, onError: report })
   // The quota check counts each write that it lets pass, so it comes last.
@@ -52,7 +52,7 @@ export function enforceRules(
 }
 
 /** An outage and a full server are reported elsewhere, and the count is tried again. */
-const isPassing = (error: unknown): boolean =>
+const isTransientError = (error: unknown): boolean =>
   isStoreError(error) &&
   (['QuorumError', 'ClosedError'].includes(error.class) ||
     ['ERR_QUOTA', 'ERR_MAX_KEYS'].includes(error.code))

@@ -5,18 +5,18 @@
  */
 import { MerkleTrie } from '../../dynamo/core/merkle/merkle-trie.ts'
 import { positionBytes } from '../../dynamo/core/ring/position.ts'
-import { equalSums, noSum } from '../../dynamo/core/merkle/trie-sum.ts'
+import { equalHashes, emptyHash } from '../../dynamo/core/merkle/trie-sum.ts'
 import { isDeleted } from '../../dynamo/core/versions/record.ts'
-import { checkOf, plus, sumOf } from '../../dynamo/protocol/feed/list-sums.ts'
+import { checksumOf, addHash, stateHashOf } from '../../dynamo/protocol/feed/list-sums.ts'
 import { copiesIn } from '../../dynamo/protocol/feed/list-tally.ts'
 import { savedTalliesIn, type SavedTally } from '../../dynamo/protocol/feed/saved-tallies.ts'
-import { partitionOfSumKey, sumOfRow } from '../../dynamo/protocol/partition/partition-sums.ts'
+import { partitionOfHashRow, hashOfRow } from '../../dynamo/protocol/partition/partition-sums.ts'
 import { prefixes, rowKey, summedKey } from '../../dynamo/protocol/machine/storage-layout.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { SimulatedStorage } from '../cluster/simulated-storage.ts'
 
 /** A sentence for each peer and partition whose hash on disk is wrong. */
-export function wrongSums(cluster: Cluster): readonly string[] {
+export function wrongHashes(cluster: Cluster): readonly string[] {
   const { partitions } = cluster.configuration
   return cluster.peers.flatMap(peer => {
     const { storage } = cluster.peer(peer)
@@ -36,11 +36,11 @@ export function savedTalliesOf(storage: SimulatedStorage): readonly SavedTally[]
 function isWrongTally(storage: SimulatedStorage, tally: SavedTally): boolean {
   if (storage.damagedKeys(rowKey(tally.prefix)).length > 0) return false
   const copies = copiesIn(storage.rows(rowKey(tally.prefix)))
-  const total = (hashOf: typeof sumOf): number =>
-    copies.reduce((sum, { key, record }) => plus(sum, hashOf(key, record)), 0)
+  const total = (hashOf: typeof stateHashOf): number =>
+    copies.reduce((sum, { key, record }) => addHash(sum, hashOf(key, record)), 0)
   return (
-    tally.sum !== total(sumOf) ||
-    tally.check !== total(checkOf) ||
+    tally.sum !== total(stateHashOf) ||
+    tally.check !== total(checksumOf) ||
     tally.items !== copies.length ||
     tally.itemsWithValue !== copies.filter(({ record }) => !isDeleted(record)).length
   )
@@ -52,16 +52,16 @@ function wrongPartitions(storage: SimulatedStorage, partitions: number): readonl
   const placeOf = (key: Uint8Array): Uint8Array => key.subarray(1, 1 + positionBytes)
   for (const { key, value } of storage.rows(prefixes.index)) trie.set(placeOf(key), value)
   const stored = new Map(
-    storage.rows(prefixes.sum).map(({ key, value }) => [partitionOfSumKey(key), sumOfRow(value)])
+    storage.rows(prefixes.sum).map(({ key, value }) => [partitionOfHashRow(key), hashOfRow(value)])
   )
-  const silent = new Set(storage.damagedKeys(prefixes.sum).map(partitionOfSumKey))
+  const silent = new Set(storage.damagedKeys(prefixes.sum).map(partitionOfHashRow))
   for (const key of storage.damagedKeys(prefixes.index)) silent.add(trie.partitionOf(placeOf(key)))
   return Array.from({ length: partitions }, (_, partition) => partition).filter(partition => {
-    const sum = stored.has(partition) ? stored.get(partition) : noSum
+    const sum = stored.has(partition) ? stored.get(partition) : emptyHash
     return (
       !silent.has(partition) &&
       sum !== undefined &&
-      !equalSums(sum, trie.sum(trie.partitionBits, partition))
+      !equalHashes(sum, trie.sum(trie.partitionBits, partition))
     )
   })
 }

@@ -14,7 +14,7 @@ import { assert } from '../../dynamo/core/errors.ts'
 import type { PeerId, RequestId } from '../../dynamo/core/identifiers.ts'
 import { tombstoneGraceMsDefault } from '../../dynamo/core/limits.ts'
 import { prng, type Prng } from '../../dynamo/core/prng.ts'
-import { isPassing } from '../../dynamo/core/members/member-record.ts'
+import { isTransientClient } from '../../dynamo/core/members/member-record.ts'
 import type { CausalContext } from '../../dynamo/core/versions/causal-context.ts'
 import type { Seen, WholeRecord } from '../../dynamo/core/versions/record.ts'
 import { contextSeal } from '../../dynamo/core/versions/context-token.ts'
@@ -619,7 +619,7 @@ export class Cluster {
  */
 function mustBeConnected(a: RingPeer, b: RingPeer): boolean {
   const passes = (peer: RingPeer): boolean =>
-    peer.membership.record !== undefined && isPassing(peer.membership.record)
+    peer.membership.record !== undefined && isTransientClient(peer.membership.record)
   if (a === b || (passes(a) && passes(b))) return false
   return passes(b) ? !b.neighbourhood.isDistant(a.self) : !a.neighbourhood.isDistant(b.self)
 }

@@ -4,7 +4,7 @@
  */
 import { wordAsHex } from '../../dynamo/core/bytes/bytes.ts'
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
-import type { TrieSum } from '../../dynamo/core/merkle/trie-sum.ts'
+import type { MerkleHash } from '../../dynamo/core/merkle/trie-sum.ts'
 import { emptyRecord, valueBytes } from '../../dynamo/core/versions/record.ts'
 import type { ProtocolEvent } from '../../dynamo/protocol/machine/effect.ts'
 import { keyOfRow, prefixes } from '../../dynamo/protocol/machine/storage-layout.ts'
@@ -180,6 +180,6 @@ export class MerkleRecorder implements ClusterObserver {
   }
 }
 
-function sideOf({ high, low, count }: TrieSum): MerkleNode['sender'] {
+function sideOf({ high, low, count }: MerkleHash): MerkleNode['sender'] {
   return { hash: wordAsHex(high >>> 0) + wordAsHex(low >>> 0), keys: count }
 }

@@ -14,7 +14,7 @@ import { indexOperation } from '../../../src/dynamo/protocol/partition/index-row
 import { KeyIndex } from '../../../src/dynamo/protocol/partition/key-index.ts'
 import { prefixes, rowKey } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import { encodeRow } from '../../../src/dynamo/protocol/replica/value-row-writes.ts'
-import { storedSums } from '../../../src/store/engine/disk/stored-index.ts'
+import { storedHashes } from '../../../src/store/engine/disk/stored-index.ts'
 import { newFolder } from '../../setup/folders.ts'
 import { cpuUs, keyOf, partitions, rowOf } from './sample.ts'
 
@@ -51,7 +51,7 @@ export async function printStart(keys: number): Promise<void> {
  * Rewrites keys until every partition is dirty, like a peer that is killed before it saves any sum.
  */
 async function writeToEveryPartition(storage: Storage, keys: number): Promise<void> {
-  const index = new KeyIndex(new Io(0), partitions, await storedSums(storage))
+  const index = new KeyIndex(new Io(0), partitions, await storedHashes(storage))
   const written = new Set<number>()
   for (let each = 0; each < keys && written.size < partitions; each++) {
     const [key, row] = [keyOf(each), rowOf(each, 1)]
@@ -71,7 +71,7 @@ async function reopen(storage: Storage): Promise<void> {
 /** Starts an index, lets it find all sums, and stops it cleanly. */
 async function printOne(how: string, storage: Storage): Promise<void> {
   const [startMs, startUs] = [performance.now(), cpuUs()]
-  const sums = await storedSums(storage)
+  const sums = await storedHashes(storage)
   const read = { rows: sums.rows.length, bytes: bytesOf(sums.rows) }
   const io = new Io(0)
   const index = new KeyIndex(io, partitions, sums)
@@ -92,7 +92,7 @@ async function printOne(how: string, storage: Storage): Promise<void> {
     `${how} | ${ms.toFixed(0)} | ${(us / 1000).toFixed(0)} | ${read.rows.toLocaleString('en')} | ${(read.bytes / 1e6).toFixed(2)} MB`
   )
   const rest = io.begin(now)
-  index.sums.rest()
+  index.hashes.flush()
   for (let effect = rest.shift(); effect !== undefined; effect = rest.shift()) {
     if (effect.kind !== 'write') continue
     await storage.write(effect.batch)

@@ -27,11 +27,11 @@ import { hintKey, parseHintKey } from '../../../src/dynamo/protocol/handoff/hint
 import { checkpointRow } from '../../../src/dynamo/protocol/membership/contact-checkpoint.ts'
 import { leftRow } from '../../../src/dynamo/protocol/membership/minting-id.ts'
 import { graveTimesRow } from '../../../src/dynamo/protocol/replica/grave-keys.ts'
-import type { TrieSum } from '../../../src/dynamo/core/merkle/trie-sum.ts'
+import type { MerkleHash } from '../../../src/dynamo/core/merkle/trie-sum.ts'
 import { trailerCodec } from '../../../src/dynamo/protocol/feed/saved-tallies.ts'
 import {
-  encodeSum,
-  sumOfRow,
+  encodeHash,
+  hashOfRow,
   trailerOfRow
 } from '../../../src/dynamo/protocol/partition/partition-sums.ts'
 import {
@@ -144,12 +144,12 @@ export const targets: readonly Target[] = [
       vouchers: [{ owner: peerId, partitions }]
     }
   ]),
-  rows<readonly [TrieSum, Uint8Array]>(
+  rows<readonly [MerkleHash, Uint8Array]>(
     'sum',
     {
-      encode: ([sum, trailer]) => Buffer.concat([encodeSum(sum), trailer]),
+      encode: ([sum, trailer]) => Buffer.concat([encodeHash(sum), trailer]),
       decode: row => {
-        const sum = sumOfRow(row)
+        const sum = hashOfRow(row)
         return sum && [sum, trailerOfRow(row)]
       }
     },

@@ -4,11 +4,11 @@
  */
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
-import { quietMs, sumOfRow } from '../../../src/dynamo/protocol/partition/partition-sums.ts'
+import { quietMs, hashOfRow } from '../../../src/dynamo/protocol/partition/partition-sums.ts'
 import { prefixes, summedKey } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
-import { wrongSums } from '../../../src/simulation/checks/stored-sums.ts'
+import { wrongHashes } from '../../../src/simulation/checks/stored-sums.ts'
 import { ada, ben, clusterOf } from '../../setup/cast.ts'
 
 const keys = Array.from({ length: 12 }, (_, index) => `key-${index}`)
@@ -28,7 +28,7 @@ function indexScans(cluster: Cluster, peer: PeerId): { count: number } {
 /** Rows of sums, and of marks, on a peer's disk. */
 function rowsOf(cluster: Cluster, peer: PeerId): { readonly sums: number; readonly marks: number } {
   const values = cluster.peer(peer).storage.rows(prefixes.sum)
-  const sums = values.filter(({ value }) => sumOfRow(value) !== undefined).length
+  const sums = values.filter(({ value }) => hashOfRow(value) !== undefined).length
   return { sums, marks: values.length - sums }
 }
 
@@ -48,7 +48,7 @@ describe('the sums on disk', () => {
     await cluster.run(quietMs + 1000)
     expect(rowsOf(cluster, ben).marks).toBe(0)
     expect(rowsOf(cluster, ben).sums).toBeGreaterThan(0)
-    expect(wrongSums(cluster)).toEqual([])
+    expect(wrongHashes(cluster)).toEqual([])
   })
 
   test('let a peer that stopped cleanly start without reading the rows of keys', async () => {
@@ -92,7 +92,7 @@ describe('the sums on disk', () => {
     await cluster.run(quietMs * 2)
     expect(storage.get(summedKey)).toBeDefined()
     expect(rowsOf(cluster, ben).sums).toBeGreaterThan(0)
-    expect(wrongSums(cluster)).toEqual([])
+    expect(wrongHashes(cluster)).toEqual([])
     expect(cluster.peer(ben).ringPeer?.member?.index.keys).toBe(keys.length)
   })
 
@@ -111,7 +111,7 @@ describe('the sums on disk', () => {
       expect(
         await cluster.runUntil(() => storage.damagedKeys(prefixes.sum).length === 0, 600_000)
       ).toBe(true)
-      expect(wrongSums(cluster)).toEqual([])
+      expect(wrongHashes(cluster)).toEqual([])
       expect(rowsOf(cluster, ben).marks).toBe(0)
     }
   })
@@ -128,14 +128,14 @@ describe('a crash before any effect', () => {
         if (!cluster.peer(ben).isRunning) cluster.start(ben)
         await cluster.put(ada, key, key, { quorum: 2 })
         if (index % 4 === 3) await cluster.run(quietMs)
-        expect(wrongSums(cluster)).toEqual([])
+        expect(wrongHashes(cluster)).toEqual([])
       }
       cluster.peer(ben).crashBeforeEffect(Number.POSITIVE_INFINITY)
       if (!cluster.peer(ben).isRunning) cluster.start(ben)
       await cluster.settle()
       expect(await converged(cluster)).toBe(true)
       await cluster.run(quietMs * 2)
-      expect(wrongSums(cluster)).toEqual([])
+      expect(wrongHashes(cluster)).toEqual([])
       expect(cluster.peer(ben).ringPeer?.member?.index.keys).toBe(keys.length)
     }
     expect(crashes).toBeGreaterThan(30)
@@ -150,12 +150,12 @@ describe('a disk that fails', () => {
         if (index === failing % keys.length)
           cluster.peer(ben).storage.failuresLeft = 1 + Math.floor(failing / keys.length) * 4
         await cluster.put(ada, key, key, { quorum: 2 })
-        expect(wrongSums(cluster)).toEqual([])
+        expect(wrongHashes(cluster)).toEqual([])
       }
       await cluster.settle()
       expect(await converged(cluster)).toBe(true)
       await cluster.run(quietMs * 3)
-      expect(wrongSums(cluster)).toEqual([])
+      expect(wrongHashes(cluster)).toEqual([])
       expect(rowsOf(cluster, ben).marks).toBe(0)
     }
   }, 60_000)
@@ -188,7 +188,7 @@ describe('an exchange', () => {
     expect(scans.count).toBeGreaterThan(0)
     expect(cluster.peer(ben).ringPeer?.member?.index.keys).toBe(keys.length)
     await cluster.run(quietMs * 2)
-    expect(wrongSums(cluster)).toEqual([])
+    expect(wrongHashes(cluster)).toEqual([])
   })
 
   test('waits for a slow disk without blocking writes', async () => {
@@ -219,6 +219,6 @@ describe('an exchange', () => {
     cluster.peer(ben).storage.failuresLeft = 40
     expect(await converged(cluster)).toBe(true)
     await cluster.run(quietMs * 2)
-    expect(wrongSums(cluster)).toEqual([])
+    expect(wrongHashes(cluster)).toEqual([])
   })
 })

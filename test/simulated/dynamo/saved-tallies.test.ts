@@ -4,7 +4,7 @@ import { savedItemsMin } from '../../../src/dynamo/protocol/feed/saved-tallies.t
 import { prefixes, rowKey } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import { indexOperation } from '../../../src/dynamo/protocol/partition/index-rows.ts'
 import { quietMs } from '../../../src/dynamo/protocol/partition/partition-sums.ts'
-import { savedTalliesOf, wrongSums } from '../../../src/simulation/checks/stored-sums.ts'
+import { savedTalliesOf, wrongHashes } from '../../../src/simulation/checks/stored-sums.ts'
 import { distrustIndex } from '../../../src/store/engine/disk/stored-index.ts'
 import { ada, clusterOf } from '../../setup/cast.ts'
 import { FeedReader, keyOf, list, manyItems, write } from './feed-reader.ts'
@@ -28,7 +28,7 @@ async function stoppedWithTally() {
     await reader.start(ada, 3 * quietMs)
     expect(Object.keys(reader.copy)).toHaveLength(count)
     expect(savedTalliesOf(storage)).toMatchObject([{ itemsWithValue: count }])
-    expect(wrongSums(cluster)).toEqual([])
+    expect(wrongHashes(cluster)).toEqual([])
   }
   return { cluster, reader, storage, start, expectRightTally }
 }
@@ -61,7 +61,7 @@ test('a crash at any moment of a write or of a save leaves no stale tally', asyn
     await cluster.run(waitMs)
     cluster.crash(ada)
     saved.add(savedTalliesOf(storage).length)
-    expect(wrongSums(cluster)).toEqual([])
+    expect(wrongHashes(cluster)).toEqual([])
     await start()
     await expectRightTally(items)
     expect(reader.resets).toBe(0)

@@ -159,7 +159,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     breaks: 'a reader that crashed keeps an item that was created and deleted',
     file: 'dynamo/protocol/feed/list-sums.ts',
     find: 'record === undefined ? 0 : hashOf(key, recordHashBytes(record))',
-    replace: 'checkOf(key, record)',
+    replace: 'checksumOf(key, record)',
     foundBy: 'simulated/dynamo/feed.test.ts'
   },
   {
@@ -866,7 +866,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'held-when-as-many',
     breaks: 'an owner confirms a partition when only the number of records matches',
     file: 'dynamo/protocol/partition/comparison-server.ts',
-    find: 'if (equalSums(sum, asked.sum)) {',
+    find: 'if (equalHashes(sum, asked.sum)) {',
     replace: 'if (sum.count === asked.sum.count) {'
   },
   {
@@ -1032,16 +1032,16 @@ export const plantedBugs: readonly PlantedBug[] = [
     breaks:
       'the first write to a partition leaves its sum on the disk, which is wrong after a crash',
     file: 'dynamo/protocol/partition/partition-sums.ts',
-    find: 'return open.isMarked ? undefined : markOperation(partition, this.#sumOf(partition).count)',
+    find: 'return dirty.isMarked ? undefined : markOperation(partition, this.#merkleHashOf(partition).count)',
     replace:
-      'return open.isMarked || partition >= 0 ? undefined : markOperation(partition, this.#sumOf(partition).count)'
+      'return dirty.isMarked || partition >= 0 ? undefined : markOperation(partition, this.#merkleHashOf(partition).count)'
   },
   {
     name: 'sum-of-failed-write',
     breaks: 'the sum of a partition is trusted after a write to it failed',
     file: 'dynamo/protocol/partition/partition-sums.ts',
-    find: 'if (!isDurable) open.isSure = false',
-    replace: 'if (!isDurable && open.underWay < 0) open.isSure = false',
+    find: 'if (!isDurable) dirty.isSure = false',
+    replace: 'if (!isDurable && dirty.underWay < 0) dirty.isSure = false',
     foundBy: 'unit/dynamo/protocol/key-index.test.ts'
   },
   // The public calls.

@@ -163,7 +163,7 @@ export function isFirstRun({
  * storage. It has no earlier records and nothing depends on it, so other peers leave it out of
  * their views. With incarnation 0 that holds for later runs too.
  */
-export function isPassing(member: UnsignedMember): boolean {
+export function isTransientClient(member: UnsignedMember): boolean {
   const { weight, durable, status } = member
   return (
     weight === 0 &&

@@ -17,10 +17,10 @@
 import { StoreError } from '../errors.ts'
 import type { PeerId, ReplicaId } from '../identifiers.ts'
 import { goneMembersMax, membersMax } from '../limits.ts'
-import { compareMembers, isPassing, type MemberRecord } from './member-record.ts'
+import { compareMembers, isTransientClient, type MemberRecord } from './member-record.ts'
 import { isGone, type MemberStatus } from './member-status.ts'
 import type { RingMember } from '../ring/ring-options.ts'
-import { branchOf, isBranchIn, ViewSums } from './view-branches.ts'
+import { branchOf, isBranchIn, ViewHashes } from './view-branches.ts'
 
 /**
  * The members that one peer knows of. Made from {@link emptyView} by {@link mergeMember}.
@@ -31,7 +31,7 @@ import { branchOf, isBranchIn, ViewSums } from './view-branches.ts'
 export class MembershipView {
   readonly #sorted: readonly MemberRecord[]
   /** Incremental hashes over all records except those of transient clients. */
-  readonly #sums: ViewSums
+  readonly #hashes: ViewHashes
   #digest: string | undefined
   #replicas: ReadonlyMap<ReplicaId, MemberRecord> | undefined
   /** The ring members, unless all are leaving. */
@@ -43,10 +43,10 @@ export class MembershipView {
   /** @param sorted in ascending order of peer ids */
   constructor(
     sorted: readonly MemberRecord[],
-    sums: ViewSums = new ViewSums().changed(withoutTransients(sorted))
+    hashes: ViewHashes = new ViewHashes().changed(withoutTransients(sorted))
   ) {
     this.#sorted = sorted
-    this.#sums = sums
+    this.#hashes = hashes
   }
 
   /** Number of peers known, gone ones included. */
@@ -76,13 +76,13 @@ export class MembershipView {
    * Transient clients are left out.
    */
   get digest(): string {
-    this.#digest ??= this.#sums.digest()
+    this.#digest ??= this.#hashes.digest()
     return this.#digest
   }
 
   /** The concatenated digests of `count` branches; see `view-branches.ts`. */
   branchDigests(count: number): Uint8Array {
-    return this.#sums.branchDigests(count)
+    return this.#hashes.branchDigests(count)
   }
 
   /** The records of the branches among `count` whose bits are set. */
@@ -137,7 +137,7 @@ export class MembershipView {
     sorted.splice(place, before === undefined ? 0 : 1, record)
     const view = new MembershipView(
       sorted,
-      this.#sums.changed(
+      this.#hashes.changed(
         withoutTransients([record]),
         withoutTransients(before === undefined ? [] : [before])
       )
@@ -155,14 +155,14 @@ export class MembershipView {
     if (record === undefined) return this
     return new MembershipView(
       this.#sorted.toSpliced(place, 1),
-      this.#sums.changed([], withoutTransients([record]))
+      this.#hashes.changed([], withoutTransients([record]))
     )
   }
 
   /** The view without a member that has gone. */
   forgetting(gone: MemberRecord): MembershipView {
     const sorted = this.#sorted.toSpliced(indexOfPeer(this.#sorted, gone.peerId), 1)
-    const view = new MembershipView(sorted, this.#sums.changed([], [gone]))
+    const view = new MembershipView(sorted, this.#hashes.changed([], [gone]))
     view.#staying = this.#staying
     view.#present = this.#present
     return view
@@ -286,7 +286,7 @@ function isSameInRing(before: MemberRecord | undefined, after: MemberRecord): bo
 
 /** Leaves out transient clients, whose records other peers do not keep. */
 function withoutTransients(records: readonly MemberRecord[]): readonly MemberRecord[] {
-  return records.filter(record => !isPassing(record))
+  return records.filter(record => !isTransientClient(record))
 }
 
 /** What the ring needs of a record, made once for all views that hold it. */

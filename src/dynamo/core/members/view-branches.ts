@@ -27,7 +27,7 @@ const summands = new WeakMap<MemberRecord, Summand>()
 
 /** A delta: the previous sums, and the records added and removed since. */
 interface Delta {
-  readonly before: ViewSums
+  readonly before: ViewHashes
   readonly added: readonly MemberRecord[]
   readonly removed: readonly MemberRecord[]
   /** Number of deltas since the branch sums were last computed. */
@@ -41,7 +41,7 @@ const DELTAS_MAX = 64
  * Immutable sums over member records. The total is updated eagerly. Branch sums are lazy, because
  * most views are replaced before they are needed.
  */
-export class ViewSums {
+export class ViewHashes {
   readonly #total: Readonly<SumWords>
   /** Two words per branch at the maximum branch count. They are added up for smaller counts. */
   #words: Uint32Array | undefined
@@ -54,11 +54,11 @@ export class ViewSums {
   }
 
   /** The sums after adding and removing records. */
-  changed(added: readonly MemberRecord[], removed: readonly MemberRecord[] = []): ViewSums {
+  changed(added: readonly MemberRecord[], removed: readonly MemberRecord[] = []): ViewHashes {
     const total = { ...this.#total }
     for (const { high, low } of added.map(summandOf)) addWords(total, high, low)
     for (const { high, low } of removed.map(summandOf)) subtractWords(total, high, low)
-    return new ViewSums(total, {
+    return new ViewHashes(total, {
       before: this,
       added,
       removed,

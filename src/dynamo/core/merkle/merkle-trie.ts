@@ -4,7 +4,7 @@
  *
  * It maps the first 64 bits of a key's position to the hash of its record. Below each partition the
  * next 4 bits choose one of 16 children, and so on; a node with few entries is a leaf. A node's
- * Merkle hash (`TrieSum`) is the sum modulo 2^64 of its entries' hashes, so that a write adds a
+ * Merkle hash (`MerkleHash`) is the sum modulo 2^64 of its entries' hashes, so that a write adds a
  * difference along one path and looks at no sibling, and so that the trie depends on its entries
  * alone: equal sets have equal sums, in whatever order they were written and deleted.
  *
@@ -25,13 +25,13 @@ import {
   change,
   holds,
   leaf,
-  sumBelow,
+  hashBelow,
   visitBelow,
   wordAt,
   type TrieNode,
   type TrieVisitor
 } from './trie-node.ts'
-import { noSum, type TrieSum } from './trie-sum.ts'
+import { emptyHash, type MerkleHash } from './trie-sum.ts'
 
 /** What is known of a partition: all its entries, their sum alone, or nothing. */
 type LoadState = 'entries' | 'sum' | 'nothing'
@@ -142,7 +142,7 @@ export class MerkleTrie {
   }
 
   /** Sets a partition's sum without loading its entries. An empty partition is then fully known. */
-  know(partition: number, { high, low, count }: TrieSum): void {
+  know(partition: number, { high, low, count }: MerkleHash): void {
     this.#put(
       partition,
       count === 0 ? 'entries' : 'sum',
@@ -157,7 +157,7 @@ export class MerkleTrie {
 
   /** Frees a partition's entries and keeps its sum. */
   release(partition: number): void {
-    if (this.isHeld(partition)) this.know(partition, this.#roots[partition] ?? noSum)
+    if (this.isHeld(partition)) this.know(partition, this.#roots[partition] ?? emptyHash)
   }
 
   /**
@@ -190,10 +190,10 @@ export class MerkleTrie {
    * Sum over the entries whose positions begin with the `depth` bits of `prefix`. `depth` is the
    * partition depth, or 4, 8, ... more; going deeper needs the partition's entries in memory.
    */
-  sum(depth: number, prefix: number): TrieSum {
+  sum(depth: number, prefix: number): MerkleHash {
     const { node, depth: reached } = this.#descend(depth, prefix)
-    if (node === undefined) return noSum
-    return reached === depth ? node : sumBelow(node, depth, prefix)
+    if (node === undefined) return emptyHash
+    return reached === depth ? node : hashBelow(node, depth, prefix)
   }
 
   /**

@@ -3,7 +3,7 @@
  * entries is a leaf, which holds them side by side in one array, in no order; one with more has 16
  * children. Each node knows the sum and the number of the entries below it.
  */
-import { addEntry, subtractEntry, type TrieSum } from './trie-sum.ts'
+import { addEntry, subtractEntry, type MerkleHash } from './trie-sum.ts'
 import { addWords, subtractWords } from './sum-words.ts'
 
 /**
@@ -244,8 +244,8 @@ export function visitBelow(
   )
 }
 
-/** Sum over those entries of a leaf that are below a prefix. */
-export function sumBelow({ entries, count }: TrieNode, depth: number, prefix: number): TrieSum {
+/** The Merkle hash of those entries of a leaf that are below a prefix. */
+export function hashBelow({ entries, count }: TrieNode, depth: number, prefix: number): MerkleHash {
   const sum = { high: 0, low: 0, count: 0 }
   for (let at = 0; at < count * wordsPerEntry; at += wordsPerEntry) {
     const high = entries[at] as number

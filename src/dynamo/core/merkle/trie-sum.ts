@@ -5,15 +5,15 @@
  */
 import { type SumWords, addWords, subtractWords } from './sum-words.ts'
 
-/** Sum over a set of entries. */
-export interface TrieSum {
+/** The hash of a set of entries. Fields and variables of this type are often called `sum`. */
+export interface MerkleHash {
   /** Upper and lower 32 bits of the sum of the entries' hashes. */
   readonly high: number
   readonly low: number
   readonly count: number
 }
 
-export const noSum: TrieSum = { high: 0, low: 0, count: 0 }
+export const emptyHash: MerkleHash = { high: 0, low: 0, count: 0 }
 
 /** Adds an entry: two words of its position, two of its hash. */
 export function addEntry(sum: SumWords, a: number, b: number, c: number, d: number): void {
@@ -27,7 +27,7 @@ export function subtractEntry(sum: SumWords, a: number, b: number, c: number, d:
   subtractWords(sum, mixedHigh, mixedLow)
 }
 
-export function equalSums(a: TrieSum, b: TrieSum): boolean {
+export function equalHashes(a: MerkleHash, b: MerkleHash): boolean {
   return a.high === b.high && a.low === b.low && a.count === b.count
 }
 

@@ -9,7 +9,7 @@
  * heir may come back.
  */
 import type { PeerId } from '../../core/identifiers.ts'
-import { isPassing } from '../../core/members/member-record.ts'
+import { isTransientClient } from '../../core/members/member-record.ts'
 import { Machine } from '../machine/io.ts'
 import { spawn, wait, type Task } from '../machine/task.ts'
 import { storingMembers } from '../membership/wanted-peers.ts'
@@ -66,7 +66,7 @@ export class Departure extends Machine<DepartureDependencies> {
     this.isUnderWay = false
     const hasHeirs =
       otherMembers(routing).length > 0 &&
-      !(membership.record !== undefined && isPassing(membership.record))
+      !(membership.record !== undefined && isTransientClient(membership.record))
     const untilMs = this.nowMs + departureAckTimeoutMs
     if (hasHeirs) transfer.hold()
     yield* wait(announced => membership.setStatus('left', announced))

@@ -1,11 +1,14 @@
 /**
- * Anti-entropy for graves (`replica/graves.ts`), which follow their partition. Owners write the
- * same graves when they reap, so they differ only after the ring has changed, a disk was lost, or
- * groups of peers were cut apart.
+ * Anti-entropy for graves. A *grave* is the record that stays when a tombstone is
+ * garbage-collected, or *reaped* (`replica/graves.ts`). It prevents resurrection: a deleted write
+ * that turns up weeks later is covered by the grave, or *buried*, and is dropped. So each owner of
+ * a partition needs all its graves. Owners write the same graves when they reap, so they differ
+ * only after the ring has changed, a disk was lost, or the network was partitioned.
  *
- * A peer sends each owner the hashes of its graves, until that owner has confirmed them. The owner
- * fetches what it lacks, and drops the writes that these graves bury. A peer that no longer owns a
- * partition drops its graves once all owners have confirmed them.
+ * A peer sends each owner one hash of its graves per partition (`sums` in the messages), until that
+ * owner has confirmed them. The owner fetches the graves that it lacks, and drops the writes that
+ * they bury. A peer that no longer owns a partition drops its graves once all owners have confirmed
+ * them.
  */
 import { compareBytes, concatBytes, toMapKey } from '../../core/bytes/bytes.ts'
 import { ceilingAt } from '../../core/ceiling.ts'
@@ -54,12 +57,12 @@ export interface GraveExchangeDependencies extends CompletionDependencies {
 }
 
 /**
- * The hashes that an owner has confirmed. They are void once it has another record, because it may
- * have lost its disk.
+ * The hashes that an owner has confirmed, by partition. They are void once its membership record
+ * changes, because it may have lost its disk.
  */
 interface Confirmed {
   readonly member: MemberRecord | undefined
-  readonly sums: Map<number, number>
+  readonly hashes: Map<number, number>
 }
 
 export class GraveExchange extends Machine<GraveExchangeDependencies> {
@@ -82,7 +85,7 @@ export class GraveExchange extends Machine<GraveExchangeDependencies> {
    * little later.
    */
   gravesChanged(): void {
-    if (this.dependencies.graves.sums.size > 0) this.#timer.by(this.nowMs + exchangeMs.tick)
+    if (this.dependencies.graves.hashes.size > 0) this.#timer.by(this.nowMs + exchangeMs.tick)
   }
 
   /** An owner that lost a partition meanwhile has dropped its graves. */
@@ -94,9 +97,9 @@ export class GraveExchange extends Machine<GraveExchangeDependencies> {
   owes(peer: PeerId): boolean {
     if (!this.#canExchangeWith(peer)) return false
     if (!this.dependencies.graves.isCounted) return true
-    const isOwed = this.#owedTo(peer).length > 0
-    if (isOwed) this.#sendHashes(peer)
-    return isOwed
+    const isUnconfirmed = this.#unconfirmedBy(peer).length > 0
+    if (isUnconfirmed) this.#sendHashes(peer)
+    return isUnconfirmed
   }
 
   /**
@@ -119,9 +122,9 @@ export class GraveExchange extends Machine<GraveExchangeDependencies> {
     const { routing, graves } = this.dependencies
     const isMine = ({ partition }: GraveSum): boolean =>
       partition < routing.ring().partitions && routing.ring().isOwner(routing.self, partition)
-    const lacking = sums.filter(told => !isMine(told) || !this.#hasAll(told))
+    const lacking = sums.filter(advertised => !isMine(advertised) || !this.#hasAll(advertised))
     const different = sums.flatMap(({ partition, sum }) => {
-      const own = graves.sums.get(partition)
+      const own = graves.hashes.get(partition)
       return own === undefined || own === sum ? [] : [{ partition, sum: own }]
     })
     const partitions = new Set(lacking.map(({ partition }) => partition))
@@ -168,12 +171,12 @@ export class GraveExchange extends Machine<GraveExchangeDependencies> {
    */
   *take(graves: readonly Grave[]): Task<boolean> {
     const { time } = this.dependencies
-    const sound = graves
+    const plausible = graves
       .filter(({ record }) => highestStamp(record.context) <= ceilingAt(this.io.now.wallMs))
       .map(grave => ({ ...grave, dugMs: Math.min(grave.dugMs, time.at(this.io.now)) }))
     return (
-      sound.length === 0 ||
-      (yield* this.dependencies.graves.receive(sound, this.#dropAllBuried(sound)))
+      plausible.length === 0 ||
+      (yield* this.dependencies.graves.receive(plausible, this.#dropAllBuried(plausible)))
     )
   }
 
@@ -208,7 +211,7 @@ export class GraveExchange extends Machine<GraveExchangeDependencies> {
     for (let attempt = 0; attempt < catchUpAttemptsMax && this.#canExchangeWith(owner); attempt++) {
       const sums = partitions.map(partition => ({
         partition,
-        sum: this.dependencies.graves.sums.get(partition) ?? 0
+        sum: this.dependencies.graves.hashes.get(partition) ?? 0
       }))
       const reply = yield* this.#compare(owner, sums)
       if (reply !== undefined && (yield* this.#fetchAll(owner, reply.sums))) return
@@ -258,11 +261,15 @@ export class GraveExchange extends Machine<GraveExchangeDependencies> {
     this.gravesChanged()
     if (!graves.isCounted) return
     for (const owner of new Set(
-      [...graves.sums.keys()].flatMap(partition => ownersOwed(routing, partition))
+      [...graves.hashes.keys()].flatMap(partition => ownersOwed(routing, partition))
     )) {
-      if (owner === routing.self || !routing.isReachable(owner) || this.#owedTo(owner).length === 0)
+      if (
+        owner === routing.self ||
+        !routing.isReachable(owner) ||
+        this.#unconfirmedBy(owner).length === 0
+      )
         continue
-      // Graves go only over open connections. A ping has a distant member dialled.
+      // Graves go only over open connections. A ping makes the network dial the owner.
       if (!detector.isConnected(owner)) detector.ping(owner)
       else if (this.#canExchangeWith(owner)) this.#sendHashes(owner)
     }
@@ -285,11 +292,11 @@ export class GraveExchange extends Machine<GraveExchangeDependencies> {
       pauseMs = Math.min(2 * pauseMs, exchangeMs.tick)
     ) {
       const confirmed = this.#confirmedBy(owner)
-      const sums = this.#owedTo(owner)
+      const sums = this.#unconfirmedBy(owner)
       const reply = yield* this.#compare(owner, sums)
       for (const { partition, sum } of sums)
         if (reply?.lacking.has(partition) === false) confirmed.set(partition, sum)
-      if (this.#owedTo(owner).length === 0) return
+      if (this.#unconfirmedBy(owner).length === 0) return
       yield* this.io.sleep(pauseMs)
     }
   }
@@ -297,12 +304,12 @@ export class GraveExchange extends Machine<GraveExchangeDependencies> {
   /** `undefined` without a reply. */
   *#compare(
     owner: PeerId,
-    told: readonly GraveSum[]
+    advertised: readonly GraveSum[]
   ): Task<Pick<MessageOf<'compared-graves'>, 'lacking' | 'sums'> | undefined> {
     const lacking = new Set<number>()
     const different: GraveSum[] = []
-    for (let at = 0; at < told.length; at += messageEntriesMax) {
-      const sums = told.slice(at, at + messageEntriesMax)
+    for (let at = 0; at < advertised.length; at += messageEntriesMax) {
+      const sums = advertised.slice(at, at + messageEntriesMax)
       const reply = yield* this.dependencies.rpc.call(
         owner,
         id => ({ type: 'compare-graves', id, sums }),
@@ -325,7 +332,7 @@ export class GraveExchange extends Machine<GraveExchangeDependencies> {
     if (sums.length === 0) return true
     const donor = { from, hasFailed: false }
     yield* this.#donorMutex.run(
-      all(sums, told => this.#fetches.run(this.#fetchIfLacking(donor, told)))
+      all(sums, advertised => this.#fetches.run(this.#fetchIfLacking(donor, advertised)))
     )
     return !donor.hasFailed
   }
@@ -334,8 +341,15 @@ export class GraveExchange extends Machine<GraveExchangeDependencies> {
    * After one failure the rest is not tried, so a silent peer holds up the others for one timeout
    * only.
    */
-  *#fetchIfLacking(donor: { readonly from: PeerId; hasFailed: boolean }, told: GraveSum): Task {
-    if (!donor.hasFailed && !this.#hasAll(told) && !(yield* this.#fetch(donor.from, told)))
+  *#fetchIfLacking(
+    donor: { readonly from: PeerId; hasFailed: boolean },
+    advertised: GraveSum
+  ): Task {
+    if (
+      !donor.hasFailed &&
+      !this.#hasAll(advertised) &&
+      !(yield* this.#fetch(donor.from, advertised))
+    )
       donor.hasFailed = true
   }
 
@@ -388,7 +402,7 @@ export class GraveExchange extends Machine<GraveExchangeDependencies> {
   *#dropHandedOver(): Task {
     const { routing, graves } = this.dependencies
     this.#isDropping = true
-    for (const [partition, sum] of graves.sums) {
+    for (const [partition, sum] of graves.hashes) {
       const owners = ownersInBoth(routing.rings(), partition)
       if (owners.length === 0 || owners.includes(routing.self) || routing.isClosed()) continue
       if (!owners.every(owner => this.#confirmedBy(owner).get(partition) === sum)) continue
@@ -401,20 +415,20 @@ export class GraveExchange extends Machine<GraveExchangeDependencies> {
   #hasAll({ partition, sum }: GraveSum): boolean {
     return (
       sum === 0 ||
-      this.dependencies.graves.sums.get(partition) === sum ||
+      this.dependencies.graves.hashes.get(partition) === sum ||
       this.#fetched.get(`${partition}/${sum}`) === true
     )
   }
 
-  #owedTo(owner: PeerId): readonly GraveSum[] {
+  #unconfirmedBy(owner: PeerId): readonly GraveSum[] {
     const { routing, graves } = this.dependencies
-    if (graves.sums.size === 0) return []
+    if (graves.hashes.size === 0) return []
     const confirmed = this.#confirmedBy(owner)
     return routing
       .ring()
       .partitionsOf(owner)
       .flatMap(partition => {
-        const sum = graves.sums.get(partition)
+        const sum = graves.hashes.get(partition)
         return sum === undefined || confirmed.get(partition) === sum ? [] : [{ partition, sum }]
       })
   }
@@ -425,9 +439,9 @@ export class GraveExchange extends Machine<GraveExchangeDependencies> {
     const confirmed =
       known !== undefined && known.member === member
         ? known
-        : { member, sums: new Map<number, number>() }
+        : { member, hashes: new Map<number, number>() }
     this.#confirmed.set(owner, confirmed)
-    return confirmed.sums
+    return confirmed.hashes
   }
 
   /** Graves go only between connected members. A client may not ask for any. */

@@ -12,7 +12,7 @@
 import { Counts } from '../../core/containers/counts.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { membersMax } from '../../core/limits.ts'
-import { equalSums, type TrieSum } from '../../core/merkle/trie-sum.ts'
+import { equalHashes, type MerkleHash } from '../../core/merkle/trie-sum.ts'
 import type { Prng } from '../../core/prng.ts'
 import { RecentMap } from '../../core/containers/recent-map.ts'
 import type { Ring } from '../../core/ring/ring.ts'
@@ -52,7 +52,7 @@ export class AntiEntropy extends Machine<AntiEntropyDependencies> {
   readonly #timer = new Timer(this.io, () => this.#next())
   readonly #comparedAtMs = new RecentMap<PeerId, number>(membersMax)
   /** The root hash that was here when a co-owner was last found to lack nothing. */
-  readonly #agreedRoots = new RecentMap<PeerId, TrieSum>(membersMax)
+  readonly #agreedRoots = new RecentMap<PeerId, MerkleHash>(membersMax)
   readonly #underway = new Set<PeerId>()
   #known: { readonly ring: Ring; readonly coOwners: readonly PeerId[] } | undefined
 
@@ -72,8 +72,8 @@ export class AntiEntropy extends Machine<AntiEntropyDependencies> {
       : this.#known.coOwners
     const coOwners = this.#withoutQuiet(candidates)
     // The pace must not drop as co-owners become quiet, or the last one would wait several rounds.
-    const turns = coOwners.length > 1 ? candidates.length : 1
-    const meanMs = Math.max(antiEntropyMs.between, antiEntropyMs.round / turns)
+    const comparisonsPerRound = coOwners.length > 1 ? candidates.length : 1
+    const meanMs = Math.max(antiEntropyMs.between, antiEntropyMs.round / comparisonsPerRound)
     this.#timer.after(meanMs / 2 + this.#random.below(meanMs))
     const [peer] = coOwners
       .filter(each => !this.#underway.has(each) && this.#isFree(each))
@@ -96,7 +96,7 @@ export class AntiEntropy extends Machine<AntiEntropyDependencies> {
       const agreed = this.#agreedRoots.get(peer)
       return (
         agreed !== undefined &&
-        equalSums(agreed, root) &&
+        equalHashes(agreed, root) &&
         this.nowMs - this.#lastMs(peer) < antiEntropyMs.quietRound &&
         !unshared.needsExchangeWith(peer)
       )
@@ -104,7 +104,7 @@ export class AntiEntropy extends Machine<AntiEntropyDependencies> {
     return coOwners.filter(peer => !isQuiet(peer))
   }
 
-  #rootOfFullReplica(): TrieSum | undefined {
+  #rootOfFullReplica(): MerkleHash | undefined {
     const { routing, index } = this.dependencies
     if (!isFullReplica(routing) || !index.isComplete) return undefined
     const partitions = routing.ring().partitionsOf(routing.self)

@@ -40,7 +40,7 @@ export class DamagedCopies extends Machine<DamagedCopiesDependencies> {
       case prefixes.hint[0]:
         return yield* this.#repairHint(gone)
       case prefixes.sum[0]:
-        return index.sums.mend(storageKey) || (yield* this.io.write([gone]))
+        return index.hashes.repairRow(storageKey) || (yield* this.io.write([gone]))
       // The log of a list.
       default:
         this.dependencies.logs.broke()
@@ -68,7 +68,7 @@ export class DamagedCopies extends Machine<DamagedCopiesDependencies> {
     const { transfer, index, graves, lineage, unshared } = this.dependencies
     return [
       transfer.settledRow(),
-      index.sums.summedRow(),
+      index.hashes.summedRow(),
       graves.timesRow(),
       lineage.row(),
       unshared.row()

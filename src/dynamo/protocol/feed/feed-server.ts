@@ -35,7 +35,7 @@ import { noListPage } from '../wire/refusals.ts'
 import type { Cursor } from './cursor.ts'
 import { FeedOwners, type FeedOwnersDependencies } from './feed-owners.ts'
 import type { ListLog, ListLogs } from './list-logs.ts'
-import { minus, plus } from './list-sums.ts'
+import { subtractHash, addHash } from './list-sums.ts'
 import { copiesIn, isLastPage, type ListTally } from './list-tally.ts'
 import type { LivePages } from './live-pages.ts'
 import { changeKey, changeOf, changesPrefix } from './log-rows.ts'
@@ -263,7 +263,7 @@ export class FeedServer extends Machine<FeedServerDependencies> {
       for (const change of rows.map(changeOf)) {
         const place = { sum, number, atMs: Math.max(change.atMs, sinceMs) }
         if (isMatch(place)) return place
-        sum = minus(sum, change.added)
+        sum = subtractHash(sum, change.added)
         number = change.number - 1
       }
       if (rows.length < limit)
@@ -309,7 +309,7 @@ export class FeedServer extends Machine<FeedServerDependencies> {
       if (copy !== undefined && !items.has(copy)) bytes += bytesOfItem(copy, skippedWritesMax)
       if (copy !== undefined) items.add(copy)
       place = {
-        sum: plus(place.sum, added),
+        sum: addHash(place.sum, added),
         number,
         atMs: Math.max(Math.min(atMs, present.atMs), place.atMs)
       }

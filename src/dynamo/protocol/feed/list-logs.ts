@@ -25,10 +25,10 @@ import { Machine, storageRetryMs, type Io } from '../machine/io.ts'
 import { Semaphore, spawn, wait, type Task } from '../machine/task.ts'
 import type { ClusterTime } from '../membership/cluster-time.ts'
 import { ownersInBoth } from '../membership/rings.ts'
-import type { PartitionSums, StoredSums, Trailers } from '../partition/partition-sums.ts'
+import type { PartitionHashes, StoredHashes, Trailers } from '../partition/partition-sums.ts'
 import { partitionOfList, type Routing } from '../partition/routing.ts'
 import type { Replica, RowLog } from '../replica/replica.ts'
-import { minus, sumOf } from './list-sums.ts'
+import { subtractHash, stateHashOf } from './list-sums.ts'
 import { ListTally } from './list-tally.ts'
 import {
   changeOf,
@@ -83,7 +83,7 @@ export interface ListLogsDependencies {
   readonly routing: Routing
   readonly time: ClusterTime
   readonly replica: Pick<Replica, 'beforeOpenWrites'>
-  readonly index: { readonly sums: Pick<PartitionSums, 'trailerChanged'> }
+  readonly index: { readonly hashes: Pick<PartitionHashes, 'trailerChanged'> }
   readonly livePages: {
     changed(log: ListLog, key: Uint8Array, record: StoredRecord): void
     interrupt(log: ListLog): void
@@ -106,9 +106,9 @@ export class ListLogs extends Machine<ListLogsDependencies> implements Trailers 
   readonly #scans = new Semaphore(rangeScansMax)
 
   /** `epochLease` is the first epoch that was never leased. */
-  constructor(dependencies: ListLogsDependencies, epochLease: number, sums: StoredSums) {
+  constructor(dependencies: ListLogsDependencies, epochLease: number, hashes: StoredHashes) {
     super(dependencies)
-    this.#savedTallies = new Map(savedTalliesIn(sums).map(each => [toMapKey(each.prefix), each]))
+    this.#savedTallies = new Map(savedTalliesIn(hashes).map(each => [toMapKey(each.prefix), each]))
     this.#numbered = Math.floor(epochLease / epochLeaseSize) * numbersPerRun
     this.durable = this.#numbered
   }
@@ -137,7 +137,7 @@ export class ListLogs extends Machine<ListLogsDependencies> implements Trailers 
   }
 
   /**
-   * The log of a list, which begins now if there is none, with its sums counted. `undefined` when
+   * The log of a list, which begins now if there is none, with its hashes counted. `undefined` when
    * the storage failed.
    */
   *open(prefix: Uint8Array): Task<ListLog | undefined> {
@@ -160,7 +160,7 @@ export class ListLogs extends Machine<ListLogsDependencies> implements Trailers 
     const { tally } = log
     if (!(yield* tally.counted()) || log.tally !== tally) return undefined
     if (tally !== earlier && tally.items >= savedItemsMin)
-      this.dependencies.index.sums.trailerChanged(log.partition)
+      this.dependencies.index.hashes.trailerChanged(log.partition)
     if (tally.items > Math.max(log.head.items, logRowsMin))
       spawn(this.#save(log, { items: tally.items }))
     else log.head = { ...log.head, items: tally.items }
@@ -169,7 +169,7 @@ export class ListLogs extends Machine<ListLogsDependencies> implements Trailers 
 
   /** The earliest cluster time that a state in this log may be given. */
   sinceMs(log: ListLog): number {
-    this.#noteBreak()
+    this.#detectBreak()
     return Math.max(log.head.sinceMs, this.#unbroken.sinceMs)
   }
 
@@ -196,7 +196,7 @@ export class ListLogs extends Machine<ListLogsDependencies> implements Trailers 
     const number = ++this.#numbered
     assert(number >= this.durable, 'a change is logged before one that is durable already')
     const item = key.subarray(after === undefined ? key.length : log.prefix.length)
-    const added = minus(sumOf(key, after), sumOf(key, before))
+    const added = subtractHash(stateHashOf(key, after), stateHashOf(key, before))
     return {
       number,
       operation: changeRow(log.prefix, { number, item, atMs: this.#clusterMs, added })
@@ -311,22 +311,22 @@ export class ListLogs extends Machine<ListLogsDependencies> implements Trailers 
    * An older release has run on this storage, the storage is an earlier state of itself, or this
    * peer was away.
    */
-  #noteBreak(): void {
+  #detectBreak(): void {
     if (this.#clusterMs - this.#unbroken.untilMs > this.dependencies.time.graceMs / 2) this.broke()
   }
 
   #unbrokenRow(): BatchOperation {
-    this.#noteBreak()
+    this.#detectBreak()
     this.#unbroken = { ...this.#unbroken, untilMs: this.#clusterMs }
     return { type: 'put', key: unbrokenKey, value: unbrokenCodec.encode(this.#unbroken) }
   }
 
   #save(
     log: ListLog,
-    news: Partial<LogHead>,
+    update: Partial<LogHead>,
     deletions: readonly BatchOperation[] = []
   ): Task<boolean> {
-    log.head = { ...log.head, ...news }
+    log.head = { ...log.head, ...update }
     return this.io.write([
       { type: 'put', key: headKey(log.prefix), value: headCodec.encode(log.head) },
       this.#unbrokenRow(),

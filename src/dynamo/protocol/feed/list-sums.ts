@@ -13,23 +13,23 @@ import { recordHashBytes } from '../../core/versions/record-hash.ts'
 import { maximalSiblings, type StoredRecord } from '../../core/versions/record.ts'
 
 /** Both hashes are whole numbers below this one. */
-export const sumModulus: number = 2 ** 48
+export const hashModulus: number = 2 ** 48
 
-export function plus(a: number, b: number): number {
-  return (a + b) % sumModulus
+export function addHash(a: number, b: number): number {
+  return (a + b) % hashModulus
 }
 
-export function minus(a: number, b: number): number {
-  return (a - b + sumModulus) % sumModulus
+export function subtractHash(a: number, b: number): number {
+  return (a - b + hashModulus) % hashModulus
 }
 
 /** What an item adds to the state hash of its list. */
-export function sumOf(key: Uint8Array, record: StoredRecord | undefined): number {
+export function stateHashOf(key: Uint8Array, record: StoredRecord | undefined): number {
   return record === undefined ? 0 : hashOf(key, recordHashBytes(record))
 }
 
 /** What an item adds to the checksum of its list: 0 if it is deleted or absent. */
-export function checkOf(key: Uint8Array, record: StoredRecord | undefined): number {
+export function checksumOf(key: Uint8Array, record: StoredRecord | undefined): number {
   const siblings =
     record === undefined ? [] : maximalSiblings(record).filter(({ value }) => value !== undefined)
   return siblings.length === 0

@@ -1,5 +1,5 @@
 /**
- * Counts the sums of a list from its rows, while writes go on. Those of a long list are saved for
+ * Counts the hashes of a list from its rows, while writes go on. Those of a long list are saved for
  * the next run (`saved-tallies.ts`).
  */
 import { equalBytes, toMapKey } from '../../core/bytes/bytes.ts'
@@ -12,7 +12,7 @@ import { decodeRow, keyOfRow, rowKey } from '../machine/storage-layout.ts'
 import { spawn, wait, type Semaphore, type Task } from '../machine/task.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { KeyCopy } from '../wire/messages.ts'
-import { checkOf, minus, plus, sumOf } from './list-sums.ts'
+import { checksumOf, subtractHash, addHash, stateHashOf } from './list-sums.ts'
 
 type Copy = readonly [key: Uint8Array, record: StoredRecord | undefined]
 
@@ -96,8 +96,8 @@ export class ListTally {
     before: StoredRecord | undefined,
     after: StoredRecord | undefined
   ): void {
-    this.sum = plus(minus(this.sum, sumOf(key, before)), sumOf(key, after))
-    this.check = plus(minus(this.check, checkOf(key, before)), checkOf(key, after))
+    this.sum = addHash(subtractHash(this.sum, stateHashOf(key, before)), stateHashOf(key, after))
+    this.check = addHash(subtractHash(this.check, checksumOf(key, before)), checksumOf(key, after))
     this.items += Number(after !== undefined) - Number(before !== undefined)
     this.itemsWithValue +=
       Number(after !== undefined && !isDeleted(after)) -

@@ -12,7 +12,7 @@ import { keyBytesMax } from '../../core/limits.ts'
 import type { BatchOperation, ScannedRow } from '../machine/effect.ts'
 import { prefixes } from '../machine/storage-layout.ts'
 import { bytes, needed, rowCodec, uint, type ValuesOf } from '../wire/fields.ts'
-import { sumModulus } from './list-sums.ts'
+import { hashModulus } from './list-sums.ts'
 
 const numberBytes = 8
 
@@ -38,7 +38,7 @@ const fields = {
     item: bytes(1, keyBytesMax),
     atMs: needed(uint(2)),
     /** What the change added to the list's sum. */
-    added: uint(3, sumModulus - 1)
+    added: uint(3, hashModulus - 1)
   }
 }
 

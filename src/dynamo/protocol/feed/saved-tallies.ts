@@ -1,14 +1,14 @@
 /**
  * The tallies of long lists on disk, which spare a start the reading of those lists.
  *
- * They are the trailer of their partition's sum row (`partition/partition-sums.ts`). Every release
+ * They are the trailer of their partition's hash row (`partition/partition-sums.ts`). Every release
  * overwrites that row in the same batch as its first write to the partition, and distrusts the row
  * after a salvage. So a tally that is on the disk is never stale.
  */
 import { keyBytesMax, scanPageRows } from '../../core/limits.ts'
-import { trailerOfRow, type StoredSums } from '../partition/partition-sums.ts'
+import { trailerOfRow, type StoredHashes } from '../partition/partition-sums.ts'
 import { bytes, codecOf, list, needed, part, rowCodec, uint } from '../wire/fields.ts'
-import { sumModulus } from './list-sums.ts'
+import { hashModulus } from './list-sums.ts'
 import type { Totals } from './list-tally.ts'
 import type { RowCodec } from './log-rows.ts'
 
@@ -25,8 +25,8 @@ const savedListsMax = 64
 
 const tallyCodec = codecOf('the tally of a list', {
   prefix: needed(bytes(1, keyBytesMax)),
-  sum: uint(2, sumModulus - 1),
-  check: uint(3, sumModulus - 1),
+  sum: uint(2, hashModulus - 1),
+  check: uint(3, hashModulus - 1),
   items: uint(4),
   itemsWithValue: uint(5),
   room: uint(6)
@@ -47,7 +47,7 @@ export function encodeTallies(tallies: readonly SavedTally[]): Uint8Array {
 export function savedTalliesIn({
   isComplete,
   rows
-}: Omit<StoredSums, 'damaged'>): readonly SavedTally[] {
+}: Omit<StoredHashes, 'damaged'>): readonly SavedTally[] {
   if (!isComplete) return []
   return rows.flatMap(({ value }) => trailerCodec.decode(trailerOfRow(value))?.tallies ?? [])
 }

@@ -33,7 +33,7 @@ export class HintIndex<Dependencies> extends Machine<Dependencies> {
   /** A target's hints are in the order in which they are delivered. */
   readonly targets: Map<PeerId, { readonly hints: Map<string, Hint>; bytes: number }> = new Map()
   /** True when hints were added since deliveries were last started. */
-  hasNews = false
+  hasNewHints = false
   /** Bytes of hints for one target. The simulator lowers it. */
   bytesMax: number = hintBytesPerTargetMax
   readonly #targetsByKey = new Counts<string>()
@@ -108,7 +108,7 @@ export class HintIndex<Dependencies> extends Machine<Dependencies> {
   ): readonly BatchOperation[] {
     return mapped(targets, target => {
       const bytes = key.length + valueBytes(record) + hintRowBytes
-      this.hasNews = true
+      this.hasNewHints = true
       const before = this.find(target, key)
       this.#change(target, key, {
         key,

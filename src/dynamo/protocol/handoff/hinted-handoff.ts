@@ -160,7 +160,7 @@ export class HintedHandoff extends HintIndex<HintedHandoffDependencies> {
 
   /** Starts a delivery to each target that has none. */
   pump(): void {
-    this.hasNews = false
+    this.hasNewHints = false
     for (const target of [...this.targets.keys()])
       if (!this.#delivering.has(target)) spawn(this.#deliverAll(target))
   }

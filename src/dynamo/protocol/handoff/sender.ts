@@ -17,7 +17,7 @@ import {
   transferHintsMax,
   transferPageRows
 } from '../../core/limits.ts'
-import type { TrieSum } from '../../core/merkle/trie-sum.ts'
+import type { MerkleHash } from '../../core/merkle/trie-sum.ts'
 import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 import { Machine, storageRetryMs, Timer } from '../machine/io.ts'
 import { all, Semaphore, spawn, wait, type Task } from '../machine/task.ts'
@@ -67,7 +67,7 @@ export interface SenderDependencies extends DeliveryDependencies {
   readonly comparisons: Comparisons
   readonly transfer: DeliveryDependencies['transfer'] & {
     /** `target` has confirmed the partition as it was when it had this Merkle hash. */
-    confirmed(target: PeerId, partition: number, sum: TrieSum): void
+    confirmed(target: PeerId, partition: number, sum: MerkleHash): void
     progressed(): void
   }
 }
@@ -204,7 +204,7 @@ class Handover extends Machine<SenderDependencies> {
    * Compares the partitions that are due, and returns their Merkle hashes. If that is not possible
    * now, it waits and returns nothing.
    */
-  *#compareNext(): Task<ReadonlyMap<number, TrieSum> | void> {
+  *#compareNext(): Task<ReadonlyMap<number, MerkleHash> | void> {
     const { index, routing, comparisons } = this.dependencies
     yield* this.#pace()
     this.#isGivenUp ||=
@@ -246,15 +246,15 @@ class Handover extends Machine<SenderDependencies> {
     return due
   }
 
-  #take(partitions: readonly number[]): Map<number, TrieSum> {
+  #take(partitions: readonly number[]): Map<number, MerkleHash> {
     for (const partition of partitions) this.partitions.delete(partition)
     return new Map(
-      partitions.map(partition => [partition, this.dependencies.index.sumOf(partition)])
+      partitions.map(partition => [partition, this.dependencies.index.merkleHashOf(partition)])
     )
   }
 
-  *#compare(partitions: readonly number[]): Task<ReadonlyMap<number, TrieSum>> {
-    const sums = this.#take(partitions)
+  *#compare(partitions: readonly number[]): Task<ReadonlyMap<number, MerkleHash>> {
+    const hashes = this.#take(partitions)
     const prefixes = partitions.map(prefix => ({
       depth: this.dependencies.index.trie.partitionBits,
       prefix,
@@ -262,7 +262,7 @@ class Handover extends Machine<SenderDependencies> {
     }))
     if (this.#isGivenUp) {
       this.add(prefixes)
-      return sums
+      return hashes
     }
     const { status, lacking, later } = yield* this.dependencies.comparisons.compare(
       this.#target,
@@ -272,11 +272,11 @@ class Handover extends Machine<SenderDependencies> {
     if (isOk) this.#heardAtMs = this.nowMs
     const pauseMs = Math.min(senderMs.busy + (this.nowMs - this.#beganAtMs) / 2, senderMs.busyMax)
     for (const partition of isOk ? later : partitions) {
-      sums.delete(partition)
+      hashes.delete(partition)
       this.partitions.set(partition, this.nowMs + pauseMs)
     }
     this.add(lacking)
-    return sums
+    return hashes
   }
 
   /** Ends when each missing copy is stored at the target, or has a durable hint. */

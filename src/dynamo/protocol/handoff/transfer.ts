@@ -12,7 +12,7 @@
  */
 import { encodeUtf8 } from '../../core/bytes/codec.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { equalSums, type TrieSum } from '../../core/merkle/trie-sum.ts'
+import { equalHashes, type MerkleHash } from '../../core/merkle/trie-sum.ts'
 import type { BatchOperation } from '../machine/effect.ts'
 import { Machine, storageRetryMs } from '../machine/io.ts'
 import { settledRingKey } from '../machine/storage-layout.ts'
@@ -48,7 +48,11 @@ class Pass {
    */
   readonly owed: Map<
     number,
-    { readonly targets: readonly PeerId[]; readonly waiting: Set<PeerId>; readonly sums: TrieSum[] }
+    {
+      readonly targets: readonly PeerId[]
+      readonly waiting: Set<PeerId>
+      readonly hashes: MerkleHash[]
+    }
   > = new Map()
   /** Confirmed partitions. The first one is being dropped. */
   readonly dropping: number[] = []
@@ -178,20 +182,20 @@ export class Transfer extends Machine<TransferDependencies> {
     if (routing.isLeaving() && !routing.isDurable(peer) && sender.isSendingTo(peer)) this.restart()
   }
 
-  confirmed(target: PeerId, partition: number, sum: TrieSum): void {
+  confirmed(target: PeerId, partition: number, sum: MerkleHash): void {
     const { index, routing, moves } = this.dependencies
     const { rings } = this.pass
     const owed = this.pass.owed.get(partition)
     if (owed?.waiting.delete(target) !== true) return
     moves.finished('give', partition, target)
-    owed.sums.push(sum)
+    owed.hashes.push(sum)
     if (owed.waiting.size > 0) return
     this.pass.owed.delete(partition)
     // By the rings that the pass began with: a write that it took as an owner in those may not be
     // durable yet.
     const isOwner = rings !== undefined && ownersInBoth(rings, partition).includes(routing.self)
     if (isOwner || index.isSurelyEmpty(partition)) this.#endPass()
-    else if (owed.sums.every(found => equalSums(found, index.sumOf(partition))))
+    else if (owed.hashes.every(found => equalHashes(found, index.merkleHashOf(partition))))
       this.#drop(partition)
     else this.#owe(partition, owed.targets)
   }
@@ -235,11 +239,11 @@ export class Transfer extends Machine<TransferDependencies> {
   #owe(partition: number, targets: readonly PeerId[]): void {
     const { routing, sender, moves, index } = this.dependencies
     if (targets.length > 0)
-      this.pass.owed.set(partition, { targets, waiting: new Set(targets), sums: [] })
+      this.pass.owed.set(partition, { targets, waiting: new Set(targets), hashes: [] })
     for (const target of targets) {
       sender.owe(target, partition)
       if (!routing.rings().serving.isOwner(target, partition))
-        moves.planned('give', partition, index.sumOf(partition).count, target)
+        moves.planned('give', partition, index.merkleHashOf(partition).count, target)
     }
   }
 

@@ -13,7 +13,7 @@ import {
   encodeMember,
   type MemberRecord,
   isFirstRun,
-  isPassing,
+  isTransientClient,
   nextEnding,
   signMember,
   evictionOf
@@ -127,7 +127,7 @@ export class Evictions extends Machine<EvictionsDependencies> {
    */
   mayBeForgotten(record: MemberRecord): boolean {
     const { membership } = this.dependencies
-    const isUp = membership.status === 'up' && record.status === 'up' && !isPassing(record)
+    const isUp = membership.status === 'up' && record.status === 'up' && !isTransientClient(record)
     return (
       isUp &&
       !isFirstRun(record) &&

@@ -9,7 +9,7 @@ import {
   checkMember,
   decodeMember,
   encodeMember,
-  isPassing,
+  isTransientClient,
   type MemberRecord
 } from '../../core/members/member-record.ts'
 import { hasRoomFor } from '../../core/members/membership-view.ts'
@@ -42,7 +42,7 @@ export class Gossip extends Machine<GossipDependencies> {
       const record = (this.#options.recordOf ?? decodeMember)(bytes)
       // A full view here is not the sender's fault.
       if (
-        isPassing(record) ||
+        isTransientClient(record) ||
         !hasRoomFor(membership.view, record) ||
         this.dependencies.recognition.ignores(record)
       )

@@ -14,7 +14,7 @@ import { arrivalsMax, checksMax } from '../../core/limits.ts'
 import {
   checkMember,
   encodeMember,
-  isPassing,
+  isTransientClient,
   nextEnding,
   publishableAddresses,
   signMember,
@@ -153,7 +153,7 @@ export class Membership extends Machine<MembershipDependencies> {
    */
   get shared(): MembershipView {
     const { record } = this
-    return record !== undefined && isPassing(record)
+    return record !== undefined && isTransientClient(record)
       ? this.#view.without(record.peerId)
       : this.#view
   }
@@ -301,7 +301,7 @@ export class Membership extends Machine<MembershipDependencies> {
 
   /** Connected peers get the record directly, all others by gossip. */
   tell(record: MemberRecord, done?: () => void): void {
-    if (!isPassing(record)) {
+    if (!isTransientClient(record)) {
       this.io.emit({ kind: 'broadcast', bytes: encodeMember(record) })
       for (const peer of this.dependencies.detector.connectedPeers())
         this.io.send(peer, { type: 'view-records', records: [record], wanted: [] })
@@ -429,7 +429,7 @@ export class Membership extends Machine<MembershipDependencies> {
   merge(records: readonly MemberRecord[], done?: () => void): void {
     const changed: MemberRecord[] = []
     const forgotten: PeerId[] = []
-    for (const record of records.filter(each => !isPassing(each))) {
+    for (const record of records.filter(each => !isTransientClient(each))) {
       if (!this.#isRefutable(record)) continue
       if (!hasRoomFor(this.#view, record)) {
         this.io.count('refused.ERR_MEMBERS_FULL')
@@ -507,7 +507,7 @@ export class Membership extends Machine<MembershipDependencies> {
       this.nowMs +
       (this.#view.present.length - membershipMs.heartbeat / membershipMs.heartbeatPerMember) *
         membershipMs.heartbeatPerMember
-    if (record !== undefined && !isPassing(record))
+    if (record !== undefined && !isTransientClient(record))
       this.io.emit({ kind: 'broadcast', bytes: encodeMember(record) })
   }
 

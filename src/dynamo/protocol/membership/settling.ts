@@ -1,11 +1,11 @@
 /**
- * A probation period against churn. A new device owns nothing at first, so a short visit moves no
- * data. It has weight 0 until it has been connected for `settleMs`, and then joins like any other
- * peer. So does a device that returns after its eviction. Where no server stores data, a device
- * owns at once.
+ * A probation period against churn, called *settling*. A new device owns no partition at first, so
+ * a short visit moves no data. It has weight 0 until it has been connected for `settleMs`, and then
+ * joins the ring like any other peer. So does a device that returns after its eviction. Where no
+ * server stores data, a device joins at once.
  *
- * Until it first owns something its incarnation is 0, which keeps it out of all other views
- * (`isPassing`), also over reloads.
+ * Until the device first owns a partition, its incarnation number is 0, also after a reload. Other
+ * peers therefore leave it out of their membership views (`isTransientClient`).
  */
 import { Machine, Timer, type Io } from '../machine/io.ts'
 import type { FailureDetector } from './failure-detector.ts'
@@ -51,11 +51,11 @@ export class Settling extends Machine<SettlingDependencies> {
 
   /** The view changed, or was compared with another. */
   check(): void {
-    if (this.isUnderWay) this.#timer.by(this.nowMs + (this.#isNeeded ? 0 : checkEveryMs))
+    if (this.isUnderWay) this.#timer.by(this.nowMs + (this.#mustJoinAtOnce ? 0 : checkEveryMs))
   }
 
   /** True if no server keeps the data. The other owners are tabs, which may close at any moment. */
-  get #isNeeded(): boolean {
+  get #mustJoinAtOnce(): boolean {
     const { membership } = this.dependencies
     return membership.knowsMembers && !hasStoringServer(membership.view)
   }
@@ -66,7 +66,7 @@ export class Settling extends Machine<SettlingDependencies> {
     const isConnected =
       membership.knowsMembers && detector.connectedPeers().some(peer => detector.isReachable(peer))
     this.#connectedMs = isConnected ? this.#connectedMs + checkEveryMs : 0
-    if (this.#connectedMs <= this.#options.settleMs && !this.#isNeeded)
+    if (this.#connectedMs <= this.#options.settleMs && !this.#mustJoinAtOnce)
       return this.#timer.after(checkEveryMs)
     this.#connectedMs = 0
     membership.joinWith(this.#options.weight)

@@ -15,7 +15,7 @@ import {
   listedEntriesMax,
   membersMax
 } from '../../core/limits.ts'
-import { equalSums, type TrieSum } from '../../core/merkle/trie-sum.ts'
+import { equalHashes, type MerkleHash } from '../../core/merkle/trie-sum.ts'
 import type { AdmissionControl } from '../machine/admission-control.ts'
 import { Machine } from '../machine/io.ts'
 import type { Task } from '../machine/task.ts'
@@ -145,7 +145,7 @@ export class ComparisonServer extends Machine<ComparisonServerDependencies> {
         const isMissing = trie.partitions(each.asked).some(partition => missing.has(partition))
         const sum = isMissing ? undefined : trie.sum(each.asked)
         if (sum === undefined) later.push(each.number)
-        else if (!equalSums(sum, each.asked.sum)) nodes.push(nodeOf(trie, each, sum))
+        else if (!equalHashes(sum, each.asked.sum)) nodes.push(nodeOf(trie, each, sum))
       }
       const ordered = nodes.toSorted((a, b) => a.number - b.number)
       this.io.send(
@@ -172,7 +172,7 @@ export class ComparisonServer extends Machine<ComparisonServerDependencies> {
     lease: DonorLease,
     trie: SharedTrie,
     asked: SummedPrefix
-  ): TrieSum | 'same' | 'closer' | 'later' {
+  ): MerkleHash | 'same' | 'closer' | 'later' {
     const from = lease.donor
     const { index } = this.dependencies
     const { partitionBits } = index.trie
@@ -182,7 +182,7 @@ export class ComparisonServer extends Machine<ComparisonServerDependencies> {
     if (asked.depth > partitionBits) return 'closer'
     const sum = trie.sum(asked)
     const [partition] = partitions
-    if (equalSums(sum, asked.sum)) {
+    if (equalHashes(sum, asked.sum)) {
       this.#waitingSinceMs.take(`${partition}/${from}`)
       if (
         asked.depth === partitionBits &&
@@ -230,7 +230,7 @@ export class ComparisonServer extends Machine<ComparisonServerDependencies> {
   }
 }
 
-function nodeOf(trie: SharedTrie, { number, asked }: NumberedPrefix, sum: TrieSum): TrieNode {
+function nodeOf(trie: SharedTrie, { number, asked }: NumberedPrefix, sum: MerkleHash): TrieNode {
   if (sum.count === 0) return { number, digests: noBytes, entries: noBytes }
   const children =
     sum.count <= listedMax && trie.isBelowPartitions(asked) ? [] : trie.children(asked)

@@ -18,7 +18,7 @@ import {
   triePinnedEntriesMax
 } from '../../core/limits.ts'
 import { MerkleTrie } from '../../core/merkle/merkle-trie.ts'
-import { equalSums, noSum, type TrieSum } from '../../core/merkle/trie-sum.ts'
+import { equalHashes, emptyHash, type MerkleHash } from '../../core/merkle/trie-sum.ts'
 import type { Position } from '../../core/ring/position.ts'
 import { recordHashBytes } from '../../core/versions/record-hash.ts'
 import type { BatchOperation, ScannedRow } from '../machine/effect.ts'
@@ -26,7 +26,7 @@ import { Machine, storageRetryMs, type Io } from '../machine/io.ts'
 import { prefixes, type LocalRow } from '../machine/storage-layout.ts'
 import { all, Semaphore, spawn, wait, type Task } from '../machine/task.ts'
 import { indexHeaderBytes, indexOperation, indexRange, isIndexRow } from './index-rows.ts'
-import { PartitionSums, type StoredSums } from './partition-sums.ts'
+import { PartitionHashes, type StoredHashes } from './partition-sums.ts'
 import { positionOf } from './routing.ts'
 
 /** Partitions that one write considers for eviction from memory. */
@@ -51,7 +51,7 @@ interface Load {
 
 export class KeyIndex extends Machine {
   readonly trie: MerkleTrie
-  readonly sums: PartitionSums
+  readonly hashes: PartitionHashes
   /** Estimated keys of the partitions whose Merkle hash is unknown. */
   readonly #unknown: Map<number, number>
   readonly #loads = new Map<number, Load>()
@@ -62,15 +62,15 @@ export class KeyIndex extends Machine {
   readonly #deleting = new Counts<number>()
   #trimmed = 0
 
-  constructor(io: Io, partitions: number, stored: StoredSums) {
+  constructor(io: Io, partitions: number, stored: StoredHashes) {
     super({ io })
     this.trie = new MerkleTrie(partitions)
-    this.sums = new PartitionSums({
+    this.hashes = new PartitionHashes({
       io,
       trie: this.trie,
       recount: partition => this.load(partition)
     })
-    this.#unknown = this.sums.restore(stored)
+    this.#unknown = this.hashes.restore(stored)
   }
 
   /** Keys stored; an estimate until the index is complete. */
@@ -93,11 +93,11 @@ export class KeyIndex extends Machine {
       (yield* this.io.scan({ prefix: prefixes.index, limit: 1 }))?.length === 0
     )
       for (const partition of [...this.#unknown.keys()].filter(each =>
-        this.sums.isUntouched(each)
+        this.hashes.isUntouched(each)
       )) {
         this.#unknown.delete(partition)
-        this.trie.know(partition, noSum)
-        this.sums.counted(partition, true)
+        this.trie.know(partition, emptyHash)
+        this.hashes.counted(partition, true)
       }
     const unknown = this.#unknown.keys()
     yield* all(Array.from({ length: partitionLoadsMax }), () => this.#loadEach(unknown))
@@ -109,10 +109,10 @@ export class KeyIndex extends Machine {
   }
 
   /** A snapshot of the partition's Merkle hash; empty while it is unknown. */
-  sumOf(partition: number): TrieSum {
+  merkleHashOf(partition: number): MerkleHash {
     return this.trie.isKnown(partition)
       ? { ...this.trie.sum(this.trie.partitionBits, partition) }
-      : noSum
+      : emptyHash
   }
 
   /** Keys of a partition; an estimate while its Merkle hash is unknown. */
@@ -126,7 +126,7 @@ export class KeyIndex extends Machine {
   /** True when a partition has no keys, and no open or failed write may have left one. */
   isSurelyEmpty(partition: number): boolean {
     return (
-      this.trie.isHeld(partition) && this.sizeOf(partition) === 0 && this.sums.isSure(partition)
+      this.trie.isHeld(partition) && this.sizeOf(partition) === 0 && this.hashes.isSure(partition)
     )
   }
 
@@ -147,14 +147,14 @@ export class KeyIndex extends Machine {
     place: Position = positionOf(key)
   ): IndexChange {
     const partition = this.trie.partitionOf(place)
-    const mark = this.sums.begin(partition)
+    const mark = this.hashes.begin(partition)
     const hash = after && recordHashBytes(after.record)
     const isDeleted = before !== undefined && after === undefined
     if (isDeleted) this.#deleting.add(partition, 1)
     const settle = (isDurable: boolean): void => {
-      this.sums.end(partition, mark !== undefined, isDurable)
+      this.hashes.end(partition, mark !== undefined, isDurable)
       if (isDeleted) this.#deleting.add(partition, -1)
-      if (isDoubtful) this.sums.doubt(partition)
+      if (isDoubtful) this.hashes.scheduleRecount(partition)
       if (!isDurable) return
       this.#loads.get(partition)?.changed?.add(toMapKey(place))
       this.trie.replace(place, before && recordHashBytes(before.record), hash)
@@ -239,14 +239,14 @@ export class KeyIndex extends Machine {
       }
       after = rows[indexPageRows - 1]?.key
     }
-    const before = trie.isKnown(partition) ? this.sumOf(partition) : undefined
+    const before = trie.isKnown(partition) ? this.merkleHashOf(partition) : undefined
     trie.endLoad(partition)
     this.#unknown.delete(partition)
     const isRight =
       before === undefined ||
-      !this.sums.isAtRest(partition) ||
-      equalSums(before, this.sumOf(partition))
-    this.sums.counted(partition, isRight)
+      !this.hashes.isAtRest(partition) ||
+      equalHashes(before, this.merkleHashOf(partition))
+    this.hashes.counted(partition, isRight)
     if (!isRight) this.io.count('index.corrected')
     return true
   }
@@ -270,7 +270,7 @@ export class KeyIndex extends Machine {
   #trim(stepsMax: number): void {
     for (let step = 0; step < stepsMax && this.trie.entriesHeld > trieEntriesMax; step++) {
       this.#trimmed = (this.#trimmed + 1) % this.trie.partitions
-      if (!this.#pins.has(this.#trimmed) && this.sums.isAtRest(this.#trimmed))
+      if (!this.#pins.has(this.#trimmed) && this.hashes.isAtRest(this.#trimmed))
         this.trie.release(this.#trimmed)
     }
   }

@@ -1,13 +1,13 @@
 /**
  * Stores the Merkle hash of each partition, so that a start reads one small row per partition
- * instead of one per key. That hash is the *sum* of its keys' hashes.
+ * instead of one per key. That hash is the sum of its keys' hashes.
  *
- * A sum is on disk only while it is right. The first write to a partition replaces the sum by a
- * dirty *mark*, in the same batch. Further writes cost nothing. The sum is written again once the
+ * A hash is on disk only while it is right. The first write to a partition replaces the hash by a
+ * dirty *mark*, in the same batch. Further writes cost nothing. The hash is written again once the
  * partition has been quiet for a while. So a crash, a failed write or a full disk leaves a mark and
- * never a wrong sum. The next start recounts the index rows of marked partitions.
+ * never a wrong hash. The next start recounts the index rows of marked partitions.
  *
- * A *trailer* may follow the sum in its row, with other totals that hold until the partition's next
+ * A *trailer* may follow the hash in its row, with other totals that hold until the partition's next
  * write. Releases up to 0.6.0 take such a row for a mark.
  *
  * Batches may fail, but must become durable in the order in which they were issued.
@@ -15,22 +15,22 @@
 import { concatBytes } from '../../core/bytes/bytes.ts'
 import { sumRowsMax } from '../../core/limits.ts'
 import type { MerkleTrie } from '../../core/merkle/merkle-trie.ts'
-import { noSum, type TrieSum } from '../../core/merkle/trie-sum.ts'
+import { emptyHash, type MerkleHash } from '../../core/merkle/trie-sum.ts'
 import type { BatchOperation, ScannedRow } from '../machine/effect.ts'
 import { Machine, storageRetryMs, Timer } from '../machine/io.ts'
 import { prefixes, summedKey } from '../machine/storage-layout.ts'
 import { spawn, type Task } from '../machine/task.ts'
 
-/** How long a partition is without writes before its sum is written. */
+/** How long a partition is without writes before its hash is written. */
 export const quietMs = 15_000
 
-/** Partitions become quiet one by one; their sums share a flush. */
+/** Partitions become quiet one by one; their hashes share a flush. */
 const tickEveryMs = 1000
 
 const MARK_BYTES = 4
-const SUM_BYTES = 12
+const HASH_BYTES = 12
 
-export interface StoredSums {
+export interface StoredHashes {
   /** True when {@link summedKey} is there. */
   readonly isComplete: boolean
   readonly rows: readonly ScannedRow[]
@@ -41,12 +41,12 @@ export interface StoredSums {
 export interface Trailers {
   /** By partition. It is asked only while no write to these partitions is under way. */
   trailersOf(partitions: ReadonlySet<number>): ReadonlyMap<number, Uint8Array>
-  /** The partition's sum was wrong, so its trailer may have been wrong too. */
+  /** The partition's hash was wrong, so its trailer may have been wrong too. */
   distrustTrailer(partition: number): void
 }
 
-/** A partition whose row may not hold its sum. */
-interface OpenPartition {
+/** A partition whose row may not hold its hash. */
+interface DirtyPartition {
   /** Writes that are not durable yet. */
   underWay: number
   /** True when its row on disk is surely a mark. */
@@ -59,38 +59,38 @@ interface OpenPartition {
 }
 
 /**
- * `recount` counts the index rows of a partition and calls {@link PartitionSums.counted}. It
+ * `recount` counts the index rows of a partition and calls {@link PartitionHashes.counted}. It
  * returns false when the storage failed.
  */
-export class PartitionSums extends Machine<{
+export class PartitionHashes extends Machine<{
   readonly trie: MerkleTrie
   recount(partition: number): Task<boolean>
 }> {
   trailers: Trailers | undefined
   readonly #trie = this.dependencies.trie
-  readonly #open = new Map<number, OpenPartition>()
+  readonly #dirty = new Map<number, DirtyPartition>()
   /**
-   * Numbers the writes across all partitions, so that a reopened partition never matches the number
-   * of an earlier save.
+   * Numbers the writes across all partitions, so that a partition that becomes dirty again never
+   * matches the number of an earlier save.
    */
   #changes = 0
   #isComplete = false
   readonly #timer = new Timer(this.io, () => this.#tick())
 
   /**
-   * Loads the stored sums. Returns the partitions that need a recount, with their estimated sizes.
+   * Loads the stored hashes. Returns the partitions that need a recount, with their estimated sizes.
    */
-  restore({ isComplete, rows, damaged }: StoredSums): Map<number, number> {
+  restore({ isComplete, rows, damaged }: StoredHashes): Map<number, number> {
     this.#isComplete = isComplete
     const unknown = new Map<number, number>()
     if (!isComplete)
       for (let partition = 0; partition < this.#trie.partitions; partition++)
         unknown.set(partition, 0)
-    for (const key of damaged) unknown.set(partitionOfSumKey(key), 0)
+    for (const key of damaged) unknown.set(partitionOfHashRow(key), 0)
     for (const { key, value } of rows) {
-      const partition = partitionOfSumKey(key)
-      if (isComplete && value.length >= SUM_BYTES && partition < this.#trie.partitions)
-        this.#trie.know(partition, readSum(value))
+      const partition = partitionOfHashRow(key)
+      if (isComplete && value.length >= HASH_BYTES && partition < this.#trie.partitions)
+        this.#trie.know(partition, readHash(value))
       else unknown.set(partition, value.length === MARK_BYTES ? wordOf(value, 0) : 0)
     }
     for (const partition of unknown.keys()) {
@@ -102,71 +102,73 @@ export class PartitionSums extends Machine<{
 
   /** Call before a write to the partition. Returns the mark, if the batch has to carry it. */
   begin(partition: number): BatchOperation | undefined {
-    const open = this.#opened(partition)
-    open.underWay += 1
+    const dirty = this.#dirtyStateOf(partition)
+    dirty.underWay += 1
     this.#changes += 1
-    open.changes = this.#changes
-    return open.isMarked ? undefined : markOperation(partition, this.#sumOf(partition).count)
+    dirty.changes = this.#changes
+    return dirty.isMarked
+      ? undefined
+      : markOperation(partition, this.#merkleHashOf(partition).count)
   }
 
   /** The write has ended. `hasMark` says whether its batch carried the mark. */
   end(partition: number, hasMark: boolean, isDurable: boolean): void {
-    const open = this.#opened(partition)
-    open.underWay -= 1
-    if (!isDurable) open.isSure = false
-    else if (hasMark) open.isMarked = true
+    const dirty = this.#dirtyStateOf(partition)
+    dirty.underWay -= 1
+    if (!isDurable) dirty.isSure = false
+    else if (hasMark) dirty.isMarked = true
     this.#scheduleTick(
-      open,
-      open.isSure ? this.nowMs + quietMs : Math.min(open.quietAtMs, this.nowMs + quietMs)
+      dirty,
+      dirty.isSure ? this.nowMs + quietMs : Math.min(dirty.quietAtMs, this.nowMs + quietMs)
     )
   }
 
   /** True while no write to the partition is under way. */
   isAtRest(partition: number): boolean {
-    return (this.#open.get(partition)?.underWay ?? 0) === 0
+    return (this.#dirty.get(partition)?.underWay ?? 0) === 0
   }
 
-  /** True while the partition's sum, if known, matches the disk. */
+  /** True while the partition's hash, if known, matches the disk. */
   isSure(partition: number): boolean {
-    const open = this.#open.get(partition)
-    return open === undefined || (open.underWay === 0 && open.isSure)
+    const dirty = this.#dirty.get(partition)
+    return dirty === undefined || (dirty.underWay === 0 && dirty.isSure)
   }
 
   /** True for a partition without a write in this run. */
   isUntouched(partition: number): boolean {
-    return (this.#open.get(partition)?.changes ?? 0) === 0
+    return (this.#dirty.get(partition)?.changes ?? 0) === 0
   }
 
-  /** The partition's index rows were counted. `isRight` is false when that changed the sum. */
+  /** The partition's index rows were counted. `isRight` is false when that changed the hash. */
   counted(partition: number, isRight: boolean): void {
     if (!isRight) this.trailers?.distrustTrailer(partition)
-    const open = isRight ? this.#open.get(partition) : this.#opened(partition)
-    if (open === undefined) return
-    open.isSure = true
-    this.#scheduleTick(open, this.nowMs)
+    const dirty = isRight ? this.#dirty.get(partition) : this.#dirtyStateOf(partition)
+    if (dirty === undefined) return
+    dirty.isSure = true
+    this.#scheduleTick(dirty, this.nowMs)
   }
 
-  /** Schedules a recount, because the sum may not match the disk. */
-  doubt(partition: number, waitMs = 0): void {
-    const open = this.#opened(partition)
-    open.isSure = false
-    this.#scheduleTick(open, this.nowMs + waitMs)
+  /** Schedules a recount, because the hash may not match the disk. */
+  scheduleRecount(partition: number, waitMs = 0): void {
+    const dirty = this.#dirtyStateOf(partition)
+    dirty.isSure = false
+    this.#scheduleTick(dirty, this.nowMs + waitMs)
   }
 
   /** Schedules a save of the partition's row, also if an earlier save is under way. */
   trailerChanged(partition: number): void {
-    const open = this.#opened(partition)
-    open.changes = ++this.#changes
-    this.#scheduleTick(open, Math.min(open.quietAtMs, this.nowMs + quietMs))
+    const dirty = this.#dirtyStateOf(partition)
+    dirty.changes = ++this.#changes
+    this.#scheduleTick(dirty, Math.min(dirty.quietAtMs, this.nowMs + quietMs))
   }
 
-  /** Schedules the rewrite of a damaged sum row. False when the key names no partition. */
-  mend(storageKey: Uint8Array): boolean {
-    const partition = partitionOfSumKey(storageKey)
+  /** Schedules the rewrite of a damaged hash row. False when the key names no partition. */
+  repairRow(storageKey: Uint8Array): boolean {
+    const partition = partitionOfHashRow(storageKey)
     if (partition >= this.#trie.partitions) return false
-    const open = this.#opened(partition)
-    open.isMarked = false
-    this.#scheduleTick(open, this.nowMs)
+    const dirty = this.#dirtyStateOf(partition)
+    dirty.isMarked = false
+    this.#scheduleTick(dirty, this.nowMs)
     return true
   }
 
@@ -179,26 +181,26 @@ export class PartitionSums extends Machine<{
 
   #tick(): void {
     const ready: number[] = []
-    for (const [partition, open] of this.#open) {
+    for (const [partition, dirty] of this.#dirty) {
       if (!this.#trie.isKnown(partition)) continue
-      if (open.quietAtMs > this.nowMs)
-        this.#timer.by(Math.max(open.quietAtMs, this.nowMs + tickEveryMs))
-      else if (!open.isSure) {
-        open.quietAtMs = Number.POSITIVE_INFINITY
+      if (dirty.quietAtMs > this.nowMs)
+        this.#timer.by(Math.max(dirty.quietAtMs, this.nowMs + tickEveryMs))
+      else if (!dirty.isSure) {
+        dirty.quietAtMs = Number.POSITIVE_INFINITY
         spawn(
           this.dependencies.recount(partition),
-          isCounted => isCounted || this.doubt(partition, quietMs)
+          isCounted => isCounted || this.scheduleRecount(partition, quietMs)
         )
-      } else if (open.underWay === 0) ready.push(partition)
+      } else if (dirty.underWay === 0) ready.push(partition)
     }
     this.#save(ready)
     this.#complete()
   }
 
-  /** Writes all reliable sums before a clean stop. */
-  rest(): void {
-    const ready = [...this.#open].filter(
-      ([partition, open]) => open.underWay === 0 && open.isSure && this.#trie.isKnown(partition)
+  /** Writes all reliable hashes before a clean stop. */
+  flush(): void {
+    const ready = [...this.#dirty].filter(
+      ([partition, dirty]) => dirty.underWay === 0 && dirty.isSure && this.#trie.isKnown(partition)
     )
     this.#save(ready.map(([partition]) => partition))
     this.#complete()
@@ -206,19 +208,19 @@ export class PartitionSums extends Machine<{
 
   #saved(saved: ReadonlyMap<number, number>): void {
     for (const [partition, changes] of saved)
-      if (this.#open.get(partition)?.changes === changes) this.#open.delete(partition)
+      if (this.#dirty.get(partition)?.changes === changes) this.#dirty.delete(partition)
     this.#complete()
   }
 
   #saveLater(saved: ReadonlyMap<number, number>): void {
     for (const [partition, changes] of saved) {
-      const open = this.#open.get(partition)
-      if (open?.changes === changes) this.#scheduleTick(open, this.nowMs + storageRetryMs)
+      const dirty = this.#dirty.get(partition)
+      if (dirty?.changes === changes) this.#scheduleTick(dirty, this.nowMs + storageRetryMs)
     }
   }
 
   /**
-   * From the moment a sum is on its way, the next write to its partition has to carry the mark
+   * From the moment a hash is on its way, the next write to its partition has to carry the mark
    * again.
    */
   #save(partitions: readonly number[]): void {
@@ -227,11 +229,11 @@ export class PartitionSums extends Machine<{
     for (let from = 0; from < partitions.length; from += sumRowsMax) {
       const saved = new Map<number, number>()
       const batch = partitions.slice(from, from + sumRowsMax).map(partition => {
-        const open = this.#opened(partition)
-        open.isMarked = false
-        open.quietAtMs = Number.POSITIVE_INFINITY
-        saved.set(partition, open.changes)
-        return sumOperation(partition, this.#sumOf(partition), trailers?.get(partition))
+        const dirty = this.#dirtyStateOf(partition)
+        dirty.isMarked = false
+        dirty.quietAtMs = Number.POSITIVE_INFINITY
+        saved.set(partition, dirty.changes)
+        return hashOperation(partition, this.#merkleHashOf(partition), trailers?.get(partition))
       })
       this.io.emit({
         kind: 'write',
@@ -245,59 +247,59 @@ export class PartitionSums extends Machine<{
   /** Says on disk that partitions without a row are empty, once all others have one. */
   #complete(): void {
     if (this.#isComplete) return
-    for (const [partition, { isMarked }] of this.#open)
+    for (const [partition, { isMarked }] of this.#dirty)
       if (!isMarked || !this.#trie.isKnown(partition)) return
     this.#isComplete = true
     this.io.emit({ kind: 'write', batch: [this.summedRow()] })
   }
 
-  #opened(partition: number): OpenPartition {
-    const known = this.#open.get(partition)
+  #dirtyStateOf(partition: number): DirtyPartition {
+    const known = this.#dirty.get(partition)
     if (known !== undefined) return known
-    const open = {
+    const dirty = {
       underWay: 0,
       isMarked: false,
       isSure: true,
       changes: 0,
       quietAtMs: Number.POSITIVE_INFINITY
     }
-    this.#open.set(partition, open)
-    return open
+    this.#dirty.set(partition, dirty)
+    return dirty
   }
 
   #forget(partition: number): void {
-    this.#opened(partition).isSure = false
+    this.#dirtyStateOf(partition).isSure = false
     this.#trie.forget(partition)
   }
 
-  #scheduleTick(open: OpenPartition, atMs: number): void {
-    open.quietAtMs = atMs
+  #scheduleTick(dirty: DirtyPartition, atMs: number): void {
+    dirty.quietAtMs = atMs
     this.#timer.by(atMs)
   }
 
-  #sumOf(partition: number): TrieSum {
+  #merkleHashOf(partition: number): MerkleHash {
     return this.#trie.isKnown(partition)
       ? this.#trie.sum(this.#trie.partitionBits, partition)
-      : noSum
+      : emptyHash
   }
 }
 
-export function sumKey(partition: number): Uint8Array {
+export function hashRowKey(partition: number): Uint8Array {
   return Uint8Array.of(prefixes.sum[0] as number, partition >>> 8, partition)
 }
 
-/** The sum that a row holds; `undefined` for a mark. */
-export function sumOfRow(value: Uint8Array): TrieSum | undefined {
-  return value.length >= SUM_BYTES ? readSum(value) : undefined
+/** The hash that a row holds; `undefined` for a mark. */
+export function hashOfRow(value: Uint8Array): MerkleHash | undefined {
+  return value.length >= HASH_BYTES ? readHash(value) : undefined
 }
 
-/** Empty for a mark, and for a sum without a trailer. */
+/** Empty for a mark, and for a hash without a trailer. */
 export function trailerOfRow(value: Uint8Array): Uint8Array {
-  return value.subarray(SUM_BYTES)
+  return value.subarray(HASH_BYTES)
 }
 
 /** `Infinity` for a malformed key. */
-export function partitionOfSumKey(key: Uint8Array): number {
+export function partitionOfHashRow(key: Uint8Array): number {
   return key.length === 3
     ? ((key[1] as number) << 8) | (key[2] as number)
     : Number.POSITIVE_INFINITY
@@ -308,23 +310,23 @@ function markOperation(partition: number, count: number): BatchOperation {
   const size = Math.max(count, 0)
   return {
     type: 'put',
-    key: sumKey(partition),
+    key: hashRowKey(partition),
     value: Uint8Array.of(size >>> 24, size >>> 16, size >>> 8, size)
   }
 }
 
-function sumOperation(
+function hashOperation(
   partition: number,
-  sum: TrieSum,
+  hash: MerkleHash,
   trailer: Uint8Array | undefined
 ): BatchOperation {
-  if (sum.count <= 0) return { type: 'delete', key: sumKey(partition) }
-  const value = trailer === undefined ? encodeSum(sum) : concatBytes(encodeSum(sum), trailer)
-  return { type: 'put', key: sumKey(partition), value }
+  if (hash.count <= 0) return { type: 'delete', key: hashRowKey(partition) }
+  const value = trailer === undefined ? encodeHash(hash) : concatBytes(encodeHash(hash), trailer)
+  return { type: 'put', key: hashRowKey(partition), value }
 }
 
-export function encodeSum({ high, low, count }: TrieSum): Uint8Array {
-  const value = new Uint8Array(SUM_BYTES)
+export function encodeHash({ high, low, count }: MerkleHash): Uint8Array {
+  const value = new Uint8Array(HASH_BYTES)
   const view = new DataView(value.buffer)
   view.setUint32(0, high)
   view.setUint32(4, low)
@@ -332,7 +334,7 @@ export function encodeSum({ high, low, count }: TrieSum): Uint8Array {
   return value
 }
 
-function readSum(value: Uint8Array): TrieSum {
+function readHash(value: Uint8Array): MerkleHash {
   return { high: wordOf(value, 0), low: wordOf(value, 4), count: wordOf(value, 8) }
 }
 

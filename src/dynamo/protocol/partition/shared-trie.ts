@@ -4,7 +4,7 @@
  * trie.
  */
 import type { MerkleTrie } from '../../core/merkle/merkle-trie.ts'
-import { noSum, type TrieSum } from '../../core/merkle/trie-sum.ts'
+import { emptyHash, type MerkleHash } from '../../core/merkle/trie-sum.ts'
 import { addWords } from '../../core/merkle/sum-words.ts'
 import { placeBits, type ListedEntry, type Prefix, type SummedPrefix } from '../wire/trie-lists.ts'
 
@@ -21,7 +21,7 @@ export class SharedTrie {
   }
 
   /** For a prefix within a partition, the partition's entries must be in memory. */
-  sum({ depth, prefix }: Prefix): TrieSum {
+  sum({ depth, prefix }: Prefix): MerkleHash {
     const { partitionBits } = this.#trie
     if (depth >= partitionBits) {
       const { high, low, count } = this.#trie.sum(depth, prefix)
@@ -49,7 +49,7 @@ export class SharedTrie {
     return Array.from({ length: count }, (_, child) => {
       const each = { depth: below, prefix: prefix * count + child }
       const counts = below !== partitionBits || this.#isShared.has(each.prefix)
-      return { ...each, sum: counts ? this.sum(each) : noSum }
+      return { ...each, sum: counts ? this.sum(each) : emptyHash }
     })
   }
 

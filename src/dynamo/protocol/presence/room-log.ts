@@ -1,8 +1,9 @@
 /**
- * The change log of a hosted room: the entries, and what has changed since each earlier version.
+ * The change log of a presence channel (a *room*), on the peer that hosts it. It has one entry for
+ * each participant (a *visitor*), and computes the delta since an earlier version of the room.
  *
- * Each visitor has a *slot*, which is the version at which it came. Only a reader that does not
- * know the slot yet is told whose it is.
+ * Each visitor has a short id, its *slot*, which is the room's version at which it joined. A delta
+ * has the visitor's full identity only if the reader does not know the slot yet.
  */
 import { messageEntriesMax, visitorsMax } from '../../core/limits.ts'
 import type { RoomChanges } from '../wire/messages.ts'

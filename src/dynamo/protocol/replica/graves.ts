@@ -49,7 +49,7 @@ export class Graves extends Machine<GravesDependencies> {
    * By partition that has graves: their hash, which is the sum of their fingerprints. Peers with
    * equal hashes have the same graves.
    */
-  readonly sums: Map<number, number> = new Map()
+  readonly hashes: Map<number, number> = new Map()
   /** True once the rows were counted after the start. Until then any key may have a grave. */
   isCounted = false
   /** The simulator lowers it. */
@@ -196,7 +196,7 @@ export class Graves extends Machine<GravesDependencies> {
   }
 
   *#drop(partition: number, sum: number): Task {
-    if (this.sums.get(partition) !== sum) return
+    if (this.hashes.get(partition) !== sum) return
     // What is left of the hash is from rows that were damaged.
     if (
       yield* this.#deleteAll(
@@ -204,7 +204,7 @@ export class Graves extends Machine<GravesDependencies> {
         () => true
       )
     )
-      this.sums.delete(partition)
+      this.hashes.delete(partition)
   }
 
   /**
@@ -258,7 +258,7 @@ export class Graves extends Machine<GravesDependencies> {
   #count(row: ScannedRow, sign: 1 | -1): void {
     const place = placeOf(row.key)
     const partition = partitionOfGrave(row.key, this.dependencies.routing.ring().partitions)
-    setOrDelete(this.sums, partition, sumWith(this.sums.get(partition) ?? 0, row.key, sign))
+    setOrDelete(this.hashes, partition, sumWith(this.hashes.get(partition) ?? 0, row.key, sign))
     setOrDelete(
       this.#positionFilter,
       bitsOf(place),

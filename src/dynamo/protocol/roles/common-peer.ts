@@ -38,7 +38,7 @@ import type { Rings } from '../membership/rings.ts'
 import { Rpc } from '../membership/rpc.ts'
 import { ServerClocks } from '../membership/server-clocks.ts'
 import { ViewPolling } from '../membership/view-polling.ts'
-import type { StoredSums } from '../partition/partition-sums.ts'
+import type { StoredHashes } from '../partition/partition-sums.ts'
 import type { Routing } from '../partition/routing.ts'
 import type { VisitedDependencies } from '../presence/visited-room.ts'
 import { Rooms } from '../presence/rooms.ts'
@@ -74,7 +74,7 @@ export interface RingPeerOptions
   /** Replica id for new dots; see `membership/minting-id.ts`. @default the own one */
   readonly mintingId?: ReplicaId
   readonly hintRows: readonly ScannedRow[]
-  readonly sums: StoredSums
+  readonly hashes: StoredHashes
   /** From `contactKey`. */
   readonly contactRow: Uint8Array | undefined
   /** From `unreceivedKey`. */

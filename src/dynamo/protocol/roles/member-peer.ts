@@ -123,7 +123,7 @@ export class MemberPeer extends CommonPeer {
     this.gossip = new Gossip(this, options)
     this.evictions = new Evictions(this, options)
     this.settling = new Settling(this, options.settling)
-    this.index = new KeyIndex(this.io, options.configuration.partitions, options.sums)
+    this.index = new KeyIndex(this.io, options.configuration.partitions, options.hashes)
     this.comparisons = new Comparisons(this)
     this.comparisonServer = new ComparisonServer(this)
     this.replica = new Replica(this, this.partBytesMax)
@@ -145,8 +145,8 @@ export class MemberPeer extends CommonPeer {
     this.coordinator = new PutCoordinator(this)
     this.checked = new CheckedPuts(this)
     this.deferredCopies = new DeferredCopies(this)
-    this.logs = new ListLogs(this, options.epochLease, options.sums)
-    this.index.sums.trailers = this.logs
+    this.logs = new ListLogs(this, options.epochLease, options.hashes)
+    this.index.hashes.trailers = this.logs
     this.listSizes = new ListSizes(this)
     this.livePages = new LivePages(this)
     this.departure = new Departure(this)
@@ -255,7 +255,7 @@ export class MemberPeer extends CommonPeer {
 
   /** A write became durable: new hints can be delivered, and a join or a leave may be complete. */
   written(): void {
-    if (this.hints.hasNews) this.hints.pump()
+    if (this.hints.hasNewHints) this.hints.pump()
     this.completion.answerQueries()
     this.departure.check()
   }

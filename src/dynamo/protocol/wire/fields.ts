@@ -275,13 +275,13 @@ interface NamedField {
 }
 
 /**
- * `what` names the message in errors. `isSound` checks rules across fields. `also` is added to
+ * `what` names the message in errors. `isValid` checks rules across fields. `also` is added to
  * every decoded message.
  */
 export function codecOf<Table extends Fields>(
   what: string,
   table: Table,
-  isSound?: (message: ValuesOf<Table>) => boolean,
+  isValid?: (message: ValuesOf<Table>) => boolean,
   also: object = {}
 ): Codec<ValuesOf<Table>> {
   const named: readonly NamedField[] = Object.entries(table).map(([name, field]) => ({
@@ -312,7 +312,7 @@ export function codecOf<Table extends Fields>(
         message[found.name] = found.field.read(reader, message[found.name])
       }
       for (const name of mustHave) need(message[name] !== undefined, what)
-      need(isSound === undefined || isSound(message as ValuesOf<Table>), what)
+      need(isValid === undefined || isValid(message as ValuesOf<Table>), what)
       return message as ValuesOf<Table>
     }
   }

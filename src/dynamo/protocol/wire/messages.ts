@@ -4,6 +4,10 @@
  *
  * Each has a type number, its allowed senders, and fields. `npm run tables` copies the comments
  * into `wire.proto`.
+ *
+ * Released names stay, also where the usual term is another. A `sum` is an additive hash, a `turn`
+ * is a sequence id, and a `Grave` is the record of a garbage-collected tombstone. In presence, a
+ * `room` is a channel, a `Stay` is one participant's session, and `said` is its published state.
  */
 import { concatBytes } from '../../core/bytes/bytes.ts'
 import { Reader, type Writer } from '../../core/bytes/codec.ts'
@@ -248,7 +252,7 @@ const revocation = part(2, 'Revocation', codecOf('a revocation', parts.Revocatio
 const member = nested<MemberRecord>(
   1,
   'Member',
-  (out, said) => out.raw(encodeMember(said)),
+  (out, value) => out.raw(encodeMember(value)),
   readMember
 )
 
@@ -271,7 +275,7 @@ const tombstones = {
   /** True for the order to drop them, and for its reply. */
   isOrder: bool(4)
 }
-const isAboutSome = ({ entries }: { readonly entries: readonly unknown[] }): boolean =>
+const hasEntries = ({ entries }: { readonly entries: readonly unknown[] }): boolean =>
   entries.length > 0
 
 /**
@@ -287,16 +291,16 @@ interface Definition<Table, From = Senders> {
   readonly number: number
   readonly from: From
   readonly fields: Table
-  readonly isSound: ((message: ValuesOf<Table>) => boolean) | undefined
+  readonly isValid: ((message: ValuesOf<Table>) => boolean) | undefined
 }
 
 function message<Table extends Fields, From extends Senders>(
   number: number,
   from: From,
   fields: Table,
-  isSound?: (message: ValuesOf<Table>) => boolean
+  isValid?: (message: ValuesOf<Table>) => boolean
 ): Definition<Table, From> {
-  return { number, from, fields, isSound }
+  return { number, from, fields, isValid }
 }
 
 export const messages = {
@@ -507,7 +511,7 @@ export const messages = {
     namesList
   ),
   /** Copies for an owner, or parts of them, for whatever reason they move. */
-  handoff: message(9, 'anyone', { id: id(), entries: list(keyCopy(2)) }, isAboutSome),
+  handoff: message(9, 'anyone', { id: id(), entries: list(keyCopy(2)) }, hasEntries),
   'handed-off': message(10, 'asked', {
     id: id(),
     /** Indexes of the entries that are durable, one bit each. */
@@ -573,7 +577,7 @@ export const messages = {
    * The first owner asks the other owners whether they hold exactly these tombstones. If all do, it
    * orders them dropped.
    */
-  reap: message(15, 'first owner', tombstones, isAboutSome),
+  reap: message(15, 'first owner', tombstones, hasEntries),
   /** The tombstones that the sender holds, or has dropped. */
   reaped: message(16, 'asked', tombstones),
   /**
@@ -823,10 +827,10 @@ export type ReapEntry = ValuesOf<typeof parts.ReapEntry>
 
 const codecs = new Map<string, Codec<Message>>()
 const byNumber: (Codec<Message> | undefined)[] = []
-for (const [type, { number, fields, isSound }] of Object.entries(
+for (const [type, { number, fields, isValid }] of Object.entries(
   messages as unknown as Readonly<Record<string, Definition<Fields>>>
 )) {
-  const codec = codecOf(`the message ${type}`, fields, isSound, {
+  const codec = codecOf(`the message ${type}`, fields, isValid, {
     type
   }) as unknown as Codec<Message>
   codecs.set(type, codec)

@@ -1,11 +1,11 @@
 /** Packs the digests and entries with which a member answers a comparison (`trie-lists.ts`). */
-import type { TrieSum } from '../../core/merkle/trie-sum.ts'
+import type { MerkleHash } from '../../core/merkle/trie-sum.ts'
 import { type ListedEntry, digestBytes, entryBytes } from './trie-lists.ts'
 
-export function packDigests(sums: readonly TrieSum[]): Uint8Array {
-  const bytes = new Uint8Array(sums.length * digestBytes)
+export function packDigests(hashes: readonly MerkleHash[]): Uint8Array {
+  const bytes = new Uint8Array(hashes.length * digestBytes)
   const view = new DataView(bytes.buffer)
-  for (const [index, { high, low }] of sums.entries()) {
+  for (const [index, { high, low }] of hashes.entries()) {
     view.setUint32(index * digestBytes, high)
     view.setUint32(index * digestBytes + 4, low)
   }
@@ -13,7 +13,7 @@ export function packDigests(sums: readonly TrieSum[]): Uint8Array {
 }
 
 /** Upper and lower half of each digest. */
-export function unpackDigests(bytes: Uint8Array): readonly Pick<TrieSum, 'high' | 'low'>[] {
+export function unpackDigests(bytes: Uint8Array): readonly Pick<MerkleHash, 'high' | 'low'>[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   return Array.from({ length: bytes.length / digestBytes }, (_, index) => ({
     high: view.getUint32(index * digestBytes),

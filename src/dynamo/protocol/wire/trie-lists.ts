@@ -1,6 +1,6 @@
 /** Lists of Merkle prefixes, digests and entries, packed big-endian. */
 import { comparedPrefixesMax } from '../../core/limits.ts'
-import type { TrieSum } from '../../core/merkle/trie-sum.ts'
+import type { MerkleHash } from '../../core/merkle/trie-sum.ts'
 import { need } from './fields.ts'
 
 /** All positions that begin with the same bits. */
@@ -11,7 +11,7 @@ export interface Prefix {
 }
 
 export interface SummedPrefix extends Prefix {
-  readonly sum: TrieSum
+  readonly sum: MerkleHash
 }
 
 /** An entry of a trie: the first 8 bytes of a key's position, and the hash of its record. */

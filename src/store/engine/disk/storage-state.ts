@@ -43,8 +43,8 @@ import { mintingIdKey } from '../../../dynamo/protocol/membership/minting-id.ts'
 import { firstIntact, intactRows, intactValues, readOrDamaged } from './intact-rows.ts'
 import { withShare } from './reserve-share.ts'
 import { formatKeys, formatOf, markFormat, migrateFrom } from './row-format.ts'
-import { distrustIndex, ensureIndexed, storedSums, type LoadDerivedRows } from './stored-index.ts'
-import type { StoredSums } from '../../../dynamo/protocol/partition/partition-sums.ts'
+import { distrustIndex, ensureIndexed, storedHashes, type LoadDerivedRows } from './stored-index.ts'
+import type { StoredHashes } from '../../../dynamo/protocol/partition/partition-sums.ts'
 import { utf8 } from '../../support/text.ts'
 import { replicasOption } from '../../../dynamo/core/ring/full-replication.ts'
 
@@ -88,7 +88,7 @@ export interface StorageState {
   readonly mintingId: Uint8Array | undefined
   /** Storage keys of rows that were found damaged and left out. */
   readonly damagedRows: readonly Uint8Array[]
-  readonly sums: StoredSums
+  readonly hashes: StoredHashes
   /** False if no value with an expiry was ever stored here. */
   readonly hasExpiries: boolean
   /** The rows of key pair and cluster. */
@@ -180,7 +180,7 @@ export async function loadStorageState(
   await writeAtStart(storage, made, isNew)
   await markFormat(format, storage)
   await ensureIndexed(storage, loadDerivedRows)
-  return { ...state, sums: await storedSums(storage) }
+  return { ...state, hashes: await storedHashes(storage) }
 }
 
 /** A storage that has become full must start again, but a new one must have free space. */

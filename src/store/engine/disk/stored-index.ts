@@ -5,7 +5,7 @@
 import { isStoreError } from '../../../dynamo/core/errors.ts'
 import { scanPageRows } from '../../../dynamo/core/limits.ts'
 import type { Storage, StorageOperation, StorageRow } from '../../../dynamo/ports/storage.ts'
-import type { StoredSums } from '../../../dynamo/protocol/partition/partition-sums.ts'
+import type { StoredHashes } from '../../../dynamo/protocol/partition/partition-sums.ts'
 import {
   prefixes,
   indexedKey,
@@ -49,7 +49,7 @@ export async function ensureIndexed(storage: Storage, load: LoadDerivedRows): Pr
 }
 
 /** Loads the stored Merkle hashes of the partitions. */
-export async function storedSums(storage: Storage): Promise<StoredSums> {
+export async function storedHashes(storage: Storage): Promise<StoredHashes> {
   const damaged: Uint8Array[] = []
   const rows: StorageRow[] = []
   for await (const { key, value } of intactRows(storage, { prefix: prefixes.sum }, key =>

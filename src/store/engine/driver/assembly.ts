@@ -74,7 +74,7 @@ export function createRingPeer(
     cutoffRows: state.cutoffRows,
     isClient,
     damagedRows: state.damagedRows,
-    sums: state.sums,
+    hashes: state.hashes,
     fixedRows: [...state.fixedRows, expiryMark],
     entryPeers: entryPeersOf(options.join),
     meetsAtRelays: meetsAtRelays(options),

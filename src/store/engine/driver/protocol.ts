@@ -359,7 +359,7 @@ export class Protocol {
    * storage is idle.
    */
   stop(): Promise<void> {
-    this.#driver.step(() => this.#peer.member?.index.sums.rest())
+    this.#driver.step(() => this.#peer.member?.index.hashes.flush())
     return this.#driver.stop()
   }
 

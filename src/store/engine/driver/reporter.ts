@@ -3,7 +3,7 @@
  * parts of the store that follow them.
  */
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
-import { isPassing, type MemberRecord } from '../../../dynamo/core/members/member-record.ts'
+import { isTransientClient, type MemberRecord } from '../../../dynamo/core/members/member-record.ts'
 import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
 import { membersMax } from '../../../dynamo/core/limits.ts'
 import type { ProtocolEvent } from '../../../dynamo/protocol/machine/effect.ts'
@@ -73,7 +73,7 @@ export function reporter(
   }
   const isPassingBy = (): boolean =>
     ringPeer.member === undefined ||
-    (ringPeer.membership.record !== undefined && isPassing(ringPeer.membership.record))
+    (ringPeer.membership.record !== undefined && isTransientClient(ringPeer.membership.record))
   let hasLeft = false
   const memberChanged = (peer: PeerId): void => {
     const status = ringPeer.view.get(peer)?.status

@@ -44,7 +44,7 @@ export interface FeedPage {
    */
   readonly isCurrent: boolean
   /**
-   * The owner's sum of `checkOf` over the whole list (`dynamo/protocol/feed/list-sums.ts`), to compare
+   * The owner's sum of `checksumOf` over the whole list (`dynamo/protocol/feed/list-sums.ts`), to compare
    * with the reader's own. Only a page with which the reader has caught up has one. Under a stream
    * of writes the two may differ for a page or two.
    */

@@ -65,7 +65,7 @@ function serversOf(ringPeer: RingPeer): readonly PeerId[] {
 function mayHaveUnhintedWrites({ member }: RingPeer): boolean {
   return (
     member?.settling.isUnderWay === true &&
-    [...member.transfer.pass.owed.values()].some(({ sums }) => sums.length === 0)
+    [...member.transfer.pass.owed.values()].some(({ hashes }) => hashes.length === 0)
   )
 }
 

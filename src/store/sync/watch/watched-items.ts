@@ -18,7 +18,7 @@ import {
   type WholeRecord
 } from '../../../dynamo/core/versions/record.ts'
 import { compareRecords } from '../../../dynamo/core/versions/order.ts'
-import { checkOf, minus, plus } from '../../../dynamo/protocol/feed/list-sums.ts'
+import { checksumOf, subtractHash, addHash } from '../../../dynamo/protocol/feed/list-sums.ts'
 import { withHiddenWritesNamed } from '../local/hidden-writes.ts'
 import { hasValue, type Confirmed } from '../local/stored-view.ts'
 import type { WatchedPeer } from './watched-peer.ts'
@@ -159,7 +159,7 @@ export class WatchedItems {
 
   /** Removes a key from memory, without reporting a change. */
   drop(name: string): void {
-    this.checksum = minus(this.checksum, this.#items.get(name)?.checksum ?? 0)
+    this.checksum = subtractHash(this.checksum, this.#items.get(name)?.checksum ?? 0)
     this.#items.delete(name)
     this.#dependencies.mismatchChanged(name, false)
   }
@@ -192,8 +192,8 @@ export class WatchedItems {
   }
 
   #setSourceRecord(item: MutableItem, record: WholeRecord): void {
-    const checksum = checkOf(item.key, record)
-    this.checksum = plus(minus(this.checksum, item.checksum), checksum)
+    const checksum = checksumOf(item.key, record)
+    this.checksum = addHash(subtractHash(this.checksum, item.checksum), checksum)
     item.checksum = checksum
     item.sourceRecord = record
   }

@@ -14,7 +14,7 @@ import {
   encodeMember,
   evictedSequence,
   evictionOf,
-  isPassing,
+  isTransientClient,
   memberContentHash,
   memberSigningBytes,
   nextRun,
@@ -234,8 +234,8 @@ describe('a transient client', () => {
   }
 
   test('stores nothing, is not meant to stay, and runs for the first time', () => {
-    expect(isPassing(client)).toBe(true)
-    expect(isPassing({ ...client, status: 'left', sequence: 12, ending: 1 })).toBe(true)
+    expect(isTransientClient(client)).toBe(true)
+    expect(isTransientClient({ ...client, status: 'left', sequence: 12, ending: 1 })).toBe(true)
   })
 
   test.each<[string, Partial<UnsignedMember>]>([
@@ -244,13 +244,13 @@ describe('a transient client', () => {
     ['ran before', nextRun({ ...client })],
     ['was said to be gone before', { incarnation: 2 }]
   ])('excludes a peer that %s: others may hold an older record of it', (_what, change) => {
-    expect(isPassing({ ...client, ...change })).toBe(false)
+    expect(isTransientClient({ ...client, ...change })).toBe(false)
   })
 
   test('excludes an evicted member', () => {
-    expect(isPassing(signMember(evictionOf({ ...record, incarnation: 1 }, 5), cluster, bob))).toBe(
-      false
-    )
+    expect(
+      isTransientClient(signMember(evictionOf({ ...record, incarnation: 1 }, 5), cluster, bob))
+    ).toBe(false)
   })
 })
 

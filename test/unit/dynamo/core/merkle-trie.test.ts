@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { md5, sha256 } from '../../../../src/dynamo/core/bytes/hash.ts'
 import { MerkleTrie } from '../../../../src/dynamo/core/merkle/merkle-trie.ts'
 import { prefixOf } from '../../../../src/dynamo/core/merkle/trie-node.ts'
-import type { TrieSum } from '../../../../src/dynamo/core/merkle/trie-sum.ts'
+import type { MerkleHash } from '../../../../src/dynamo/core/merkle/trie-sum.ts'
 import { sample } from '../../../setup/sample.ts'
 
 const partitions = 16
@@ -69,7 +69,7 @@ function entries(trie: MerkleTrie, depth: number, prefix: number): readonly stri
   return found.sort()
 }
 
-function plain({ high, low, count }: TrieSum): TrieSum {
+function plain({ high, low, count }: MerkleHash): MerkleHash {
   return { high, low, count }
 }
 

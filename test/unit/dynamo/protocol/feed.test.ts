@@ -19,7 +19,7 @@ import {
   encodeCursor,
   type Cursor
 } from '../../../../src/dynamo/protocol/feed/cursor.ts'
-import { checkOf, sumOf } from '../../../../src/dynamo/protocol/feed/list-sums.ts'
+import { checksumOf, stateHashOf } from '../../../../src/dynamo/protocol/feed/list-sums.ts'
 import { unpack } from '../../../../src/dynamo/protocol/feed/packing.ts'
 import { unpackItems } from '../../../../src/dynamo/protocol/feed/page-items.ts'
 import { pack, packItems } from '../../../../src/dynamo/protocol/feed/page-packer.ts'
@@ -79,15 +79,15 @@ test('a page leaves out the superseded writes of a lone sibling, and keeps those
     siblings: [{ ...edited.siblings[0], superseded: [] }]
   })
   expect(both && maximalSiblings(both)).toEqual(maximalSiblings(conflict))
-  expect([sumOf(key, alone), checkOf(key, alone)]).toEqual([
-    sumOf(key, edited),
-    checkOf(key, edited)
+  expect([stateHashOf(key, alone), checksumOf(key, alone)]).toEqual([
+    stateHashOf(key, edited),
+    checksumOf(key, edited)
   ])
 })
 
 test('a tombstone counts for the sum of a list, and not for its check', () => {
   const deleted = written(written(emptyRecord, 1, 'tea'), 2, undefined)
-  expect([sumOf(key, deleted) > 0, checkOf(key, deleted)]).toEqual([true, 0])
+  expect([stateHashOf(key, deleted) > 0, checksumOf(key, deleted)]).toEqual([true, 0])
 })
 
 test('a cursor keeps the newest state and ever older ones, and every damaged byte empties it', () => {

@@ -19,9 +19,9 @@ import { Io } from '../../../../src/dynamo/protocol/machine/io.ts'
 import { spawn } from '../../../../src/dynamo/protocol/machine/task.ts'
 import { KeyIndex, type IndexChange } from '../../../../src/dynamo/protocol/partition/key-index.ts'
 import {
-  partitionOfSumKey,
-  sumOfRow,
-  type StoredSums
+  partitionOfHashRow,
+  hashOfRow,
+  type StoredHashes
 } from '../../../../src/dynamo/protocol/partition/partition-sums.ts'
 import {
   prefixes,
@@ -57,7 +57,7 @@ export function rowOf(version: number): LocalRow {
 }
 
 /** What an empty storage of this version says. */
-export const nothingStored: StoredSums = { isComplete: false, rows: [], damaged: [] }
+export const nothingStored: StoredHashes = { isComplete: false, rows: [], damaged: [] }
 
 export class IndexHarness {
   readonly partitions: number
@@ -154,7 +154,7 @@ export class IndexHarness {
 
   /** Unloads a partition's entries where that is allowed. */
   release(partition: number): void {
-    if (this.index.sums.isAtRest(partition)) this.index.trie.release(partition)
+    if (this.index.hashes.isAtRest(partition)) this.index.trie.release(partition)
   }
 
   /**
@@ -179,7 +179,7 @@ export class IndexHarness {
   /** Stops cleanly and restarts. */
   stopAndStart(): void {
     this.#finishWrites()
-    this.#step(() => this.index.sums.rest())
+    this.#step(() => this.index.hashes.flush())
     this.restart(Number.POSITIVE_INFINITY)
   }
 
@@ -205,7 +205,7 @@ export class IndexHarness {
     this.restart(0)
   }
 
-  stored(): StoredSums {
+  stored(): StoredHashes {
     return {
       isComplete: this.disk.has(toMapKey(summedKey)),
       rows: this.#rowsOf(prefixes.sum),
@@ -226,7 +226,7 @@ export class IndexHarness {
     const { isComplete, rows } = this.stored()
     if (!isComplete) return []
     const bits = truth.partitionBits
-    const said = new Map(rows.map(({ key, value }) => [partitionOfSumKey(key), sumOfRow(value)]))
+    const said = new Map(rows.map(({ key, value }) => [partitionOfHashRow(key), hashOfRow(value)]))
     return Array.from({ length: this.partitions }, (_, partition) => partition).filter(
       partition => {
         if (!said.has(partition)) return truth.sum(bits, partition).count > 0

@@ -10,8 +10,8 @@ import { indexOperation } from '../../../../src/dynamo/protocol/partition/index-
 import { KeyIndex } from '../../../../src/dynamo/protocol/partition/key-index.ts'
 import {
   quietMs,
-  sumKey,
-  sumOfRow
+  hashRowKey,
+  hashOfRow
 } from '../../../../src/dynamo/protocol/partition/partition-sums.ts'
 import { prefixes } from '../../../../src/dynamo/protocol/machine/storage-layout.ts'
 import { long, sample } from '../../../setup/sample.ts'
@@ -93,7 +93,7 @@ const anyHistory = fc.property(fc.array(act, { maxLength: 250, size: 'max' }), a
   const { mine, theirs } = contents(harness)
   expect(mine).toEqual(theirs)
   expect(harness.index.keys).toBe(harness.truth().size)
-  for (const { value } of harness.stored().rows) expect(sumOfRow(value)).toBeDefined()
+  for (const { value } of harness.stored().rows) expect(hashOfRow(value)).toBeDefined()
 })
 
 describe('the index', () => {
@@ -139,10 +139,10 @@ describe('the index', () => {
     harness.write(key, 3)
     harness.reachDisk(true)
     harness.answerWrite()
-    expect(harness.index.sums.isAtRest(partitionOfKey(key))).toBe(false)
+    expect(harness.index.hashes.isAtRest(partitionOfKey(key))).toBe(false)
     harness.settle()
     expect(harness.wrongRows()).toEqual([])
-    expect(harness.stored().rows.map(({ value }) => sumOfRow(value)?.count)).toEqual([1])
+    expect(harness.stored().rows.map(({ value }) => hashOfRow(value)?.count)).toEqual([1])
   })
 
   test('vouches for partitions without a row only once all others have theirs', () => {
@@ -192,7 +192,7 @@ describe('the index', () => {
     harness.settle()
     for (const each of keys) harness.write(each, 1)
     harness.stopAndStart()
-    const name = toMapKey(sumKey(partitionOfKey(key)))
+    const name = toMapKey(hashRowKey(partitionOfKey(key)))
     const row = harness.disk.get(name)
     if (row === undefined) throw new Error('the partition has no row')
     harness.disk.set(name, { key: row.key, value: row.value.map(byte => byte ^ 1) })
