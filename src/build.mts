@@ -42,14 +42,14 @@ for (const [library, patterns] of Object.entries(carried)) copy(library, pattern
  */
 async function buildPage(): Promise<void> {
   const moduleIds: string[] = []
-  const noteModules = (): Plugin => ({
+  const recordModules = (): Plugin => ({
     name: 'note-modules',
     renderChunk: (_code, chunk) => void moduleIds.push(...chunk.moduleIds)
   })
   await build({
     logLevel: 'warn',
-    plugins: [noteModules()],
-    worker: { plugins: () => [noteModules()] }
+    plugins: [recordModules()],
+    worker: { plugins: () => [recordModules()] }
   })
   writeFileSync('dist/web/THIRD-PARTY-LICENSES.txt', licencesOfModules(moduleIds))
 }

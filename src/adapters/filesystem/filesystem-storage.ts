@@ -52,7 +52,7 @@ import { repairRows } from './salvage/level-repair.ts'
 import { Lifecycle } from '../rows/lifecycle.ts'
 import { decodeRow, valueBytesOf } from '../rows/row-checksum.ts'
 import { RowSizes } from '../rows/row-sizes.ts'
-import { claimFolder, noteRows, type FolderClaim } from './storage-folder.ts'
+import { claimFolder, markHasRows, type FolderClaim } from './storage-folder.ts'
 import { afterWaitingConnections } from './waiting-connections.ts'
 
 /** Reads of more keys than this wait for a thread instead of holding up the event loop. */
@@ -67,8 +67,8 @@ export interface FilesystemStorageOptions {
    */
   readonly bytesMax?: number
   /**
-   * Bytes to leave free on the disk; below it only deletes, a peer's own notes and writes that do
-   * not grow the storage pass.
+   * Bytes to leave free on the disk; below it only deletes, a peer's own metadata and writes that
+   * do not grow the storage pass.
    * @default 32 MiB
    */
   readonly reserveBytes?: number
@@ -136,7 +136,7 @@ class FilesystemStorage implements Storage {
         this.#repaired = undefined
         this.#mayBeCopy = !(await isAsClosed(join(this.#path, rowsFolder)))
         await this.#healthyEngine()
-        if (!this.#claim.isNoted) await noteRows(this.#claim)
+        if (!this.#claim.isFormatCurrent) await markHasRows(this.#claim)
         this.#disk = await diskOf(this.#location)
       } catch (error) {
         await this.#closeEngine()
@@ -206,7 +206,7 @@ class FilesystemStorage implements Storage {
     return this.#reading(async engine => {
       const next = await engine.compact(after, rowsMax)
       // A compaction starts a new log. The watch must see it now to notice its loss later.
-      this.#watch?.assertThere()
+      this.#watch?.assertIntact()
       return next
     })
   }
@@ -253,7 +253,7 @@ class FilesystemStorage implements Storage {
     let result: Promise<Result> | undefined
     try {
       const engine = this.#engine ?? (await this.#healthyEngine())
-      this.#watch?.assertThereLately()
+      this.#watch?.assertIntactThrottled()
       result = Promise.resolve(work(engine))
       this.#reads.add(result)
       return await result
@@ -268,7 +268,7 @@ class FilesystemStorage implements Storage {
   /** Synchronous, so no commit can intervene and the recorded sizes are current. */
   #getEach(engine: LevelEngine, keys: readonly Uint8Array[]): readonly (Uint8Array | undefined)[] {
     try {
-      this.#watch?.assertThereLately()
+      this.#watch?.assertIntactThrottled()
       return mapped(keys, key => {
         if (this.#absent.has(key)) return undefined
         const row = engine.get(key)
@@ -295,7 +295,7 @@ class FilesystemStorage implements Storage {
       const engine = await this.#healthyEngine()
       await this.#reserve.beforeCommit().catch((error: unknown) => {
         // A folder that is gone has no disk to look at.
-        this.#watch?.assertThere()
+        this.#watch?.assertIntact()
         throw error
       })
       void this.#absent.refresh()
@@ -350,7 +350,7 @@ class FilesystemStorage implements Storage {
   async #openEngine(): Promise<LevelEngine> {
     // After a failed write the database may be gone, and reopening must not create a new one.
     if (this.#engine === undefined) this.#watch?.assertFolder()
-    else this.#watch?.assertThere()
+    else this.#watch?.assertIntact()
     await this.#closeEngine()
     await this.#reserve.beforeOpening(this.#path)
     this.#sizes.clear()
@@ -377,7 +377,7 @@ class FilesystemStorage implements Storage {
     const engine = this.#engine
     this.#engine = undefined
     await Promise.allSettled(this.#reads)
-    if (engine !== undefined) await this.#watch?.noteClosing()
+    if (engine !== undefined) await this.#watch?.recordShutdown()
     await engine?.close()
   }
 }

@@ -47,31 +47,31 @@ export class FolderWatch {
     this.#identity = this.#stat('.')?.identity
     this.#manifestName = readFileSync(join(this.#rows, currentFile), 'latin1').trim()
     this.#remember([currentFile, this.#manifestName])
-    this.assertThere()
+    this.assertIntact()
     this.#log = this.#newestLog()
   }
 
   /** Throws `ERR_STORE_EVICTED` once the folder or one of its files has been found missing. */
-  assertThere(): void {
+  assertIntact(): void {
     this.assertFolder()
     this.#assert(this.#hasAllFiles())
     this.#checkAtMs = performance.now() + checkEveryMs
   }
 
-  /** The same, at most once a second. */
-  assertThereLately(): void {
-    if (this.#isGone || performance.now() >= this.#checkAtMs) this.assertThere()
+  /** Like {@link assertIntact}, but checks the files at most once a second. */
+  assertIntactThrottled(): void {
+    if (this.#isGone || performance.now() >= this.#checkAtMs) this.assertIntact()
   }
 
-  /** The same for the folder alone: an attempt to open the engine again changes the files. */
+  /** Checks only the folder, because an attempt to open the engine again changes the files. */
   assertFolder(): void {
     this.#assert(this.#stat('.')?.identity === this.#identity)
   }
 
-  /** The same, and also when the commit that just ended is not in the folder. */
+  /** Also throws `ERR_STORE_EVICTED` if the commit that just ended is not in the folder. */
   assertCommitted(): void {
-    if (this.#recordGrowth()) return this.assertThereLately()
-    this.assertThere()
+    if (this.#recordGrowth()) return this.assertIntactThrottled()
+    this.assertIntact()
     // The log may have been too new to be known.
     if (this.#recordGrowth()) return
     const newest = this.#newestLog()
@@ -84,7 +84,7 @@ export class FolderWatch {
    * Records the acknowledged log lengths for the next start. To be called while the engine still
    * holds the lock.
    */
-  async noteClosing(): Promise<void> {
+  async recordShutdown(): Promise<void> {
     const logs = [...this.#files].filter(([name]) => isLog(name))
     try {
       if (

@@ -68,12 +68,12 @@ export class LevelEngine {
    * open.
    */
   readonly recovered: number
-  #isNoted: boolean
+  #hasRepairMarker: boolean
 
   private constructor(level: Level, recovered: number) {
     this.#level = level
     this.recovered = recovered
-    this.#isNoted = recovered > 0
+    this.#hasRepairMarker = recovered > 0
   }
 
   /** Opens the database in `folder`, or creates it where `mayCreate` says so. */
@@ -97,7 +97,7 @@ export class LevelEngine {
         level,
         dropped + ((await level.get(REPAIRED_KEY)) === undefined ? 0 : 1)
       )
-      if (dropped > 0) await engine.noteRepair()
+      if (dropped > 0) await engine.writeRepairMarker()
       return engine
     } catch (error) {
       await level.close()
@@ -141,8 +141,8 @@ export class LevelEngine {
     return { rows, bytes }
   }
 
-  /** Notes that rows may be missing, until the first commit after the database is opened again. */
-  async noteRepair(): Promise<void> {
+  /** Records that rows may be missing. The first commit after the next open deletes the marker. */
+  async writeRepairMarker(): Promise<void> {
     await this.#level.put(REPAIRED_KEY, Uint8Array.of(1), { sync: true })
   }
 
@@ -212,9 +212,9 @@ export class LevelEngine {
       else batch.del(key)
     }
     batch.put(TOTAL_KEY, encodeTotal(total))
-    if (this.#isNoted) batch.del(REPAIRED_KEY)
+    if (this.#hasRepairMarker) batch.del(REPAIRED_KEY)
     await batch.write({ sync: true })
-    this.#isNoted = false
+    this.#hasRepairMarker = false
   }
 
   /**

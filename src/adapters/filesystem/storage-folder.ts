@@ -40,10 +40,10 @@ export interface FolderClaim {
   /** True once there was a database in it. */
   readonly hasRows: boolean
   /**
-   * True if `FORMAT` says so, under the current label. Otherwise {@link noteRows} is due before
-   * anything is written.
+   * True if `FORMAT` has the current label, and records that there is a database. Otherwise {@link
+   * markHasRows} must be called before anything is written.
    */
-  readonly isNoted: boolean
+  readonly isFormatCurrent: boolean
   release(): void
 }
 
@@ -64,7 +64,10 @@ export async function claimFolder(folder: string): Promise<FolderClaim> {
     if (isNew) await writeFormat(path, formatText())
     const format = (await readFormat(path)) ?? ''
     checkFormat(path, format)
-    return { hasRows: format.endsWith(ROWS_LINE), isNoted: format === formatText() + ROWS_LINE }
+    return {
+      hasRows: format.endsWith(ROWS_LINE),
+      isFormatCurrent: format === formatText() + ROWS_LINE
+    }
   })
 }
 
@@ -80,19 +83,19 @@ export async function claimForRepair(
     const format = await readFormat(path)
     if (format !== undefined && FORMAT.test(format)) checkFormat(path, format)
     else problems.push(`${FORMAT_FILE} is ${format === undefined ? 'missing' : 'damaged'}`)
-    return { hasRows: true, isNoted: false }
+    return { hasRows: true, isFormatCurrent: false }
   })
   return { ...claim, problems }
 }
 
 /** Records in `FORMAT` that there is a database in the folder. */
-export async function noteRows({ path }: Pick<FolderClaim, 'path'>): Promise<void> {
+export async function markHasRows({ path }: Pick<FolderClaim, 'path'>): Promise<void> {
   await writeFormat(path, formatText() + ROWS_LINE)
 }
 
 async function claimWith(
   folder: string,
-  inspect: (path: string) => Promise<Pick<FolderClaim, 'hasRows' | 'isNoted'>>
+  inspect: (path: string) => Promise<Pick<FolderClaim, 'hasRows' | 'isFormatCurrent'>>
 ): Promise<FolderClaim> {
   const path = await realpath(folder)
   const { dev, ino } = await stat(path, { bigint: true })

@@ -257,13 +257,13 @@ export class ActionRun implements Attempt {
       largeRecords: retryState.largeRecords,
       report: error => this.dependencies.failed({ stage: 'apply', action: this.subject, error })
     })
-    const { begun, once, update, step, startJob } = steps
+    const { tasks, once, update, step, startJob } = steps
     this.stage = 'apply'
     const definition = definitions.get(nameOf(decision))
     if (definition === undefined) throw unknown(nameOf(decision))
     const applying = { ...factsOf(this), once, update, step, startJob }
     await writingAs({ via: 'action', name: nameOf(decision), user: this.sender.user }, () =>
-      runSteps(this.dependencies, begun, () => definition.apply(decision.plan, applying))
+      runSteps(this.dependencies, tasks, () => definition.apply(decision.plan, applying))
     )
     this.stage = 'store'
     return steps.changed

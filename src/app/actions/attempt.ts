@@ -3,7 +3,7 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 import { actionRecordMsMax, actionStepMsMax } from '../../dynamo/core/limits.ts'
 import type { Environment } from '../../store/support/environment.ts'
 import { majorityOf, type ProposerDependencies } from '../agree/paxos.ts'
-import type { BegunCalls } from './begun-calls.ts'
+import type { TaskGroup } from './begun-calls.ts'
 import type { Claims } from './claims.ts'
 import type { ActionDefinition, Deciding } from './definition.ts'
 import type { BackEndGroup } from './back-end-group.ts'
@@ -103,16 +103,16 @@ const lastStepMsMax = actionStepMsMax / 3
 /** Runs a function of the app with a timeout, and waits for the steps that it has begun. */
 export async function runSteps(
   dependencies: ProposerDependencies,
-  begun: BegunCalls,
+  tasks: TaskGroup,
   run: () => unknown,
   timeoutMs?: number
 ): Promise<void> {
   try {
-    await withTimeout(dependencies, begun.around(run), timeoutMs)
+    await withTimeout(dependencies, tasks.around(run), timeoutMs)
   } catch (error) {
-    begun.close(error)
+    tasks.close(error)
     // The minute may be over in the middle of a step, which the next run would begin again.
-    await withTimeout(dependencies, begun.settled(), lastStepMsMax).catch(() => undefined)
+    await withTimeout(dependencies, tasks.settled(), lastStepMsMax).catch(() => undefined)
     throw error
   }
 }

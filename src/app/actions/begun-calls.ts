@@ -4,7 +4,7 @@
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 
-export class BegunCalls {
+export class TaskGroup {
   readonly #calls: Promise<unknown>[] = []
   #failed: Promise<never> | undefined
 

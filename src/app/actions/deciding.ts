@@ -6,7 +6,7 @@ import { actionRecordMsMax, actionsBytesMax, actionStepMsMax } from '../../dynam
 import { answersList, decisionKey } from '../keys/action-keys.ts'
 import { Proposer } from '../agree/paxos.ts'
 import { factsOf, withTimeout, unknown, type Attempt } from './attempt.ts'
-import { BegunCalls } from './begun-calls.ts'
+import { TaskGroup } from './begun-calls.ts'
 import { checkClaim, rightToRelease } from './claims.ts'
 import { CrashMarkers, roundsWithoutMarkers, suspectedCrashError } from './crash-markers.ts'
 import { isRefusal, type ActionDefinition, type Deciding } from './definition.ts'
@@ -121,7 +121,7 @@ async function callDecide(attempt: Attempt, definition: ActionDefinition): Promi
   if (checked.issues !== undefined) return refused('input', reasonFor(checked.issues))
   const claims = new Set<string>()
   const releases = new Map<string, string>()
-  const calls = new BegunCalls()
+  const calls = new TaskGroup()
   const take = async (claim: string): Promise<boolean> => {
     const isHeld = await attempt.claims.take(claim, attempt.name)
     if (isHeld) claims.add(claim)

@@ -1,6 +1,6 @@
 /**
- * Durable execution for one run of `apply`. Each step records its result, and a later run replays
- * that record in place of the step.
+ * Durable execution for one run of an action's `apply`, a job or a hook. Each step records its
+ * result, and a retry replays that record instead of running the step again.
  */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../dynamo/core/bytes/hash.ts'
@@ -10,14 +10,14 @@ import { actionRecordMsMax, stepBytesMax } from '../../dynamo/core/limits.ts'
 import { stepKey } from '../keys/action-keys.ts'
 import { textOf, utf8, utf8Bytes } from '../../store/support/text.ts'
 import { majorityOf, type ProposerDependencies } from '../agree/paxos.ts'
-import { BegunCalls } from './begun-calls.ts'
+import { TaskGroup } from './begun-calls.ts'
 import type { Applying } from './definition.ts'
 import { jobHooksOf, type StartingJobs } from './job-starts.ts'
 import { CachedResult } from './cached-result.ts'
 import { recordOf, resultOf } from './step-record.ts'
 import { keptPayloadBytesMax, type StoredAnswer } from './stored.ts'
 
-interface EndedStep {
+interface CompletedStep {
   readonly record: string
   readonly result: unknown
 }
@@ -29,7 +29,7 @@ export interface StepsOptions {
   readonly expiresAt: number
   /** The results of ended steps whose records an earlier run here could not write, by key. */
   readonly unrecorded: Map<string, string>
-  /** The results that their records do not have whole, by key. They serve later runs here. */
+  /** By key: the results that could be recorded only in part. Retries in this process use them. */
   readonly results: Map<string, CachedResult>
   /** Collects the keys of the records whose results are dropped after the answer. */
   readonly largeRecords?: Set<string>
@@ -39,7 +39,7 @@ export interface StepsOptions {
 const changedEntriesMax = 64
 
 export class Steps {
-  readonly begun = new BegunCalls()
+  readonly tasks = new TaskGroup()
   readonly #dependencies: ProposerDependencies
   readonly #options: StepsOptions
   /** How often this run has updated each entry. */
@@ -62,9 +62,10 @@ export class Steps {
   readonly once: Applying['once'] = name => this.#optionsOf(name)
 
   /**
-   * An entry recognises a repeated update by its request id, so a first run needs no record. But an
-   * action may fail for hours, and the entry then forgets. And an update that changes nothing leaves
-   * no request id, so a later run would make it to what others have written since.
+   * An entry deduplicates updates by their request ids, so a first run usually needs no step
+   * record. A retry needs one, because an action may fail for hours, and the entry forgets old ids.
+   * An update that changes nothing needs one too: it leaves no request id, so a retry would apply
+   * it to what others have written since.
    */
   readonly update: Applying['update'] = (collection, id, change) => {
     const entry = JSON.stringify([collection.list, id])
@@ -75,14 +76,14 @@ export class Steps {
     const write = (): Promise<unknown> => collection.update(id, change, options)
     const recorded = (work: () => unknown): Promise<unknown> =>
       this.#runOrReplay(entry, step.requestId, async () => void (await work()))
-    return this.begun.add(async () => {
+    return this.tasks.add(async () => {
       if (this.#options.isRepeated) await recorded(write)
       else if ((await write()) === undefined) await recorded(() => undefined)
     })
   }
 
   readonly step: Applying['step'] = (name, work) =>
-    this.begun.add(async () => {
+    this.tasks.add(async () => {
       if (typeof name !== 'string' || typeof work !== 'function')
         throw new StoreError('ERR_OPTIONS', 'step needs a name and a function.')
       // Their order would not tell two steps apart, because branches end in another order next time.
@@ -99,7 +100,7 @@ export class Steps {
 
   /** The input tells two starts apart, and not their order, which may differ in the next run. */
   readonly startJob: StartingJobs['startJob'] = (name, input, options) =>
-    this.begun.add(async () => {
+    this.tasks.add(async () => {
       const start = jobHooksOf(this.#dependencies.peer).startJob
       if (start === undefined)
         throw new StoreError(
@@ -126,8 +127,8 @@ export class Steps {
     const { values, siblings, context } = await peer.get(key, { ...read, signal })
     const stored = values[0] && textOf(values[0])
     const earlier = stored ?? unrecorded.get(key)
-    const ended = earlier === undefined ? this.#ended(name, key, await work()) : undefined
-    const record = earlier ?? (ended as EndedStep).record
+    const ended = earlier === undefined ? this.#completed(name, key, await work()) : undefined
+    const record = earlier ?? (ended as CompletedStep).record
     // The record of an action that keeps failing is renewed, like its decision.
     const renewAtMs = expiresAt - actionRecordMsMax / 2
     if (stored === undefined || siblings.every(each => (each.expiresAt ?? 0) < renewAtMs)) {
@@ -143,7 +144,7 @@ export class Steps {
       : resultOf(record, () => this.#throwMissingResult(name))
   }
 
-  #ended(name: string, key: string, result: unknown): EndedStep {
+  #completed(name: string, key: string, result: unknown): CompletedStep {
     const { text: record, has } = recordOf(result)
     if (has !== 'all') this.#options.results.set(key, new CachedResult(result, record))
     if (has === 'nothing')
@@ -166,7 +167,7 @@ export class Steps {
         'run uses of its result. Let the step return small, plain data, and give it a new name if ' +
         'it may run again. Or abandon the action.'
     )
-    void this.begun.add(() => Promise.reject(error))
+    void this.tasks.add(() => Promise.reject(error))
     throw error
   }
 }

@@ -1,7 +1,12 @@
 /**
- * Carries the count of hooks in a row through a derived list, so that the limit also ends a cycle of
- * hook, source, row and hook. Any back end may write the row, so the count is stored: the commit of a
- * write that a hook has caused gets a short-lived record, under the write's dot.
+ * Loop detection for hooks, the triggers that run after a write, across derived lists, which are
+ * materialized views. A write has a *depth*, like a hop count: the number of hooks in a row that
+ * have led to it. At `hookDepthMax` no further hook runs.
+ *
+ * Say that a hook on the derived list `totals` writes to its source `orders`. That changes a row of
+ * `totals`, which calls the hook again. To end this loop, the row must inherit the depth of the
+ * write to `orders`. Another back end may compute the row, so the depth is stored: a short-lived
+ * record is committed with that write, under the write's dot.
  */
 import { formatDot } from '../../dynamo/core/versions/dot.ts'
 import type { CompanionWrite, TakenWrite } from '../../dynamo/core/write-check.ts'
@@ -19,7 +24,7 @@ const keepMs = 3_600_000
 const recordKey = (entry: EntryKey, dot: string): string =>
   `${reservedKeys.derived}depth:${digestOf([entry, dot])}`
 
-/** Stands among the names of the hooked collections, for one whose writes get such records. */
+/** The set of hooked collections has this name if the collection's writes get depth records. */
 export const tracedName = (collection: string): string => `${collection}:depth`
 
 /** The `tracedName` of each derived list with a hook, and of all that it is derived from. */

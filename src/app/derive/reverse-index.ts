@@ -52,7 +52,7 @@ export class ReverseIndex {
     const known = this.groupsWithoutIndex(path)
     if (known !== undefined || !fitsIndex(rowId)) return { groups: known ?? this.#allGroups() }
     const entries = this.#entries
-    const record = await this.#reads.record([entries.list, rowId]).catch(this.#noteForbidden)
+    const record = await this.#reads.record([entries.list, rowId]).catch(this.#catchForbidden)
     if (record === undefined) return { groups: this.#allGroups() }
     const { value = [], error } = entries.decode(rowId, record.siblings)
     return {
@@ -61,7 +61,7 @@ export class ReverseIndex {
         (groups.length === 0
           ? entries.delete(rowId, record.context)
           : entries.put(rowId, record.context, groups)
-        ).catch(this.#noteForbidden)
+        ).catch(this.#catchForbidden)
     }
   }
 
@@ -70,7 +70,7 @@ export class ReverseIndex {
     try {
       yield* this.#reads.pages(this.#entries, range)
     } catch (error) {
-      this.#noteForbidden(error)
+      this.#catchForbidden(error)
     }
   }
 
@@ -78,7 +78,7 @@ export class ReverseIndex {
     return [...this.#lists.targets.keys()]
   }
 
-  readonly #noteForbidden = (error: unknown): undefined => {
+  readonly #catchForbidden = (error: unknown): undefined => {
     if (!hasCode(error, /^ERR_FORBIDDEN/)) throw error
     this.#isForbidden = true
   }

@@ -3,7 +3,7 @@ import { entryOfWrite, isLogName } from '../../dynamo/core/document-log.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { itemKey } from '../../dynamo/core/ring/two-part-key.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { endingOf } from '../../store/support/own-id.ts'
+import { authorSuffixOf } from '../../store/support/own-id.ts'
 import { textOf, utf8 } from '../../store/support/text.ts'
 import { writingAs } from '../../store/extension/write-author.ts'
 import { eraseActionsOf, stuckActionsOf } from '../actions/erasing.ts'
@@ -145,7 +145,7 @@ export class UserData {
   }
 
   #isOwn(id: Uint8Array | undefined): boolean {
-    return id !== undefined && textOf(id)?.endsWith(endingOf(this.#user)) === true
+    return id !== undefined && textOf(id)?.endsWith(authorSuffixOf(this.#user)) === true
   }
 
   /** A receipt stays with its expense, so a file stays wherever entries do. */

@@ -17,7 +17,7 @@ import { hashOf } from '../model/ids.ts'
 import type { InnerTeamServer } from '../teams/team-server.ts'
 import { prepareToLeave } from '../members/user-leaving.ts'
 import { OrderWorker } from './order-worker.ts'
-import { erasedKey, lockIn, type Lock, type Order } from '../members/erasure-orders.ts'
+import { erasedKey, lockoutIn, type Lockout, type Order } from '../members/erasure-orders.ts'
 import type { Erasure, ServeUsersOptions, UserServer } from '../members/erasure-types.ts'
 import { UserData } from './user-data.ts'
 
@@ -55,9 +55,9 @@ export function serveUsersOn(
     const { read, write } = majorityOf(peer)
     const data = new UserData(dependencies, user, entries)
     await data.mustBeReachable()
-    const lock: Lock = { entries, private: [...(memberships?.rules.private.keys() ?? [])] }
+    const lock: Lockout = { entries, private: [...(memberships?.rules.private.keys() ?? [])] }
     const added = (old: readonly Uint8Array[]): string =>
-      JSON.stringify(lockIn([...old, utf8(JSON.stringify(lock))]))
+      JSON.stringify(lockoutIn([...old, utf8(JSON.stringify(lock))]))
     await peer.update(erasedKey(user), added, { ...read, ...write, signal })
     await sessions.renew(user)
     // With the order and the lock in the continuous backup, a restored back end erases her again.

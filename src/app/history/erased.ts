@@ -6,7 +6,7 @@ import type { Peer } from '../../store/api/peer.ts'
 import { userOfId } from '../../store/support/own-id.ts'
 import { userOfKey } from '../../store/support/user-name.ts'
 import { majorityOf } from '../agree/paxos.ts'
-import { erasedKeyOfHash, lockIn } from '../members/erasure-orders.ts'
+import { erasedKeyOfHash, lockoutIn } from '../members/erasure-orders.ts'
 import { aboutId, teamListOf } from '../members/stored.ts'
 import type { CheckedCollection } from '../model/checked-model.ts'
 import { hashOf, teamOfName } from '../model/ids.ts'
@@ -41,7 +41,7 @@ export class ErasedEntries {
     const key = erasedKeyOfHash(user === undefined ? group.slice(1, 64) : hashOf(user))
     return this.#cached(key + isPrivate, nowMs, async () => {
       const options = { ...majorityOf(this.#peer).read, signal: this.#signal }
-      const lock = lockIn((await this.#peer.get(key, options)).values)
+      const lock = lockoutIn((await this.#peer.get(key, options)).values)
       return lock !== undefined && (isPrivate || lock.entries)
     })
   }

@@ -1,6 +1,6 @@
 /** Makes the history record of one change: who has changed which fields, from what to what. */
-import { historyLineBytesMax } from '../../dynamo/core/limits.ts'
-import { endingOf, userOfId } from '../../store/support/own-id.ts'
+import { historyRecordBytesMax } from '../../dynamo/core/limits.ts'
+import { authorSuffixOf, userOfId } from '../../store/support/own-id.ts'
 import { anyJson } from '../actions/stored.ts'
 import type { ChangeOrigin } from '../model/history-types.ts'
 import { isSameValue } from '../runtime/same-value.ts'
@@ -11,7 +11,7 @@ export interface RecordedChange extends ChangeOrigin {
   readonly id: string
   readonly changeId: string
   /** Sorts the changes of one entry. It begins with the time of a hybrid logical clock. */
-  readonly place: string
+  readonly sortKey: string
   readonly source: string
   readonly before: unknown
   readonly after: unknown
@@ -22,18 +22,20 @@ export interface EncodedRecord {
   readonly bytes: Uint8Array
 }
 
-/** The record of an own entry ends with its author too, so it is erased with her entries. */
-export function recordIdOf({ list, id, place }: RecordedChange): string {
+/**
+ * If the entry's id ends in its author, so does the record's. It is then erased with her entries.
+ */
+export function recordIdOf({ list, id, sortKey }: RecordedChange): string {
   const author = userOfId(id)
-  return boundsOf(list, id).from + place + (author === undefined ? '' : endingOf(author))
+  return boundsOf(list, id).from + sortKey + (author === undefined ? '' : authorSuffixOf(author))
 }
 
-/** The record also lacks the values if they are too large, or no JSON. */
+/** The values are left out without `keepsValues`, and also if they are too large or not JSON. */
 export function recordOf(change: RecordedChange, keepsValues: boolean): EncodedRecord {
   const { id: entry, user, sentBy, via, name, at, source } = change
   const { fields, before, after } = differenceOf(change)
   const type = typeOf(change)
-  const last = [change.place, change.changeId] as const
+  const last = [change.sortKey, change.changeId] as const
   const head = { entry, type, user, sentBy, via, name, at, fields, last, source }
   const whole = keepsValues ? encoded({ ...head, before, after }) : undefined
   if (whole !== undefined) return whole
@@ -47,7 +49,7 @@ export function encoded(record: HistoryRecord): EncodedRecord | undefined {
   // A codec's value may have a `Date`, for example, which the second attempt turns into text.
   const result =
     attempt(() => record) ?? attempt(() => JSON.parse(JSON.stringify(record)) as HistoryRecord)
-  return result !== undefined && result.bytes.length <= historyLineBytesMax ? result : undefined
+  return result !== undefined && result.bytes.length <= historyRecordBytesMax ? result : undefined
 }
 
 function attempt(make: () => HistoryRecord): EncodedRecord | undefined {

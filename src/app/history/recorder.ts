@@ -21,7 +21,7 @@ import { historyRecordsOf, type HistoryRecord } from './stored.ts'
 import { extended, isTyped, typingPauseMsMax } from './typing.ts'
 
 /** A burst of typing in one entry, as of its last keystroke. */
-interface Burst extends Pick<RecordedChange, 'place' | 'at' | 'source'> {
+interface Burst extends Pick<RecordedChange, 'sortKey' | 'at' | 'source'> {
   readonly recordKey: Uint8Array
   /** The entry's version. A write that finds another version comes after somebody else's edit. */
   readonly version: string
@@ -80,7 +80,7 @@ export class HistoryRecorder {
 
   /** The burst's record with this keystroke, or `undefined` if the keystroke begins a new record. */
   #extend(
-    { recordKey: key, place }: Burst,
+    { recordKey: key, sortKey }: Burst,
     keystroke: HistoryRecord,
     change: RecordedChange,
     write: TakenWrite
@@ -90,7 +90,7 @@ export class HistoryRecorder {
     if (cached === undefined) return 'queue'
     const previous = anyJson.decode(cached) as HistoryRecord
     // An earlier keystroke is still in the queue.
-    if (previous.last[0] !== place) return 'queue'
+    if (previous.last[0] !== sortKey) return 'queue'
     const longer = extended(previous, keystroke)
     const value = longer && encoded(longer)?.bytes
     if (value === undefined) return undefined
@@ -110,9 +110,9 @@ export class HistoryRecorder {
   }
 
   #keepBurst(recordKey: Uint8Array, last: Burst | RecordedChange, write: TakenWrite): void {
-    const { place, at, source } = last
+    const { sortKey, at, source } = last
     const version = versionOf(write.after)
-    this.#bursts.set(toMapKey(write.key), { recordKey, place, at, source, version })
+    this.#bursts.set(toMapKey(write.key), { recordKey, sortKey, at, source, version })
   }
 
   #historyListOf(list: string): string {

@@ -12,7 +12,7 @@ export interface HistoryRecord extends Omit<HistoryLine, 'id' | 'before' | 'afte
   readonly before?: unknown
   readonly after?: unknown
   /** The sort key and the id of its last change. */
-  readonly last: readonly [place: string, changeId: string]
+  readonly last: readonly [sortKey: string, changeId: string]
   /** Names the device and the server that a burst has come through. */
   readonly source: string
 }

@@ -59,7 +59,7 @@ export async function callApp(
     known?.id === id ? known : { id, failures: 0, unrecorded: new Map(), results: new Map() }
   const report = (error: unknown): void =>
     dependencies.failed({ stage: 'apply', action: subjectOf(call), error })
-  const { begun, once, update, step, startJob } = new Steps(dependencies, {
+  const { tasks, once, update, step, startJob } = new Steps(dependencies, {
     ...memory,
     action: stuckNameOf(id),
     isRepeated: call.attempts !== 1,
@@ -77,7 +77,7 @@ export async function callApp(
   }
   const beganMs = environment.monotonicMs()
   try {
-    await writingAs(author, () => runSteps(dependencies, begun, () => work(tools), call.timeoutMs))
+    await writingAs(author, () => runSteps(dependencies, tasks, () => work(tools), call.timeoutMs))
   } catch (error) {
     if (dependencies.signal.aborted) throw error
     memories.set(lane, memory)

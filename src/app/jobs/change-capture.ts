@@ -96,7 +96,7 @@ export class ChangeCapture implements WriteCapture {
    * So the changes within one millisecond sort by the entry's Lamport stamp, which all owners
    * share.
    */
-  #placeOf({ wallMs, before, after, written }: TakenWrite): string {
+  #sortKeyOf({ wallMs, before, after, written }: TakenWrite): string {
     const latest = Math.max(this.#clock.time, latestTimeOf(before))
     const latestMsRoundedUp = wallTimeMs(latest - 1) + 1
     this.#clock.time = hybridTime(Math.max(wallMs, latestMsRoundedUp), [])
@@ -126,7 +126,7 @@ export class ChangeCapture implements WriteCapture {
       // A device that sends its write again, as after a restore, gives it the same request id.
       changeId: digestOf(list, id, written.request),
       source: writerOf(written.request).slice(-8) + replicaOf(written.dot.actor).slice(-8),
-      place: this.#placeOf(write),
+      sortKey: this.#sortKeyOf(write),
       before,
       after
     }
@@ -183,7 +183,7 @@ export class ChangeCapture implements WriteCapture {
     write: TakenWrite,
     keepMs: number | undefined
   ): readonly CompanionWrite[] {
-    const { place, before, after, ...facts } = change
+    const { sortKey, before, after, ...facts } = change
     const isOwn = write.client === this.#peer.peerId
     const head = {
       ...facts,
@@ -193,7 +193,7 @@ export class ChangeCapture implements WriteCapture {
       island: islandModeOf(this.#peer).state === 'island' ? this.#peer.peerId : undefined
     }
     const parts = encodeEvent(head, { before, after })
-    const item = `${laneNamed('change', collection.name, digestOf(head.list, head.id))}:${place}`
+    const item = `${laneNamed('change', collection.name, digestOf(head.list, head.id))}:${sortKey}`
     const keys = [keyOf(item), ...furtherKeysOf(item, parts[0] as Uint8Array)]
     // An app without any hook has nobody who would delete an event that was made just in case.
     const expiresAtMs = (collection.history ?? this.hooked) ? 0 : head.at + actionRecordMsMax

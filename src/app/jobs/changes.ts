@@ -16,7 +16,7 @@ import { teamOfName } from '../model/ids.ts'
 import { callApp, stuckNameOf, type CallDependencies } from './calls.ts'
 import { hookedNames } from './hooked.ts'
 import { decodeEvent, furtherKeysOf, type EventHeader } from './change-event.ts'
-import { nameOf, placeOf } from './stored.ts'
+import { nameOf, sortKeyOf } from './stored.ts'
 import type { ChangedEntry } from './types.ts'
 import { exceedsModel } from './unknown-fields.ts'
 
@@ -50,7 +50,7 @@ export class Changes {
     if (keepMs === undefined) return hasHook
     const found = await this.#changeIn(item, bytes)
     if (found === undefined) return false
-    const change = { ...found, place: placeOf(item) }
+    const change = { ...found, sortKey: sortKeyOf(item) }
     try {
       const keepsValues = this.#dependencies.counts?.hasHistorySpace(change.list) ?? true
       await writeRecord(this.#dependencies, change, { keepMs, keepsValues })

@@ -1,7 +1,10 @@
 /**
- * Backpressure: limits the change events that a back end keeps in memory. An import makes events
- * faster than they are worked off, so those that do not fit stay on the disk, and a scan finds them
- * when they fit.
+ * Backpressure: limits the change events that a back end keeps in memory for its hooks. An import
+ * makes events faster than the hooks process them. The events that do not fit stay in the stored
+ * queue, and a scan loads them once there is capacity.
+ *
+ * An `item` is the key of an event in that queue, and a `group` has the events of one collection. A
+ * *lane* is a partition of the work queue in memory, whose items run in order (`runtime/lanes.ts`).
  */
 import type { KeyPart } from '../../store/api/keys.ts'
 import type { RangeOptions, RangeResult } from '../../store/api/requests.ts'
@@ -21,7 +24,7 @@ interface OverflowDependencies {
   lanes(run: LanesDependencies['run']): Lanes
 }
 
-const lookMs = 250
+const pollMs = 250
 const pageItemsMax = 256
 
 /** A scan reads the changes of one collection in one list of the queue. */
@@ -34,7 +37,7 @@ export class Overflow {
   /** Scans that must begin again, because a change was left out since they began. */
   readonly #outdated = new Set<string>()
   /** Scans that are needed if this back end takes shards over. */
-  readonly #ofOthers = new Set<string>()
+  readonly #scansOfOthers = new Set<string>()
   #mayHaveLostShards = false
 
   constructor(dependencies: OverflowDependencies) {
@@ -47,9 +50,9 @@ export class Overflow {
     const count = this.#dependencies.changesIn(groupOf(item))
     const { changesMax } = this.#dependencies
     if (count < changesMax / 2) this.#dependencies.add(item)
-    else if (!this.#dependencies.isMine(item)) this.#ofOthers.add(scanOf(item))
+    else if (!this.#dependencies.isMine(item)) this.#scansOfOthers.add(scanOf(item))
     else if (count < changesMax) this.#dependencies.add(item)
-    else this.#need(scanOf(item))
+    else this.#scheduleScan(scanOf(item))
   }
 
   /** True if an earlier change of the same entry may be only on the disk. */
@@ -59,8 +62,8 @@ export class Overflow {
 
   shardsChanged(): void {
     this.#mayHaveLostShards = true
-    for (const scan of this.#ofOthers) this.#need(scan)
-    this.#ofOthers.clear()
+    for (const scan of this.#scansOfOthers) this.#scheduleScan(scan)
+    this.#scansOfOthers.clear()
   }
 
   /** Two back ends that are each full of the other's changes would wait for each other for ever. */
@@ -68,12 +71,12 @@ export class Overflow {
     this.#mayHaveLostShards = false
     for (const lane of this.#dependencies.lanesOfOthers()) {
       if (!isChange(lane.name)) continue
-      if (this.#dependencies.release(lane)) this.#ofOthers.add(scanOf(lane.name))
+      if (this.#dependencies.release(lane)) this.#scansOfOthers.add(scanOf(lane.name))
       else this.#mayHaveLostShards = true
     }
   }
 
-  #need(scan: string): void {
+  #scheduleScan(scan: string): void {
     this.#outdated.add(scan)
     this.#scans.add(scan, scan)
   }
@@ -85,7 +88,7 @@ export class Overflow {
     const capacity =
       Math.ceil(0.9 * this.#dependencies.changesMax) - this.#dependencies.changesIn(group)
     if (capacity <= 0 && this.#mayHaveLostShards) this.#releaseLostLanes()
-    if (capacity <= 0) return lookMs
+    if (capacity <= 0) return pollMs
     if (!this.#cursors.has(scan)) this.#outdated.delete(scan)
     const { entries, next } = await this.#dependencies.range(list, {
       from: this.#cursors.get(scan) ?? `${group}:`,
@@ -94,9 +97,9 @@ export class Overflow {
     })
     for (const { itemText: item = '' } of entries)
       if (this.#dependencies.isMine(item)) this.#dependencies.add(item)
-      else this.#ofOthers.add(scan)
+      else this.#scansOfOthers.add(scan)
     if (next !== undefined) return void this.#cursors.set(scan, next)
     this.#cursors.delete(scan)
-    return this.#outdated.has(scan) ? lookMs : this.#scans.remove(scan, scan)
+    return this.#outdated.has(scan) ? pollMs : this.#scans.remove(scan, scan)
   }
 }

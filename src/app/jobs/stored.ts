@@ -33,9 +33,9 @@ const timeDigits = 11
 
 export const placeAt = (time: number): string => time.toString(36).padStart(timeDigits, '0')
 export const laneOf = (item: string): string => item.slice(0, item.lastIndexOf(':'))
-export const placeOf = (item: string): string => item.slice(item.lastIndexOf(':') + 1)
+export const sortKeyOf = (item: string): string => item.slice(item.lastIndexOf(':') + 1)
 export const timeOf = (item: string): number =>
-  Number.parseInt(placeOf(item).slice(0, timeDigits), 36)
+  Number.parseInt(sortKeyOf(item).slice(0, timeDigits), 36)
 export const nameOf = (laneOrItem: string): string => laneOrItem.split(':')[1] ?? ''
 /** All lanes of one job, or of one collection. */
 export const groupOf = (laneOrItem: string): string => laneOrItem.split(':', 2).join(':')

@@ -1,4 +1,8 @@
-/** The stored forms of erasing, which back ends and `dynamesh erase` share. All are JSON. */
+/**
+ * The stored records by which a user's data is erased, all in JSON. `dynamesh erase` or a back end
+ * puts a request (an *order*) into a durable queue. A back end carries it out, and stores the
+ * result (an *answer*) under the same id.
+ */
 import { reservedKeys } from '../keys/reserved-keys.ts'
 import { textOf } from '../../store/support/text.ts'
 import { hashOf } from '../model/ids.ts'
@@ -6,22 +10,25 @@ import type { Erasure } from './erasure-types.ts'
 
 export const ordersList = reservedKeys.userOrders
 export const answersList = reservedKeys.userAnswers
-/** While this key has a value, the user is locked out. It has no name in it, because it stays. */
+/**
+ * While this key has a value, the user is locked out. The key outlasts the erasure, so it has only
+ * a hash of her name.
+ */
 export const erasedKey = (user: string): string => erasedKeyOfHash(hashOf(user))
 export const erasedKeyOfHash = (hash: string): string => `${reservedKeys.erasedUsers}${hash}`
 
 /** The value of that key. It tells `dynamesh undo` and `import` what they must not bring back. */
-export interface Lock {
+export interface Lockout {
   /** True if her own entries and her files in teams are erased too. */
   readonly entries: boolean
   /** The names of the private collections. */
   readonly private: readonly string[]
 }
 
-/** What all these erasures have taken together. */
-export function lockIn(values: readonly Uint8Array[]): Lock | undefined {
+/** Merges the siblings of that key: whatever one of them has erased counts as erased. */
+export function lockoutIn(values: readonly Uint8Array[]): Lockout | undefined {
   if (values.length === 0) return undefined
-  const locks = values.map(bytes => JSON.parse(textOf(bytes) || '{}') as Partial<Lock>)
+  const locks = values.map(bytes => JSON.parse(textOf(bytes) || '{}') as Partial<Lockout>)
   return {
     entries: locks.some(({ entries }) => entries),
     private: [...new Set(locks.flatMap(lock => lock.private ?? []))]
@@ -29,7 +36,7 @@ export function lockIn(values: readonly Uint8Array[]): Lock | undefined {
 }
 
 export interface Order {
-  /** `'sweep'` follows an erasure, for what was on its way then. */
+  /** `'sweep'` is a second pass after an erasure, for the writes that were in flight during it. */
   readonly type: 'preview' | 'erase' | 'sweep' | 'readmit'
   readonly user: string
   readonly entries: boolean

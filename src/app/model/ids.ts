@@ -2,7 +2,7 @@
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../dynamo/core/bytes/hash.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
-import { endingOf, userOfId } from '../../store/support/own-id.ts'
+import { authorSuffixOf, userOfId } from '../../store/support/own-id.ts'
 import { realEnvironment } from '../../store/support/environment.ts'
 import { kindOf, utf8 } from '../../store/support/text.ts'
 import { userInKey } from '../../store/support/user-name.ts'
@@ -25,9 +25,9 @@ let lastMs = 0
 export function ownId(user: string, name?: string): string {
   if (name === undefined) {
     lastMs = Math.max(Math.floor(realEnvironment.wallMs()), lastMs + 1)
-    return `${lastMs.toString(36).padStart(9, '0')}-${randomDigits()}${endingOf(user)}`
+    return `${lastMs.toString(36).padStart(9, '0')}-${randomDigits()}${authorSuffixOf(user)}`
   }
-  if (typeof name === 'string') return name + endingOf(user)
+  if (typeof name === 'string') return name + authorSuffixOf(user)
   throw new StoreError('ERR_OPTIONS', `The name of an own id must be a text, got ${kindOf(name)}.`)
 }
 

@@ -14,7 +14,7 @@ export function warnOfInvalidEntry(collection: CheckedCollection, key: Uint8Arra
   // oxlint-disable-next-line no-console -- Nothing has failed, so this is not for `onError`.
   console.warn(
     `dynamesh: the entry ${entry} is being edited, and breaks its schema already. Rules across its ` +
-      `fields may not hold. Mend such entries, or give the collection ${collection.name} ` +
+      `fields may not hold. Fix such entries, or give the collection ${collection.name} ` +
       'strictSchema: true.'
   )
 }

@@ -7,7 +7,7 @@ import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
 import { recordExpiryMs } from '../../dynamo/core/versions/record.ts'
 import type { CheckedWrite, Validator, Verdict } from '../../dynamo/core/write-check.ts'
 import { changeOf } from '../../store/peer/collections/write-effect.ts'
-import { endingOf } from '../../store/support/own-id.ts'
+import { authorSuffixOf } from '../../store/support/own-id.ts'
 import { textOf, utf8 } from '../../store/support/text.ts'
 import { isHistory } from '../keys/history-names.ts'
 import type { Access } from '../model/access.ts'
@@ -165,7 +165,9 @@ function rolesOf(
 function isOwn(key: Uint8Array, { user }: Holder): boolean {
   const id = entryOfWrite(key)
   return (
-    id !== undefined && user !== undefined && toMapKey(id).endsWith(toMapKey(utf8(endingOf(user))))
+    id !== undefined &&
+    user !== undefined &&
+    toMapKey(id).endsWith(toMapKey(utf8(authorSuffixOf(user))))
   )
 }
 

@@ -23,7 +23,7 @@ import type { Terminal } from '../shell/terminal/terminal.ts'
 import { CheckedWrites } from '../transfer/checked-writes.ts'
 import { importChoicesOf, importFlags } from '../transfer/choices.ts'
 import { ImportFile } from '../transfer/import-file.ts'
-import { checkFile, writeFile, type Importing, type Pass } from '../transfer/importer.ts'
+import { checkFile, writeFile, type ImportContext, type Pass } from '../transfer/importer.ts'
 import { KnownTeams } from '../transfer/known-teams.ts'
 import { withTemporaryFile } from '../transfer/temporary-file.ts'
 import { fieldsOf } from '../transfer/values/field.ts'
@@ -101,7 +101,7 @@ export const importCommand: Command = {
   }
 }
 
-async function run(invocation: Invocation, importing: Importing): Promise<void> {
+async function run(invocation: Invocation, importing: ImportContext): Promise<void> {
   const { terminal, selection, name } = importing
   const isDry = invocation.switch('dry-run')
   const isJson = invocation.switch('json')
@@ -125,7 +125,7 @@ async function run(invocation: Invocation, importing: Importing): Promise<void> 
 
 async function report(
   invocation: Invocation,
-  { terminal, file: { warnings } }: Importing,
+  { terminal, file: { warnings } }: ImportContext,
   { counts, durable }: Pass
 ): Promise<void> {
   const isDry = invocation.switch('dry-run')

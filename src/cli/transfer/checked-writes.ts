@@ -10,10 +10,10 @@ import { withTemporaryFile } from './temporary-file.ts'
 const bytesMax = 256 * 1024 * 1024
 
 export class CheckedWrites {
-  /** False once the writes are given up. */
-  isWhole = true
+  /** False once the writes are discarded. */
+  isComplete = true
   readonly #file: FileHandle
-  readonly #steps: { readonly position: number; readonly length: number }[] = []
+  readonly #batches: { readonly position: number; readonly length: number }[] = []
   #bytes = 0
 
   private constructor(file: FileHandle) {
@@ -29,25 +29,25 @@ export class CheckedWrites {
   }
 
   async add(writes: readonly KeyWrite[]): Promise<void> {
-    if (!this.isWhole || writes.length === 0) return
+    if (!this.isComplete || writes.length === 0) return
     const bytes = serialize(writes)
-    const step = { position: this.#bytes, length: bytes.length }
-    this.#steps.push(step)
+    const batch = { position: this.#bytes, length: bytes.length }
+    this.#batches.push(batch)
     this.#bytes += bytes.length
-    const written = await this.#file.write(bytes, step).catch(() => undefined)
-    if (written?.bytesWritten !== bytes.length || this.#bytes > bytesMax) await this.giveUp()
+    const written = await this.#file.write(bytes, batch).catch(() => undefined)
+    if (written?.bytesWritten !== bytes.length || this.#bytes > bytesMax) await this.discard()
   }
 
-  async giveUp(): Promise<void> {
-    if (!this.isWhole) return
-    this.isWhole = false
+  async discard(): Promise<void> {
+    if (!this.isComplete) return
+    this.isComplete = false
     // The store may need this space.
     await this.#file.truncate().catch(() => undefined)
   }
 
-  async *steps(): AsyncIterable<readonly KeyWrite[]> {
-    for (const step of this.#steps) {
-      const { buffer } = await this.#file.read(Buffer.alloc(step.length), step)
+  async *batches(): AsyncIterable<readonly KeyWrite[]> {
+    for (const batch of this.#batches) {
+      const { buffer } = await this.#file.read(Buffer.alloc(batch.length), batch)
       yield deserialize(buffer) as readonly KeyWrite[]
     }
   }

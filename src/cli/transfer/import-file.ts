@@ -13,7 +13,7 @@ import { badFile, listed } from './faults.ts'
 import type { ImportedRecord, RecordRules } from './records.ts'
 import { RowReader } from './row-reader.ts'
 
-export interface Placed {
+export interface LocatedRecord {
   readonly record: ImportedRecord
   readonly place: RecordText
 }
@@ -63,7 +63,7 @@ export class ImportFile {
   }
 
   /** Yields the good records, and adds the others to `problems`. */
-  async *records(problems: BadRecords): AsyncIterable<Placed> {
+  async *records(problems: BadRecords): AsyncIterable<LocatedRecord> {
     const { values, columns } = this.#reader
     let hasRecords = false
     try {

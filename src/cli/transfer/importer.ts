@@ -19,12 +19,12 @@ import { partlyDone } from '../shell/outcome/partly-done.ts'
 import type { Terminal } from '../shell/terminal/terminal.ts'
 import { BadRecords } from './bad-records.ts'
 import type { CheckedWrites } from './checked-writes.ts'
-import type { ImportFile, Placed } from './import-file.ts'
+import type { ImportFile, LocatedRecord } from './import-file.ts'
 import type { KnownTeams } from './known-teams.ts'
 import { writesOf } from './record-writes.ts'
 import { KeyFingerprints, fingerprintOf } from './repeated-keys.ts'
 
-export interface Importing {
+export interface ImportContext {
   readonly access: Access
   readonly options: GetOptions
   readonly terminal: Terminal
@@ -57,27 +57,27 @@ export interface Pass {
   durable: boolean
 }
 
-const recordsPerStep = 256
-const charactersPerStep = 4 * 1024 * 1024
-/** Pipelining: while the peer works on one step, the command prepares the next. */
-const stepsAtOnce = 3
+const recordsPerBatch = 256
+const charactersPerBatch = 4 * 1024 * 1024
+/** Pipelining: while the peer works on one batch, the command prepares the next. */
+const batchesInFlightMax = 3
 const examplesMax = 20
 const suspectsMax = 1000
 
-/** Writes nothing. Throws `ERR_VALUE_TYPE` with the bad records. */
-export async function checkFile(importing: Importing): Promise<Pass> {
+/** The first pass, which writes nothing. Throws `ERR_VALUE_TYPE` with the bad records. */
+export async function checkFile(importing: ImportContext): Promise<Pass> {
   const problems = new BadRecords(importing.name)
   const fingerprints = new KeyFingerprints()
-  const pass = await eachStep(
+  const pass = await forEachBatch(
     importing,
     problems,
     count => `checking: ${count} records`,
-    async (step, writes) => {
+    async (batch, writes) => {
       await importing.teams?.mustHave(
         writes.map(({ key }) => key),
         importing.file.isCsv
       )
-      for (const { record } of step) fingerprints.add(record.key)
+      for (const { record } of batch) fingerprints.add(record.key)
       await importing.checked?.add(writes)
       return true
     }
@@ -88,35 +88,38 @@ export async function checkFile(importing: Importing): Promise<Pass> {
   return pass
 }
 
-/** `counts` are those of the check. */
-export async function writeFile(importing: Importing, counts: ImportCounts): Promise<Pass> {
+/** The second pass. `counts` are those of the first pass, {@link checkFile}. */
+export async function writeFile(importing: ImportContext, counts: ImportCounts): Promise<Pass> {
   const { checked } = importing
   try {
-    return await (checked?.isWhole === true
-      ? writeAsChecked(importing, checked, counts)
-      : writeAnew(importing, counts.added + counts.changed + counts.unchanged))
+    return await (checked?.isComplete === true
+      ? writeSpooled(importing, checked, counts)
+      : compareAndWrite(importing, counts.added + counts.changed + counts.unchanged))
   } catch (error) {
     throw partlyDone(error, 'import')
   }
 }
 
 /** Reads the file again, and compares each record with what its key has now. */
-async function writeAnew(importing: Importing, total: number): Promise<Pass> {
+async function compareAndWrite(importing: ImportContext, total: number): Promise<Pass> {
   const { access, options, name } = importing
   const problems = new BadRecords(name)
-  const pass = await eachStep(
+  const pass = await forEachBatch(
     importing,
     problems,
     count => `importing: ${count} of ${total} records`,
-    async (_step, writes) => (await access.putMany(writes, options)).durable
+    async (_batch, writes) => (await access.putMany(writes, options)).durable
   )
   if (!problems.isEmpty) throw problems.error('The file or the data has changed since the check.')
   return pass
 }
 
-/** For new entries. If a user has added one of them since the check, its write is made anew. */
-async function writeAsChecked(
-  importing: Importing,
+/**
+ * The fast path if all entries are new: sends the writes that the first pass has spooled. If a user
+ * has added one of these entries since then, that record is compared again.
+ */
+async function writeSpooled(
+  importing: ImportContext,
   checked: CheckedWrites,
   counts: ImportCounts
 ): Promise<Pass> {
@@ -124,7 +127,7 @@ async function writeAsChecked(
   const outdated = new Set<number>()
   let count = 0
   let durable = true
-  await pipelined(checked.steps(), terminal, async writes => {
+  await pipelined(checked.batches(), terminal, async writes => {
     throwIfInterrupted(terminal)
     const keys = writes.map(({ key }) => key)
     const isErased = await erased.had(keys)
@@ -141,7 +144,7 @@ async function writeAsChecked(
     terminal.redraw(`importing: ${(count += valid.length)} of ${counts.added} records`)
   })
   if (outdated.size === 0) return { counts, examples: [], durable }
-  const rest = await writeAnew({ ...importing, only: outdated }, outdated.size)
+  const rest = await compareAndWrite({ ...importing, only: outdated }, outdated.size)
   rest.counts.added += counts.added - outdated.size
   rest.counts.unchanged += counts.unchanged
   rest.counts.ofErasedUsers += counts.ofErasedUsers
@@ -152,34 +155,34 @@ function throwIfInterrupted({ interrupted }: Terminal): void {
   if (interrupted.aborted) throw new StoreError('ERR_ABORTED', 'Interrupted.')
 }
 
-async function eachStep(
-  importing: Importing,
+async function forEachBatch(
+  importing: ImportContext,
   problems: BadRecords,
   progress: (count: number) => string,
-  take: (step: readonly Placed[], writes: readonly KeyWrite[]) => Promise<boolean>
+  take: (batch: readonly LocatedRecord[], writes: readonly KeyWrite[]) => Promise<boolean>
 ): Promise<Pass> {
   const counts = { added: 0, changed: 0, unchanged: 0, leftOut: 0, ofErasedUsers: 0 }
   const pass: Pass = { counts, examples: [], durable: true }
-  await pipelined(stepsOf(importing, problems, counts), importing.terminal, async step => {
-    const isDurable = await take(step, await writesOfStep(importing, step, pass, problems))
+  await pipelined(batchesOf(importing, problems, counts), importing.terminal, async batch => {
+    const isDurable = await take(batch, await writesOfBatch(importing, batch, pass, problems))
     pass.durable &&= isDurable
     importing.terminal.redraw(progress(counts.added + counts.changed + counts.unchanged))
   })
   return pass
 }
 
-async function pipelined<Step>(
-  steps: AsyncIterable<Step>,
+async function pipelined<Batch>(
+  batches: AsyncIterable<Batch>,
   terminal: Terminal,
-  run: (step: Step) => Promise<void>
+  run: (batch: Batch) => Promise<void>
 ): Promise<void> {
   const running: Promise<void>[] = []
   try {
-    for await (const step of steps) {
-      const work = run(step)
+    for await (const batch of batches) {
+      const work = run(batch)
       // Its failure is thrown when it is awaited.
       work.catch(() => undefined)
-      if (running.push(work) === stepsAtOnce) await running.shift()
+      if (running.push(work) === batchesInFlightMax) await running.shift()
     }
     await Promise.all(running)
   } finally {
@@ -188,18 +191,18 @@ async function pipelined<Step>(
   }
 }
 
-async function writesOfStep(
-  { access, options, formats, erased, checked }: Importing,
-  step: readonly Placed[],
+async function writesOfBatch(
+  { access, options, formats, erased, checked }: ImportContext,
+  batch: readonly LocatedRecord[],
   { counts, examples }: Pass,
   problems: BadRecords
 ): Promise<readonly KeyWrite[]> {
   const all: KeyWrite[] = []
-  const keys = step.map(({ record }) => record.key)
+  const keys = batch.map(({ record }) => record.key)
   const isErased = await erased.had(keys)
   let index = 0
   for await (const now of currentKeys(access, keys, options)) {
-    const { record, place } = step[index] as Placed
+    const { record, place } = batch[index] as LocatedRecord
     const isNew = valuesOf(now.siblings).length === 0
     if (isErased[index++] === true && isNew) {
       counts.ofErasedUsers++
@@ -213,7 +216,7 @@ async function writesOfStep(
     else counts.changed++
     all.push(...writes)
     // Only the writes to keys that never had a value are used as they were checked.
-    if (writes.length > 0 && now.siblings.length > 0) await checked?.giveUp()
+    if (writes.length > 0 && now.siblings.length > 0) await checked?.discard()
     if (isNew || writes.length === 0 || examples.length >= examplesMax) continue
     const shown = (siblings: Siblings): unknown => formats.shown(record.key, siblings)
     const after = writes.flatMap(({ value }) => (value === undefined ? [] : siblingOf(value)))
@@ -222,12 +225,12 @@ async function writesOfStep(
   return all
 }
 
-async function* stepsOf(
-  { file, selection, terminal, only }: Importing,
+async function* batchesOf(
+  { file, selection, terminal, only }: ImportContext,
   problems: BadRecords,
   counts: Pick<ImportCounts, 'leftOut'>
-): AsyncIterable<readonly Placed[]> {
-  let step: Placed[] = []
+): AsyncIterable<readonly LocatedRecord[]> {
+  let batch: LocatedRecord[] = []
   let characters = 0
   for await (const { record, place } of file.records(problems)) {
     throwIfInterrupted(terminal)
@@ -238,23 +241,23 @@ async function* stepsOf(
     }
     if (only?.has(fingerprintOf(record.key)) === false) continue
     characters += place.text.length
-    if (step.push({ record, place }) < recordsPerStep && characters < charactersPerStep) continue
-    yield step
-    step = []
+    if (batch.push({ record, place }) < recordsPerBatch && characters < charactersPerBatch) continue
+    yield batch
+    batch = []
     characters = 0
   }
-  if (step.length > 0) yield step
+  if (batch.length > 0) yield batch
 }
 
 /** The later record would replace the earlier one, and nobody would notice the loss. */
 async function findRepeated(
-  importing: Importing,
+  importing: ImportContext,
   suspects: ReadonlySet<number>,
   problems: BadRecords
 ): Promise<void> {
   const lines = new Map<string, number>()
-  for await (const step of stepsOf(importing, problems, { leftOut: 0 }))
-    for (const { record, place } of step) {
+  for await (const batch of batchesOf(importing, problems, { leftOut: 0 }))
+    for (const { record, place } of batch) {
       if (!suspects.has(fingerprintOf(record.key))) continue
       const first = lines.get(toMapKey(record.key))
       if (first === undefined) lines.set(toMapKey(record.key), place.line)

@@ -27,7 +27,7 @@ export function writesOf(
   if (format === undefined) throw unknownList(key)
   const { value, error } = format.read(siblings)
   if (error !== undefined)
-    throw bad('the model cannot read what is stored there; mend that with `dynamesh put --resolve`')
+    throw bad('the model cannot read what is stored there; fix that with `dynamesh put --resolve`')
   const bytes = format.edit(siblings, format.completed(record.entry, value))
   return writing(bytes === undefined ? [] : [bytes])
 }

@@ -1,5 +1,5 @@
 /**
- * Checks for misbehaviour that loses no data.
+ * Checks the protocol's invariants whose violation loses no data.
  *
  * Checked in every run, of peers whose ring has not changed for a while: a repair goes to owners
  * only, and "not found" is never the answer of fallbacks alone. Checked in calm runs, whose network
@@ -44,7 +44,7 @@ const steadyAfterMs = { usual: 10_000, throttled: 80_000 } as const
 const noticedAfterMs = 2000
 
 /** Faults after which a peer may have lost its own member records. */
-const forgetful: ReadonlySet<FaultKind> = new Set<FaultKind>([
+const dataLossKinds: ReadonlySet<FaultKind> = new Set<FaultKind>([
   ...damagingKinds,
   'disk-error-once',
   'disk-error-lasting',
@@ -53,6 +53,7 @@ const forgetful: ReadonlySet<FaultKind> = new Set<FaultKind>([
 
 export interface CalmRun {
   readonly isCalm: boolean
+  /** The slow links of the simulated network. */
   readonly lines: readonly Uplink[]
   readonly kinds: readonly FaultKind[]
 }
@@ -60,20 +61,20 @@ export interface CalmRun {
 export class ConductChecks {
   readonly #cluster: Cluster
   readonly #run: CalmRun
-  readonly #found: (problem: string) => void
+  readonly #reportProblem: (problem: string) => void
   readonly #readRepair: ReadRepairChecks
   readonly #ringChangedMs = new Map<PeerId, number>()
   readonly #joining = new Set<PeerId>()
   /** Keyed by run: a peer that loses its storage starts a new run. */
-  readonly #learntLast = new WeakMap<RingPeer, Map<PeerId, MemberRecord>>()
-  readonly #said = new Map<string, string>()
+  readonly #lastRecords = new WeakMap<RingPeer, Map<PeerId, MemberRecord>>()
+  readonly #contentHashes = new Map<string, string>()
   readonly #acknowledged: { readonly key: string; readonly dot: Dot; readonly atMs: number }[] = []
 
   /** `found` is called with each problem. */
   constructor(cluster: Cluster, run: CalmRun, found: (problem: string) => void) {
     this.#cluster = cluster
     this.#run = run
-    this.#found = found
+    this.#reportProblem = found
     this.#readRepair = new ReadRepairChecks({
       cluster,
       replyWaitMs: this.#replyWaitMs,
@@ -89,9 +90,9 @@ export class ConductChecks {
   }
 
   /** A read repairs owners only. */
-  #repaired(peer: PeerId, target: PeerId, key: Uint8Array): void {
+  #checkRepairTarget(peer: PeerId, target: PeerId, key: Uint8Array): void {
     if (this.#isSteady(peer) && !this.#ownersSeenBy(peer, key).includes(target))
-      this.#found(`${peer} repairs a key at ${target}, which does not own it`)
+      this.#reportProblem(`${peer} repairs a key at ${target}, which does not own it`)
   }
 
   /**
@@ -101,7 +102,7 @@ export class ConductChecks {
   #checkHandoff(from: PeerId, to: PeerId): void {
     if (this.#takesDamage()) return
     if (this.#hints(from).some(({ target }) => target === to))
-      this.#found(`${from} tells ${to} that it has everything, and holds hints for it`)
+      this.#reportProblem(`${from} tells ${to} that it has everything, and holds hints for it`)
     // While moves are running, copies may still be on their way to other owners.
     if (this.#cluster.peer(from).ringPeer?.isMoving === true) return
     const owed = new Set(this.#hints(from).map(({ key }) => toMapKey(key)))
@@ -109,17 +110,17 @@ export class ConductChecks {
       const owners = this.#ownersSeenBy(from, key)
       // While a ring has no members there is nobody to give a copy to.
       if (owners.length > 0 && !owners.includes(from) && !owed.has(toMapKey(key)))
-        this.#found(
+        this.#reportProblem(
           `${from} tells ${to} that it has everything, and holds a key that it neither owns nor has hints for`
         )
     }
   }
 
   /** A peer is gone for good: what it still holds for others goes with it. */
-  #left(peer: PeerId): void {
+  #checkDeparture(peer: PeerId): void {
     const isAlone = this.#cluster.peer(peer).ringPeer?.ring().members.length === 0
     if (isAlone || this.#takesDamage()) return
-    if (this.#hints(peer).length > 0) this.#found(`${peer} has left, and holds hints`)
+    if (this.#hints(peer).length > 0) this.#reportProblem(`${peer} has left, and holds hints`)
   }
 
   #takesDamage(): boolean {
@@ -143,21 +144,21 @@ export class ConductChecks {
   /** A peer reports an event. */
   reported(peer: PeerId, event: ProtocolEvent): void {
     this.#readRepair.reported(peer, event)
-    if (event.type === 'left') this.#left(peer)
+    if (event.type === 'left') this.#checkDeparture(peer)
     else if (event.type === 'ring-changed') this.#ringChangedMs.set(peer, this.#cluster.time.nowMs)
-    else if (event.type === 'tombstone-reaped') this.#forgot(peer, event.record)
-    else if (event.type === 'repair-sent') this.#repaired(peer, event.target, event.key)
-    else if (event.type === 'difference-found') this.#exchanged(peer, event.peer)
-    else if (event.type === 'row-damaged') this.#damaged(peer, event.storageKey)
+    else if (event.type === 'tombstone-reaped') this.#checkReaped(peer, event.record)
+    else if (event.type === 'repair-sent') this.#checkRepairTarget(peer, event.target, event.key)
+    else if (event.type === 'difference-found') this.#checkDifference(peer, event.peer)
+    else if (event.type === 'row-damaged') this.#checkDamageReport(peer, event.storageKey)
     else if (event.type === 'members-changed') {
       for (const member of event.peers) this.#checkViewUpdate(peer, member)
-      if (event.peers.includes(peer)) this.#saidItsStatus(peer)
+      if (event.peers.includes(peer)) this.#ownStatusChanged(peer)
     }
   }
 
   /** A caller's get ended. */
   got(call: AskedCall, answer: GetAnswer, record: StoredRecord | undefined): void {
-    if (answer.status === 'quorum') this.#refused(call)
+    if (answer.status === 'quorum') this.#checkMissedQuorum(call)
     if (answer.from === 'kept') return
     if (answer.status === 'ok' && record !== undefined) this.#readRepair.got(call, answer, record)
     if (
@@ -169,7 +170,7 @@ export class ConductChecks {
       return
     const owners = this.#cluster.ownersInRings(call.key, call.peer).flat()
     if (!answer.replied.some(peer => owners.includes(peer)))
-      this.#found(
+      this.#reportProblem(
         `a read of ${call.key} was answered "not found" by ${answer.replied.join()}, of which none owns it`
       )
   }
@@ -181,7 +182,7 @@ export class ConductChecks {
       this.#acknowledged.push({ key, dot: answer.dot, atMs: this.#cluster.time.nowMs })
       this.#checkDurable(call, answer)
     } else if (answer.status === 'quorum' || answer.status === 'not-owner')
-      this.#refused(call, answer.coordinator)
+      this.#checkMissedQuorum(call, answer.coordinator)
   }
 
   /** True for a peer that runs and whose ring has not changed for a while. */
@@ -234,7 +235,7 @@ export class ConductChecks {
       peer => this.#isDurable(call.peer, peer) && (call.sloppy || owners.includes(peer))
     )
     if (durable !== undefined)
-      this.#found(
+      this.#reportProblem(
         `a put of ${call.key} at ${call.peer} was coordinated by ${coordinator}, which is not durable, while ${durable} was there`
       )
   }
@@ -247,7 +248,7 @@ export class ConductChecks {
   /**
    * A call may miss its quorum only if too few peers of the coordinator's rings were up throughout.
    */
-  #refused(call: AskedCall, coordinator = call.peer): void {
+  #checkMissedQuorum(call: AskedCall, coordinator = call.peer): void {
     const { peer, key, kind, quorum, sloppy } = call
     const there = this.#upThroughout(call)
     if (!there.includes(coordinator)) return
@@ -268,7 +269,7 @@ export class ConductChecks {
       )
     }
     if (this.#cluster.ownersInRings(key, coordinator).every(isEnough))
-      this.#found(
+      this.#reportProblem(
         `a ${kind} of ${key} at ${peer} found no quorum of ${quorum}, while ${there.join()} were there`
       )
   }
@@ -301,27 +302,27 @@ export class ConductChecks {
     const { ringPeer } = this.#cluster.peer(observer)
     const record = ringPeer?.view.get(member)
     if (ringPeer === undefined || record === undefined) return
-    const learnt = this.#learntLast.get(ringPeer) ?? new Map<PeerId, MemberRecord>()
+    const learnt = this.#lastRecords.get(ringPeer) ?? new Map<PeerId, MemberRecord>()
     const before = learnt.get(member)
-    this.#learntLast.set(ringPeer, learnt.set(member, record))
+    this.#lastRecords.set(ringPeer, learnt.set(member, record))
     if (before !== undefined && compareMembers(record, before) < 0)
-      this.#found(`${observer} went back to an older record of ${member}`)
+      this.#reportProblem(`${observer} went back to an older record of ${member}`)
     const version = `${member} ${record.incarnation} ${record.sequence}`
-    const said = toHex(memberContentHash(record))
-    const known = this.#said.get(version)
-    this.#said.set(version, said)
+    const contentHash = toHex(memberContentHash(record))
+    const known = this.#contentHashes.get(version)
+    this.#contentHashes.set(version, contentHash)
     if (
       known !== undefined &&
-      known !== said &&
+      known !== contentHash &&
       record.status !== 'evicted' &&
-      this.#run.kinds.every(kind => !forgetful.has(kind))
+      this.#run.kinds.every(kind => !dataLossKinds.has(kind))
     )
-      this.#found(
+      this.#reportProblem(
         `${member} signed two different records under version ${record.incarnation}.${record.sequence}`
       )
   }
 
-  #saidItsStatus(peer: PeerId): void {
+  #ownStatusChanged(peer: PeerId): void {
     const status = this.#cluster.peer(peer).ringPeer?.status
     if (status === 'joining') this.#joining.add(peer)
     else if (status === 'up' && this.#joining.delete(peer)) this.#checkComplete(peer)
@@ -340,7 +341,7 @@ export class ConductChecks {
       const isCurrentAt = (owner: PeerId): boolean =>
         cluster.copy(owner, key)?.siblings.some(each => compareDots(each.dot, dot) === 0) === true
       if (owners.some(owner => (isFull ? isCurrentAt(owner) : this.#holds(owner, key, dot))))
-        this.#found(`${peer} has joined, and lacks a write of ${key} that it owns`)
+        this.#reportProblem(`${peer} has joined, and lacks a write of ${key} that it owns`)
     }
   }
 
@@ -349,24 +350,26 @@ export class ConductChecks {
     return copy !== undefined && covers(copy.context, dot)
   }
 
-  #damaged(peer: PeerId, storageKey: Uint8Array): void {
+  #checkDamageReport(peer: PeerId, storageKey: Uint8Array): void {
     if (!this.#cluster.peer(peer).storage.wasDamaged(storageKey))
-      this.#found(`${peer} takes a row for damaged that it can read`)
+      this.#reportProblem(`${peer} takes a row for damaged that it can read`)
   }
 
   /** Only tombstones may be reaped. */
-  #forgot(peer: PeerId, record: StoredRecord): void {
+  #checkReaped(peer: PeerId, record: StoredRecord): void {
     const siblings = maximalSiblings(record)
     if (siblings.some(({ value }) => value !== undefined))
-      this.#found(`${peer} forgot a value as if it were a delete`)
+      this.#reportProblem(`${peer} forgot a value as if it were a delete`)
   }
 
-  #exchanged(peer: PeerId, other: PeerId): void {
+  #checkDifference(peer: PeerId, other: PeerId): void {
     const { isCalm, kinds, lines } = this.#run
     // While somebody joins or leaves, copies are on their way to their new owners.
     if (this.#cluster.running().some(({ ringPeer }) => ringPeer?.isMoving === true)) return
     // Over slow links a write reaches one owner long before another, so a repair may come first.
     if (isCalm && lines.length === 0 && kinds.every(kind => kind === 'clock-jump'))
-      this.#found(`${peer} and ${other} found a difference to repair, though nothing had failed`)
+      this.#reportProblem(
+        `${peer} and ${other} found a difference to repair, though nothing had failed`
+      )
   }
 }

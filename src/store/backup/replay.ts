@@ -38,7 +38,7 @@ export function throwIfAborted({ signal }: RestoreOptions): void {
 
 /** An object that cannot be read may be intact, and skipping it would lose its data. */
 export const fixCauseFirst =
-  'If a warning has named a cause, such as a permission, mend that and try again.'
+  'If a warning has named a cause, such as a permission, fix that and try again.'
 
 /** Throws `ERR_BACKUP_CORRUPT`, unless the operator has accepted the gap. */
 export function damage(

@@ -8,7 +8,7 @@ import { limitNames, type Limits } from '../../dynamo/core/members/ticket.ts'
 import { itemKey } from '../../dynamo/core/ring/two-part-key.ts'
 import { utf8 } from './text.ts'
 import { OptionReader } from './option-reader.ts'
-import { endingOf } from './own-id.ts'
+import { authorSuffixOf } from './own-id.ts'
 import { userBytesMax } from './user-name.ts'
 
 const limitMax = 2 ** 32
@@ -82,5 +82,5 @@ function authorSuffixIn(
   const author = reader.text('author', '', userBytesMax, reader.get('author') ?? '')
   if (!grant.write || isExact || isForRooms(grant))
     reader.problem('ERR_OPTIONS', 'author needs write: true, and a prefix that covers lists')
-  return author === '' ? undefined : utf8(endingOf(author))
+  return author === '' ? undefined : utf8(authorSuffixOf(author))
 }

@@ -115,7 +115,7 @@ export class LevelRepair {
       const total = engine.totalIfKnown()
       // With the old total, the next repair would miss the same rows again.
       await engine.commit([], count.bytes, [])
-      await engine.noteRepair()
+      await engine.writeRepairMarker()
       const isWhole = !isIncomplete && total === count.bytes && !LOSSES.test(infoLog)
       // Where rows are missing, the total that was saved may be an older one.
       const isOlder = !isWhole && total !== undefined && total <= count.bytes

@@ -9,7 +9,7 @@ import type { Storage } from '../../../dynamo/ports/storage.ts'
 import { filesystemError, unlessMissing } from '../filesystem-error.ts'
 import { filesystemStorage } from '../filesystem-storage.ts'
 import { LevelRepair, type SavedRows } from './level-repair.ts'
-import { claimForRepair, noteRows } from '../storage-folder.ts'
+import { claimForRepair, markHasRows } from '../storage-folder.ts'
 
 /** A prepared repair. The folder is locked and unchanged. */
 export interface FolderRepair {
@@ -53,11 +53,11 @@ export async function repairFolder(folder: string): Promise<FolderRepair> {
     try {
       if (repair.files.names.length === 0) throw emptyError(location)
       const saved = await repair.save()
-      await noteRows({ path: repair.scratchFolder })
+      await markHasRows({ path: repair.scratchFolder })
       const apply = async (): Promise<string> => {
         const aside = await freeName(claim.path)
         await repair.replace(aside)
-        await noteRows(claim)
+        await markHasRows(claim)
         return join(location, aside)
       }
       return {

@@ -3,7 +3,7 @@ import { unfolded } from '../reference.ts'
 import type { SignedPart } from '../remote.ts'
 
 /** What a device says of a file before it sends the bytes. */
-export interface Announced {
+export interface AnnouncedFile {
   readonly path: string
   readonly bytes: number
   readonly hash: string
@@ -29,10 +29,10 @@ export interface FileStorage {
   readonly read: (path: string) => Promise<ReadableStream<Uint8Array> | URL | undefined>
   /** A storage either takes the bytes from the handler, or signs a URL that takes them. */
   readonly upload:
-    | { readonly write: (file: Announced, body: AsyncIterable<Uint8Array>) => Promise<void> }
+    | { readonly write: (file: AnnouncedFile, body: AsyncIterable<Uint8Array>) => Promise<void> }
     | {
         readonly sign: (
-          file: Announced
+          file: AnnouncedFile
         ) => Promise<{ url: string; headers: Record<string, string> }>
       }
   /** Deletes the files of all users in a group, and leaves no tombstones. */
@@ -58,7 +58,7 @@ export interface Appending {
    * if that is given.
    */
   readonly append: (
-    file: Announced,
+    file: AnnouncedFile,
     offset: number,
     body: AsyncIterable<Uint8Array>,
     write?: (whole: AsyncIterable<Uint8Array>) => Promise<void>
@@ -69,7 +69,7 @@ export interface Appending {
 export interface Multipart {
   /** Some parts that are missing, and the bytes of the others. With none left, stores the file. */
   readonly signParts: (
-    file: Announced
+    file: AnnouncedFile
   ) => Promise<{ readonly parts: readonly SignedPart[]; readonly offset: number } | 'not allowed'>
 }
 

@@ -17,7 +17,7 @@ import {
 import type { StoreError } from '../../../dynamo/core/errors.ts'
 import { HttpError } from '../../http/failures.ts'
 import { chunkBytes } from '../chunks.ts'
-import type { Announced, Appending, ExtendedStorage } from './file-storage.ts'
+import type { AnnouncedFile, Appending, ExtendedStorage } from './file-storage.ts'
 import { fileAt, filesIn, publishOnce } from './folder-tree.ts'
 
 export function folderParts(
@@ -44,7 +44,7 @@ export function folderParts(
     return reached
   }
 
-  async function publish(file: Announced, draft: string): Promise<void> {
+  async function publish(file: AnnouncedFile, draft: string): Promise<void> {
     const read = checked(file, chunksOf(draft))
     const nowhere = new Writable({ write: (_part, _encoding, done) => done() })
     await Promise.all([pipeline(read, nowhere), flush(draft)])
@@ -81,7 +81,7 @@ async function* atMost(bytes: number, body: AsyncIterable<Uint8Array>): AsyncGen
 
 /** Passes the body on, and throws unless it has the size and the hash that `chunks.ts` gives. */
 export async function* checked(
-  { bytes, hash }: Announced,
+  { bytes, hash }: AnnouncedFile,
   body: AsyncIterable<Uint8Array>
 ): AsyncGenerator<Uint8Array> {
   const whole = createHash('sha256')

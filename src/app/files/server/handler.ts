@@ -26,7 +26,7 @@ import {
 } from '../reference.ts'
 import { tusHeaders, type FileState } from '../remote.ts'
 import { Downloads, plainType } from './downloads.ts'
-import type { Announced } from './file-storage.ts'
+import type { AnnouncedFile } from './file-storage.ts'
 import { filesSettingsOf, type FilesHandlerOptions } from './options.ts'
 import {
   StoredFiles,
@@ -359,7 +359,7 @@ function privateCaching({ headers }: Request): string {
   return headers.has('authorization') && !isBrowser ? 'private, no-cache' : 'private, no-store'
 }
 
-function announced(path: string, query: URLSearchParams, bytesMax: number): Announced {
+function announced(path: string, query: URLSearchParams, bytesMax: number): AnnouncedFile {
   const bytes = query.get('bytes') ?? ''
   const hash = query.get('hash')
   if (!/^\d{1,15}$/.test(bytes) || !isHash(hash))

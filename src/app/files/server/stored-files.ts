@@ -17,7 +17,7 @@ import type { FileState } from '../remote.ts'
 import { FileMutex } from './file-mutex.ts'
 import {
   isSelected,
-  type Announced,
+  type AnnouncedFile,
   type ExtendedStorage,
   type FileStorage,
   type Selection,
@@ -139,7 +139,7 @@ export class StoredFiles {
     if (!(found instanceof URL)) await found?.cancel()
   }
 
-  async copyBytes(from: string, file: Announced): Promise<void> {
+  async copyBytes(from: string, file: AnnouncedFile): Promise<void> {
     const { storage, extended } = this
     const { upload } = storage
     await this.mustBeGiven(from)

@@ -9,7 +9,7 @@ import { HttpError } from '../../http/failures.ts'
 import { mediaTypeOf } from '../responses.ts'
 import { missingError, userOf } from '../reference.ts'
 import { tusHeaders, type UploadPlan } from '../remote.ts'
-import { signedUrlMs, s3PartBytes, type Announced, type Appending } from './file-storage.ts'
+import { signedUrlMs, s3PartBytes, type AnnouncedFile, type Appending } from './file-storage.ts'
 import type { StoredFiles } from './stored-files.ts'
 import { wrapsUpload } from './wrapped-storage.ts'
 
@@ -35,7 +35,7 @@ export class Uploads {
   }
 
   /** Says where the bytes go. `takesParts` is false for a device that can only send them whole. */
-  announce(file: Announced, takesParts: boolean): Promise<UploadPlan> {
+  announce(file: AnnouncedFile, takesParts: boolean): Promise<UploadPlan> {
     return this.#unlessStored(file, async () => {
       const { storage, usage } = this.#files
       const resume = takesParts ? storage.extended?.resume : undefined
@@ -55,7 +55,7 @@ export class Uploads {
     })
   }
 
-  copy(file: Announced, from: string): Promise<UploadPlan> {
+  copy(file: AnnouncedFile, from: string): Promise<UploadPlan> {
     return this.#unlessStored(file, async () => {
       const files = this.#files
       if ((await files.sizeOf(from)) !== file.bytes)
@@ -72,7 +72,7 @@ export class Uploads {
     })
   }
 
-  put(file: Announced, request: Request): Promise<UploadPlan> {
+  put(file: AnnouncedFile, request: Request): Promise<UploadPlan> {
     const { storage, usage } = this.#files
     const upload = storage.upload
     if ('sign' in upload) return this.announce(file, false)
@@ -89,7 +89,7 @@ export class Uploads {
   }
 
   /** `HEAD` and `PATCH` of tus. */
-  async resume(file: Announced, request: Request, method: string): Promise<Response> {
+  async resume(file: AnnouncedFile, request: Request, method: string): Promise<Response> {
     const { usage } = this.#files
     const given = method === 'PATCH' ? offsetIn(request) : undefined
     const { isDeleted, offset = file.bytes } = await this.#unlessStored(file, async overtaken => {
@@ -101,8 +101,8 @@ export class Uploads {
       const body = partsOf(request, this.#idleTimeoutMs, overtaken)
       const reached = await this.#counted(file, () => this.#append(file, known, body))
         // Only an upload that has bytes here needs its reservation.
-        .finally(() => usage.hold(file.path, known > 0 ? reservationMs : 0))
-      if (reached > 0) usage.hold(file.path, reservationMs)
+        .finally(() => usage.setExpiry(file.path, known > 0 ? reservationMs : 0))
+      if (reached > 0) usage.setExpiry(file.path, reservationMs)
       return reached === file.bytes ? this.#stored(file) : { isStored: false, offset: reached }
     })
     if (isDeleted) throw missingError(true)
@@ -120,7 +120,7 @@ export class Uploads {
     })
   }
 
-  #append(file: Announced, offset: number, body: AsyncIterable<Uint8Array>): Promise<number> {
+  #append(file: AnnouncedFile, offset: number, body: AsyncIterable<Uint8Array>): Promise<number> {
     const { upload } = this.#files.storage
     return 'write' in upload && wrapsUpload({ upload })
       ? this.#appending.append(file, offset, body, whole => upload.write(file, whole))
@@ -134,7 +134,7 @@ export class Uploads {
   }
 
   /** More bytes than the file has were announced as another file. */
-  async #offsetOf({ path, bytes }: Announced): Promise<number> {
+  async #offsetOf({ path, bytes }: AnnouncedFile): Promise<number> {
     const offset = await this.#appending.offsetOf(path)
     if (offset <= bytes) return offset
     await this.#files.extended.abandon(path)
@@ -142,7 +142,7 @@ export class Uploads {
   }
 
   #unlessStored(
-    { path }: Announced,
+    { path }: AnnouncedFile,
     work: (overtaken: AbortSignal) => Promise<UploadPlan>
   ): Promise<UploadPlan> {
     this.#cleanIfDue()
@@ -155,17 +155,17 @@ export class Uploads {
   }
 
   /** Another server may have deleted the file while it arrived. */
-  #stored({ path }: Announced): Promise<UploadPlan> {
+  #stored({ path }: AnnouncedFile): Promise<UploadPlan> {
     this.#files.usage.stored(path)
     return this.#files.stateOfUpload(path)
   }
 
-  #failed({ path }: Announced, error: unknown): never {
-    this.#files.usage.hold(path, 0)
+  #failed({ path }: AnnouncedFile, error: unknown): never {
+    this.#files.usage.setExpiry(path, 0)
     throw error
   }
 
-  async #counted<Result>({ path }: Announced, work: () => Promise<Result>): Promise<Result> {
+  async #counted<Result>({ path }: AnnouncedFile, work: () => Promise<Result>): Promise<Result> {
     const user = userOf(path)
     if ((this.#running.get(user) ?? 0) >= uploadsOfUserMax)
       throw new HttpError(

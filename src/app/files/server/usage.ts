@@ -9,7 +9,7 @@ import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { HttpError } from '../../http/failures.ts'
 import { countedBytes, groupOf, nameOf, userOf } from '../reference.ts'
-import { signedUrlMs, type Announced, type FileStorage } from './file-storage.ts'
+import { signedUrlMs, type AnnouncedFile, type FileStorage } from './file-storage.ts'
 
 /** The quota of a team, which its entries and the files of all users share. */
 export interface TeamQuota {
@@ -35,13 +35,13 @@ export interface TeamQuotas {
   inaccessibleBytes(user: string, groups: Groups): Promise<number>
 }
 
-interface Unfinished {
+interface Reservation {
   readonly bytes: number
-  /** When its reservation expires. */
-  readonly idleAt: number
+  /** By `performance.now()`. From then on, the upload is dropped if its space is needed. */
+  readonly expiresAt: number
 }
 
-type Uploading = readonly (readonly [path: string, upload: Unfinished])[]
+type Reservations = readonly (readonly [path: string, upload: Reservation])[]
 
 const usersMax = 4096
 const listingMs = 60_000
@@ -54,9 +54,9 @@ const inaccessibleFactorMax = 3
 const groupNameOf = (path: string): string => nameOf(groupOf(path)) ?? ''
 
 class UserUsage {
-  readonly unfinished = new Map<string, Unfinished>()
+  readonly unfinished = new Map<string, Reservation>()
   /** Signed URLs of uploads that were cancelled. Nobody can revoke them. */
-  revoked: (readonly [path: string, upload: Unfinished])[] = []
+  cancelled: (readonly [path: string, upload: Reservation])[] = []
   /** An emptied group stays until the next listing, so that its team hears of that. */
   groups = new Map<string, number>()
   listing: Promise<void> | undefined
@@ -93,57 +93,61 @@ export class Usage {
 
   /**
    * Throws `ERR_QUOTA` if the user or the team has no space for the file, and `ERR_OVERLOADED` if
-   * other uploads have reserved that space for now. Without `holdMs` it only checks.
+   * other uploads have reserved that space for now. Without `reservationMs` it only checks.
    */
-  async reserve({ path, bytes }: Announced, holdMs?: number): Promise<void> {
+  async reserve({ path, bytes }: AnnouncedFile, reservationMs?: number): Promise<void> {
     const user = userOf(path)
     const group = groupNameOf(path)
     await this.teamQuotas?.prepare(group)
     const usage = this.#open(user)
-    const shared = this.teamQuotas?.quotaOfGroup(group)
-    const bytesMax = shared?.bytesMax ?? this.#bytesMax
-    const sharesQuota = ([other]: readonly [string, Unfinished]): boolean =>
-      this.teamQuotas?.quotaOfGroup(groupNameOf(other))?.name === shared?.name
+    const teamQuota = this.teamQuotas?.quotaOfGroup(group)
+    const bytesMax = teamQuota?.bytesMax ?? this.#bytesMax
+    const sharesQuota = ([other]: readonly [string, Reservation]): boolean =>
+      this.teamQuotas?.quotaOfGroup(groupNameOf(other))?.name === teamQuota?.name
     let inaccessible = 0
-    const used = (): number => shared?.bytes() ?? sumOfGroups(this.#ownGroups(usage)) - inaccessible
+    const used = (): number =>
+      teamQuota?.bytes() ?? sumOfGroups(this.#ownGroups(usage)) - inaccessible
     const { unfinished } = usage
     // A URL that was signed for more bytes is still valid.
     const needed = (): number => countedBytes(Math.max(bytes, unfinished.get(path)?.bytes ?? 0))
     const isFull = (): boolean => used() + needed() > bytesMax
-    // Another server may have deleted a file. Refusals spend a tenth of the time on listing.
+    // Another server may have deleted a file, so the storage is listed again before a refusal.
+    // A user who keeps trying causes listings for about a tenth of the time.
     const freshMs = isFull() ? 10 * usage.listingTookMs : listingMs
     if (performance.now() - usage.listedAt >= freshMs) await this.#listed(user, usage)
     this.teamQuotas?.recordUsage(user, usage.groups)
-    if (shared === undefined && isFull()) inaccessible = await this.#inaccessibleBytes(user, usage)
+    if (teamQuota === undefined && isFull())
+      inaccessible = await this.#inaccessibleBytes(user, usage)
     for (;;) {
       if (isFull())
         throw new StoreError(
           'ERR_QUOTA',
-          shared?.refuse() ?? `The files of a user may have ${bytesMax} bytes.`
+          teamQuota?.refuse() ?? `The files of a user may have ${bytesMax} bytes.`
         )
       const others = [...unfinished].filter(upload => upload[0] !== path && sharesQuota(upload))
-      usage.revoked = usage.revoked.filter(([, upload]) => isActive(upload))
+      usage.cancelled = usage.cancelled.filter(([, upload]) => isActive(upload))
       // Cancelling frees the space at once, until the URLs that are still valid could fill it
       // twice.
-      const revoked = Math.max(sumOf(usage.revoked.filter(sharesQuota)) - bytesMax, 0)
-      const ofTeam = shared === undefined ? [] : this.#activeBeside(usage).filter(sharesQuota)
-      if (used() + needed() + sumOf(others) + sumOf(ofTeam) + revoked <= bytesMax) break
+      const cancelled = Math.max(reservedBytes(usage.cancelled.filter(sharesQuota)) - bytesMax, 0)
+      const ofTeam = teamQuota === undefined ? [] : this.#uploadsOfOthers(usage).filter(sharesQuota)
+      if (used() + needed() + reservedBytes(others) + reservedBytes(ofTeam) + cancelled <= bytesMax)
+        break
       const [idle] = others.find(([, upload]) => !isActive(upload)) ?? []
       if (idle === undefined)
         throw new HttpError(429, 'ERR_OVERLOADED', 'Other uploads take the room for now.')
       await this.#storage.extended?.abandon(idle)
       unfinished.delete(idle)
     }
-    if (holdMs !== undefined)
-      unfinished.set(path, { bytes: needed(), idleAt: performance.now() + holdMs })
+    if (reservationMs !== undefined)
+      unfinished.set(path, { bytes: needed(), expiresAt: performance.now() + reservationMs })
   }
 
   /** The upload keeps its reservation for this long from now. */
-  hold(path: string, holdMs: number): void {
+  setExpiry(path: string, reservationMs: number): void {
     const { unfinished } = this.#users.get(userOf(path)) ?? {}
     const upload = unfinished?.get(path)
     if (upload !== undefined)
-      unfinished?.set(path, { ...upload, idleAt: performance.now() + holdMs })
+      unfinished?.set(path, { ...upload, expiresAt: performance.now() + reservationMs })
   }
 
   /** Without `bytes`, the file has as many as were reserved. */
@@ -158,7 +162,8 @@ export class Usage {
   release(path: string): void {
     const usage = this.#users.get(userOf(path))
     const upload = usage?.unfinished.get(path)
-    if (upload !== undefined && 'sign' in this.#storage.upload) usage?.revoked.push([path, upload])
+    if (upload !== undefined && 'sign' in this.#storage.upload)
+      usage?.cancelled.push([path, upload])
     usage?.unfinished.delete(path)
   }
 
@@ -168,7 +173,7 @@ export class Usage {
     this.#notifyTeam(path)
   }
 
-  /** Counts anew. */
+  /** Drops the cached usage, so that the storage is listed again. */
   reset(): void {
     this.#users = new RecentMap(usersMax)
   }
@@ -186,7 +191,7 @@ export class Usage {
     return usage
   }
 
-  /** Those that count against the user's own quota. */
+  /** The groups that count against the user's own quota. */
   #ownGroups({ groups }: UserUsage): Groups {
     return new Map(
       [...groups].filter(([group]) => this.teamQuotas?.quotaOfGroup(group) === undefined)
@@ -199,7 +204,7 @@ export class Usage {
   }
 
   /** The uploads of other users that are under way. */
-  #activeBeside(usage: UserUsage): Uploading {
+  #uploadsOfOthers(usage: UserUsage): Reservations {
     return [...this.#users.entries()].flatMap(([, other]) =>
       other === usage ? [] : [...other.unfinished].filter(([, upload]) => isActive(upload))
     )
@@ -224,12 +229,12 @@ export class Usage {
     const startedAt = performance.now()
     const { unfinished, changes } = usage
     changes.clear()
-    // These are of another server, or of this one before its start.
-    const holdMs = 'sign' in this.#storage.upload ? signedUrlMs : listingMs
+    // The storage may have uploads that began at another server, or here before a restart.
+    const reservationMs = 'sign' in this.#storage.upload ? signedUrlMs : listingMs
     for await (const { path, bytes, storedAt } of this.#storage.extended?.unfinished(user) ?? []) {
-      const leftMs = Math.min(storedAt + holdMs - Date.now(), holdMs)
+      const leftMs = Math.min(storedAt + reservationMs - Date.now(), reservationMs)
       if (!unfinished.has(path) && !changes.has(path))
-        unfinished.set(path, { bytes, idleAt: startedAt + leftMs })
+        unfinished.set(path, { bytes, expiresAt: startedAt + leftMs })
     }
     const sizes = await this.#storage.sizes(user)
     const later = [...changes]
@@ -240,8 +245,8 @@ export class Usage {
   }
 }
 
-const isActive = ({ idleAt }: Unfinished): boolean => idleAt > performance.now()
-const sumOf = (uploads: Uploading): number =>
+const isActive = ({ expiresAt }: Reservation): boolean => expiresAt > performance.now()
+const reservedBytes = (uploads: Reservations): number =>
   uploads.reduce((sum, [, { bytes }]) => sum + countedBytes(bytes), 0)
 const sumOfGroups = (groups: Groups): number =>
   [...groups.values()].reduce((sum, bytes) => sum + bytes, 0)

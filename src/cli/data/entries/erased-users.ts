@@ -6,9 +6,9 @@ import { nameOf, userOf } from '../../../app/files/reference.ts'
 import { authorOf } from '../../../app/model/ids.ts'
 import {
   erasedKey,
-  lockIn,
+  lockoutIn,
   erasedKeyOfHash,
-  type Lock
+  type Lockout
 } from '../../../app/members/erasure-orders.ts'
 import type { GetOptions } from '../../../store/api/requests.ts'
 import { utf8 } from '../../../store/support/text.ts'
@@ -25,7 +25,7 @@ export class ErasedUsers {
   readonly #access: Access
   readonly #options: GetOptions
   /** By their keys. A user who is not erased has `undefined`. */
-  readonly #locks = new Map<string, Lock | undefined>()
+  readonly #locks = new Map<string, Lockout | undefined>()
 
   constructor(access: Access, options: GetOptions) {
     this.#access = access
@@ -65,11 +65,11 @@ export class ErasedUsers {
 
   async #read(
     keys: readonly (string | undefined)[]
-  ): Promise<ReadonlyMap<string | undefined, Lock>> {
+  ): Promise<ReadonlyMap<string | undefined, Lockout>> {
     if (this.#locks.size > locksMax) this.#locks.clear()
-    const found = new Map<string, Lock>()
+    const found = new Map<string, Lockout>()
     const unknown: string[] = []
-    const take = (key: string, lock: Lock | undefined): void => {
+    const take = (key: string, lock: Lockout | undefined): void => {
       this.#locks.set(key, lock)
       if (lock !== undefined) found.set(key, lock)
     }
@@ -78,7 +78,7 @@ export class ErasedUsers {
       else unknown.push(key)
     let index = 0
     for await (const { siblings } of currentKeys(this.#access, unknown.map(utf8), this.#options))
-      take(unknown[index++] as string, lockIn(valuesOf(siblings)))
+      take(unknown[index++] as string, lockoutIn(valuesOf(siblings)))
     return found
   }
 }

@@ -25,7 +25,7 @@ others_are_ready() {
 # New machines come first, so that two others run while one restarts.
 for machine in ${TO:-$new $running}; do
   [ -n "$ANYWAY" ] || ! answers $machine health/ready || others_are_ready $machine ||
-    { echo "$other is not ready. Mend it first, or accept an outage with ANYWAY=1." >&2; exit 1; }
+    { echo "$other is not ready. Fix it first, or accept an outage with ANYWAY=1." >&2; exit 1; }
   echo "Deploying to $machine"
   printf '%s\n' HOST=0.0.0.0 DYNAMESH_PROXIES=$network DYNAMESH_MACHINES=$urls "$secrets" |
     ssh root@$machine install -m 600 /dev/stdin /etc/my-app.env

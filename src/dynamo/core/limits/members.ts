@@ -31,7 +31,7 @@ export const actionTurnsMax = 128
 /** Devices of one user among them. */
 export const actionTurnsOfUserMax = 4
 /** Bytes of a history record, as JSON. A larger one names its fields, and lacks their values. */
-export const historyLineBytesMax: number = 500 * 1024
+export const historyRecordBytesMax: number = 500 * 1024
 /** Hooks in a row, each called for a write of the one before. The next one is stuck instead. */
 export const hookDepthMax = 10
 /** Background jobs and hooks that are listed as stuck. Further ones are tried again all the same. */

@@ -1,6 +1,6 @@
 /**
- * `peer.watch` and `peer.watchRange`. Watches share a mirror, so each gets its own copies of the
- * bytes.
+ * `peer.watch` and `peer.watchRange`. Watches of the same data share one copy of it in memory
+ * (`mirror.ts`). A caller may modify the bytes that it gets, so each watch clones them.
  */
 import { itemKey } from '../../../dynamo/core/ring/two-part-key.ts'
 import type { RangeChange, RangeEntry, WatchChange } from '../../api/requests.ts'

@@ -1,7 +1,10 @@
 /**
- * The sync states in a tab that does not run the peer. A snapshot cannot wait for an answer, so the
- * leader tells the states of all scopes in advance. It says that a write has begun before it
- * answers the call, and until then the tab counts the write itself.
+ * A follower tab's copy of the states of `peer.sync()`, such as `'saving'`. Only the leader tab
+ * runs the peer. `snapshot()` is synchronous and cannot ask the leader, so the leader pushes the
+ * state of every scope: a key, a list, or the whole peer.
+ *
+ * The leader reports that a write has begun before it answers the call. Until that answer, the
+ * follower counts the write as `'saving'` itself.
  */
 import { Counts } from '../../../dynamo/core/containers/counts.ts'
 import type { SyncState } from '../../api/sync.ts'
@@ -17,28 +20,30 @@ export class FollowedSync {
   readonly #own = { saving: new Counts<string>(), refused: new Counts<string>() }
   /** The open writes that this tab has begun as the leader. Each starts to count when it is called. */
   readonly #begunAsLeader = new Set<() => void>()
-  #told: { readonly rest: SyncState; readonly states: ReadonlyMap<string, SyncState> } | undefined
+  #fromLeader:
+    | { readonly rest: SyncState; readonly states: ReadonlyMap<string, SyncState> }
+    | undefined
 
   /**
-   * Follows one leader, until the signal aborts. What it has told stays until the next one tells.
+   * Follows one leader, until the signal aborts. Its states stay until the next leader sends some.
    */
   follow(calls: OpenCalls, signal: AbortSignal): Promise<void> {
     for (const count of this.#begunAsLeader) count()
     const states = new Map<string, SyncState>()
-    const tell = async (update: SyncUpdate): Promise<void> => {
+    const onUpdate = async (update: SyncUpdate): Promise<void> => {
       for (const [name, state] of update.states) {
         if (state === undefined) states.delete(name)
         else states.set(name, state)
       }
-      this.#told = { rest: update.rest, states }
+      this.#fromLeader = { rest: update.rest, states }
       this.#changed()
     }
-    return calls.run('syncNews', [], { signal, attempt: () => tell })
+    return calls.run('syncNews', [], { signal, attempt: () => onUpdate })
   }
 
-  /** This tab runs the peer now, so what it was told becomes outdated. */
+  /** This tab runs the peer now, so the former leader's states become outdated. */
   forget(): void {
-    this.#told = undefined
+    this.#fromLeader = undefined
   }
 
   /** Gives the scopes this state, until the returned function is called. */
@@ -69,14 +74,14 @@ export class FollowedSync {
   state(scopes: readonly [string, ...string[]]): SyncState | undefined {
     const [name] = scopes
     const { saving, refused } = this.#own
-    const told = this.#told
+    const fromLeader = this.#fromLeader
     if (
       [name, ...scopes.map(clearOf)].some(
-        each => saving.has(each) || told?.states.get(each) === 'saving'
+        each => saving.has(each) || fromLeader?.states.get(each) === 'saving'
       )
     )
       return 'saving'
-    return refused.has(name) ? 'refused' : (told?.states.get(name) ?? told?.rest)
+    return refused.has(name) ? 'refused' : (fromLeader?.states.get(name) ?? fromLeader?.rest)
   }
 
   #changed(): void {

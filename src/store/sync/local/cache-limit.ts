@@ -1,11 +1,12 @@
-/** The size limit of the cache (`cached-copies.ts`). */
+/** The size limit of the offline cache (`cached-copies.ts`), which is the option `keptBytesMax`. */
 import { keptBytesMaxDefault, keptBytesMaxInBrowser } from '../../../dynamo/core/limits.ts'
 import type { CheckedPeerOptions } from '../../engine/input/options.ts'
 import type { Platform } from '../../engine/runtime/platform.ts'
 
 /**
- * By default they get half of what a browser offers. The rest is for the outbox, the replica, the
- * database's own overhead and the site's other data. A browser may take a while to answer.
+ * By default the cache gets half of the browser's storage quota. The rest is for the outbox, the
+ * replica, the database's own overhead and the site's other data. The result is a promise if the
+ * browser has to be asked for its quota.
  */
 export function cacheLimit(
   { offeredBytes }: Pick<Platform, 'offeredBytes'>,

@@ -1,7 +1,8 @@
 /**
- * Marks the spans that range reads have covered. `entries()` reads a long list in many pages, and
- * the list must count as whole afterwards. So a page that goes on at once where another one has
- * ended belongs to the same moment of contact.
+ * Tells the offline cache which key intervals (*spans*) it has completely after a range read.
+ * `entries()` reads a long list in many pages, and the whole list must count as complete
+ * afterwards. So a page that is requested right after the previous one extends that page's span,
+ * unless the cache has lost an item of the list meanwhile.
  */
 import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
 import type { Clock } from '../../../dynamo/ports/clock.ts'
@@ -14,7 +15,7 @@ const nextPageWithinMs = 2000
 /** How many reads of many pages are remembered at a time. */
 const readsMax = 256
 
-interface ReadSoFar {
+interface PagedRead {
   readonly span: Span
   readonly isIntact: () => boolean
   readonly endedMs: number
@@ -23,8 +24,8 @@ interface ReadSoFar {
 export class ReadPages {
   readonly #cache: CachedCopies
   readonly #clock: Clock
-  /** By the direction and the place in which each goes on. */
-  readonly #reads = new RecentMap<string, ReadSoFar>(readsMax)
+  /** By cursor: the direction of the read, and the key at which its next page begins. */
+  readonly #reads = new RecentMap<string, PagedRead>(readsMax)
 
   constructor(cache: CachedCopies, clock: Clock) {
     this.#cache = cache
@@ -36,21 +37,21 @@ export class ReadPages {
    */
   begin(range: CheckedRange): (next: Uint8Array | undefined) => void {
     const { list, reverse } = range
-    const placeOf = (name: string): string => `${reverse ? '<' : '>'}${name}`
+    const cursorOf = (name: string): string => `${reverse ? '<' : '>'}${name}`
     const wanted = spanOf(range)
-    const known = this.#reads.take(placeOf(reverse ? wanted.before : wanted.from))
-    const goesOn =
+    const known = this.#reads.take(cursorOf(reverse ? wanted.before : wanted.from))
+    const isContinuation =
       known?.isIntact() === true && this.#clock.monotonicMs() - known.endedMs <= nextPageWithinMs
-    const isIntact = goesOn ? known.isIntact : this.#cache.guard(list)
+    const isIntact = isContinuation ? known.isIntact : this.#cache.guard(list)
     return next => {
       if (!isIntact()) return
       const page = pageSpan(range, next)
-      const start = goesOn ? known.span : page
+      const start = isContinuation ? known.span : page
       const span = reverse ? { ...page, before: start.before } : { ...page, from: start.from }
       this.#cache.markComplete(list, span)
       if (next === undefined) return
       const endedMs = this.#clock.monotonicMs()
-      this.#reads.set(placeOf(reverse ? page.from : page.before), { span, isIntact, endedMs })
+      this.#reads.set(cursorOf(reverse ? page.from : page.before), { span, isIntact, endedMs })
     }
   }
 }

@@ -164,7 +164,7 @@ export const PUT_ERRORS: {
   failed: [
     'ERR_IO',
     'No reachable peer could store this write: their storage fails. ' +
-      'Their logs and `dynamesh status` say why. Mend it, then try again.'
+      'Their logs and `dynamesh status` say why. Fix it, then try again.'
   ],
   'hints-full': [
     'ERR_HINTS_FULL',

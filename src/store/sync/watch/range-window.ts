@@ -2,6 +2,10 @@
  * One reader's window on a watched list. It keeps a dirty set of the items that have changed since
  * the reader last asked, and makes the next patch of those alone. So a slow reader has no queue,
  * and a change costs the same in a list of any length.
+ *
+ * The window is the result of a live query: the items within its bounds, up to its limit. A *span*
+ * is an interval of keys. The window is *current* while the list's change feed keeps it up to date.
+ * Otherwise its items come from the cache, which the public API calls `'kept'`.
  */
 import { equalBytes, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { listPrefix } from '../../../dynamo/core/ring/two-part-key.ts'
