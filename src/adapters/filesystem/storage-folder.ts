@@ -40,8 +40,8 @@ export interface FolderClaim {
   /** True once there was a database in it. */
   readonly hasRows: boolean
   /**
-   * True if `FORMAT` has the current label, and records that there is a database. Otherwise {@link
-   * markHasRows} must be called before anything is written.
+   * True if `FORMAT` has the current label, and records that there is a database. Otherwise
+   * {@link markHasRows} must be called before anything is written.
    */
   readonly isFormatCurrent: boolean
   release(): void

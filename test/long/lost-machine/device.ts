@@ -27,13 +27,13 @@ let visitors = 0
 /** As a user who presses the button again while the app is away. */
 export async function patiently<Result>(
   attempt: () => Promise<Result>,
-  isTransientClient: (error: unknown) => boolean = () => true
+  isTransientError: (error: unknown) => boolean = () => true
 ): Promise<Result> {
   for (const endMs = performance.now() + 300_000; ; await pause(300)) {
     try {
       return await attempt()
     } catch (error) {
-      if (performance.now() > endMs || !isTransientClient(error)) throw error
+      if (performance.now() > endMs || !isTransientError(error)) throw error
     }
   }
 }

@@ -232,8 +232,8 @@ const ofTabs: readonly PlantedBug[] = [
     name: 'follower-says-on-the-server',
     breaks: 'a follower says "on the server" as soon as its own calls have ended',
     file: 'store/peer/tabs/followed-sync.ts',
-    find: 'told?.states.get(name) ?? told?.rest',
-    replace: "told && 'on the server'",
+    find: 'fromLeader?.states.get(name) ?? fromLeader?.rest',
+    replace: "fromLeader && 'on the server'",
     check: 'UNSENT'
   },
   {

@@ -1032,9 +1032,9 @@ export const plantedBugs: readonly PlantedBug[] = [
     breaks:
       'the first write to a partition leaves its sum on the disk, which is wrong after a crash',
     file: 'dynamo/protocol/partition/partition-sums.ts',
-    find: 'return dirty.isMarked ? undefined : markOperation(partition, this.#merkleHashOf(partition).count)',
+    find: 'return dirty.isMarked ? undefined : markOperation(partition, this.#hashOf(partition).count)',
     replace:
-      'return dirty.isMarked || partition >= 0 ? undefined : markOperation(partition, this.#merkleHashOf(partition).count)'
+      'return dirty.isMarked || partition >= 0 ? undefined : markOperation(partition, this.#hashOf(partition).count)'
   },
   {
     name: 'sum-of-failed-write',

@@ -109,11 +109,14 @@ export class GraveExchange extends Machine<GraveExchangeDependencies> {
   *catchUp(): Task {
     const { routing, index } = this.dependencies
     const asked = new Map<PeerId, number[]>()
-    for (let partition = 0; partition < routing.ring().partitions; partition++)
-      for (const owner of index.isSurelyEmpty(partition)
-        ? []
-        : ownersInBoth(routing.rings(), partition))
-        if (asked.get(owner)?.push(partition) === undefined) asked.set(owner, [partition])
+    for (let partition = 0; partition < routing.ring().partitions; partition++) {
+      if (index.isSurelyEmpty(partition)) continue
+      for (const owner of ownersInBoth(routing.rings(), partition)) {
+        const partitions = asked.get(owner) ?? []
+        partitions.push(partition)
+        asked.set(owner, partitions)
+      }
+    }
     yield* all([...asked], ([owner, partitions]) => this.#catchUpWith(owner, partitions))
   }
 

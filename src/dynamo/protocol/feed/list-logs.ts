@@ -137,8 +137,8 @@ export class ListLogs extends Machine<ListLogsDependencies> implements Trailers 
   }
 
   /**
-   * The log of a list, which begins now if there is none, with its hashes counted. `undefined` when
-   * the storage failed.
+   * The log of a list, which begins now if there is none, with its hashes computed. `undefined`
+   * when the storage failed.
    */
   *open(prefix: Uint8Array): Task<ListLog | undefined> {
     if (this.#waiting !== undefined) yield* wait(resume => void this.#waiting?.push(resume))

@@ -1,6 +1,6 @@
 /**
- * Counts the hashes of a list from its rows, while writes go on. Those of a long list are saved for
- * the next run (`saved-tallies.ts`).
+ * Computes the hashes of a list from its rows, while writes go on. Those of a long list are saved
+ * for the next run (`saved-tallies.ts`).
  */
 import { equalBytes, toMapKey } from '../../core/bytes/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'

@@ -7,8 +7,8 @@
  * partition has been quiet for a while. So a crash, a failed write or a full disk leaves a mark and
  * never a wrong hash. The next start recounts the index rows of marked partitions.
  *
- * A *trailer* may follow the hash in its row, with other totals that hold until the partition's next
- * write. Releases up to 0.6.0 take such a row for a mark.
+ * A *trailer* may follow the hash in its row, with other totals that hold until the partition's
+ * next write. Releases up to 0.6.0 take such a row for a mark.
  *
  * Batches may fail, but must become durable in the order in which they were issued.
  */
@@ -78,7 +78,8 @@ export class PartitionHashes extends Machine<{
   readonly #timer = new Timer(this.io, () => this.#tick())
 
   /**
-   * Loads the stored hashes. Returns the partitions that need a recount, with their estimated sizes.
+   * Loads the stored hashes. Returns the partitions that need a recount, with their estimated
+   * sizes.
    */
   restore({ isComplete, rows, damaged }: StoredHashes): Map<number, number> {
     this.#isComplete = isComplete
@@ -106,9 +107,7 @@ export class PartitionHashes extends Machine<{
     dirty.underWay += 1
     this.#changes += 1
     dirty.changes = this.#changes
-    return dirty.isMarked
-      ? undefined
-      : markOperation(partition, this.#merkleHashOf(partition).count)
+    return dirty.isMarked ? undefined : markOperation(partition, this.#hashOf(partition).count)
   }
 
   /** The write has ended. `hasMark` says whether its batch carried the mark. */
@@ -233,7 +232,7 @@ export class PartitionHashes extends Machine<{
         dirty.isMarked = false
         dirty.quietAtMs = Number.POSITIVE_INFINITY
         saved.set(partition, dirty.changes)
-        return hashOperation(partition, this.#merkleHashOf(partition), trailers?.get(partition))
+        return hashOperation(partition, this.#hashOf(partition), trailers?.get(partition))
       })
       this.io.emit({
         kind: 'write',
@@ -277,7 +276,7 @@ export class PartitionHashes extends Machine<{
     this.#timer.by(atMs)
   }
 
-  #merkleHashOf(partition: number): MerkleHash {
+  #hashOf(partition: number): MerkleHash {
     return this.#trie.isKnown(partition)
       ? this.#trie.sum(this.#trie.partitionBits, partition)
       : emptyHash

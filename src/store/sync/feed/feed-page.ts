@@ -44,9 +44,9 @@ export interface FeedPage {
    */
   readonly isCurrent: boolean
   /**
-   * The owner's sum of `checksumOf` over the whole list (`dynamo/protocol/feed/list-sums.ts`), to compare
-   * with the reader's own. Only a page with which the reader has caught up has one. Under a stream
-   * of writes the two may differ for a page or two.
+   * The owner's sum of `checksumOf` over the whole list (`dynamo/protocol/feed/list-sums.ts`), to
+   * compare with the reader's own. Only a page with which the reader has caught up has one. Under a
+   * stream of writes the two may differ for a page or two.
    */
   readonly check: number | undefined
   /** The owner that the page comes from; `undefined` while none answers. */
