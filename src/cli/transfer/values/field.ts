@@ -4,22 +4,14 @@
  */
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
-import type { DataType, Edit } from '../../../store/api/data-types.ts'
+import type { DataType } from '../../../store/api/data-types.ts'
 import { emptyNode } from '../../../store/crdt/dot-store.ts'
+import { trial } from '../../../store/crdt/edit.ts'
 import { plain } from '../../../store/peer/collections/formats.ts'
 import type { Model } from '../../data/model/model.ts'
 import { columnsMax } from '../limits.ts'
 
 const listsMax = 1024
-const trial: Edit = {
-  kind: 'put',
-  actor: '',
-  counter: 1,
-  wallMs: 0,
-  isNew: true,
-  registerActor: '',
-  upgraders: new Map()
-}
 
 export class Field {
   /** Both are `undefined` in a collection with a codec. */
