@@ -45,7 +45,8 @@ export class CheckedWrites {
     await this.#file.truncate().catch(() => undefined)
   }
 
-  async *batches(): AsyncIterable<readonly KeyWrite[]> {
+  /** Reads the batches back. */
+  async *steps(): AsyncIterable<readonly KeyWrite[]> {
     for (const batch of this.#batches) {
       const { buffer } = await this.#file.read(Buffer.alloc(batch.length), batch)
       yield deserialize(buffer) as readonly KeyWrite[]
