@@ -284,7 +284,7 @@ export class ListFollower implements WindowFeed {
       this.#applyItems(session, page, areInReplica, endsReset),
       session.ended.signal
     )
-    if (isInReset && session === this.#session) await mismatches.readFromQuorum()
+    if (isInReset && session === this.#session) await mismatches.readFromQuorum(this.#endOf(page))
     // A download must not outrun the disk, or its cursor would never get there.
     if (page.last !== undefined) await peer.view.cache.written()
     if (session !== this.#session) return
@@ -394,8 +394,9 @@ export class ListFollower implements WindowFeed {
    * Takes out the names that a page of a reset has got past, and removes the items it lacks. A page
    * of this browser's replica removes nothing, but the next owner goes on behind it all the same.
    */
-  #removePassed({ items, last, owner }: FeedPage, unlisted: string[]): Generator<undefined> {
-    const end = last === undefined ? this.#all.before : this.#nameOf(last)
+  #removePassed(page: FeedPage, unlisted: string[]): Generator<undefined> {
+    const { items, owner } = page
+    const end = this.#endOf(page)
     const listed = new Set(items.map(({ key }) => toMapKey(key)))
     const passed = unlisted.splice(unlisted.findLastIndex(name => name > end) + 1)
     return this.#removeUnlisted(this.#isUnproven(owner) ? [] : passed, name => listed.has(name))
@@ -468,16 +469,22 @@ export class ListFollower implements WindowFeed {
 
   /** Gives the outbox the owners' record of each of its keys, also if the key is absent. */
   #reportToOutbox(): void {
-    const { view, run } = this.#dependencies.peer
+    const { peer, signal, failed } = this.#dependencies
+    const { clock } = peer.run
     this.#cancelReport?.()
     if (!this.isLive) return
-    this.#cancelReport = run.clock.schedule(reportEveryMs, () => this.#reportToOutbox())
-    for (const key of [...view.overlay.keys(this.watched.list)])
-      if (this.#isFollowed(toMapKey(key)))
-        view.overlay.confirmed(
-          key,
-          this.watched.items.all.get(toMapKey(key))?.sourceRecord ?? emptyRecord
-        )
+    this.#cancelReport = clock.schedule(reportEveryMs, () => this.#reportToOutbox())
+    inSlices(clock, this.#reportEachKey(), signal).catch(failed)
+  }
+
+  *#reportEachKey(): Generator<undefined> {
+    const { overlay } = this.#dependencies.peer.view
+    for (const key of [...overlay.keys(this.watched.list)]) {
+      const name = toMapKey(key)
+      if (this.isCurrent(name))
+        overlay.confirmed(key, this.watched.items.all.get(name)?.sourceRecord ?? emptyRecord)
+      yield
+    }
   }
 
   async #fillAll(): Promise<void> {
@@ -550,6 +557,11 @@ export class ListFollower implements WindowFeed {
       .filter(name => name > after)
       .sort()
       .reverse()
+  }
+
+  /** The last name that a page of a reset covers. */
+  #endOf({ last }: FeedPage): string {
+    return last === undefined ? this.#all.before : this.#nameOf(last)
   }
 
   #nameOf(item: Uint8Array): string {

@@ -9,6 +9,7 @@
  */
 import { emptyRecord } from '../../../dynamo/core/versions/record.ts'
 import { compareRecords } from '../../../dynamo/core/versions/order.ts'
+import { TimeSlice } from '../../engine/runtime/time-slice.ts'
 import type { WatchedItems } from './watched-items.ts'
 import { WatchReads } from './watch-reads.ts'
 import type { WatchedPeer } from './watched-peer.ts'
@@ -52,11 +53,13 @@ export class Mismatches {
   }
 
   /**
-   * Reads each mismatched key now. A reset lists no deleted items, so after a reset this is how a
-   * watch gets the tombstones of items that were deleted meanwhile.
+   * Reads the mismatched keys up to the name that a reset has reached. A reset lists no deleted
+   * items, so this is how a watch gets the tombstones of items that were deleted meanwhile. Later
+   * keys wait for their page: a new member's replica may be thousands of items ahead of its watch.
    */
-  readFromQuorum(): Promise<void> {
-    return this.#readAll([...this.#mismatches.keys()], false)
+  readFromQuorum(lastName: string): Promise<void> {
+    const passed = [...this.#mismatches.keys()].filter(name => name <= lastName)
+    return this.#readAll(passed, false)
   }
 
   #schedule(): void {
@@ -81,14 +84,16 @@ export class Mismatches {
   }
 
   async #readAll(names: readonly string[], needsAllOwners: boolean): Promise<void> {
-    for (
-      let start = 0;
-      start < names.length && !this.#dependencies.signal.aborted;
-      start += concurrentReadsMax
-    )
+    const { peer, signal } = this.#dependencies
+    // A read of the own replica may be answered from memory, within the same task.
+    const slice = new TimeSlice(peer.run.clock)
+    for (let start = 0; start < names.length && !signal.aborted; start += concurrentReadsMax) {
+      const paused = slice.pauseIfOver()
+      if (paused !== undefined) await paused
       await Promise.all(
         names.slice(start, start + concurrentReadsMax).map(name => this.#read(name, needsAllOwners))
       )
+    }
   }
 
   /**
