@@ -1,22 +1,27 @@
 /** What a join and a rest cost among full replicas, in round trips, bytes and messages. */
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { Cluster } from '../../../../src/simulation/cluster/cluster.ts'
-import { Friend, listOf } from './friend.ts'
+import { WatchReads } from '../../../../src/store/sync/watch/watch-reads.ts'
+import { browser, Friend, listOf } from './friend.ts'
 
 const minuteMs = 60_000
 
-/** Three friends who have had the same list for a minute. */
-async function group(items: number) {
-  const cluster = new Cluster({ peers: 0, replicas: 'all', trace: false })
-  const ada = await new Friend(cluster).open()
+async function fill(friend: Friend, items: number) {
   for (let first = 0; first < items; first += 100)
-    await ada.ask(peer =>
+    await friend.ask(peer =>
       Promise.all(
         Array.from({ length: 100 }, (_, n) =>
           listOf(peer).put(`item-${first + n}`, 'x'.repeat(200))
         )
       )
     )
+}
+
+/** Three friends who have had the same list for a minute. */
+async function group(items: number) {
+  const cluster = new Cluster({ peers: 0, replicas: 'all', trace: false })
+  const ada = await new Friend(cluster).open()
+  await fill(ada, items)
   const ben = await new Friend(cluster).open()
   const cy = await new Friend(cluster).open()
   cluster.network.introduce(cluster.peers)
@@ -104,4 +109,19 @@ test('a reload shows the changes whose cursor was not stored', async () => {
   await cluster.run(1000)
   expect(ben.shownIds).toEqual(ada.shownIds)
   expect(ben.screen).toMatchObject({ isWhole: true })
+})
+
+test('a watch that begins in the middle of a join does not read its items one by one', async () => {
+  const cluster = new Cluster({ peers: 0, replicas: 'all', trace: false })
+  await fill(await new Friend(cluster).open(), 3000)
+  using reads = vi.spyOn(WatchReads.prototype, 'key')
+  const ben = cluster.add(browser)
+  const peer = await cluster.ask(ben, async started => started)
+  cluster.network.introduce(cluster.peers)
+  await cluster.runUntil(() => peer.status().keys > 1100)
+  const screen = listOf(peer).live()
+  screen.subscribe(() => undefined)
+  expect(await cluster.runUntil(() => screen.snapshot().entries.length === 3000)).toBe(true)
+  await cluster.run(15_000)
+  expect(reads.mock.calls.length).toBeLessThan(30)
 })
