@@ -274,7 +274,10 @@ test.each(seeds)(
 
 /** Ben ticks 'a' and then 'b' offline, as two steps. Meanwhile the office has locked 'a'. */
 async function firmWithRefusedSteps() {
-  const mayTick = ({ before = first, after = first }: { before?: Job; after?: Job }) =>
+  const mayTick = ({
+    before = first,
+    after = first
+  }: Record<'before' | 'after', Job | undefined>) =>
     after.ticked.length <= before.ticked.length + 1 &&
     !(before.tags.includes('locked') && after.ticked.includes('a'))
   const technician = { jobs: { edit: ['ticked', 'hours'], if: mayTick } } as const
