@@ -1,12 +1,15 @@
 /**
- * Makes the original of an upgraded entry (`originals.ts`) agree with the entry's maps.
+ * Keeps the schema upgrade of a counter correct when the counter lies in a map. An upgraded entry
+ * keeps its pre-upgrade state, the *original*, so that the upgrade can be repeated when a late edit
+ * of an old app arrives (`originals.ts`).
  *
  * An upgrade converts a counter by adding to its old counts: it turns 3 kg into 3,000 g by adding
- * 2,997. That is right only if the original has exactly the old counts that the value has.
+ * 2,997 under an actor of its own, an *upgrader*. That is right only if the original has exactly
+ * the old counts that the current value has.
  *
  * In a map, the merge of the originals may have other counts, because it knows nothing of edits
  * after the upgrade. Such an edit can save a key that the old app has removed, and a removal can
- * take away one of two concurrent edits. So in maps the original is made to follow the value.
+ * take away one of two concurrent edits. So in maps the original is aligned with the current value.
  */
 import type { DotNode, Dotted } from '../api/data-types.ts'
 import { isRetired } from './actors.ts'

@@ -1,7 +1,10 @@
 /**
- * Inspects the raw CRDT state of a value, for validation: what it has beside the value that its
- * type reads. A reader ignores a field that it does not know, shows the fallback for a number in a
- * text, and sees no times and no dots. A check of a write must look at all of these.
+ * Inspects the raw CRDT state of a write (`dot-store.ts`), so that a modified client cannot hide a
+ * change from validation. An ordinary read ignores unknown fields, shows the fallback for a value
+ * of the wrong type, and sees no timestamps and no dots. A validator must check all of these.
+ *
+ * `upgraders` are the actors under which schema upgrades write (`upgrades.ts`). Any writer may
+ * apply the collection's upgrade, so their values do not count as that writer's edits.
  */
 import type { DataType, DotNode, Dotted } from '../api/data-types.ts'
 import type { Misfit } from '../api/write-effect.ts'

@@ -1,8 +1,12 @@
 /**
- * Transfers counts from an earlier counter to a new one, after a move or an undo
- * (`known-counts.ts`). They become ordinary counts under derived actors. Every device derives the
- * same actors, so a merge counts them once, also in a page of an earlier release. A derived actor
- * has the start time of the actor that it is derived from, so the two are retired together.
+ * Transfers counts from an earlier CRDT counter to a new one, after a move or an undo
+ * (`known-counts.ts`). A counter stores one *count* for each actor that has edited it
+ * (`actors.ts`), and its value is their total.
+ *
+ * Transferred counts are stored under actor ids that are derived from the original ids. Every
+ * device derives the same ids. So if two devices move the same counter, the merge has each count
+ * once, also in a page of an earlier release. A derived actor keeps the start time of its source,
+ * so the two are garbage-collected together (`retirement.ts`).
  */
 import { fromBase64Url, toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
 import { crc32 } from '../../dynamo/core/bytes/crc32.ts'
@@ -10,7 +14,7 @@ import { utf8 } from '../support/text.ts'
 import type { Dotted } from '../api/data-types.ts'
 import { originOf } from './actors.ts'
 
-/** The count that cancels this one, and that this one cancels. */
+/** The inverse of a count: the negated amount under a derived actor. Twice gives the count back. */
 export function cancelling([actor, counter, time, amount]: Dotted): Dotted {
   return [derived(actor, 0xffffff), counter, time, JSON.stringify(-Number(amount) || 0)]
 }
@@ -25,8 +29,9 @@ export function moved(counts: readonly Dotted[], from: string, to: string): read
 }
 
 /**
- * An actor is retired only if its start time is listed in `seen`. With 0 the value has seen none of
- * its edits, so it removes no element that this actor has added.
+ * Adds the actors of `counts` to the version vector `seen`, because only a listed start time can be
+ * retired. They get the counter 0, which covers no edit, and so removes no element that such an
+ * actor has added.
  */
 export function withActorsListed(
   seen: ReadonlyMap<string, number>,

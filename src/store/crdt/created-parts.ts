@@ -20,19 +20,22 @@ export class CreatedParts<Part extends { readonly place: Place; readonly atMs: n
 
   add(part: Part): void {
     const { key, path } = part.place
-    const others = this.#take(key).filter(({ place }) => place.path !== path)
+    const others = this.#remove(key).filter(({ place }) => place.path !== path)
     if (this.#exceeds(1) || !isRecent(this.#trimmedAtMs, part.atMs)) this.#trim(part.atMs)
     const parts = [...others, part].slice(-pathsPerIdMax)
     this.#byKey.set(key, parts)
     this.#count += parts.length
   }
 
-  /** A sixteenth at a time, because a `Map` finds its oldest entry more slowly after each delete. */
+  /**
+   * Evicts expired parts, and the oldest until a sixteenth of the capacity is free. Evicting one by
+   * one would be slow, because a `Map` finds its oldest entry more slowly after each delete.
+   */
   #trim(nowMs: number): void {
     this.#trimmedAtMs = nowMs
     for (const [key, parts] of this.#byKey) {
       if (!this.#exceeds(15 / 16) && isRecent(parts.at(-1)?.atMs, nowMs)) return
-      this.#take(key)
+      this.#remove(key)
     }
   }
 
@@ -40,7 +43,7 @@ export class CreatedParts<Part extends { readonly place: Place; readonly atMs: n
     return this.#byKey.size >= share * createdKeysMax || this.#count >= share * createdPartsMax
   }
 
-  #take(key: string): readonly Part[] {
+  #remove(key: string): readonly Part[] {
     const parts = this.under(key)
     this.#byKey.delete(key)
     this.#count -= parts.length

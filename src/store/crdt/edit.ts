@@ -1,6 +1,8 @@
 /**
- * One put or update of a CRDT value. The edit gets a dot, its data type writes it, and what it
- * removed and counted is recorded as metadata.
+ * Applies one put or update to the state of a CRDT value (`dot-store.ts`). The edit gets a dot,
+ * which is its unique id, and the data type writes the new value under that dot. Then metadata is
+ * added: what the edit has removed (`removals.ts`), and what it has added to counters, so that a
+ * retry counts once (`attempts.ts`).
  */
 import type { DataType, Edit } from '../api/data-types.ts'
 import type { EditWriter } from './actors.ts'
@@ -51,8 +53,9 @@ export function edited<Value>(
   }
   const written = type.write(before.root, value, edit)
   const root = withRemovalsRecorded(before, written, upgraders)
-  // The trace includes the keys that this edit has removed. The next edit then finds a smaller
-  // trace, and begins a new actor.
+  // The trace measures how much of the actor's work lies under map keys (`traceOf`). Here it
+  // includes the keys that this edit has removed. The next edit then finds a smaller trace, and
+  // begins a new actor.
   if (type.needsDots) writer.expectTrace(traceOf(dot.actor, before.root, root))
   const seen = type.needsDots ? new Map(before.seen).set(dot.actor, dot.counter) : before.seen
   const after = withCarried({ version: before.version, seen, root }, edit)

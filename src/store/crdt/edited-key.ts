@@ -1,31 +1,45 @@
-/** Gives a map's key the dot of an edit, so that the key wins over a concurrent removal. */
+/**
+ * The update-wins rule of the observed-remove map. Ada removes the key "milk", while Ben edits the
+ * value under it. A removal cancels only the dots (the ids of edits) that its writer has seen. So
+ * Ben's edit gives the key a new dot, and the key survives the merge.
+ *
+ * `dot-store.ts` explains the tree: a child `.name` is a field of a record, and `=` is a
+ * last-write-wins register. Each value is a tuple of actor, counter, time and JSON.
+ */
 import type { DotNode, Edit } from '../api/data-types.ts'
 import { childOf, latest, leafOf, namesIn, withChildren } from './dot-store.ts'
 import { editOfEntry } from './removals.ts'
 import { withoutSnapshots } from './snapshots.ts'
 
-/** An entry of a map in which this edit has changed something. */
+/**
+ * Returns a map's entry with the dot of `edit` in place of its earlier dots. The edit supersedes
+ * the concurrent edits that it has read, so their snapshots (`snapshots.ts`) are dropped.
+ */
 export function editedKey(entry: DotNode, edit: Edit): DotNode {
   return { ...renewed(withoutSnapshots(entry), edit), values: [editOfEntry(entry, edit)] }
 }
 
 /**
- * Gives the registers of a map entry a new dot with their old time, also those that only a newer
- * client knows. A page of release 0.1.0 needs that to keep them through a concurrent removal of
- * the entry. An upgrade's value stays too, so that the copy is known for its own.
+ * Gives each register of a map entry the dot of `edit`, also in fields that only a newer client
+ * knows. A page of release 0.1.0 needs that to keep the registers through a concurrent removal of
+ * the entry. Each keeps its old time, so it does not win over a real concurrent change.
+ *
+ * `edit.upgraders` are the actors under which schema upgrades have written (`upgrades.ts`). If an
+ * upgrade wrote the register, its value stays beside the renewed copy. A merge can then tell that
+ * the copy comes from the upgrade, and is no edit by a user.
  */
 export function renewed(node: DotNode, edit: Edit): DotNode {
   const fields = namesIn(node, '.').map(
     name => [`.${name}`, renewed(childOf(node, `.${name}`), edit)] as const
   )
   const { values } = childOf(node, '=')
-  const stored = latest(values)
-  if (stored === undefined) return withChildren(node, fields)
-  const upgraded = values.filter(
-    ([actor, , timeMs]) => edit.upgraders.has(actor) && timeMs === stored[2]
+  const winner = latest(values)
+  if (winner === undefined) return withChildren(node, fields)
+  const writtenByUpgrade = values.filter(
+    ([actor, , timeMs]) => edit.upgraders.has(actor) && timeMs === winner[2]
   )
   return withChildren(node, [
     ...fields,
-    ['=', leafOf(...upgraded, [edit.actor, edit.counter, stored[2], stored[3]])]
+    ['=', leafOf(...writtenByUpgrade, [edit.actor, edit.counter, winner[2], winner[3]])]
   ])
 }

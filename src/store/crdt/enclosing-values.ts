@@ -1,7 +1,13 @@
 /**
- * Move detection by content digests. A new counter counts as moved if the whole value that was
- * removed has been written again, under the same id or key. An equal sum proves nothing, because
- * Cara and Dan may each have had two beers at table 7.
+ * Move detection by content digests, much as git detects a renamed file. An app moves a card by
+ * deleting it from one list and putting it into another. The card's CRDT counters must then keep
+ * their per-actor counts (`known-counts.ts`), or two devices that make the same move would double
+ * them.
+ *
+ * Equal totals do not prove a move: Cara and Dan may each have had two beers at table 7. So this
+ * file compares a counter's *enclosing values*, which are the records and maps that contain it. A
+ * new counter counts as moved if the whole removed value was written again, under the same id or
+ * map key.
  */
 import { toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../dynamo/core/bytes/hash.ts'
@@ -10,7 +16,7 @@ import type { DataType, DotNode } from '../api/data-types.ts'
 import { isEntry, sortedJson } from './dot-store.ts'
 import { below, collectionOf, type Place } from './moves.ts'
 
-/** A value around a counter, as the app reads it. */
+/** The digests of a value that contains a counter. They cover no CRDT metadata. */
 export interface EnclosingValue {
   /** Its id, or its key in a map. */
   readonly key: string
@@ -18,12 +24,15 @@ export interface EnclosingValue {
   readonly digests: readonly string[]
 }
 
-/** A position in a walk through an entry. */
+/** A position in a walk down the CRDT tree of an entry (`dot-store.ts`). */
 export interface Cursor {
   readonly place: Place
-  /** `undefined` in a field of another version. */
+  /** `undefined` in a field that only another version of the app's schema has. */
   readonly type: DataType<unknown> | undefined
-  /** From the value that is created or removed as a whole, down to this node. */
+  /**
+   * The values from the outermost one that is created or removed as a whole, down to this node.
+   * They are computed at the first call.
+   */
   enclosing(): readonly EnclosingValue[]
 }
 
@@ -37,7 +46,7 @@ export function cursorAt(
   outer?: Cursor
 ): Cursor {
   let values: readonly EnclosingValue[] | undefined
-  // The field of a counter says no more than its sum.
+  // A field that is no record or map adds no digest: that of a counter would only be its total.
   const own = (): readonly EnclosingValue[] =>
     type === undefined || (place.field !== '' && type.shape === undefined)
       ? []
@@ -45,7 +54,11 @@ export function cursorAt(
   return { place, type, enclosing: () => (values ??= [...(outer?.enclosing() ?? []), ...own()]) }
 }
 
-/** With `isParentStaying`, a key of a map comes or goes by itself. */
+/**
+ * Descends to the child `name`. `isParentStaying` says that the parent exists both before and after
+ * the edit. A key of a map is then added or removed by itself, so the values above the key do not
+ * count as enclosing.
+ */
 export function cursorBelow(
   parent: Cursor,
   name: string,
@@ -56,14 +69,18 @@ export function cursorBelow(
   return cursorAt(below(parent.place, name, node), parent.type?.typeAt?.(name), node, outer)
 }
 
-/** True if one side has the other's whole value. A trash may wrap a card, or add fields to it. */
+/**
+ * True if all fields of one side's outermost value occur in a value of the other side, under the
+ * same key. Equality would be too strict: an app that moves a card to its trash may wrap the card
+ * in another record, or add a field such as `deletedAt`.
+ */
 export function isSameValue(a: readonly EnclosingValue[], b: readonly EnclosingValue[]): boolean {
-  const isIn = ([whole]: typeof a, others: typeof a): boolean =>
+  const isContainedIn = ([outermost]: typeof a, others: typeof a): boolean =>
     others.some(
       ({ key, digests }) =>
-        key === whole?.key && whole.digests.every(each => digests.includes(each))
+        key === outermost?.key && outermost.digests.every(each => digests.includes(each))
     )
-  return isIn(a, b) || isIn(b, a)
+  return isContainedIn(a, b) || isContainedIn(b, a)
 }
 
 function digestsOf(type: DataType<unknown>, node: DotNode, place: Place): readonly string[] {

@@ -5,6 +5,9 @@
  *
  * No merge can tell which of Ben's counts her 3 stands for. So a page or process remembers the
  * counts that it has read, and a counter that it puts back or moves begins with them (`README.md`).
+ *
+ * A *count* is one actor's share of a counter. `moves.ts` defines a move, and the `Place` of a
+ * counter.
  */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import { cancelledCountsMax, knownCountersMax } from '../../dynamo/core/limits.ts'

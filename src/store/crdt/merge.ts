@@ -9,6 +9,9 @@
  *   (`snapshots.ts`). So an edit that wins over a removal keeps the value that its writer saw.
  * - Counts and the values of registers are never removed, only replaced by later ones.
  * - A counter counts a request once, however many of its attempts it has (`attempts.ts`).
+ *
+ * A *store* is the state of one value (`dot-store.ts`). `upgraders` are the actors under which
+ * schema upgrades have written (`upgrades.ts`).
  */
 import type { DotNode, Dotted } from '../api/data-types.ts'
 import { hasSeen, isRetired } from './actors.ts'

@@ -1,10 +1,13 @@
 /**
- * A move is a put and a delete of the same value under the same id or key, by one page, in either
- * order. What the app cannot see of the value goes along: its counts (`known-counts.ts`), and the
- * fields of other versions (`unknown-fields.ts`).
+ * Keeps the hidden CRDT state of a value that an app moves, as when a user drags a card to another
+ * list. The API has no call for that. A *move* is a put and a delete of the same value under the
+ * same id or map key, by one page, in either order. The put has only the plain value, so the page
+ * adds the per-actor counts of its counters (`known-counts.ts`), and the fields of other schema
+ * versions (`unknown-fields.ts`).
  *
- * A put that comes first may be a new value as well. So it takes nothing, and the delete *amends*
- * the new entry with one more write.
+ * A put that comes before its delete cannot be told from a new value, so nothing is added to it.
+ * The delete then causes an *amendment*: a follow-up write that adds the hidden state to the new
+ * entry.
  */
 import { movingMsMax } from '../../dynamo/core/limits.ts'
 import type { DataType, DotNode, Dotted, Edit } from '../api/data-types.ts'
@@ -23,7 +26,7 @@ export interface Site {
   amend(amendment: Amendment): void
 }
 
-/** Where a node is. */
+/** The address of a node: its entry, and its path in that entry's CRDT tree (`dot-store.ts`). */
 export interface Place {
   readonly list: string
   readonly id: string

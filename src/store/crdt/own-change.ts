@@ -2,6 +2,9 @@
  * The delta that a device has made itself to a CRDT value. A write carries the whole value, with
  * the edits of all others. Its *own change* names the leaves that are the writer's doing, so that
  * they can be rebased onto another value (`store-rebase.ts`). Neither step needs the app's types.
+ *
+ * What a schema upgrade has written, under the actors called `upgraders`, is no edit of a user
+ * (`upgrades.ts`).
  */
 import type { DotNode, Dotted } from '../api/data-types.ts'
 import { hasSeen } from './actors.ts'
@@ -100,7 +103,10 @@ function contentOf(name: string, { values, children }: DotNode): string {
   return `${values.length > 0}{${below.join()}}`
 }
 
-/** Both changes as one. Of the elements and keys that only `earlier` has, the last `earlierMax` stay. */
+/**
+ * Both changes as one. Of the elements and keys that only `earlier` has, the last `earlierMax`
+ * stay.
+ */
 export function squashed(earlier: OwnChange, later: OwnChange, earlierMax: number): OwnChange {
   const untouched = [...earlier.leaves].filter(([path]) => !later.leaves.has(path))
   const leaves = new Map(untouched)

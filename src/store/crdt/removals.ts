@@ -24,6 +24,7 @@ import {
   type DotStore
 } from './dot-store.ts'
 
+/** The actors under which schema upgrades have written, each with the version it began from. */
 type Upgraders = Edit['upgraders']
 
 /**
