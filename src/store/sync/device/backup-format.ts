@@ -6,6 +6,9 @@
  * Head and blocks are frames: a length (4 bytes, big-endian), a protobuf message, and a SHA-256
  * that also covers all frames before. So damage, and frames that are missing or out of order, are
  * found before a copy is used. It does not protect against forgery.
+ *
+ * A *grave* is the record that outlasts a garbage-collected tombstone, so that the deleted value is
+ * not resurrected.
  */
 import { concatBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { encodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'

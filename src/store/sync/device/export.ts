@@ -1,6 +1,9 @@
 /**
  * Writes a backup. It holds records, graves and revocations, and nothing of the peer's own state,
  * so no restore can reuse an identity or a counter.
+ *
+ * A *grave* is the record that outlasts a garbage-collected tombstone, so that the deleted value is
+ * not resurrected.
  */
 import { backupBlockBytes, backupBlockCopiesMax } from '../../../dynamo/core/limits.ts'
 import { nextStamp } from '../../../dynamo/core/versions/causal-context.ts'
@@ -40,7 +43,7 @@ export async function* exportBackup(
   const writer = new BackupWriter()
   await cache.load()
   const copies = protocol.keys + cache.size + outbox.entries.undelivered().length
-  // A closed peer has missed deletes already, so its backup is stale from the start.
+  // A peer is *closed* after a long absence. It has missed deletes, so its backup is stale.
   const clusterMs = protocol.isClosed ? 0 : protocol.clusterMs
   yield writer.head({
     cluster: options.cluster,

@@ -1,10 +1,11 @@
 /**
- * Deletes a device's data, but no work that is only there. It has two phases: the peer and all its
- * parts count, and only then do all delete.
+ * `peer.forget()`: wipes a device's data at a sign-out, and refuses if that would lose unsent work.
+ * It resembles a two-phase commit. First the peer and all its *parts* count their unsent work, and
+ * only then do all delete. A part is a binding with work outside the outbox, such as files.
  *
- * A connected peer first leaves, which hands everything over. That may not finish in time, and a
- * device may be offline. So what decides is the count of unsent keys, taken when the run has ended
- * and no write can follow.
+ * A connected peer first leaves the ring, which hands off its copies. That may not finish in time,
+ * and a device may be offline. So what decides is the count of unsent keys after the protocol has
+ * stopped, when no write can follow.
  */
 import { scanPageRows } from '../../../dynamo/core/limits.ts'
 import type { Storage, StorageOperation } from '../../../dynamo/ports/storage.ts'
@@ -62,7 +63,7 @@ export async function forgetDevice(
 ): Promise<ForgetResult> {
   const { isForced, isCheckOnly } = checked
   const peers = [own, ...left.peers]
-  const doomed = peers.map(({ run }) => run.protocol.peerId)
+  const forgottenIds = peers.map(({ run }) => run.protocol.peerId)
   const parts = new AllParts(own.tabsWithParts, own.run.clock)
   let givenUp = 0
   const check = (): void => {
@@ -109,7 +110,8 @@ export async function forgetDevice(
   // If all owners leave at once, any of them may be left with the copies. That must be the peer
   // that runs on after a failure.
   const mayLeave = (): boolean =>
-    leaving.size === 0 || ringOf(own.run).members.some(({ peerId }) => !doomed.includes(peerId))
+    leaving.size === 0 ||
+    ringOf(own.run).members.some(({ peerId }) => !forgottenIds.includes(peerId))
   await until(mayLeave)
   const isLeaving = !isBlocked && isOnline(own) && (isForced || mayLeave())
   if (isLeaving) leave(own)
@@ -155,8 +157,8 @@ interface Waiting {
 }
 
 /**
- * Without a time of the caller's, the time begins anew whenever some work has been delivered, and
- * whenever a batch or a clear has taken a step, which may add to the work.
+ * Without a timeout from the caller, this is an idle timeout. It restarts whenever some work has
+ * been delivered, and whenever a batch or a clear has advanced, which may add to the work.
  */
 function waitingFor(
   own: Forgetting,

@@ -3,6 +3,8 @@
  * hinted handoff does the rest. No dot is minted, so whatever superseded a value since still
  * supersedes it. So does a delete that was reaped, while the owners have its grave: see
  * `ImportOptions.stale`.
+ *
+ * To *reap* is to garbage-collect a tombstone. A *grave* is the record that then remains of it.
  */
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import { transferHintsMax } from '../../../dynamo/core/limits.ts'
@@ -53,10 +55,10 @@ export async function importBackup(
       await restoreRevocations(dependencies, revocations, signal)
       await restoreGraves(dependencies, graves, signal)
       hasBegun ||= revocations.length + graves.length > 0
-      const taken = stale === 'restore' ? entries : withoutStale(dependencies, entries, isOld)
-      copies += copiesIn(taken)
-      skipped += copiesIn(entries) - copiesIn(taken)
-      await merge(await filter.before(taken))
+      const accepted = stale === 'restore' ? entries : withoutStale(dependencies, entries, isOld)
+      copies += copiesIn(accepted)
+      skipped += copiesIn(entries) - copiesIn(accepted)
+      await merge(await filter.before(accepted))
       reportProgress(Math.max(head.copies, copies + skipped + 1))
       await delivered(dependencies, transferHintsMax, signal)
     }

@@ -8,6 +8,9 @@
  * 3. What is watched, beginning with the largest list.
  *
  * The items of an offline list never go.
+ *
+ * A *span mark* is a cache row which says that an interval of a list is complete, and a *cursor* is
+ * a position in the list's change feed (`cached-copies.ts`). A *name* is a key as a string.
  */
 import { fromMapKey, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { listNameOf } from '../../../dynamo/core/ring/two-part-key.ts'
@@ -140,13 +143,13 @@ export class CacheIndex {
       const isNeeded =
         this.needs.watchedKeys.has(name) ||
         (copy.content === 'value' &&
-          (this.#needOf(name, copy) !== undefined || isInCompleteSpan(fromMapKey(name))))
+          (this.#pinnedBy(name, copy) !== undefined || isInCompleteSpan(fromMapKey(name))))
       if (!isNeeded) yield copy
       else if (this.#cold.delete(name)) this.#lru.add(name)
     }
     for (const name of this.#lru) {
       const copy = this.#copies.get(name) as IndexedCopy
-      const need = this.#needOf(name, copy)
+      const need = this.#pinnedBy(name, copy)
       if (need === undefined) yield copy
       else if (this.#lru.delete(name))
         this.#pinned.set(need, (this.#pinned.get(need) ?? new Set<string>()).add(name))
@@ -163,7 +166,7 @@ export class CacheIndex {
   }
 
   /** The name of the key or list that pins a copy. */
-  #needOf(name: string, copy: IndexedCopy): string | undefined {
+  #pinnedBy(name: string, copy: IndexedCopy): string | undefined {
     const { watchedKeys, watchedLists, offlineLists } = this.needs
     const list = neededFor(copy)
     if (list !== undefined) {

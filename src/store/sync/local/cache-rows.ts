@@ -1,4 +1,8 @@
-/** The rows of cached copies, span marks and cursors (`cached-copies.ts`). */
+/**
+ * Decodes the rows of the offline cache (`cached-copies.ts`). A *cached copy* is the last known
+ * record of a key. A *span mark* is a row whose key says that an interval of a list is cached
+ * without a gap. A *name* is a key as a string (`toMapKey`).
+ */
 import { concatBytes, equalBytes, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { encodeUtf8, Reader } from '../../../dynamo/core/bytes/codec.ts'
 import { isStoreError } from '../../../dynamo/core/errors.ts'

@@ -1,6 +1,10 @@
 /**
- * Handles the acknowledgement of a write: the entry gets its receipt, its callers get their answer,
- * and the later entries of its key get its dot.
+ * Handles the owners' acknowledgement of an outbox entry. The entry gets a *receipt*, with the dot
+ * and the times that the coordinator has assigned. Its callers get their answer. Later entries of
+ * its key add that dot to their contexts, so that they supersede the write.
+ *
+ * The entry becomes `delivered`, or `held` while only other devices have it and a server is still
+ * to get it (`entry-state.ts`). A *repetition* is an attempt whose write the owners had already.
  */
 import { retainedStepsMax, siblingsMax } from '../../../dynamo/core/limits.ts'
 import { hybridTime } from '../../../dynamo/core/versions/hybrid-clock.ts'
@@ -15,7 +19,10 @@ import { isProvisional } from './provisional.ts'
 import { stampReceipt } from './retention.ts'
 import type { SenderDependencies } from './sender.ts'
 
-/** A restored server must validate the steps one by one again, so each step is retained. */
+/**
+ * A *step* is a write that the servers must validate by itself (`coalescing.ts`). A restored server
+ * must validate the steps one by one again, so each stays in the outbox after its delivery.
+ */
 const isRetainedStep = ({ endsStep, stage, receipt }: OutboxEntry): boolean =>
   endsStep && stage === 'delivered' && receipt?.isRetained === true
 
@@ -52,7 +59,7 @@ export class Acknowledgements {
     // Owners may also know a write whose id is fresh, if two coordinators got the same attempt.
     // Only with a caller's id can the first attempt have been another call.
     if (isRepetition && !wasSent && entry.hasCallersRequestId)
-      this.#takeSeenOfFirstAttempt(entry, first, receipt)
+      this.#adoptContextOfFirstAttempt(entry, first, receipt)
     const isFromOutbox = this.#steps.isDevice || entry.stage === 'waiting'
     this.#becomeHeldOrDelivered(entry, receipt, outcome)
     const w = Math.min(outcome.w, Math.max(outcome.n, 1))
@@ -82,7 +89,7 @@ export class Acknowledgements {
    * keep the first attempt, which has not seen the newer values. Shown with the retry's context,
    * the write would hide them. Only an entry of the first attempt knows what that had seen.
    */
-  #takeSeenOfFirstAttempt(
+  #adoptContextOfFirstAttempt(
     retry: OutboxEntry,
     first: OutboxEntry | undefined,
     receipt: Receipt
@@ -101,7 +108,7 @@ export class Acknowledgements {
     { durable, acknowledged }: PutOutcome
   ): void {
     const { protocol, options } = this.#dependencies
-    // The heartbeats of a room are worth nothing a moment later.
+    // The heartbeats of a presence room are soon outdated, so their loss does no harm.
     const isAtRisk = !options.durable && !isRoomKey(entry.key)
     const isInOwnReplica = protocol.holds(entry.key) && acknowledged.includes(protocol.peerId)
     receipt.isRetained = isAtRisk && this.#steps.isDevice && !isInOwnReplica

@@ -1,10 +1,12 @@
 /**
- * The dots that unsent writes have in a backup.
+ * Assigns dots to the unsent writes that a device exports in a backup, so that a later import does
+ * not resurrect them.
  *
  * A backup holds records, so each of its writes needs a dot. The device may deliver the same write
- * later, and the coordinator then mints another. So the entry takes the backup's dot into its own
- * context, as if it had seen that copy of itself. From there the dot passes to every write that
- * follows, and into the key's grave, and an import finds it superseded like any other.
+ * later, and the coordinator then mints another. So the outbox entry adds the backup's dot to its
+ * own context, as if it had seen that copy of itself. From there the dot passes to every write that
+ * follows, and into the key's *grave*, the record that outlasts a garbage-collected tombstone. An
+ * import therefore finds the exported write superseded.
  */
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import { contextTokenActorsMax } from '../../../dynamo/core/limits.ts'

@@ -2,6 +2,9 @@
  * Write coalescing: a new write replaces the unsent writes that it contains. A user who types
  * offline makes a thousand edits of one key. Each contains the one before it, so only the last is
  * stored and sent.
+ *
+ * The exception is a *step*: a write that the servers must validate by itself. A model may allow
+ * "draft" to "submitted" and "submitted" to "approved", but not both changes in one write.
  */
 import { outboxBytesMax, outboxWritesMax, unsentStepsMax } from '../../../dynamo/core/limits.ts'
 import type { OutboxEntry, Write } from './entry.ts'

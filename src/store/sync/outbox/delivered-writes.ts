@@ -2,6 +2,10 @@
  * Detects acknowledged writes that the owners have lost. Each record that they send is compared
  * with the entries of its key, and a write that they have lost is sent again (`README.md`, "After
  * the acknowledgement").
+ *
+ * A write may also be absent because it was deleted, and its tombstone was garbage-collected
+ * (*reaped*). It must not be sent again then. `entry-state.ts` defines receipt, echo and
+ * repetition.
  */
 import { writeOf } from '../../../dynamo/core/versions/order.ts'
 import { afterPut } from '../../../dynamo/core/versions/puts.ts'

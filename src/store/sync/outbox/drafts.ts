@@ -1,6 +1,9 @@
 /**
  * Drafts: provisional writes that are stored while their final form waits for a read, so that a
  * reload loses no edit (`README.md`, "Drafts").
+ *
+ * A draft is stored with its `marks`, the deduplication records of its calls (`taken-calls.ts`). In
+ * this run they suppress a repeated call only once the write has entered the outbox (`isTaken`).
  */
 import type { TabCall } from '../../engine/input/options.ts'
 import type { OutboxEntry, Write } from './entry.ts'

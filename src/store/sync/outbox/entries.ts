@@ -1,6 +1,9 @@
 /**
  * The in-memory index of the outbox's entries, by key and by stage. It also overlays the entries on
  * a confirmed record. It needs no running peer, so early reads use it too.
+ *
+ * `entry-state.ts` defines the stages: `waiting`, `held`, `delivered` and `refused`. A *confirmed*
+ * record is one that the owners have answered or acknowledged.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { assert } from '../../../dynamo/core/errors.ts'

@@ -1,4 +1,11 @@
-/** An entry of the outbox: one finished put or delete, and how far it has come. */
+/**
+ * An entry of the outbox: one put or delete with its final value, its causal context (`seen`), and
+ * its delivery state (`entry-state.ts`).
+ *
+ * A write gets its dot only with the coordinator's acknowledgement, the *receipt*. Until then no
+ * vector clock can cover it. So a later write supersedes it by *naming* it, which means listing its
+ * request id. `README.md` defines the other terms, under "Words".
+ */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { writerOf, type RequestId } from '../../../dynamo/core/identifiers.ts'
 import { seenWritesMax, seriesMax } from '../../../dynamo/core/limits.ts'
@@ -32,13 +39,13 @@ import type { CallMark } from './taken-calls.ts'
 
 /** What the outbox needs of a write that the servers validate (`README.md`, "Under a model"). */
 export interface Provenance {
-  /** The values that it was made to. */
+  /** The values that the edit was applied to. */
   readonly base?: readonly Pick<SiblingInfo, 'value' | 'expiresAt'>[] | undefined
   /** True if the rules allow it only after the writes before it, and not in place of them. */
   readonly isStep?: boolean | undefined
 }
 
-/** A finished put. */
+/** A put or delete whose value and context are final. */
 export interface Write extends Provenance {
   readonly key: Uint8Array
   readonly seen: Seen
@@ -251,7 +258,7 @@ export class OutboxEntry implements Write {
     const latestPerWriter = all.filter(
       ({ request }) => writers.size < writers.add(writerOf(request)).size
     )
-    if (latestPerWriter.length > 0) this.#name(latestPerWriter.slice(0, namedOthersMax))
+    if (latestPerWriter.length > 0) this.#addSuperseded(latestPerWriter.slice(0, namedOthersMax))
   }
 
   /** The dot that the write had before the owners lost it (`dynamo/core/versions/lost-dots.ts`). */
@@ -262,11 +269,11 @@ export class OutboxEntry implements Write {
   nameFormerDot(dot: Dot): void {
     const earlier = formerDotAmong(this.seen.writes, this.request)
     this.seen = { ...this.seen, writes: this.seen.writes.filter(write => write !== earlier) }
-    this.#name([{ request: nameOfFormerDot(this.request, dot), dot }])
+    this.#addSuperseded([{ request: nameOfFormerDot(this.request, dot), dot }])
   }
 
-  /** A put has room for few names, so these go just behind the latest. */
-  #name(names: readonly SupersededWrite[]): void {
+  /** Lists these writes as superseded. The list is bounded, so they go just behind its first. */
+  #addSuperseded(names: readonly SupersededWrite[]): void {
     const { context, writes } = this.seen
     const all = [...writes.slice(0, 1), ...names, ...writes.slice(1)]
     const distinct = new Map(all.map(write => [write.request, write]))

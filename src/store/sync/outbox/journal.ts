@@ -1,4 +1,9 @@
-/** Gives the policy's journal of dependent writes its rows in this peer's storage. */
+/**
+ * Opens the *journal*: a device's log of its acknowledged dependent writes, such as an app's
+ * actions (`dependent-writes.ts`). After the servers were restored from a backup, it tells which of
+ * them to send again. The app layer implements it (`store/extension/policy.ts`), and this file
+ * gives it access to the peer's storage.
+ */
 import type { Storage } from '../../../dynamo/ports/storage.ts'
 import { metaKey } from '../../../dynamo/protocol/machine/storage-layout.ts'
 import { intactRows } from '../../engine/disk/intact-rows.ts'

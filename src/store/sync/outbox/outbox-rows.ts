@@ -1,6 +1,16 @@
 /**
- * Persists the outbox by group commit: one commit is in flight at a time, and all changes that are
- * made meanwhile share the next one.
+ * Persists the outbox, the queue of this device's own writes, by group commit: one commit is in
+ * flight at a time, and all changes that are made meanwhile share the next one.
+ *
+ * Each entry has one storage row (`entry-row.ts`). `update` marks an entry as dirty, and the next
+ * commit writes or deletes its row, according to the entry's state at that time. Three things are
+ * atomic, so that a crash neither loses nor repeats a write:
+ *
+ * - An entry that replaces earlier ones (`coalescing.ts`) is stored as their rows are deleted.
+ * - The entries of a batch are stored together.
+ * - An entry is stored with its `marks`, the deduplication records of its calls (`taken-calls.ts`).
+ *
+ * While many puts are in flight, as in an import, rows are written behind (`DelayedRows`).
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
@@ -22,19 +32,20 @@ import { hasProvisionalDots } from './provisional.ts'
 import type { TakenCalls } from './taken-calls.ts'
 
 /**
- * In a stream of puts: how long a first row waits for the acknowledgement, and the row of a
- * delivered write for later writes to push it out.
+ * The write-behind delays while many puts are in flight. A `sent` entry is usually acknowledged
+ * within its delay, and a `delivered` one is evicted by later writes. Either saves writing a row.
  */
 const delayMs = { sent: 50, delivered: 2000 } as const
 
 interface RowDependencies {
   readonly storage: Storage
+  /** The deduplication table. Commits go through it, so that it can add its own rows. */
   readonly taken: TakenCalls
   readonly clock: Clock
   readonly invariants: Invariants
   /** False for an entry whose row is to be deleted. */
   needsRow(entry: OutboxEntry): boolean
-  /** The row of an entry was written or deleted, or with `failure` was not. */
+  /** Called after the commit of the entry's row. `failure` is set if that commit has failed. */
   written(entry: OutboxEntry, failure: StoreError | undefined): void
   /** The storage is full. Returns entries that no longer need their rows. */
   freeSpace(): readonly OutboxEntry[]
@@ -49,32 +60,37 @@ interface RowUpdate {
 }
 
 export class OutboxRows {
-  /** When a commit last began or ended. A large one that has begun has its allowance added. */
+  /**
+   * For idle timeouts: when a commit last began or ended. While one is in flight, the time that its
+   * size allows it is added.
+   */
   progressMs = -Infinity
   readonly #dependencies: RowDependencies
   /** The entries whose rows are outdated, and the numbers of those in the current commit. */
-  readonly #changed = new InFlightMap<number, OutboxEntry>()
+  readonly #dirty = new InFlightMap<number, OutboxEntry>()
   readonly #writing = new Set<number>()
   /** The numbers of the rows on the disk. */
   readonly #stored = new Set<number>()
   /** The entries that may have a second row (`change-row.ts`). */
   readonly #withChangeRow = new WeakSet<OutboxEntry>()
-  /** By entry: those whose place it takes. Their rows go in the commit that writes its own. */
+  /** By entry number: the entries that it replaces. The commit of its row deletes their rows. */
   readonly #replaced = new Map<number, readonly OutboxEntry[]>()
-  /** By entry: all those whose rows are to be written in one commit with its own. */
+  /** By entry number: the entries whose rows must share a commit with its row. */
   readonly #groups = new Map<number, readonly OutboxEntry[]>()
-  readonly #sent: DelayedRows
-  readonly #delivered: DelayedRows
+  readonly #delayedSent: DelayedRows
+  readonly #delayedDelivered: DelayedRows
   /** The calls of `save` that have yet to resolve. */
   #saves: { readonly entry: OutboxEntry; readonly resolve: () => void }[] = []
   #flushing: Promise<void> | undefined
-  /** Resolves when the last of the writes that are expected has entered. */
-  #expected: Promise<void> | undefined
+  /** A new flush waits for this, so that announced writes share its commit. See {@link expect}. */
+  #expectedWrites: Promise<void> | undefined
 
   constructor(dependencies: RowDependencies) {
     this.#dependencies = dependencies
-    this.#sent = new DelayedRows(dependencies.clock, delayMs.sent, entry => this.update(entry))
-    this.#delivered = new DelayedRows(dependencies.clock, delayMs.delivered, entry =>
+    this.#delayedSent = new DelayedRows(dependencies.clock, delayMs.sent, entry =>
+      this.update(entry)
+    )
+    this.#delayedDelivered = new DelayedRows(dependencies.clock, delayMs.delivered, entry =>
       this.update(entry)
     )
   }
@@ -95,7 +111,7 @@ export class OutboxRows {
     }
   }
 
-  /** Gives the loaded entries their own changes, and deletes the rows that belong to none. */
+  /** Loads the deltas that a rebase needs (`change-row.ts`), and deletes those without an entry. */
   async loadChanges(entries: readonly OutboxEntry[]): Promise<void> {
     const { storage } = this.#dependencies
     const byRow = new Map(entries.map(entry => [toMapKey(changeRowKey(entry)), entry]))
@@ -120,29 +136,29 @@ export class OutboxRows {
     return this.#stored.has(number) || this.#writing.has(number) || this.#replaced.has(number)
   }
 
-  /** Writes or deletes the entry's row, as it needs. */
+  /** Marks the entry as dirty. The next commit writes or deletes its row. */
   update(entry: OutboxEntry): void {
-    this.#sent.delete(entry)
-    this.#delivered.delete(entry)
+    this.#delayedSent.delete(entry)
+    this.#delayedDelivered.delete(entry)
     if (!this.#dependencies.needsRow(entry) && !this.hasOrAwaitsRow(entry))
-      return this.#dropChange(entry)
-    this.#changed.set(entry.number, entry)
+      return this.#clearDirty(entry)
+    this.#dirty.set(entry.number, entry)
     this.#flushing ??= this.#flush()
   }
 
   /**
-   * Like {@link update}, for an entry in a stream of puts. A row that is on the disk already must
-   * not stay outdated, so it does not wait.
+   * Like {@link update}, but with a write-behind delay. A row that is on the disk already must not
+   * stay outdated, so it does not wait.
    */
   updateLater(entry: OutboxEntry): void {
     const isDelivered = entry.stage === 'delivered'
     const mayWait = isDelivered
       ? entry.receipt?.isRetained === true
       : entry.stage === 'waiting' && entry.mayBeStoredElsewhere
-    if (!mayWait || this.hasOrAwaitsRow(entry) || this.#changed.get(entry.number) !== undefined)
+    if (!mayWait || this.hasOrAwaitsRow(entry) || this.#dirty.get(entry.number) !== undefined)
       return this.update(entry)
-    this.#sent.delete(entry)
-    const delayed = isDelivered ? this.#delivered : this.#sent
+    this.#delayedSent.delete(entry)
+    const delayed = isDelivered ? this.#delayedDelivered : this.#delayedSent
     delayed.add(entry)
   }
 
@@ -162,7 +178,7 @@ export class OutboxRows {
     const group = earlier.length === 0 ? entries : [...new Set([...earlier, ...entries])]
     for (const entry of entries) this.update(entry)
     for (const { number } of group)
-      if (this.#changed.get(number) === undefined) this.#groups.delete(number)
+      if (this.#dirty.get(number) === undefined) this.#groups.delete(number)
       else this.#groups.set(number, group)
   }
 
@@ -170,7 +186,7 @@ export class OutboxRows {
   expect(): () => void {
     const { promise, resolve } = Promise.withResolvers<void>()
     void promise.then(this.#dependencies.clock.schedule(0, resolve))
-    this.#expected = promise
+    this.#expectedWrites = promise
     return resolve
   }
 
@@ -185,11 +201,11 @@ export class OutboxRows {
     // A caller retried a write directly while its entry was being sent. The retry was acknowledged
     // first and replaced the entry, which now replaces the retry. It must not delete its own row.
     const others = all.filter(entry => entry !== later)
-    this.#dropChange(earlier)
+    this.#clearDirty(earlier)
     if (others.length > 0) this.#replaced.set(later.number, others)
   }
 
-  /** The entries that this one was to replace. They keep their rows, if they have any. */
+  /** Returns and forgets the entries that this one was to replace. Their rows are not deleted. */
   takeReplaced({ number }: OutboxEntry): readonly OutboxEntry[] {
     const replaced = this.#replaced.get(number) ?? []
     this.#replaced.delete(number)
@@ -198,34 +214,34 @@ export class OutboxRows {
 
   /** Resolves when all changes so far have been written, or have failed. */
   async flushed(): Promise<void> {
-    this.#sent.release()
-    this.#delivered.release()
+    this.#delayedSent.release()
+    this.#delayedDelivered.release()
     await this.#flushing
   }
 
   async #flush(): Promise<void> {
     // The changes of one step share a commit.
-    await this.#expected
+    await this.#expectedWrites
     const { invariants } = this.#dependencies
     try {
-      while (this.#changed.size + this.#saves.length > 0) {
+      while (this.#dirty.size + this.#saves.length > 0) {
         if (invariants.broken !== undefined) break
         const groups = this.#nextGroups()
         const failure = groups.length === 0 ? undefined : await this.#write(groups.flat())
         const failures = failure === undefined ? [] : await this.#writeEach(groups, failure)
         this.#writing.clear()
         for (const [index, changes] of groups.entries()) {
-          const tell = ({ entry }: RowUpdate): void =>
+          const report = ({ entry }: RowUpdate): void =>
             this.#dependencies.written(entry, failures[index])
-          // A batch that was not stored leaves the screen in one step.
+          // A failed batch is reported without yielding, so that it leaves the screen at once.
           if (failures[index] !== undefined || changes.length <= writesPerStep)
-            changes.forEach(tell)
-          else await inSteps(this.#dependencies.clock, changes, tell)
+            changes.forEach(report)
+          else await inSteps(this.#dependencies.clock, changes, report)
         }
         const saves = this.#saves
-        this.#saves = saves.filter(({ entry }) => this.#changed.get(entry.number) !== undefined)
+        this.#saves = saves.filter(({ entry }) => this.#dirty.get(entry.number) !== undefined)
         for (const { entry, resolve } of saves)
-          if (this.#changed.get(entry.number) === undefined) resolve()
+          if (this.#dirty.get(entry.number) === undefined) resolve()
       }
     } catch (error) {
       invariants.rethrowUnlessBroken(error)
@@ -240,26 +256,26 @@ export class OutboxRows {
     const groups: (readonly RowUpdate[])[] = []
     let bytes = 0
     let count = 0
-    for (const entry of this.#changed.values()) {
-      if (bytes >= commitBytesMax || count >= changesMax) break
+    for (const entry of this.#dirty.values()) {
+      if (bytes >= commitBytesMax || count >= updatesPerCommitMax) break
       if (this.#writing.has(entry.number)) continue
       const group = (this.#groups.get(entry.number) ?? [entry]).filter(
-        ({ number }) => this.#changed.get(number) !== undefined
+        ({ number }) => this.#dirty.get(number) !== undefined
       )
       for (const each of group) bytes += each.bytes
       count += group.length
-      groups.push(group.map(each => this.#changeOf(each)))
+      groups.push(group.map(each => this.#beginUpdate(each)))
     }
     return groups
   }
 
-  #dropChange({ number }: OutboxEntry): void {
-    this.#changed.delete(number)
+  #clearDirty({ number }: OutboxEntry): void {
+    this.#dirty.delete(number)
     this.#groups.delete(number)
   }
 
-  #changeOf(entry: OutboxEntry): RowUpdate {
-    this.#dropChange(entry)
+  #beginUpdate(entry: OutboxEntry): RowUpdate {
+    this.#clearDirty(entry)
     this.#writing.add(entry.number)
     const hasRow = this.#dependencies.needsRow(entry)
     const replaced = this.#replaced.get(entry.number) ?? []
@@ -297,7 +313,7 @@ export class OutboxRows {
         ? this.#dependencies.freeSpace().filter(entry => this.isStored(entry))
         : []
     if (evicted.length === 0 && groups.length === 1) return [failure]
-    if (evicted.length > 0) await this.#write(evicted.map(entry => this.#changeOf(entry)))
+    if (evicted.length > 0) await this.#write(evicted.map(entry => this.#beginUpdate(entry)))
     return Promise.all(groups.map(changes => this.#write(changes)))
   }
 
@@ -305,7 +321,7 @@ export class OutboxRows {
     const { clock } = this.#dependencies
     const bytes = changes.reduce((sum, { entry, hasRow }) => sum + (hasRow ? entry.bytes : 0), 0)
     this.progressMs = clock.monotonicMs() + commitAllowanceMs(changes.length, bytes)
-    // The rows of a large batch have taken one step to encode, and take another to store.
+    // Yields to the event loop between encoding a large batch and storing it.
     if (changes.length > writesPerStep) await pause(clock, 0)
     if (this.#dependencies.invariants.broken !== undefined)
       return this.#dependencies.invariants.broken
@@ -336,23 +352,23 @@ export class OutboxRows {
 }
 
 /** Encoding this many rows takes a few milliseconds. */
-const changesMax = 1024
+const updatesPerCommitMax = 1024
 
 function operationOn(key: Uint8Array, value: Uint8Array | undefined): StorageOperation {
   return value === undefined ? { type: 'delete', key } : { type: 'put', key, value }
 }
 
 /**
- * Entries whose rows wait a moment, because they will probably be outdated by then. That saves a
- * stream of puts most of its commits.
+ * A write-behind buffer for entries whose rows will probably be outdated soon. It saves a bulk
+ * write most of its commits.
  */
 class DelayedRows {
   readonly #clock: Clock
   readonly #waitMs: number
   readonly #due: (entry: OutboxEntry) => void
   /**
-   * Those that came since the timer was set, and those that came before. One timer for all costs
-   * less than one for each.
+   * Two generations: the entries added since the timer was set, and those added before. One timer
+   * for all costs less than one for each.
    */
   #young = new InFlightMap<number, OutboxEntry>()
   #old = new InFlightMap<number, OutboxEntry>()

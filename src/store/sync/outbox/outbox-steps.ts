@@ -1,4 +1,7 @@
-/** The outbox's internal interface, for the files that each handle one step of a write. */
+/**
+ * The internal interface of the outbox (`outbox.ts`). The files that each handle one phase of a
+ * write, such as its acknowledgement or its failure, use it without importing the outbox.
+ */
 import type { Journal } from '../../extension/policy.ts'
 import type { StoreError } from '../../../dynamo/core/errors.ts'
 import type { WholeRecord } from '../../../dynamo/core/versions/record.ts'
@@ -23,8 +26,9 @@ export interface OutboxSteps {
   readonly sender: Sender
   readonly dependents: DependentWrites
   readonly journal: Journal | undefined
-  /** True while a restore is being checked that may have taken this delivered write. */
+  /** True while the device checks whether a restore of the servers has lost this write. */
   mayBeLost(entry: OutboxEntry): boolean
+  /** The deduplication table for calls that a tab repeats. */
   readonly taken: TakenCalls
   readonly invariants: Invariants
   /** See `Outbox.isEnding`. */
@@ -37,9 +41,9 @@ export interface OutboxSteps {
   forgetOldest(): void
   /** Calls `Outbox.onChange`. */
   notifyChange(): void
-  /** The local view follows the entry. */
+  /** Updates the local view after the entry has changed. */
   show(entry: OutboxEntry): void
-  /** The entry's row and the local view follow it. */
+  /** Updates the entry's row and the local view. */
   storeAndShow(entry: OutboxEntry): void
   remove(entry: OutboxEntry): void
   /** `later` has seen `earlier`, and takes its place. */

@@ -82,6 +82,7 @@ export class Outbox implements Overlay, SendingOutbox {
   readonly delivered: DeliveredWrites
   readonly rebasing: Rebasing
   readonly restores: RestoreCheck
+  /** The deduplication table for calls that a tab repeats. A *mark* is its record of one call. */
   readonly taken: TakenCalls
   readonly dependents: DependentWrites
   view: OutboxView | undefined
@@ -323,7 +324,7 @@ export class Outbox implements Overlay, SendingOutbox {
     )
     const bytes = entries.reduce((sum, entry) => sum + entry.bytes, 0)
     this.mustHaveCapacity(bytes, replaced.flat(), entries.length)
-    // All rows share one commit, so any entry can bring the mark.
+    // All rows share one commit, so any entry can carry the call's deduplication record.
     if (options.call !== undefined && entries[0] !== undefined)
       entries[0].marks = [this.taken.markOf(options.call)]
     const outcomes = entries.map((entry, index) => {
@@ -451,7 +452,7 @@ export class Outbox implements Overlay, SendingOutbox {
 
   markSent(entry: OutboxEntry): Promise<void> | undefined {
     entry.mayBeStoredElsewhere = true
-    // The first row of a new entry will have the mark, so disk and network can work side by side.
+    // The first row of a new entry will have this flag, so disk and network can work side by side.
     return this.#rows.hasOrAwaitsRow(entry) ? this.#rows.save(entry) : undefined
   }
 

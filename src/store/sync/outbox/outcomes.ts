@@ -1,5 +1,6 @@
 /**
- * The outcomes that the outbox gives by itself, in the form of those that come from the protocol.
+ * Builds the `PutOutcome` of a write that the outbox answers without a coordinator, such as one
+ * that is only stored on an offline device. Callers can then treat it like the protocol's answer.
  */
 import type { RequestId } from '../../../dynamo/core/identifiers.ts'
 import { hybridTime } from '../../../dynamo/core/versions/hybrid-clock.ts'

@@ -71,8 +71,8 @@ export function refusalError(
   { reason, words }: Refused
 ): PlainError {
   const [code, why] = reasons[reason]
-  const said = words === undefined ? '' : `${textOf(words)} `
-  const message = `The write to ${namedKey(key)} was not accepted. ${said}${why}`
+  const validationMessage = words === undefined ? '' : `${textOf(words)} `
+  const message = `The write to ${namedKey(key)} was not accepted. ${validationMessage}${why}`
   return { code, message, outcome: mayBeStoredElsewhere ? 'indeterminate' : 'none' }
 }
 

@@ -1,7 +1,8 @@
 /**
- * A device's recovery after the servers were restored from a backup. It verifies all its retained
- * writes, whether or not a screen shows them, and then asks the journal what is lost. `README.md`
- * has the steps, under "After a restore".
+ * A device's recovery after the servers were restored from a backup, which lacks the latest writes.
+ * The device *retains* its acknowledged writes for that case (`retention.ts`). It reads the key of
+ * each, whether or not a screen shows it, and resends what the owners lack. Then it resubmits the
+ * lost actions from its journal (`journal.ts`). `README.md` has the steps, under "After a restore".
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { requestOf, type RequestId } from '../../../dynamo/core/identifiers.ts'
@@ -37,9 +38,9 @@ interface CheckingOutbox {
 const checkedKey = metaKey('checked-restore/1')
 const pollMs = { first: 100, later: 2000, atRejected: 20_000 } as const
 /** A write that keeps failing, as on a full server, holds the dependent writes back this long. */
-const holdMsMax = 30_000
+const dependentsPauseMsMax = 30_000
 const othersResendMs = 12_000
-/** The hello that tells the backup's age has taken some time. */
+/** Allows for the latency of the handshake in which the server reports the backup's age. */
 const marginMs = 2000
 
 export class RestoreCheck {
@@ -47,7 +48,7 @@ export class RestoreCheck {
   readonly #steps: OutboxSteps
   readonly #outbox: CheckingOutbox
   /** Of each rejected write: what the owners had of its key when it was last tried. */
-  readonly #triedAt = new WeakMap<OutboxEntry, CausalContext | 'final'>()
+  readonly #contextAtLastTry = new WeakMap<OutboxEntry, CausalContext | 'final'>()
   #latestRestoreMs = 0
   #verifyingSinceMs = -Infinity
   #unchecked: Restore | undefined
@@ -150,8 +151,9 @@ export class RestoreCheck {
     )
     this.#verifyingSinceMs = this.#dependencies.clock.monotonicMs()
     sender.verifyRetainedWrites()
-    for (let heldMs = 0; ; heldMs += pollMs.first) {
-      if (!(await this.#sleep(heldMs < holdMsMax ? pollMs.first : pollMs.later))) return false
+    for (let waitedMs = 0; ; waitedMs += pollMs.first) {
+      if (!(await this.#sleep(waitedMs < dependentsPauseMsMax ? pollMs.first : pollMs.later)))
+        return false
       if (this.#unchecked !== restore) return false
       // No read can tell of a write in a vanished team. Sent again, it is refused, and so listed.
       for (const [entry, receipt] of retained) {
@@ -165,7 +167,10 @@ export class RestoreCheck {
       const resent = retained
         .map(([entry]) => entry)
         .filter(entry => entry.stage === 'waiting' && entries.contains(entry))
-      if (heldMs < holdMsMax && [...unverified, ...resent].some(entry => !entry.isDependent))
+      if (
+        waitedMs < dependentsPauseMsMax &&
+        [...unverified, ...resent].some(entry => !entry.isDependent)
+      )
         continue
       this.#resumeDependents()
       if (unverified.length === 0) return true
@@ -195,20 +200,21 @@ export class RestoreCheck {
   }
 
   /**
-   * Ben has edited a job that Ada had added, and he may add none. So even his own change is rejected
-   * until her device has been back, which can take days. It is tried again whenever the entry has changed.
+   * Ben has edited a job that Ada had added, and the restore has lost the job. His role may not add
+   * jobs, so his write is rejected until her device has resent hers, which can take days. His write
+   * is retried whenever the owners' record has changed.
    */
   async #retryRejected(): Promise<void> {
     const { entries, sender } = this.#steps
     for (const entry of [...entries.at.refused.entries.values()]) {
       const { state } = entry
-      const before = this.#triedAt.get(entry) ?? emptyContext
+      const before = this.#contextAtLastTry.get(entry) ?? emptyContext
       if (state.stage !== 'refused' || state.reason !== 'rejected') continue
       if (before === 'final' || !this.#mayRead(entry) || !this.#isRunning) continue
       const record = await sender.ownersRecord(entry.key)
       if (record === undefined || entry.state !== state || !entries.contains(entry)) continue
       const mayPass = buildsOnLost(entry, record)
-      this.#triedAt.set(entry, mayPass ? record.context : 'final')
+      this.#contextAtLastTry.set(entry, mayPass ? record.context : 'final')
       if (!mayPass || equalContexts(record.context, before)) continue
       await this.#outbox.failed.retry(entry)
     }

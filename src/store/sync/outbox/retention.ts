@@ -1,6 +1,9 @@
 /**
  * The retention policy for delivered writes: how long they stay in the outbox, and how many. A
  * device retains them so that it can send them again if the owners lose them.
+ *
+ * An old write is not safe to show or resend. Somebody may have deleted it, and the owners may have
+ * garbage-collected (*reaped*) the tombstone, so the value would be resurrected.
  */
 import {
   retainedWriteBytesMax,
@@ -57,7 +60,7 @@ export function mayHaveBeenReaped(
 
 /**
  * True for a retained write that stays when it is too old to show. Last night's backup may be a day
- * old, and a server tells its clients which of their writes a restore may have taken.
+ * old, and a server tells its clients which of their writes a restore may have lost.
  */
 export function isRetainedForRestore(
   { protocol }: Dependencies,

@@ -1,5 +1,9 @@
 /**
  * Idempotent retries: answers a call whose write the outbox has already, so that it counts once.
+ *
+ * There are two kinds of retries. A tab repeats a call after a change of the leader, and the
+ * deduplication table `taken` recognises it (`taken-calls.ts`). Or the application repeats a write
+ * under the same request id.
  */
 import type { RequestId } from '../../../dynamo/core/identifiers.ts'
 import { seenWritesMax } from '../../../dynamo/core/limits.ts'
@@ -24,7 +28,7 @@ export class RetriedWrites {
 
   // A tab repeats a call.
 
-  /** True if this batch was taken. One whose commit is under way is waited for, since that may fail. */
+  /** True if this batch was executed before. It awaits a commit in flight, which may fail. */
   async hasBatch(call: TabCall): Promise<boolean> {
     await this.#steps.taken.load()
     if (this.#steps.taken.own(call)?.row !== 'stored') await this.#steps.rows.flushed()

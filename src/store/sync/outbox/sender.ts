@@ -44,9 +44,9 @@ const bytesPerMsMin = { first: 16, ever: 2 } as const
  * not queue behind large ones.
  */
 const smallBytesMax = 4096
-/** Writes under way that make a stream. No user types into so many keys at once. */
+/** So many writes in flight indicate a bulk write. No user types into so many keys at once. */
 export const streamWritesMin = 12
-/** Attempts after which owners are believed that deny a grant which the ticket here has. */
+/** Attempts after which "forbidden" is final, although this device's ticket has the grant. */
 const forbiddenTriesMax = 6
 /**
  * Attempts after which a write is refused although its key could not be read. Its user must hear of
@@ -90,7 +90,7 @@ export interface SendingOutbox {
   readonly acknowledgements: {
     /** `wasSent` is true if an earlier attempt may have been stored. */
     take(entry: OutboxEntry, outcome: PutOutcome, wasSent: boolean): void
-    /** A durable peer has the write of a held entry. */
+    /** A durable peer now has a write that only devices had acknowledged (the stage `held`). */
     reachedServer(entry: OutboxEntry, receipt: Receipt): void
   }
   /**
@@ -114,11 +114,11 @@ export class Sender {
   /** Urgent keys whose large writes wait for room in the window. */
   readonly #bulky = new Queue()
   /** Keys whose entries wait for lower ranks, by their own rank. */
-  #early = new DeadlineQueue<string>()
+  #awaitingRank = new DeadlineQueue<string>()
   /**
    * Those of them that the pipeline has not taken. They wait for the answers to the lower ranks.
    */
-  #passedOver = new DeadlineQueue<string>()
+  #notPipelined = new DeadlineQueue<string>()
   readonly #order: SendOrder
   readonly #pipeline: Pipeline
   readonly #window = new UploadWindow()
@@ -193,8 +193,8 @@ export class Sender {
     this.#urgent.clear()
     this.#backlog.clear()
     this.#bulky.clear()
-    this.#early = new DeadlineQueue()
-    this.#passedOver = new DeadlineQueue()
+    this.#awaitingRank = new DeadlineQueue()
+    this.#notPipelined = new DeadlineQueue()
     for (const entry of [
       ...waiting.entries.values(),
       ...held.entries.values(),
@@ -220,8 +220,8 @@ export class Sender {
 
   /** Enqueues the keys whose rank is due. */
   #enqueueDue(): void {
-    this.#enqueueUpTo(this.#passedOver, this.#order.firstRank)
-    this.#enqueueUpTo(this.#early, this.#pipeline.lastRank)
+    this.#enqueueUpTo(this.#notPipelined, this.#order.firstRank)
+    this.#enqueueUpTo(this.#awaitingRank, this.#pipeline.lastRank)
   }
 
   #enqueueUpTo(keys: DeadlineQueue<string>, rank: number): void {
@@ -239,7 +239,7 @@ export class Sender {
     if (state.awaitsCommit) return true
     if (entry.isDependent && this.#outbox.dependents.holdsBack(entry)) return true
     if (rank > this.#pipeline.lastRank) {
-      this.#early.add(rank, name)
+      this.#awaitingRank.add(rank, name)
       return true
     }
     if (rank > this.#order.firstRank) return false
@@ -280,7 +280,7 @@ export class Sender {
       isWaiting && this.#isGranted('write', entry) && !this.#outbox.entries.awaitsPuts(entry)
     const flight = mayJoin ? this.#pipeline.join(entry) : undefined
     if (flight === undefined && isWaiting && entry.rank > this.#order.firstRank)
-      this.#passedOver.add(entry.rank, entry.name)
+      this.#notPipelined.add(entry.rank, entry.name)
     else void this.#attempt(entry, flight)
   }
 

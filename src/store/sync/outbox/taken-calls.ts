@@ -1,11 +1,14 @@
 /**
- * A deduplication table for the write calls of this peer's tabs. A tab that has missed an answer
- * repeats the call, and one rule decides: a repeated call is not made again if it was taken, or if
- * a later call of its tab was taken that overwrites the key.
+ * A deduplication table for the write calls of this peer's tabs, like the client sessions of Raft.
+ * A tab numbers its calls, and repeats those without an answer when another tab becomes the leader.
  *
- * Each call has a *mark*, which is stored in the commit of its write. So the next leading tab knows
- * of the call exactly if it has the write. `../../peer/tabs/README.md` says why one number for each tab, or
- * for each key, would not do.
+ * A call is *taken* once its write has entered the outbox, or has succeeded directly. A repeated
+ * call is not executed again if it was taken, or if a later call of its tab was taken that
+ * overwrites the key.
+ *
+ * A *mark* is the table's record of one call. It is stored in the commit of the call's write, so
+ * the next leader knows of the call exactly if it has the write. `../../peer/tabs/README.md` says
+ * why one number for each tab, or for each key, would not do.
  */
 import { concatBytes, equalBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { decodeUtf8, encodeUtf8, Reader, Writer } from '../../../dynamo/core/bytes/codec.ts'
@@ -18,15 +21,18 @@ import type { TabCall } from '../../engine/input/options.ts'
 
 const prefix = metaKey('call/')
 /** How long the marks of a silent tab are kept. After a minute, a tab repeats nothing it has made. */
-const keptMs = 3_600_000
-/** How long a mark without a write waits for a commit to share. In a stream it is needless by then. */
-const looseMs = 50
+const retentionMs = 3_600_000
+/**
+ * How long a mark without an outbox entry waits for a commit to share. If its tab keeps writing,
+ * the mark is obsolete by then, and is never stored.
+ */
+const flushDelayMs = 50
 
 export class CallMark {
   readonly tab: string
   readonly number: number
   readonly atMs: number
-  /** The key of which the call leaves nothing that its tab has written before. */
+  /** The key that the call overwrites, which makes the tab's earlier writes of it obsolete. */
   overwritten: Uint8Array | undefined
   /** The write that the call has made, unless it has made none or many. */
   request: RequestId | undefined
@@ -47,7 +53,7 @@ export class TakenCalls {
   /** By tab and number. A peer without tabs has none, and never reads their rows. */
   readonly #marks = new Map<string, Map<number, CallMark>>()
   /** The marks whose rows are to be written or deleted, and belong to no entry. */
-  readonly #loose = new Set<CallMark>()
+  readonly #dirty = new Set<CallMark>()
   #loading: Promise<void> | undefined
   #cancelWriting: (() => void) | undefined
 
@@ -112,13 +118,13 @@ export class TakenCalls {
     if (call === undefined) return
     const mark = this.markOf(call, key, request)
     mark.isTaken = true
-    if (mark.row !== 'stored') this.#changeSoon(mark)
+    if (mark.row !== 'stored') this.#flushSoon(mark)
   }
 
   /** For a call that takes many commits. Resolves when its mark is stored, or the disk has failed. */
   async begin(call: TabCall): Promise<void> {
     this.succeeded(call)
-    await this.#writeLoose()
+    await this.#flush()
   }
 
   /** The write of these calls has failed, so a repetition must try it again. */
@@ -131,31 +137,31 @@ export class TakenCalls {
     return this.#marks.get(mark.tab)?.get(mark.number) === mark
   }
 
-  /** Commits `operations` together with the rows of these marks, and of all loose ones. */
+  /** Commits `operations` together with the rows of the marks in `own`, and of all dirty marks. */
   async write(operations: readonly StorageOperation[], own: readonly CallMark[]): Promise<void> {
-    if (own.length + this.#loose.size === 0) return this.#storage.write(operations)
+    if (own.length + this.#dirty.size === 0) return this.#storage.write(operations)
     const unstored = own.filter(({ row }) => row !== 'stored')
-    const kept = [...new Set([...unstored, ...this.#loose])].filter(mark => this.has(mark))
-    const forgotten = [...this.#loose].filter(mark => !this.has(mark))
-    this.#loose.clear()
-    for (const mark of kept) mark.row = 'writing'
+    const live = [...new Set([...unstored, ...this.#dirty])].filter(mark => this.has(mark))
+    const forgotten = [...this.#dirty].filter(mark => !this.has(mark))
+    this.#dirty.clear()
+    for (const mark of live) mark.row = 'writing'
     try {
-      await this.#storage.write([...operations, ...forgotten.map(deletion), ...kept.map(rowOf)])
+      await this.#storage.write([...operations, ...forgotten.map(deletion), ...live.map(rowOf)])
     } catch (error) {
-      // A mark that outlived its failed write would answer for it. One without a write is given
-      // up, so that it keeps no delete off a full disk.
-      for (const mark of forgotten) this.#loose.add(mark)
+      // The live marks are not tried again. Stored without its write, a mark would suppress the
+      // call's repetition. A mark that has no write could make a later delete fail on a full disk.
+      for (const mark of forgotten) this.#dirty.add(mark)
       throw error
     }
-    for (const mark of kept) {
+    for (const mark of live) {
       mark.row = 'stored'
-      if (this.has(mark)) this.#loose.delete(mark)
+      if (this.has(mark)) this.#dirty.delete(mark)
     }
   }
 
-  /** Ends the run. Resolves when the loose marks are written. */
+  /** Called when the peer stops. Resolves when the dirty marks are written. */
   stop(): Promise<void> | undefined {
-    return this.#loose.size === 0 ? undefined : this.#writeLoose()
+    return this.#dirty.size === 0 ? undefined : this.#flush()
   }
 
   async #load(): Promise<void> {
@@ -178,7 +184,7 @@ export class TakenCalls {
     const nowMs = this.#clock.wallMs()
     for (const [tab, marks] of this.#marks) {
       for (const mark of marks.values())
-        if (Math.abs(nowMs - mark.atMs) > keptMs) this.#forget(mark)
+        if (Math.abs(nowMs - mark.atMs) > retentionMs) this.#forget(mark)
       if (marks.size === 0) this.#marks.delete(tab)
     }
   }
@@ -186,20 +192,20 @@ export class TakenCalls {
   #forget(mark: CallMark): void {
     if (!this.has(mark)) return
     this.#marks.get(mark.tab)?.delete(mark.number)
-    if (mark.row === 'none') this.#loose.delete(mark)
-    else this.#changeSoon(mark)
+    if (mark.row === 'none') this.#dirty.delete(mark)
+    else this.#flushSoon(mark)
   }
 
-  #changeSoon(mark: CallMark): void {
-    this.#loose.add(mark)
-    this.#cancelWriting ??= this.#clock.schedule(looseMs, () => void this.#writeLoose())
+  #flushSoon(mark: CallMark): void {
+    this.#dirty.add(mark)
+    this.#cancelWriting ??= this.#clock.schedule(flushDelayMs, () => void this.#flush())
   }
 
-  async #writeLoose(): Promise<void> {
+  async #flush(): Promise<void> {
     this.#cancelWriting?.()
     this.#cancelWriting = undefined
     // The marks still count in this run, and the next write of the outbox reports the disk.
-    if (this.#loose.size > 0) await this.write([], []).catch(() => undefined)
+    if (this.#dirty.size > 0) await this.write([], []).catch(() => undefined)
   }
 }
 

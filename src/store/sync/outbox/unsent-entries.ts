@@ -1,4 +1,7 @@
-/** The entries that are on their way to a server, for those who wait for them. */
+/**
+ * Lets a caller wait until outbox entries have reached a server. An entry is *unsent* while it is
+ * `waiting` (no peer has acknowledged it) or `held` (only other devices have).
+ */
 import type { Entries } from './entries.ts'
 import type { OutboxEntry } from './entry.ts'
 
@@ -11,8 +14,9 @@ export function isUnsent(entries: Entries, entry: OutboxEntry): boolean {
 }
 
 /**
- * Returns a check that those awaited writes which are unsent now are on a server or refused, in
- * whatever version, or else `isExcused` at the time of the check.
+ * Selects the entries that are unsent now and `isAwaited`, and returns a check to poll. The check
+ * is true once each of them is on a server, is refused, or `isExcused`. If a later write has
+ * replaced an entry (`coalescing.ts`), that write counts instead.
  */
 export function checkOfSent(
   entries: Entries,

@@ -258,7 +258,7 @@ export class Requests {
     this.#basis.hurryAll()
   }
 
-  /** What a write does under its lock: `make`, unless a tab repeats a call that was taken. */
+  /** What a write does under its lock: `make`, unless a tab repeats a call that was executed. */
   #deduplicated<Result>(
     key: Uint8Array,
     request: CheckedRequestOptions,
@@ -267,8 +267,8 @@ export class Requests {
   ): (lock: KeyLock) => Promise<Result> {
     if (request.call?.isRepeated !== true) return make
     return async lock => {
-      const taken = await this.#writes.repeated(key, request, lock.release)
-      return taken === undefined ? make(lock) : again(taken.outcome, taken.hasWritten)
+      const duplicate = await this.#writes.repeated(key, request, lock.release)
+      return duplicate === undefined ? make(lock) : again(duplicate.outcome, duplicate.hasWritten)
     }
   }
 

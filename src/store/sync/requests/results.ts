@@ -212,11 +212,15 @@ export function putError(
     ...(reason !== undefined && { reason }),
     ...extra
   }
-  const said = reason === undefined ? message : `${message} ${reason}`
-  return new StoreError(code, message === '' ? quorumMessage(outcome, isLeaving) : said, {
-    outcome: mayHaveHappened ? 'indeterminate' : 'none',
-    details
-  })
+  const messageWithReason = reason === undefined ? message : `${message} ${reason}`
+  return new StoreError(
+    code,
+    message === '' ? quorumMessage(outcome, isLeaving) : messageWithReason,
+    {
+      outcome: mayHaveHappened ? 'indeterminate' : 'none',
+      details
+    }
+  )
 }
 
 function quorumMessage(

@@ -1,6 +1,11 @@
 /**
- * Recognises the retries that `dynamo/core/request-names.ts` alone cannot, because it takes the key's
- * record to see them.
+ * Recognises a retried update or delete by searching the key's record for its request id, which is
+ * an idempotency key.
+ *
+ * The stored id differs from the caller's (`dynamo/core/request-names.ts`). Its last 8 digits are a
+ * checksum of the value, and a retried update may compute another value. The caller's last 8 digits
+ * are *folded* into the first 24 by XOR, whereas release 0.1.0 dropped them (*unfolded*). A *retry
+ * id* is a form that is not folded again, and matches any value.
  */
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import {

@@ -1,6 +1,9 @@
 /**
- * Puts and deletes. A device's go through its outbox. Those of other peers, and those that name a
- * `w`, go directly to the owners.
+ * Executes puts and deletes at the running peer. A device queues them in its outbox, so that they
+ * work offline. Other peers send them directly to the owners, and so does a call that names a `w`.
+ *
+ * A tab may repeat a call after a change of the leader. The deduplication table `outbox.taken` has
+ * a record, or *mark*, of each executed call (`../outbox/taken-calls.ts`).
  */
 import { writeOf, descends } from '../../../dynamo/core/versions/order.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'

@@ -31,8 +31,8 @@ export class FetchedList {
   #watch: ListWatch | undefined
   #error: StoreError | undefined
   #refetches = 0
-  /** Where the span mark of the whole list is. */
-  #mark: 'nowhere' | 'being written' | 'on the disk' = 'nowhere'
+  /** The state of the cache row which says that the whole list is cached (its *span mark*). */
+  #completenessRow: 'nowhere' | 'being written' | 'on the disk' = 'nowhere'
 
   constructor(dependencies: FetchedListDependencies, list: Uint8Array) {
     this.#dependencies = dependencies
@@ -44,16 +44,16 @@ export class FetchedList {
     return this.#following !== undefined
   }
 
-  /** A list on the disk cannot be read without its grant, as under a visitor's ticket. */
+  /** A list on the disk cannot be read without its grant, as when nobody is signed in. */
   get isReady(): boolean {
     const isGranted =
       this.#dependencies.peer.run.tickets?.grants('list', listPrefix(this.list)) !== false
-    return this.#mark === 'on the disk' && isGranted
+    return this.#completenessRow === 'on the disk' && isGranted
   }
 
   /** True while the list is whole here, and it is not known yet whether the disk has all of it. */
   get isBeingWritten(): boolean {
-    return this.#mark === 'being written'
+    return this.#completenessRow === 'being written'
   }
 
   get status(): OfflineListStatus {
@@ -98,19 +98,19 @@ export class FetchedList {
   /** Looks at what the disk has. True if it has lost some of the list, which is fetched again. */
   review(): boolean {
     const { cache } = this.#dependencies.peer.view
-    if (!this.isFollowed || !cache.isWhole(this.list)) this.#mark = 'nowhere'
-    else if (this.#mark === 'nowhere') void this.#awaitMark()
+    if (!this.isFollowed || !cache.isWhole(this.list)) this.#completenessRow = 'nowhere'
+    else if (this.#completenessRow === 'nowhere') void this.#awaitCompletenessRow()
     if (this.#watch?.hasLostCopies !== true) return false
     if (this.#refetches++ < refetchesMax) this.#watch.beginAgain()
     else this.giveUp('the storage does not take all of its entries')
     return this.isFollowed
   }
 
-  async #awaitMark(): Promise<void> {
+  async #awaitCompletenessRow(): Promise<void> {
     const { peer, changed } = this.#dependencies
-    this.#mark = 'being written'
+    this.#completenessRow = 'being written'
     await peer.view.cache.written()
-    this.#mark = peer.view.cache.isWhole(this.list) ? 'on the disk' : 'nowhere'
+    this.#completenessRow = peer.view.cache.isWhole(this.list) ? 'on the disk' : 'nowhere'
     if (this.isReady) this.#refetches = 0
     changed()
   }

@@ -30,6 +30,7 @@ const staysCurrentMs = 2000
 /** One reader of the key. */
 export interface KeyReader {
   readonly changeFlag: ChangeFlag
+  /** The tab's latest barrier number. A patch returns it, to show that the tab has caught up. */
   mark: number
   /** The latest state, unless the reader has it. */
   take(): KeyPatch | undefined

@@ -10,6 +10,10 @@
  * list, so the windows are read again whenever the feed has lost its owner. The exception is a
  * window that was not full yet, which on a bad link would never be: the feed goes on from its
  * cursor, and only the rest is read.
+ *
+ * A *window* is the result of one live query (`range-window.ts`), and a *span* is an interval of
+ * keys. In a *reset*, the change feed sends the whole list again. A page is *unproven* if it comes
+ * from this browser's own replica, which may have missed writes.
  */
 import { backoffMs } from '../../../dynamo/core/backoff.ts'
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
@@ -375,7 +379,7 @@ export class ListFollower implements WindowFeed {
     this.#ownersChecksum = page.check
     if (this.#isOwnLiveChange(page)) return
     if (this.#bringsWholeList(page, endsReset)) this.#markComplete([this.#all])
-    if (this.followsWholeList) this.#keepCursor()
+    if (this.followsWholeList) this.#storeCursor()
     else if (page.items.length > 0 && !this.#isUnproven(page.owner))
       this.#markComplete(this.watched.followed)
   }
@@ -424,7 +428,7 @@ export class ListFollower implements WindowFeed {
         this.#dependencies.peer.view.cache.markComplete(this.watched.list, span)
   }
 
-  #keepCursor(): void {
+  #storeCursor(): void {
     const cursor = this.#isDiskIntact() && this.#cursor?.length !== 0 ? this.#cursor : undefined
     this.#dependencies.peer.view.cache.keepCursor(this.watched.list, cursor)
   }
@@ -545,7 +549,7 @@ export class ListFollower implements WindowFeed {
     this.#markComplete(watched.followed)
     if (session.lastAnswer?.owner !== undefined && isCovered(watched.followed, this.#all)) {
       this.followsWholeList = true
-      this.#keepCursor()
+      this.#storeCursor()
       this.#compareChecksums()
     }
     return splitAtHole([read], span, reverse).rest

@@ -1,6 +1,9 @@
 /**
  * The part of a watched list that is in memory: its items in order, and which spans of it are
  * loaded, complete and followed.
+ *
+ * A *span* is an interval of keys (`../local/spans.ts`). A *window* is the result of one live query
+ * on the list (`range-window.ts`). A *name* is a key as a string.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError } from '../../../dynamo/core/errors.ts'
@@ -24,7 +27,7 @@ export class WatchedList {
 
   /** The spans in which all that this device has is in memory. */
   loaded: readonly Span[] = []
-  /** The spans in which no item is missing, each as of a moment of its own. */
+  /** The spans in which no item is missing. Each may have been read at a different time. */
   complete: readonly Span[] = []
   /** The spans that the feed keeps up to date. */
   followed: readonly Span[] = []
@@ -37,7 +40,7 @@ export class WatchedList {
    * Spans that the disk has failed to give. They count as loaded, so that the windows do not wait
    * for the disk, and the owners can fill them.
    */
-  #unread: readonly Span[] = []
+  #failedSpans: readonly Span[] = []
 
   constructor(
     list: Uint8Array,
@@ -57,7 +60,7 @@ export class WatchedList {
   }
 
   get hasFailedToLoad(): boolean {
-    return this.#unread.length > 0
+    return this.#failedSpans.length > 0
   }
 
   /** How many items show a value. */
@@ -108,7 +111,7 @@ export class WatchedList {
         this.complete = withComplete(this.complete, marked)
     } catch (error) {
       if (!isStoreError(error)) throw error
-      this.#unread = withSpan(this.#unread, span)
+      this.#failedSpans = withSpan(this.#failedSpans, span)
       // The owners cannot bring the writes that they have not got yet.
       for (const key of view.overlay.keys(this.list))
         if (isIn(span, toMapKey(key))) this.items.refresh(key)
@@ -118,8 +121,8 @@ export class WatchedList {
 
   /** Tries again what the disk has failed to give. */
   async loadAgain(signal: AbortSignal): Promise<void> {
-    const unread = this.#unread
-    this.#unread = []
+    const unread = this.#failedSpans
+    this.#failedSpans = []
     for (const span of unread) await this.load({ span, count: Infinity, reverse: false }, signal)
   }
 
@@ -129,7 +132,7 @@ export class WatchedList {
     this.followed = withSpan(this.followed, span)
     this.complete = this.followed.reduce(withComplete, this.complete)
     if (this.hasFailedToLoad)
-      this.#unread = this.#unread.filter(
+      this.#failedSpans = this.#failedSpans.filter(
         ({ from, before }) => from < span.from || before > span.before
       )
   }
@@ -149,7 +152,7 @@ export class WatchedList {
     this.loaded = intersection(this.loaded, spans)
     this.complete = eachWithin(this.complete, spans)
     this.followed = intersection(this.followed, spans)
-    this.#unread = intersection(this.#unread, spans)
+    this.#failedSpans = intersection(this.#failedSpans, spans)
   }
 }
 

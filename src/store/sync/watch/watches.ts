@@ -16,6 +16,7 @@ import type { WatchedPeer } from './watched-peer.ts'
 /** One stream's place in a watch. */
 interface PatchReader<Patch> {
   readonly changeFlag: ChangeFlag
+  /** The tab's latest barrier number. A patch returns it, to show that the tab has caught up. */
   mark: number
   take(): Patch | undefined
 }
