@@ -1,6 +1,10 @@
 /**
  * The lease that gives a stream one writer. A server acquires it by conditionally creating the
  * stream's next segment. That fences the previous holder, whose next upload the bucket refuses.
+ *
+ * A *stream* is one server's log of numbered segments in the bucket. The lease's state is in the
+ * head of the last segment (`SegmentHead` in `format.ts`): `holder` and `place` identify the server
+ * and its folder, `noted` is its checkpoint, and `mark` records an event such as a clean stop.
  */
 import { equalBytes } from '../../dynamo/core/bytes/bytes.ts'
 import type { Clock } from '../../dynamo/ports/clock.ts'
@@ -111,17 +115,17 @@ export async function acquireLease(
   for (let attempts = 0; attempts < attemptsMax;) {
     const streams = await sealed.streams()
     const tips = (await tipsOf(sealed, streams)).filter(({ head }) => head.mark !== 'retired')
-    const taken = streamsToTake(candidate, checkpoint, tips)
+    const toAcquire = streamsToAcquire(candidate, checkpoint, tips)
     // A restore of the last moment has waited before it began.
-    if (!hasWaited && typeof checkpoint.origin !== 'object' && taken.some(isOfOthers)) {
+    if (!hasWaited && typeof checkpoint.origin !== 'object' && toAcquire.some(isOfOthers)) {
       await awaitLeaseExpiry(
         candidate,
-        tip => isOfOthers(tip) && taken.some(({ id }) => id === tip.id)
+        tip => isOfOthers(tip) && toAcquire.some(({ id }) => id === tip.id)
       )
       hasWaited = true
       continue
     }
-    const [own = { id: (streams.at(-1)?.id ?? 0) + 1, last: 0 }, ...others] = taken
+    const [own = { id: (streams.at(-1)?.id ?? 0) + 1, last: 0 }, ...others] = toAcquire
     const opened = await fence(candidate, own, checkpoint.origin === 'chosen' ? 'replaced' : mark)
     const closed =
       opened && (await Promise.all(others.map(one => fence(candidate, one, 'stopped'))))
@@ -134,7 +138,7 @@ export async function acquireLease(
 }
 
 /** The server goes on with the first, and ends the others. With none, it begins a new stream. */
-function streamsToTake(
+function streamsToAcquire(
   { self, isMember, sealed }: LeaseCandidate,
   { origin, replaces, noted = 0 }: Checkpoint,
   tips: readonly Tip[]

@@ -2,6 +2,9 @@
  * The background loop of the lease holder: snapshots, compaction, pruning and verification. A
  * snapshot is fuzzy: commits go on while it is read, and the segments of that time make it
  * consistent.
+ *
+ * A *segment* is one uploaded batch of commits, and a *stream* is one server's log of segments
+ * (`README.md`). A *gap* is a period whose commits may be in no segment. A new snapshot closes it.
  */
 import { backoffMs } from '../../dynamo/core/backoff.ts'
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
@@ -60,16 +63,16 @@ export class Maintenance {
   readonly #alarm: Alarm
   #snapshot = { from: 0, sentAtMs: 0, rowBytes: 0, objects: [] as readonly string[] }
   #gaps = 0
-  /** Since the last verification that has found all. */
+  /** How often objects were found missing since the last successful verification. */
   #losses = 0
-  #noted = 0
+  #checkpointedSegment = 0
   #lastSegmentAtMs = 0
   readonly #clockOffsetMs: number
-  /** Of the segments since that snapshot. */
+  /** The bytes of the rows in the segments since the last snapshot. */
   #rowBytes = 0
   readonly #dueMs = { verify: 0, pruning: 0 }
-  /** Who waits for a verification that has yet to begin, or for the snapshot that it has asked for. */
-  readonly #demands = new Set<(isWhole: boolean) => void>()
+  /** The callers of `verify` that wait for a verification, or for the snapshot that it causes. */
+  readonly #verifyWaiters = new Set<(isWhole: boolean) => void>()
   #isIdle = false
 
   constructor(dependencies: MaintenanceDependencies, startedAtMs: number) {
@@ -112,7 +115,7 @@ export class Maintenance {
   /** Compares the bucket with what was sent, and sends what is missing. False if either fails. */
   verify(): Promise<boolean> {
     this.#alarm.ring()
-    return new Promise(resolve => this.#demands.add(resolve))
+    return new Promise(resolve => this.#verifyWaiters.add(resolve))
   }
 
   async run(): Promise<void> {
@@ -125,7 +128,7 @@ export class Maintenance {
       if (work === undefined) await this.#alarm.sleep(leftMs)
       else if (await this.#attempt(work)) failures[work] = 0
       else {
-        if (work !== 'pruning') this.#answer([...this.#demands], false)
+        if (work !== 'pruning') this.#answer([...this.#verifyWaiters], false)
         const retryMs = backoffMs(++failures[work], {
           firstMs: times.takeoverMs * takeoverShares.retry,
           longestMs: work === 'snapshot' ? hourMs / 6 : hourMs
@@ -134,18 +137,18 @@ export class Maintenance {
         else if (work === 'pruning') this.#dueMs.pruning = candidate.clock.monotonicMs() + retryMs
       }
     }
-    this.#answer([...this.#demands], false)
+    this.#answer([...this.#verifyWaiters], false)
   }
 
   #nextTask(): Task | undefined {
     const nowMs = this.#dependencies.candidate.clock.monotonicMs()
-    if (this.#demands.size > 0 && this.gapSinceMs === Infinity) return 'verify'
+    if (this.#verifyWaiters.size > 0 && this.gapSinceMs === Infinity) return 'verify'
     if (this.#isSnapshotDue()) return 'snapshot'
     return (['pruning', 'verify'] as const).find(task => this.#dueMs[task] <= nowMs)
   }
 
   #answer(demands: readonly ((isWhole: boolean) => void)[], isWhole: boolean): void {
-    for (const demand of demands) if (this.#demands.delete(demand)) demand(isWhole)
+    for (const demand of demands) if (this.#verifyWaiters.delete(demand)) demand(isWhole)
   }
 
   /** False if the work has to be tried again. */
@@ -161,7 +164,7 @@ export class Maintenance {
       // The peer stops just before its stream. The last snapshot and its segments are still whole
       // then.
       if (isStoreError(error) && error.code === 'ERR_CLOSED') return false
-      // An outage is told once, and `bucketIsBack` verifies again.
+      // An outage is logged once, and `bucketIsBack` verifies again.
       if (work !== 'verify' || !problems.has('segments')) problems.failed(work, error)
       if (work === 'snapshot') await this.#freeSpace().catch(() => undefined)
       return false
@@ -242,7 +245,7 @@ export class Maintenance {
   /** Commits end in order, so after this one the sender knows of all that a scan has seen. */
   async checkpoint(segment: number): Promise<void> {
     const { storage, sender } = this.#dependencies
-    const noted = (this.#noted = Math.max(this.#noted, segment))
+    const noted = (this.#checkpointedSegment = Math.max(this.#checkpointedSegment, segment))
     // A server with a full disk needs its backup all the more.
     await writeCheckpoint(storage, { noted }).then(
       () => (sender.facts.noted = noted),
@@ -274,7 +277,7 @@ export class Maintenance {
   async #verify(): Promise<readonly ListedStream[]> {
     const { candidate, sender, files, times, problems } = this.#dependencies
     const { sealed, clock } = candidate
-    const demands = [...this.#demands]
+    const demands = [...this.#verifyWaiters]
     this.#dueMs.verify = clock.monotonicMs() + times.takeoverMs * takeoverShares.verify
     if (demands.length > 0) await this.#repairLabel()
     const { id, last } = sender.tip

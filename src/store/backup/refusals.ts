@@ -1,6 +1,7 @@
 /**
- * The errors of a server that gets no lease. Its folder can have changes that never reached the
- * bucket, so no advice here gives up either side.
+ * The errors of a server that cannot acquire the backup's lease (`lease.ts`), or has lost it. Its
+ * folder and the bucket may each have changes that the other lacks, so no message advises deleting
+ * either.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 

@@ -1,4 +1,7 @@
-/** Writes the blocks of a backup into the storage of a new server. */
+/**
+ * Writes the blocks of a backup into the storage of a new server: its records, its revocations, and
+ * its *graves*, which outlast garbage-collected tombstones.
+ */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Peer } from '../api/peer.ts'
 import type { BackupBlock } from '../sync/device/backup-format.ts'

@@ -1,6 +1,9 @@
 /**
  * Point-in-time recovery: the state of all streams of a bucket at one time, read as the blocks of
  * an ordinary backup and a list of files. The streams of several servers merge as replicas do.
+ *
+ * A *stream* is the log of one server (`README.md`). A *grave* is the record that outlasts a
+ * garbage-collected tombstone. Writes that it covers are *buried*, and are not restored.
  */
 import type { ReplicaPolicy } from '../extension/policy.ts'
 import { fromMapKey, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
