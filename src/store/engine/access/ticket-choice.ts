@@ -1,6 +1,7 @@
 /**
- * Which tab's ticket a shared peer takes by itself. A ticket names no user, so only its grants can
- * tell a tab without a login, or the tab of another user, from one more tab of the same user.
+ * Chooses a *ticket*, the signed access token of a peer, when the tabs that share the peer offer
+ * different ones. A ticket names no user. So only its permissions (*grants*) can tell a tab without
+ * a login, or the tab of another user, from one more tab of the same user.
  */
 import { equalBytes, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import {
@@ -25,25 +26,26 @@ export function rightsLost(
   after: TicketTerms | undefined
 ): number {
   const lost = (right: Right): number => {
-    const kept = asReading(after, right)
+    const remaining = asReading(after, right)
     // `keepsReading` is about keys, and passes over grants for rooms.
-    const rooms = new Set(kept.filter(isForRooms).map(({ prefix }) => toMapKey(prefix)))
-    const keeping = (ending: Uint8Array | undefined): readonly Grant[] =>
-      kept.filter(
+    const rooms = new Set(remaining.filter(isForRooms).map(({ prefix }) => toMapKey(prefix)))
+    const grantsCovering = (ending: Uint8Array | undefined): readonly Grant[] =>
+      remaining.filter(
         grant =>
           right === 'read' ||
           grant.ending === undefined ||
           (ending !== undefined && equalBytes(grant.ending, ending))
       )
-    // The right to write own entries keeps only that right, and only for the same author.
-    const byEnding = new Map<string, readonly Grant[]>()
-    const isKept = (grant: Grant): boolean => {
+    // A grant's `ending` is an author suffix, such as `~ada`, which limits writes to own entries.
+    // Such a grant covers only grants with the same suffix.
+    const byAuthorSuffix = new Map<string, readonly Grant[]>()
+    const isCovered = (grant: Grant): boolean => {
       if (isForRooms(grant)) return rooms.has(toMapKey(grant.prefix))
       const name = grant.ending === undefined ? '' : toMapKey(grant.ending)
-      byEnding.set(name, byEnding.get(name) ?? keeping(grant.ending))
-      return keepsReading([grant], byEnding.get(name) ?? [])
+      byAuthorSuffix.set(name, byAuthorSuffix.get(name) ?? grantsCovering(grant.ending))
+      return keepsReading([grant], byAuthorSuffix.get(name) ?? [])
     }
-    return asReading(before, right).filter(grant => !isKept(grant)).length
+    return asReading(before, right).filter(grant => !isCovered(grant)).length
   }
   return lost('read') + lost('write')
 }
@@ -57,7 +59,7 @@ export function nextBest<Ticket extends Candidate>(
   usual: Ticket | undefined,
   others: readonly Ticket[]
 ): Ticket | undefined {
-  // Ada's route fails once. A visitor's ticket from another tab must not end her valid one.
+  // Ada's ticket request fails once. A signed-out tab's ticket must not replace her valid one.
   if (usual === undefined && held?.isValid === true) return undefined
   const lost = ({ terms }: Ticket): number => rightsLost(held?.terms, terms)
   // A ticket that has `user:ben` in place of `user:ada` would send her unsent writes in his name.

@@ -1,11 +1,12 @@
 /**
- * Token refresh for a cluster with an authority. This peer's ticket is fetched at the start and
- * when half of its time is left. The last one is stored, so a peer that starts offline knows its
- * role and grants.
+ * Token refresh for a cluster with an authority. A *ticket* is a peer's signed access token, with
+ * its role and its permissions (*grants*). It is fetched at the start and when half of its time is
+ * left. The current one (`held`) is stored, so a peer that starts offline knows its role and
+ * grants.
  *
  * Tabs that share the peer each have a `ticket` function, and their logins may differ. A valid
- * ticket with all rights of the held one is taken from any tab, and so is whatever `renewTicket()`
- * gets. `ticket-choice.ts` decides the other cases.
+ * ticket with all rights of the current one is adopted from any tab, and so is whatever
+ * `renewTicket()` gets. `ticket-choice.ts` decides the other cases.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
@@ -75,9 +76,9 @@ export class TicketHolder {
   readonly #asking = new Map<string, Promise<Answer>>()
   /** The tab whose login the peer goes by. It is asked first. */
   #usualTab: string
-  /** Counts the tickets that were taken, also those that were held already. */
-  #taken = 0
-  /** The calls of `renew` are numbered: the last one, and the last whose ticket was taken. */
+  /** Counts the tickets that were adopted, also those that equal the current one. */
+  #adoptions = 0
+  /** The calls of `renew` are numbered: the last one, and the last whose ticket was adopted. */
   readonly #renewals = { begun: 0, taken: 0 }
   readonly #stopped = new AbortController()
   #hasStarted = false
@@ -162,7 +163,7 @@ export class TicketHolder {
   /** Takes this tab's ticket, whatever it grants. If the tab gives none, the others may help. */
   async renew(tab = this.#sources.ownTab): Promise<void> {
     const before = this.held
-    const failure = await this.#outcomeOf(this.#takeFrom(tab), before)
+    const failure = await this.#outcomeOf(this.#adoptFrom(tab), before)
     if (failure !== undefined) throw failure
   }
 
@@ -274,7 +275,7 @@ export class TicketHolder {
   #fetch(): Promise<StoreError | undefined> {
     const before = this.held
     this.#fetching ??= this.#outcomeOf(
-      this.#takeBest().finally(() => (this.#fetching = undefined)),
+      this.#adoptBest().finally(() => (this.#fetching = undefined)),
       before
     )
     return this.#fetching
@@ -287,34 +288,34 @@ export class TicketHolder {
   }
 
   #outcomeOf(
-    taking: Promise<void>,
+    adopting: Promise<void>,
     before: HeldTicket | undefined
   ): Promise<StoreError | undefined> {
-    return taking.then(
+    return adopting.then(
       () => this.#fetched(undefined, this.held !== before),
       (error: unknown) => this.#fetched(this.#failure(reasonOf(error), error))
     )
   }
 
-  async #takeFrom(tab: string): Promise<void> {
-    if (!this.#sources.tabs.includes(tab)) return this.#takeBest()
+  async #adoptFrom(tab: string): Promise<void> {
+    if (!this.#sources.tabs.includes(tab)) return this.#adoptBest()
     const number = ++this.#renewals.begun
     // A call that is under way may have begun before the login.
     await this.#asking.get(tab)
     const answer = await this.#ask(tab)
-    if (answer.ticket === undefined) return this.#takeBest(new Map([[tab, answer]]))
+    if (answer.ticket === undefined) return this.#adoptBest(new Map([[tab, answer]]))
     if (number < this.#renewals.taken) return
     this.#renewals.taken = number
     this.#usualTab = tab
-    await this.#take(answer.ticket)
+    await this.#adopt(answer.ticket)
   }
 
   /** `answers` has those of the tabs that need not be asked again. */
-  async #takeBest(answers = new Map<string, Answer>()): Promise<void> {
+  async #adoptBest(answers = new Map<string, Answer>()): Promise<void> {
     const { tabs } = this.#sources
     const usualTab = tabs.includes(this.#usualTab) ? this.#usualTab : (tabs[0] as string)
-    const taken = this.#taken
-    const isOver = (): boolean => this.#taken !== taken
+    const taken = this.#adoptions
+    const isOver = (): boolean => this.#adoptions !== taken
     // While the held ticket is valid, a slow usual tab gets as much time as if it were alone.
     const isAcceptable = (tab: string, { ticket }: Answer): boolean =>
       ticket !== undefined && (tab === usualTab || !this.#isValid(this.held))
@@ -340,7 +341,7 @@ export class TicketHolder {
       asCandidate(answers.get(usualTab)?.ticket),
       others
     )
-    if (best !== undefined) return this.#take(best)
+    if (best !== undefined) return this.#adopt(best)
     const failed = [...answers.values()].find(({ ticket }) => ticket === undefined)
     throw failed === undefined
       ? new StoreError('ERR_ABORTED', 'the ticket function did not answer in time')
@@ -378,7 +379,7 @@ export class TicketHolder {
         rightsLost(this.held?.terms, ticket.terms) === 0
       ) {
         this.#usualTab = tab
-        await this.#take(ticket)
+        await this.#adopt(ticket)
       }
       return { ticket }
     } catch (error) {
@@ -386,8 +387,8 @@ export class TicketHolder {
     }
   }
 
-  async #take(held: HeldTicket): Promise<void> {
-    this.#taken += 1
+  async #adopt(held: HeldTicket): Promise<void> {
+    this.#adoptions += 1
     if (
       this.#stopped.signal.aborted ||
       (this.held !== undefined && ticketText(held) === ticketText(this.held))
@@ -480,7 +481,10 @@ export class TicketHolder {
   }
 }
 
-/** A team that the user has joined does not count, because an earlier ticket grants nothing there. */
+/**
+ * True if a grant's *label*, which tells the app's validator who the holder is, has changed. A team
+ * that the user has joined does not count, because an earlier ticket grants nothing there.
+ */
 function changesLabel(before: TicketTerms, after: TicketTerms): boolean {
   const labelled = ({ grants }: TicketTerms): readonly (readonly [string, string])[] =>
     grants.flatMap(({ prefix, label }) => (label ? [[toMapKey(prefix), toMapKey(label)]] : []))

@@ -1,5 +1,6 @@
 /**
- * The departure shared by all callers of `leave`. It runs once, and a caller can stop waiting
+ * Decommissions this peer for `peer.leave()`: it hands its copies to the remaining members, its
+ * *heirs*, and leaves the ring. All callers share one departure, and a caller can stop waiting
  * without cancelling it.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'

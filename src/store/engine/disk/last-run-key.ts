@@ -1,6 +1,7 @@
 /**
- * The key of the row that `tabs/last-run.ts` describes. A ticket that may read less deletes that
- * row, so the key lies below both.
+ * The storage key of a page's startup cache (`store/peer/tabs/last-run.ts`). The engine deletes
+ * that row when a new ticket may read less. It must not import `store/peer/`, so the key is defined
+ * here.
  */
 import { metaKey } from '../../../dynamo/protocol/machine/storage-layout.ts'
 

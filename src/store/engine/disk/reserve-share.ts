@@ -1,7 +1,11 @@
-/** Lets a batch use the reserve of a full storage. `reserve-use.ts` has the shares of copies. */
+/**
+ * Lets a batch use the *reserve*: the space that a full storage keeps for deletes, and for what the
+ * peer needs to go on running. The batch is accepted until the fraction `reserveShare` of the
+ * reserve is used. `reserve-use.ts` chooses that fraction for the replica's writes.
+ */
 import type { StorageOperation } from '../../../dynamo/ports/storage.ts'
 
-/** Rows that are no copies may use the whole reserve. */
+/** The default is the whole reserve, which suits the peer's own metadata. */
 export function withShare(
   batch: readonly StorageOperation[],
   reserveShare = 1

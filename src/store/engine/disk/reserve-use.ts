@@ -1,4 +1,8 @@
-/** Decides how much of a full storage's reserve a batch of the replica may use. */
+/**
+ * Write priorities on a full disk. A storage keeps some space in *reserve*, because even a delete
+ * must first write a tombstone. This file decides which fraction, or *share*, of the reserve a
+ * batch of the replica may use. An ordinary put gets none, unless the app's policy gives it one.
+ */
 import type { StorageOperation } from '../../../dynamo/ports/storage.ts'
 import { decodeRow, keyOfRow, prefixes } from '../../../dynamo/protocol/machine/storage-layout.ts'
 import type { ReplicaPolicy } from '../../extension/policy.ts'

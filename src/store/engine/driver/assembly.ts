@@ -1,6 +1,7 @@
 /**
- * Makes the protocol's state, the network and the seal of a run from the options and from what the
- * storage holds.
+ * Builds three components of a starting peer from its options and its stored state: the protocol's
+ * state machine (`RingPeer`), the network, and the *seal*, which authenticates the contexts that
+ * callers get.
  */
 import type { ReplicaPolicy } from '../../extension/policy.ts'
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'

@@ -1,6 +1,9 @@
 /**
- * Restores what a backup holds beside copies: revocations and graves. Both go to the other members
- * by the protocol's usual ways.
+ * Restores the revocations and the graves of a backup. The protocol then replicates both to the
+ * other members.
+ *
+ * A *grave* is the record that outlasts a garbage-collected tombstone. A write that it covers is
+ * *buried*: it is dropped wherever it turns up, so that a deleted value is not resurrected.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { all, spawn, type Task } from '../../../dynamo/protocol/machine/task.ts'
@@ -18,7 +21,7 @@ export async function restoreRevocations(
   signal: AbortSignal | undefined
 ): Promise<void> {
   if (revocations.length === 0) return
-  const refused = await finished(run, run.ringPeer.operator.restoreRevocations(revocations), signal)
+  const refused = await runTask(run, run.ringPeer.operator.restoreRevocations(revocations), signal)
   const message =
     'The backup has revocations that were signed under another key or secret. ' +
     'They are left out: repeat those that still matter.'
@@ -30,7 +33,7 @@ export async function restoreGraves(
   graves: readonly Grave[],
   signal: AbortSignal | undefined
 ): Promise<void> {
-  if (graves.length > 0 && !(await finished(run, run.ringPeer.graveExchange.take(graves), signal)))
+  if (graves.length > 0 && !(await runTask(run, run.ringPeer.graveExchange.take(graves), signal)))
     throw new StoreError('ERR_IO', 'The storage failed or is full. Check the disk, and try again.')
 }
 
@@ -42,17 +45,17 @@ export async function gravesDelivered(
   { ringPeer, driver, clock, options }: MemberRun,
   signal: AbortSignal | undefined
 ): Promise<void> {
-  const isOwed = (): boolean =>
+  const isUnconfirmed = (): boolean =>
     otherMembers(ringPeer).some(member => ringPeer.graveExchange.owes(member))
   for (let waitedMs = 0; waitedMs < options.timeoutMs; waitedMs += pollEveryMs) {
-    if (signal?.aborted === true || driver.step(isOwed) !== true) return
+    if (signal?.aborted === true || driver.step(isUnconfirmed) !== true) return
     await pause(clock, pollEveryMs)
   }
 }
 
 /**
- * The copies, in which each value that the owners have buried is a new write. A grave would drop it
- * otherwise.
+ * Turns each value that the owners' graves cover into a new write, so that an import can bring
+ * deleted values back on purpose.
  */
 export async function unburied(
   run: MemberRun,
@@ -60,13 +63,13 @@ export async function unburied(
   signal: AbortSignal | undefined
 ): Promise<readonly KeyCopy[]> {
   const asked = all(copies, ({ key }) => run.ringPeer.graveExchange.ofOwners(key))
-  const graves = await finished(run, asked, signal)
+  const graves = await runTask(run, asked, signal)
   return copies.flatMap(({ key, record }, index) =>
     renewed(record, graves[index] ?? []).map(part => ({ key, record: part }))
   )
 }
 
-async function finished<Result>(
+async function runTask<Result>(
   { calls, driver, ringPeer }: MemberRun,
   task: Task<Result>,
   signal: AbortSignal | undefined

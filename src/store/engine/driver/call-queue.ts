@@ -65,7 +65,7 @@ export class CallQueue {
   #first = 0
   #waitingCount = 0
   /** Running calls, oldest first. */
-  readonly #begun = new InFlightMap<number, QueueEntry>()
+  readonly #running = new InFlightMap<number, QueueEntry>()
   #entries = 0
   #work = 0
   #bytes = 0
@@ -74,8 +74,8 @@ export class CallQueue {
   #reducedMs = Number.NEGATIVE_INFINITY
   #servedMs = Number.NEGATIVE_INFINITY
   /** Typical recent latency. */
-  #usualMs = 0
-  readonly #quickest = {
+  #averageLatencyMs = 0
+  readonly #minimumLatency = {
     read: new MinimumLatency(),
     range: new MinimumLatency(),
     write: new MinimumLatency(),
@@ -107,7 +107,7 @@ export class CallQueue {
 
   /** False if the queue is empty. */
   refuseOldest(): boolean {
-    const entry = this.#take(false)
+    const entry = this.#dequeue(false)
     if (entry !== undefined) this.#refuse(entry, false)
     return entry !== undefined
   }
@@ -139,19 +139,19 @@ export class CallQueue {
       if (isServed) this.#servedMs = nowMs
       if (isServed && call.bytes <= callBytes)
         this.#adjustConcurrency(nowMs, call.kind, nowMs - sinceMs)
-      this.#makeWay(entry)
+      this.#releaseSlot(entry)
       this.#next(nowMs)
     }
   }
 
   /** Begins calls up to the concurrency limit. */
   #next(nowMs: number): void {
-    for (let entry = this.#begun.oldest; entry !== undefined; entry = this.#begun.oldest) {
+    for (let entry = this.#running.oldest; entry !== undefined; entry = this.#running.oldest) {
       if (nowMs - entry.sinceMs < busyMs) break
-      this.#makeWay(entry)
+      this.#releaseSlot(entry)
     }
     while (this.#work < this.#concurrency) {
-      const entry = this.#take(this.#isNewestNext)
+      const entry = this.#dequeue(this.#isNewestNext)
       if (entry === undefined) break
       this.#isNewestNext = !this.#isNewestNext
       if (this.#isLate(entry, nowMs)) this.#refuse(entry, true)
@@ -168,20 +168,20 @@ export class CallQueue {
     entry.state = 'begun'
     entry.sinceMs = nowMs
     this.#waitingCount -= 1
-    this.#begun.set(entry.number, entry)
+    this.#running.set(entry.number, entry)
     this.#work += workOf(entry)
     entry.call.begin(waitedMs)
   }
 
-  #makeWay(entry: QueueEntry): void {
-    if (this.#begun.delete(entry.number)) this.#work -= workOf(entry)
+  #releaseSlot(entry: QueueEntry): void {
+    if (this.#running.delete(entry.number)) this.#work -= workOf(entry)
   }
 
   /** True for a call that has too little time left to be likely to finish. */
   #isLate(entry: QueueEntry, nowMs: number): boolean {
     const waitedMs = this.#waitedMs(entry, nowMs)
     const { timeoutMs } = entry.call
-    return waitedMs > 0 && waitedMs + Math.min(this.#usualMs, timeoutMs / 2) >= timeoutMs
+    return waitedMs > 0 && waitedMs + Math.min(this.#averageLatencyMs, timeoutMs / 2) >= timeoutMs
   }
 
   #waitedMs({ sinceMs, call }: QueueEntry, nowMs: number): number {
@@ -205,7 +205,7 @@ export class CallQueue {
   }
 
   /** Dequeues the newest or the oldest call. */
-  #take(isNewest: boolean): QueueEntry | undefined {
+  #dequeue(isNewest: boolean): QueueEntry | undefined {
     while (this.#first < this.#waiting.length) {
       const entry = isNewest ? this.#waiting.pop() : this.#waiting[this.#first++]
       if (this.#first * 2 > this.#waiting.length) {
@@ -218,8 +218,8 @@ export class CallQueue {
   }
 
   #adjustConcurrency(nowMs: number, kind: QueuedCall['kind'], tookMs: number): void {
-    this.#usualMs += (tookMs - this.#usualMs) / 16
-    const allowedMs = this.#quickest[kind].after(nowMs, tookMs) + slowerByMs
+    this.#averageLatencyMs += (tookMs - this.#averageLatencyMs) / 16
+    const allowedMs = this.#minimumLatency[kind].after(nowMs, tookMs) + slowerByMs
     if (tookMs <= allowedMs) {
       // Raise the limit only when it is in full use: otherwise it is untested.
       if (this.#work >= this.#concurrency - 1)

@@ -1,6 +1,7 @@
 /**
- * The table of pending calls, by number. Each is answered exactly once, or refused before its call
- * began.
+ * The table of pending calls, which connects a caller's promise to the protocol's state machine. A
+ * call gets a number, and passes admission control (`call-queue.ts`). The protocol reports the
+ * outcome under that number. Each call is settled exactly once, or refused before it begins.
  */
 import { StoreError, type WriteOutcome } from '../../../dynamo/core/errors.ts'
 import type { RequestId } from '../../../dynamo/core/identifiers.ts'
@@ -164,12 +165,12 @@ export class Calls {
         waiting.hasBegun = true
         begin(
           call,
-          error => this.#take(call)?.reject(error),
+          error => this.#remove(call)?.reject(error),
           Math.max(Math.floor(timeoutMs - waitedMs), 1)
         )
       },
       isLate =>
-        this.#take(call)?.reject(
+        this.#remove(call)?.reject(
           isLate
             ? this.#overloaded(tooLate(timeoutMs))
             : this.#overloaded(tooMany(this.#inFlightMax))
@@ -185,7 +186,7 @@ export class Calls {
   }
 
   settle(call: number, outcome: CallOutcome): void {
-    this.#take(call, !('status' in outcome) || outcome.status === 'ok')?.resolve(outcome)
+    this.#remove(call, !('status' in outcome) || outcome.status === 'ok')?.resolve(outcome)
   }
 
   /** Resolves when no operation is under way. */
@@ -202,7 +203,7 @@ export class Calls {
     )
     for (const [call, waiting] of open) {
       const error = ended(reason, writeOf(waiting))
-      this.#take(call)?.reject(error)
+      this.#remove(call)?.reject(error)
     }
   }
 
@@ -221,12 +222,12 @@ export class Calls {
     const waiting = this.#waiting.get(call)
     if (waiting === undefined) return
     const error = aborted(writeOf(waiting), signal)
-    this.#take(call)
+    this.#remove(call)
     this.#dependencies.abandon(call)
     waiting.reject(error)
   }
 
-  #take(call: number, isServed = false): Waiting | undefined {
+  #remove(call: number, isServed = false): Waiting | undefined {
     const waiting = this.#waiting.get(call)
     if (waiting === undefined) return undefined
     this.#waiting.delete(call)
@@ -282,21 +283,24 @@ function writeOf(waiting: Waiting): RequestId | undefined {
 export function aborted(request: RequestId | undefined, signal: AbortSignal): StoreError {
   const message =
     request === undefined ? 'The request was aborted.' : `The request was aborted; ${mayAppear}`
-  return new StoreError('ERR_ABORTED', message, { ...known(request), cause: signal.reason })
+  return new StoreError('ERR_ABORTED', message, {
+    ...interruptedOutcome(request),
+    cause: signal.reason
+  })
 }
 
 function ended({ code, message }: StoreError, request: RequestId | undefined): StoreError {
   return new StoreError(
     code,
     request === undefined ? message : `${message} The write was not acknowledged; ${mayAppear}`,
-    known(request)
+    interruptedOutcome(request)
   )
 }
 
 const mayAppear = 'it may still become visible. A retry with details.requestId cannot count twice.'
 
 /** The outcome of an interrupted call: its write may have been applied. */
-function known(requestId: RequestId | undefined): {
+function interruptedOutcome(requestId: RequestId | undefined): {
   readonly outcome: WriteOutcome
   readonly details: Readonly<Record<string, unknown>>
 } {

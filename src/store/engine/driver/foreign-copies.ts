@@ -1,6 +1,9 @@
 /**
  * Imports records that come from a backup or from the cache, and not from a peer. Each is merged
  * here with a hint for every other owner, so hinted handoff delivers it.
+ *
+ * A *grave* is the record that outlasts a garbage-collected tombstone, so that the deleted value is
+ * not resurrected.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { all, spawn, wait, type Task } from '../../../dynamo/protocol/machine/task.ts'

@@ -1,4 +1,4 @@
-/** What the option `lan` means for the start of a peer. */
+/** Peer discovery on the local network at a start, for the option `lan`. */
 import type { Identity } from '../../../dynamo/ports/identity.ts'
 import type { LanCluster } from '../../../dynamo/ports/network.ts'
 import type { StorageState } from '../disk/storage-state.ts'

@@ -1,4 +1,8 @@
-/** The hello of a cluster without a secret. `hello-seal.ts` has the format, and the other kind. */
+/**
+ * The unencrypted *hello* of a cluster without a secret. A hello is the handshake: the first
+ * message on a connection, by which a peer is admitted. `hello-seal.ts` has the format, and the
+ * encrypted (*sealed*) kind.
+ */
 import { concatBytes, equalBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'

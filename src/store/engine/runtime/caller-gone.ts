@@ -1,6 +1,6 @@
 /**
- * Why a call is aborted whose tab was closed, reloaded or frozen. Unlike an abort by the
- * application, it takes no edit back.
+ * The abort reason of a call whose tab was closed, reloaded or frozen. Unlike an abort by the
+ * application, it does not cancel the call's edit.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 

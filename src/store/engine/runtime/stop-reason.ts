@@ -1,4 +1,7 @@
-/** Why a peer has stopped, and how its live values come to say so. */
+/**
+ * Records why a peer has stopped, and gives each of its observables (*live values*) a final value
+ * with that reason. Otherwise a screen would show stale data as if it were current.
+ */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { cell, mustBeListener, type Live } from '../../support/live.ts'
 
@@ -31,11 +34,11 @@ export function isForgotten(reason: StoreError | undefined): boolean {
 
 /** Like `stopped`, but silent after `stop()` and `leave()`, which the application has called. */
 export function unlessOrdinary(stopped: Stopped): Stopped {
-  const told = (reason: StoreError | undefined): StoreError | undefined =>
+  const reported = (reason: StoreError | undefined): StoreError | undefined =>
     reason?.code === 'ERR_CLOSED' && !isForgotten(reason) ? undefined : reason
   return {
-    snapshot: () => told(stopped.snapshot()),
-    subscribe: listener => stopped.subscribe(reason => listener(told(reason)))
+    snapshot: () => reported(stopped.snapshot()),
+    subscribe: listener => stopped.subscribe(reason => listener(reported(reason)))
   }
 }
 
@@ -66,17 +69,17 @@ export function untilStopped<Value>(
     snapshot,
     subscribe: listener => {
       mustBeListener(listener)
-      const leaveRunning = isRunning()
+      const unsubscribeRunning = isRunning()
         ? running.subscribe(value => (isRunning() ? listener(value) : undefined))
         : undefined
-      const leaveStopped = stopped.subscribe(reason => {
+      const unsubscribeStopped = stopped.subscribe(reason => {
         if (reason === undefined) return
-        leaveRunning?.()
+        unsubscribeRunning?.()
         listener(snapshot())
       })
       return () => {
-        leaveStopped()
-        leaveRunning?.()
+        unsubscribeStopped()
+        unsubscribeRunning?.()
       }
     }
   }

@@ -1,4 +1,7 @@
-/** A page sets this up before it has loaded `../row-format.ts`, which uses it. */
+/**
+ * The lazy loader of the storage migration, which `../row-format.ts` uses. It has a file of its own
+ * because a page configures it before loading that module.
+ */
 import { MigrationCode } from '../../../../dynamo/core/earlier-releases/migration-code.ts'
 import type * as Migration from './migration/migration.ts'
 

@@ -1,7 +1,10 @@
 /**
- * Which connections a client keeps. Any durable member that it is connected to is its gateway, and
- * then it wants no other. Without one it tries two members at a time, beside its addresses to join
- * by. With only earlier releases around it connects to all, as they expect.
+ * A client's choice of its *gateway*, the server that forwards its messages to the other members
+ * (`forwarding-network.ts`), with failover.
+ *
+ * Any connected durable member is a gateway, and the client then dials no other. Without one it
+ * dials the servers round-robin, two at a time, beside its `join` addresses. If it finds only
+ * earlier releases, it connects to all members, as they expect.
  */
 import type { PeerId } from '../../../../dynamo/core/identifiers.ts'
 import type { WantedPeer } from '../../../../dynamo/ports/network.ts'
@@ -16,13 +19,13 @@ const gatewaysMax = 2
 
 export class GatewayChoice {
   readonly #dependencies: ForwardingDependencies
-  /** What the protocol would be connected to. */
-  #asked: readonly WantedPeer[] = []
+  /** The peers that the protocol would connect to if there were no gateway. */
+  #wantedByProtocol: readonly WantedPeer[] = []
   /** The members that are being tried, the latest last. */
   #tried: readonly WantedPeer[] = []
   /** Starts at random, so that the clients of a lost gateway spread over the others. */
   #roundRobin: number
-  #told = ''
+  #reportedGateways = ''
   #cancelNext: (() => void) | undefined
   readonly #suspects = new Map<PeerId, () => void>()
   #isStopped = false
@@ -38,7 +41,7 @@ export class GatewayChoice {
   }
 
   want(peers: readonly WantedPeer[]): void {
-    this.#asked = peers
+    this.#wantedByProtocol = peers
     this.review()
   }
 
@@ -50,9 +53,9 @@ export class GatewayChoice {
     const { reachable } = this
     if (direct.size > 0) this.#stopTrying(gateways)
     else if (this.#cancelNext === undefined) this.#tryNext()
-    const kept = gateways.slice(0, gatewaysMax).map(peer => this.#wanted(peer))
-    if (gateways.length > 0) network.want(kept)
-    else if (direct.size > 0 || this.#tried.length === 0) network.want(this.#asked)
+    const chosen = gateways.slice(0, gatewaysMax).map(peer => this.#wanted(peer))
+    if (gateways.length > 0) network.want(chosen)
+    else if (direct.size > 0 || this.#tried.length === 0) network.want(this.#wantedByProtocol)
     else network.want(this.#tried)
     for (const [peer, cancel] of this.#suspects)
       if ((!gateways.includes(peer) || reachable.length > 0) && this.#suspects.delete(peer))
@@ -65,8 +68,8 @@ export class GatewayChoice {
         peer,
         clock.schedule(choiceMs.suspect, () => network.disconnect(peer))
       )
-    if (reachable.join() === this.#told) return
-    this.#told = reachable.join()
+    if (reachable.join() === this.#reportedGateways) return
+    this.#reportedGateways = reachable.join()
     handlers.step(() => ringPeer.useGateways(reachable))
   }
 
