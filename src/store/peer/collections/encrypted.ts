@@ -94,11 +94,11 @@ function encryptedFormat<Value>(
   { peer, random }: Sealer,
   key: readonly string[]
 ): Format<Value> {
-  const place = [peer.cluster, ...key]
+  const entryPath = [peer.cluster, ...key]
   const sealed = (bytes: Uint8Array, salt = random.bytes(nonceBytes)): Uint8Array =>
-    seal(keyring[0], place, bytes, salt)
+    seal(keyring[0], entryPath, bytes, salt)
   const decrypted = (sibling: SiblingInfo): SiblingInfo => {
-    const value = sibling.value && open(keyring, place, sibling.value)
+    const value = sibling.value && open(keyring, entryPath, sibling.value)
     return { ...sibling, value, text: value && textOf(value) }
   }
   const decryptEach = (siblings: readonly SiblingInfo[]) => {
@@ -151,11 +151,11 @@ function encryptedFormat<Value>(
  */
 export function seal(
   { id, forValues, forNonces }: DerivedKey,
-  place: readonly string[],
+  entryPath: readonly string[],
   bytes: Uint8Array,
   salt: Uint8Array
 ): Uint8Array {
-  const associated = associatedData(id, place)
+  const associated = associatedData(id, entryPath)
   const nonce = hmacSha256(hmacSha256(forNonces, salt), concatBytes(associated, bytes)).subarray(
     0,
     nonceBytes
@@ -168,7 +168,11 @@ export function seal(
   )
 }
 
-export function open(keyring: Keyring, place: readonly string[], bytes: Uint8Array): Uint8Array {
+export function open(
+  keyring: Keyring,
+  entryPath: readonly string[],
+  bytes: Uint8Array
+): Uint8Array {
   const nonceAt = 2 + (bytes[1] ?? 0)
   const keyId = keyIdOf(bytes)
   if (bytes[0] !== formatVersion || !KEY_ID.test(keyId))
@@ -178,7 +182,7 @@ export function open(keyring: Keyring, place: readonly string[], bytes: Uint8Arr
     throw decryptionError(`needs the key "${keyId}". Add it to the keys of encrypted()`, keyId)
   try {
     const nonce = bytes.slice(nonceAt, nonceAt + nonceBytes)
-    return xchacha20poly1305(key.forValues, nonce, associatedData(keyId, place)).decrypt(
+    return xchacha20poly1305(key.forValues, nonce, associatedData(keyId, entryPath)).decrypt(
       bytes.subarray(nonceAt + nonceBytes)
     )
   } catch {
@@ -193,8 +197,8 @@ function keyIdOf(bytes: Uint8Array): string {
   return String.fromCharCode(...bytes.subarray(2, 2 + (bytes[1] ?? 0)))
 }
 
-function associatedData(keyId: string, place: readonly string[]): Uint8Array {
-  return utf8(JSON.stringify([formatVersion, keyId, ...place]))
+function associatedData(keyId: string, entryPath: readonly string[]): Uint8Array {
+  return utf8(JSON.stringify([formatVersion, keyId, ...entryPath]))
 }
 
 function decryptionError(why: string, keyId?: string): StoreError {

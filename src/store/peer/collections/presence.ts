@@ -1,7 +1,9 @@
 /**
- * `peer.presence` in the calling tab. It shows the own visitor at once, and the others as the
- * running peer reports them (`service/visit.ts`). How rooms work between peers is in
- * `dynamo/protocol/presence/`.
+ * `peer.presence` in the calling tab: who is online in a named *room*, with ephemeral state such as
+ * a cursor position. A participant is a *visitor*, and the field `said` is its encoded state.
+ *
+ * This tab's own visitor is shown at once, and the others as the running peer reports them
+ * (`../service/visit.ts`). How rooms work between peers is in `dynamo/protocol/presence/`.
  */
 import { equalBytes, toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
@@ -80,7 +82,7 @@ export function presenceOf<State>(dependencies: VisitDependencies, room: string)
   }
 }
 
-/** One stay in a room, until its last subscriber has gone or the peer stops. */
+/** One session in a room, until its last subscriber has gone or the peer stops. */
 class Visit {
   readonly #dependencies: VisitDependencies
   readonly #room: string

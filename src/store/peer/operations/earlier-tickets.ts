@@ -1,6 +1,7 @@
 /**
- * Ends the tickets from before a restore. Ben's ticket may be of a team that he has joined after the
- * backup, or one that a `renew` had ended, and the restored server knows of neither.
+ * Invalidates all access tokens (*tickets*) that were issued before a restore from a backup. Ben's
+ * ticket may grant a team that he joined after the backup, or may have been invalidated since. The
+ * restored server knows of neither.
  */
 import { lastRestore } from '../../support/restore-mark.ts'
 import type { Peer } from '../../api/peer.ts'

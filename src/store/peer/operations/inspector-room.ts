@@ -1,7 +1,11 @@
 /**
- * Two facts are in no message of the protocol: the random ids under which a member mints its dots
- * (`minting-id.ts`), and its hints. Inspectors tell them to each other in a presence room, because
- * a new message would be in the bundle of every page.
+ * A side channel between the debugging inspectors of several peers (`peer-inspector.ts`). They show
+ * which member coordinated a write, and who has hints for a key. The protocol sends neither the
+ * hints nor the *minting ids*, the random ids that stand for a member in vector clocks
+ * (`minting-id.ts`).
+ *
+ * So each inspector publishes both as its state in a presence room, whose participants are called
+ * *visitors*. A new protocol message would add to the bundle of every page.
  */
 import { fromBase64Url, toBase64Url, toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../../dynamo/core/bytes/hash.ts'

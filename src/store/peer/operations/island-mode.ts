@@ -1,5 +1,6 @@
 /**
- * Puts a server into island mode (`dynamo/protocol/access/islands.ts`) while it reaches no majority.
+ * Decides when a server is in *island mode*: it reaches no majority, as at a site without its
+ * uplink, and serves its clients from its own replica (`dynamo/protocol/access/islands.ts`).
  *
  * The right to do so is a lease, which the server renews by catching up with a majority. A mere
  * connection renews nothing: a link that is up for a second may not bring the write that ends a

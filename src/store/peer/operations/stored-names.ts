@@ -1,7 +1,9 @@
 /**
- * The lists and the keys of one part that a cluster has, a page at a time. No peer knows them all,
- * so it asks the durable members, among which every partition has an owner. The cost grows with the
- * number of lists, and not with their length.
+ * Enumerates a cluster's lists, or its plain keys, a page at a time. A plain key has *one part*,
+ * whereas an item's key is `[list, item]`.
+ *
+ * No peer knows all names, so this is a scatter-gather over the durable members, among which every
+ * partition has an owner. The cost grows with the number of lists, and not with their length.
  */
 import { compareBytes, concatBytes, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'

@@ -1,4 +1,7 @@
-/** The running peer's side of `peer.group()`. */
+/**
+ * Computes the state of `peer.group()` at the running peer: which members are online, and whether
+ * this device's writes have reached others. A page shows that where no server keeps the data.
+ */
 import type { GroupState } from '../../api/group.ts'
 import { hasSharedAll } from '../../sync/local/unsent.ts'
 import type { Lifecycle } from './lifecycle.ts'
@@ -15,16 +18,16 @@ export function groupOf({ run, outbox, sync }: Lifecycle): GroupState {
   }
 }
 
-/** Tells the state now, and after each change. Returns a function that unsubscribes. */
-export function followGroup(peer: Lifecycle, tell: (state: GroupState) => void): () => void {
+/** Reports the state now, and after each change. Returns a function that unsubscribes. */
+export function followGroup(peer: Lifecycle, listener: (state: GroupState) => void): () => void {
   let isSaving = false
-  let told = ''
+  let reportedJson = ''
   const check = (): void => {
     if (peer.isStopped) return
     const state = { ...groupOf(peer), ...(isSaving && { isShared: false }) }
-    if (JSON.stringify(state) === told) return
-    told = JSON.stringify(state)
-    tell(state)
+    if (JSON.stringify(state) === reportedJson) return
+    reportedJson = JSON.stringify(state)
+    listener(state)
   }
   // The sync state tells of a write before its call resolves, so no new edit passes for shared.
   const unsubscribe = peer.sync.live({}).subscribe(state => {

@@ -1,6 +1,9 @@
 /**
- * A peer from its start to its end: one run after the other, for as long as a lost storage can be
- * reopened.
+ * Supervises a peer from its start until it stops, leaves the ring, or is wiped by `forget`.
+ *
+ * A *run* is the peer's components on one open storage (`store/engine/driver/run.ts`). If the
+ * storage is lost, as when a browser evicts its database, the run ends. The storage is then
+ * reopened with exponential backoff, and a new run begins behind the same `Peer`.
  */
 import { backoffMs } from '../../../dynamo/core/backoff.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
@@ -166,16 +169,16 @@ export class Lifecycle {
     })
   }
 
-  /** A cut also holds for later runs. */
+  /** Disconnects the peer from the network, or reconnects it. That also applies to later runs. */
   cutNetwork(isCut: boolean): void {
     this.mustRun()
     if (isCut === this.#isCut) return
     this.#isCut = isCut
-    this.#tellCut()
+    this.#applyNetworkCut()
     this.run.events.emit('network:cut', { cut: isCut })
   }
 
-  #tellCut(): void {
+  #applyNetworkCut(): void {
     this.run.network.cut(this.#isCut)
     this.run.connectivity.cut(this.#isCut)
   }
@@ -188,14 +191,14 @@ export class Lifecycle {
       })
     const heirs = heirsOf(this.run)
     // The application may write again just as the last write is acknowledged.
-    while (this.outbox.entries.at.waiting.size > 0) await this.#deliver(signal)
+    while (this.outbox.entries.at.waiting.size > 0) await this.#drainOutbox(signal)
     this.#departure ??= depart(this.run, heirs)
     await this.#departure.left(signal)
     await this.stop()
   }
 
   /** A peer that has left can send nothing more. */
-  async #deliver(signal: AbortSignal | undefined): Promise<void> {
+  async #drainOutbox(signal: AbortSignal | undefined): Promise<void> {
     await this.sync.sent([signal, this.stopped])
     this.mustRun()
     if (signal?.aborted === true)
@@ -230,11 +233,11 @@ export class Lifecycle {
       tabsWithParts: this.tabsWithParts,
       mustRun: this.thisRun(),
       leave: () => (this.#departure ??= depart(this.run)).left(undefined),
-      end: erase => this.#endForGood(erase)
+      end: erase => this.#eraseAndStop(erase)
     }
   }
 
-  async #endForGood(erase: () => Promise<void>): Promise<void> {
+  async #eraseAndStop(erase: () => Promise<void>): Promise<void> {
     const { events, storage } = this.run
     this.#phase = 'storage-lost'
     const erased = this.#end(
@@ -321,7 +324,7 @@ export class Lifecycle {
         for (const { key } of outbox.entries.undelivered())
           if (started.outbox.entries.ofKey(key).length === 0) this.sync.lost({ key })
         this.persistence.reopened()
-        if (this.#isCut) this.#tellCut()
+        if (this.#isCut) this.#applyNetworkCut()
         if (this.#phase === 'storage-lost') this.#phase = 'running'
         events.emit('storage:reopened', { replicaId: this.run.protocol.replicaId })
         return true
@@ -358,7 +361,7 @@ export class Lifecycle {
   /** Ends the current run. Calls in flight get a grace period, then fail with `reason`. */
   async #end(
     reason: StoreError,
-    lastWrite = (): Promise<void> => this.#leaveMintingId()
+    lastWrite = (): Promise<void> => this.#saveMintingId()
   ): Promise<void> {
     this.#departure?.close()
     this.#departure = undefined
@@ -381,7 +384,7 @@ export class Lifecycle {
     }
   }
 
-  async #leaveMintingId(): Promise<void> {
+  async #saveMintingId(): Promise<void> {
     const { driver, protocol, storage } = this.run
     // After a broken invariant the counters are in doubt, so the next run takes a new id.
     if (driver.isBroken) return

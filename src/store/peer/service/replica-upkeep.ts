@@ -1,4 +1,8 @@
-/** The parts of the store that follow a member's replica. A client has none of them. */
+/**
+ * The background maintenance of a member's replica: it deletes expired values, moves dropped copies
+ * to the cache, reclaims disk space, and reports the replica's events. A client has no replica, and
+ * so runs none of this.
+ */
 import { adoptEarlierWrites } from '../../engine/disk/earlier-releases/earlier-writes.ts'
 import { SpaceReclaimer } from '../../engine/disk/space-reclaimer.ts'
 import { Expiry } from '../../engine/driver/expiry.ts'

@@ -5,6 +5,9 @@
  * poll for the visitor's state, and the next update of the room. So neither side queues anything
  * for a slow other side, a tab that is closed or frozen simply stops answering, and a new leader
  * that gets the call again learns all that it needs.
+ *
+ * A *visitor* is a participant of the room. A `Stay` is the wire form of its session: an id, a
+ * version, and its encoded state in the field `said`.
  */
 import { equalBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { nameOf } from '../../../dynamo/protocol/presence/roster.ts'
@@ -28,8 +31,8 @@ export interface RoomUpdate extends Pick<RoomState, 'status'> {
 }
 
 /**
- * The tab answers with its stay when that is newer than `after`, and within a second in any case.
- * An update needs no answer.
+ * The tab answers with its visitor's state once the version of that is above `after`, and within a
+ * second in any case. An update needs no answer.
  */
 export type VisitQuestion = { readonly after: number } | RoomUpdate
 export type VisitAnswer = (Stay & { readonly hasLeft: boolean }) | undefined
@@ -39,13 +42,13 @@ interface VisitedPeer {
   readonly stopped: AbortSignal
 }
 
-type Back = (question: VisitQuestion) => Promise<VisitAnswer>
+type AskTab = (question: VisitQuestion) => Promise<VisitAnswer>
 
 /** Ends when the visitor has left, the caller is gone, or the peer stops. */
 export async function serveVisit(
   peer: VisitedPeer,
   room: Uint8Array,
-  back: Back,
+  askTab: AskTab,
   signal: AbortSignal | undefined
 ): Promise<void> {
   // A signal of its own, so that many visits do not all listen to the peer's.
@@ -53,19 +56,19 @@ export async function serveVisit(
   let sender: UpdateSender | undefined
   try {
     for (let after = -1; ;) {
-      const answer = await untilAborted([signal, stopped], () => back({ after }))
+      const answer = await untilAborted([signal, stopped], () => askTab({ after }))
       if (answer === undefined) return
-      const { hasLeft, ...stay } = answer
+      const { hasLeft, ...session } = answer
       const { protocol } = peer.run
       sender ??= new UpdateSender(
         () => peer.run.protocol.roomState(room),
-        nameOf(protocol.peerId, stay.id),
-        back
+        nameOf(protocol.peerId, session.id),
+        askTab
       )
-      protocol.showVisitor(room, stay, sender.wake)
+      protocol.showVisitor(room, session, sender.wake)
       if (hasLeft) return
       sender.wake()
-      after = stay.version
+      after = session.version
     }
   } finally {
     sender?.end()
@@ -76,17 +79,17 @@ export async function serveVisit(
 class UpdateSender {
   readonly #state: () => RoomState | undefined
   readonly #self: string
-  readonly #back: Back
+  readonly #askTab: AskTab
   #sent = new Map<string, RemoteVisitor>()
   #sentStatus: RoomState['status'] | undefined
   #isDue = false
   #isSending = false
   #hasEnded = false
 
-  constructor(state: () => RoomState | undefined, self: string, back: Back) {
+  constructor(state: () => RoomState | undefined, self: string, askTab: AskTab) {
     this.#state = state
     this.#self = self
-    this.#back = back
+    this.#askTab = askTab
   }
 
   readonly wake = (): void => {
@@ -107,7 +110,7 @@ class UpdateSender {
       this.#isDue = false
       const state = this.#state()
       const update = state && this.#updateOf(state)
-      if (update !== undefined) await this.#back(update)
+      if (update !== undefined) await this.#askTab(update)
     }
     this.#isSending = false
   }

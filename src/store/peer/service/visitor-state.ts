@@ -1,5 +1,6 @@
 /**
- * Encodes and decodes a visitor's presence state. On the wire, these bytes are the field `said`.
+ * Encodes and decodes what a participant of a presence room (a *visitor*) shares: a name, and a
+ * state such as a cursor position. On the wire, these bytes are the field `said`.
  */
 import { textOf, utf8 } from '../../support/text.ts'
 
@@ -17,9 +18,9 @@ export function encodeVisitorState(visitor: VisitorState | undefined): Uint8Arra
 }
 
 /** `undefined` for malformed bytes. Such a visitor is not shown. */
-export function decodeVisitorState(said: Uint8Array): VisitorState | undefined {
+export function decodeVisitorState(bytes: Uint8Array): VisitorState | undefined {
   try {
-    const parts: unknown = JSON.parse(textOf(said) ?? '')
+    const parts: unknown = JSON.parse(textOf(bytes) ?? '')
     return Array.isArray(parts) && typeof parts[0] === 'string'
       ? { name: parts[0], state: parts[1] }
       : undefined

@@ -17,11 +17,11 @@ export function carriedChanges(
     const rest = { ...asked }
     // The first page of the next leader waits for the page before it, or it would replace one that
     // the reader has not taken yet.
-    let taken = Promise.resolve()
+    let consumed = Promise.resolve()
     const next = (page: ListChanges): Promise<void> => {
       rest.cursor = page.cursor
-      taken = taken.then(() => push(page))
-      return taken
+      consumed = consumed.then(() => push(page))
+      return consumed
     }
     try {
       await calls.run('changes', [rest], { signal: over, attempt: () => next })

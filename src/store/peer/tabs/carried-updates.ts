@@ -1,11 +1,12 @@
 /**
- * Forwards a tab's updates to the leader, exactly once across a failover. The next leader gets the
- * same write again: the same request id, context and value. So a change does not count twice.
+ * Forwards a tab's updates to the leader tab, exactly once across a failover. The next leader gets
+ * the same write again: the same request id, context and value. So a change does not count twice.
  *
- * A function that has not run cannot be stored, and a page that is being left gets no more
- * messages. So while an update waits for the owners, the leader *offers* the cached copy in
- * advance. If the user leaves, the tab makes the update to that, and needs no answer. An edit that
- * is on the screen needs no offer: its call has it, and the leader writes that if the tab has gone.
+ * An update first waits for a read of the owners. If the user closed the page then, it would be
+ * lost: its function has not run, and a closing page gets no more messages. So the leader sends the
+ * cached copy in advance, as an *offer*. A closing tab applies the function to the offer, and sends
+ * the result in the call `hurry`, which needs no answer. An edit that is on the screen needs no
+ * offer: its call has the value, and the leader writes that if the tab has gone.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import type { RequestId } from '../../../dynamo/core/identifiers.ts'
@@ -89,7 +90,9 @@ export class CarriedUpdates {
         return { ...round.plan, value: undefined }
       }
     }
-    const unsubscribe = mayWait ? platform.onLeaving?.(() => this.#leave(key, update)) : undefined
+    const unsubscribe = mayWait
+      ? platform.onLeaving?.(() => this.#flushOnLeaving(key, update))
+      : undefined
     this.#open.add(update)
     try {
       return await calls.run('update', [key, waitPolicy, asked, shown, mayWait], {
@@ -106,14 +109,15 @@ export class CarriedUpdates {
   }
 
   /**
-   * Makes an update to its offer, and those behind it on top. They become one write. Without an
-   * offer, the leader is asked to stop waiting for the owners.
+   * The page is closing. Applies the update `head` to its offer, and the key's later updates to the
+   * result. They become one write. Without an offer, the leader is asked to stop waiting for the
+   * owners.
    */
-  #leave(key: Uint8Array, head: OpenUpdate): void {
+  #flushOnLeaving(key: Uint8Array, head: OpenUpdate): void {
     if (head.first !== undefined) return
-    const offer = this.#unlessOverdue(head.offer)
+    const offer = this.#unlessExpired(head.offer)
     let last = Promise.resolve<PlannedWrite | undefined>(undefined)
-    const told = Promise.withResolvers<PlannedWrite>()
+    const combinedWrite = Promise.withResolvers<PlannedWrite>()
     const calls: TabCall[] = []
     const queue = [...this.#open].filter(({ name }) => name === head.name)
     for (const update of queue.slice(queue.indexOf(head))) {
@@ -129,23 +133,23 @@ export class CarriedUpdates {
         },
         () => before
       )
-      update.first = made.then(() => told.promise)
+      update.first = made.then(() => combinedWrite.promise)
       // The error of a function reaches its caller when the leader asks for the write.
       update.first.catch(() => undefined)
     }
     void last.then(write => {
-      // The next leader gets this write with the updates, and can tell whether it was taken.
+      // The next leader gets this write with the updates, and deduplicates it.
       const input: InputOf<'hurry'> = [key, write, calls]
       const beforeResending = (): void => void input.splice(1)
       // If the update is refused, no later leader may get its write.
       const { signal } = head.ended
       this.#tab.unawaited(this.#tab.calls.run('hurry', input, { signal, beforeResending }))
-      if (write !== undefined) told.resolve(write)
+      if (write !== undefined) combinedWrite.resolve(write)
     })
   }
 
   /** An edit of a value that has expired since the offer would expire with it. */
-  #unlessOverdue(offer: UpdateRound | undefined): UpdateRound | undefined {
+  #unlessExpired(offer: UpdateRound | undefined): UpdateRound | undefined {
     const { clock, mirror } = this.#tab
     const expiresAtMs = keptExpiryMs(offer?.siblings ?? []) || Infinity
     return expiresAtMs > clock.wallMs() - mirror.clockLeadMs ? offer : undefined

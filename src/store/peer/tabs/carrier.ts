@@ -99,7 +99,10 @@ function oneAttempt<Question, Answer>(
 type SpecialCalls = { readonly [Name in CallName]?: Carry<Name> }
 
 function reads(tab: Tab): SpecialCalls {
-  /** The watches, by id. The next leader gets each with its latest limit and mark. */
+  /**
+   * The watches, by id. The next leader gets each with its latest limit and *mark*, a barrier
+   * number that comes back in a patch once the watch has caught up.
+   */
   const streams = new Map<
     string,
     { readonly window: { limit: number } | undefined; mark: number }
@@ -135,10 +138,10 @@ function reads(tab: Tab): SpecialCalls {
       try {
         // Each patch waits until the one before it was taken. The watch does not wait for the last,
         // which its own first patch replaces.
-        let taken: Promise<void> | undefined
+        let consumed: Promise<void> | undefined
         for (const earlyPatch of (await tab.readEarly(read)) ?? []) {
-          await untilAborted([signal], async () => taken)
-          taken = push(earlyPatch)
+          await untilAborted([signal], async () => consumed)
+          consumed = push(earlyPatch)
         }
         await follow({ signal, attempt, showsWrites: true })
       } catch (error) {
@@ -196,14 +199,14 @@ function reads(tab: Tab): SpecialCalls {
         // The next leader goes on after the last key.
         const rest = { ...listing }
         let left = listing.limit ?? Infinity
-        let taken = Promise.resolve()
+        let consumed = Promise.resolve()
         const next = (info: KeyInfo): Promise<void> => {
           rest.after = info.key.slice()
-          if (left-- > 0) taken = taken.then(() => push(info))
-          return taken
+          if (left-- > 0) consumed = consumed.then(() => push(info))
+          return consumed
         }
         await tab.calls.run('keys', [rest], { signal, attempt: () => next })
-        await taken
+        await consumed
       })
   }
 }

@@ -1,6 +1,6 @@
 /**
- * How a tab reaches the peer during one leader's term: calls by name, which may call back. A
- * follower's route is a channel.
+ * The RPC interface from a tab to the leader tab, which runs the peer. A *route* lasts for one
+ * leader's term. Calls go by name, and may call back. A follower's route is a BroadcastChannel.
  */
 import type { RingMember, RingOptions } from '../../../dynamo/core/ring/ring.ts'
 import type { PeerStatus } from '../../api/status.ts'

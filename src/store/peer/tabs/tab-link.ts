@@ -104,13 +104,13 @@ export class TabLink implements Link {
         : asLeader(tab.direct.sync(scope).snapshot())
     let onRead: ((state: SyncState) => void) | undefined
     const follow = (set: (state: SyncState) => void, signal: AbortSignal): void => {
-      let told: SyncState | undefined
+      let reported: SyncState | undefined
       let cancel: (() => void) | undefined
       const refresh = (): void => set(read())
       // React draws a snapshot that says 'saving'. The peer may never tell of so short a state, and
       // then it does not tell of its end either.
       const recheckLater = (state: SyncState): void => {
-        if (tab.direct === undefined || state === told || signal.aborted) return
+        if (tab.direct === undefined || state === reported || signal.aborted) return
         cancel ??= this.clock.schedule(recheckMs, () => {
           cancel = undefined
           refresh()
@@ -126,7 +126,7 @@ export class TabLink implements Link {
       })
       // This call is for the time in which this tab leads.
       const tell = async (state: SyncState): Promise<void> =>
-        tab.direct === undefined ? undefined : set(asLeader((told = state)))
+        tab.direct === undefined ? undefined : set(asLeader((reported = state)))
       tab.unawaited(tab.calls.run('sync', [scope], { signal, attempt: () => tell }))
     }
     return live<SyncState>('saving', follow, () => {

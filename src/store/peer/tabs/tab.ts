@@ -1,6 +1,8 @@
 /**
- * One tab's use of the shared peer, from `createPeer` to `stop`: it joins the election, the open
- * calls and the early reads.
+ * One tab's use of the peer that all tabs share, from `createPeer` to `stop`. The tab takes part in
+ * the leader election (`election.ts`), and gives its unanswered calls to each new leader
+ * (`open-calls.ts`). Until it first reaches a leader, it reads straight from the database
+ * (`early-reads.ts`).
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError, type StoreError } from '../../../dynamo/core/errors.ts'
