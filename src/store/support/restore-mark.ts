@@ -1,6 +1,8 @@
 /**
- * Keys that say when a backup was last restored, and how far back that went. A backup lacks the later
- * changes of users' rights, so what was given out before the restore must end.
+ * The record, or *mark*, of the last restore from a backup: when it happened, and how old the
+ * backup was. It is stored under two reserved keys. A backup lacks later changes of users' rights,
+ * so servers use the record to invalidate credentials from before the restore. Devices learn from
+ * it which of their writes may be lost.
  */
 import { restoresToldMax, retainedWriteMsMin } from '../../dynamo/core/limits.ts'
 
