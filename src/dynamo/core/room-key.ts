@@ -1,6 +1,6 @@
 /**
- * Each room of presence has a key. It gives the room its place on the ring, and a grant can name
- * it.
+ * The key of a presence channel, or *room*: `:presence:hall` for the room `hall`. Its position on
+ * the ring decides which peer hosts the room, and an access grant can name it.
  */
 import { concatBytes, equalBytes } from './bytes/bytes.ts'
 import { encodeUtf8 } from './bytes/codec.ts'

@@ -1,4 +1,8 @@
-/** What an issuer of tickets needs to know of island mode (`dynamo/protocol/access/islands.ts`). */
+/**
+ * In *island mode*, a server that is cut off from the majority serves its clients from its own
+ * replica (`dynamo/protocol/access/islands.ts`). The access tickets that it issues meanwhile are
+ * valid only there. This file has what the issuer needs to label them.
+ */
 import { presencePrefix } from '../room-key.ts'
 
 /** `expired` is a server that is still cut off, and whose replica is too old to decide on access. */

@@ -1,4 +1,7 @@
-/** Which rooms a client may visit. Only servers ask, so a page's first draw does not load this. */
+/**
+ * Access control for presence channels, or *rooms*: which of them a client's grants (`grants.ts`)
+ * let it read or publish to. Only servers check that, so it is kept out of a page's first script.
+ */
 import { isLogEnding } from '../document-log.ts'
 import { roomKey } from '../room-key.ts'
 import {

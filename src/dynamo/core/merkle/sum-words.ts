@@ -1,4 +1,4 @@
-/** Adds and subtracts numbers of 64 bits, which are held as two words. */
+/** 64-bit addition and subtraction on two 32-bit words, for additive hashes (`trie-sum.ts`). */
 
 /** The 64 bits of a sum, while it is being made. */
 export interface SumWords {

@@ -1,6 +1,6 @@
 /**
- * Numbers writes for programs that keep records of their own. A peer does not use it: its rows
- * count its writes.
+ * Computes the next dot (`dot.ts`) from causal contexts, for programs that keep records of their
+ * own. A peer does not use this, because it stores a write counter with each key.
  */
 import { StoreError } from '../errors.ts'
 import type { Actor } from '../identifiers.ts'

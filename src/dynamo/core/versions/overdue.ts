@@ -1,6 +1,6 @@
 /**
- * Expiry on read: what a record shows at a given time. A value whose expiry has come is gone for
- * every reader and editor, also before its delete arrives.
+ * Time to live, applied on read: what a record shows at a given time. An expired (*overdue*) value
+ * is hidden from every reader and editor, even before its tombstone arrives.
  */
 import { wallTimeMs } from './hybrid-clock.ts'
 import {

@@ -1,6 +1,7 @@
 /**
- * Deduplicates coalesced offline edits at their coordinator, by the series markers (`series.ts`)
- * that a put carries.
+ * Deduplicates offline edits at their coordinator. A *series* is a device's successive edits of one
+ * key, which its outbox coalesces into one put. The put carries a high-water mark of the series
+ * (`series.ts`), so an earlier edit that arrives later is recognised as superseded.
  */
 import { writerOf, type RequestId } from '../identifiers.ts'
 import type { Seen, Sibling, StoredRecord, SupersededWrite } from './record.ts'

@@ -1,11 +1,13 @@
 /**
- * Detects an absence that was long enough for tombstones to be reaped without this peer, which
- * could resurrect deleted values.
+ * Detects that this peer was away for longer than tombstones are kept (compare Cassandra's
+ * `gc_grace_seconds`). The others may then have garbage-collected, or *reaped*, deletes that this
+ * peer never got, so its copies could resurrect deleted values.
  *
- * A peer that was out of the ring meanwhile still holds the deleted values. Owners refuse them, but
- * the peer must not show them either. So each peer records up to which cluster time it knows all
- * deletes. Every hello tells the cluster time. If that is later by nearly the grace period, the
- * peer rejoins (`rejoin.ts`). A client holds no copies, so it only counts the absence.
+ * Owners refuse such values, but the peer must not show them either. So each peer records up to
+ * which cluster time (`membership/cluster-time.ts`) it knows all deletes. Every handshake (*hello*)
+ * carries the cluster time. If that is later by nearly the grace period, the peer *doubts* its
+ * copies: it stops serving them until it has learnt the missed deletes (`rejoin.ts`). A client
+ * holds no copies, so it only counts the absence.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { BatchOperation } from '../machine/effect.ts'
@@ -136,13 +138,13 @@ export class Absence extends Machine<AbsenceDependencies> {
   }
 
   /**
-   * The doubt has ended. The time that was told may be old by now, so no write is dated by it
-   * before a member tells its time again.
+   * The doubt has ended. The cluster time that members reported may be old by now, so no write is
+   * dated by it until a member reports its time again.
    */
   decided(): void {
     this.rejoin = undefined
     this.#wasInDoubt = false
-    this.#knowAll()
+    this.#markDeletesKnown()
     this.rewriteCheckpoint()
   }
 
@@ -161,10 +163,10 @@ export class Absence extends Machine<AbsenceDependencies> {
    * not discard them later.
    */
   #advanceIfAlone(): void {
-    if (this.#isAlone) this.#knowAll()
+    if (this.#isAlone) this.#markDeletesKnown()
   }
 
-  #knowAll(): void {
+  #markDeletesKnown(): void {
     this.dependencies.time.heard(this.io.now)
     this.#contactSinceMs = this.nowMs
     this.#knownMs = this.dependencies.time.latestMs
@@ -201,7 +203,7 @@ export class Absence extends Machine<AbsenceDependencies> {
     const { member, time, routing } = this.dependencies
     // A full replica has shown its copies all along. Catching up brings the graves that it lacks.
     if (member === undefined || isFullyReplicated(routing.ring())) {
-      // After a suspension, nobody has told the time yet.
+      // After a suspension, no member has reported the cluster time yet.
       if (toldMs > time.latestMs) time.follow(toldMs)
       return this.decided()
     }
@@ -251,7 +253,7 @@ export class Absence extends Machine<AbsenceDependencies> {
       key: contactKey,
       value: encodeCheckpoint(this.#checkpoint)
     }
-    // After a rollback, an earlier release must not take up a discard of long ago.
+    // After a downgrade, an earlier release must not resume a discard (`discard.ts`) of long ago.
     this.io.emit({
       kind: 'write',
       batch: [checkpoint, { type: 'delete', key: discardKey }],

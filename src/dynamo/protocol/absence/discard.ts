@@ -1,11 +1,13 @@
 /**
- * The last resort of a peer that returns, for deletes that have no graves: those that an earlier
- * release has reaped, and those whose graves were forgotten. The peer drops its old copies of the
- * partitions that another owner vouches for (`vouchers.ts`), and is then refilled.
+ * The last resort against resurrecting deleted values after a long absence. Normally a returning
+ * peer learns the missed deletes from *graves*, the records of garbage-collected tombstones
+ * (`replica/graves.ts`). But earlier releases wrote no graves, and old graves are evicted. In those
+ * cases the peer drops its old copies and fetches them again. It does so only for partitions of
+ * which another owner is known to have had all its copies (`vouchers.ts`).
  *
  * Copies with a hint are kept. So are writes that were coordinated here just before the absence,
- * and may have no hints yet; they get them now. So no acknowledged write goes before its owners
- * have it.
+ * and may have no hints yet; they get them now. So no acknowledged write is dropped before its
+ * owners have it.
  */
 import { epochOf } from '../../core/identifiers.ts'
 import type { CompletionDependencies } from '../handoff/completion.ts'
@@ -17,7 +19,10 @@ import { ownersOf, partitionOfKey } from '../partition/routing.ts'
 import type { RowChange } from '../replica/row-operation.ts'
 import { updateAll } from '../replica/row-walk.ts'
 
-/** The copies in `partitions` whose epoch is below `keptFrom`. */
+/**
+ * The copies to discard: those in `partitions` that were created before the return. Their epoch
+ * (`replica/epoch-lease.ts`) is below `keptFrom`.
+ */
 interface Extent {
   readonly keptFrom: number
   readonly partitions: ReadonlySet<number>

@@ -1,7 +1,8 @@
 /**
- * One return from a long absence. The peer *doubts* its copies, because some may have been deleted
- * meanwhile. It learns the members, and fetches the graves of its partitions, which drop exactly
- * the deleted writes (`grave-exchange.ts`). Then it joins again.
+ * Recovery after an absence that was longer than tombstones are kept. The peer *doubts* its copies,
+ * because some may have been deleted meanwhile. It learns the members, and fetches the *graves* of
+ * its partitions, which are the records of garbage-collected (*reaped*) tombstones. By those it
+ * drops exactly the deleted writes (`grave-exchange.ts`). Then it joins again.
  *
  * A member whose graves do not reach back to the beginning of the absence cannot name all deletes.
  * Only for that case is there a discard (`discard.ts`).
@@ -42,7 +43,7 @@ export interface RejoinDependencies extends GraveExchangeDependencies {
 }
 
 export class Rejoin extends Machine<RejoinDependencies> {
-  /** The latest cluster time that a member told. */
+  /** The latest cluster time that a member has reported. */
   toldMs: number
   /** True once the view was compared with a member's. */
   knowsMembers = false
@@ -52,8 +53,8 @@ export class Rejoin extends Machine<RejoinDependencies> {
   readonly #membersBefore: string
   readonly #answered = new Set<PeerId>()
   /**
-   * Members that have reaped tombstones without this peer and have no graves of them, with their
-   * gaps.
+   * Members that have reaped tombstones without this peer and have no graves of them. Each has its
+   * *gaps*: the partitions that it has not fully received, and so cannot refill.
    */
   readonly #graveless = new Map<PeerId, ReadonlySet<number>>()
   #decideAtMs = Number.POSITIVE_INFINITY
@@ -67,7 +68,7 @@ export class Rejoin extends Machine<RejoinDependencies> {
   constructor(dependencies: RejoinDependencies, toldMs: number, isResumed: boolean) {
     super(dependencies)
     this.toldMs = toldMs
-    this.#membersBefore = isResumed ? '' : this.#members()
+    this.#membersBefore = isResumed ? '' : this.#membershipFingerprint()
   }
 
   begin(): void {
@@ -141,7 +142,7 @@ export class Rejoin extends Machine<RejoinDependencies> {
     const { routing, absence } = this.dependencies
     // Reaping needs all owners. So if the ring never changed, nothing that this peer owns was
     // reaped.
-    if (this.knowsMembers && this.#membersBefore === this.#members()) return new Set()
+    if (this.knowsMembers && this.#membersBefore === this.#membershipFingerprint()) return new Set()
     // A member that is away again could not refill this peer.
     return absence.vouchers.partitionsOf(
       (owner, partition) =>
@@ -153,7 +154,7 @@ export class Rejoin extends Machine<RejoinDependencies> {
    * Changes with the ring, and also when a member left or was evicted and the ring is the same
    * again.
    */
-  #members(): string {
+  #membershipFingerprint(): string {
     const { view, record } = this.dependencies.membership
     return `${this.dependencies.routing.ring().digest} ${view.lastEnding} ${record?.incarnation ?? 0}`
   }

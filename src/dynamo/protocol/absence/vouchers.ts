@@ -1,8 +1,9 @@
 /**
- * A *voucher* is another owner that holds all of this peer's copies of a partition: it sent them,
- * or anti-entropy found them there. If this peer is away while tombstones are reaped, a copy that
- * the voucher no longer holds was deleted. That matters only for deletes without graves
- * (`discard.ts`).
+ * Tracks which copies this peer could safely drop and fetch again. A *voucher* is another owner
+ * that holds all of this peer's copies of a partition: it sent them, or anti-entropy found them
+ * there. If tombstones are garbage-collected while this peer is away, a copy that the voucher no
+ * longer holds was deleted. `discard.ts` relies on that where no other record of the delete is
+ * left.
  *
  * Being an owner is not enough. An owner that was met a moment ago may never have received the
  * writes that were made here.

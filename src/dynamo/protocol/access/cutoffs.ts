@@ -67,8 +67,8 @@ export class Cutoffs extends Machine<CutoffsDependencies> {
   }
 
   /**
-   * True for a client's ticket that no longer counts. A visitor can name a server's id to the app,
-   * so other roles are never ended.
+   * True for a client's ticket that no longer counts. Any user can claim a server's peer id to the
+   * app, so tickets of other roles are never ended.
    */
   ends(peer: PeerId, terms: TicketTerms): boolean {
     const { role, issuedMs } = terms

@@ -1,6 +1,7 @@
 /**
- * Issues an operator's revocations and cutoffs. `revocations.ts` and `cutoffs.ts` keep and apply
- * them.
+ * Issues an operator's signed statements. A *revocation* locks a peer out (`revocations.ts`). A
+ * *cutoff* invalidates the tickets that a client has so far, so it must get a new one
+ * (`cutoffs.ts`).
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { clientTicketMsMax, cutoffsMax } from '../../core/limits.ts'

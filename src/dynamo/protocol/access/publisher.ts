@@ -1,4 +1,7 @@
-/** Signs an operator's statement, adds it to its list, and waits until another member has it. */
+/**
+ * Publishes an operator's statement, such as a revocation: signs it, adds it to its replicated list
+ * (`signed-list.ts`), and waits until another member has it.
+ */
 import type { PeerId } from '../../core/identifiers.ts'
 import { Machine } from '../machine/io.ts'
 import type { SignedList, SignedListDependencies } from './signed-list.ts'

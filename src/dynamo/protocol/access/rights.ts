@@ -1,7 +1,7 @@
 /**
- * Authorisation: what a member allows the peers that its gate has let in. Another member may do
- * everything. A client may send only what the table of messages opens to `anyone`, under its
- * grants.
+ * Authorisation of the peers that `gate.ts` has authenticated. Another member may do everything. A
+ * client may send only the messages that `wire/messages.ts` opens to `anyone`, and only for the
+ * keys that its ticket grants.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import {
@@ -48,7 +48,7 @@ export class Rights extends Machine<RightsDependencies> {
   /** Takes a message of a peer that is no member. Returns it if it is a request to be served. */
   fromClient(from: PeerId, message: Message): ClientRequest | undefined {
     if (this.#termsOfClient(from) === undefined) this.dependencies.gate.disconnect(from)
-    else if (isForAnyone(message)) return this.#screen(from, message)
+    else if (isForAnyone(message)) return this.#authorise(from, message)
     this.io.count('refused.ERR_FORBIDDEN')
     return undefined
   }
@@ -66,7 +66,7 @@ export class Rights extends Machine<RightsDependencies> {
     return this.dependencies.gate.isMember(peer) || grantsList(this.#grantsOf(peer), prefix)
   }
 
-  /** To see the visitors of a room takes the right to read, and to be seen the right to write. */
+  /** In a presence channel, seeing the participants needs `read`, and being seen needs `write`. */
   mayVisit(peer: PeerId, right: Right, room: Uint8Array): boolean {
     return this.dependencies.gate.isMember(peer) || grantsRoom(this.#grantsOf(peer), right, room)
   }
@@ -94,8 +94,10 @@ export class Rights extends Machine<RightsDependencies> {
     return terms === undefined ? Number.POSITIVE_INFINITY : 2 * limitsOf(terms).watches
   }
 
-  /** A client is told the time and the members. What it says about them is ignored. */
-  #screen(from: PeerId, message: ClientMessage): ClientRequest | undefined {
+  /**
+   * A client may ask for the cluster time and the members. Its own claims about them are ignored.
+   */
+  #authorise(from: PeerId, message: ClientMessage): ClientRequest | undefined {
     if (message.type === 'tickets') this.dependencies.gate.renewed(from, message.ticket)
     else if (message.type === 'ping')
       this.dependencies.absence.pinged(from, { ...message, timeMs: 0, missed: [] })

@@ -81,7 +81,8 @@ export class DamagedCopies extends Machine<DamagedCopiesDependencies> {
     return replica.update(key, row => {
       if (row === undefined)
         return { row, operations: [gone, { type: 'delete', key: rowKey(key) }], isReindexed: true }
-      // A transfer may have skipped the damaged row. Then the copy is neither owned nor owed.
+      // A transfer may have skipped the damaged row. Then this peer holds a copy that it does not
+      // own, and has no hint for it.
       const owners = ownersOf(routing, key)
       const owed =
         owners.includes(routing.self) || hints.holds(key)
@@ -97,7 +98,7 @@ export class DamagedCopies extends Machine<DamagedCopiesDependencies> {
   }
 
   /**
-   * The target of a hint that is not in memory is uncertain, so the copy is owed to all owners.
+   * The target of a hint that is not in memory is uncertain, so the copy must go to all owners.
    * Without a copy, the hint's key may be the damaged part. Then a new transfer pass finds the
    * copy; after a crash, the next start makes that pass.
    */

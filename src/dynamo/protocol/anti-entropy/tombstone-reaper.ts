@@ -210,25 +210,25 @@ export class TombstoneReaper extends Machine<TombstoneReaperDependencies> {
   }
 
   /**
-   * Replaces tombstones by graves, and tells which are gone. A full disk takes no graves, and is
-   * not kept full for that.
+   * Replaces tombstones by *graves*, the small records by which a deleted write is recognised if it
+   * arrives later. Tells which tombstones are gone. On a full disk they are dropped without graves.
    */
   *#bury(entries: readonly ReapEntry[], from: PeerId | undefined): Task<readonly boolean[]> {
     const { replica, graves, time } = this.dependencies
     const rows = yield* all(entries, ({ key }) => replica.load(key, from))
-    const dug = entries.map((entry, index) => {
+    const newGraves = entries.map((entry, index) => {
       const row = rows[index]
       const isDue = typeof row === 'object' && this.#isReapable(entry, row)
       return isDue ? graveOf(positionOf(entry.key), row.record, time.at(this.io.now)) : undefined
     })
-    const due = dug.filter(grave => grave !== undefined)
+    const due = newGraves.filter(grave => grave !== undefined)
     if (due.length > 0 && (yield* graves.add(due)) === 'failed') return []
     const dropped = yield* all(
-      entries.filter((_, index) => dug[index] !== undefined),
+      entries.filter((_, index) => newGraves[index] !== undefined),
       entry => this.#drop(entry, from)
     )
     return entries.map((_, index) =>
-      dug[index] === undefined ? rows[index] === undefined : dropped.shift() === true
+      newGraves[index] === undefined ? rows[index] === undefined : dropped.shift() === true
     )
   }
 

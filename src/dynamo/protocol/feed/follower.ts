@@ -4,6 +4,9 @@
  * cursor.
  *
  * It hands out one page at a time, and goes on only when the reader has dealt with it.
+ *
+ * A cursor names recent states of the list by their hashes, the field `sum` (`cursor.ts`). If no
+ * owner can resume it, the reader gets the whole list again, which is a *reset*.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -59,8 +62,8 @@ export interface Following {
 }
 
 /**
- * Live pages that the reader has not had yet, as one. Without a state, it only says that the reader
- * must ask.
+ * The live pages that the reader has not had yet, merged into one. Without a state, it only says
+ * that the reader must ask again.
  */
 export interface LivePage extends Pick<MessageOf<'list-changed'>, 'version' | 'state' | 'check'> {
   /** It has the changes after this version. */
@@ -167,7 +170,7 @@ export class Follower extends Machine<FollowerDependencies> {
           ? undefined
           : answer.owner
       const isCurrent = answer.isEnd && this.#isTrusted(answer)
-      yield* this.#take(answer, isCurrent)
+      yield* this.#applyAnswer(answer, isCurrent)
       // A list may be quiet for long, and a server may have 1,000 readers that would each keep a
       // page.
       answer = { ...answer, items: [] }
@@ -214,14 +217,14 @@ export class Follower extends Machine<FollowerDependencies> {
       newest !== undefined &&
       this.#owners.areAll(answers.map(({ owner }) => owner)) &&
       !answers.some(hasNewest)
-    // An owner that may have missed writes must not take back what the reader has.
+    // An owner that may have missed writes must not roll the reader back.
     const usable = answers.filter(answer => this.#isTrusted(answer) || hasNewest(answer))
     const rank = ({ mayLag, state }: OwnersPage): number =>
       2 * Number(mayLag) + Number(state === undefined)
     const [best] = usable.sort((a, b) => rank(a) - rank(b))
     if (best === undefined) return undefined
     if (best.state === undefined || isLost) return yield* this.#ask(best.owner, [])
-    // Its live pages were not taken while other owners were asked.
+    // That owner's live pages were ignored while other owners were asked, so it is asked again.
     if (best.owner === this.owner) return best
     const again = yield* this.#ask(best.owner, this.#cursor)
     return again?.from === best.from || newest === undefined ? again : undefined
@@ -267,7 +270,7 @@ export class Follower extends Machine<FollowerDependencies> {
     return !mayLag || (this.following.isOneOwnerEnough() && !this.#owners.isUnproven(owner))
   }
 
-  *#take(
+  *#applyAnswer(
     { from, state, items, last, isReset, isEnd, check }: OwnersPage,
     isCurrent: boolean
   ): Task {
@@ -282,7 +285,7 @@ export class Follower extends Machine<FollowerDependencies> {
     }
     this.#isFromNow = false
     this.#last = last
-    this.#reach(state)
+    this.#advanceCursor(state)
     yield* this.#deliver({ items, reset: isReset, isCurrent, check: isEnd ? check : undefined })
   }
 
@@ -290,7 +293,7 @@ export class Follower extends Machine<FollowerDependencies> {
    * A state that the reader has already gets a later date only now and then, so that an idle reader
    * has no cursor to save.
    */
-  #reach(state: ListState): void {
+  #advanceCursor(state: ListState): void {
     const [newest] = this.#cursor
     if (newest?.sum !== state.sum || state.atMs - newest.atMs > this.dependencies.time.graceMs / 8)
       this.#cursor = advanced(this.#cursor, state)
@@ -326,7 +329,7 @@ export class Follower extends Machine<FollowerDependencies> {
         if (live.state === undefined || live.after > version || items.length < live.items.length)
           return
         version = live.version
-        this.#reach(live.state)
+        this.#advanceCursor(live.state)
         yield* this.#deliver({ items, isCurrent, check: live.check })
       }
     }

@@ -1,10 +1,14 @@
 /**
- * The change logs of the lists that readers have asked this owner for lately. Each change of an
- * item adds a row, in the same commit. Other lists have no log, so their writes cost nothing more.
+ * The change logs from which an owner resumes change feeds. A list has a log only if a reader has
+ * asked for it lately, so writes to other lists cost nothing more. Each change of an item adds a
+ * row, in the same commit. A log also has a metadata row, its *head* (`log-rows.ts`), and the
+ * list's running hashes and counts, its *tally* (`list-tally.ts`).
  *
- * A log may have holes: the reader's sum is then not found. Only one hole would mislead, one that
- * hides a whole "create, delete, reap", which leaves the sum as it was. It takes a grace period. So
- * after a long break, no state counts as older than the end of that break.
+ * A cursor names a state of the list by an additive hash, `sum` (`list-sums.ts`). If the log lacks
+ * a change, that hash is not found, and the reader gets the whole list again (a *reset*). Only one
+ * hole would go unnoticed: an item is created and deleted, and its tombstone is garbage-collected,
+ * which leaves the hash as it was. That takes a whole grace period. So after a long *break* in
+ * logging, no state counts as older than the end of that break.
  */
 import { LeakyBucket } from '../../core/leaky-bucket.ts'
 import { toMapKey } from '../../core/bytes/bytes.ts'
@@ -44,8 +48,8 @@ import {
 import { encodeTallies, savedItemsMin, savedTalliesIn, type SavedTally } from './saved-tallies.ts'
 
 /**
- * The numbers of changes that each run has for itself. The epoch lease counts the runs, so no
- * number has to be read or stored.
+ * The size of the block of sequence numbers that each run of the peer has for its changes. The
+ * epoch lease grows with every start, so no sequence number has to be read or stored.
  */
 const numbersPerRun = 2 ** 31
 /** How often the head of a followed list is written again. */
@@ -59,14 +63,18 @@ export class ListLog {
   readonly name: string
   readonly partition: number
   head: LogHead
-  /** Saved by the last run, or counted at the first request. It goes when the rows are in doubt. */
+  /**
+   * Saved by the last run, or counted at the first request. Dropped if it may not match the rows.
+   */
   tally: ListTally | undefined
   /**
-   * Rows that may be added until the log is cut. Without a saved tally the length of a stored log
-   * is unknown, so the first change of a run cuts it.
+   * How many rows may be added until the log is truncated. Without a saved tally the length of a
+   * stored log is unknown, so the first change of a run truncates it.
    */
   room = 0
-  /** Another owner has had this sum, and more changes since. */
+  /**
+   * Set when this owner lags: the owner `behind` has had the state `sum`, and more changes since.
+   */
   lag: { readonly sum: number; readonly behind: PeerId; readonly untilMs: number } | undefined
   readonly awaitedWrites: LeakyBucket = new LeakyBucket()
 
@@ -93,7 +101,7 @@ export interface ListLogsDependencies {
 export class ListLogs extends Machine<ListLogsDependencies> implements Trailers {
   /** The number of the latest change that is durable. */
   durable: number
-  #numbered: number
+  #lastNumber: number
   /** By the name of the list, the least recently followed first. */
   readonly #logs = new Map<string, ListLog>()
   /** By the name of the list, until the heads are read. A write before that outdates the tally. */
@@ -101,16 +109,16 @@ export class ListLogs extends Machine<ListLogsDependencies> implements Trailers 
   #unbroken = { sinceMs: 0, untilMs: Number.NEGATIVE_INFINITY }
   /** Requests that wait until the heads are read; `undefined` from then on. */
   #waiting: (() => void)[] | undefined = []
-  /** Logs are cut and deleted one at a time. */
-  readonly #upkeep = new Semaphore(1)
+  /** A mutex: logs are truncated and deleted one at a time. */
+  readonly #maintenanceMutex = new Semaphore(1)
   readonly #scans = new Semaphore(rangeScansMax)
 
   /** `epochLease` is the first epoch that was never leased. */
   constructor(dependencies: ListLogsDependencies, epochLease: number, hashes: StoredHashes) {
     super(dependencies)
     this.#savedTallies = new Map(savedTalliesIn(hashes).map(each => [toMapKey(each.prefix), each]))
-    this.#numbered = Math.floor(epochLease / epochLeaseSize) * numbersPerRun
-    this.durable = this.#numbered
+    this.#lastNumber = Math.floor(epochLease / epochLeaseSize) * numbersPerRun
+    this.durable = this.#lastNumber
   }
 
   get #clusterMs(): number {
@@ -184,7 +192,7 @@ export class ListLogs extends Machine<ListLogsDependencies> implements Trailers 
     return true
   }
 
-  /** Rows of the logs may be missing. */
+  /** Records a break in logging: rows of the logs may be missing up to now. */
   broke(): void {
     this.#unbroken = { sinceMs: this.#clusterMs, untilMs: this.#clusterMs }
   }
@@ -193,7 +201,7 @@ export class ListLogs extends Machine<ListLogsDependencies> implements Trailers 
   rowOf: RowLog['rowOf'] = (key, before, after) => {
     const log = this.#logOf(key)
     if (log === undefined || isLoss(before, after)) return undefined
-    const number = ++this.#numbered
+    const number = ++this.#lastNumber
     assert(number >= this.durable, 'a change is logged before one that is durable already')
     const item = key.subarray(after === undefined ? key.length : log.prefix.length)
     const added = subtractHash(stateHashOf(key, after), stateHashOf(key, before))
@@ -204,7 +212,7 @@ export class ListLogs extends Machine<ListLogsDependencies> implements Trailers 
   }
 
   written: RowLog['written'] = (key, before, after, number = 0) => {
-    assert(number <= this.#numbered, 'a change became durable that no log had numbered')
+    assert(number <= this.#lastNumber, 'a change became durable that no log had numbered')
     this.durable = Math.max(this.durable, number)
     this.#dropSavedTally(key)
     const log = this.#logOf(key)
@@ -214,16 +222,19 @@ export class ListLogs extends Machine<ListLogsDependencies> implements Trailers 
     if (before === undefined || after === undefined)
       log.head = { ...log.head, items: Math.max(log.head.items + (after ? 1 : -1), 0) }
     if (after !== undefined) this.dependencies.livePages.changed(log, key, after)
-    if (log.room-- === 0) spawn(this.#upkeep.run(this.#cut(log)))
+    if (log.room-- === 0) spawn(this.#maintenanceMutex.run(this.#truncate(log)))
   }
 
-  /** The copy on the disk may not be the one that was counted. */
+  /**
+   * Invalidates the tally of the key's list: the stored copy may not be the one that was counted.
+   */
   doubt(key: Uint8Array): void {
     this.#dropSavedTally(key)
     const log = this.#logOf(key)
     if (log !== undefined) this.#dropTally(log)
   }
 
+  /** The tallies to store after each partition's Merkle hash (`saved-tallies.ts`). */
   trailersOf(partitions: ReadonlySet<number>): ReadonlyMap<number, Uint8Array> {
     const tallies = new Map<number, SavedTally[]>()
     for (const { partition, prefix, tally, room } of this.#logs.values()) {
@@ -308,8 +319,8 @@ export class ListLogs extends Machine<ListLogsDependencies> implements Trailers 
   }
 
   /**
-   * An older release has run on this storage, the storage is an earlier state of itself, or this
-   * peer was away.
+   * Logging had a break if an older release has run on this storage, if the storage was rolled
+   * back, or if this peer was away.
    */
   #detectBreak(): void {
     if (this.#clusterMs - this.#unbroken.untilMs > this.dependencies.time.graceMs / 2) this.broke()
@@ -337,7 +348,7 @@ export class ListLogs extends Machine<ListLogsDependencies> implements Trailers 
   /**
    * Keeps as many rows as the list has items: to go back further would be no cheaper than a reset.
    */
-  *#cut(log: ListLog): Task {
+  *#truncate(log: ListLog): Task {
     const rowsKept = Math.max(log.head.items, logRowsMin)
     let seen = 0
     for (let before: Uint8Array | undefined; this.#logs.get(log.name) === log;) {
@@ -368,12 +379,12 @@ export class ListLogs extends Machine<ListLogsDependencies> implements Trailers 
   #drop(log: ListLog): void {
     this.#logs.delete(log.name)
     this.#dropTally(log)
-    spawn(this.#upkeep.run(this.#erase(log)))
+    spawn(this.#maintenanceMutex.run(this.#erase(log)))
   }
 
   /**
-   * The head goes last, so that a later run finishes what this one could not. A list that is
-   * followed again keeps what is left.
+   * The head is deleted last, so that a later run finishes what this one could not. A list that is
+   * followed again keeps the remaining rows.
    */
   *#erase({ prefix, name }: ListLog): Task {
     for (let isDone = false; !isDone;) {
@@ -391,9 +402,9 @@ export class ListLogs extends Machine<ListLogsDependencies> implements Trailers 
 }
 
 /**
- * True when a copy with a value is dropped: it was handed off, discarded or damaged. That is no
- * delete, and other owners would never take it back at a reader who was told of one. So it leaves a
- * hole in the log on purpose.
+ * True when a copy with a value is dropped: it was handed off, discarded or damaged. The item still
+ * exists at the other owners. If a reader were sent a delete, they would never correct it. So the
+ * drop is not logged, which leaves a hole on purpose.
  */
 function isLoss(before: StoredRecord | undefined, after: StoredRecord | undefined): boolean {
   return after === undefined && before !== undefined && !isDeleted(before)

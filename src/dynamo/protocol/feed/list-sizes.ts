@@ -1,6 +1,6 @@
 /**
- * Enforces the quota of items that a client's grant allows a list. The feed's tally has counted
- * them already.
+ * Enforces the maximum number of items that a client's grant allows in a list. The count comes from
+ * the list's *tally*, the running totals that the change feed keeps (`list-tally.ts`).
  *
  * Each owner counts in its own copy. So writers who add items at different owners at the same time
  * may exceed the quota together.

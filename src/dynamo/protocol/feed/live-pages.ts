@@ -1,6 +1,6 @@
 /**
- * Sends the changes of a list to the watchers that have caught up. A page is made from memory and
- * packed once for all of them.
+ * The push side of a change feed. It sends batches of a list's changes (*pages*) to the watchers
+ * that have caught up. A page is made from memory, and compressed once for all watchers.
  *
  * Each change gives the list a new *version*, which means something only to this run of this owner.
  * A page says which versions it spans, so a watcher sees whether it has missed one. A watcher that
@@ -49,7 +49,7 @@ interface LiveList {
   readonly nextPage: Timer
   readonly expiry: Timer
   readonly coOwners: CoOwners
-  /** What the watchers were told of this owner. */
+  /** Whether the watchers were warned that this owner may lack writes. */
   readonly mayLag: boolean
   bytes: number
   version: number
@@ -66,7 +66,7 @@ export interface LivePagesDependencies extends ReadinessDependencies, CoOwnersDe
 
 export class LivePages extends Machine<LivePagesDependencies> {
   readonly #lists = new Map<string, LiveList>()
-  readonly #held = new FairShare<PeerId>()
+  readonly #leaseQuota = new FairShare<PeerId>()
 
   /**
    * Begins or renews a lease, for all changes after the returned version. 0 at the limit of
@@ -76,9 +76,9 @@ export class LivePages extends Machine<LivePagesDependencies> {
     if (this.#lists.get(log.name)?.leases.has(peer) !== true) {
       const isConnected =
         peer === this.dependencies.routing.self || this.dependencies.wireVersions.has(peer)
-      if (!isConnected || !this.#held.hasRoom(peer, watchersMax)) return 0
-      if (this.#held.heldBy(peer) >= this.dependencies.rights.leasesMax(peer)) return 0
-      this.#held.take(peer, 1)
+      if (!isConnected || !this.#leaseQuota.hasRoom(peer, watchersMax)) return 0
+      if (this.#leaseQuota.heldBy(peer) >= this.dependencies.rights.leasesMax(peer)) return 0
+      this.#leaseQuota.take(peer, 1)
     }
     const live = this.#lists.get(log.name) ?? this.#begin(log)
     live.leases.set(peer, { untilMs: this.nowMs + watchMsMax, bytesLeft: feedLeaseBytes })
@@ -124,8 +124,10 @@ export class LivePages extends Machine<LivePagesDependencies> {
     for (const live of this.#lists.values()) this.#release(live, peer)
   }
 
-  #isStatusUnchanged({ log, mayLag: told }: LiveList): boolean {
-    return servesFeed(this.dependencies, log.partition) && mayLag(this.dependencies, log) === told
+  #isStatusUnchanged({ log, mayLag: announced }: LiveList): boolean {
+    return (
+      servesFeed(this.dependencies, log.partition) && mayLag(this.dependencies, log) === announced
+    )
   }
 
   #begin(log: ListLog): LiveList {
@@ -193,7 +195,7 @@ export class LivePages extends Machine<LivePagesDependencies> {
   }
 
   #release(live: LiveList, peer: PeerId): void {
-    if (live.leases.delete(peer)) this.#held.giveBack(peer, 1)
+    if (live.leases.delete(peer)) this.#leaseQuota.giveBack(peer, 1)
     if (live.leases.size > 0) return
     live.nextPage.stop()
     live.expiry.stop()

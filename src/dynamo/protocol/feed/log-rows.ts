@@ -1,11 +1,11 @@
 /**
- * The rows of the logs, all under the letter `l`:
+ * The stored format of the lists' change logs (`list-logs.ts`). All keys begin with the letter `l`:
  *
- * - `l`, 0: until when this peer has kept its logs without a break.
- * - `l`, 1, the prefix of a list: that the list has a log.
+ * - `l`, 0: the period in which this peer has logged without interruption.
+ * - `l`, 1, the prefix of a list: the metadata of that list's log, its *head*.
  * - `l`, the prefix of a list, a number: one change of an item. A list's prefix begins with 0xff.
  *
- * Any of them may be lost. That costs a reader a reset, and never a change.
+ * Any of these rows may be lost. A reader then gets the whole list again, and misses no change.
  */
 import { concatBytes } from '../../core/bytes/bytes.ts'
 import { keyBytesMax } from '../../core/limits.ts'
@@ -23,7 +23,7 @@ export const headsPrefix: Uint8Array = concatBytes(prefixes.log, Uint8Array.of(1
 const fields = {
   unbroken: { sinceMs: uint(1), untilMs: uint(2) },
   head: {
-    /** No state of the log counts as older: the log began then, or was cut there. */
+    /** No state of the log counts as older: the log began then, or was truncated there. */
     sinceMs: uint(1),
     /** When a reader last asked for the list, roughly. */
     followedMs: uint(2),
@@ -32,12 +32,12 @@ const fields = {
   },
   change: {
     /**
-     * The key without the list's prefix. It is empty for a reap, which moves the sum and is no news
-     * to a reader.
+     * The key without the list's prefix. It is empty when a tombstone is garbage-collected, which
+     * changes the list's hash but is not sent to readers.
      */
     item: bytes(1, keyBytesMax),
     atMs: needed(uint(2)),
-    /** What the change added to the list's sum. */
+    /** What the change added to the list's additive state hash (`list-sums.ts`). */
     added: uint(3, hashModulus - 1)
   }
 }
@@ -77,8 +77,8 @@ export function changeRow(prefix: Uint8Array, change: Change): BatchOperation {
 }
 
 /**
- * A row that cannot be read counts as a change that added nothing. Sums before it then match no
- * cursor.
+ * A row that cannot be read counts as a change that added nothing. The state hashes before it then
+ * match no cursor.
  */
 export function changeOf({ key, value }: ScannedRow): Change {
   const number = key.subarray(-numberBytes).reduce((sum, byte) => sum * 256 + byte, 0)

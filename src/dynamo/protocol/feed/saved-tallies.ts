@@ -1,5 +1,6 @@
 /**
- * The tallies of long lists on disk, which spare a start the reading of those lists.
+ * Stores the *tallies* of long lists, which are their hashes and item counts (`list-tally.ts`). A
+ * restarted peer can then serve a change feed without scanning the whole list first.
  *
  * They are the trailer of their partition's hash row (`partition/partition-sums.ts`). Every release
  * overwrites that row in the same batch as its first write to the partition, and distrusts the row
@@ -14,13 +15,16 @@ import type { RowCodec } from './log-rows.ts'
 
 export interface SavedTally extends Totals {
   readonly prefix: Uint8Array
-  /** See `ListLog.room`. Without it, the first change of a run would read the whole log. */
+  /**
+   * How many rows the list's change log may gain until it is truncated. Without this number, the
+   * first change after a start would read the whole log.
+   */
   readonly room: number
 }
 
 /** A shorter list is counted by a single scan. */
 export const savedItemsMin: number = scanPageRows
-/** Bounds a sum row. The longest lists of the partition are saved. */
+/** Bounds the size of a partition's hash row. The longest lists of the partition are saved. */
 const savedListsMax = 64
 
 const tallyCodec = codecOf('the tally of a list', {

@@ -132,7 +132,7 @@ export class Completion extends Machine<CompletionDependencies> {
     const rings = digestOfBoth(routing.rings())
     this.#timer.after(completionMs.check)
     for (const member of this.#concerned.peers()) {
-      // Nobody owes a client anything.
+      // A client owns no partition, so it has nothing to receive.
       if (this.dependencies.gate.isClient) this.#given.set(member, rings)
       if (!routing.isReachable(member) || this.#given.get(member) === rings) continue
       this.#ping(member)

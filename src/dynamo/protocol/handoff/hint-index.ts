@@ -1,6 +1,7 @@
 /**
- * The in-memory index of hints, by target and key. A change counts as soon as its row is on the way
- * to the disk, and is undone if that write fails.
+ * The in-memory index of hinted handoff, by target and key. A hint says that this peer *owes* its
+ * copy of a key to the target: it has yet to deliver it. A change counts as soon as its row is on
+ * the way to the disk, and is undone if that write fails.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import { Counts } from '../../core/containers/counts.ts'

@@ -1,5 +1,6 @@
 /**
- * Hinted handoff (the paper, section 4.6): delivers the copies that other peers are owed.
+ * Hinted handoff (the paper, section 4.6): delivers copies to the owners that have missed them.
+ * Until then such a copy is *owed* to that owner, the hint's *target*.
  *
  * A hint is an obligation, not a second copy: "give my copy of this key to that owner". It is
  * written in one batch with the record, and dropped once the owner has the current copy on its
@@ -211,8 +212,8 @@ export class HintedHandoff extends HintIndex<HintedHandoffDependencies> {
       )
         break
       const owners = this.#ownersOwed(hint.key)
-      // A peer that doubts its copies keeps its hints as they are: it may be the only owner now,
-      // and would discard an unhinted copy.
+      // A peer that is back from a long absence (`absence/rejoin.ts`) keeps its hints as they are:
+      // it may be the only owner now, and would discard an unhinted copy.
       if (owners.length > 0 && !owners.includes(target) && !routing.isClosed()) strays.push(hint)
       else if (routing.isReachable(target)) owed.push(hint)
       else break

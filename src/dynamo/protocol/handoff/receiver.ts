@@ -112,7 +112,7 @@ function store(
 ): void {
   const { routing, operations, hints, gate } = dependencies
   const isMember = gate.isMember(from)
-  // An owner that offers an older version is owed the newer one.
+  // An owner that offers an older version must be sent the newer one.
   const isStale = (merged: StoredRecord): boolean =>
     !isWhole(record) &&
     ownersOf(routing, key).includes(from) &&

@@ -123,7 +123,10 @@ export class Sender extends Machine<SenderDependencies> {
   }
 }
 
-/** All that one target is owed. */
+/**
+ * The transfer of all partitions that one target is *owed*, which means that it has yet to confirm
+ * them.
+ */
 class Handover extends Machine<SenderDependencies> {
   /** Partitions to compare, each with its earliest time. */
   readonly partitions = new Map<number, number>()

@@ -1,6 +1,8 @@
 /**
- * Rebalancing after a ring change (the paper, section 4.9): a partition that is held and not owned
- * is owed to its owners.
+ * Rebalancing after a ring change (the paper, section 4.9). If this peer stores a partition that it
+ * no longer owns, it must send it to the new owners. The partition is *owed* to each owner until
+ * that owner confirms it. The *serving* ring is the one before the change, and the *next* ring the
+ * one after it (`membership/rings.ts`).
  *
  * **Its copies are dropped only when every current owner has confirmed exactly the records that are
  * still here.** A partition that changed meanwhile is compared again. An owner in the serving ring
@@ -64,8 +66,11 @@ export class Transfer extends Machine<TransferDependencies> {
   isRunning = false
   #settledDigest: string
   #digestWrites = 0
-  /** True while this peer doubts its copies, and once it has left. It sends nothing then. */
-  #isHeld = false
+  /**
+   * True while this peer recovers from a long absence (`absence/rejoin.ts`), and once it has left.
+   * It sends nothing then.
+   */
+  #isPaused = false
 
   /** `settledDigest` is from {@link settledRingKey}, and empty in a new storage. */
   constructor(dependencies: TransferDependencies, settledDigest: string) {
@@ -106,7 +111,7 @@ export class Transfer extends Machine<TransferDependencies> {
   }
 
   ringChanged(): void {
-    if (this.#isHeld) return
+    if (this.#isPaused) return
     const { serving, next } = this.dependencies.routing.rings()
     // The same partitions are owed to the same owners, so the pass goes on.
     if (this.isRunning && this.pass.rings?.next === next) this.pass.isOutdated = true
@@ -121,18 +126,18 @@ export class Transfer extends Machine<TransferDependencies> {
 
   /** Begins a new pass. */
   restart(): void {
-    if (!this.#isHeld) this.#spawn(this.#plan(this.#newPass(true)))
+    if (!this.#isPaused) this.#spawn(this.#plan(this.#newPass(true)))
   }
 
   /** Sends and drops nothing until {@link release}. */
   hold(): void {
-    this.#isHeld = true
+    this.#isPaused = true
     this.#newPass(true)
   }
 
   /** Always makes a new pass: copies whose hints were delivered meanwhile have stayed. */
   release(): void {
-    this.#isHeld = false
+    this.#isPaused = false
     this.unsettle()
     this.ringChanged()
   }
@@ -161,18 +166,18 @@ export class Transfer extends Machine<TransferDependencies> {
 
   /** An owner asks for whatever it lacks of its partitions. */
   fill(owner: PeerId): void {
-    if (this.#isHeld) return
+    if (this.#isPaused) return
     for (const partition of this.dependencies.routing.ring().partitionsOf(owner))
       if (!this.#isEmpty(partition)) this.dependencies.sender.owe(owner, partition)
   }
 
   /**
-   * This peer has left. Its heirs have confirmed everything, and later writes reach them from their
-   * coordinators.
+   * This peer has left. The new owners have confirmed everything, and later writes reach them from
+   * their coordinators.
    */
   dropAll(): void {
     this.pass.isPlanned = true
-    for (const partition of this.#heldPartitions()) this.#drop(partition)
+    for (const partition of this.#storedPartitions()) this.#drop(partition)
     this.#endPass()
   }
 
@@ -182,17 +187,17 @@ export class Transfer extends Machine<TransferDependencies> {
     if (routing.isLeaving() && !routing.isDurable(peer) && sender.isSendingTo(peer)) this.restart()
   }
 
-  confirmed(target: PeerId, partition: number, sum: MerkleHash): void {
+  confirmed(target: PeerId, partition: number, hash: MerkleHash): void {
     const { index, routing, moves } = this.dependencies
     const { rings } = this.pass
     const owed = this.pass.owed.get(partition)
     if (owed?.waiting.delete(target) !== true) return
     moves.finished('give', partition, target)
-    owed.hashes.push(sum)
+    owed.hashes.push(hash)
     if (owed.waiting.size > 0) return
     this.pass.owed.delete(partition)
-    // By the rings that the pass began with: a write that it took as an owner in those may not be
-    // durable yet.
+    // Ownership is decided by the rings that the pass began with: a write that this peer accepted
+    // as an owner in those may not be durable yet.
     const isOwner = rings !== undefined && ownersInBoth(rings, partition).includes(routing.self)
     if (isOwner || index.isSurelyEmpty(partition)) this.#endPass()
     else if (owed.hashes.every(found => equalHashes(found, index.merkleHashOf(partition))))
@@ -232,7 +237,7 @@ export class Transfer extends Machine<TransferDependencies> {
       hints.keep(targetsOf(partitionOfKey(routing.ring(), key)), key)
     while ((yield* all(replica.keysUnderWay(), hint)).includes(false))
       yield* this.io.sleep(storageRetryMs)
-    for (const partition of this.#heldPartitions()) this.#owe(partition, targetsOf(partition))
+    for (const partition of this.#storedPartitions()) this.#owe(partition, targetsOf(partition))
     pass.isPlanned = true
   }
 
@@ -277,7 +282,7 @@ export class Transfer extends Machine<TransferDependencies> {
     this.progressed()
   }
 
-  #heldPartitions(): readonly number[] {
+  #storedPartitions(): readonly number[] {
     // A client may not compare. All that it holds has hints.
     if (this.dependencies.gate.isClient) return []
     const held: number[] = []

@@ -1,4 +1,8 @@
-/** Finds the copies that would be lost with this member's storage. */
+/**
+ * Finds the copies that would be lost with this member's storage, because no other owner is known
+ * to have them. An owner has a partition if it has confirmed its transfer, or is listed in
+ * `absence/vouchers.ts`. It still lacks the keys for which this peer holds a hint.
+ */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { MemberStatus } from '../../core/members/member-status.ts'
 import { isRoomKey } from '../../core/room-key.ts'
@@ -36,7 +40,9 @@ export class UnsentCopies extends Machine<UnsentDependencies> {
     }
   }
 
-  /** The keys in `counted` are left out, and the copies of `doomed` peers make nothing safe. */
+  /**
+   * The keys in `counted` are left out. A copy at one of the `doomed` peers does not count as safe.
+   */
   count(counted: ReadonlySet<string>, doomed: readonly PeerId[]): number {
     const { routing, index, hints, coordinator } = this.dependencies
     // With full replication, any other holder may have deleted its data since. So a copy is safe
@@ -69,8 +75,8 @@ export class UnsentCopies extends Machine<UnsentDependencies> {
   }
 
   /**
-   * Other owners that have all of this peer's copies of a partition, except those with a hint. Beside
-   * a durable owner no tab counts.
+   * Other owners that have all of this peer's copies of a partition, except those with a hint. If
+   * there is another durable owner, tabs do not count.
    */
   #ownersWithCopies(partition: number): readonly PeerId[] {
     const { self, status, routing, transfer, absence } = this.dependencies

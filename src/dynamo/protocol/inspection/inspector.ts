@@ -169,7 +169,7 @@ export class Inspector extends Machine<
       : again(copies)
   }
 
-  /** True once the owner has stored all that this peer owes it. */
+  /** True once the owner has stored all copies that this peer has to send it. */
   *#delivered(owner: PeerId): Task<boolean> {
     const untilMs = this.nowMs + deliveryMs.most
     while (

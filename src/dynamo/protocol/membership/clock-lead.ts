@@ -1,6 +1,6 @@
 /**
- * The stored lead of this peer's clock over those of its servers (`server-clocks.ts`). A page reads
- * it before the engine has loaded.
+ * The stored clock skew, or *lead*: how far this peer's wall clock is ahead of those of its servers
+ * (`server-clocks.ts`). A page reads it before the engine has loaded.
  */
 import { decodeNumber, metaKey } from '../machine/storage-layout.ts'
 

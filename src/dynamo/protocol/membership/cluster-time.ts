@@ -61,8 +61,8 @@ export class ClusterTime {
   }
 
   /**
-   * False while this peer is cut off, doubts its copies, or may have been suspended, which often
-   * stops only the monotonic clock.
+   * False while this peer is cut off, recovers from a long absence, or may have been suspended,
+   * which often stops only the monotonic clock.
    */
   isRunning(now: Instant): boolean {
     const mayHaveSlept =

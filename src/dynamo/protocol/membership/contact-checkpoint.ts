@@ -1,6 +1,7 @@
 /**
- * A checkpoint of this peer's contact with the cluster: the cluster time and its vouchers
- * (`vouchers.ts`). A later absence is measured from it (`absence.ts`).
+ * The stored checkpoint of this peer's last contact with the cluster. After a restart it shows
+ * whether the peer was away for longer than tombstones are kept (`absence/absence.ts`). It also
+ * lists the *vouchers*: the other owners that hold all of this peer's copies of a partition.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { metaKey } from '../machine/storage-layout.ts'
@@ -27,7 +28,7 @@ export interface ContactCheckpoint {
   readonly knownMs: number
   /** Every put that was coordinated here up to this time has its copies or its hints. */
   readonly confirmedMs: number
-  /** True while this peer doubts its copies. */
+  /** True while this peer is back from a long absence, and has yet to learn the missed deletes. */
   readonly isInDoubt: boolean
   /** By owner: the partitions of which it holds all of this peer's copies. */
   readonly vouchers: ReadonlyMap<PeerId, ReadonlySet<number>>

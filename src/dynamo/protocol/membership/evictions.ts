@@ -1,11 +1,12 @@
 /**
- * Declares members gone: by an operator's order, or after a long absence. No client does that.
+ * Evicts members from the cluster: by an operator's order, or after a long absence. Only members
+ * evict.
  *
  * Tabs and other non-durable members vanish without notice, and so may a leaving member. Such a
  * member is evicted only if no connected peer sees it either, because this peer's own link may be
- * at fault. For the same reason, a peer without connections evicts no member. Clients cannot be
- * asked whom they see. So theirs count only at the only server, which may never meet another
- * member.
+ * at fault. For the same reason, a peer without connections evicts no member. Connections to
+ * clients do not count, because clients cannot be asked whom they see. The exception is a cluster's
+ * only server, which may never meet another member.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { messageEntriesMax, goneMembersMax } from '../../core/limits.ts'

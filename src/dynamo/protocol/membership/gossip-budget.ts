@@ -14,7 +14,7 @@ const repeatsPerSecondMax = gossipPerSecondMax / 2
 
 export class GossipBudget extends Machine<{ readonly witness: Witness }> {
   #second = 0
-  #taken = new FairShare<PeerId>()
+  #processed = new FairShare<PeerId>()
   /** The outdated records of this second, each with its sender. The limit bounds them too. */
   #outdated = new Set<string>()
   #repeats = new Counts<PeerId>()
@@ -24,12 +24,12 @@ export class GossipBudget extends Machine<{ readonly witness: Witness }> {
     const second = Math.floor(this.nowMs / 1000)
     if (second !== this.#second) {
       this.#second = second
-      this.#taken = new FairShare()
+      this.#processed = new FairShare()
       this.#outdated = new Set()
       this.#repeats = new Counts()
     }
-    if (!this.#taken.hasRoom(from, 2 * gossipPerSecondMax)) return false
-    this.#taken.take(from, 1)
+    if (!this.#processed.hasRoom(from, 2 * gossipPerSecondMax)) return false
+    this.#processed.take(from, 1)
     return true
   }
 

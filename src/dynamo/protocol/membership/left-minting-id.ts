@@ -1,6 +1,7 @@
 /**
- * The row by which a run hands its minting id to the next one. `minting-id.ts` says when that is
- * safe.
+ * Saves the *minting id* at a clean stop, and reads it at the next start. It is the replica id
+ * under which the peer's writes appear in vector clocks. Reusing it keeps those clocks short, and
+ * `minting-id.ts` says when that is safe. A *run* lasts from a peer's start to its stop.
  */
 import type { ReplicaId } from '../../core/identifiers.ts'
 import { mintingIdMsMax } from '../../core/limits.ts'
@@ -36,8 +37,8 @@ export function mintingIdOf(
   wallMs: number,
   fresh: ReplicaId
 ): ReplicaId {
-  const left = leftRow.decode(row)
-  if (left === undefined || last === undefined || left.run !== runOf(last)) return fresh
-  const ageMs = wallMs - left.wallMs
-  return ageMs >= 0 && ageMs <= mintingIdMsMax ? left.id : fresh
+  const saved = leftRow.decode(row)
+  if (saved === undefined || last === undefined || saved.run !== runOf(last)) return fresh
+  const ageMs = wallMs - saved.wallMs
+  return ageMs >= 0 && ageMs <= mintingIdMsMax ? saved.id : fresh
 }

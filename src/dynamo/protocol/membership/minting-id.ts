@@ -1,5 +1,7 @@
 /**
- * The replica id under which a run mints its dots.
+ * The *minting id* is the replica id under which a peer's writes appear in vector clocks. To *mint
+ * a dot* is to give a write its event in such a clock. A *run* lasts from a peer's start to its
+ * stop.
  *
  * Other peers may know a dot that this storage does not. A coordinator may crash after replicating
  * a write and before storing it, or the storage may come from a backup, a snapshot or a copy.

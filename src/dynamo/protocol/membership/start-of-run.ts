@@ -1,4 +1,8 @@
-/** The own record with which a run begins. A new device begins with weight 0 (`settling.ts`). */
+/**
+ * The version and the ring weight of the membership record that a peer publishes when it starts. A
+ * new device begins with weight 0, so that a short visit moves no data. Its incarnation 0 keeps it
+ * out of the other peers' views meanwhile (`settling.ts`).
+ */
 import { nextRun, type MemberRecord } from '../../core/members/member-record.ts'
 import { isGone } from '../../core/members/member-status.ts'
 import type { OwnMember } from './membership.ts'
@@ -12,8 +16,8 @@ export function startOfRun(
 ): Pick<OwnMember, 'incarnation' | 'sequence' | 'weight'> {
   const { incarnation, sequence } = nextRun(last)
   const wasOwner = last !== undefined && last.weight > 0 && !isGone(last.status)
-  const first = settleMs > 0 && hasOthers && !wasOwner ? 0 : weight
+  const initialWeight = settleMs > 0 && hasOthers && !wasOwner ? 0 : weight
   const isUnlisted =
-    first === 0 && !durable && (last === undefined ? settleMs > 0 : incarnation === 0)
-  return { incarnation: isUnlisted ? 0 : Math.max(incarnation, 1), sequence, weight: first }
+    initialWeight === 0 && !durable && (last === undefined ? settleMs > 0 : incarnation === 0)
+  return { incarnation: isUnlisted ? 0 : Math.max(incarnation, 1), sequence, weight: initialWeight }
 }

@@ -1,4 +1,7 @@
-/** Which other members hold the partitions of a member, or must get them. */
+/**
+ * The partitions that this peer shares with another owner, and the owners to which it must transfer
+ * a partition after a ring change.
+ */
 import type { PeerId } from '../../core/identifiers.ts'
 import type { Routing } from './routing.ts'
 import { isFullyReplicated } from '../../core/ring/full-replication.ts'

@@ -1,10 +1,12 @@
 /**
- * A presence room in the memory of its host. It has the *guests*, who hold their leases here, and
- * the guests of other hosts.
+ * The server side of a presence channel, or *room*. A room lives in the memory of one peer, its
+ * *host*. Each participant, or *visitor*, holds a lease that its peer renews with `visit` messages.
+ * The field `said` is a visitor's published state, such as a cursor position. A *guest* is a
+ * visitor whose lease is at this host, and a *reader* is a peer that subscribes to the room.
  *
- * Usually all visitors choose the same host. Where they do not, each host follows the candidates
- * that it thinks better than itself, and is followed by them in return. So visitors see each other
- * while they disagree, as long as their hosts are connected.
+ * Usually all visitors choose the same host. Where they do not, each host subscribes to the
+ * candidates that it ranks above itself, and they subscribe to it in return. So visitors see each
+ * other while they disagree about the host, as long as their hosts are connected.
  */
 import { Counts } from '../../core/containers/counts.ts'
 import type { FairShare } from '../../core/fair-share.ts'
@@ -78,7 +80,7 @@ export class HostedRoom extends Machine<HostedDependencies> implements LinkHolde
     this.#timer.at(this.#sweepMs)
   }
 
-  /** True if the room knows the copy that this visit is about. */
+  /** True if this message belongs to an existing subscription. */
   knows(from: PeerId, { id }: MessageOf<'visit'>): boolean {
     return this.#readers.find(from, id) !== undefined
   }
@@ -90,7 +92,7 @@ export class HostedRoom extends Machine<HostedDependencies> implements LinkHolde
     if (known === undefined) this.review()
   }
 
-  /** Follows the hosts that may have other visitors, as long as a visitor here wants to know. */
+  /** Subscribes to the hosts that may have other visitors, while a reader here is not a host. */
   review(): void {
     const wanted = new Set(
       this.#otherHosts().filter(
@@ -139,9 +141,9 @@ export class HostedRoom extends Machine<HostedDependencies> implements LinkHolde
   #enter(peer: PeerId, { id, version, said }: Stay): boolean {
     const name = nameOf(peer, id)
     if (!this.#leases.has(name)) {
-      const hasPlace =
+      const isWithinLimits =
         this.#leases.size < visitorsMax && (this.#guestsOf.get(peer) ?? 0) < visitorsOfPeerMax
-      if (!hasPlace || !this.#capacity.hasRoom(peer, roomPlacesMax)) return false
+      if (!isWithinLimits || !this.#capacity.hasRoom(peer, roomPlacesMax)) return false
       this.#capacity.take(peer, 1)
       this.#guestsOf.add(peer, 1)
       this.#leases.set(name, { peer, untilMs: 0 })
@@ -162,11 +164,11 @@ export class HostedRoom extends Machine<HostedDependencies> implements LinkHolde
       this.#sweepMs = Number.POSITIVE_INFINITY
       return this.#timer.after(presenceMs.renewal)
     }
-    for (const [name, { peer }] of this.#takeExpired(this.#leases)) {
+    for (const [name, { peer }] of this.#removeExpired(this.#leases)) {
       this.#guestsOf.add(peer, -1)
       this.roster.set(this.#guests, name, undefined)
     }
-    this.#takeExpired(this.#readers.all)
+    this.#removeExpired(this.#readers.all)
     this.review()
     const leases = [...this.#leases.values(), ...this.#readers.all.values()]
     this.#sweepMs = leases.reduce(
@@ -177,7 +179,7 @@ export class HostedRoom extends Machine<HostedDependencies> implements LinkHolde
     else this.#ended()
   }
 
-  #takeExpired<Lease extends { readonly peer: PeerId; readonly untilMs: number }>(
+  #removeExpired<Lease extends { readonly peer: PeerId; readonly untilMs: number }>(
     leases: Map<string, Lease>
   ): [string, Lease][] {
     const expired = [...leases].filter(([, { untilMs }]) => untilMs <= this.nowMs)

@@ -1,4 +1,7 @@
-/** The presence rooms that a member hosts (`hosted-room.ts`). */
+/**
+ * The presence channels (*rooms*) that live in this member's memory. It routes the `visit` messages
+ * of their participants (*visitors*) to `hosted-room.ts`.
+ */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import { FairShare } from '../../core/fair-share.ts'
 import type { PeerId } from '../../core/identifiers.ts'

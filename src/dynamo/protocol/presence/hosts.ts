@@ -1,6 +1,6 @@
 /**
- * Chooses the peers that may host a presence room. Peers with the same ring, which reach the same
- * members, choose alike.
+ * Chooses the candidate *hosts* of a presence channel (a *room*): the peers in whose memory it may
+ * live. Peers with the same ring, which reach the same members, choose the same ones.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { roomKey } from '../../core/room-key.ts'

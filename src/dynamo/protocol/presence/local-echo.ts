@@ -1,6 +1,7 @@
 /**
- * Presence while offline: stands in for the `RoomLink` of a client that reaches no host, and shows
- * the client's own visitors.
+ * Presence while offline. This stands in for the subscription (`room-link.ts`) of a client that
+ * reaches no host. It echoes the client's own participants (*visitors*) into the local roster, so
+ * that its tabs still see each other.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { visitorsOfPeerMax } from '../../core/limits.ts'
@@ -22,6 +23,7 @@ export class LocalEcho {
     this.renew()
   }
 
+  /** Copies the current sessions of this peer's visitors into the roster. */
   tell(): void {
     const holder = this.#holder
     const peer = this.host

@@ -1,6 +1,6 @@
 /**
- * Flow control for the batches of a presence room (`room-log.ts`), on which a host and its readers
- * agree.
+ * Window-based flow control for presence. The host of a channel (a *room*) sends batches of changes
+ * (`room-log.ts`) to its subscribers (*readers*). Both ends must count them in the same way.
  */
 import type { RoomChanges } from '../wire/messages.ts'
 
@@ -12,8 +12,8 @@ import type { RoomChanges } from '../wire/messages.ts'
 export const flow = { window: 16_000, acknowledged: 4000 } as const
 
 /**
- * About the bytes of a batch, and a share for the batch itself, so that only a few small ones are
- * under way too.
+ * The approximate bytes of a batch, where `said` is a participant's published state. A fixed cost
+ * per batch also limits the number of small batches in flight.
  */
 export function costOf({ entries }: RoomChanges): number {
   return entries.reduce(

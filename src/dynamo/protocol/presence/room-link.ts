@@ -1,9 +1,12 @@
 /**
- * A peer's lease on a presence room at one host. It tells the host of this peer's visitors, and
- * keeps a copy of the room in a roster.
+ * A peer's subscription to a presence channel (a *room*) at the peer that hosts it. It publishes
+ * the states of this peer's participants (*visitors*), renews their leases, and keeps a local copy
+ * of the room in a roster (`roster.ts`). A `Stay` is one visitor's session, and its field `said` is
+ * the published state.
  *
- * Nothing is acknowledged by itself. A visitor's state is sent until the copy shows it, and the
- * answer to each renewal names the host's version, by which a lost batch is noticed.
+ * An update gets no acknowledgement of its own. A visitor's state is sent again until it appears in
+ * the local copy. The answer to each renewal has the host's version of the room, which reveals a
+ * lost batch of changes.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { messageEntriesMax } from '../../core/limits.ts'
@@ -25,13 +28,15 @@ export interface LinkDependencies extends HostDependencies {
   readonly rpc: Rpc
 }
 
-/** Whoever holds a link. */
+/**
+ * The room that owns a link: a `VisitedRoom`, or a `HostedRoom` that subscribes to another host.
+ */
 export interface LinkHolder {
   readonly room: Uint8Array
   readonly roster: Roster
-  /** True for a host, which wants only the other host's own guests. */
+  /** True for a host, which wants only the visitors whose leases are at the other host. */
   readonly isHost: boolean
-  /** The visitors that the host should keep. */
+  /** The sessions to publish and renew at the host. */
   stays(): readonly Stay[]
   answered(status: VisitStatus): void
 }
@@ -42,16 +47,17 @@ export class RoomLink extends Machine<LinkDependencies> {
   readonly #holder: LinkHolder
   readonly #renewal = new Timer(this.io, () => this.#renewalDue())
   readonly #sendTimer = new Timer(this.io, () => this.#send(false, this.#holder.stays()))
-  /** Names the copy at the host. Each new copy has a new one. */
+  /** The subscription id. It changes whenever the local copy is started again. */
   #id: number
   #source: Source
+  /** The visitors by *slot*, which is the short id that the host gives each (`room-log.ts`). */
   #slots = new Map<number, Pick<Entry, 'peer' | 'id'>>()
   #version = 0
   #isBehind = false
   #unacknowledged = 0
   #askedMs = 0
   #unanswered = 0
-  #toldMs = Number.NEGATIVE_INFINITY
+  #publishedMs = Number.NEGATIVE_INFINITY
 
   constructor(dependencies: LinkDependencies, holder: LinkHolder, host: PeerId) {
     super(dependencies)
@@ -62,9 +68,9 @@ export class RoomLink extends Machine<LinkDependencies> {
     this.renew()
   }
 
-  /** A visitor of this peer has changed. */
+  /** Schedules a send, because the state of one of this peer's visitors has changed. */
   tell(): void {
-    this.#sendTimer.by(Math.max(this.nowMs, this.#toldMs + sendEveryMs))
+    this.#sendTimer.by(Math.max(this.nowMs, this.#publishedMs + sendEveryMs))
   }
 
   renew(): void {
@@ -85,7 +91,7 @@ export class RoomLink extends Machine<LinkDependencies> {
     if (from !== this.host) return
     if (changes === undefined) this.#answered(status, to)
     else if (base > this.#version) this.#fellBehind()
-    else if (to > this.#version) this.#take(changes, base === 0, to)
+    else if (to > this.#version) this.#applyChanges(changes, base === 0, to)
   }
 
   /** The next renewal tries again. */
@@ -94,13 +100,13 @@ export class RoomLink extends Machine<LinkDependencies> {
   #answered(status: VisitStatus, hostVersion: number): void {
     this.#unanswered = 0
     if (status === 'not-owner') {
-      this.#beginAgain()
+      this.#resubscribe()
       return this.renew()
     }
     this.#renewal.at(this.#askedMs + (this.#isBehind ? waits.replyMs : presenceMs.renewal))
     if (status === 'forbidden') {
       this.#holder.roster.close(this.#source)
-      this.#beginAgain()
+      this.#resubscribe()
     } else if (hostVersion > this.#version) this.#fellBehind()
     this.#holder.answered(status)
   }
@@ -111,20 +117,26 @@ export class RoomLink extends Machine<LinkDependencies> {
     this.renew()
   }
 
-  #take(changes: RoomChanges, isWhole: boolean, version: number): void {
-    if (isWhole) {
+  #applyChanges(changes: RoomChanges, isSnapshot: boolean, version: number): void {
+    if (isSnapshot) {
       const listed = new Set(changes.entries.map(({ slot }) => slot))
       for (const slot of this.#slots.keys())
-        if (!listed.has(slot)) this.#takeEntry(expiredEntry(slot))
+        if (!listed.has(slot)) this.#applyEntry(expiredEntry(slot))
     }
-    for (const entry of changes.entries) this.#takeEntry(entry)
+    for (const entry of changes.entries) this.#applyEntry(entry)
     this.#version = version
     this.#isBehind = false
     this.#unacknowledged += costOf(changes)
     if (this.#unacknowledged >= flow.acknowledged) this.#send(false, [])
   }
 
-  #takeEntry({ slot, version, said, isRelayed, who: named }: RoomChanges['entries'][number]): void {
+  #applyEntry({
+    slot,
+    version,
+    said,
+    isRelayed,
+    who: named
+  }: RoomChanges['entries'][number]): void {
     const { roster, isHost } = this.#holder
     const who = this.#slots.get(slot) ?? (this.#slots.size < messageEntriesMax ? named : undefined)
     if (who === undefined) return
@@ -140,13 +152,13 @@ export class RoomLink extends Machine<LinkDependencies> {
   #renewalDue(): void {
     const askedMs = this.#askedMs
     const unanswered = this.#unanswered
-    if (unanswered >= unansweredMax && this.#version > 0) this.#beginAgain()
+    if (unanswered >= unansweredMax && this.#version > 0) this.#resubscribe()
     this.renew()
     // This comes last, because the holder ends the link when the host becomes a suspect.
     if (unanswered > 0) this.dependencies.detector.missed(this.host, askedMs)
   }
 
-  #beginAgain(): void {
+  #resubscribe(): void {
     this.end()
     this.#id = this.dependencies.rpc.expect<'visitors'>(this)
     this.#source = this.#holder.roster.open()
@@ -158,17 +170,17 @@ export class RoomLink extends Machine<LinkDependencies> {
 
   #send(isRenewal: boolean, stays: readonly Stay[]): void {
     if (this.dependencies.neighbourhood.needsDialling(this.host)) return
-    const said = stays.filter(stay => !this.#isKept(stay))
-    const renewed = isRenewal ? stays.filter(stay => this.#isKept(stay)).map(({ id }) => id) : []
+    const said = stays.filter(stay => !this.#hostHas(stay))
+    const renewed = isRenewal ? stays.filter(stay => this.#hostHas(stay)).map(({ id }) => id) : []
     const { room, isHost } = this.#holder
-    if (said.length > 0) this.#toldMs = this.nowMs
+    if (said.length > 0) this.#publishedMs = this.nowMs
     this.#unacknowledged = 0
     const copy = { id: this.#id, version: this.#version, isBehind: this.#isBehind }
     this.io.send(this.host, { type: 'visit', room, isHost, isRenewal, said, renewed, ...copy })
   }
 
   /** True if the host has this state from this peer itself. */
-  #isKept({ id, version }: Stay): boolean {
+  #hostHas({ id, version }: Stay): boolean {
     const entry = this.#source.get(nameOf(this.dependencies.routing.self, id))
     return entry !== undefined && !entry.isRelayed && entry.version >= version
   }

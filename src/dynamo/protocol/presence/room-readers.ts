@@ -1,6 +1,7 @@
 /**
- * The fan-out of a presence room: the peers that hold a copy of it, and the batches that keep their
- * copies current.
+ * The fan-out of a presence channel (a *room*) at its host. A *reader* is a peer that subscribes to
+ * the room and keeps a copy of it. It gets the changes in batches, within a flow-control window
+ * (`room-flow.ts`).
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { Machine, Timer, type Io } from '../machine/io.ts'
@@ -52,6 +53,7 @@ export class RoomReaders extends Machine<ReaderDependencies> {
     return reader
   }
 
+  /** Renews a reader's lease, and handles its acknowledgement or its request to retransmit. */
   heard(
     reader: Reader,
     { version, isBehind, isRenewal }: MessageOf<'visit'>,

@@ -1,6 +1,7 @@
 /**
- * Presence: the rooms that this peer visits, and those that it hosts. Nothing of it is stored, and
- * no quorum is asked.
+ * Presence: who is online, and with which ephemeral state, such as a cursor position. A *room* is a
+ * presence channel, a *visitor* is a participant, and a `Stay` is a visitor's session. This file is
+ * the entry point for all rooms of a peer. Nothing is stored, and no quorum is asked.
  *
  * A room lives in the memory of a *host*, which is the first owner of its key that can be reached
  * (`hosts.ts`). Visitors hold leases there (`visited-room.ts`, `room-link.ts`). Renewals end at the

@@ -1,5 +1,7 @@
 /**
- * Who is in a room, merged from several sources that may disagree.
+ * The *roster* is the list of participants (*visitors*) of a presence channel (a *room*). It is
+ * merged from several *sources* that may disagree, such as the old and the new host during a
+ * failover.
  *
  * Each visitor numbers its own changes, so the highest version is right, whichever way it came. A
  * visitor that has left stays for a while as a tombstone, and so outranks the older entries that
@@ -10,15 +12,15 @@ import type { Io } from '../machine/io.ts'
 import type { Stay } from '../wire/messages.ts'
 
 /**
- * - `lease`: how long a host keeps a visitor or a reader that is not renewed.
+ * - `lease`: how long a host keeps a visitor or a subscription that is not renewed.
  * - `renewal`: the time between two renewals. Several retries fit into the rest of the lease.
  * - `fading`: how long the entries of a lost source are still shown. In that time all visitors
- *   notice the loss, and enter at the next host.
+ *   notice the loss, and register at the next host.
  */
 export const presenceMs = { lease: 7000, renewal: 2500, fading: 5000 } as const
 
 export interface Entry extends Stay {
-  /** The peer on whose connection the visitor spoke to its host. */
+  /** The peer through which the visitor is connected to its host. */
   readonly peer: PeerId
   /** True if the host has it from another host. */
   readonly isRelayed: boolean
@@ -28,7 +30,7 @@ export interface Entry extends Stay {
 export type Source = Map<string, Entry>
 
 /**
- * Names a visitor. The peer is part of the name, so that nobody can take the place of another
+ * The unique name of a visitor. It includes the peer id, so that nobody can impersonate another
  * peer's visitor.
  */
 export function nameOf(peer: PeerId, id: string): string {
@@ -65,7 +67,7 @@ export class Roster {
     for (const name of source.keys()) this.#changed(name, this.#best(name))
   }
 
-  /** Takes them away once their visitors have had time to show up in another source. */
+  /** Closes a source once its visitors have had time to appear in another source. */
   fade(source: Source): void {
     if (source.size === 0) this.close(source)
     else this.#io.at(this.#io.now.ms + presenceMs.fading, () => this.close(source))

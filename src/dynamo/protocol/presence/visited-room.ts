@@ -1,11 +1,13 @@
 /**
- * A presence room in which this peer has visitors. They share one link, which goes to the best host
- * that can be asked.
+ * The client side of a presence channel (a *room*), with failover. This peer's participants
+ * (*visitors*), such as its tabs, share one subscription (`room-link.ts`) to the first candidate
+ * host that is ready. A `Stay` is one visitor's session. Its field `said` is the published state,
+ * which is empty once the visitor has left.
  *
- * When another host is better, the link moves there. The old host is told nothing, and its copy
- * fades. So each visitor is in both places for a while, and nobody blinks out. With no host at all,
- * a member hosts the room itself, and a client has `local-echo.ts`. So its tabs still see each
- * other.
+ * When a higher-ranked host is ready, the subscription moves there. The old host is not notified,
+ * and its entries are still shown for a few seconds, so nobody disappears during the move. With no
+ * host at all, a member hosts the room itself, and a client uses `local-echo.ts`. So the tabs of
+ * one peer still see each other.
  */
 import { Machine, Timer } from '../machine/io.ts'
 import type { Stay, VisitStatus } from '../wire/messages.ts'
@@ -16,14 +18,14 @@ import { RoomLink, type LinkHolder, type LinkDependencies } from './room-link.ts
 import { presenceMs, Roster, type Entry } from './roster.ts'
 
 /**
- * A visitor's tab shows it again each second. After this silence the tab is closed or frozen, and
- * the lease is left to run out.
+ * A visitor's tab calls `show` each second, as a heartbeat. After this long without a call the tab
+ * is closed or frozen, and its lease is no longer renewed.
  */
 const staleMs = 1500
 
 /** A room as a peer knows it. */
 export interface RoomState {
-  /** The visitors that show themselves, by their names in the roster. */
+  /** The visitors that publish a state, by their names in the roster. */
   readonly visitors: ReadonlyMap<string, Entry>
   /** The host's latest answer. */
   readonly status: VisitStatus
@@ -33,7 +35,7 @@ export interface VisitedDependencies extends LinkDependencies {
   readonly member: { readonly hosting: Hosting } | undefined
 }
 
-interface OwnStay {
+interface LocalSession {
   readonly stay: Stay
   readonly changedMs: number
   readonly shownMs: number
@@ -47,7 +49,7 @@ export class VisitedRoom extends Machine<VisitedDependencies> implements LinkHol
   readonly visitors: Map<string, Entry> = new Map()
   status: VisitStatus = 'ok'
   readonly #hosts: Hosts
-  readonly #own = new Map<string, OwnStay>()
+  readonly #own = new Map<string, LocalSession>()
   readonly #timer = new Timer(this.io, () => this.#sweep())
   readonly #ended: () => void
   #link: RoomLink | LocalEcho | undefined
@@ -60,7 +62,7 @@ export class VisitedRoom extends Machine<VisitedDependencies> implements LinkHol
   }
 
   /**
-   * Enters a visitor, changes it, or says that it is still there. A visitor with version 0 only
+   * Adds a visitor, updates its state, or records its heartbeat. A visitor with version 0 only
    * observes.
    */
   show(stay: Stay, changed: () => void): void {
@@ -91,8 +93,8 @@ export class VisitedRoom extends Machine<VisitedDependencies> implements LinkHol
   }
 
   stays(): readonly Stay[] {
-    // That a visitor has gone needs saying only while a host may still keep what it said before.
-    const isListed = (own: OwnStay): boolean =>
+    // A visitor's departure is published only while a host may still have its earlier state.
+    const isListed = (own: LocalSession): boolean =>
       own.stay.said.length > 0
         ? !this.#isStale(own)
         : own.stay.version > 0 && this.nowMs - own.changedMs < presenceMs.lease
@@ -102,20 +104,20 @@ export class VisitedRoom extends Machine<VisitedDependencies> implements LinkHol
   answered(status: VisitStatus): void {
     if (status === this.status) return
     this.status = status
-    this.#tell()
+    this.#notifyListeners()
   }
 
-  #isStale({ shownMs }: OwnStay): boolean {
+  #isStale({ shownMs }: LocalSession): boolean {
     return this.nowMs - shownMs > staleMs
   }
 
   #changed(name: string, entry: Entry | undefined): void {
     if (entry === undefined || entry.said.length === 0) this.visitors.delete(name)
     else this.visitors.set(name, entry)
-    this.#tell()
+    this.#notifyListeners()
   }
 
-  #tell(): void {
+  #notifyListeners(): void {
     for (const { changed } of this.#own.values()) changed()
   }
 

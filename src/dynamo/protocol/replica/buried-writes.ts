@@ -1,7 +1,8 @@
 /**
- * Prevents the resurrection of deleted values, by applying graves (`graves.ts`) to a record. A
- * write is *buried* if a reaped tombstone had superseded it. Such a write never counts again,
- * whoever brings it. Every other write of the same record counts, because it may be the only copy.
+ * Prevents the resurrection of deleted values. A *grave* is the record that stays when a tombstone
+ * is garbage-collected, or *reaped* (`graves.ts`). A write is *buried* if that tombstone had
+ * superseded it. A buried write is dropped, whichever peer sends it. Every other write of the same
+ * record is accepted, because it may be the only copy.
  */
 import { toHex } from '../../core/bytes/bytes.ts'
 import { encodeUtf8 } from '../../core/bytes/codec.ts'
@@ -36,7 +37,7 @@ export function withoutBuried(record: StoredRecord, graves: readonly StoredRecor
 }
 
 /**
- * What a replica takes of a record that another peer sends. If all its writes are buried, that is
+ * The part of a received record that a replica stores. If all its writes are buried, the result is
  * their tombstone. The tombstone then reaches the sender like any delete, even a sender that knows
  * no graves, and is reaped again.
  *
@@ -73,8 +74,8 @@ export function takenDots({ context }: Seen, graves: readonly StoredRecord[]): S
 
 /**
  * For a caller who wants deleted values back: the record without its buried values, and each of
- * these as a new write. The new names follow from the old ones, so a value that is brought back
- * twice is there once.
+ * these as a new write. The new dots and request ids are derived from the old dots, so a value that
+ * is restored twice is stored once.
  */
 export function renewed(
   record: StoredRecord,

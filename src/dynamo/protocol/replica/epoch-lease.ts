@@ -1,6 +1,8 @@
 /**
- * Epochs for new copies. They are leased from storage in blocks, so that a new copy costs no extra
- * write.
+ * A durable counter for *epochs*, as in Riak's per-key actor epochs. Each copy of a key that this
+ * peer creates gets a new epoch, which is part of its actor id in the vector clock. So a key that
+ * is dropped and created again never reuses a version. Epochs are leased from storage in blocks, so
+ * that a new copy costs no extra write.
  *
  * No crash makes an epoch repeat: the end of a block is durable before its first epoch is used, and
  * a restart begins after the last block. A storage that lost the lease gets a new replica id, and

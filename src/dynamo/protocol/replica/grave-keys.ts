@@ -1,4 +1,7 @@
-/** Makes graves (`graves.ts`), and computes their storage keys, key ranges and fingerprints. */
+/**
+ * A *grave* is the record that stays when a tombstone is garbage-collected (`graves.ts`). This file
+ * makes graves, and computes their storage keys, key ranges and fingerprints.
+ */
 import { concatBytes } from '../../core/bytes/bytes.ts'
 import { partitionOf, positionBytes, type Position } from '../../core/ring/position.ts'
 import { recordHashBytes } from '../../core/versions/record-hash.ts'

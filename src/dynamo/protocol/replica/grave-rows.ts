@@ -1,7 +1,8 @@
 /**
- * The rows of graves, which record reaped tombstones (`graves.ts`): `g`, the position of the key
- * and the hash of the tombstone. So the graves of a partition lie side by side, and so do those of
- * a key that was deleted several times. A row never changes, and does not contain the key.
+ * The stored form of *graves*, the records of garbage-collected tombstones (`graves.ts`). A row's
+ * key is `g`, the ring position of the deleted key, and the hash of the tombstone. So the graves of
+ * a partition lie side by side, and so do those of a key that was deleted several times. A row
+ * never changes, and does not contain the deleted key.
  */
 import { positionBytes, type Position } from '../../core/ring/position.ts'
 import type { ScannedRow } from '../machine/effect.ts'

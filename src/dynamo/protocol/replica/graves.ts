@@ -1,7 +1,8 @@
 /**
- * A *grave* is what stays of a reaped tombstone. It is the owners' proof that they had some writes
- * and deleted them, so a copy that turns up weeks later can be recognised as deleted
- * (`buried-writes.ts`). Without such proof no write is dropped.
+ * A *grave* is the record that stays when a tombstone is garbage-collected, or *reaped*. It
+ * prevents resurrection. It is the owners' proof that they had some writes and deleted them, so a
+ * copy that turns up weeks later is recognised as deleted, or *buried* (`buried-writes.ts`).
+ * Without such proof no write is dropped.
  *
  * A grave is no key. It is in no index, list, feed or count of keys, and is read only when a write
  * of its key arrives. Graves follow their partition (`absence/grave-exchange.ts`). Once they take

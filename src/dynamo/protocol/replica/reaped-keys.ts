@@ -1,12 +1,13 @@
 /**
- * Remembers the contexts of recently reaped records.
+ * Remembers the causal contexts of tombstones that were recently garbage-collected, or *reaped*.
  *
- * Owners drop a tombstone one after the other, and messages about the key may still be under way. A
- * slower owner could bring the tombstone back, and a delayed repair the value. So a write that the
- * remembered context covers is ignored. Any other write is new, and is stored.
+ * Owners drop a tombstone one after the other, and messages about the key may still be in flight. A
+ * slower owner could bring the tombstone back, and a delayed repair could bring the value back. So
+ * a write that the remembered context covers is ignored. Any other write is new, and is stored.
  *
  * This memory is bounded in time and size, and lost at a restart. A tombstone that arrives later is
- * stored and reaped again, and a value meets its grave (`graves.ts`).
+ * stored and reaped again. A deleted value that arrives later is recognised by the durable record
+ * of its delete (`graves.ts`).
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { CausalContext } from '../../core/versions/causal-context.ts'

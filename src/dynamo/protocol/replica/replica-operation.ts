@@ -1,6 +1,9 @@
 /**
- * The two ways in which a write changes a row: the coordinator mints a dot, and other replicas
- * merge the record.
+ * The two ways in which a write changes a row. The coordinator *mints a dot*, which is the write's
+ * new event in the vector clock. The other replicas merge the resulting record.
+ *
+ * Both first consult the key's *graves*, the records of garbage-collected tombstones. A write that
+ * one of those had deleted is *buried*, and must not come back (`buried-writes.ts`).
  */
 import { formerDotAmong, isUnderWatermark } from '../../core/versions/lost-dots.ts'
 import { toMapKey } from '../../core/bytes/bytes.ts'

@@ -1,10 +1,10 @@
 /**
- * Fair sharing, which keeps one peer from filling a limit for all: that on keys, on the siblings of
- * a key, or on the hints for a peer.
+ * Fair sharing of a replica's limits, so that one flooding peer cannot block the writes of all
+ * others. The limits are those on keys, on the siblings of a key, and on the hints for a peer.
  *
- * The last part of each limit is a reserve for new writes. A peer may use as much of it as is still
- * free, so one alone gets half. Handoff gets none of it, because honest peers hand on a flood too.
- * What is refused stays with its sender.
+ * The last part of each limit is a *reserve* for new writes. A peer may use as much of the reserve
+ * as is still free, so one peer alone gets half. Handoff gets none of it, because honest peers
+ * would pass a flood on too. A refused record stays with its sender.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { PeerId, RequestId } from '../../core/identifiers.ts'
@@ -51,15 +51,16 @@ interface ReservesDependencies {
 }
 
 export class Reserves extends Machine<ReservesDependencies> {
-  /** What each peer has taken of each reserve. */
-  readonly #taken = new RecentMap<string, number>(reserveUsersMax)
+  /** How much each peer has used of each reserve. */
+  readonly #usage = new RecentMap<string, number>(reserveUsersMax)
   /** By client and key, the offline write that was last let past the limits of a put. */
   readonly #excess = new RecentMap<string, RequestId>(reserveUsersMax)
 
   /**
-   * True if a client's offline write may leave `record`, although a put may not. Any number of
-   * devices may have edited one key while they were apart. But a client can call every put an
-   * offline write, so each has one such sibling, and a read must still return them all.
+   * True if a client's offline write may result in `record`, although that exceeds the limits of a
+   * put. Any number of devices may have edited one key while they were offline. But a client can
+   * declare every put an offline write. So each client gets only one such sibling, and a read must
+   * still be able to return them all.
    */
   takeExcess(client: PeerId, key: Uint8Array, request: RequestId, record: StoredRecord): boolean {
     const user = [client, toMapKey(key)].join()
@@ -75,16 +76,16 @@ export class Reserves extends Machine<ReservesDependencies> {
     return true
   }
 
-  /** True if the peer's share allows the growth, which then counts as taken. */
+  /** True if the peer's share allows the growth, which is then charged to that share. */
   take({ peer, as }: Source, key: Uint8Array, { kind, name, used, more, max }: Demand): boolean {
     const reserve = Math.floor(max * reservedShare)
     if (more <= 0 || used + more <= max - reserve) return true
     if (peer === this.dependencies.self && as !== 'handoff') return used + more <= max
     const user = [kind, peer, name].join()
     // What was freed since counts as given back.
-    const taken = Math.min(this.#taken.get(user) ?? 0, Math.max(used - (max - reserve), 0))
+    const taken = Math.min(this.#usage.get(user) ?? 0, Math.max(used - (max - reserve), 0))
     if (as !== 'handoff' && taken + more <= Math.min(max - used, Math.ceil(reserve / 2))) {
-      this.#taken.set(user, taken + more)
+      this.#usage.set(user, taken + more)
       return true
     }
     const refused =

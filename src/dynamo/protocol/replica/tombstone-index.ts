@@ -1,6 +1,6 @@
 /**
- * One small row for each deleted key, ordered by time, so that the reaper finds due tombstones
- * without reading records.
+ * An index of deleted keys, ordered by time. It has one small row for each, so that garbage
+ * collection (`anti-entropy/tombstone-reaper.ts`) finds old tombstones without reading records.
  *
  * The row is written and deleted in one batch with the record, and exists while the record has only
  * tombstones. Deletes from a peer that was cut off are undated. Their rows sort first, and hold the
@@ -20,7 +20,7 @@ import {
 
 const TIME_BYTES = 8
 const HEADER_BYTES = 1 + TIME_BYTES
-const MARK = encodeNumber(0)
+const PLACEHOLDER_VALUE = encodeNumber(0)
 
 /**
  * Cluster time of a record's newest tombstone, 0 where one of them has none; `undefined` while it
@@ -67,24 +67,26 @@ export function tombstoneOperations(
   before: LocalRow | undefined,
   after: LocalRow | undefined
 ): readonly BatchOperation[] {
-  const was = before === undefined ? undefined : deletedAtMs(before.record)
-  const is = after === undefined ? undefined : deletedAtMs(after.record)
+  const oldDeletedMs = before === undefined ? undefined : deletedAtMs(before.record)
+  const newDeletedMs = after === undefined ? undefined : deletedAtMs(after.record)
   const operations: BatchOperation[] = []
-  const wasDue = recordExpiryMs(before?.record)
-  const isDue = recordExpiryMs(after?.record)
-  if (wasDue !== undefined && wasDue !== isDue)
-    operations.push({ type: 'delete', key: tombstoneKey(wasDue, key, prefixes.expiry) })
-  if (isDue !== undefined)
+  const oldExpiryMs = recordExpiryMs(before?.record)
+  const newExpiryMs = recordExpiryMs(after?.record)
+  if (oldExpiryMs !== undefined && oldExpiryMs !== newExpiryMs)
+    operations.push({ type: 'delete', key: tombstoneKey(oldExpiryMs, key, prefixes.expiry) })
+  if (newExpiryMs !== undefined)
     operations.push(expiryMark, {
       type: 'put',
-      key: tombstoneKey(isDue, key, prefixes.expiry),
-      value: MARK
+      key: tombstoneKey(newExpiryMs, key, prefixes.expiry),
+      value: PLACEHOLDER_VALUE
     })
   // An undated delete ages from zero again when a newer delete arrives.
-  if (was === is && (is !== 0 || before?.record === after?.record)) return operations
-  if (was !== undefined && was !== is)
-    operations.push({ type: 'delete', key: tombstoneKey(was, key) })
-  if (is !== undefined) operations.push({ type: 'put', key: tombstoneKey(is, key), value: MARK })
+  if (oldDeletedMs === newDeletedMs && (newDeletedMs !== 0 || before?.record === after?.record))
+    return operations
+  if (oldDeletedMs !== undefined && oldDeletedMs !== newDeletedMs)
+    operations.push({ type: 'delete', key: tombstoneKey(oldDeletedMs, key) })
+  if (newDeletedMs !== undefined)
+    operations.push({ type: 'put', key: tombstoneKey(newDeletedMs, key), value: PLACEHOLDER_VALUE })
   return operations
 }
 

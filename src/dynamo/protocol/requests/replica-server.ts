@@ -128,7 +128,8 @@ export class ReplicaServer extends Machine<ReplicaServerDependencies> {
     if (put.turn === undefined && put.after.length === 0)
       return this.#start(from, grants, put, reply)
     this.#sequencer.inOrder(from, put, reply, (due, answered) =>
-      // This peer may have begun to doubt its copies while the put waited.
+      // While the put waited, this peer may have detected a long absence and stopped serving its
+      // copies (`absence/rejoin.ts`).
       this.dependencies.routing.isClosed()
         ? answered({ ...nothingWritten, status: 'not-owner' })
         : this.#start(from, grants, due, answered)

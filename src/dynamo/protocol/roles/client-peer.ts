@@ -1,6 +1,6 @@
 /**
- * A peer that holds no copies and is in no member's view. It only makes requests, so it has nothing
- * to be given when it joins, to doubt after an absence, or to hand over when it leaves.
+ * The client role: a peer that holds no replica and is in no membership view. It only makes
+ * requests. So it needs no transfer when it joins or leaves, and no recovery after a long absence.
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { scrub } from '../anti-entropy/scrub.ts'

@@ -361,7 +361,7 @@ export class MemberPeer extends CommonPeer {
     this.gravesConfirmed()
   }
 
-  /** A join or a leave may have waited for graves. */
+  /** A join or a leave may have waited for the records of old deletes (`replica/graves.ts`). */
   gravesConfirmed(): void {
     this.completion.answerQueries()
     this.departure.check()
@@ -373,7 +373,10 @@ export class MemberPeer extends CommonPeer {
     this.watches.changed(key)
   }
 
-  /** This peer was away for so long that it doubts its copies. */
+  /**
+   * This peer was away for longer than tombstones are kept, so it may hold deleted values. `toldMs`
+   * is the cluster time that another member has reported.
+   */
   rejoinAfterAbsence(toldMs: number, isResumed: boolean): Rejoin {
     return new Rejoin(this, toldMs, isResumed)
   }

@@ -1,6 +1,7 @@
 /**
- * Asks another member for all copies and graves that this peer lacks, without waiting for the next
- * round of anti-entropy. Two friends may be online together for only a few seconds.
+ * Anti-entropy on demand: asks another member at once for all copies that this peer lacks, and for
+ * its records of old deletes (`replica/graves.ts`). The next regular round may be too late, because
+ * two friends may be online together for only a few seconds.
  *
  * The request is the `transfer-query` of a join (`../handoff/completion.ts`). But this peer stays up
  * meanwhile, and waits for no member that is away.
@@ -53,7 +54,7 @@ export class CatchUp extends Machine<{ readonly routing: Routing }> {
     if (rings !== digestOfBoth(routing.rings()) || queriedAtMs === undefined) return
     this.#pending.delete(from)
     this.#completeAtMs.set(from, queriedAtMs)
-    // The other members were told to compare later, while the first one was the donor.
+    // The other members had to postpone their Merkle exchanges while the first one was sending.
     if (!this.hasCompleted && this.isUnderWay) this.#timer.after(0)
     this.hasCompleted ||= routing.ring().isMember(from)
   }

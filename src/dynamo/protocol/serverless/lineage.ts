@@ -2,11 +2,12 @@
  * Remembers which partitions this peer has never received, in a ring where no server stores data.
  *
  * Suppose that Ada, Ben and Cy own a partition, close their tabs, and are evicted. Dee now owns it,
- * with none of its copies: the partition is *orphaned*. Her gap ends with the evictions, or the
- * partition would serve no reader ever again. But she must not call its lists complete.
+ * with none of its copies: the partition is *orphaned*. She stops waiting for their transfers
+ * (`handoff/gaps.ts`), or the partition would never serve a reader again. But she must not report
+ * its lists as complete.
  *
  * A partition counts as received only if it comes from a peer that has received it too, back to the
- * founder of the ring. So the mark passes on to later owners, and ends when Ada, Ben or Cy is back.
+ * founder of the ring. So it stays orphaned at later owners, until Ada, Ben or Cy is back.
  */
 import type { MemberRecord } from '../../core/members/member-record.ts'
 import type { BatchOperation } from '../machine/effect.ts'

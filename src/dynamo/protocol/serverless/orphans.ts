@@ -1,4 +1,8 @@
-/** What a reader knows of orphaned partitions, whose owners have never received them (`lineage.ts`). */
+/**
+ * What a reader knows of *orphaned* partitions. In a ring without servers, all tabs that held a
+ * partition may be gone before its new owners have received it (`lineage.ts`). Its lists may then
+ * be incomplete.
+ */
 import type { MembershipView } from '../../core/members/membership-view.ts'
 import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 import { hasStoringServer } from '../membership/rings.ts'

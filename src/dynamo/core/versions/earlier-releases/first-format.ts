@@ -1,7 +1,7 @@
 /**
- * What outlives the first stored format, and so cannot be left to its migration: the contexts in
- * tokens that applications have kept, and the two keys of a collection's entry. That was the plain
- * key `cart:42` then, and is `['cart', '42']` now.
+ * Compatibility with the first stored format, for what its migration cannot rewrite. Applications
+ * may still hold context tokens in the old encoding. And such a token is bound to the old key of a
+ * collection's entry, which was the plain key `cart:42` and is now `['cart', '42']`.
  */
 import { concatBytes } from '../../bytes/bytes.ts'
 import type { Reader } from '../../bytes/codec.ts'
