@@ -1,8 +1,8 @@
 /**
- * Lets the storage yield to the event loop while new connections wait. Node.js accepts one in each
- * round of its loop. After a deploy a thousand tabs connect, and the start's own work makes a round
- * take 80 ms. A health check would then wait behind them for ten seconds. That work moves on by
- * scans and commits, so without those the rounds are short.
+ * Pauses storage work while new connections wait to be accepted. Node.js accepts one in each
+ * iteration (*round*) of its event loop. After a deploy a thousand tabs connect, and the startup
+ * work makes a round take 80 ms. A health check would then wait behind them for ten seconds. Scans
+ * and commits drive that work, so pausing them keeps the rounds short.
  *
  * A process has one loop, so all its storages share this state.
  */
@@ -14,13 +14,13 @@ const accepted = 'net.server.socket'
  * Requests that need the storage wait too. If those timed out, their repeats would bring ever more
  * connections. So all delays of one start together are shorter than a request's timeout.
  */
-const holdMsMax = { one: 500, all: 3000 } as const
+const pauseMsMax = { one: 500, all: 3000 } as const
 
 /** True from a new connection until a round has had none. A lone one costs an empty round. */
 let mayMoreWait = false
 let hasAccepted = false
-let leftMs = 0
-let hold: (PromiseWithResolvers<void> & { readonly sinceMs: number }) | undefined
+let budgetMs = 0
+let pause: (PromiseWithResolvers<void> & { readonly sinceMs: number }) | undefined
 
 /** The storages yield until the returned function is called. */
 export function giveWayToConnections(): () => void {
@@ -29,7 +29,7 @@ export function giveWayToConnections(): () => void {
     hasAccepted = true
     mayMoreWait = true
   }
-  leftMs = holdMsMax.all
+  budgetMs = pauseMsMax.all
   subscribe(accepted, onConnection)
   return () => void unsubscribe(accepted, onConnection)
 }
@@ -39,19 +39,19 @@ export function giveWayToConnections(): () => void {
  * `undefined` if no connections wait.
  */
 export function afterWaitingConnections(): Promise<void> | undefined {
-  if (!mayMoreWait || leftMs <= 0) return undefined
-  hold ??= { ...Promise.withResolvers<void>(), sinceMs: performance.now() }
-  return hold.promise
+  if (!mayMoreWait || budgetMs <= 0) return undefined
+  pause ??= { ...Promise.withResolvers<void>(), sinceMs: performance.now() }
+  return pause.promise
 }
 
 function endRound(): void {
   mayMoreWait = hasAccepted
   hasAccepted = false
   if (mayMoreWait) setImmediate(endRound)
-  if (hold === undefined) return
-  const heldMs = performance.now() - hold.sinceMs
-  if (mayMoreWait && heldMs < Math.min(holdMsMax.one, leftMs)) return
-  leftMs -= heldMs
-  hold.resolve()
-  hold = undefined
+  if (pause === undefined) return
+  const pausedMs = performance.now() - pause.sinceMs
+  if (mayMoreWait && pausedMs < Math.min(pauseMsMax.one, budgetMs)) return
+  budgetMs -= pausedMs
+  pause.resolve()
+  pause = undefined
 }

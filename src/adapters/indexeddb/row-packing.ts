@@ -1,6 +1,6 @@
 /**
- * Writes the records that `packed-rows.ts` describes and reads. A page reads them before it has
- * loaded this.
+ * Packs many small rows into one IndexedDB record. `packed-rows.ts` has the format and the decoder.
+ * The encoder is separate, because a web page only reads until its engine has loaded.
  */
 import {
   checksumOf,

@@ -1,6 +1,6 @@
 /**
- * Finds the databases that `tab-storage.ts` has made. Only a running peer needs that, so a page
- * does not load it first.
+ * Lists the per-tab databases that `tab-storage.ts` has made. Only a running peer needs that, so it
+ * is kept out of a page's first script.
  */
 import { browserTabsMax } from '../../dynamo/core/limits.ts'
 import type { Storage } from '../../dynamo/ports/storage.ts'

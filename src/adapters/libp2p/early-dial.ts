@@ -1,10 +1,10 @@
 /**
- * The first step of a page's first dial, taken while the page still waits for its ticket, derives its
- * key or opens its storage. It opens the WebSocket of an address or a relay, or asks a URL for its
- * list of peers. Neither step says who asks.
+ * Preconnects, to shorten a page's start. While the page still waits for its ticket, derives its
+ * key or opens its storage, this opens the WebSocket of an address or a relay, or fetches a URL's
+ * list of peers. Neither needs the peer's identity.
  *
- * The dial takes over what it finds here, once. If the step has failed, the dial repeats it, and so
- * learns why.
+ * The first dial takes over that socket or list. If the early attempt has failed, the dial repeats
+ * it, and so learns why.
  */
 import { multiaddrToUri } from '@multiformats/multiaddr-to-uri'
 import type { Clock } from '../../dynamo/ports/clock.ts'
@@ -13,7 +13,7 @@ import { isUrl } from './join-url.ts'
 import { fetchPeerList, type PeerList } from './peer-list.ts'
 
 /** What no dial has taken by then is given up. A server ends a silent socket after 8 seconds. */
-const keptMs = 5000
+const unusedTimeoutMs = 5000
 
 export class EarlyDial {
   /** What the socket has received before it was taken: a relay begins with its challenge. */
@@ -30,7 +30,7 @@ export class EarlyDial {
       const list = fetchPeerList(target, this.#givenUp.signal, clock).catch(() => undefined)
       this.#list = { url: target, list }
     } else this.#openAddress(target)
-    clock.schedule(keptMs, () => this.#giveUp())
+    clock.schedule(unusedTimeoutMs, () => this.#giveUp())
   }
 
   /** A socket to this URL that is open, or is opening. */

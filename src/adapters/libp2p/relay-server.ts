@@ -1,7 +1,8 @@
 /**
- * The relay of a server. A reservation lasts exactly as long as its peer is connected.
+ * A server's libp2p circuit relay, patched so that a reservation lasts exactly as long as its peer
+ * is connected.
  *
- * libp2p's own reservations go by timers. One is never freed at a disconnect, so past visitors fill
+ * libp2p's own reservations go by timers. One is never freed at a disconnect, so closed tabs fill
  * all slots. A renewal does not cancel the timer of the one before, which ends every relayed
  * connection after four hours. And a device compares the time of expiry with its own clock, so one
  * that is two hours ahead gets no reservation.

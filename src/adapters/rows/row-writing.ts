@@ -1,6 +1,6 @@
 /**
- * Makes the rows that `row-checksum.ts` describes. A page only reads them before the engine has
- * loaded.
+ * Prefixes a value with its CRC-32C. `row-checksum.ts` has the format and verifies it. The encoder
+ * is separate, because a web page only reads until its engine has loaded.
  */
 import { CHECKSUM_BYTES, checksumOf } from './row-checksum.ts'
 

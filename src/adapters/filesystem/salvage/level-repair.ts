@@ -30,7 +30,7 @@ import {
 import { syncFolder } from '../make-folder.ts'
 
 const LOCK = 'LOCK'
-const BENCH = 'repair-'
+const SCRATCH_PREFIX = 'repair-'
 /** Lines in LevelDB's info log that show data loss during a repair. */
 const LOSSES = /: dropping \d+ bytes; |: ignoring |: dropped: |unparsable key|entries repaired/
 
@@ -67,7 +67,7 @@ export class LevelRepair {
    * engine's `LEVEL_LOCKED` when another process has.
    */
   static async begin(folder: string): Promise<LevelRepair> {
-    const scratchFolder = await mkdtemp(join(folder, BENCH))
+    const scratchFolder = await mkdtemp(join(folder, SCRATCH_PREFIX))
     try {
       const unlock = await lock(join(folder, rowsFolder, LOCK), join(scratchFolder, 'lock'))
       // Check again under the lock: another process's writes may have looked like damage.
@@ -159,10 +159,10 @@ export class LevelRepair {
    * repair.
    */
   async end(): Promise<void> {
-    const benches = (await readdir(this.#folder)).filter(
-      name => name.startsWith(BENCH) && name !== basename(this.scratchFolder)
+    const leftovers = (await readdir(this.#folder)).filter(
+      name => name.startsWith(SCRATCH_PREFIX) && name !== basename(this.scratchFolder)
     )
-    for (const scratchFolder of benches)
+    for (const scratchFolder of leftovers)
       await rm(join(this.#folder, scratchFolder), { recursive: true, force: true })
     await this.#unlock()
     await rm(this.scratchFolder, { recursive: true, force: true })

@@ -9,7 +9,9 @@ import type { ClientOf } from './proxies.nodejs.ts'
 import type { PendingConnection } from './pending-connections.ts'
 import { headOf } from './tunnels.nodejs.ts'
 
-/** A request as a proxy on this machine would pass it on. Its `x-forwarded-for` names the visitor. */
+/**
+ * A request as a proxy on this machine would pass it on. Its `x-forwarded-for` names the client.
+ */
 export interface HandedRequest {
   readonly url: string
   readonly headers: Readonly<Record<string, string>>

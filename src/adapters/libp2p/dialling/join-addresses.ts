@@ -1,6 +1,6 @@
 /**
- * The addresses that were given to join by. One that has never led to a peer is likely a mistake,
- * and is warned of once.
+ * Tracks the bootstrap addresses of the option `join`. One that has never led to a peer is likely a
+ * mistake, so it gets one warning in the log.
  */
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import type { Logger } from '../../../dynamo/ports/logger.ts'

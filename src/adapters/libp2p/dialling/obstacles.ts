@@ -1,6 +1,7 @@
 /**
- * Diagnoses why a peer, or an address to join by, is not reached directly. Worked out when a dial
- * fails, so that reading it costs nothing.
+ * Diagnoses why a peer or a bootstrap address is not reached directly. The result is an `Obstacle`:
+ * a reason such as `no-answer`, and a message for the user. It is computed when a dial fails, so
+ * reading it costs nothing.
  */
 import type { Connection } from '@libp2p/interface'
 import { membersMax } from '../../../dynamo/core/limits.ts'
@@ -77,10 +78,10 @@ export function listedObstacle(
 ): Obstacle {
   if (webSocket === undefined || dialled.reason !== 'no-answer') return dialled
   if (missesUpgrades) return { reason: 'no-upgrade', message: noUpgradeText }
-  const place = webSocket.origin + webSocket.path
+  const url = webSocket.origin + webSocket.path
   return {
     reason: 'no-answer',
-    message: `The list of peers came, but no WebSocket opens at ${place}. The proxy must pass that path on too, and a page's CSP must allow it.`
+    message: `The list of peers came, but no WebSocket opens at ${url}. The proxy must pass that path on too, and a page's CSP must allow it.`
   }
 }
 

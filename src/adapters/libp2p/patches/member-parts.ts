@@ -1,4 +1,7 @@
-/** The internals of libp2p (`private-parts.ts`) that a page does not need while it is a client. */
+/**
+ * The private libp2p APIs that only members use. `private-parts.ts` says how they are checked. They
+ * are listed apart, so that a client's bundle does not include them.
+ */
 import type { Part } from './private-parts.ts'
 
 export const requiredMemberParts = {

@@ -1,5 +1,5 @@
 /**
- * One long-lived stream to one peer, carrying many frames per write.
+ * A *lane* is one long-lived stream to one peer, with write batching and credit-based flow control.
  *
  * `send` adds a message to the outgoing batch; the batch leaves once per macrotask, or earlier when
  * it is large. A stream per message costs 57 times as much, and a write per message 7 times.
@@ -94,10 +94,11 @@ export class Lane {
    * Since when messages have been held up by the window, or have arrived in parts, without a pause.
    */
   readonly #busySinceMs = { out: Number.POSITIVE_INFINITY, in: Number.POSITIVE_INFINITY }
-  #toldMs = Number.NEGATIVE_INFINITY
+  #progressReportedMs = Number.NEGATIVE_INFINITY
   /** Parts of a message whose end has not arrived. */
   #parts: Writer | undefined
-  #takenBytes = 0
+  /** Bytes received for which no credit has been returned yet. */
+  #consumedBytes = 0
   #pings = 0
   #pongs = 0
   #flushing = false
@@ -269,18 +270,18 @@ export class Lane {
   }
 
   #hasControls(): boolean {
-    return this.#pings + this.#pongs > 0 || this.#owesCredit
+    return this.#pings + this.#pongs > 0 || this.#isCreditDue
   }
 
-  get #owesCredit(): boolean {
-    return this.#takenBytes >= Math.min(creditStepBytes, this.#options.creditBytes / 4)
+  get #isCreditDue(): boolean {
+    return this.#consumedBytes >= Math.min(creditStepBytes, this.#options.creditBytes / 4)
   }
 
   #writeControls(out: Writer): void {
-    const taken = this.#takenBytes
-    if (this.#owesCredit) {
-      writeFrame(out, FrameKind.credit, body => writeCredit(body, taken))
-      this.#takenBytes = 0
+    const consumed = this.#consumedBytes
+    if (this.#isCreditDue) {
+      writeFrame(out, FrameKind.credit, body => writeCredit(body, consumed))
+      this.#consumedBytes = 0
     }
     if (this.#pings > 0) writeFrame(out, FrameKind.ping, nothing)
     if (this.#pongs > 0) writeFrame(out, FrameKind.pong, nothing)
@@ -296,7 +297,7 @@ export class Lane {
     } catch (error) {
       this.abort(asFault(error))
     }
-    if (this.#owesCredit) this.#flushSoon()
+    if (this.#isCreditDue) this.#flushSoon()
   }
 
   #push(chunk: Uint8Array): void {
@@ -308,7 +309,7 @@ export class Lane {
     const kind = frame[0] as number
     const body = frame.subarray(1)
     if (kind === FrameKind.message || kind >= FrameKind.part)
-      this.#takenBytes += frame.length + frameHeaderBytes - 1
+      this.#consumedBytes += frame.length + frameHeaderBytes - 1
     if (kind === FrameKind.part) this.#collect(body)
     else if (kind === FrameKind.lastPart) this.#complete(body)
     else if (kind === FrameKind.credit) this.#credited(readCredit(body))
@@ -346,8 +347,8 @@ export class Lane {
   #moved(direction: 'in' | 'out'): void {
     const nowMs = this.#options.nowMs()
     this.#busySinceMs[direction] = Math.min(this.#busySinceMs[direction], nowMs)
-    if (nowMs - Math.max(this.#busySinceMs[direction], this.#toldMs) < slowMs) return
-    this.#toldMs = nowMs
+    if (nowMs - Math.max(this.#busySinceMs[direction], this.#progressReportedMs) < slowMs) return
+    this.#progressReportedMs = nowMs
     this.#options.partMoved()
   }
 

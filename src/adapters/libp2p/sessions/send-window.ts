@@ -1,7 +1,7 @@
 /**
- * Delay-based flow control. The bytes that a lane may have in flight: what the link carries in a
- * fraction of a second. Bytes in flight sit in FIFO buffers, so on a slow link a larger window
- * would delay everything else.
+ * Delay-based flow control for one stream (`lane.ts`). The window limits the bytes in flight to
+ * what the link carries in a fraction of a second. Those bytes sit in FIFO buffers, so on a slow
+ * link a larger window would delay everything else.
  *
  * The window doubles while it is the bottleneck and its round trip barely grows. It halves when the
  * round trip grows a lot, which means queueing. So it finds the link's capacity at any latency.
@@ -18,9 +18,9 @@ export class SendWindow {
   readonly #bytesMax: number
   #bytes: number
   #writtenBytes = 0
-  #takenBytes = 0
-  /** Offset and time at which the window filled; kept until acknowledged. */
-  #mark: { readonly atBytes: number; readonly atMs: number } | undefined
+  #acknowledgedBytes = 0
+  /** The current round-trip sample: the offset and time at which the window filled. */
+  #sample: { readonly atBytes: number; readonly atMs: number } | undefined
   #quickest = { tookMs: Number.POSITIVE_INFINITY, atMs: 0 }
 
   constructor(bytesMax: number) {
@@ -34,7 +34,7 @@ export class SendWindow {
   }
 
   get underWayBytes(): number {
-    return this.#writtenBytes - this.#takenBytes
+    return this.#writtenBytes - this.#acknowledgedBytes
   }
 
   get isFull(): boolean {
@@ -47,22 +47,23 @@ export class SendWindow {
 
   /** Messages wait because the window is full. */
   holdsUp(nowMs: number): void {
-    this.#mark ??= { atBytes: this.#writtenBytes, atMs: nowMs }
+    this.#sample ??= { atBytes: this.#writtenBytes, atMs: nowMs }
   }
 
   /** The other end acknowledged `bytes` more. */
   taken(nowMs: number, bytes: number): void {
-    this.#takenBytes += bytes
-    const mark = this.#mark
+    this.#acknowledgedBytes += bytes
+    const sample = this.#sample
     // Credit comes in steps, so the last few bytes are not acknowledged until more follow.
-    if (mark === undefined || this.#takenBytes < mark.atBytes - windowBytesMin / 4) return
-    this.#mark = undefined
-    const tookMs = nowMs - mark.atMs
+    if (sample === undefined || this.#acknowledgedBytes < sample.atBytes - windowBytesMin / 4)
+      return
+    this.#sample = undefined
+    const tookMs = nowMs - sample.atMs
     if (tookMs <= this.#quickest.tookMs || nowMs - this.#quickest.atMs > rememberedMs)
       this.#quickest = { tookMs, atMs: nowMs }
-    const longerMs = tookMs - this.#quickest.tookMs
-    if (longerMs < queueMs.grow) this.#bytes = Math.min(this.#bytes * 2, this.#bytesMax)
-    else if (longerMs > queueMs.stay)
+    const queueDelayMs = tookMs - this.#quickest.tookMs
+    if (queueDelayMs < queueMs.grow) this.#bytes = Math.min(this.#bytes * 2, this.#bytesMax)
+    else if (queueDelayMs > queueMs.stay)
       this.#bytes = Math.max(this.#bytes / 2, Math.min(windowBytesMin, this.#bytesMax))
   }
 }
