@@ -1,4 +1,6 @@
-/** The one call on invites that needs the system's randomness. */
+/**
+ * Creates an invite. It needs the system's randomness, so it is apart from the other invite code.
+ */
 import type { Invite, InviteOptions } from '../store/api/invite.ts'
 import { inviteOf } from '../store/engine/invite/invite.ts'
 import { createSecret } from './secret.ts'

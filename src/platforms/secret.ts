@@ -1,4 +1,4 @@
-/** What both entry points offer for the secret of a cluster. */
+/** Generates a cluster's shared secret, in browsers and under Node.js. */
 import { systemRandom } from '../adapters/system/system-random.ts'
 import { newSecret } from '../store/engine/input/secret.ts'
 

@@ -1,6 +1,7 @@
 /**
- * A member's code with the migrations of the first format, which had no clients. They share much
- * code. Otherwise a bundler would make that code several small files, which every page has to fetch.
+ * One lazily loaded chunk with a member's engine and the migrations from the first stored format.
+ * That format had no clients, so only members migrate. The three modules share much code. If they
+ * were imported separately, a bundler would split it into small files that every page has to fetch.
  */
 export * from '../browser/browser-member.ts'
 export * as firstDatabase from '../../adapters/indexeddb/earlier-releases/first-database.ts'

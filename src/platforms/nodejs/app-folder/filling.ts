@@ -43,7 +43,8 @@ export async function fillFolder(
         })
       await syncFolder(folder)
     }
-    // What a killed restore has left has the key, and may be as large as the backup.
+    // The staging folder of a killed restore has the cluster's key, and may be as large as the
+    // backup.
     for (const name of await readdir(folder))
       if (name.startsWith(stagingPrefix)) await rm(join(folder, name), { recursive: true })
   } finally {

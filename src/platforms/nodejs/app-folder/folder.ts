@@ -1,6 +1,8 @@
 /**
- * Decides whether an app may start on a folder, and with which key. An empty store in the place of
- * a lost one would tell every device that its lists are empty.
+ * The startup checks of an app's data folder: may the app start on it, and with which cluster key?
+ * They mainly guard against a lost or unmounted volume, because an empty store would tell every
+ * device that its lists are empty. The folder's *label* is its manifest, `app.json` (`layout.ts`).
+ * An *authority* is the public half of a cluster key.
  */
 import { link, readdir, readFile, rename, stat } from 'node:fs/promises'
 import { dirname, join, sep } from 'node:path'
@@ -52,8 +54,8 @@ export async function openAppFolder(settings: FolderSettings): Promise<AppFolder
   const isNewMachine = needsOthersData(settings, found)
   const hadKey = found.hasRun || found.hasOnlyKey || settings.key !== undefined
   if (!hasData && !joins && !startAnew && hadKey) throw noStoreError(folder)
-  const held = await keyOf(settings, found)
-  const { authority } = held
+  const clusterKey = await keyOf(settings, found)
+  const { authority } = clusterKey
   // Servers that this one joins know the key, so it has not been made for an empty folder.
   const isIntended = startAnew || joins || (label !== undefined && label.authority !== authority)
   const takesAllDevices = isIntended || label?.takesAllDevices === true
@@ -68,7 +70,7 @@ export async function openAppFolder(settings: FolderSettings): Promise<AppFolder
     keyMadeAtMs
   } satisfies AppLabel)
   return {
-    ...held,
+    ...clusterKey,
     takesAllDevices,
     keyMadeAtMs,
     stores: hasData || !joins || isNewMachine,
@@ -122,7 +124,7 @@ async function contentsOf(folder: string): Promise<Contents> {
   if (await has('FORMAT')) throw serverFolderError(folder)
   const isRestored = await has(appNames.restored)
   const hasOnlyKey = (await has(appNames.key)) && !(await has(appNames.store))
-  // The store's folder can be the place of a disk that is not mounted, or of a new one.
+  // The store's folder can be an empty mount point: of a disk that is not mounted, or of a new one.
   const stored = (await unlessMissing(readdir(join(folder, appNames.store)))) ?? []
   const hasData = isRestored || stored.some(isContent)
   const hasRun = label !== undefined || hasData

@@ -1,10 +1,13 @@
-/** What lies in the folder of an app. The app may keep files of its own there, such as its accounts. */
+/**
+ * The layout of an app's data folder: the names in it, its manifest (the *label*), and which files
+ * a backup includes. The app may keep files of its own there, such as its accounts.
+ */
 import { lstat, readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { unlessMissing } from '../../../adapters/filesystem/filesystem-error.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 
-/** The first three names are those of the starter of 0.4.0, whose folder so opens as it is. */
+/** The first three names are those of the starter of 0.4.0, so its folder opens unchanged. */
 export const appNames = {
   key: 'key',
   store: 'server',
@@ -91,7 +94,8 @@ export async function* savedFilesIn(
   onLeftOut?: (path: string, why: string) => void
 ): AsyncGenerator<string> {
   const names = (await unlessMissing(readdir(join(root, parent)))) ?? []
-  // The marks in `uploads/.arrived` go before the files, so that none names a file that is missed.
+  // The upload receipts in `uploads/.arrived` are listed before the uploads, so that a backup never
+  // has a receipt without its file.
   const rank = (name: string): number =>
     Number(parent + name === appNames.uploads) - Number(name.startsWith('.'))
   for (const name of names.sort((one, other) => rank(one) - rank(other))) {

@@ -1,7 +1,11 @@
 /**
- * The start of an app that runs on several equal machines. They reach each other through the app's
- * own port, which opens only after this start. So a machine that answers has the data, and two empty
- * machines can never meet and found an empty cluster.
+ * Bootstraps an app that runs on several equal machines, and guards against split brain. A new
+ * machine waits until it has copied the data. A returning one checks that the machines which answer
+ * belong to its cluster.
+ *
+ * Machines reach each other through the app's own port, which opens only after this step. So a
+ * machine that answers has the data, and two empty machines can never meet and found an empty
+ * cluster.
  */
 import { reservedKeys } from '../../../app/keys/reserved-keys.ts'
 import { rm, writeFile } from 'node:fs/promises'

@@ -1,4 +1,8 @@
-/** The peer of an app: an operator on the app's folder, which the commands of this machine reach. */
+/**
+ * Starts the peer inside an app's server process. It restores the data folder if necessary, opens
+ * it, starts the continuous backup, and joins the other machines. The peer has the role `operator`,
+ * and the command line reaches it through a control socket in that folder.
+ */
 import { createReadStream } from 'node:fs'
 import { chmod, rm } from 'node:fs/promises'
 import type { IncomingMessage } from 'node:http'
@@ -79,7 +83,9 @@ const innerListener = {
   form: /^\/ip4\/127\.0\.0\.1\/tcp\/\d+\/ws\//
 }
 const lockedRetryMs = 200
-/** The tabs of the last run have all connected by then. */
+/**
+ * How long after a start the storage yields to new connections. All tabs have reconnected by then.
+ */
 const givingWayMs = 120_000
 
 export function openAppStore(settings: StoreSettings): Promise<AppStore> {
@@ -90,11 +96,11 @@ export function openAppStore(settings: StoreSettings): Promise<AppStore> {
 
 async function open(settings: StoreSettings): Promise<AppStore> {
   const { folder, logger, islandMs } = settings
-  let handed: HandedSockets | undefined
+  let handedSockets: HandedSockets | undefined
   const platform = platformWith({
     transports: {
       ...nodejsTransports,
-      load: needs => loadTransports(needs, sockets => (handed = sockets))
+      load: needs => loadTransports(needs, sockets => (handedSockets = sockets))
     },
     // A device that learned the inner port would dial it on its own machine.
     published: addresses => addresses.filter(address => !innerListener.form.test(address))
@@ -139,12 +145,13 @@ async function open(settings: StoreSettings): Promise<AppStore> {
     await connect?.()
     const island = islandMs === undefined ? undefined : await allowIslandMode(peer, islandMs)
     // Only a server that is alone is restored to an earlier state, and it always answers itself.
-    const ending = endEarlierTickets(peer).catch(() => undefined)
-    if (stores && peer.members().every(({ self, durable }) => self || !durable)) await ending
+    const earlierTicketsEnded = endEarlierTickets(peer).catch(() => undefined)
+    if (stores && peer.members().every(({ self, durable }) => self || !durable))
+      await earlierTicketsEnded
     const controlled = Object.assign(peer, ringTools(peer), { backup })
     const control = await controlServer(controlled, folder)
     const tabs = new ReturningTabs(platform.clock, () => ({
-      handshakes: handed?.strangers ?? 0,
+      handshakes: handedSockets?.strangers ?? 0,
       // Bun and Deno may not know the idle time.
       idleMs: loop.nodeTiming?.idleTime || loop.now()
     }))
@@ -164,8 +171,8 @@ async function open(settings: StoreSettings): Promise<AppStore> {
       tabWaitMs: () => tabs.nextWaitMs(),
       paceImportsBy: backlog => void Object.assign(controlled, { backlog }),
       passWebSocket: (request, socket, head) =>
-        stores && handed
-          ? handed.take(requestForPeer(request), socket, head)
+        stores && handedSockets
+          ? handedSockets.take(requestForPeer(request), socket, head)
           : void passWebSocket(request, socket, head, gatewaysOf(peer)),
       close: () => control.close(() => (stores ? stop() : leave(peer)))
     }
@@ -274,6 +281,9 @@ function gatewaysOf(peer: Peer): readonly string[] {
   return [...servers.slice(first), ...servers.slice(0, first)].flatMap(server => server.addresses)
 }
 
-/** Each start is another member. If the servers cannot be told, they evict this one in time. */
+/**
+ * A peer without a store has a new identity at each start, so it leaves the cluster when it stops.
+ * If that fails, the servers evict it later.
+ */
 const leave = (peer: Peer): Promise<void> =>
   peer.leave({ signal: AbortSignal.timeout(5000) }).catch(() => peer.stop())

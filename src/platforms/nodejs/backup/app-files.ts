@@ -232,7 +232,8 @@ export class AppFiles implements StreamFiles {
     const { signal } = this.#stopped
     if (chunks === undefined) return
     signal.throwIfAborted()
-    // With this mark and without the file, a restored server would tell its device not to send it.
+    // With this receipt and without the upload, a restored server would tell the device not to send
+    // it.
     if (name.startsWith(arrivals)) await this.#sendUpload(uploads + name.slice(arrivals.length))
     const found = await unlessMissing(stat(file))
     if (found === undefined) return this.#set(name, undefined)

@@ -90,7 +90,7 @@ export class FoundBackup {
       // A sweep of old uploads goes by this time.
       await utimes(path, changedAtMs / 1000, changedAtMs / 1000)
     })
-    // Without its arrival mark in `uploads/.arrived/`, a lost upload is sent again by its device.
+    // Without its receipt in `uploads/.arrived/`, a lost upload is sent again by its device.
     for (const name of lost)
       for (const path of [name, name.replace(/^uploads\//, '$&.arrived/')])
         await rm(join(staging, path), { force: true })

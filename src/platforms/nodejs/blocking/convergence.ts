@@ -1,6 +1,6 @@
 /**
- * The checks of `simulation/checks/convergence.ts` for both kinds of clusters: they are
- * synchronous.
+ * Re-exports the checks of `simulation/checks/convergence.ts`, typed to accept the blocking cluster
+ * (`blocking-cluster.ts`) too. They make only synchronous calls, which both kinds of cluster have.
  */
 import {
   agreedRecord as agreed,

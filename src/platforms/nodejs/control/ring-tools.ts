@@ -1,6 +1,6 @@
 /**
- * `top`, `repair` and the names of lists through a peer of this process. Their results are JSON, so they pass the
- * control socket as they are.
+ * The operator's tools behind the control socket: `top`, `repair`, compaction, and listing the
+ * names of lists and keys. They run on a peer of this process, and return plain JSON data.
  */
 import { decodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
 import { concatBytes, fromHex, toHex } from '../../../dynamo/core/bytes/bytes.ts'

@@ -1,4 +1,7 @@
-/** The rendezvous: which peers are in which topic. Each is told when another comes or goes. */
+/**
+ * Peer discovery at a relay. Peers register under a *topic*, which is derived from their cluster's
+ * secret. Each is notified when another peer of its topic arrives or leaves.
+ */
 import type { Registration } from '../../../adapters/libp2p/rendezvous/wire.ts'
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import { Multimap } from './multimap.ts'
@@ -7,7 +10,7 @@ import type { PeerConnection } from './peer-connection.ts'
 
 export interface Registrant extends Pick<Registration, 'peer' | 'url' | 'offersWebRtc'> {
   readonly connection: PeerConnection
-  /** The peer's voucher for each of its topics. */
+  /** By topic: the proof, for the other peers, that this peer knows the topic's secret. */
   readonly vouchers: ReadonlyMap<string, string>
 }
 
