@@ -1,6 +1,7 @@
 /**
- * What the tabs of one device share, from a start of the device to its end: the origin, the
- * database and the peer's place in the network.
+ * A simulated browser, from its start to its exit. Its tabs share the origin's channels and locks,
+ * one database, and one network identity. They elect a *leader*, which runs the peer for one
+ * *term*.
  *
  * A leader that hangs still has its peer when another tab starts the next one. So, as in IndexedDB,
  * only the tab that has opened the database last can write to it. And only the peer that has

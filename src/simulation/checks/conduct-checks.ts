@@ -96,8 +96,8 @@ export class ConductChecks {
   }
 
   /**
-   * A peer that reports a finished handoff must have processed its ring and owe the receiver
-   * nothing.
+   * A peer that reports a finished handoff must have processed its ring, and have nothing left to
+   * send to the receiver.
    */
   #checkHandoff(from: PeerId, to: PeerId): void {
     if (this.#takesDamage()) return
@@ -105,11 +105,11 @@ export class ConductChecks {
       this.#reportProblem(`${from} tells ${to} that it has everything, and holds hints for it`)
     // While moves are running, copies may still be on their way to other owners.
     if (this.#cluster.peer(from).ringPeer?.isMoving === true) return
-    const owed = new Set(this.#hints(from).map(({ key }) => toMapKey(key)))
+    const hintedKeys = new Set(this.#hints(from).map(({ key }) => toMapKey(key)))
     for (const key of this.#copies(from)) {
       const owners = this.#ownersSeenBy(from, key)
       // While a ring has no members there is nobody to give a copy to.
-      if (owners.length > 0 && !owners.includes(from) && !owed.has(toMapKey(key)))
+      if (owners.length > 0 && !owners.includes(from) && !hintedKeys.has(toMapKey(key)))
         this.#reportProblem(
           `${from} tells ${to} that it has everything, and holds a key that it neither owns nor has hints for`
         )
@@ -228,10 +228,10 @@ export class ConductChecks {
     // owner that is asked may be a tab, which only repeats that write.
     if (isDurable && wallTime === 0) return
     if (isDurable && coordinator !== undefined && this.#isDurable(call.peer, coordinator)) return
-    const there = this.#upThroughout(call)
-    if (there.length === 0) return
+    const upPeers = this.#upThroughout(call)
+    if (upPeers.length === 0) return
     const owners = this.#cluster.owners(call.key, call.peer)
-    const durable = there.find(
+    const durable = upPeers.find(
       peer => this.#isDurable(call.peer, peer) && (call.sloppy || owners.includes(peer))
     )
     if (durable !== undefined)
@@ -250,8 +250,8 @@ export class ConductChecks {
    */
   #checkMissedQuorum(call: AskedCall, coordinator = call.peer): void {
     const { peer, key, kind, quorum, sloppy } = call
-    const there = this.#upThroughout(call)
-    if (!there.includes(coordinator)) return
+    const upPeers = this.#upThroughout(call)
+    if (!upPeers.includes(coordinator)) return
     // An owner that still lacks copies does not count for a strict read.
     const counts = (owner: PeerId): boolean => {
       const { ringPeer } = this.#cluster.peer(owner)
@@ -262,15 +262,15 @@ export class ConductChecks {
       )
     }
     const isEnough = (owners: readonly PeerId[]): boolean => {
-      const ownersThere = there.filter(present => owners.includes(present) && counts(present))
+      const upOwners = upPeers.filter(present => owners.includes(present) && counts(present))
       return (
-        ownersThere.length > 0 &&
-        (sloppy ? there : ownersThere).length >= Math.min(quorum, owners.length)
+        upOwners.length > 0 &&
+        (sloppy ? upPeers : upOwners).length >= Math.min(quorum, owners.length)
       )
     }
     if (this.#cluster.ownersInRings(key, coordinator).every(isEnough))
       this.#reportProblem(
-        `a ${kind} of ${key} at ${peer} found no quorum of ${quorum}, while ${there.join()} were there`
+        `a ${kind} of ${key} at ${peer} found no quorum of ${quorum}, while ${upPeers.join()} were there`
       )
   }
 

@@ -1,8 +1,8 @@
 /**
- * Checks that deletes stay deleted. A tombstone is reaped only after the grace period in true time,
- * whatever the clocks say, and only after every owner has confirmed that exact record. A reaped
- * tombstone is not accepted again, and no value that it deleted exists at the end, whoever held it
- * and however long they were away.
+ * Checks that deletes stay deleted. A tombstone is garbage-collected (*reaped*) only after the
+ * grace period in true time, whatever the clocks say, and only after every owner has confirmed that
+ * exact record. A reaped tombstone is not accepted again, and no value that it deleted exists at
+ * the end, whoever held it and however long they were away.
  *
  * Peers that have never met the others have their own cluster time. To the others, their deletes
  * look older by the difference.
@@ -60,8 +60,8 @@ export class DeleteChecks {
    */
   readonly #orders = new Map<string, Set<string>>()
   /**
-   * The key's owners as that peer knew them at its latest order. Its ring may change while it
-   * writes the grave, which the new owners then get.
+   * The key's owners as that peer knew them at its latest order to reap. Its ring may change while
+   * it stores the record of the reaping, which the new owners then get.
    */
   readonly #ownersAtOrder = new Map<string, readonly PeerId[]>()
   /** Peers that are about to put a tombstone back, to answer a retry of a write that it deleted. */
@@ -143,9 +143,10 @@ export class DeleteChecks {
 
   /** A row was deleted, possibly because a tombstone was reaped. */
   #deleted(peer: PeerId, storageKey: Uint8Array): void {
-    const mark = storageKey[0] === prefixes.tombstone[0] ? parseTombstoneKey(storageKey) : undefined
-    if (mark === undefined || this.#copy(peer, mark.key) !== undefined) return
-    const record = this.#tombstones.get(nameOf(peer, mark.key))
+    const tombstone =
+      storageKey[0] === prefixes.tombstone[0] ? parseTombstoneKey(storageKey) : undefined
+    if (tombstone === undefined || this.#copy(peer, tombstone.key) !== undefined) return
+    const record = this.#tombstones.get(nameOf(peer, tombstone.key))
     if (record !== undefined && this.#ageMs(record) >= this.#dependencies.graceMs)
       this.#dependencies.forgotten(record)
   }

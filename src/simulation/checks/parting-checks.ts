@@ -47,7 +47,7 @@ export class PartingChecks {
   /** Suspected violations among pending drops, by peer and key. */
   readonly #suspected = new Map<string, string>()
   /** Peers that had others to give their copies to when they began to leave. */
-  readonly #hasHeirs = new Set<PeerId>()
+  readonly #hasSuccessors = new Set<PeerId>()
 
   constructor(dependencies: PartingChecksDependencies) {
     this.#dependencies = dependencies
@@ -60,7 +60,7 @@ export class PartingChecks {
   asked(peer: PeerId, operation: AskedOperation): void {
     if (operation.kind !== 'write' || operation.batch.some(isHintGone)) return
     for (const { type, key } of operation.batch)
-      if (type === 'delete' && key[0] === prefixes.row[0]) this.#drops(peer, key)
+      if (type === 'delete' && key[0] === prefixes.row[0]) this.#dropRequested(peer, key)
   }
 
   /** A peer reports an event. */
@@ -69,11 +69,11 @@ export class PartingChecks {
       this.#suspected.delete(nameOf(peer, event.key))
     else if (event.type === 'key-dropped') this.#dropped(peer, event.key)
     else if (event.type === 'members-changed' && event.peers.includes(peer))
-      this.#saidItsStatus(peer)
+      this.#ownStatusChanged(peer)
     else if (event.type === 'left') this.#left(peer, event.isHeard)
   }
 
-  #drops(peer: PeerId, storageKey: Uint8Array): void {
+  #dropRequested(peer: PeerId, storageKey: Uint8Array): void {
     const key = keyOfRow(storageKey)
     const name = nameOf(peer, key)
     this.#suspected.delete(name)
@@ -91,11 +91,11 @@ export class PartingChecks {
     if (problem !== undefined) this.#dependencies.found(problem)
   }
 
-  #saidItsStatus(peer: PeerId): void {
+  #ownStatusChanged(peer: PeerId): void {
     const ringPeer = this.#dependencies.cluster.peer(peer).ringPeer
-    if (ringPeer?.status === 'joining') this.#hasHeirs.delete(peer)
+    if (ringPeer?.status === 'joining') this.#hasSuccessors.delete(peer)
     else if (ringPeer?.status === 'leaving' && ringPeer.ring().members.length > 0)
-      this.#hasHeirs.add(peer)
+      this.#hasSuccessors.add(peer)
   }
 
   /**
@@ -104,7 +104,7 @@ export class PartingChecks {
   #left(peer: PeerId, isHeard: boolean): void {
     if (isHeard && this.#dependencies.damaged() === undefined && !this.#isRemembered(peer))
       this.#dependencies.found(`${peer} has left, and nobody would remember it`)
-    if (!this.#hasHeirs.has(peer)) return
+    if (!this.#hasSuccessors.has(peer)) return
     for (const row of this.#dependencies.cluster.peer(peer).storage.rows(prefixes.row)) {
       const key = keyOfRow(row.key)
       const lacking = this.#lacking(peer, key, storedRow(row.value).record)
@@ -132,10 +132,10 @@ export class PartingChecks {
       owner === damaged() || hasSeen(everHeld(owner, key), record)
     const isDurable = (owner: PeerId): boolean =>
       cluster.peer(peer).ringPeer?.isDurable(owner) === true
-    const isStoodFor =
+    const mayIgnoreTabs =
       cluster.peer(peer).ringPeer?.isLeaving() === true &&
       owners.some(owner => isDurable(owner) && hasAll(owner))
-    const lacking = owners.find(owner => !hasAll(owner) && !(isStoodFor && !isDurable(owner)))
+    const lacking = owners.find(owner => !hasAll(owner) && !(mayIgnoreTabs && !isDurable(owner)))
     return lacking === undefined
       ? undefined
       : `its owner ${lacking} never had all of ${describeRecord(record)}`

@@ -31,8 +31,8 @@ export class ReadRepairChecks {
   readonly #dependencies: ReadRepairDependencies
   /** The key of each fetch, by sender and request number. */
   readonly #fetched = new Map<string, string>()
-  /** All that an owner ever told a reader of a key. */
-  readonly #told = new Map<string, CausalContext>()
+  /** By reader, owner and key: the joined causal contexts of all replies. */
+  readonly #replyContexts = new Map<string, CausalContext>()
   /** When a reader last sent an owner a repair of a key. */
   readonly #repairedMs = new Map<string, number>()
 
@@ -75,7 +75,10 @@ export class ReadRepairChecks {
   #record(reader: PeerId, owner: PeerId, id: number, record: StoredRecord | undefined): void {
     const name = `${reader} ${owner} ${this.#fetched.get(`${reader} ${id}`)}`
     if (record !== undefined)
-      this.#told.set(name, joinContexts(this.#told.get(name) ?? emptyContext, record.context))
+      this.#replyContexts.set(
+        name,
+        joinContexts(this.#replyContexts.get(name) ?? emptyContext, record.context)
+      )
   }
 
   /** After a successful get, every stale owner that replied must be sent a repair. */
@@ -86,15 +89,19 @@ export class ReadRepairChecks {
     // those. One that was under way during this read can be newer than all replies, and still be known
     // from another read.
     if ((this.#wroteMs.get(`${peer} ${toMapKey(bytesOfKey(key))}`) ?? 0) > askedAtMs) return
-    const heard = replied.map(other => this.#toldBy(peer, other, key))
-    const siblings = record.siblings.filter(({ dot }) => heard.some(told => covers(told, dot)))
+    const contexts = replied.map(other => this.#replyContextOf(peer, other, key))
+    const siblings = record.siblings.filter(({ dot }) =>
+      contexts.some(context => covers(context, dot))
+    )
     for (const owner of cluster.owners(key, peer))
       if (owner !== peer && replied.includes(owner)) this.#checkRepair(peer, owner, key, siblings)
   }
 
-  /** All that `other` told the reader of a key. */
-  #toldBy(reader: PeerId, other: PeerId, key: string): CausalContext {
-    return this.#told.get(`${reader} ${other} ${toMapKey(bytesOfKey(key))}`) ?? emptyContext
+  /** The joined causal contexts of all replies that `other` sent the reader for a key. */
+  #replyContextOf(reader: PeerId, other: PeerId, key: string): CausalContext {
+    return (
+      this.#replyContexts.get(`${reader} ${other} ${toMapKey(bytesOfKey(key))}`) ?? emptyContext
+    )
   }
 
   #checkRepair(
@@ -105,11 +112,11 @@ export class ReadRepairChecks {
   ): void {
     const { cluster, replyWaitMs, steadyMs, found } = this.#dependencies
     const name = `${reader} ${owner} ${toMapKey(bytesOfKey(key))}`
-    const hasTold = (): boolean => {
-      const told = this.#toldBy(reader, owner, key)
-      return siblings.every(({ dot }) => covers(told, dot))
+    const isUpToDate = (): boolean => {
+      const context = this.#replyContextOf(reader, owner, key)
+      return siblings.every(({ dot }) => covers(context, dot))
     }
-    if (hasTold()) return
+    if (isUpToDate()) return
     const sinceMs = cluster.time.nowMs
     const peer = cluster.peer(reader)
     // A peer whose lost storage comes back starts a new run in the same process, without its reads.
@@ -123,7 +130,7 @@ export class ReadRepairChecks {
       const isRepaired = (this.#repairedMs.get(name) ?? Number.NEGATIVE_INFINITY) >= sinceMs
       // A duplicated fetch is answered twice, and the second reply may show that the owner has
       // caught up.
-      if (!isRepaired && !hasTold() && peer.ringPeer === ringPeer && !peer.isPaused)
+      if (!isRepaired && !isUpToDate() && peer.ringPeer === ringPeer && !peer.isPaused)
         found(`${reader} read more of ${key} than ${owner} had, and did not repair it`)
     })
   }

@@ -1,7 +1,14 @@
 /**
- * Safety invariants. What must hold at every moment of a run, whatever fails: nothing invented, no
- * false siblings, no dot twice, and no acknowledgement without durable copies. And what must hold
- * of the state at the end: no acknowledged write is missing.
+ * Safety invariants, checked against the true history of writes (`causal-history.ts`). Whatever
+ * fails, these must always hold:
+ *
+ * - Every value was written by a client.
+ * - No value is shown beside one that superseded it (a *false sibling*).
+ * - No two writes of a key have the same *dot*, which is a write's event in the vector clock.
+ * - No write is acknowledged before its copies are durable.
+ *
+ * In the final state no acknowledged write may be missing, and no value may be back whose tombstone
+ * was garbage-collected (*reaped*).
  */
 import {
   counterOf,
@@ -337,8 +344,9 @@ export class SafetyChecks {
         message.entries.map(({ key, record }) => [key, record])
       )
     else if (message.type === 'replicated' && message.status === 'ok')
-      this.#checkTold(to, from, message.id, [0])
-    else if (message.type === 'handed-off') this.#checkTold(to, from, message.id, message.stored)
+      this.#checkAcknowledgement(to, from, message.id, [0])
+    else if (message.type === 'handed-off')
+      this.#checkAcknowledgement(to, from, message.id, message.stored)
     for (const oldest of this.#asked.keys()) {
       if (this.#asked.size <= ASKED_MAX) break
       this.#asked.delete(oldest)
@@ -350,18 +358,23 @@ export class SafetyChecks {
     this.#problem(`${peer} took more writes at once than may be in flight`)
   }
 
-  #checkTold(asker: PeerId, teller: PeerId, id: number, numbers: readonly number[]): void {
-    const asked = this.#asked.get(`${asker}>${teller} ${id}`) ?? []
+  #checkAcknowledgement(
+    sender: PeerId,
+    replica: PeerId,
+    id: number,
+    numbers: readonly number[]
+  ): void {
+    const asked = this.#asked.get(`${sender}>${replica} ${id}`) ?? []
     for (const [key, record] of asked.filter((_, number) => numbers.includes(number))) {
-      const durable = this.#everDurable.get(copyName(teller, key)) ?? emptyContext
+      const durable = this.#everDurable.get(copyName(replica, key)) ?? emptyContext
       // A write that met two coordinators has two dots. A peer that has reaped the delete of one
-      // takes the other by storing nothing.
+      // acknowledges the other without storing it.
       const isBuried = ({ request }: Sibling): boolean =>
-        this.#dropped.has(copyName(teller, key)) &&
+        this.#dropped.has(copyName(replica, key)) &&
         (this.#dotsByRequest.get(request) ?? []).some(dot => covers(durable, dot))
       if (!record.siblings.every(sibling => covers(durable, sibling.dot) || isBuried(sibling)))
         this.#problem(
-          `${teller} tells ${asker} that it holds ${keyText(key)} durably before it does`
+          `${replica} tells ${sender} that it holds ${keyText(key)} durably before it does`
         )
     }
   }

@@ -1,7 +1,8 @@
 /**
  * A disk invariant: the stored Merkle hash of each partition equals the hash of that partition's
- * index rows. Partitions that are marked as outdated or have an unreadable row are skipped.
- * Each saved tally equals that of its list's rows.
+ * index rows. Partitions that are marked as outdated or have an unreadable row are skipped. The
+ * saved hashes and item counts of each list, its *tally*, must match the list's rows too. These
+ * hashes are additive, so stored names call them `sum`.
  */
 import { MerkleTrie } from '../../dynamo/core/merkle/merkle-trie.ts'
 import { positionBytes } from '../../dynamo/core/ring/position.ts'
@@ -20,11 +21,11 @@ export function wrongHashes(cluster: Cluster): readonly string[] {
   const { partitions } = cluster.configuration
   return cluster.peers.flatMap(peer => {
     const { storage } = cluster.peer(peer)
-    const sums = wrongPartitions(storage, partitions).map(
+    const problems = wrongPartitions(storage, partitions).map(
       partition => `${peer} keeps a wrong sum of partition ${partition}`
     )
     const isStale = savedTalliesOf(storage).some(tally => isWrongTally(storage, tally))
-    return isStale ? [...sums, `${peer} keeps a wrong sum of a list`] : sums
+    return isStale ? [...problems, `${peer} keeps a wrong sum of a list`] : problems
   })
 }
 
@@ -49,17 +50,18 @@ function isWrongTally(storage: SimulatedStorage, tally: SavedTally): boolean {
 function wrongPartitions(storage: SimulatedStorage, partitions: number): readonly number[] {
   if (storage.get(summedKey) === undefined) return []
   const trie = new MerkleTrie(partitions)
-  const placeOf = (key: Uint8Array): Uint8Array => key.subarray(1, 1 + positionBytes)
-  for (const { key, value } of storage.rows(prefixes.index)) trie.set(placeOf(key), value)
+  const positionOf = (key: Uint8Array): Uint8Array => key.subarray(1, 1 + positionBytes)
+  for (const { key, value } of storage.rows(prefixes.index)) trie.set(positionOf(key), value)
   const stored = new Map(
     storage.rows(prefixes.sum).map(({ key, value }) => [partitionOfHashRow(key), hashOfRow(value)])
   )
-  const silent = new Set(storage.damagedKeys(prefixes.sum).map(partitionOfHashRow))
-  for (const key of storage.damagedKeys(prefixes.index)) silent.add(trie.partitionOf(placeOf(key)))
+  const unreadable = new Set(storage.damagedKeys(prefixes.sum).map(partitionOfHashRow))
+  for (const key of storage.damagedKeys(prefixes.index))
+    unreadable.add(trie.partitionOf(positionOf(key)))
   return Array.from({ length: partitions }, (_, partition) => partition).filter(partition => {
     const sum = stored.has(partition) ? stored.get(partition) : emptyHash
     return (
-      !silent.has(partition) &&
+      !unreadable.has(partition) &&
       sum !== undefined &&
       !equalHashes(sum, trie.sum(trie.partitionBits, partition))
     )

@@ -1,6 +1,7 @@
 /**
- * A tab in which the app is shown, one page after the other. Each page opens the tab's screens, and
- * uses its peer through the public calls alone. In a run without `tabs`, a device has only one.
+ * A browser tab of the simulated app. Each load or reload is a new `Page`. A page opens the tab's
+ * live queries, called *screens* (`screen.ts`), and uses its peer through the public API alone.
+ * Without the simulation's option `tabs`, a device has only one tab.
  */
 import type { Prng } from '../../dynamo/core/prng.ts'
 import type { DataTypeCollection } from '../../store/api/collections.ts'

@@ -1,6 +1,6 @@
 /**
- * What happens to users' devices: reloads, bad links, long absences, changes of the login, backups
- * that are restored, and new versions.
+ * Fault injection for users' devices: reloads, bad links, long absences, changes of the login,
+ * restored backups, and new versions of the app.
  */
 import {
   drawDuration,

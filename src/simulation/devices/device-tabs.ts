@@ -1,5 +1,8 @@
 /**
- * The tabs of a device in a run with `tabs`: how they open, halt and close, and which one leads.
+ * Opens, halts and closes the tabs of a simulated device, under the option `tabs`. The tabs elect a
+ * *leader*, which runs the peer for all of them. This file checks that there is exactly one leader
+ * once the tabs have settled, and that a hanging one is replaced. It also tells the check of
+ * monotonic reads (`screen.ts`) which changes a failover may roll back (`mayTakeBack`).
  */
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import type { Prng } from '../../dynamo/core/prng.ts'
@@ -76,7 +79,9 @@ export class DeviceTabs {
     )
   }
 
-  /** True if a replaced leader had just woken then, and told what it could no longer store. */
+  /**
+   * True if a replaced leader had just woken then, and reported changes that it could not store.
+   */
   didDeposedLeaderTell(atMs: number): boolean {
     return this.#deposedAtMs.some(wokeMs => wokeMs <= atMs && atMs <= wokeMs + inFlightMs)
   }
@@ -115,7 +120,7 @@ export class DeviceTabs {
       this.#changed()
       if (event !== 'begins') return this.#leaderLost()
       scene.count('tab leads')
-      // The disk may have filled, and dropped what the device had kept, while the last leader hung.
+      // The disk may have filled, and evicted the cached copies, while the last leader hung.
       if (this.#latestLeader?.isHanging === true && scene.hadFailingDisk(this.#device.host.peer))
         for (const screen of this.#device.tabs.flatMap(({ screens }) => screens))
           screen.mayTakeBack(0, scene.nowMs, 'unstored')
@@ -193,7 +198,7 @@ export class DeviceTabs {
     this.#changed()
     if (this.#behind.delete(inBrowser))
       for (const screen of tab.screens) screen.mayTakeBack(nowMs, nowMs + inFlightMs)
-    // The tab's watches begin anew, and a full disk may have dropped what the device had kept.
+    // The tab's watches restart, and a full disk may have evicted the cached copies.
     if (this.#scene.hadFailingDisk(this.#device.host.peer))
       for (const screen of tab.screens) screen.mayTakeBack(0, nowMs + inFlightMs, 'unstored')
     // The messages that its peer has got meanwhile are shown, and can no longer be stored.
@@ -206,8 +211,8 @@ export class DeviceTabs {
   }
 
   /**
-   * The next leader knows only what this one has stored. So a screen may take back what it got from
-   * this one in its last moments, as it may after a reload.
+   * The next leader knows only what this one has stored. So a live query may roll back the last
+   * changes that it got from this one, as it may after a reload.
    */
   #leaderLost(): void {
     const { nowMs } = this.#scene
@@ -240,7 +245,7 @@ export class DeviceTabs {
     })
   }
 
-  /** Once the tabs have settled, one of them leads, and they have nothing more to take back. */
+  /** Once the tabs have settled, exactly one must lead, and no further rollback is allowed. */
   #checkSettled(): void {
     const { tabs, host } = this.#device
     if (this.haveChangedSince(this.#scene.nowMs) || this.#scene.isHampered(host.peer)) return

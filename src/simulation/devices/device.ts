@@ -1,7 +1,7 @@
 /**
- * A user's device: its peer, its link and its login, and the tabs that show the app. Without `tabs`
- * there is one page, which opens whenever the peer starts, and is gone when the peer stops or
- * crashes.
+ * A simulated user's device: its peer, its network link, its login, and the tabs that show the app.
+ * Without the simulation's option `tabs` there is one page, which opens whenever the peer starts,
+ * and is gone when the peer stops or crashes.
  */
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import type { Prng } from '../../dynamo/core/prng.ts'

@@ -1,6 +1,10 @@
 /**
- * The checks that follow an edit on its way: what it is applied to, how soon it is shown and
- * stored, and what its device says about it.
+ * Checks each edit of a simulated user, from its call to its acknowledgement. The edit must be
+ * applied to a fresh value, be shown and stored without waiting for the network (latency
+ * compensation), and be reported as "on the server" only when a server has it.
+ *
+ * An edit is *made* when its new value is computed. A *screen* is a live query (`screen.ts`), and
+ * an *overdue* value is an expired one.
  */
 import type { StoreError } from '../../dynamo/core/errors.ts'
 import { leaderWaitMs } from '../../store/peer/tabs/open-calls.ts'
@@ -87,7 +91,7 @@ export class EditChecks {
     if (!page.isAlive) return saw
     if (isOverdue(saw, edit.calledAtMs - 1))
       scene.found('OVERDUE', `#${edit.number} is made to ${namesOf(saw)}`, edit, saw)
-    const isLinkWell =
+    const isLinkHealthy =
       device.outage === undefined &&
       scene.nowMs - device.linkChangedAtMs > recoveredMs &&
       !device.hadLoginTrouble
@@ -98,7 +102,7 @@ export class EditChecks {
     const askedAtMs = Math.min(
       ...[edit, ...scene.edits.at(edit).filter(isAhead)].map(({ calledAtMs }) => calledAtMs)
     )
-    const isOwed = (other: Edit): boolean => {
+    const mustBeSeen = (other: Edit): boolean => {
       if (other.tab === edit.tab) return other.number < edit.number && !other.wasWithdrawn
       if (device.haveTabsChangedSince(askedAtMs)) return false
       if (other.device === device.name)
@@ -108,11 +112,11 @@ export class EditChecks {
           !scene.isHampered(device.name)
         )
       if (this.#appliedToCachedCopy.has(edit)) return false
-      return scene.profile.isCalm && isLinkWell && receivedAtMs(other) < askedAtMs - spreadMs
+      return scene.profile.isCalm && isLinkHealthy && receivedAtMs(other) < askedAtMs - spreadMs
     }
     const missed = scene.edits
       .at(edit)
-      .filter(other => isOwed(other) && !saw.includes(other) && this.#values.mustCount(other))
+      .filter(other => mustBeSeen(other) && !saw.includes(other) && this.#values.mustCount(other))
     if (missed.length > 0 && !scene.hadFailingDisk(device.name))
       scene.found(
         'OLD-BASE',
@@ -139,7 +143,7 @@ export class EditChecks {
     }
   }
 
-  /** A device with a sound disk and a user's login takes every write that it can make. */
+  /** A device with a working disk and a valid login must accept every write that it can compute. */
   failed(device: Device, edit: Edit, error: StoreError): void {
     const scene = this.#scene
     if (
@@ -165,7 +169,7 @@ export class EditChecks {
       ])
   }
 
-  /** No open screen shows a value whose time is over. */
+  /** Checks that no open screen shows an expired value. */
   noneOverdue(device: Device, tab: AppTab): void {
     const scene = this.#scene
     if (scene.isHampered(device.name) || device.haveTabsChangedSince(scene.nowMs)) return

@@ -1,17 +1,20 @@
 /**
  * The reference model of a run with devices: every edit that a user made, what it was applied to,
  * and what became of it.
+ *
+ * Each edit writes a unique tag, its *mark*, into the value (`app.ts`). So the checks can tell
+ * which edits a screen or a stored row contains, without trusting the store's own vector clocks.
  */
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import { markOf, type Change, type List } from './app.ts'
 
 /**
- * What the app knows of an edit. It may or may not count unless it is `accepted`, which must, or
- * `void`, which must not.
+ * The outcome of an edit, as the app knows it. An `accepted` edit must take effect, and a `void`
+ * one must not. With any other outcome, both are allowed.
  */
 export type Fate = 'under way' | 'accepted' | 'in doubt' | 'refused' | 'void'
 
-/** One entry of a list. */
+/** The address of one entry of a list. */
 export interface Place {
   readonly list: List
   readonly id: string
@@ -41,7 +44,7 @@ export interface Edit extends Place, Author {
    * merged into it before sending it.
    */
   readonly mayCarry: Set<Edit>
-  /** Whether it was applied to no value, and if so, whether by the second version of the app. */
+  /** Whether it created the value. `stock` is a field that only the app's second version has. */
   begins: 'no' | 'without stock' | 'with stock'
   /** By this time it was settled what the edit is applied to. */
   madeAtMs: number
@@ -67,7 +70,7 @@ export interface Edit extends Place, Author {
 }
 
 /** How many edits a problem's report lists. */
-const toldMax = 8
+const reportedEditsMax = 8
 const namedMax = 6
 
 interface Span {
@@ -80,8 +83,8 @@ export function keyOf({ list, id }: Place): string {
 }
 
 /**
- * True for an edit that takes away all that it was applied to. A `create` does too, if another
- * user's write of its id has overtaken it.
+ * True for an edit that overwrites the value that it was applied to. A `create` does too, if
+ * another user's write of its id has overtaken it.
  */
 export function replaces({ kind }: Edit): boolean {
   return kind !== 'update'
@@ -92,7 +95,7 @@ export function receivedAtMs({ holders }: Edit): number {
   return Math.min(...holders.values())
 }
 
-/** The edits that none of the others had seen. They are the reason why a value is there. */
+/** The causally latest edits: those that none of the others had seen. */
 export function newestOf(edits: readonly Edit[]): readonly Edit[] {
   return edits.filter(edit => !edits.some(other => other.saw.has(edit)))
 }
@@ -108,7 +111,7 @@ export class Edits {
   readonly #byMark = new Map<string, Edit>()
   readonly #byKey = new Map<string, Edit[]>()
   /** The times in which a device could exchange nothing. */
-  readonly #cuts = new Map<PeerId, Span[]>()
+  readonly #outages = new Map<PeerId, Span[]>()
 
   add({ device, tab }: Author, { list, id }: Place, kind: Edit['kind'], nowMs: number): Edit {
     const number = this.#byMark.size + 1
@@ -172,12 +175,12 @@ export class Edits {
    */
   cutOff(device: PeerId, fromMs: number): (untilMs: number) => void {
     const span: Span = { fromMs, untilMs: Infinity }
-    this.#cuts.set(device, [...(this.#cuts.get(device) ?? []), span])
+    this.#outages.set(device, [...(this.#outages.get(device) ?? []), span])
     return untilMs => void (span.untilMs = Math.min(span.untilMs, untilMs))
   }
 
   isCutOff(device: PeerId, atMs: number): boolean {
-    return this.#cutAt(device, atMs) !== undefined
+    return this.#outageAt(device, atMs) !== undefined
   }
 
   /**
@@ -192,23 +195,23 @@ export class Edits {
 
   /** The last edits of an entry, one in each line, with the ones that a problem is about. */
   story(place: Place, about: readonly Edit[]): string {
-    const latest = this.at(place).slice(-toldMax)
-    const told = this.at(place).filter(
-      edit => latest.includes(edit) || about.slice(-toldMax / 2).includes(edit)
+    const latest = this.at(place).slice(-reportedEditsMax)
+    const reported = this.at(place).filter(
+      edit => latest.includes(edit) || about.slice(-reportedEditsMax / 2).includes(edit)
     )
-    return told.map(edit => `\n      ${describeEdit(edit)}`).join('')
+    return reported.map(edit => `\n      ${describeEdit(edit)}`).join('')
   }
 
   #mayHaveSeen(later: Edit, edit: Edit): boolean {
     if (later.tab === edit.tab) return edit.number < later.number
     if (later.device === edit.device) return edit.calledAtMs <= later.madeAtMs
-    const leftAtMs = this.#cutAt(edit.device, edit.calledAtMs)?.untilMs ?? edit.calledAtMs
-    const heardUntilMs = this.#cutAt(later.device, later.madeAtMs)?.fromMs ?? later.madeAtMs
+    const leftAtMs = this.#outageAt(edit.device, edit.calledAtMs)?.untilMs ?? edit.calledAtMs
+    const heardUntilMs = this.#outageAt(later.device, later.madeAtMs)?.fromMs ?? later.madeAtMs
     return leftAtMs <= heardUntilMs
   }
 
-  #cutAt(device: PeerId, atMs: number): Span | undefined {
-    return this.#cuts.get(device)?.find(({ fromMs, untilMs }) => fromMs < atMs && atMs < untilMs)
+  #outageAt(device: PeerId, atMs: number): Span | undefined {
+    return this.#outages.get(device)?.find(({ fromMs, untilMs }) => fromMs < atMs && atMs < untilMs)
   }
 }
 

@@ -2,6 +2,10 @@
  * The liveness checks at the end of a run with devices. The faults have stopped, and every app is
  * open with all its screens. Soon every call has ended, every device says "on the server", and
  * every screen is current and shows what the owners have.
+ *
+ * The checks poll until the run is quiescent (*at rest*) twice in a row, or a deadline has passed.
+ * Then the owners' values are compared with the reference model (`edits.ts`), in which a `Place` is
+ * the address of one entry.
  */
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
@@ -15,9 +19,10 @@ import type { User } from './user.ts'
 import type { ValueChecks } from './value-checks.ts'
 
 /** The owners' entries by their keys, as the second version of the app reads them. */
-type Owned = ReadonlyMap<string, Value>
+type OwnerValues = ReadonlyMap<string, Value>
 
-interface Unrest {
+/** A reason why the run has not converged. It is reported if it lasts until the deadline. */
+interface Blocker {
   readonly checker: Checker
   readonly what: string
   readonly place?: Place
@@ -28,8 +33,8 @@ interface Unrest {
   readonly awaitsEviction?: boolean
 }
 
-const unreadable: Unrest = { checker: 'STUCK', what: 'the owners cannot be read' }
-const lookEveryMs = 2000
+const unreadable: Blocker = { checker: 'STUCK', what: 'the owners cannot be read' }
+const pollEveryMs = 2000
 /** A watcher whose notification was lost is up to a minute late. */
 const restWithinMs = 150_000
 /** Longer than a round of anti-entropy, which may still bring something back. */
@@ -44,34 +49,34 @@ export async function checkEnding(
   // The fault of a slow link lasts until the link has carried what was queued on it.
   const untilMs =
     Math.max(scene.nowMs, scene.cluster.network.lines.overloadedUntilMs) + restWithinMs
-  let owned: Owned | undefined
-  let unrest: readonly Unrest[] = []
+  let ownerValues: OwnerValues | undefined
+  let blockers: readonly Blocker[] = []
   let wereOwnersLate = false
-  const moreMs = (): number =>
-    unrest.every(({ awaitsEviction }) => awaitsEviction) ? scene.cluster.evictAfterMs : 0
+  const evictionWaitMs = (): number =>
+    blockers.every(({ awaitsEviction }) => awaitsEviction) ? scene.cluster.evictAfterMs : 0
   for (
-    let looksAtRest = 0;
-    looksAtRest < 2 && (scene.nowMs < untilMs + moreMs() || looksAtRest > 0);
+    let quiescentPolls = 0;
+    quiescentPolls < 2 && (scene.nowMs < untilMs + evictionWaitMs() || quiescentPolls > 0);
   ) {
-    for (const user of users) tidy(scene, user)
+    for (const user of users) actAsUser(scene, user)
     evictForgotten(scene)
-    await scene.cluster.run(looksAtRest === 0 ? lookEveryMs : staysAtRestMs)
-    unrest = users.flatMap(user => (user.device.life === 'lost' ? [] : unrestOf(scene, user)))
-    if (unrest.length === 0 || scene.nowMs >= untilMs) {
-      owned = await readOwners(scene, devices)
-      wereOwnersLate ||= owned === undefined && scene.nowMs >= untilMs
-      unrest = [...unrest, ...differences(scene, devices, owned)]
+    await scene.cluster.run(quiescentPolls === 0 ? pollEveryMs : staysAtRestMs)
+    blockers = users.flatMap(user => (user.device.life === 'lost' ? [] : blockersOf(scene, user)))
+    if (blockers.length === 0 || scene.nowMs >= untilMs) {
+      ownerValues = await readOwners(scene, devices)
+      wereOwnersLate ||= ownerValues === undefined && scene.nowMs >= untilMs
+      blockers = [...blockers, ...differences(scene, devices, ownerValues)]
     }
-    looksAtRest = unrest.length === 0 ? looksAtRest + 1 : 0
+    quiescentPolls = blockers.length === 0 ? quiescentPolls + 1 : 0
   }
-  for (const { checker, what, place } of unrest) scene.found(checker, what, place)
-  if (owned === undefined) return
+  for (const { checker, what, place } of blockers) scene.found(checker, what, place)
+  if (ownerValues === undefined) return
   if (wereOwnersLate) scene.excuse('lostSource')
   for (const device of devices) markRecoverable(scene, device)
-  excuseLostHeirs(scene, owned)
+  excuseLostSuccessors(scene, ownerValues)
   for (const list of lists)
     for (const place of scene.edits.placesIn(list))
-      values.finalState(place, owned.get(keyOf(place)))
+      values.finalState(place, ownerValues.get(keyOf(place)))
 }
 
 /**
@@ -89,21 +94,23 @@ function markRecoverable(scene: Scene, device: Device): void {
 }
 
 /**
- * Ann's device gives up its retained write when it sees that Ben's write has replaced hers. If the
- * server then loses both writes, only Ben's device can repair that.
+ * Tolerates one known loss. Ann's device drops its retained write when it sees that Ben's write has
+ * replaced hers. If the server then loses both writes, only Ben's device can repair that. So Ann's
+ * edit may be missing if Ben's device is lost too.
  */
-function excuseLostHeirs(scene: Scene, owned: ReadonlyMap<string, Value>): void {
+function excuseLostSuccessors(scene: Scene, ownerValues: ReadonlyMap<string, Value>): void {
   for (const edit of scene.edits.all) {
-    if (!edit.isRecoverable || owned.get(keyOf(edit))?.marks.includes(edit.mark) === true) continue
-    const hasLostHeir = scene.edits
+    if (!edit.isRecoverable || ownerValues.get(keyOf(edit))?.marks.includes(edit.mark) === true)
+      continue
+    const hasLostSuccessor = scene.edits
       .at(edit)
       .some(
-        heir =>
-          scene.cluster.departed.has(heir.device) &&
-          (heir.saw.has(edit) || scene.edits.replacersOf(edit).includes(heir)) &&
-          scene.mayBeDestroyed(heir)
+        successor =>
+          scene.cluster.departed.has(successor.device) &&
+          (successor.saw.has(edit) || scene.edits.replacersOf(edit).includes(successor)) &&
+          scene.mayBeDestroyed(successor)
       )
-    if (!hasLostHeir) continue
+    if (!hasLostSuccessor) continue
     edit.isRecoverable = false
     if (scene.mayBeDestroyed(edit)) scene.excuse('lostHeir')
   }
@@ -128,7 +135,8 @@ function evictForgotten({ cluster }: Scene): void {
   }
 }
 
-function tidy(scene: Scene, user: User): void {
+/** Does what only a user can do: starts the app, opens its screens, and resolves refused writes. */
+function actAsUser(scene: Scene, user: User): void {
   const { device, tab, status } = user
   const page = tab.usablePage
   if (page === undefined) return device.start()
@@ -140,11 +148,11 @@ function tidy(scene: Scene, user: User): void {
   else if (status.state === 'refused' && hasFailed) user.create(page, 'notes')
 }
 
-function unrestOf(scene: Scene, { device, tab, status }: User): readonly Unrest[] {
+function blockersOf(scene: Scene, { device, tab, status }: User): readonly Blocker[] {
   const open = device.unconfirmed().filter(({ fate }) => fate === 'under way')
-  // An offer that expires while the owners are read would look like a difference.
+  // An entry that expires while the owners are read would look like a difference.
   const isExpiring = scene.edits.all.some(
-    ({ expiresAtMs }) => expiresAtMs < Infinity && expiresAtMs > scene.nowMs - lookEveryMs
+    ({ expiresAtMs }) => expiresAtMs < Infinity && expiresAtMs > scene.nowMs - pollEveryMs
   )
   return [
     ...(isExpiring ? ['an offer has yet to expire'] : []),
@@ -164,7 +172,7 @@ function unrestOf(scene: Scene, { device, tab, status }: User): readonly Unrest[
 async function readOwners(
   { cluster }: Scene,
   devices: readonly Device[]
-): Promise<Owned | undefined> {
+): Promise<OwnerValues | undefined> {
   const server = cluster
     .running()
     .find(({ peer }) => !cluster.departed.has(peer) && !devices.some(({ name }) => name === peer))
@@ -189,19 +197,19 @@ async function readOwners(
 function differences(
   scene: Scene,
   devices: readonly Device[],
-  owned: Owned | undefined
-): readonly Unrest[] {
+  ownerValues: OwnerValues | undefined
+): readonly Blocker[] {
   const hasLostOwner = devices.some(
     ({ life, profile }) => life === 'lost' && profile.role === 'member'
   )
-  if (owned === undefined) {
+  if (ownerValues === undefined) {
     const hasLostDisk = scene.faults.events.some(({ kind }) => kind === 'disk-loss')
     return [{ ...unreadable, awaitsEviction: hasLostOwner && hasLostDisk }]
   }
-  const found: Unrest[] = []
+  const found: Blocker[] = []
   for (const place of lists.flatMap(list => scene.edits.placesIn(list))) {
     for (const tab of devices.flatMap(({ tabs }) => tabs)) {
-      const wanted = asText(owned.get(keyOf(place)), tab.page?.version)
+      const wanted = asText(ownerValues.get(keyOf(place)), tab.page?.version)
       for (const screen of tab.screensOf(place)) {
         const shown = asText(screen.valueAt(place), tab.page?.version)
         if (!screen.isCurrent || shown === wanted) continue

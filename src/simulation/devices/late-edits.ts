@@ -1,6 +1,10 @@
 /**
  * The test oracle for expiry: what must become of an expired edit, when others have renewed its
  * value or created a new one.
+ *
+ * Suppose that Ada edits a value offline, and her edit arrives after the value's expiry. If Ben has
+ * removed that expiry in time (a *renewal*), her edit must survive. If he has created a new value
+ * under the same key instead, her edit must not appear in it.
  */
 import type { FiredFault } from '../faults/fault-schedule.ts'
 import { receivedAtMs, type Edit } from './edits.ts'
@@ -41,8 +45,8 @@ export function fateOfExpired(scene: Scene, edit: Edit, final: readonly Edit[]):
 }
 
 /**
- * True for an edit of the `final` value that arrived after its time, and that only values keep
- * alive which were begun after its end.
+ * True for an edit that is wrongly in the `final` value. It arrived after its expiry, and is kept
+ * alive only by values that were created after its own value had expired or was deleted.
  */
 export function isRevived(scene: Scene, edit: Edit, final: readonly Edit[]): boolean {
   if (!scene.profile.isCalm || receivedAtMs(edit) < edit.expiresAtMs + spreadMs) return false

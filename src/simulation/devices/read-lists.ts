@@ -1,7 +1,8 @@
 /**
- * The lists that users only read (`reading.ts`), and what `isWhole` promises of the chat. A server
- * adds one message after the other, under random ids. So a range that is whole as of one moment,
- * and shows message 30, shows every earlier message of that range.
+ * The lists that simulated users only read (`reading.ts`), and a consistent-prefix check of one of
+ * them, the chat. A server adds one message after the other, under random ids. If a range says that
+ * it is complete (`isWhole`) and shows message 30, it must show every earlier message of that
+ * range.
  */
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
@@ -36,7 +37,7 @@ export const readersKeptBytesMax = 1_500_000
 const firstMessages = 10
 const photoEntries = 8
 /** A read of several pages takes a while, and a feed may be this far behind a read. */
-const momentMs = 3000
+const readLagMs = 3000
 
 /** They are groups of `notes`, so that the users' grants cover them. */
 export function listsOf(
@@ -99,7 +100,7 @@ export class ReadLists {
     )
   }
 
-  /** A message is owed to readers only once all servers have it. */
+  /** Readers are required to see a message only once all servers have it. */
   addMessage(): void {
     const { cluster } = this.#scene
     const server = cluster.peer(oneOf(this.#random, this.#servers))
@@ -107,7 +108,7 @@ export class ReadLists {
     const message = this.#newMessage()
     const write = async (peer: Peer): Promise<void> => {
       await listsOf(peer).chat.put(message.id, 'hello')
-      cluster.time.after(momentMs / 10, () => this.#recordSpread(message))
+      cluster.time.after(readLagMs / 10, () => this.#recordSpread(message))
     }
     cluster.time.watch(
       server.call(write).catch((error: unknown) => {
@@ -156,9 +157,9 @@ export class ReadLists {
       (range.to === undefined || id < range.to) &&
       (edge === undefined || (range.reverse === true ? id >= edge : id <= edge))
     const newest = this.#messages.findLast(({ id }) => shown.has(id))
-    const owedBeforeMs = Math.min((newest?.writtenAtMs ?? 0) - momentMs, beganAtMs)
+    const requiredBeforeMs = Math.min((newest?.writtenAtMs ?? 0) - readLagMs, beganAtMs)
     const holes = this.#messages.filter(
-      ({ id, spreadAtMs }) => spreadAtMs < owedBeforeMs && isInRange(id) && !shown.has(id)
+      ({ id, spreadAtMs }) => spreadAtMs < requiredBeforeMs && isInRange(id) && !shown.has(id)
     )
     this.#scene.count(`whole from ${from}`)
     const wasMissed = (message: ChatMessage): boolean =>

@@ -1,6 +1,7 @@
 /**
- * What the devices, the faults and the checks of one run share: the cluster, the model, the faults
- * so far, and the problems found.
+ * The shared state of one simulation with devices (`device-run.ts`): the cluster, the reference
+ * model of all edits (`edits.ts`), the faults injected so far, and the problems found. The checks
+ * also ask it whether a fault explains what they see. An *excuse* is such a tolerated anomaly.
  */
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import type { Cluster } from '../cluster/cluster.ts'
@@ -56,6 +57,7 @@ export type Excuse = keyof typeof excuses
 
 export interface FaultsSoFar {
   readonly events: readonly FiredFault[]
+  /** The one peer whose disk may lose data in this run. */
   readonly victim: PeerId | undefined
 }
 
@@ -78,7 +80,7 @@ export class Scene {
   /** When a server last told each peer that it has no space for a write. */
   readonly toldFullAtMs = new Map<PeerId, number>()
   faults: FaultsSoFar = { events: [], victim: undefined }
-  readonly #told = new Map<Checker, Set<string>>()
+  readonly #reported = new Map<Checker, Set<string>>()
 
   constructor(cluster: Cluster, profile: DeviceRunProfile) {
     this.cluster = cluster
@@ -114,10 +116,10 @@ export class Scene {
    * edits that the problem is `about`.
    */
   found(checker: Checker, what: string, place?: Place, about: readonly Edit[] = []): void {
-    const told = this.#told.get(checker) ?? new Set()
+    const reported = this.#reported.get(checker) ?? new Set()
     const subject = place === undefined ? what : keyOf(place)
-    if (told.has(subject) || told.size === problemsPerCheckerMax) return
-    this.#told.set(checker, told.add(subject))
+    if (reported.has(subject) || reported.size === problemsPerCheckerMax) return
+    this.#reported.set(checker, reported.add(subject))
     const problem =
       `${checker}: at ${seconds(this.nowMs)}, ` +
       `${place === undefined ? '' : `${subject}: `}${what}`
@@ -157,11 +159,12 @@ export class Scene {
     )
     if (victim === undefined || isSafe || edit.isRecoverable) return false
     const arrivedAtMs = edit.holders.get(victim) ?? receivedAtMs(edit)
-    const heirs = this.edits.replacersOf(edit).filter(({ device }) => device === edit.device)
-    // A delete leaves no mark on a disk, nor does a put that was replaced in the outbox. Only call
-    // and confirmation say when they arrived.
+    const successors = this.edits.replacersOf(edit).filter(({ device }) => device === edit.device)
+    // Edits are recognised on a disk by the unique tags in their values. A delete has none, nor has
+    // a put that was replaced in the outbox. They arrived between their call and their
+    // confirmation.
     const isUnmarked =
-      edit.kind === 'delete' || (replaces(edit) && edit.holders.size === 0 && heirs.length > 0)
+      edit.kind === 'delete' || (replaces(edit) && edit.holders.size === 0 && successors.length > 0)
     const [fromMs, untilMs] = isUnmarked
       ? [edit.calledAtMs, edit.confirmedAtMs]
       : [arrivedAtMs, arrivedAtMs]

@@ -1,7 +1,11 @@
 /**
- * Checks monotonic reads. A screen is a part of the app's page that shows one entry, a whole list,
- * or the first entries of a list. It remembers what its user has seen in it, also across reloads,
- * and checks that it never goes back.
+ * Checks monotonic reads. A *screen* is a live query of the simulated app. It shows one entry, a
+ * whole list, or the first entries of a list. It remembers which edits (`edits.ts`) its user has
+ * seen, also across reloads. Such an edit must not disappear, and a deleted one must not return.
+ *
+ * Most of this file decides when such a step back is allowed, as after a failed write. An *excuse*
+ * is a known anomaly that is counted and tolerated (`scene.ts`). The *leader* is the tab that runs
+ * the peer for all tabs of its device.
  */
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import { writeOf } from '../../dynamo/core/versions/order.ts'
@@ -33,7 +37,9 @@ interface Snapshot {
   readonly isCurrent: boolean
   /** False for a list of which the device knows only a part. */
   readonly isWhole: boolean
-  /** The last id of a list that goes on. The snapshot says nothing about later ones. */
+  /**
+   * If the list has further pages, the last id shown. The snapshot says nothing about later ones.
+   */
   readonly lastId: string | undefined
 }
 
@@ -66,7 +72,7 @@ export class Screen {
   readonly #checks: ValueChecks
   readonly #device: PeerId
   readonly #tab: string
-  /** The times in which it was told things by a leader that may not have stored them. */
+  /** The periods in which it got changes from a leader that may not have stored them. */
   readonly #unstored: (Period & { readonly excuse: Excuse | undefined })[] = []
   /** The time in which its tab hung as the leader and was replaced, until it is current again. */
   #deposed: Period | undefined
@@ -129,8 +135,7 @@ export class Screen {
   }
 
   /**
-   * The user expects no more what was shown, or taken away, from `sinceMs` on: the device may not
-   * have stored it.
+   * Forgets what has appeared or disappeared since `sinceMs`: the device may not have stored it.
    */
   forget(sinceMs: number): void {
     for (const { shown, gone } of this.#histories.values())
@@ -138,7 +143,7 @@ export class Screen {
         for (const [edit, atMs] of times) if (atMs >= sinceMs) times.delete(edit)
   }
 
-  /** The screen may undo what it shows, or takes away, in this time, except its own tab's edits. */
+  /** Allows a rollback of the changes shown in this period, except for its own tab's edits. */
   mayTakeBack(fromMs: number, untilMs: number, excuse?: Excuse): void {
     this.#unstored.push({ fromMs, untilMs, excuse })
   }
@@ -207,14 +212,14 @@ export class Screen {
       if (value !== undefined && value === before?.values.get(id)) continue
       // A list without a limit may begin with a first page. Apart from that, even a part of it must
       // not lose an entry.
-      const isOwed =
+      const mustBeCompared =
         this.subject.limit === undefined &&
         (snapshot.lastId === undefined || (before?.values.has(id) === true && !isGrowing))
-      if (isOwed || this.covers({ list, id })) this.#compare({ list, id }, value)
+      if (mustBeCompared || this.covers({ list, id })) this.#compare({ list, id }, value)
     }
   }
 
-  /** What the screen may take back depends on where its snapshots come from. */
+  /** Which rollbacks are allowed depends on where the snapshots come from. */
   #recordSource(snapshot: Snapshot, before: Snapshot | undefined): void {
     // A disk that is full frees space by evicting cached copies. A page that starts has only the
     // disk, and so has a new leading tab. Its list then says that it is not whole.
@@ -234,12 +239,12 @@ export class Screen {
   #compare(place: Place, value: Value | undefined): void {
     const scene = this.#scene
     const edits = this.#checks.editsIn(place, value, `on ${this.name}`)
-    const memory = this.#histories.get(place.id) ?? {
+    const history = this.#histories.get(place.id) ?? {
       shown: new Map<Edit, number>(),
       gone: new Map<Edit, number>()
     }
-    this.#histories.set(place.id, memory)
-    const { shown, gone } = memory
+    this.#histories.set(place.id, history)
+    const { shown, gone } = history
     const missing = [...shown.keys()].filter(edit => !edits.includes(edit))
     // Concurrent values expire together, so one that arrives late brings an overdue one back.
     const isRevived = (edit: Edit): boolean =>
@@ -252,7 +257,7 @@ export class Screen {
           other.mayCarry.has(edit) &&
           (other.tab !== this.#tab || other.calledAtMs <= (gone.get(edit) ?? 0))
       )
-    const back = newestOf(edits).filter(
+    const reappeared = newestOf(edits).filter(
       edit => gone.has(edit) && !isRevived(edit) && !isCarried(edit)
     )
     const isExcused = (
@@ -278,11 +283,11 @@ export class Screen {
           isExcused(shown.get(edit), [edit, ...cameWith(edit)], !this.#mayDisappear(edit))
         )
     )
-    const copied = back.filter(edit => this.#isSecondCopy(edit))
+    const copied = reappeared.filter(edit => this.#isSecondCopy(edit))
     if (copied.length > 0) scene.excuse('secondCopy')
-    const beside = back.filter(edit => this.#staysBesidePut(edit, edits, gone.get(edit)))
+    const beside = reappeared.filter(edit => this.#staysBesidePut(edit, edits, gone.get(edit)))
     if (beside.length > 0) scene.excuse('blindPut')
-    const undeleted = back.filter(
+    const undeleted = reappeared.filter(
       edit =>
         !copied.includes(edit) &&
         !beside.includes(edit) &&
@@ -309,7 +314,7 @@ export class Screen {
     place: Place,
     edits: readonly Edit[],
     missing: readonly Edit[],
-    back: readonly Edit[]
+    reappeared: readonly Edit[]
   ): void {
     const scene = this.#scene
     const shows = `${this.name} (${this.#snapshot?.isCurrent === true ? 'current' : 'kept'}) shows`
@@ -318,7 +323,7 @@ export class Screen {
       wasHalted ||=
         this.#isHalted() || this.#haveTabsChangedSince(scene.nowMs - failureReportedWithinMs)
       const lost = missing.filter(edit => !this.#mayDisappear(edit))
-      const undeleted = back.filter(edit => !this.#mayReappear(edit))
+      const undeleted = reappeared.filter(edit => !this.#mayReappear(edit))
       const isOpen = (edit: Edit): boolean =>
         edit.device === this.#device && edit.fate === 'under way'
       if (
@@ -471,8 +476,8 @@ export class Screen {
   }
 
   /**
-   * True for an edit that this device may show and then take back: its own that did not go through,
-   * or one that a server has lost.
+   * True for an edit that this device may show and then roll back: its own that has failed, or one
+   * that a server has lost.
    */
   #mayBeRolledBack(edit: Edit): boolean {
     if (

@@ -1,6 +1,8 @@
 /**
- * The corner of the app that says where its writes are, and lists the edits that were refused. Its
- * user retries or discards those.
+ * The sync indicator of the simulated app. It subscribes to `peer.sync()` and `peer.refused()`, and
+ * checks that "on the server" is true. Its user retries or discards the refused writes. The outcome
+ * of each edit, its *fate*, goes into the reference model (`edits.ts`). The edits in a write are
+ * recognised by their unique tags, or *marks*.
  */
 import type { Prng } from '../../dynamo/core/prng.ts'
 import type { RefusedWrite, SyncState } from '../../store/api/sync.ts'
@@ -34,8 +36,10 @@ export class SyncStatus {
     this.#random = random
     tab.onOpen.push(page => {
       this.#refused = []
-      page.peer.refused().subscribe(writes => (page.isAlive ? this.#list(writes) : undefined))
-      page.peer.sync().subscribe(state => (page.isAlive ? this.#say(state) : undefined))
+      page.peer
+        .refused()
+        .subscribe(writes => (page.isAlive ? this.#onRefusedWrites(writes) : undefined))
+      page.peer.sync().subscribe(state => (page.isAlive ? this.#onSyncState(state) : undefined))
     })
   }
 
@@ -76,7 +80,7 @@ export class SyncStatus {
     )
   }
 
-  #say(state: SyncState): void {
+  #onSyncState(state: SyncState): void {
     const scene = this.#scene
     const device = this.#device
     this.#state = state
@@ -94,7 +98,7 @@ export class SyncStatus {
       .unconfirmed()
       .filter(edit => edit.fate === 'accepted' && isKnown(edit) && !isForgotten(edit))
     this.#checks.confirmed(accepted, 'its device says "on the server"')
-    if (device.life === 'to be lost') scene.cluster.time.after(0, () => this.#lose())
+    if (device.life === 'to be lost') scene.cluster.time.after(0, () => this.#loseDevice())
   }
 
   /** True if this tab must have heard of what another tab did at `atMs`. */
@@ -106,7 +110,8 @@ export class SyncStatus {
     return atMs < nowMs - allTabsKnowMs && !isDelayed
   }
 
-  #lose(): void {
+  /** The fault that destroys a device, as soon as it claims that the server has all its writes. */
+  #loseDevice(): void {
     const device = this.#device
     if (device.life !== 'to be lost' || this.state !== 'on the server') return
     if (device.unconfirmed().some(({ tab }) => tab !== this.#tab.name)) return
@@ -116,7 +121,7 @@ export class SyncStatus {
     device.host.crash()
   }
 
-  #list(writes: readonly RefusedWrite[]): void {
+  #onRefusedWrites(writes: readonly RefusedWrite[]): void {
     const scene = this.#scene
     const device = this.#device
     const added = writes.filter(write => !this.#refused.includes(write))

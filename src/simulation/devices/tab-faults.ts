@@ -1,4 +1,7 @@
-/** What happens to one tab of a device, while the others go on. */
+/**
+ * Fault injection for one tab of a device: it is closed, is frozen or hangs, while the other tabs
+ * go on. Hitting the *leader*, which runs the peer for all tabs, tests the failover.
+ */
 import { tombstoneGraceMsMin } from '../../dynamo/core/limits.ts'
 import {
   drawDuration,
@@ -41,14 +44,14 @@ function onTab(devices: readonly Device[], action: TabAction): FaultAction {
       const tab = hitsLeader ? (leader ?? other) : other
       if (!isOver() && !host.isPaused && tab.inBrowser !== undefined) inject(tab)
     }
-    const said = `${device.name} ${hitsLeader ? 'in its leader' : 'in a tab'}, ${what}`
+    const description = `${device.name} ${hitsLeader ? 'in its leader' : 'in a tab'}, ${what}`
     if (random.below(2) === 0) {
       hit(oneOf(random, device.tabs))
-      return said
+      return description
     }
     const afterMs = random.below(2 ** random.below(9))
     device.onNextEdit = tab => cluster.time.after(afterMs, () => hit(tab))
-    return `${said}, ${afterMs} ms into its next edit`
+    return `${description}, ${afterMs} ms into its next edit`
   }
 }
 

@@ -1,6 +1,7 @@
 /**
- * The user of a device, in one of its tabs, who edits its entries. Each edit is written into the
- * model as it is made, and as its call ends.
+ * The write workload of one simulated tab: a user who creates, updates and deletes random entries.
+ * Each edit is recorded in the reference model (`edits.ts`), with its entry (`Place`), its unique
+ * tag (`mark`) and its outcome (`fate`). The entries of the list `offers` have a time to live.
  */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { isStoreError } from '../../dynamo/core/errors.ts'
@@ -99,8 +100,8 @@ export class User {
   }
 
   /**
-   * Most users leave an offer alone after its first time, so that their offline edits of it arrive
-   * late.
+   * Most users leave an offer alone after its original expiry, so that their offline edits of it
+   * arrive late.
    */
   #useNewestOffer(page: Page, editsMax: number): void {
     const { edits, profile, nowMs } = this.#scene
@@ -189,8 +190,8 @@ export class User {
   }
 
   /**
-   * A user who is online saves a session shortly before its time. The edits of those who are
-   * offline then arrive late.
+   * A user who is online removes a session's expiry shortly before it is due. The edits of those
+   * who are offline then arrive late.
    */
   #liftsExpiryOf(session: Place): boolean {
     const [first] = this.#scene.edits.at(session)

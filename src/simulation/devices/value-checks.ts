@@ -1,6 +1,10 @@
 /**
- * The checks of one value of an entry, wherever it is seen: on a screen, in the function of an
- * `update`, or at the owners in the end.
+ * Checks a value against the reference model (`edits.ts`), wherever it is seen: in a live query, in
+ * the callback of an `update`, or at the owners in the end. The value must be a merge of edits that
+ * users made, and the final one must lack no accepted edit.
+ *
+ * The field `marks` of a value has a unique tag of each edit in it. A `Place` is the address of an
+ * entry, and the `fate` of an edit is its outcome as the app knows it.
  */
 import type { Value } from './app.ts'
 import { keyOf, namesOf, newestOf, replaces, type Edit, type Place } from './edits.ts'
@@ -77,8 +81,8 @@ export class ValueChecks {
   }
 
   /**
-   * True for an edit that the owners must have, or get: it was accepted, and nothing can have taken
-   * it away.
+   * True for an edit that the owners must have, or get: it was accepted, and cannot have been
+   * overwritten, deleted or expired.
    */
   mustCount(edit: Edit): boolean {
     return edit.kind !== 'delete' && this.#isBinding(edit) && !this.mayBeGone(edit)
@@ -95,7 +99,8 @@ export class ValueChecks {
   }
 
   /**
-   * True for a missing edit that a renewal had to save. Those that it could not save are counted.
+   * True for a missing edit that had to survive, because another edit removed the value's expiry in
+   * time (`late-edits.ts`).
    */
   #mustOutlast(edit: Edit, final: readonly Edit[]): boolean {
     const fate = this.#isBinding(edit) ? fateOfExpired(this.#scene, edit, final) : undefined
@@ -108,8 +113,8 @@ export class ValueChecks {
   }
 
   /**
-   * A value is made of whole edits of its own entry, each with all that it was made to, unless a
-   * put has replaced that.
+   * A value consists of edits of its own entry, and is causally closed: with each update it has the
+   * edits that the update had seen, unless a put has replaced those.
    */
   #incomplete(place: Place, value: Value, edits: readonly Edit[]): readonly string[] {
     if (
@@ -131,7 +136,7 @@ export class ValueChecks {
   }
 }
 
-/** True for a value whose time had come at `atMs`. */
+/** True if the value with these edits had expired at `atMs`. */
 export function isOverdue(edits: readonly Edit[], atMs: number): boolean {
   return edits.length > 0 && edits.every(({ expiresAtMs }) => expiresAtMs < atMs)
 }

@@ -1,6 +1,7 @@
 /**
- * A cluster with one liar, and the checks of what no lie may do. The liar may supersede data, so
- * the causal history is not checked.
+ * The fixture for Byzantine faults (*lies*): a cluster with one malicious member, the *liar*. It
+ * checks that keys stay writable, honest owners converge, limits hold, and no honest peer is
+ * accused. Any member may overwrite data, so the causal history is not checked.
  */
 import { assert } from '../../dynamo/core/errors.ts'
 import type { PeerId } from '../../dynamo/core/identifiers.ts'

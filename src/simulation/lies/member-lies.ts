@@ -1,4 +1,8 @@
-/** Lies about members and about the cluster's time. */
+/**
+ * Byzantine faults (*lies*) in the membership protocol: replayed gossip, forged member records and
+ * evictions, and a forged cluster time. The honest peers must keep working, and must report the
+ * misconduct (`expectTold`).
+ */
 import { ceilingAt, forgedMin } from '../../dynamo/core/ceiling.ts'
 import { gossipPerSecondMax } from '../../dynamo/core/limits.ts'
 import { encodeMember, evictionOf, signMember } from '../../dynamo/core/members/member-record.ts'
@@ -68,7 +72,7 @@ export async function forgedMember(scene: LieScene): Promise<void> {
   scene.expectTold('forged-member', 'culprit')
 }
 
-/** Tells a cluster time near the end of its range. Past that end no hello could be read. */
+/** Claims a cluster time near the end of its range. Past that end no handshake could be decoded. */
 export async function forgedTime(scene: LieScene): Promise<void> {
   const { cluster, liar } = scene
   const { key, first } = await scene.target()

@@ -1,6 +1,8 @@
 /**
- * Lies in records. Each is told bluntly, so that it can be proved, and with care, so that honest
- * peers pass it on.
+ * Byzantine faults (*lies*) in stored records: forged causal contexts, equivocation and withheld
+ * values. Some forgeries are obvious, so an honest peer must report the liar (`expectTold`). Others
+ * are plausible enough that honest peers replicate them. Either way the key must stay writable, and
+ * its honest owners must converge (`expectHeld`).
  */
 import { actorOf, type Actor } from '../../dynamo/core/identifiers.ts'
 import { contextActorsMax, counterMax, epochLeaseSize } from '../../dynamo/core/limits.ts'
@@ -113,7 +115,7 @@ function claiming(actors: readonly Actor[], stamp: number): CausalContext {
 }
 
 /**
- * One dot with two values: told to one owner, to two owners, under one request id, and under the
+ * One dot with two values: sent to one owner, to two owners, under one request id, and under the
  * next dot of an honest peer.
  */
 export async function equivocation(scene: LieScene): Promise<void> {

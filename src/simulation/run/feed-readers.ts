@@ -184,7 +184,7 @@ export class FeedReaders {
   }
 
   /**
-   * Returns how long the back end stays away. Often the passing items that it has just got are
+   * Returns how long the back end stays away. Often the short-lived items that it has just got are
    * deleted, and nothing else happens.
    */
   #crash({ list }: BackEnd, { changes }: ListChanges): number {

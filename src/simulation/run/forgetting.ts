@@ -1,5 +1,6 @@
 /**
- * Decides whether a run reaps tombstones, and adapts its faults and clients.
+ * Decides whether a simulation garbage-collects (*reaps*) tombstones, and adapts its faults and
+ * clients. `Forgetting` is that mode.
  *
  * The default grace period of a day outlasts any run, so these runs use a minute or two. In
  * `reaping` runs all faults are much shorter than that, so no deleted value may reappear. In

@@ -1,6 +1,7 @@
 /**
- * The known exceptions that a check of the ring's runs tolerates. Each takes two faults together,
- * and has a row in "What the checks excuse" of `src/simulation/README.md`.
+ * *Excuses* are known anomalies that a check counts and tolerates. These are the ones of
+ * simulations without devices. Each takes two faults together, and has a row in "What the checks
+ * excuse" of `src/simulation/README.md`.
  */
 export const ringExcuses = {
   handedOver: 'a peer hands a deleted key over, and is then cut off',

@@ -100,7 +100,7 @@ export interface RunProfile {
   peer(index: number): PeerProfile
 }
 
-/** About the time that a visitor stays. */
+/** About the lifetime of a *visitor*: a peer that joins, writes once and leaves (`visitors.ts`). */
 const visitMs = 1000
 
 /** From this many peers on, each may be connected to a few of them only. */

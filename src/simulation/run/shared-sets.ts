@@ -1,9 +1,11 @@
 /**
- * A set that callers add to by `update`, several of them at once through one peer, and that others
- * watch: the calls that most applications are made of. Whatever happens, the set ends with every
- * element whose update was acknowledged and with none whose update was refused. No watcher sees an
- * element disappear, unless its own peer has shown it early and then rejected its call. Some
- * elements are also items of a list, which is watched in the same way.
+ * A workload that checks for lost updates and for monotonic reads, like Jepsen's set test. Callers
+ * add elements to one set by `update`, several at once through one peer, and others watch the set.
+ *
+ * Whatever happens, the set ends with every element whose update was acknowledged, and with none
+ * whose update was refused. No watcher sees an element disappear, unless its own peer has shown it
+ * optimistically and then rejected its call. Some elements are also items of a list, which is
+ * watched in the same way.
  */
 import { isStoreError, type StoreError } from '../../dynamo/core/errors.ts'
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
@@ -41,11 +43,11 @@ export interface SharedSetProfile {
 }
 
 export class SharedSet {
-  /** How often a watch took back an element that was never acknowledged, and that no owner had. */
+  /** How often a watch dropped an element that was never acknowledged, and that no owner had. */
   unacknowledged = 0
-  /** How often it took back an item that an owner lacked, and that a wrong clock had dated. */
+  /** How often it dropped an item that an owner lacked, and that a wrong clock had dated. */
   misdated = 0
-  /** How often it took back an element that only evicted members had. */
+  /** How often it dropped an element that only evicted members had. */
   evicted = 0
   readonly #cluster: Cluster
   readonly #random: Prng
@@ -67,8 +69,8 @@ export class SharedSet {
   }[] = []
   /** The wall clock of each peer when an element was added. */
   readonly #addedAt = new Map<string, ReadonlyMap<PeerId, number>>()
-  #begun = 0
-  #open = 0
+  #startedUpdates = 0
+  #openCalls = 0
 
   /** `found` is called with each problem. */
   constructor(
@@ -95,7 +97,7 @@ export class SharedSet {
   }
 
   get isDone(): boolean {
-    return this.#begun >= this.#profile.updates && this.#open === 0
+    return this.#startedUpdates >= this.#profile.updates && this.#openCalls === 0
   }
 
   /** Updates that were acknowledged. */
@@ -106,11 +108,11 @@ export class SharedSet {
   /** Checks what all owners hold in the end. */
   finalState(): void {
     for (const { peer, missing, atNoOwner, atMs } of this.#disappearances) {
-      const taken = missing.filter(element => this.#rejectedAt.get(element) !== peer)
-      const lost = taken.filter(
+      const unexplained = missing.filter(element => this.#rejectedAt.get(element) !== peer)
+      const lost = unexplained.filter(
         element => this.#acknowledged.has(element) || !atNoOwner.includes(element)
       )
-      this.unacknowledged += taken.length - lost.length
+      this.unacknowledged += unexplained.length - lost.length
       if (lost.length > 0)
         this.#found(
           `who watches ${name}:${id} at ${peer} lost sight of ${lost.join()} at ` +
@@ -134,21 +136,24 @@ export class SharedSet {
   #think(): void {
     this.#cluster.time.after(this.#random.below(this.#profile.thinkMs * atOnceMax + 1), () => {
       const peer = this.#anyPeer()
-      const count = Math.min(1 + this.#random.below(atOnceMax), this.#profile.updates - this.#begun)
+      const count = Math.min(
+        1 + this.#random.below(atOnceMax),
+        this.#profile.updates - this.#startedUpdates
+      )
       if (peer !== undefined) for (let number = 0; number < count; number++) void this.#add(peer)
-      if (this.#begun < this.#profile.updates) this.#think()
+      if (this.#startedUpdates < this.#profile.updates) this.#think()
     })
   }
 
   async #add(peer: PeerId): Promise<void> {
-    this.#begun += 1
-    this.#open += 1
-    const element = `e${this.#begun}`
+    this.#startedUpdates += 1
+    this.#openCalls += 1
+    const element = `e${this.#startedUpdates}`
     const wallsMs = new Map(
       this.#cluster.peers.map(each => [each, this.#cluster.peer(each).clock.wallMs()])
     )
     for (const shown of [element, shownItem(element)]) this.#addedAt.set(shown, wallsMs)
-    if (this.#begun % listedEvery === 0) void this.#list(peer, element)
+    if (this.#startedUpdates % listedEvery === 0) void this.#list(peer, element)
     try {
       const result = await this.#cluster.peer(peer).call(asked => addToSet(asked, element))
       if (result !== undefined) this.#acknowledged.add(element)
@@ -159,11 +164,11 @@ export class SharedSet {
       this.#recordRejection(peer, element, error)
       if (error.outcome === 'none') this.#refused.add(element)
     }
-    this.#open -= 1
+    this.#openCalls -= 1
   }
 
   async #list(peer: PeerId, element: string): Promise<void> {
-    this.#open += 1
+    this.#openCalls += 1
     this.#listed.push(`${name}/${element}`)
     try {
       const put = (asked: Peer): Promise<PutResult> => asked.put([name, element], null, '[]')
@@ -173,10 +178,10 @@ export class SharedSet {
       if (!isStoreError(error)) throw error
       this.#recordRejection(peer, shownItem(element), error)
     }
-    this.#open -= 1
+    this.#openCalls -= 1
   }
 
-  /** The end of a peer takes nothing out of its view. */
+  /** A call that fails because its peer stops is not rolled back in that peer's view. */
   #recordRejection(peer: PeerId, shown: string, { code }: StoreError): void {
     if (code !== 'ERR_CLOSED') this.#rejectedAt.set(shown, peer)
   }
@@ -209,7 +214,7 @@ export class SharedSet {
             []
           const inRing = missing.filter(element => !this.#isOnlyAtEvicted(asked, element))
           this.evicted += missing.length - inRing.length
-          if (inRing.length > 0) this.#lostSight(peer, inRing, skewsMs)
+          if (inRing.length > 0) this.#recordDisappearance(peer, inRing, skewsMs)
           for (const element of value)
             if (!skewsMs.has(element)) skewsMs.set(element, clock.wallSkewMs)
           shown = { value, from }
@@ -223,7 +228,7 @@ export class SharedSet {
     if (!this.isDone) this.#watchSoon(watch)
   }
 
-  #lostSight(peer: PeerId, gone: Elements, skewsMs: ReadonlyMap<string, number>): void {
+  #recordDisappearance(peer: PeerId, gone: Elements, skewsMs: ReadonlyMap<string, number>): void {
     const cluster = this.#cluster
     const missing = gone.filter(
       shown => !this.#isMisdatedAndLacking(peer, shown, skewsMs.get(shown))

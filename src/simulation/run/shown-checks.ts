@@ -1,5 +1,6 @@
 /**
- * Checks that a peer can serve, with R=1, every key that it has shown before, even while cut off.
+ * Checks the offline cache: once a peer has returned (*shown*) a key to a caller, it must be able
+ * to serve that key again with R=1, even while it reaches no other peer.
  *
  * Applies only without disk faults, and within one run: a key shown just before a crash need not be
  * on disk. A peer whose disk is unmounted begins a new run, although its process goes on.

@@ -1,8 +1,8 @@
 /**
- * Short-lived peers that write one key, one after the other: each joins, reads the key, writes it
- * with what it has read, and leaves. Before and after them the peers that stay do the same. So the
- * key is written by more peers than its context remembers, also by some that were forgotten
- * meanwhile.
+ * A workload that forces vector clock truncation. *Visitors* are short-lived peers. One after the
+ * other, each joins, reads one key, writes it with the context that it has read, and leaves. The
+ * permanent peers write the key before and after them. So the key has more writers than its vector
+ * clock keeps, and some write again after their entry was pruned.
  */
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import type { Cluster } from '../cluster/cluster.ts'
@@ -30,9 +30,9 @@ export class Visitors {
 
   start(): void {
     if (this.isDone) return
-    const staying = this.#cluster.peers
-    this.#visitAll(staying, () =>
-      this.#come(() => this.#visitAll(staying, () => (this.isDone = true)))
+    const permanentPeers = this.#cluster.peers
+    this.#visitAll(permanentPeers, () =>
+      this.#addNextVisitor(() => this.#visitAll(permanentPeers, () => (this.isDone = true)))
     )
   }
 
@@ -41,17 +41,17 @@ export class Visitors {
     this.#visit(first, () => this.#visitAll(others, then))
   }
 
-  #come(then: () => void): void {
+  #addNextVisitor(then: () => void): void {
     if (this.seen === this.#visitors) return then()
     const visitor = this.#cluster.add({ durable: false })
     const peer = this.#cluster.peer(visitor)
-    const goneThen = (): void => {
+    const onGone = (): void => {
       this.seen += 1
-      this.#come(then)
+      this.#addNextVisitor(then)
     }
     const leave = (): void => {
       peer.leave()
-      this.#when(() => !peer.isRunning, goneThen)
+      this.#when(() => !peer.isRunning, onGone)
     }
     this.#when(
       () => peer.ringPeer?.status === 'up',
