@@ -1,6 +1,7 @@
 /**
- * One attempt of one back end at one action: agree on the decision, apply it, and write the answer.
- * Any number of back ends may do that at once, and may be killed at any line.
+ * One attempt of one back end at one action, which is a command that a device has queued
+ * (`README.md`): agree by Paxos on the decision to accept or refuse it, apply it, and write the
+ * answer. Any number of back ends may do that at once, and may be killed at any point.
  *
  * The agreed decision names its *runner*, the one back end that may call `apply`. Another one puts
  * its own name there only when the runner has left the group, has overrun its time, or has released

@@ -1,6 +1,7 @@
 /**
  * Reports a device's actions to its peer as a `DevicePart`: a sync state, the counts of waiting and
- * refused actions, and their problems.
+ * refused actions, and their problems. A `DevicePart` is a component with unsent work of its own,
+ * which counts in the device's overall sync state.
  */
 import { equalBytes } from '../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'

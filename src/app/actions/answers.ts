@@ -1,5 +1,6 @@
 /**
- * Watches the answers to a device's actions, in one tab.
+ * Watches the *answers* to a device's actions, in one tab. An answer is the result that a back end
+ * stores: a refusal, or the entries that the action has changed.
  *
  * An answer and the entries that its action has changed arrive by different watches, in either
  * order. If the action stopped waiting with its answer, the screen could fall back to the old value

@@ -1,4 +1,8 @@
-/** What the two halves of an attempt at an action share: deciding it, and carrying it out. */
+/**
+ * The state and the timeouts of one attempt at an action, which is a command that a device has
+ * queued for a back end (`README.md`). Both phases use them: `deciding.ts` accepts or refuses the
+ * action, and `action-run.ts` applies its effects.
+ */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { actionRecordMsMax, actionStepMsMax } from '../../dynamo/core/limits.ts'
 import type { Environment } from '../../store/support/environment.ts'
@@ -76,9 +80,9 @@ export function factsOf({
 }
 
 /**
- * A function of the app that never returns would keep its permit from other users. Once the peer
- * has stopped, nothing that it returns can be stored, and no timer may keep the process alive for
- * it.
+ * A function of the app that never returns would keep its semaphore permit from other users. Once
+ * the peer has stopped, nothing that it returns can be stored, and no timer may keep the process
+ * alive for it.
  */
 export async function withTimeout<Result>(
   { environment, signal }: Pick<RunDependencies, 'environment' | 'signal'>,
@@ -111,7 +115,7 @@ export async function runSteps(
     await withTimeout(dependencies, tasks.around(run), timeoutMs)
   } catch (error) {
     tasks.close(error)
-    // The minute may be over in the middle of a step, which the next run would begin again.
+    // The timeout may fire in the middle of a step, which the next run would begin again.
     await withTimeout(dependencies, tasks.settled(), lastStepMsMax).catch(() => undefined)
     throw error
   }

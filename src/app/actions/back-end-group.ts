@@ -2,6 +2,9 @@
  * Group membership and failure detection for back ends, built on a presence room. It shards the
  * devices, and tells whether the back end that runs an action is still alive. Safety does not
  * depend on it: two back ends that suspect each other still carry out one agreed decision.
+ *
+ * A presence room lists the peers that are in it now (its *visitors*), each with a small state. It
+ * lives in the memory of one peer, its *host*.
  */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { md5 } from '../../dynamo/core/bytes/hash.ts'

@@ -1,6 +1,10 @@
 /**
- * A back end: it follows the inboxes, the copies of begun actions and the list of stuck ones, and has
- * a queue for each device that has work.
+ * The consumer of actions, the commands that devices queue for a back end (`README.md`). It keeps a
+ * FIFO queue for each device that has work, and fills the queues from three kinds of change feed:
+ *
+ * The *inboxes* have each device's actions. The list `begun` has *copies* of the actions in
+ * progress, as intent records (`sender-queue.ts`). The list `stuck` has the actions that keep
+ * failing, and the operator's orders to retry or abandon them.
  */
 import type { Peer } from '../../store/api/peer.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
@@ -33,7 +37,7 @@ type Gauge = 'waiting' | 'failing' | 'stuck' | 'paused' | 'stalledMs' | 'current
 
 export class BackEnd implements ActionServer {
   readonly #dependencies: QueueDependencies
-  readonly #ending: AbortController
+  readonly #lifetime: AbortController
   readonly #stopping = new AbortController()
   readonly #collector: GarbageCollector
   readonly #queues = new Map<string, SenderQueue>()
@@ -61,8 +65,8 @@ export class BackEnd implements ActionServer {
     definitions: ReadonlyMap<string, ActionDefinition>,
     onError: (failure: ActionFailure) => unknown
   ) {
-    this.#ending = endingWith(peer)
-    const { signal } = this.#ending
+    this.#lifetime = endingWith(peer)
+    const { signal } = this.#lifetime
     const basics = { peer, environment, signal }
     const wake = (): void => this.#queues.forEach(queue => queue.wake())
     this.#dependencies = {
@@ -161,7 +165,7 @@ export class BackEnd implements ActionServer {
     this.#stopping.abort()
     await Promise.all(this.#drains)
     await this.#collector.stop()
-    this.#ending.abort()
+    this.#lifetime.abort()
     await Promise.all(this.#feeds)
   }
 

@@ -1,4 +1,8 @@
-/** Makes the decision that one attempt proposes for an action. It calls the app's `decide`. */
+/**
+ * The first phase of an action (`README.md`): validates its input, and calls the app's `decide`.
+ * The resulting *decision* is a refusal, or a plan for `apply` with the unique names that it claims
+ * (`claims.ts`). It is only a proposal, until the back ends agree on it by Paxos (`action-run.ts`).
+ */
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'

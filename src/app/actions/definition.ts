@@ -1,4 +1,7 @@
-/** What an app says about each of its actions. */
+/**
+ * `defineAction` and its types: an action's input schema, its `decide`, which accepts or refuses
+ * it, and its `apply`, which has the side effects.
+ */
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Collection } from '../../store/api/collections.ts'

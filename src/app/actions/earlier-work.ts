@@ -1,7 +1,11 @@
 /**
- * Finds the work that an action must not overtake. The outbox does the waiting
- * (`store/sync/outbox/dependent-writes.ts`), and knows its own writes. It has to be given the typed text,
- * and to be told of the parts that keep work elsewhere, as files do.
+ * Causal ordering on a device: finds the unsent work that an action must not overtake. For example,
+ * "submit report" must arrive after the report's text and photos.
+ *
+ * The outbox does the waiting (`store/sync/outbox/dependent-writes.ts`), but knows only its own
+ * writes. Other work is in *parts* (`DevicePart`), the components with a buffer of their own. A
+ * document's buffer is flushed into the outbox. A part with a durable queue, such as file uploads,
+ * is named in the action as a dependency.
  */
 import type { DevicePart } from '../../store/api/parts.ts'
 import type { Peer } from '../../store/api/peer.ts'

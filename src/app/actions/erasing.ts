@@ -1,6 +1,7 @@
 /**
- * Erases the actions of a user who is locked out. Her claims stay, because the seat that one of them
- * has booked stays too.
+ * Deletes the stored actions of a user who is being erased, and is already locked out: her inboxes,
+ * decisions, step results and answers (`README.md`). Her claims, the unique names of `claims.ts`,
+ * are not released: a seat that she has booked stays booked.
  */
 import { rangeLimitMax } from '../../dynamo/core/limits.ts'
 import type { Peer } from '../../store/api/peer.ts'

@@ -1,6 +1,7 @@
 /**
- * A device's inbox: the one entry that has all its actions, in order. It is written like any other
- * entry, so the outbox does the offline work.
+ * A device's *inbox*: its queue of actions, the commands that it sends to the back ends. The whole
+ * queue is one entry. It is written like any other entry, so the peer's outbox stores it offline
+ * and sends it later. `earlier-work.ts` explains `waitsFor` and parts.
  */
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { actionsBytesMax, actionsMax } from '../../dynamo/core/limits.ts'

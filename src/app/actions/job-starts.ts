@@ -1,4 +1,7 @@
-/** How a step reaches the background jobs of its peer, which are built on actions (`../jobs/`). */
+/**
+ * The port through which an action starts a background job. `../jobs/` imports this folder, so it
+ * cannot be imported here, and registers its `startJob` on the peer instead.
+ */
 import { hooksOf, type PeerHooks } from '../../store/extension/hooks.ts'
 import type { Peer } from '../../store/api/peer.ts'
 

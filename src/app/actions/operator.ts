@@ -1,6 +1,7 @@
 /**
- * What an operator does with actions. Each call reads or writes a few keys, which the back ends
- * follow, so it works from any peer that may write them.
+ * The admin API for actions: list those that keep failing (are *stuck*), store an *order* to retry
+ * or abandon one, and pause the back ends. Each call reads or writes a few keys, which the back
+ * ends follow, so it works from any peer that may write them.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { rangeLimitMax } from '../../dynamo/core/limits.ts'

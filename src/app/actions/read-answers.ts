@@ -1,4 +1,4 @@
-/** How a back end finds the answers to some actions of one device. */
+/** Reads the stored results (*answers*) of some actions of one device, by quorum range reads. */
 import { rangeLimitMax } from '../../dynamo/core/limits.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
 import { answersList } from '../keys/action-keys.ts'

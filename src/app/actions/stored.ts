@@ -1,4 +1,7 @@
-/** The stored forms of actions, of decisions and of answers. All are JSON. */
+/**
+ * The stored JSON forms of an *action* (a device's command), its *decision* (the plan or refusal
+ * that the back ends agree on) and its *answer* (the result for the device). See `README.md`.
+ */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { md5 } from '../../dynamo/core/bytes/hash.ts'
 import { actionsBytesMax } from '../../dynamo/core/limits.ts'

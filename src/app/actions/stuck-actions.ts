@@ -1,6 +1,7 @@
 /**
- * The actions that keep failing, as a back end knows them. It lists them for the operator
- * (`operator.ts`), tells their pages, and follows the operator's orders.
+ * Tracks *stuck* actions, those that keep failing. Their list is like a dead-letter queue, except
+ * that retries go on. A back end stores the last error there, and sets a status marker for the
+ * user's page. An operator can add an *order* to retry now or to abandon (`operator.ts`).
  */
 import type { RangeEntry } from '../../store/api/requests.ts'
 import { answersList, jobSenderPrefix, stuckList } from '../keys/action-keys.ts'
@@ -18,7 +19,7 @@ interface FailedRun {
   readonly attempts: number
 }
 
-/** That takes about five seconds, and is one more than a `decide` gets before it is refused. */
+/** Six attempts take about five seconds. A failing `decide` is refused after five attempts. */
 export const stuckAfterAttempts = 6
 const errorLengthMax = 1000
 

@@ -1,7 +1,10 @@
 /**
- * The stored position of a derivation. It states that every wrong row is behind one of its cursors,
- * or in one of its scans. Any later write shows in a feed, so that stays true whoever writes. Hence
- * any back end may replace the checkpoint without a lease, and an old one only costs more work.
+ * The checkpoint from which the maintenance of a materialized view resumes: each list's change feed
+ * cursor, and its unfinished scan. `README.md` defines sources, targets and scrubs.
+ *
+ * The invariant is that resuming these feeds and scans finds every stale row. Any later write shows
+ * in a feed, so that stays true whoever writes. Hence any back end may replace the checkpoint
+ * without a lease, and an old one only costs more work.
  */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import type { CodecCollection } from '../../store/api/collections.ts'

@@ -1,4 +1,8 @@
-/** The option `derived` of a back end, which takes the groups of a view from the model. */
+/**
+ * Turns a back end's option `derived` into a materialized view (`view.ts`). The model says how the
+ * source and the target are split into lists, or *groups*: one for each team in a team collection,
+ * and one for each user in a private collection.
+ */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { ProposerDependencies } from '../agree/paxos.ts'
 import type { NamesUnder } from '../members/erasing.ts'
@@ -43,7 +47,7 @@ export function deriveDeclared(
     const team = isFromTeams ? group : undefined
     const about = { id, team, members: members ?? [] }
     const given = rows(source, subgroups === true ? { ...about, subgroups: path } : about)
-    // The view says what is wrong with anything else.
+    // `rowsOf` in `view.ts` reports a result that is no array.
     const isArray: boolean = Array.isArray(given)
     if (!isArray) return given
     return given.flatMap(({ value, ...row }) => {

@@ -1,4 +1,8 @@
-/** Finds the lists that no entry names: those of users, and subgroups. No feed tells of a new list. */
+/**
+ * Polls for new lists that a materialized view must follow. A new team shows in the change feed of
+ * the list of all teams. But nothing announces a user's private list, or a subgroup such as
+ * `2027-03` within a team, so those are found by listing the names of the stored lists.
+ */
 import { backoffMs } from '../../dynamo/core/backoff.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Dependencies } from './reconciler.ts'

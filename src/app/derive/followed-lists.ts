@@ -1,6 +1,10 @@
 /**
- * The source lists and target lists of a view. Each has a change feed. Whenever the feeds cannot tell
- * which rows are wrong, this file decides which lists are scanned.
+ * Follows the change feeds of a materialized view's input lists (*sources*) and output lists
+ * (*targets*). Whenever the feeds cannot tell which rows are stale, this file requests a scan: a
+ * *rebuild* at full speed, or a throttled *scrub*. `README.md` has the table of cases.
+ *
+ * A *group* is one list of a collection, such as a team's. It is *named* while the view's
+ * `fromGroups` or `intoGroups` includes it (`named-groups.ts`).
  */
 import type { CollectionChanges } from '../../store/api/changes.ts'
 import { hashOf } from '../model/ids.ts'
@@ -58,7 +62,7 @@ export class FollowedLists {
   #fromGroups: NamedGroups | undefined
   #intoGroups: NamedGroups | undefined
   /** The positions of the checkpoint whose lists are not open yet. */
-  #unclaimed = new Map<string, ListPosition>()
+  #unopenedPositions = new Map<string, ListPosition>()
   #omitted = new Set<string>()
 
   constructor(lifetime: Lifetime, view: View, handlers: Handlers) {
@@ -86,7 +90,7 @@ export class FollowedLists {
   open(checkpoint: Checkpoint | undefined): void {
     const { fromGroups = [ownList], intoGroups = [ownList], listTargets } = this.#view
     const lifetime = this.#lifetime
-    this.#unclaimed = new Map(Object.entries(checkpoint?.lists ?? {}))
+    this.#unopenedPositions = new Map(Object.entries(checkpoint?.lists ?? {}))
     this.#omitted = new Set(checkpoint?.omitted)
     this.#fromGroups = new NamedGroups(lifetime, fromGroups, group => this.#sourceNamed(group))
     for (const group of this.#fromGroups.entries.keys()) this.#sourceNamed(group)
@@ -95,7 +99,7 @@ export class FollowedLists {
     for (const group of this.#intoGroups.entries.keys()) this.#targetNamed(group)
   }
 
-  /** No row is judged before this, or a team that is not loaded yet would lose its rows. */
+  /** Await this before checking a row, or a team that is not loaded yet would lose its rows. */
   groupsKnown(): Promise<void> {
     return this.#lifetime.until(
       () => this.#fromGroups?.isCurrent === true && this.#intoGroups?.isCurrent !== false
@@ -104,8 +108,8 @@ export class FollowedLists {
 
   /** Call it once all lists are open. The others of the checkpoint have vanished since then. */
   scanForVanished(): void {
-    const kinds = new Set([...this.#unclaimed.values()].map(({ kind }) => kind))
-    this.#unclaimed.clear()
+    const kinds = new Set([...this.#unopenedPositions.values()].map(({ kind }) => kind))
+    this.#unopenedPositions.clear()
     if (kinds.has('source')) this.scanAll('target', 'rebuild')
     if (kinds.has('target')) this.scanAll('source', 'scrub')
   }
@@ -207,8 +211,8 @@ export class FollowedLists {
     self: () => FollowedList
   ): Followed & { readonly saved: ListPosition | undefined } {
     const key = hashOf(list.list)
-    const saved = this.#unclaimed.get(key)
-    this.#unclaimed.delete(key)
+    const saved = this.#unopenedPositions.get(key)
+    this.#unopenedPositions.delete(key)
     const feed = new ChangeFeed(this.#lifetime, list, saved?.cursor, {
       handle: page => this.#handlers.changed(self(), page),
       skipped: reason => this.#skipped(self(), reason)
@@ -216,7 +220,10 @@ export class FollowedLists {
     return { list, feed, key, saved }
   }
 
-  /** The scan of a list finds what it has. What it has lost shows only from the other side. */
+  /**
+   * A feed has skipped changes. Scanning its list finds the entries that exist. A deleted source is
+   * found only by scanning the targets, and a deleted row only by scanning the sources.
+   */
   #skipped(list: FollowedList, reason: 'new' | 'reset'): void {
     this.scan(list, 'rebuild')
     if (list.kind === 'source') {
@@ -230,8 +237,8 @@ export class FollowedLists {
       if (source.kind === 'source' && (!keepsGroup || source.path[0] === list.group))
         this.scan(source, 'rebuild')
     // These lists are not open yet. Without the digest, each is scanned when it opens.
-    for (const [key, saved] of this.#unclaimed)
-      this.#unclaimed.set(key, { ...saved, entry: undefined })
+    for (const [key, saved] of this.#unopenedPositions)
+      this.#unopenedPositions.set(key, { ...saved, entry: undefined })
   }
 
   #dropIfUnnamed(list: FollowedList): void {

@@ -1,4 +1,7 @@
-/** Counts what a derivation has met since its start, to tell why a derived list stays empty. */
+/**
+ * Approximate metrics of a materialized view since its start: the source entries and rows seen, and
+ * the rows omitted. They help a developer find out why a derived list stays empty.
+ */
 
 /** An exact count would need memory for each source. */
 const keysMax = 10_000

@@ -1,4 +1,8 @@
-/** What the tasks of one derivation share: its end, its error reports, and a condition variable. */
+/**
+ * The task scope of a *derivation*, the background work that maintains one materialized view. Its
+ * tasks share a cancellation signal, error reporting, retries with backoff, and a condition
+ * variable.
+ */
 import { jitteredBackoffMs, type Backoff } from '../../dynamo/core/backoff.ts'
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -18,7 +22,7 @@ export class Lifetime {
   readonly signal: AbortSignal
   readonly startedAtMs: number
   errors = 0
-  readonly #ending: AbortController
+  readonly #cancellation: AbortController
   readonly #onError: (error: unknown) => unknown
   readonly #waiters = new Set<() => void>()
 
@@ -27,13 +31,13 @@ export class Lifetime {
     this.environment = environment
     this.startedAtMs = Math.floor(environment.wallMs())
     this.#onError = onError
-    this.#ending = endingWith(peer)
-    this.signal = this.#ending.signal
+    this.#cancellation = endingWith(peer)
+    this.signal = this.#cancellation.signal
     this.signal.addEventListener('abort', () => this.notify())
   }
 
   end(): void {
-    this.#ending.abort()
+    this.#cancellation.abort()
   }
 
   report(reason: unknown): void {
@@ -56,8 +60,8 @@ export class Lifetime {
   }
 
   /** Waits for a condition, or until the time is over. Rejects with `ERR_CLOSED` at the end. */
-  async until(holds: () => boolean, timeoutMs?: number): Promise<void> {
-    const isOver = (): boolean => this.signal.aborted || holds()
+  async until(condition: () => boolean, timeoutMs?: number): Promise<void> {
+    const isOver = (): boolean => this.signal.aborted || condition()
     if (!isOver()) {
       const { promise, resolve } = Promise.withResolvers<void>()
       const check = (): void => (isOver() ? resolve() : undefined)

@@ -1,7 +1,8 @@
 /**
- * Opening the feed of a long list takes seconds, and a feed without a cursor skips what is written
- * meanwhile. The rebuild would reach those sources only in their turn. So a quick pass, which decodes
- * nothing, finds them by the time of their writes. A wrong clock only changes the order of the work.
+ * Gives recent writes priority while a materialized view is rebuilt. A change feed that opens
+ * without a cursor skips what is written until it is open, and the rebuild's full scan may reach
+ * those entries much later. So a quick pass, which decodes nothing, finds them by their write
+ * timestamps. A wrong clock only changes the order of the work.
  */
 import { forEachConcurrently } from '../../store/support/semaphore.ts'
 import type { Source } from './followed-lists.ts'

@@ -1,4 +1,8 @@
-/** The groups that `fromGroups` or `intoGroups` names. Their naming entries stay in memory. */
+/**
+ * The set of *groups* (lists of a collection) that a materialized view reads or writes. The options
+ * `fromGroups` and `intoGroups` give a fixed array, or a list whose ids are the group names, such
+ * as the list of all teams. Such a list is mirrored in memory from its change feed.
+ */
 import type { CollectionChanges } from '../../store/api/changes.ts'
 import { ChangeFeed } from './change-feed.ts'
 import type { Lifetime } from './lifetime.ts'

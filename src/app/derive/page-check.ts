@@ -1,6 +1,7 @@
 /**
- * Checks one page of a scan. The rows of a page of sources have adjacent ids in each target and in
- * the index. So a few range reads find the differences, and only those are reconciled.
+ * Compares one page of a full scan with what a materialized view should contain. A page of input
+ * entries (*sources*) yields rows with adjacent ids, in each output list (*target*) and in the
+ * reverse index. So a few range reads find the differences, and only those are reconciled.
  */
 import { concatBytes } from '../../dynamo/core/bytes/bytes.ts'
 import { forEachConcurrently } from '../../store/support/semaphore.ts'

@@ -1,7 +1,8 @@
 /**
- * Reconciles the rows of one source. It is level-triggered: a feed or a scan only names the id, and
- * the source and its rows are read anew. Two back ends that passed changes on instead would overtake
- * each other, and the older row could stay for ever.
+ * Reconciles a materialized view's rows with one of its input entries (a *source*). It is
+ * level-triggered: a feed or a scan only names the id, and the source and its rows are read anew.
+ * Two back ends that passed changes on instead would overtake each other, and the older row could
+ * stay for ever.
  */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import type { Author } from '../../store/extension/write-author.ts'

@@ -1,11 +1,15 @@
-/** Work that must be repeated. It is only in memory, so no checkpoint is saved while there is any. */
+/**
+ * The retry queue of a materialized view, with backoff. It is only in memory, so no checkpoint is
+ * saved until it is empty: a restart then finds the same work again.
+ */
 import { forEachConcurrently } from '../../store/support/semaphore.ts'
 import type { Lifetime } from './lifetime.ts'
 import type { Reads } from './reads.ts'
 
 /**
- * `settled` waits only for `failed` work. A `refused` write needs somebody to change something, such
- * as a grant. `unconfirmed` work has used degraded reads, and is repeated when all owners answer.
+ * `settled` waits only for `failed` work. A `refused` write needs somebody to change something,
+ * such as a grant. `unconfirmed` work has read from only a quorum (`reads.ts`), and is repeated
+ * when all owners answer.
  */
 export type Reason = 'failed' | 'refused' | 'unconfirmed'
 

@@ -1,9 +1,10 @@
 /**
- * For each source, the groups that have its row. When a visit passes from Ada to Ben, only this
- * index tells that Ada has a row to lose.
+ * The reverse index of a materialized view: maps each input entry (*source*) to the output lists
+ * (*groups*) that have a row for it. When a task is reassigned from Ada to Ben, it no longer names
+ * Ada, so only this index tells that her list has a row to delete.
  *
- * An entry is an observed-remove set: concurrent values are united. A back end adds a group after it
- * has created the row, and removes it only from an entry that it has read before the row. So no
+ * An entry is an observed-remove set: concurrent values are united. A back end adds a group after
+ * it has created the row, and removes it only from an entry that it has read before the row. So no
  * removal hides a row that another back end has just created.
  */
 import { keyBytesMax } from '../../dynamo/core/limits.ts'

@@ -1,4 +1,8 @@
-/** Makes one row equal to its wanted value, and notices a row that will not stay so. */
+/**
+ * Writes or deletes one row of a materialized view, if it differs from its computed value. It also
+ * detects flapping, as when two versions of the app overwrite each other's rows during a deploy.
+ * Then it backs off, and reports the conflict.
+ */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { writingAs, type Author } from '../../store/extension/write-author.ts'
@@ -38,7 +42,7 @@ const writesBeforeAlarm = 4
 /** A row that has stayed right for so long begins a new count. */
 const steadyMs = 60_000
 /** The errors that a row brings with it, so that no later write of it can succeed. */
-const faultsOfRow = /^ERR_(?:VALUE|KEY)_/
+const permanentErrorCodes = /^ERR_(?:VALUE|KEY)_/
 
 export class RowWriter {
   writes = 0
@@ -101,7 +105,7 @@ export class RowWriter {
     attempts.count += 1
     attempts.isRefused = false
     attempts.notBeforeMs = lifetime.environment.monotonicMs() + lifetime.backoffMs(attempts.count)
-    if (attempts.count === writesBeforeAlarm) lifetime.report(unsteady(row.target.list.list))
+    if (attempts.count === writesBeforeAlarm) lifetime.report(flappingError(row.target.list.list))
     return isNew ? 'created' : 'repaired'
   }
 
@@ -142,7 +146,7 @@ export class RowWriter {
       () => true,
       (cause: unknown) => hasCode(cause, /^ERR_KEY_/)
     )
-    if (!isGone || (isStoreError(error) && !faultsOfRow.test(error.code))) return 'refused'
+    if (!isGone || (isStoreError(error) && !permanentErrorCodes.test(error.code))) return 'refused'
     attempts.accepted = digestOf(undefined)
     return 'right'
   }
@@ -160,7 +164,7 @@ export class RowWriter {
   }
 }
 
-function unsteady(list: string): StoreError {
+function flappingError(list: string): StoreError {
   return new StoreError(
     'ERR_CONFLICT',
     `A row of ${JSON.stringify(list)} is still wrong after several writes. Unless the servers ` +

@@ -1,6 +1,7 @@
 /**
- * Schedules the background scans, a page at a time and round robin. A *rebuild* expects wrong rows,
- * and runs at full speed. A *scrub* expects none, and is throttled until it finds one.
+ * Schedules the full scans of a materialized view's lists, a page at a time and round robin. A
+ * *rebuild* expects wrong rows, and runs at full speed. A *scrub* expects none, and is throttled
+ * until it finds one.
  */
 import { fromBase64Url, toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
 import { isOutage, type Lifetime } from './lifetime.ts'

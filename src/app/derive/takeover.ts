@@ -1,6 +1,7 @@
 /**
- * Several derivations of one peer that write the same lists. Two versions of `rows` would overwrite
- * each other for ever. So the latest runs, and one that differs from it pauses until that is stopped.
+ * Arbitrates between calls of `derive` on one peer that maintain the same materialized view. Two
+ * versions of the app's function `rows` would overwrite each other for ever. So the latest call
+ * runs, and an earlier one with other options pauses until the latest is stopped.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'

@@ -1,4 +1,9 @@
-/** The definition of a materialized view: where its sources and rows lie, and what the rows are. */
+/**
+ * The definition of a materialized view. The app's function `rows` maps each input entry (a
+ * *source*) to *rows*, at most one for each output list (a *target*). A *group* is one list of a
+ * collection, such as a team's. A row's id encodes its source, so either can be found from the
+ * other.
+ */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { kindOf } from '../../store/support/text.ts'
 import { digestOf } from './digest.ts'

@@ -1,4 +1,8 @@
-/** Finds what the cluster and the storage have of one user, and erases it. Each step may be repeated. */
+/**
+ * Finds and erases one user's data, for the right to erasure: her actions, memberships, private
+ * collections and files. Her *own* entries, those that she has authored in shared collections, are
+ * erased only on request. Each step is idempotent, so a crashed erasure can be run again.
+ */
 import { entryOfWrite, isLogName } from '../../dynamo/core/document-log.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { itemKey } from '../../dynamo/core/ring/two-part-key.ts'
@@ -44,12 +48,12 @@ const stays = {
 export class UserData {
   readonly #dependencies: UserDataDependencies
   readonly #user: string
-  readonly #takesEntries: boolean
+  readonly #erasesOwnEntries: boolean
 
-  constructor(dependencies: UserDataDependencies, user: string, takesEntries: boolean) {
+  constructor(dependencies: UserDataDependencies, user: string, erasesOwnEntries: boolean) {
     this.#dependencies = dependencies
     this.#user = user
-    this.#takesEntries = takesEntries
+    this.#erasesOwnEntries = erasesOwnEntries
   }
 
   /** Without the rules, her memberships would stay, and her files in teams would go. */
@@ -82,7 +86,10 @@ export class UserData {
       keptFiles,
       stuckActions: await stuckActionsOf(this.#dependencies, user),
       teams: memberships === undefined ? [] : await teamsLosing(memberships, user),
-      stays: [...(this.#takesEntries || !memberships ? [] : [entries]), ...Object.values(always)]
+      stays: [
+        ...(this.#erasesOwnEntries || !memberships ? [] : [entries]),
+        ...Object.values(always)
+      ]
     }
   }
 
@@ -121,7 +128,7 @@ export class UserData {
 
   /** Nothing says in which teams she has once been, so all are read. */
   #sharedLists(): AsyncIterable<Uint8Array> {
-    const rules = this.#takesEntries ? this.#dependencies.memberships?.rules : undefined
+    const rules = this.#erasesOwnEntries ? this.#dependencies.memberships?.rules : undefined
     return this.#listsUnder(rules ? [...rules.teamCollections, ...rules.public.keys()] : [])
   }
 
@@ -152,7 +159,7 @@ export class UserData {
   async #files(): Promise<{ readonly erased: readonly string[]; readonly keptFiles: number }> {
     const paths = (await this.#dependencies.files?.filesOf(this.#user)) ?? []
     const kept = new Set<string>()
-    for (const group of this.#takesEntries ? [] : new Set(paths.map(groupOf)))
+    for (const group of this.#erasesOwnEntries ? [] : new Set(paths.map(groupOf)))
       if (await this.#isShared(nameOf(group) ?? '')) kept.add(group)
     const erased = paths.filter(path => !kept.has(groupOf(path)))
     return { erased, keptFiles: paths.length - erased.length }

@@ -1,4 +1,9 @@
-/** The calls that erase a user, and the order of their steps. */
+/**
+ * `serveUsers`: the workflow that erases a user. It locks her out, revokes her tickets (access
+ * tokens), waits for her last writes, and deletes her data. A second pass an hour later, the
+ * *sweep*, deletes late uploads. Each request is an *order* in a durable queue, so any back end
+ * resumes it after a crash (`order-worker.ts`).
+ */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { backedUp } from '../../store/extension/hooks.ts'
@@ -34,8 +39,8 @@ export function serveUsersOn(
   const sessions = options.sessions as InnerSessionHandler<never>
   const files = options.files as InnerFilesHandler | undefined
   const { memberships, enforcement } = (options.teams ?? {}) as Partial<InnerTeamServer>
-  const ending = endingWith(peer)
-  const { signal } = ending
+  const lifetime = endingWith(peer)
+  const { signal } = lifetime
   const dependencies = { peer, namesUnder, files, memberships, counts: enforcement?.counts, signal }
   const isErased = async (user: string, quorum = {}): Promise<boolean> =>
     (await peer.get(erasedKey(user), quorum)).values.length > 0
@@ -128,7 +133,7 @@ export function serveUsersOn(
       mustBeUser(user)
       await readmit(user)
     },
-    stop: () => ending.abort()
+    stop: () => lifetime.abort()
   }
 }
 

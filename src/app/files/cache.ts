@@ -7,7 +7,7 @@ import { diskError, isDelete, recentMs, type Row } from './device.ts'
 import type { RowCache } from './row-cache.ts'
 import { countedBytes } from './reference.ts'
 
-const partsKeptMs = 7 * 86_400_000
+const partRetentionMs = 7 * 86_400_000
 
 const isCached = (row: Row): boolean => row.isSent && !row.isKept && row.kind === undefined
 
@@ -68,7 +68,7 @@ export class Cache {
     // A delete, or a copy without bytes, is remembered only to be sent again after a restore.
     const isOld = (row: Row): boolean =>
       isPart(row)
-        ? nowMs - row.usedAt > partsKeptMs
+        ? nowMs - row.usedAt > partRetentionMs
         : row.kind !== undefined && row.isSent && nowMs - (row.sentAt ?? 0) > recentMs
     await this.#keepAtMost(bytesMax, isCached)
     await this.#keepAtMost(partsBytesMax, isPart)

@@ -1,4 +1,8 @@
-/** Sends the unsent uploads, copies and deletes, oldest first and one at a time, in one tab. */
+/**
+ * Drains a device's durable queue of file uploads, copies and deletes (`file-queue.ts`), oldest
+ * first and one at a time, with backoff. A lock lets only one tab send. A *row* is the stored
+ * metadata of one file or delete (`device.ts`).
+ */
 import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
 import { StoreError, type ErrorCode } from '../../dynamo/core/errors.ts'
 import { pause } from '../../store/support/pause.ts'
@@ -55,7 +59,7 @@ export class Sender {
   #failures = 0
   #sending: { readonly row: Row; readonly discarded: AbortController } | undefined
   /** How far the last upload had come. */
-  #reached = { path: '', offset: 0 }
+  #uploadProgress = { path: '', offset: 0 }
 
   constructor(dependencies: SenderDependencies) {
     this.#dependencies = dependencies
@@ -220,8 +224,9 @@ export class Sender {
     const { path } = row
     const { offset = 0 } = permit
     // On a link that keeps dropping, the backoff must not grow while the file gets further.
-    if (offset > (this.#reached.path === path ? this.#reached.offset : 0)) this.#failures = 0
-    this.#reached = { path, offset }
+    if (offset > (this.#uploadProgress.path === path ? this.#uploadProgress.offset : 0))
+      this.#failures = 0
+    this.#uploadProgress = { path, offset }
     await mustBeReadable(row, blob)
     await this.#afterWrites(ended)
     try {

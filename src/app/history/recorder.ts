@@ -1,6 +1,7 @@
 /**
- * Makes the history record that goes into a write's own commit. It runs within the coordinator's
- * step, so it cannot wait for a read. A record that needs one is left to the queue (`README.md`).
+ * Makes the history record, a row of the audit log, that is committed atomically with a write. This
+ * runs synchronously in the write's coordinator, so it cannot wait for a read. A record that needs
+ * one is left to the job queue (`README.md`). A *burst* of keystrokes shares one record.
  */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'

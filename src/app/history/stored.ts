@@ -1,4 +1,7 @@
-/** Where the records of an entry are stored, and in which form. */
+/**
+ * The storage layout of an entry's history, its audit log. A record describes one change, or a
+ * *burst* of keystrokes that were coalesced (`typing.ts`).
+ */
 import type { Codec, CodecCollection } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { json } from '../../store/peer/collections/json-codec.ts'

@@ -39,7 +39,10 @@ export async function writeRecord(
     })
 }
 
-/** A burst includes all changes of its source up to its last one. */
+/**
+ * A burst (coalesced keystrokes, see `typing.ts`) includes all changes of its source up to its last
+ * one.
+ */
 function includes(stored: HistoryRecord, next: HistoryRecord): boolean {
   return stored.source === next.source ? stored.last[0] >= next.last[0] : isDuplicate(stored, next)
 }

@@ -126,7 +126,7 @@ export class RequestLimiter {
 class ConcurrencyLimit {
   readonly #what: string
   readonly #ofUsers = new Counts<string>()
-  #taken = 0
+  #inUse = 0
 
   constructor(what: string) {
     this.#what = what
@@ -136,19 +136,19 @@ class ConcurrencyLimit {
   acquire(user: string, ofUserMax: number, ofAllMax: number): () => void {
     if ((this.#ofUsers.get(user) ?? 0) >= ofUserMax)
       throw overloaded(429, `This login has ${ofUserMax} ${this.#what}, and may have no more.`)
-    if (this.#taken >= ofAllMax)
+    if (this.#inUse >= ofAllMax)
       throw overloaded(503, `The server has as many ${this.#what} as it takes.`)
-    let isTaken = true
+    let isAcquired = true
     this.#count(user, 1)
     return () => {
-      if (isTaken) this.#count(user, -1)
-      isTaken = false
+      if (isAcquired) this.#count(user, -1)
+      isAcquired = false
     }
   }
 
   #count(user: string, change: number): void {
     this.#ofUsers.add(user, change)
-    this.#taken += change
+    this.#inUse += change
   }
 }
 

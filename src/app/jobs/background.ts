@@ -44,8 +44,8 @@ export interface Background {
 export function startBackground(given: BackgroundDependencies, declared: Declared): Background {
   const dependencies = workerDependencies(given, declared)
   const { peer, environment, model, hooks } = dependencies
-  const ending = endingWith(peer)
-  const basics = { ...given, environment, signal: ending.signal }
+  const lifetime = endingWith(peer)
+  const basics = { ...given, environment, signal: lifetime.signal }
   const start = jobStartOf(dependencies, new TakenIds(dependencies))
   jobHooksOf(peer).startJob = start
   const traced = tracedNames(declared.derived, hooks.keys())
@@ -88,7 +88,7 @@ export function startBackground(given: BackgroundDependencies, declared: Declare
       metrics: () => worker?.metrics() ?? {}
     },
     stop: async () => {
-      ending.abort()
+      lifetime.abort()
       await Promise.all([...derivations, ...(worker ? [worker] : [])].map(each => each.stop()))
     }
   }

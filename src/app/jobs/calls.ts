@@ -1,4 +1,9 @@
-/** Calls the function of a job or a hook, with the steps, the time and the stuck list of actions. */
+/**
+ * Calls the app's function for a background job or a hook (a trigger that runs after a write). It
+ * gets what an action gets: durable steps that a retry does not repeat (`../actions/steps.ts`), and
+ * a timeout. A call that keeps failing is listed as *stuck*, so that an operator can retry or
+ * abandon it. `stored.ts` defines lanes and items.
+ */
 import { actionStepMsMax, stuckJobsMax } from '../../dynamo/core/limits.ts'
 import { jobSenderPrefix } from '../keys/action-keys.ts'
 import type { Lane } from '../runtime/lanes.ts'
@@ -42,8 +47,10 @@ export class FailedCall extends Error {
   }
 }
 
-type Memory = Pick<RetryState, 'failures' | 'unrecorded' | 'results'> & { readonly id: string }
-const memories = new WeakMap<Lane, Memory>()
+type CallRetryState = Pick<RetryState, 'failures' | 'unrecorded' | 'results'> & {
+  readonly id: string
+}
+const retryStates = new WeakMap<Lane, CallRetryState>()
 
 export const stuckNameOf = (item: string): string => jobSenderPrefix + item
 
@@ -54,13 +61,13 @@ export async function callApp(
 ): Promise<void> {
   const { peer, environment } = dependencies
   const { lane, id, author } = call
-  const known = memories.get(lane)
-  const memory: Memory =
+  const known = retryStates.get(lane)
+  const retryState: CallRetryState =
     known?.id === id ? known : { id, failures: 0, unrecorded: new Map(), results: new Map() }
   const report = (error: unknown): void =>
     dependencies.failed({ stage: 'apply', action: subjectOf(call), error })
   const { tasks, once, update, step, startJob } = new Steps(dependencies, {
-    ...memory,
+    ...retryState,
     action: stuckNameOf(id),
     isRepeated: call.attempts !== 1,
     expiresAt: recordExpiry(environment, 0),
@@ -80,9 +87,9 @@ export async function callApp(
     await writingAs(author, () => runSteps(dependencies, tasks, () => work(tools), call.timeoutMs))
   } catch (error) {
     if (dependencies.signal.aborted) throw error
-    memories.set(lane, memory)
+    retryStates.set(lane, retryState)
     report(error)
-    const attempts = Math.max((memory.failures += 1), call.attempts ?? 0)
+    const attempts = Math.max((retryState.failures += 1), call.attempts ?? 0)
     const failure = new FailedCall(error)
     const delayMs = environment.monotonicMs() - beganMs + failure.retryAfterMs
     if (attempts >= stuckAfterAttempts || delayMs >= actionStepMsMax)

@@ -1,5 +1,7 @@
 /**
- * What a back end does with a change event: it calls the hook, and writes a record that is owed.
+ * Consumes the change events that `change-capture.ts` has queued. For each event, a back end writes
+ * the history record (the audit log) if the write's own commit could not include it. Then it calls
+ * the collection's hook, the app's trigger, with the entry's values before and after the write.
  */
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { hookDepthMax } from '../../dynamo/core/limits.ts'
@@ -29,7 +31,8 @@ export interface ChangeDependencies extends CallDependencies {
 type Change = EventHeader & Pick<ChangedEntry, 'before' | 'after' | 'team'>
 
 /**
- * What an event lacks may come with a deploy or from another server. After this time it will not.
+ * How long an event waits for a deploy that brings its collection or field, or for a chunk that
+ * another server has.
  */
 const waitMsMax = 3_600_000
 
@@ -74,8 +77,8 @@ export class Changes {
     const depth = stuck.has(orderItem(stuckNameOf(item), 'retry')) ? 0 : (change.depth ?? 0)
     const author = { via: 'hook', name: collection, user, depth: depth + 1 } as const
     await callApp(this.#dependencies, { lane, item, id: changeId, author }, tools => {
-      if (hook === undefined) throw lacking(`a hook for ${collection}`)
-      if (depth >= hookDepthMax) throw runaway(list, id)
+      if (hook === undefined) throw missingError(`a hook for ${collection}`)
+      if (depth >= hookDepthMax) throw hookLoopError(list, id)
       const origin = { user, ...(sentBy && { sentBy }), via, name, at }
       return hook({ ...tools, ...origin, id, list, team, before, after, changeId })
     })
@@ -97,12 +100,12 @@ export class Changes {
     const mayWait = environment.wallMs() - event.at <= waitMsMax
     if (collection?.options === undefined || chunks.length <= keys.length) {
       if (!mayWait) return undefined
-      throw lacking(
+      throw missingError(
         collection?.options ? 'a part of a large change' : `the collection ${nameOf(item)}`
       )
     }
     if (mayWait && event.isUndeclared !== true && exceedsModel(collection, event))
-      throw lacking(`a field or a version of ${collection.name} that a change has`)
+      throw missingError(`a field or a version of ${collection.name} that a change has`)
     const { options, scope } = collection
     const before = mergedValue(options, event.before)
     const after = mergedValue(options, event.after)
@@ -112,10 +115,10 @@ export class Changes {
   }
 }
 
-const lacking = (what: string): StoreError =>
+const missingError = (what: string): StoreError =>
   new StoreError('ERR_NOT_FOUND', `This back end lacks ${what}. The change waits, as for a deploy.`)
 
-const runaway = (list: string, id: string): StoreError =>
+const hookLoopError = (list: string, id: string): StoreError =>
   new StoreError(
     'ERR_USAGE',
     `${hookDepthMax} hooks in a row have each caused the next, up to the entry ${JSON.stringify(id)} ` +

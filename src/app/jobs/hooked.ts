@@ -1,7 +1,8 @@
 /**
- * Which collections have a hook. A server of `dynamesh start --model` must capture their changes,
- * and the model does not tell. So the back end that has started last leaves their names in the
- * cluster.
+ * Publishes which collections have a hook, the app's trigger for writes. A server of
+ * `dynamesh start --model` must capture the changes of those collections, but it has only the
+ * model, which does not list hooks. So each back end stores the names in the cluster at its start,
+ * replacing the earlier ones.
  */
 import { reservedKeys } from '../keys/reserved-keys.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -15,7 +16,7 @@ import type { Counts } from '../quota/counts.ts'
 import { ChangeCapture } from './change-capture.ts'
 
 const id = 'collections'
-const againMs = 2000
+const retryMs = 2000
 
 const hookedOf = (peer: Peer) =>
   peer.collection(reservedKeys.hookedCollections, {
@@ -44,7 +45,7 @@ export async function publishHooked(
       return
     } catch {
       // An outage and a full server are reported elsewhere.
-      await pause(environment, againMs, signal)
+      await pause(environment, retryMs, signal)
     }
 }
 

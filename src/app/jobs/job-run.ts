@@ -1,6 +1,7 @@
 /**
- * Starts a job, and makes one attempt at it. The back ends agree on each attempt and on the end. So a
- * job that is in the queue twice runs once, as when two back ends have both found a schedule due.
+ * Enqueues a background job, and makes one attempt at running it. The back ends agree by Paxos on
+ * the *runner* of each attempt, and on the job's completion. So a job that is enqueued twice runs
+ * once, as when two back ends have both found a schedule due. `stored.ts` defines lanes and items.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { actionsBytesMax, actionStepMsMax } from '../../dynamo/core/limits.ts'
@@ -36,17 +37,19 @@ export interface JobDependencies extends CallDependencies {
 }
 
 /** Nobody is the runner between two attempts. */
-type Agreed = 'done' | { readonly runner?: string; readonly attempts: number }
+type RunState = 'done' | { readonly runner?: string; readonly attempts: number }
 
-/** In 1973. A smaller number is a duration or in seconds. */
+/** A time in 1973. A smaller `at` is a mistake: a duration, or a time in seconds. */
 const atMsMin = 100_000_000_000
 const atMsMax = 8.64e15
 const pollMs = 1000
-/** The last step and the requests of an attempt take less. */
-const endingMsMax = 30_000
+/**
+ * The time beyond a job's timeout in which its runner may finish its last step and its requests.
+ */
+const runnerGraceMs = 30_000
 /** The id of the job that has ended here, and the attempt of another back end that a lane waits for. */
-const ended = new WeakMap<Lane, string>()
-const awaited = new WeakMap<Lane, { readonly attempts: number; readonly sinceMs: number }>()
+const completedJobIds = new WeakMap<Lane, string>()
+const awaitedAttempts = new WeakMap<Lane, { readonly attempts: number; readonly sinceMs: number }>()
 
 export function jobStartOf(
   dependencies: Pick<JobDependencies, 'peer' | 'jobs' | 'nowMs'>,
@@ -69,7 +72,7 @@ export function jobStartOf(
     const id = digestOf(name, chosen || idOf(digestOf(name, [input, at === undefined])))
     const { user, depth } = currentAuthor() ?? {}
     const isDue = (dueAt as number) <= dependencies.nowMs()
-    // A reminder for tomorrow is no link of a chain that runs away.
+    // `depth` detects loops of hooks. A delayed job, such as tomorrow's reminder, resets it.
     const job = { id, input, user, isDue, ...(isDue && { depth }) }
     if (chosen !== '' && !isDue) await takenIds.check(name, dueAt as number, job)
     await enqueue(dependencies, laneNamed('job', name, id), dueAt as number, job)
@@ -99,8 +102,12 @@ export async function runJob(
   const leftMs = timeOf(item) - dependencies.nowMs()
   if (job.isDue !== true && leftMs > 0) return leftMs
   const { timeoutMs = actionStepMsMax } = dependencies.jobs.get(nameOf(item)) ?? {}
-  const proposer = new Proposer<Agreed>(dependencies, runKey(job.id), recordExpiry(environment, 0))
-  if (ended.get(lane) !== job.id && !stuck.isAbandoned(stuckNameOf(item))) {
+  const proposer = new Proposer<RunState>(
+    dependencies,
+    runKey(job.id),
+    recordExpiry(environment, 0)
+  )
+  if (completedJobIds.get(lane) !== job.id && !stuck.isAbandoned(stuckNameOf(item))) {
     const agreed = await proposer.propose((old = { attempts: 0 }) =>
       old === 'done' || isRunByAnother(dependencies, lane, old, timeoutMs)
         ? old
@@ -118,7 +125,7 @@ export async function runJob(
       )
       throw error
     }
-    ended.set(lane, job.id)
+    completedJobIds.set(lane, job.id)
   }
   await proposer.propose(() => 'done')
   return undefined
@@ -149,15 +156,15 @@ async function attempt(
 function isRunByAnother(
   { group, environment }: JobDependencies,
   lane: Lane,
-  { runner, attempts }: Exclude<Agreed, 'done'>,
+  { runner, attempts }: Exclude<RunState, 'done'>,
   timeoutMs: number
 ): boolean {
   if (runner === undefined || runner === group.id) return false
-  const met = awaited.get(lane)
+  const lastSeen = awaitedAttempts.get(lane)
   const nowMs = environment.monotonicMs()
-  const sinceMs = met?.attempts === attempts ? met.sinceMs : nowMs
-  awaited.set(lane, { attempts, sinceMs })
-  return group.goneInMs(runner) > 0 && nowMs - sinceMs < timeoutMs + endingMsMax
+  const sinceMs = lastSeen?.attempts === attempts ? lastSeen.sinceMs : nowMs
+  awaitedAttempts.set(lane, { attempts, sinceMs })
+  return group.goneInMs(runner) > 0 && nowMs - sinceMs < timeoutMs + runnerGraceMs
 }
 
 function unknownJob(name: unknown): StoreError {

@@ -1,6 +1,7 @@
 /**
- * Which schedules the app has. A run that an outage has missed is made up, and a run from the time
- * when the app lacked the schedule is not. To tell them apart, each start leaves the names behind.
+ * Stores the names of the app's cron schedules at each start, to detect those that a deploy has
+ * added. A run that was missed in an outage is caught up. But if a schedule is removed in May and
+ * put back in July, its June run must be skipped.
  */
 import { pause } from '../../store/support/pause.ts'
 import { anyJson } from '../actions/stored.ts'
@@ -8,7 +9,7 @@ import { majorityOf, type ProposerDependencies } from '../agree/paxos.ts'
 import type { Schedule } from './schedules.ts'
 import { scheduleNamesKey } from './stored.ts'
 
-const againMs = 2000
+const retryMs = 2000
 
 /** Tries until the names are stored, and never rejects. False if the signal has aborted first. */
 export async function publishSchedules(
@@ -24,7 +25,7 @@ export async function publishSchedules(
       const { values, context } = await peer.get(scheduleNamesKey, { ...read, signal })
       const before = new Set(values.flatMap(bytes => anyJson.decode(bytes) as readonly string[]))
       const added = schedules.filter(({ name }) => !before.has(name))
-      // 0.6.0 has left no names, and its schedules go on.
+      // Release 0.6.0 stored no names. After an upgrade from it, no schedule counts as added.
       if (values.length > 0)
         for (const each of added) await each.skipUntil(dependencies, startedAtMs)
       if (added.length > 0 || before.size !== names.length)
@@ -32,7 +33,7 @@ export async function publishSchedules(
       return true
     } catch {
       // An outage and a full server are reported elsewhere.
-      await pause(environment, againMs, signal)
+      await pause(environment, retryMs, signal)
     }
   return false
 }

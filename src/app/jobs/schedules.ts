@@ -1,17 +1,21 @@
-/** Puts the runs of a schedule into the queue. The cluster keeps up to when that is done. */
+/**
+ * A cron schedule, which enqueues a job whenever a run is due. A checkpoint in the cluster stores
+ * the time up to which runs have been enqueued. After an outage only the latest missed run is
+ * caught up, so an hourly job that has missed five runs is run once.
+ */
 import { Cron } from 'croner'
 import { anyJson } from '../actions/stored.ts'
 import { majorityOf, type ProposerDependencies } from '../agree/paxos.ts'
 import { enqueue, type JobDependencies } from './job-run.ts'
 import { digestOf, laneNamed, scheduleKey } from './stored.ts'
 
-interface Mark {
+interface Checkpoint {
   readonly schedule: string
   readonly untilMs: number
 }
 
 export class Schedule {
-  /** All its runs share one lane, so they never overlap. */
+  /** All its runs share one lane (a FIFO partition of the queue), so they never overlap. */
   readonly lane: string
   readonly name: string
   readonly #text: string
@@ -37,20 +41,21 @@ export class Schedule {
     const { read, write } = majorityOf(peer)
     const { values, context } = await peer.get(key, { ...read, signal })
     const nowMs = Math.floor(dependencies.nowMs())
-    const marks = values
-      .map(bytes => anyJson.decode(bytes) as Mark)
+    const checkpoints = values
+      .map(bytes => anyJson.decode(bytes) as Checkpoint)
       .filter(({ schedule }) => schedule === this.#text)
     // A new or changed schedule has missed nothing.
-    const sinceMs = marks.length === 0 ? nowMs : Math.max(...marks.map(({ untilMs }) => untilMs))
+    const sinceMs =
+      checkpoints.length === 0 ? nowMs : Math.max(...checkpoints.map(({ untilMs }) => untilMs))
     const isDue = this.after(sinceMs) <= nowMs
     if (isDue) {
-      const dueAt = this.#lastIn(sinceMs, nowMs)
+      const dueAt = this.#lastRunBetween(sinceMs, nowMs)
       await enqueue(dependencies, this.lane, dueAt, { id: digestOf(this.name, dueAt), isDue })
     }
-    // A mark from a clock that was a year ahead must not stop the schedule for a year.
-    if (isDue || marks.length === 0 || sinceMs > nowMs) {
-      const mark: Mark = { schedule: this.#text, untilMs: nowMs }
-      await peer.put(key, context, anyJson.encode(mark), { ...write, signal })
+    // A checkpoint from a clock that was a year ahead must not stop the schedule for a year.
+    if (isDue || checkpoints.length === 0 || sinceMs > nowMs) {
+      const checkpoint: Checkpoint = { schedule: this.#text, untilMs: nowMs }
+      await peer.put(key, context, anyJson.encode(checkpoint), { ...write, signal })
     }
     return this.after(nowMs) - dependencies.nowMs()
   }
@@ -58,8 +63,8 @@ export class Schedule {
   /** No run before `untilMs` will be made up. */
   async skipUntil({ peer, signal }: ProposerDependencies, untilMs: number): Promise<void> {
     const { read, write } = majorityOf(peer)
-    const mark: Mark = { schedule: this.#text, untilMs }
-    await peer.update(scheduleKey(this.name), () => anyJson.encode(mark), {
+    const checkpoint: Checkpoint = { schedule: this.#text, untilMs }
+    await peer.update(scheduleKey(this.name), () => anyJson.encode(checkpoint), {
       ...read,
       ...write,
       signal
@@ -70,8 +75,8 @@ export class Schedule {
     return this.#cron.nextRun(new Date(timeMs))?.getTime() ?? Infinity
   }
 
-  /** Searches by halving, so that a late run has the very time that a punctual one would have had. */
-  #lastIn(sinceMs: number, nowMs: number): number {
+  /** A binary search, so that a late run gets the same due time and id as a punctual one. */
+  #lastRunBetween(sinceMs: number, nowMs: number): number {
     let lastMs = this.after(sinceMs)
     let endMs = nowMs
     while (this.after(lastMs) <= nowMs && lastMs < endMs) {

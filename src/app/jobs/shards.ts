@@ -1,9 +1,11 @@
 /**
- * Shards the lanes by rendezvous hashing, among the back ends in one presence channel.
+ * Shards the job queue among the back ends by rendezvous hashing. A shard is a set of *lanes*, the
+ * FIFO partitions of the queue (`stored.ts`). The back ends find each other in a presence room.
  *
- * Suppose that a new back end comes while the old one calls a hook for the boiler. The new one must
- * not overtake that call. So each back end shows which others it sees, and the shards that it has
- * lost but still works on. Nobody begins until all see the same back ends.
+ * Rebalancing must keep each lane in order: if a new back end starts while the old one calls a hook
+ * for an entry, it must not call the hook for that entry's next change yet. So each back end
+ * publishes its membership view, and the shards that it has lost but still works on (`busy`).
+ * Nobody begins new work until all views are equal.
  */
 import { reservedKeys } from '../keys/reserved-keys.ts'
 import { BackEndGroup } from '../actions/back-end-group.ts'
@@ -18,7 +20,7 @@ interface ShardState {
 
 /** A back end that has not heard from the room's host for this long works as if it were alone. */
 const unheardMsMax = 8000
-const lookMs = 250
+const recheckMs = 250
 
 export class Shards {
   readonly group: BackEndGroup<ShardState>
@@ -26,13 +28,16 @@ export class Shards {
   readonly #running: () => readonly string[]
   readonly #onChange: () => void
   readonly #owners = new Map<string, string | undefined>()
-  /** Each stays for a moment after it has left, because a room that moves is empty at first. */
+  /**
+   * The other back ends. One that vanishes stays for a grace period, because a presence room is
+   * empty just after it has moved to another host.
+   */
   readonly #others = new Map<string, Partial<ShardState> & { readonly isStopping: boolean }>()
   #members: readonly string[] = []
-  #shown: ShardState = { view: '', busy: '' }
+  #published: ShardState = { view: '', busy: '' }
   #isAgreed = false
   #unheardSinceMs: number | undefined
-  #cancelLook: (() => void) | undefined
+  #cancelRecheck: (() => void) | undefined
 
   /** `running` gives the lanes that run here. */
   constructor(
@@ -48,7 +53,7 @@ export class Shards {
       () => queueMicrotask(() => this.#rebalance()),
       reservedKeys.jobs
     )
-    dependencies.signal.addEventListener('abort', () => this.#cancelLook?.())
+    dependencies.signal.addEventListener('abort', () => this.#cancelRecheck?.())
     queueMicrotask(() => this.#rebalance())
   }
 
@@ -59,40 +64,40 @@ export class Shards {
   }
 
   runEnded(): void {
-    if (this.#shown.busy !== '') this.#show()
+    if (this.#published.busy !== '') this.#publish()
   }
 
   #rebalance(): void {
     const { environment, signal } = this.#dependencies
     if (signal.aborted) return
     const { group } = this
-    const present = new Map(group.backEnds.map(shown => [shown.id, shown]))
-    for (const [id, shown] of present) if (id !== group.id) this.#others.set(id, shown)
+    const present = new Map(group.backEnds.map(state => [state.id, state]))
+    for (const [id, state] of present) if (id !== group.id) this.#others.set(id, state)
     for (const [id, { isStopping }] of this.#others)
       if (!present.has(id) && (isStopping || group.goneInMs(id) === 0)) this.#others.delete(id)
     const own = present.get(group.id)
     this.#members = [...this.#others, [group.id, own] as const]
-      .flatMap(([id, shown]) => (shown?.isStopping === true ? [] : [id]))
+      .flatMap(([id, state]) => (state?.isStopping === true ? [] : [id]))
       .sort()
     this.#owners.clear()
-    this.#show()
+    this.#publish()
     const nowMs = environment.monotonicMs()
     this.#unheardSinceMs = own === undefined ? (this.#unheardSinceMs ?? nowMs) : undefined
     const isWaiting = nowMs - (this.#unheardSinceMs ?? -Infinity) < unheardMsMax
     this.#isAgreed =
-      !isWaiting && [...this.#others.values()].every(({ view }) => view === this.#shown.view)
-    this.#cancelLook?.()
+      !isWaiting && [...this.#others.values()].every(({ view }) => view === this.#published.view)
+    this.#cancelRecheck?.()
     if (isWaiting || [...this.#others.keys()].some(id => !present.has(id)))
-      this.#cancelLook = environment.schedule(lookMs, () => this.#rebalance())
+      this.#cancelRecheck = environment.schedule(recheckMs, () => this.#rebalance())
     this.#onChange()
   }
 
-  #show(): void {
+  #publish(): void {
     const shards = [...new Set(this.#running().map(shardOf))]
     const busy = shards.filter(shard => this.#ownerOf(shard) !== this.group.id).join()
     const view = digestOf(this.#members)
-    if (view !== this.#shown.view || busy !== this.#shown.busy)
-      this.group.show((this.#shown = { view, busy }))
+    if (view !== this.#published.view || busy !== this.#published.busy)
+      this.group.show((this.#published = { view, busy }))
   }
 
   /** Rendezvous hashing, so a back end that comes or goes moves only its own share. */

@@ -1,4 +1,10 @@
-/** Where jobs and change events wait (`README.md`). */
+/**
+ * The key layout of the durable queue for jobs and change events (`README.md`).
+ *
+ * An *item* is the key of one job or event in one of the queue's eight lists. A *lane* is a FIFO
+ * partition, like a message group in SQS: the changes of one entry, or the runs of one schedule.
+ * Lanes are hashed into 256 *shards*, which the back ends divide among themselves.
+ */
 import { reservedKeys } from '../keys/reserved-keys.ts'
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../dynamo/core/bytes/hash.ts'
@@ -23,7 +29,10 @@ export interface StoredJob {
 export const digestOf = (...parts: readonly unknown[]): string =>
   toHex(sha256(utf8(JSON.stringify(parts))).subarray(0, 12))
 
-/** A lane is `KIND:NAME:DIGEST`, and an item `LANE:PLACE`. Places sort by their time. */
+/**
+ * A lane is `KIND:NAME:DIGEST`, and an item is `LANE:SORT_KEY`. A sort key begins with a time, as
+ * `placeAt` encodes it.
+ */
 export const laneNamed = (kind: 'job' | 'change', name: string, digest: string): string =>
   `${kind}:${name}:${digest}`
 

@@ -1,6 +1,7 @@
 /**
- * Tells `onError` of a start for later whose id another start has taken, as when a reminder is
- * moved. Only one of the two runs. An app may mean just that, so it is told once for each job.
+ * Warns when a delayed job reuses an idempotency key (its `id`) with another time or input. For
+ * example, an app tries to move a reminder from Monday to Friday by starting it again, but only
+ * Monday's runs. An app may want that deduplication, so `onError` is called once for each job name.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -16,7 +17,7 @@ interface Dependencies {
 
 export class TakenIds {
   readonly #dependencies: Dependencies
-  readonly #told = new Set<string>()
+  readonly #reportedJobs = new Set<string>()
 
   constructor(dependencies: Dependencies) {
     this.#dependencies = dependencies
@@ -24,10 +25,10 @@ export class TakenIds {
 
   /** Never rejects: a server that refuses the reads may still take the job. */
   async check(name: string, dueAt: number, job: StoredJob): Promise<void> {
-    if (this.#told.has(name)) return
-    const isTaken = await this.#isTaken(name, dueAt, job).catch(() => false)
-    if (!isTaken || this.#told.has(name)) return
-    this.#told.add(name)
+    if (this.#reportedJobs.has(name)) return
+    const hasConflict = await this.#hasConflict(name, dueAt, job).catch(() => false)
+    if (!hasConflict || this.#reportedJobs.has(name)) return
+    this.#reportedJobs.add(name)
     const error = new StoreError(
       'ERR_CONFLICT',
       `The job ${JSON.stringify(name)} was started twice with one id, for another time or input. Only the start that is due first runs. To move or repeat a job, put its time into its id, and let it check whether it is still needed.`
@@ -38,11 +39,11 @@ export class TakenIds {
     )
   }
 
-  async #isTaken(name: string, dueAt: number, { id, input }: StoredJob): Promise<boolean> {
+  async #hasConflict(name: string, dueAt: number, { id, input }: StoredJob): Promise<boolean> {
     const { peer } = this.#dependencies
     const lane = laneNamed('job', name, id)
     const { read } = majorityOf(peer)
-    // The semicolon follows the colon.
+    // A prefix scan: `;` is the character after `:`.
     const ofLane = { ...read, from: `${lane}:`, to: `${lane};`, limit: 1 }
     const [waiting] = (await peer.range(queueOf(lane), ofLane)).entries
     const [bytes] = waiting?.values ?? []

@@ -13,7 +13,7 @@ interface TestBackground {
   readonly advanceClock: (to: number | Date) => Promise<void>
 }
 
-const lookMs = 2
+const pollMs = 2
 
 /** `sent` waits for the devices. */
 export function testBackground(
@@ -42,10 +42,10 @@ export function testBackground(
     // A hook may change the source of a derived list, and that list may have a hook.
     for (let before = -1; before !== rowsWritten();) {
       before = rowsWritten()
-      while ((await worker?.isSettled()) === false) await pause(realEnvironment, lookMs, signal)
+      while ((await worker?.isSettled()) === false) await pause(realEnvironment, pollMs, signal)
       for (const derivation of derivations) await derivation.caughtUp()
     }
-    while ((capture?.recorder.pendingChecks ?? 0) > 0) await pause(realEnvironment, lookMs, signal)
+    while ((capture?.recorder.pendingChecks ?? 0) > 0) await pause(realEnvironment, pollMs, signal)
   }
 
   async function advanceClock(to: number | Date): Promise<void> {

@@ -1,4 +1,12 @@
-/** One back end at the queue: it follows the lists, and runs the lanes of its shards. */
+/**
+ * The queue consumer of one back end. It follows the change feeds of the queue's lists, and runs
+ * the jobs and hooks of its shards. An *item* is one queued job or change event, and a *lane* is a
+ * FIFO partition of items (`stored.ts`).
+ *
+ * There are three stages. `#intake` puts change events in order, `#calls` calls the app's jobs and
+ * hooks, and `#schedules` enqueues cron runs. A stage that returns a number asks to be run again
+ * after that many milliseconds.
+ */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import { actionTurnsMax, waitingChangesMax } from '../../dynamo/core/limits.ts'
 import type { ListChanges } from '../../store/api/changes.ts'
@@ -33,9 +41,9 @@ export type WorkerDependencies = Declared &
     readonly changesMax?: number | undefined
   }
 
-type Found = Pick<GetResult, 'values' | 'context'>
+type StoredItem = Pick<GetResult, 'values' | 'context'>
 
-const lookMs = 1000
+const pollMs = 1000
 const reportEveryMs = 5000
 /** Lanes at a time in one collection. A user's read of a list waits behind their scans. */
 const intakeAtOnce = 16
@@ -43,17 +51,19 @@ const page = { limit: 32, bytesMax: 1_000_000 }
 
 export class Worker {
   readonly #dependencies: JobDependencies & WorkerDependencies
-  readonly #ending: AbortController
+  readonly #lifetime: AbortController
   readonly #stopping = new AbortController()
   readonly #shards: Shards
   readonly #changes: Changes
   /**
-   * Puts events in order, and writes the history records that are owed, ahead of a failing hook.
+   * Puts events in order, and writes their missing history records. It is a stage of its own, so
+   * that a failing hook does not delay the history.
    */
   readonly #intake: Lanes
   /**
-   * The last item of a lane that has passed there, so that the next read meets few tombstones. It
-   * counts only for the owners that were read: one that is back may bring earlier events.
+   * The last item of a lane that has passed the intake. The next read starts there, so that the
+   * next read meets few tombstones. It counts only for the owners that were read: one that is back
+   * may bring earlier events.
    */
   readonly #recorded = new RecentMap<string, { item: string; owners: string }>(16_384)
   /** A hook must not tell anybody of a change that a restore would lose. */
@@ -71,13 +81,13 @@ export class Worker {
 
   constructor(given: WorkerDependencies) {
     const { peer, environment, schedules } = given
-    this.#ending = endingWith(peer)
-    const { signal } = this.#ending
+    this.#lifetime = endingWith(peer)
+    const { signal } = this.#lifetime
     const basics = { peer, environment, signal }
     this.#intake = this.#lanes(given, intakeAtOnce, lane => this.#record(lane))
     this.#calls = this.#lanes(given, actionTurnsMax, lane => this.#call(lane))
     this.#schedules = this.#lanes(given, 1, async ({ name }) =>
-      this.#calls.all.has(name) ? lookMs : schedules.get(name)?.catchUp(this.#dependencies)
+      this.#calls.all.has(name) ? pollMs : schedules.get(name)?.catchUp(this.#dependencies)
     )
     this.#stages = [this.#intake, this.#calls, this.#schedules]
     this.#overflow = new Overflow({
@@ -93,7 +103,7 @@ export class Worker {
     const running = (): string[] => this.#stages.flatMap(lanes => [...lanes.running.keys()])
     this.#shards = new Shards(basics, running, () => {
       this.#overflow.shardsChanged()
-      this.#lookAgain()
+      this.#wakeStages()
     })
     this.#dependencies = {
       ...given,
@@ -110,12 +120,12 @@ export class Worker {
       }
     }
     this.#changes = new Changes(this.#dependencies)
-    const letGo = holdUpStop(peer, ({ timeoutMs }) => {
+    const removeStopHook = holdUpStop(peer, ({ timeoutMs }) => {
       void this.stop()
       return pause(environment, timeoutMs, signal)
     })
     signal.addEventListener('abort', () => {
-      letGo()
+      removeStopHook()
       this.#stopping.abort()
     })
     for (const lane of schedules.keys()) this.#schedules.add(lane, lane)
@@ -175,7 +185,7 @@ export class Worker {
     this.#shards.group.announceStop()
     this.#stopping.abort()
     const runs = this.#stages.flatMap(({ running }) => [...running.values()])
-    return (this.#stopped = Promise.all(runs).then(() => this.#ending.abort()))
+    return (this.#stopped = Promise.all(runs).then(() => this.#lifetime.abort()))
   }
 
   #lanes(
@@ -194,7 +204,7 @@ export class Worker {
       sleepMsAfter: error => (error instanceof FailedCall ? error.retryAfterMs : 0),
       mayRun,
       run: async lane => {
-        if (await this.#isPaused()) return 3 * lookMs
+        if (await this.#isPaused()) return 3 * pollMs
         return lane.items.size > 0 ? run(lane) : 0
       },
       onError: error => {
@@ -208,7 +218,7 @@ export class Worker {
     })
   }
 
-  #lookAgain(): void {
+  #wakeStages(): void {
     for (const lanes of this.#stages) lanes.wake()
   }
 
@@ -218,7 +228,7 @@ export class Worker {
       const item = entry.itemText ?? ''
       if (list !== stuckList) {
         if (entry.values.length === 0) this.#remove(item)
-        else if (isChange(item)) this.#tookChange(item)
+        else if (isChange(item)) this.#onChangeEvent(item)
         else this.#calls.add(laneOf(item), item)
       } else if (item.startsWith(jobSenderPrefix)) {
         const update = this.#dependencies.stuck.applyChange(item, entry)
@@ -227,10 +237,10 @@ export class Worker {
     }
     if (!isCurrent || this.#loaded.has(list)) return
     this.#loaded.add(list)
-    this.#lookAgain()
+    this.#wakeStages()
   }
 
-  #tookChange(item: string): void {
+  #onChangeEvent(item: string): void {
     // After a restart with a clock that is behind, new events must still sort after the queued
     // ones.
     if (!this.#loaded.has(queueOf(laneOf(item))))
@@ -276,11 +286,11 @@ export class Worker {
     if (owners.length > 1 || this.#overflow.mayPrecede(first)) {
       const up = ownersThatAreUp(this.#dependencies.peer, queueOf(laneOf(first)))
       away = owners.filter(owner => !up.includes(owner))
-      if (!(await this.#recordUpTo(first, up.join(), away))) return lookMs
+      if (!(await this.#recordUpTo(first, up.join(), away))) return pollMs
     }
     if (!items.has(first)) return undefined
     const read = await this.#read(first)
-    if (awaitsIsland(read, away)) return lookMs
+    if (awaitsIsland(read, away)) return pollMs
     return read.values.length === 0 ? this.#missing(first, read) : this.#recordOne(first, read)
   }
 
@@ -304,7 +314,7 @@ export class Worker {
     return true
   }
 
-  async #recordOne(item: string, found: Found): Promise<void> {
+  async #recordOne(item: string, found: StoredItem): Promise<void> {
     const [bytes] = found.values
     if (bytes === undefined || this.#awaitsCall(item)) return
     const hasHook = await this.#changes.record(item, bytes)
@@ -329,10 +339,10 @@ export class Worker {
 
   /** Without a tombstone it is not done: a feed may show an item before a majority has it. */
   #missing(item: string, { siblings }: GetResult): number | void {
-    return siblings.length === 0 ? lookMs : this.#remove(item)
+    return siblings.length === 0 ? pollMs : this.#remove(item)
   }
 
-  async #finish(item: string, { values: [bytes], context }: Found): Promise<void> {
+  async #finish(item: string, { values: [bytes], context }: StoredItem): Promise<void> {
     const { peer, stuck, signal } = this.#dependencies
     const options = { ...majorityOf(peer).write, force: true, signal }
     for (const key of bytes && isChange(item) ? furtherKeysOf(item, bytes) : [])
@@ -359,7 +369,7 @@ export class Worker {
   #isPaused(): Promise<boolean> {
     const { peer, environment, signal } = this.#dependencies
     const askedMs = environment.monotonicMs()
-    if (this.#pause === undefined || askedMs - this.#pause.askedMs > lookMs) {
+    if (this.#pause === undefined || askedMs - this.#pause.askedMs > pollMs) {
       const read = peer.get(pauseKey, { ...majorityOf(peer).read, signal })
       this.#pause = { askedMs, isPaused: read.then(({ values }) => values.length > 0) }
     }
@@ -368,10 +378,11 @@ export class Worker {
 }
 
 /**
- * A returning island hands its events over in any order, so a majority may lack an earlier one.
- * Only a read that includes the island finds them all.
+ * An *island* is a server that has taken writes while cut off from the others. On its return it
+ * hands its events over in any order, so a majority may lack an earlier one. Only a read that
+ * includes the island finds them all.
  */
-function awaitsIsland({ values: [bytes] }: Found, away: readonly string[]): boolean {
+function awaitsIsland({ values: [bytes] }: StoredItem, away: readonly string[]): boolean {
   return bytes !== undefined && away.some(owner => owner === decodeEvent([bytes]).island)
 }
 

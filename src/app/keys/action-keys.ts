@@ -1,4 +1,8 @@
-/** Where actions are stored, and which of these keys a device may touch. */
+/**
+ * The key layout of actions, and a device's grants for those keys. A *sender* is one user on one
+ * device. It writes commands to its *inbox*, and reads the back ends' *answers*.
+ * `../actions/README.md` has a table of what each key holds.
+ */
 import { reservedKeys } from './reserved-keys.ts'
 import { crc32 } from '../../dynamo/core/bytes/crc32.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'

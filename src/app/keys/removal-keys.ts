@@ -1,6 +1,7 @@
 /**
- * How a writer marks a write that takes a right away, or leads to free space. A full server still
- * stores such a write (`app/policy/write-priority.ts`).
+ * The priority markers that a writer puts into an id or a value. They identify a *removal*: a write
+ * that revokes a right, or leads to free space. A server whose disk is full still stores such a
+ * write (`app/policy/write-priority.ts`).
  */
 import { teamsActionName } from './action-keys.ts'
 

@@ -1,6 +1,6 @@
 /**
- * Erases the lists and files of deleted teams. The work is a list in the cluster, so it holds up no
- * user's actions, and any back end goes on with it after a crash.
+ * Erases the lists and files of deleted teams. The work waits in a durable queue, so it delays no
+ * user's actions, and any back end resumes it after a crash.
  */
 import { cutoffGraceMs } from '../../dynamo/core/limits.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -27,7 +27,7 @@ export interface EraserDependencies extends Pick<ServeTeamsOptions, 'files'>, Wo
   readonly namesUnder: NamesUnder
 }
 
-/** A member's ticket counts for a moment longer, and her last writes are then on their way. */
+/** A revoked ticket stays valid for a grace period, and its last writes may then be in flight. */
 export const lastWritesMs: number = cutoffGraceMs + 1000
 
 /** Runs until the signal aborts. */

@@ -1,4 +1,8 @@
-/** The grants that follow from an app's rules and a user's memberships. */
+/**
+ * Computes a user's *grants* from the app's rules and her memberships. A grant permits reading or
+ * writing under a key prefix, and travels in her *ticket*, a signed access token. The grants for
+ * her *generation* cover the teams that she has yet to create (`../model/ids.ts`).
+ */
 import { grantsMax } from '../../dynamo/core/limits.ts'
 import type { TicketGrant } from '../../store/api/access.ts'
 import type { Access } from '../model/access.ts'

@@ -1,8 +1,8 @@
 /**
- * Changes a team in two steps: `agree` on its roster, and then *settle* the lists, which reconciles
- * these materialised views with the roster. Any back end may settle a team at any time, and may be
- * killed at any line. `../teams/README.md` says why the order of the writes keeps rights within
- * what is shown.
+ * Changes a team in two steps: `agree` on its *roster*, the authoritative state (`roster.ts`), and
+ * then *settle* the lists, which reconciles these materialised views with the roster. Any back end
+ * may settle a team at any time, and may be killed at any line. `../teams/README.md` says why the
+ * order of the writes keeps rights within what is shown.
  */
 import { assert, StoreError } from '../../dynamo/core/errors.ts'
 import type { CodecCollection, Entry } from '../../store/api/collections.ts'

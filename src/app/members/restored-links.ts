@@ -1,6 +1,8 @@
 /**
- * Takes the invitations that a restore has ended out of the teams' lists, so that no admin's page
- * shows one as open. A join is refused without this (`afterRestore` in `roster.ts`).
+ * Cleans up invitation links after a restore. A backup may have a link that was withdrawn since, so
+ * a restore revokes links (`afterRestore` in `roster.ts`). That alone refuses a join. This task
+ * *settles* each team with invitations, which rewrites the lists that pages read
+ * (`memberships.ts`), so that no admin sees a revoked link as open.
  */
 import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
 import { reservedKeys } from '../keys/reserved-keys.ts'

@@ -1,4 +1,8 @@
-/** The lists that pages read, and from which grants are made. Only back ends write them. */
+/**
+ * The stored lists of memberships: each team's members, each user's teams, and all teams. They are
+ * materialized views of the *rosters*, the authoritative team states (`roster.ts`). Pages read
+ * them, and a user's grants are computed from them. Only back ends write them.
+ */
 import { reservedKeys } from '../keys/reserved-keys.ts'
 import type { Codec, CodecCollection, Entry } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -54,7 +58,7 @@ export const userListName = reservedKeys.teamsOfUser
 export const erasingListName = reservedKeys.erasingTeams
 export const allTeamsListName = reservedKeys.allTeams
 export const aboutId = '@about'
-/** The version of this row of a user's list is her generation. */
+/** The version of this row of a user's list is her generation (`../model/ids.ts`). */
 export const generationId = '@generation'
 export const actionName = teamsActionName
 export const rosterKey = (team: string): string => `${reservedKeys.teamState}roster:${team}`

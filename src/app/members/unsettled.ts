@@ -1,8 +1,9 @@
 /**
  * Crash recovery for a back end's own changes of teams, by intent records. An action is run again
  * after a crash, but nobody repeats a call of a back end that was killed, or that a backup has only
- * half of. So such a call stores an intent record while it runs, and any back end settles the team
- * of a record that stays.
+ * half of. So such a call stores an intent record while it runs, and deletes it afterwards. If a
+ * record is left behind, any back end *settles* its team: it rewrites the membership lists from the
+ * team's agreed state (`memberships.ts`).
  */
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import { removalMark } from '../keys/removal-keys.ts'

@@ -1,4 +1,7 @@
-/** Takes a user who is being erased out of all teams. Each step may be repeated. */
+/**
+ * Removes a user who is being erased from all teams, and erases the teams that have no other
+ * member. Each step is idempotent. `../teams/README.md` defines rosters, settling and generations.
+ */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Entry } from '../../store/api/collections.ts'
@@ -55,7 +58,8 @@ export async function prepareToLeave(memberships: Memberships, user: string): Pr
     }
   } catch (error) {
     const change = { type: 'abort-erase', user } as const
-    // A mark that stays takes no right from her, and the caller needs the first error.
+    // A failed rollback is ignored: the prepared state takes no right from her, and the caller
+    // needs the first error.
     await Promise.allSettled(
       asked.map(id => memberships.agree(id, change, undefined, randomDigits()))
     )

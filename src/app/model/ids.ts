@@ -1,4 +1,11 @@
-/** The ids of own entries and of teams, and the names of groups. */
+/**
+ * Ids and names that encode ownership, so that a grant can authorise a write by its key alone. The
+ * id of an *own* entry ends with its author.
+ *
+ * The id of a team that a page creates (*founds*) begins with the founder's hash and her
+ * *generation*, an epoch number. She has a grant for that prefix, so she can fill a new team
+ * offline. Starting a new generation revokes that grant (`../teams/README.md`, "Founding offline").
+ */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../dynamo/core/bytes/hash.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'

@@ -1,4 +1,7 @@
-/** The limits of a role in one collection: their declaration, and what they allow. */
+/**
+ * Parses and evaluates a role's *limits*, its fine-grained write permissions in one collection. For
+ * example, `{ edit: ['done'] }` lets a role change only that field, and `if` adds a condition.
+ */
 import { didYouMean } from '../../dynamo/core/text/did-you-mean.ts'
 import type { DataType } from '../../store/api/data-types.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'

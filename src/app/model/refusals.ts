@@ -1,4 +1,7 @@
-/** Why a change of a team is refused. The answer to an action has only the text. */
+/**
+ * The error codes and messages for a refused change of a team. A back end sends only the message,
+ * so the page looks its code up in the same table.
+ */
 import { StoreError, type ErrorCode } from '../../dynamo/core/errors.ts'
 
 const refusals = {

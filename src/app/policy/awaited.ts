@@ -1,7 +1,10 @@
-/** What an action can wait for before its device sends it. */
+/**
+ * The names of an action's dependencies: the earlier work, such as uploads, that must reach the
+ * server before the device sends the action (`../actions/earlier-work.ts`).
+ */
 
 /**
- * An action names in `waitsFor` the kinds of parts that have work before it. Two prefixes stand for
- * other work: a kind that only one tab has, and the id of an action that creates a team.
+ * An action's `waitsFor` lists kinds of `DevicePart`, such as `file`. `inTab` prefixes a kind whose
+ * work only one tab has. `founding` prefixes the id of an earlier action that creates a team.
  */
 export const awaited = { inTab: '@tab ', founding: '@founding ' } as const

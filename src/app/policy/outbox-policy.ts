@@ -1,4 +1,8 @@
-/** Tells the outbox about actions: each write of a device's inbox is a dependent write. */
+/**
+ * The outbox's ordering rules for actions. A write of a device's *inbox*, its queue of actions, is
+ * a *dependent write*: the outbox sends it only after the device's earlier work. So "submit report"
+ * cannot arrive before the report's photos. Removing another user's rights may overtake that work.
+ */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
 import type { Dependency, KeyValue, OutboxPolicy } from '../../store/extension/policy.ts'

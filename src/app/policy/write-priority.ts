@@ -1,7 +1,8 @@
 /**
- * Which of the app's writes a full disk still takes, and how far into its reserve. The less a user
- * can cause of a kind of write, the further it may go, so no user can use up the space for her own
- * erasure. A writer states the priority at a fixed place of its key or value (`keys/removal-keys.ts`).
+ * Admission control on a full disk. A storage keeps a *reserve* of space, and each kind of write
+ * may fill a share of it, which is 0 for ordinary data. The harder it is for a user to cause a kind
+ * of write, the larger its share, so no user can use up the space for her own erasure. A writer
+ * states the priority at a fixed position in its key or value (`keys/removal-keys.ts`).
  */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'

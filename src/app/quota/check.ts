@@ -1,6 +1,7 @@
 /**
  * The quota validator. It rejects a client's write that would exceed the quota, and counts all
- * others. A full account has a small overdraft, so that its users can still shorten their entries.
+ * others. An *account* is the team or user that is charged (`accounts.ts`). A full one has a small
+ * overdraft, so that its users can still shorten their entries.
  */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import { isLogName } from '../../dynamo/core/document-log.ts'
@@ -15,7 +16,10 @@ import { fullReason, growthOf, keyCost, valuesOf, type AccountName } from './acc
 import type { Counts } from './counts.ts'
 import { nameText } from './measure.ts'
 
-/** What an account has taken beside its count. Each server tracks that for itself, for a day. */
+/**
+ * An account's use of tombstones and of its overdraft. Each server tracks that for itself, for a
+ * day.
+ */
 interface DailyUsage {
   readonly sinceMs: number
   /** The keys that were deleted. Each stays on the disks for a day, and is in no count. */

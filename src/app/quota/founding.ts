@@ -1,7 +1,7 @@
 /**
- * Limits how many teams a user founds from pages. Each team takes a place in a list that is changed
- * by consensus (`agree`), so two devices cannot both take the last place. A team that she has left
- * keeps its place.
+ * The quota on how many teams a user creates (*founds*) from pages. Each team reserves a slot in a
+ * list that is changed by consensus (`agree`), so two devices cannot both get the last slot.
+ * Deleting a team frees its slot, and leaving it does not.
  */
 import { reservedKeys } from '../keys/reserved-keys.ts'
 import { realEnvironment } from '../../store/support/environment.ts'
@@ -13,13 +13,13 @@ import { membershipsIn } from '../members/stored.ts'
 
 type Founded = readonly (readonly [team: string, atMs: number])[]
 
-/** A place is taken before its team has a list, and is kept this long without one. */
+/** A slot is reserved before its team has a list of members, and lasts this long without one. */
 const foundingMs = 600_000
 const dayMs = 86_400_000
-/** A deleted team leaves a mark for good, and its keys for a day. */
+/** A deleted team leaves a tombstone for good, and its keys for a day. */
 const deletedInDayMax = 10
 
-/** Takes a place for the team, unless it resolves to a refusal. It may be repeated. */
+/** Reserves a slot for the team, unless it resolves to a refusal. It may be repeated. */
 export async function takePlace(
   memberships: Memberships,
   user: string,
@@ -32,15 +32,17 @@ export async function takePlace(
   const key = `${reservedKeys.teamState}founded:${hashOf(user)}`
   const nowMs = Math.floor(realEnvironment.wallMs())
   // She may have founded these before the app had the quota.
-  const held = membershipsIn(await memberships.rowsOfUser(user))
+  const foundedEarlier = membershipsIn(await memberships.rowsOfUser(user))
     .filter(({ id }) => generationOf(id, user) !== undefined)
     .map(({ id }) => [id, 0] as const)
-  const known = await agree<Founded>(peer, key, (old = []) => [...new Map([...held, ...old])])
+  const known = await agree<Founded>(peer, key, (old = []) => [
+    ...new Map([...foundedEarlier, ...old])
+  ])
   const gone = new Set<string>()
   await forEachConcurrently(known, async ([id, atMs]) => {
     const rows = await memberships.rowsOfTeam(id)
-    const isBegun = rows.length === 0 && nowMs - atMs < foundingMs
-    if (!isBegun && rows.every(({ value }) => value.user === undefined)) gone.add(id)
+    const isBeingCreated = rows.length === 0 && nowMs - atMs < foundingMs
+    if (!isBeingCreated && rows.every(({ value }) => value.user === undefined)) gone.add(id)
   })
   const refusalOf = (all: Founded): TeamRefusal | undefined => {
     if (all.some(([id]) => id === team)) return undefined

@@ -1,4 +1,7 @@
-/** The stored usage of each account: a map of last-write-wins cells, which only servers write. */
+/**
+ * The stored usage of each quota account, such as a team (`accounts.ts`): a map of last-write-wins
+ * cells, which only servers write.
+ */
 import { reservedKeys } from '../keys/reserved-keys.ts'
 import type { Codec, CodecCollection } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'

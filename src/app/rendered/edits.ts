@@ -1,4 +1,8 @@
-/** The writing calls of a collection, for a page that may not have its peer yet. */
+/**
+ * Writes on a server-rendered page whose peer may still be loading. Until it has loaded, an edit is
+ * shown optimistically on the rendered rows, and is queued in memory. Then it is replayed on the
+ * collection.
+ */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { CollectionReads, DataTypeCollection } from '../../store/api/collections.ts'
 import { boundBytes, isForPeer } from '../../store/api/first-value.ts'

@@ -1,4 +1,7 @@
-/** Who is logged in, as far as the sessions of this page have found out. */
+/**
+ * Tracks who is logged in on this page, so that rows which the server has rendered for Ada are no
+ * longer used once she has signed out, or Ben has logged in.
+ */
 import type { RenderedRows } from '../../store/api/rendered.ts'
 import { cell, type Cell } from '../../store/support/live.ts'
 

@@ -3,10 +3,10 @@ import type { Live } from '../../store/support/live.ts'
 
 /** A controller that also aborts when the peer has stopped. */
 export function endingWith(peer: { stopped(): Live<unknown> }): AbortController {
-  const ending = new AbortController()
+  const controller = new AbortController()
   const unsubscribe = peer.stopped().subscribe(reason => {
-    if (reason !== undefined) ending.abort()
+    if (reason !== undefined) controller.abort()
   })
-  ending.signal.addEventListener('abort', unsubscribe)
-  return ending
+  controller.signal.addEventListener('abort', unsubscribe)
+  return controller
 }

@@ -147,8 +147,12 @@ export class RunningServer {
     }
     teams?.stop()
     users.stop()
-    const ending = Promise.allSettled([this.#earlierActions, actions?.stop(), background.stop()])
-    this.#earlierActions = ending.then(() => {})
+    const workersStopped = Promise.allSettled([
+      this.#earlierActions,
+      actions?.stop(),
+      background.stop()
+    ])
+    this.#earlierActions = workersStopped.then(() => {})
   }
 
   #state(): 'ok' | 'stopping' | 'stopped' {
@@ -167,8 +171,12 @@ export class RunningServer {
       await pause(realEnvironment, drainMsMin, ended.signal)
     }
     const { actions, background } = this.#services
-    const ending = Promise.allSettled([this.#earlierActions, actions?.stop(), background.stop()])
-    void Promise.all([ending, drained]).then(() => ended.abort())
+    const workersStopped = Promise.allSettled([
+      this.#earlierActions,
+      actions?.stop(),
+      background.stop()
+    ])
+    void Promise.all([workersStopped, drained]).then(() => ended.abort())
     await pause(realEnvironment, actionsEndMs, ended.signal)
     this.#isStopped = true
     this.#services.teams?.stop()

@@ -1,4 +1,8 @@
-/** One state and one list of problems, for the writes of a peer and the work of all its parts. */
+/**
+ * Aggregates a device's sync state and its problems, for one "saved" indicator and one list of
+ * errors. It combines the peer's own writes with its *parts* (`DevicePart`), the components that
+ * have unsent work of their own: files, actions and documents.
+ */
 import type { Problem } from '../../store/api/parts.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { RefusedWrite, SyncState } from '../../store/api/sync.ts'

@@ -1,4 +1,7 @@
-/** Tells the user why nothing is sent while the server runs on another folder than it should. */
+/**
+ * Adds "the server has lost its data" to a session's problems, as when the server was started on an
+ * empty or wrong data folder. It tells the user why nothing is sent.
+ */
 import type { StoreError } from '../../dynamo/core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { cell, type Live } from '../../store/support/live.ts'

@@ -1,6 +1,8 @@
 /**
- * The devices of each user that may hold a valid ticket. They are a list in the cluster, so every
- * app server knows them, and they expire with their tickets.
+ * A registry of each user's devices that may hold a valid *ticket*, a signed access token. It
+ * serves to revoke all her tickets when her rights change, and to limit the number of her devices.
+ * It is a list in the cluster, so all app servers share it, and its items expire after their
+ * tickets.
  */
 import { reservedKeys } from '../keys/reserved-keys.ts'
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
@@ -11,8 +13,8 @@ import { majorityOf } from '../agree/paxos.ts'
 import { HttpError } from '../http/failures.ts'
 
 /**
- * A user names the peer ids. Each can hold one of a server's connections, and takes a place in its
- * table of ended tickets at every `renew`.
+ * A user names the peer ids. Each can hold one of a server's connections, and adds a row to its
+ * table of revoked tickets at every `renew`.
  */
 export const devicesOfUser = { connected: 100, most: 1000 } as const
 /** How long a ticket lasts whose device the servers could not record. */

@@ -1,4 +1,8 @@
-/** The action by which a page changes a team. */
+/**
+ * The built-in action by which a page creates (*founds*), joins or changes a team. `decide` changes
+ * the team's *roster*, its authoritative state, by consensus. `apply` then *settles* the team: it
+ * updates the lists that pages read (`README.md`).
+ */
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { realEnvironment } from '../../store/support/environment.ts'
 import { reasonOf as messageOf } from '../../store/support/text.ts'

@@ -1,4 +1,7 @@
-/** What a page asks for, and the checks of it. A page makes them for a clear error, a back end for safety. */
+/**
+ * Validates a request to change a team. The page validates it to fail early with a clear error, and
+ * the back end does so again because it cannot trust the page.
+ */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
 import { utf8Bytes } from '../../store/support/text.ts'

@@ -1,4 +1,8 @@
-/** The teams of a page's user: the rows of the servers, with the teams that it has just founded. */
+/**
+ * The client side of teams: a live list of the user's teams, and the calls that change them by
+ * sending actions to a back end. A team that she creates (*founds*) is shown optimistically, also
+ * offline, while its action waits.
+ */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { until, type Live } from '../../store/support/live.ts'
@@ -97,7 +101,8 @@ class PageTeams implements Teams, TeamDependencies {
     if (this.rules.roles.size === 0) throw errorOf('no roles declared')
     const { foundedMax = Infinity } = this.rules.space ?? {}
     if (foundedMax === 0) throw errorOf('no founding')
-    // A device that is offline at its first start has an error here, and the first generation.
+    // A device that is offline at its first start has an error here, and the first generation
+    // (`../model/ids.ts`).
     await until(
       this.#ticketed,
       ({ isKnown, error }) => isKnown || error !== undefined,
@@ -156,7 +161,10 @@ class PageTeams implements Teams, TeamDependencies {
     }
   }
 
-  /** A removal need not wait for a video. The user's own uploads need her rights, so losing those does. */
+  /**
+   * Removing another member need not wait for this device's uploads. A change of the user's own
+   * rights does wait, because her uploads need those rights.
+   */
   #send(input: Input): Promise<string> {
     const waitForFiles = 'user' in input && input.user === this.user
     return this.#actions.send(actionName, checkedInput(input), { waitForFiles })

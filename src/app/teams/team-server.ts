@@ -61,7 +61,7 @@ export function serveTeamsOn(
   const rules = checkedRules(declared)
   mustBeValid(options)
   const memberships = new Memberships(peer, rules, async user => void (await options.renew(user)))
-  const ending = endingWith(peer)
+  const lifetime = endingWith(peer)
   const { files, onError = print } = options
   const report = (error: unknown): void => {
     try {
@@ -76,9 +76,9 @@ export function serveTeamsOn(
   const { shareWith } = Object(files) as Partial<InnerFilesHandler>
   const filesOf = shareWith?.(spacesOf(memberships, counts))
   if (counts !== undefined) counts.filesOf = filesOf
-  eraseDeletedTeams({ memberships, namesUnder, files, onError: report, signal: ending.signal })
-  recoverInterruptedChanges({ memberships, onError: report, signal: ending.signal })
-  void settleRestoredLinks(memberships, { onError: report, signal: ending.signal })
+  eraseDeletedTeams({ memberships, namesUnder, files, onError: report, signal: lifetime.signal })
+  recoverInterruptedChanges({ memberships, onError: report, signal: lifetime.signal })
+  void settleRestoredLinks(memberships, { onError: report, signal: lifetime.signal })
 
   async function applyChange(team: string, change: Change): Promise<void> {
     mustBe.team(team)
@@ -169,7 +169,7 @@ export function serveTeamsOn(
       return { bytes, bytesMax: counted.bytesMaxOf(name) }
     },
     stop: () => {
-      ending.abort()
+      lifetime.abort()
       void enforcement.stop()
     }
   }

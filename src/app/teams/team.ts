@@ -1,4 +1,7 @@
-/** The object for one team of a page's user. */
+/**
+ * Builds a page's `Team` object: the team's collections, calls such as `invite` and `leave`, and
+ * `can`, the client-side permission check by which an app hides a button.
+ */
 import type { Live } from '../../store/support/live.ts'
 import type { OpenModel, Question } from '../model/checked-model.ts'
 import type { SpaceState } from '../model/quota-types.ts'

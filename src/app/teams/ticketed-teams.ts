@@ -1,6 +1,8 @@
 /**
- * A user's memberships, as far as the device's ticket has them. A row arrives a moment before the
- * ticket with its grants. A page that showed the team then would show buttons that are refused.
+ * A user's memberships, limited to those that the device's *ticket*, its signed access token,
+ * grants. A new membership syncs before the ticket is renewed, and writes to that team would be
+ * refused meanwhile. So this file renews the ticket first, and then shows the team or the new role.
+ * `../model/ids.ts` defines a generation.
  */
 import type { StoreError } from '../../dynamo/core/errors.ts'
 import type { LiveEntries } from '../../store/api/collections.ts'
@@ -34,17 +36,17 @@ export function ticketedTeams(peer: Peer, user: string, rules: CheckedRules): Li
   const rows = userListOf(peer, user).live()
   const unknown = { memberships: [], generation: 0, isKnown: false, isRenewing: false }
   const ticketed = cell<Ticketed>({ ...unknown, error: undefined })
-  /** A peer fetches a ticket at its start, so the first rows count as held. */
-  let held: Rights | undefined
+  /** A peer fetches a ticket at its start, so the first rows count as granted. */
+  let granted: Rights | undefined
   let isRenewing = false
 
   function update(): void {
     const { entries, isKnown, error } = rows.snapshot()
     const wanted = rightsIn(entries)
-    if (isKnown) held ??= wanted
+    if (isKnown) granted ??= wanted
     // It also renews for a loss, which a restore can cause without ending the ticket.
-    if (isKnown && !isRenewing && textOf(wanted) !== textOf(held ?? wanted)) void renew(wanted)
-    const { generation, roles } = held ?? wanted
+    if (isKnown && !isRenewing && textOf(wanted) !== textOf(granted ?? wanted)) void renew(wanted)
+    const { generation, roles } = granted ?? wanted
     const memberships = membershipsIn(entries).flatMap(membership => {
       const isFounded = generationOf(membership.id, user) === generation
       const role = roles.get(membership.id) ?? (isFounded ? rules.founderRole : undefined)
@@ -57,7 +59,7 @@ export function ticketedTeams(peer: Peer, user: string, rules: CheckedRules): Li
     isRenewing = true
     // The peer tries again by itself if this fails.
     await peer.renewTicket().catch(() => undefined)
-    held = wanted
+    granted = wanted
     isRenewing = false
     update()
   }

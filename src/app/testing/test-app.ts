@@ -119,13 +119,13 @@ export async function testAppOn<Rules extends AppRules, Definitions extends Acti
   const sent = (): Promise<unknown> =>
     Promise.all(
       [...devices.values()].flat().map(async peer => {
-        const ending = endingWith(peer)
+        const lifetime = endingWith(peer)
         await until(
           peer.sync(),
           state => state !== 'saving' && state !== 'saved here',
-          ending.signal
+          lifetime.signal
         )
-        ending.abort()
+        lifetime.abort()
       })
     )
   try {

@@ -1,4 +1,7 @@
-/** All that a server does to hold clients to an app's rules, whether or not it serves the teams. */
+/**
+ * Installs a server's write validation: the model's schemas and roles first, and then the storage
+ * quotas. It also works on a server that runs none of the app's other services.
+ */
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import type { Validator } from '../../dynamo/core/write-check.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -29,8 +32,8 @@ export function enforceRules(
   rules: CheckedRules,
   onError?: (error: unknown) => void
 ): Enforcement {
-  const ending = endingWith(peer)
-  const { signal } = ending
+  const lifetime = endingWith(peer)
+  const { signal } = lifetime
   const report = (error: unknown): void => {
     if (!signal.aborted && !isTransientError(error)) (onError ?? print)(error)
   }
@@ -45,7 +48,7 @@ export function enforceRules(
     validator,
     counts,
     stop: async () => {
-      ending.abort()
+      lifetime.abort()
       await counts?.ledger.saveAll()
     }
   }

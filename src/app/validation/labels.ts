@@ -1,7 +1,9 @@
 /**
- * How a ticket tells a server who writes. The grant for the user's own list has the model's revision
- * and her name as its label, and the grant for each team's list has her role. So no grant is added,
- * and a user fits into as many teams as without a model.
+ * Reads a writer's name and roles from her *ticket*, the signed access token that lists her
+ * *grants* (permissions on key prefixes). They travel as labels on grants that she has anyway:
+ * `REVISION/USER` on the grant for her own list, with the model's revision, and her role on the
+ * grant for each team's list. So no grant is added, and a ticket fits as many teams as without a
+ * model.
  */
 import { concatBytes } from '../../dynamo/core/bytes/bytes.ts'
 import { grantsKey, grantsOver, type Grant } from '../../dynamo/core/members/grants.ts'

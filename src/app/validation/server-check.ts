@@ -1,4 +1,8 @@
-/** The check that a server makes of each write of a client (`README.md`). */
+/**
+ * Server-side validation of each client write against the model's schemas and roles, like
+ * Firestore's security rules (`../model/README.md`). A verdict of `undefined` allows the write, and
+ * `rejected` refuses it. `deferred` has the client retry, as when its app is newer than the server.
+ */
 import { reservedKeys } from '../keys/reserved-keys.ts'
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { documentOf, entryOfWrite } from '../../dynamo/core/document-log.ts'
@@ -22,7 +26,10 @@ import {
 } from '../model/validate.ts'
 import { holderOf, isGrantedByApp, rolesFor, type Holder } from './labels.ts'
 
-/** No deploy takes longer. A write that is still too new then is listed, and holds no other up. */
+/**
+ * No deploy takes longer. A write that still needs a newer model after this time is rejected, so
+ * that it stops blocking the device's other writes.
+ */
 const deployMsMax = 3_600_000
 const reportEveryMs = 60_000
 

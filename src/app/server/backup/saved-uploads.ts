@@ -1,4 +1,7 @@
-/** Tells the backup of each change in the folder of uploads. */
+/**
+ * A decorator for the file storage, which reports each upload, copy and delete to the continuous
+ * backup. An upload is acknowledged only when the backup has it, or is unreachable.
+ */
 import {
   arrivalsFolder,
   tombstonesFolder,
@@ -8,7 +11,7 @@ import { registerOriginal } from '../../files/server/wrapped-storage.ts'
 
 /** Paths are below the folder of uploads. Neither call rejects. */
 export interface UploadsBackup {
-  /** Resolves when the next segment has what has become of these paths. */
+  /** Resolves when the next segment of the backup includes the changes to these paths. */
   changed(paths: readonly string[]): Promise<void>
   /** Resolves when the bucket has this file, or counts as unreachable. */
   saved(path: string): Promise<void>
