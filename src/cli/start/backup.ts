@@ -1,4 +1,7 @@
-/** `dynamesh start --backup`. */
+/**
+ * `dynamesh start --backup`: starts a server's continuous backup. An empty server that joins no
+ * other is first restored from that backup.
+ */
 import { backupSettingsOf } from '../../app/server/backup/options.ts'
 import { restoreServer } from '../../platforms/nodejs/backup/restoring.ts'
 import {

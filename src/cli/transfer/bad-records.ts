@@ -45,8 +45,8 @@ export class BadRecords {
     const problems = this.#problems
       .toSorted((one, other) => one.line - other.line || one.column - other.column)
       .slice(0, problemsMax)
-    const said = new Set<string>()
-    const isNew = (part: string): boolean => !said.has(part) && said.add(part).has(part)
+    const reported = new Set<string>()
+    const isNew = (part: string): boolean => !reported.has(part) && reported.add(part).has(part)
     // A whole column is often wrong in one way, and the advice is needed once.
     const lines = problems.map(({ line, column, why }, index) => {
       const [, what = why, advice = ''] = /^(.*)(; .*)$/s.exec(why) ?? []

@@ -1,4 +1,7 @@
-/** What an import has to write, so that a key has the value of a record. */
+/**
+ * Compares one imported record with its key's stored value, and returns the writes that make them
+ * equal. An unchanged record needs none, so an import is idempotent.
+ */
 import { equalBytes } from '../../dynamo/core/bytes/bytes.ts'
 import { keptExpiryMs } from '../../dynamo/core/versions/overdue.ts'
 import type { KeyWrite } from '../../platforms/nodejs/control/many-keys.ts'

@@ -1,4 +1,7 @@
-/** The format of each key by a model, for the commands that go through many keys. */
+/**
+ * Looks up in the app's model how a key's value is decoded and edited (`entry-format.ts`). The
+ * lookup is cached for each list, since an import or an undo goes through many keys.
+ */
 import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
 import { documentOf } from '../../../dynamo/core/document-log.ts'
 import type { CollectionOptions } from '../../../store/api/collections.ts'

@@ -1,4 +1,8 @@
-/** Which data `undo`, `export` and `import` are about. */
+/**
+ * Turns `--list`, `--collection`, `--team` and `--user` into a filter on keys, for `undo`, `export`
+ * and `import`. A *group* is one list of a collection: `tasks:firm` has the tasks of the team
+ * `firm`.
+ */
 import { authorOf, isChosenId, userGroup } from '../../../app/model/ids.ts'
 import { documentOf } from '../../../dynamo/core/document-log.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'

@@ -1,4 +1,7 @@
-/** Catches the two ways to mistype a team, each of which names a list that no page reads. */
+/**
+ * Catches two mistakes in `--team` and `--list`: a team's name in place of its id, and an id whose
+ * colon is not escaped. Either would address a list that the app never reads.
+ */
 import { isTeamId, listOf } from '../../../app/model/ids.ts'
 import { aboutId, teamListName } from '../../../app/members/stored.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'

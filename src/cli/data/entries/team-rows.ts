@@ -1,4 +1,7 @@
-/** The rows of `app/members/stored.ts`, read from bytes. */
+/**
+ * Decodes the rows of a team's member list (`app/members/stored.ts`) from raw keys and siblings. Of
+ * concurrent values, the highest version wins.
+ */
 import { teamListName } from '../../../app/members/stored.ts'
 import type { AboutRow, MemberRow } from '../../../app/members/stored.ts'
 import { readableValues } from '../../../store/peer/operations/readable-values.ts'

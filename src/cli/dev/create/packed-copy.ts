@@ -42,8 +42,8 @@ export async function packedCopy(packageFolder: string, signal: AbortSignal): Pr
 async function pack(folder: string, signal: AbortSignal): Promise<void> {
   const command = 'npm pack --pack-destination . --loglevel error --no-update-notifier'
   await promisify(exec)(command, { cwd: folder, signal }).catch((cause: unknown) => {
-    const said = (cause as { stderr?: string }).stderr?.trim().split('\n')[0] ?? ''
-    throw new StoreError('ERR_IO', `"npm pack" failed. Is npm installed? It said: ${said}`, {
+    const stderr = (cause as { stderr?: string }).stderr?.trim().split('\n')[0] ?? ''
+    throw new StoreError('ERR_IO', `"npm pack" failed. Is npm installed? It said: ${stderr}`, {
       cause
     })
   })

@@ -1,9 +1,15 @@
-/** Runs in each server of the demo, so that the page can name it in clocks, and show its hints. */
+/**
+ * Runs `dynamesh/inspect` in each server (*edge*) of the demo. The page can then label the entries
+ * of vector clocks with that server's name, and show its pending hinted handoffs.
+ */
 import { readFile, writeFile } from 'node:fs/promises'
 import type { Peer } from '../../../store/api/peer.ts'
 import type { Terminal } from '../../shell/terminal/terminal.ts'
 
-/** The demo sets it for its servers. It names the file with the minting ids of earlier runs. */
+/**
+ * The demo sets it for its servers. It names the file with the ids that earlier runs have used in
+ * vector clocks.
+ */
 export const inspectorVariable = 'DYNAMESH_DEMO_COORDINATORS'
 
 export async function inspectInDemo(peer: Peer, { environment }: Terminal): Promise<void> {

@@ -1,6 +1,7 @@
 /**
- * Makes the writes of a plan. Files and logs go first, so that no entry names what is not there. The
- * members of a deleted team come last, and so find all its data.
+ * Executes the compensating writes that `dynamesh undo` has planned (`plan.ts`). Files and the logs
+ * of shared documents go first, so that no entry has a dangling reference. The members of a deleted
+ * team come last, so that they find all its data.
  */
 import type { Durable, KeyWrite } from '../../../platforms/nodejs/control/many-keys.ts'
 import type { GetOptions } from '../../../store/api/requests.ts'
@@ -19,7 +20,8 @@ export async function applyPlan(
   options: GetOptions,
   terminal: Terminal
 ): Promise<Durable> {
-  // The concurrent values of one key are written in turn, and deletes come when all else is back.
+  // The concurrent values of one key are written in separate rounds, and deletes come when all else
+  // is back.
   const puts: KeyWrite[][] = []
   const deletes: KeyWrite[] = []
   for (const { writes } of changes)

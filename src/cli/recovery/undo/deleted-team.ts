@@ -1,6 +1,7 @@
 /**
- * Gives a deleted team the members that a backup has. Its rows get a version above that of the
- * delete, so the team's roster takes them in. Invitations do not come back.
+ * Plans the writes by which `dynamesh undo` restores a deleted team's members from a backup. Their
+ * rows get a version above that of the delete, so the back ends adopt them into the *roster*, the
+ * team's authoritative state (`app/members/roster.ts`). Invitations do not come back.
  */
 import { hashOf, userGroup } from '../../../app/model/ids.ts'
 import {
@@ -48,7 +49,7 @@ export async function returningTeam(
 ): Promise<ReturningTeam | undefined> {
   const read = async (keys: readonly Uint8Array[]): Promise<readonly Current[]> => {
     const all: Current[] = []
-    // An old copy could make a team look deleted, and give its removed members their places again.
+    // An old copy could make a team look deleted, and readmit its removed members.
     for await (const now of currentKeys(access, keys, { ...options, sloppy: false })) all.push(now)
     return all
   }

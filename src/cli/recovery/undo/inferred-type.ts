@@ -1,4 +1,7 @@
-/** The stored state of a data type describes itself, so two states of an entry tell its type. */
+/**
+ * Infers an entry's CRDT type from its stored states, which are self-describing. So `dynamesh undo`
+ * can edit an entry back to its value in a backup, even without the app's model.
+ */
 import type { CollectionOptions } from '../../../store/api/collections.ts'
 import type { DataType, DotNode } from '../../../store/api/data-types.ts'
 import type { Json } from '../../../store/api/json.ts'

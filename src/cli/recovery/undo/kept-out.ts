@@ -1,6 +1,7 @@
 /**
- * Counts the values of a backup that later writes or deletes supersede, so that a restore has not
- * brought them back.
+ * Counts the values of a backup that a restore has not brought back (*kept out*). A restore merges
+ * by vector clock, so a later write or delete supersedes the backup's value. The count tells the
+ * operator that she may need `dynamesh undo`.
  */
 import { equalBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError } from '../../../dynamo/core/errors.ts'
@@ -26,7 +27,7 @@ export async function countKeptOut(
   onlyUnsent: boolean,
   terminal: Terminal
 ): Promise<number | undefined> {
-  let keptOut = 0
+  let superseded = 0
   let compared = 0
   try {
     for await (const { head, entries } of readBackup(bytesOf(file))) {
@@ -43,11 +44,11 @@ export async function countKeptOut(
       })) {
         const now = valuesOf(siblings)
         const then = saved[index++]?.values ?? []
-        keptOut += then.filter(value => !now.some(other => equalBytes(other, value))).length
+        superseded += then.filter(value => !now.some(other => equalBytes(other, value))).length
       }
       terminal.redraw(`comparing: ${(compared += entries.length)} of about ${head.copies} copies`)
     }
-    return keptOut
+    return superseded
   } catch (error) {
     if (isStoreError(error)) return undefined
     throw error

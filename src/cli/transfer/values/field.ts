@@ -1,5 +1,6 @@
 /**
- * What a model takes as an entry, or as a part of one. Neither a data type nor a Standard Schema
+ * Finds out which values the model accepts for an entry or one of its fields, so that an import
+ * knows whether the cell `42` is a number or a text. Neither a data type nor a Standard Schema
  * describes itself, so they are probed with sample values.
  */
 import type { StandardSchemaV1 } from '@standard-schema/spec'
@@ -81,7 +82,10 @@ export class Field {
     return issuesOf(this.#schema, value).length === 0
   }
 
-  /** Spares most cells the trial. Only a register with a schema `hides`, and a counter needs dots. */
+  /**
+   * A fast path that avoids the trial write for most cells. It excludes a register with a schema
+   * (which has `hides`), and requires an integer for a counter (which has `needsDots`).
+   */
   #isOfPlainType(value: unknown): boolean {
     if (this.type === undefined || 'hides' in this.type || typeof value === 'object') return false
     if (typeof value !== typeof this.fallback) return false

@@ -1,4 +1,7 @@
-/** What other databases export, and JavaScript has no plain value for. */
+/**
+ * Parses the special values in JSON exports of other databases: numbers that JavaScript would
+ * round, MongoDB's Extended JSON (`$oid`, `$date`, `$numberLong`), and Firestore's timestamps.
+ */
 import { faultsIn } from '../../../app/runtime/json-faults.ts'
 import { kindOf } from '../../../store/support/text.ts'
 import { parseJson, whyOf } from '../../data/entries/json-value.ts'
@@ -48,7 +51,7 @@ export function parseRecord(text: string): {
   return { value: JSON.parse(text, revive), hasLongNumbers: true }
 }
 
-/** Rounds or refuses those that no field has taken. */
+/** Rounds or refuses each `LongNumber` that was not converted to an id or a text. */
 export function withoutLongNumbers(value: unknown, rounds: boolean): unknown {
   if (value instanceof LongNumber)
     return rounds && Number.isFinite(Number(value.digits)) ? Number(value.digits) : value.toJSON()

@@ -1,4 +1,7 @@
-/** Numbers as people and spreadsheets write them. */
+/**
+ * Parses localised numbers, such as `1,234.5` and `1.234,5`. A text has one *reading* for each
+ * decimal separator that fits it, so `1.234` has two. `spellings.ts` chooses between them.
+ */
 import type { Decimal } from '../choices.ts'
 import type { Readings } from './spellings.ts'
 
