@@ -1,4 +1,7 @@
-/** What the accounts need of a peer, and the names of their lists. */
+/**
+ * The storage port of the Better Auth adapter: the peer calls that it needs, the names of the lists
+ * that hold its tables, and a paged prefix scan.
+ */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { accountsPrefix } from '../../dynamo/core/members/grants.ts'
 import type { Context } from '../../store/api/keys.ts'

@@ -1,6 +1,7 @@
 /**
- * One run of a TanStack collection, from its start to its clean-up: it follows the lists, and hands
- * their changes over.
+ * Syncs live lists into a TanStack DB collection, from its start to its clean-up. Changes are
+ * committed in time-sliced batches, so that a large list does not freeze the page. A *group* is one
+ * list of a dynamesh collection, such as a team's.
  */
 import type { SyncConfig } from '@tanstack/db'
 import type { StoreError } from '../../dynamo/core/errors.ts'

@@ -2,8 +2,8 @@
  * Shares an `Awareness` of y-protocols through a presence room. Editors keep each user's name and
  * cursor in it.
  *
- * A visitor's state is `[client id, state]`. The room knows who is there and has each one's latest
- * state, so the clocks and timeouts of Yjs's own protocol are not needed.
+ * Each peer in the room (a *visitor*) publishes `[client id, state]`. The room knows who is there
+ * and has each one's latest state, so the clocks and timeouts of Yjs's own protocol are not needed.
  */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { decodeUtf8 } from '../../dynamo/core/bytes/codec.ts'

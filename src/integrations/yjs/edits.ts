@@ -2,10 +2,10 @@
  * Decides what an edit stores, so that it is not lost to a delete of its document.
  *
  * Ann types on a train, and Ben deletes the note meanwhile. Her edit alone could not be shown,
- * because it builds on text that is gone. So an edit that cannot be sent also writes the key, which
- * then outlasts Ben's delete, and saves the whole document if that is small. Otherwise the note is
- * made whole from her `Doc` when she is back. If she has closed it by then, she is told when she
- * opens it.
+ * because it builds on text that is gone. So an edit that cannot be sent also rewrites (*renews*)
+ * the document's key, its manifest, which then survives Ben's delete as a concurrent value, and
+ * saves the whole document if that is small. Otherwise the note is saved in full from her `Doc`
+ * when she is back. If she has closed it by then, she is told when she opens it.
  */
 import { encodeStateAsUpdate } from 'yjs'
 import { strandedError } from './gaps.ts'

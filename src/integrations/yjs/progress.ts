@@ -1,4 +1,8 @@
-/** Follows the writes of a document from the outbox to the servers. */
+/**
+ * The sync state of a Yjs document: whether its writes are still in the device's outbox, or a
+ * server has acknowledged them. It combines the states of the update log and of the document's key,
+ * which is the manifest of that log.
+ */
 import type { OutboxWrite, SyncState } from '../../store/api/sync.ts'
 import type { Live } from '../../store/support/live.ts'
 import { pause } from '../../store/support/pause.ts'

@@ -1,7 +1,11 @@
 /**
- * Applies what is stored of a document to its `Doc`: the records of the log that the key counts,
- * and the values of the key itself, where release 0.1.0 saves the whole document. Both are watched,
- * so they come from the disk while the device is offline, and have its unsent edits.
+ * Loads a stored document into its Yjs `Doc`, and applies later changes. A document is a *log* of
+ * updates, and a *key* whose value is the manifest. A record of the log *counts* unless it belongs
+ * to a deleted incarnation of the document (`editions.ts`). The key's own values are applied too,
+ * because release 0.1.0 saves the whole document there.
+ *
+ * Both are watched, so they come from the disk while the device is offline, and include its unsent
+ * edits.
  */
 import { applyUpdate, getState, transact } from 'yjs'
 import { backoffMs } from '../../dynamo/core/backoff.ts'
@@ -58,7 +62,7 @@ export class Reader {
   /** For each version of a record that counts. */
   #outcomes = new Map<string, ApplyResult>()
   /** For each writer, the highest number among its records that were applied. */
-  readonly #reached = new Map<string, number>()
+  readonly #highestAppliedByWriter = new Map<string, number>()
   /** For each client of Yjs, the highest clock that was applied since the last whole save. */
   readonly #applied = new Map<number, number>()
   #isAsking = false
@@ -106,7 +110,7 @@ export class Reader {
 
   /** True if the `Doc` may have the edits of this record. */
   hasApplied({ writer, number }: ItemName): boolean {
-    return number <= (this.#reached.get(writer) ?? -1)
+    return number <= (this.#highestAppliedByWriter.get(writer) ?? -1)
   }
 
   /** The context of an item of the log, if it is shown with this write and no other. */
@@ -208,7 +212,7 @@ export class Reader {
       const cause = new RangeError('The name of the item is not that of a record.')
       return { spans: [], error: unreadable(entries[0]?.key, cause) }
     }
-    if (!this.hasApplied(name)) this.#reached.set(name.writer, name.number)
+    if (!this.hasApplied(name)) this.#highestAppliedByWriter.set(name.writer, name.number)
     return this.#apply(entries[0]?.key, updatesOf(record))
   }
 

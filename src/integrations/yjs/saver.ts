@@ -1,10 +1,10 @@
 /**
- * Hands each edit to the peer at once, with a put that waits for the device's disk and not for the
- * network. From there on the outbox has it.
+ * Appends each Yjs update to the document's log at once, with a put that waits for the device's
+ * disk and not for the network. From there on the outbox has it.
  *
- * An edit is added to the item of the edits before it, until that item is full. So typing costs one
- * key for a few words. Offline an item takes much more, because the outbox coalesces the unsent
- * writes of one key into one.
+ * The log is a list, and an *item* is one key in it. An edit is merged into the latest item, until
+ * that item is full. So typing costs one key for a few words. Offline an item takes much more,
+ * because the outbox coalesces the unsent writes of one key into one.
  */
 import { backoffMs } from '../../dynamo/core/backoff.ts'
 import { equalBytes } from '../../dynamo/core/bytes/bytes.ts'
