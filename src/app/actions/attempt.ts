@@ -1,9 +1,13 @@
-/** What the two halves of an attempt at an action share: deciding it, and carrying it out. */
+/**
+ * The state and the timeouts of one attempt at an action, which is a command that a device has
+ * queued for a back end (`README.md`). Both phases use them: `deciding.ts` accepts or refuses the
+ * action, and `action-run.ts` applies its effects.
+ */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { actionRecordMsMax, actionStepMsMax } from '../../dynamo/core/limits.ts'
 import type { Environment } from '../../store/support/environment.ts'
 import { majorityOf, type ProposerDependencies } from '../agree/paxos.ts'
-import type { BegunCalls } from './begun-calls.ts'
+import type { TaskGroup } from './begun-calls.ts'
 import type { Claims } from './claims.ts'
 import type { ActionDefinition, Deciding } from './definition.ts'
 import type { BackEndGroup } from './back-end-group.ts'
@@ -76,9 +80,9 @@ export function factsOf({
 }
 
 /**
- * A function of the app that never returns would keep its permit from other users. Once the peer
- * has stopped, nothing that it returns can be stored, and no timer may keep the process alive for
- * it.
+ * A function of the app that never returns would keep its semaphore permit from other users. Once
+ * the peer has stopped, nothing that it returns can be stored, and no timer may keep the process
+ * alive for it.
  */
 export async function withTimeout<Result>(
   { environment, signal }: Pick<RunDependencies, 'environment' | 'signal'>,
@@ -103,16 +107,16 @@ const lastStepMsMax = actionStepMsMax / 3
 /** Runs a function of the app with a timeout, and waits for the steps that it has begun. */
 export async function runSteps(
   dependencies: ProposerDependencies,
-  begun: BegunCalls,
+  tasks: TaskGroup,
   run: () => unknown,
   timeoutMs?: number
 ): Promise<void> {
   try {
-    await withTimeout(dependencies, begun.around(run), timeoutMs)
+    await withTimeout(dependencies, tasks.around(run), timeoutMs)
   } catch (error) {
-    begun.close(error)
-    // The minute may be over in the middle of a step, which the next run would begin again.
-    await withTimeout(dependencies, begun.settled(), lastStepMsMax).catch(() => undefined)
+    tasks.close(error)
+    // The timeout may fire in the middle of a step, which the next run would begin again.
+    await withTimeout(dependencies, tasks.settled(), lastStepMsMax).catch(() => undefined)
     throw error
   }
 }

@@ -1,9 +1,10 @@
 /**
- * For each source, the groups that have its row. When a visit passes from Ada to Ben, only this
- * index tells that Ada has a row to lose.
+ * The reverse index of a materialized view: maps each input entry (*source*) to the output lists
+ * (*groups*) that have a row for it. When a task is reassigned from Ada to Ben, it no longer names
+ * Ada, so only this index tells that her list has a row to delete.
  *
- * An entry is an observed-remove set: concurrent values are united. A back end adds a group after it
- * has created the row, and removes it only from an entry that it has read before the row. So no
+ * An entry is an observed-remove set: concurrent values are united. A back end adds a group after
+ * it has created the row, and removes it only from an entry that it has read before the row. So no
  * removal hides a row that another back end has just created.
  */
 import { keyBytesMax } from '../../dynamo/core/limits.ts'
@@ -52,7 +53,7 @@ export class ReverseIndex {
     const known = this.groupsWithoutIndex(path)
     if (known !== undefined || !fitsIndex(rowId)) return { groups: known ?? this.#allGroups() }
     const entries = this.#entries
-    const record = await this.#reads.record([entries.list, rowId]).catch(this.#noteForbidden)
+    const record = await this.#reads.record([entries.list, rowId]).catch(this.#catchForbidden)
     if (record === undefined) return { groups: this.#allGroups() }
     const { value = [], error } = entries.decode(rowId, record.siblings)
     return {
@@ -61,7 +62,7 @@ export class ReverseIndex {
         (groups.length === 0
           ? entries.delete(rowId, record.context)
           : entries.put(rowId, record.context, groups)
-        ).catch(this.#noteForbidden)
+        ).catch(this.#catchForbidden)
     }
   }
 
@@ -70,7 +71,7 @@ export class ReverseIndex {
     try {
       yield* this.#reads.pages(this.#entries, range)
     } catch (error) {
-      this.#noteForbidden(error)
+      this.#catchForbidden(error)
     }
   }
 
@@ -78,7 +79,7 @@ export class ReverseIndex {
     return [...this.#lists.targets.keys()]
   }
 
-  readonly #noteForbidden = (error: unknown): undefined => {
+  readonly #catchForbidden = (error: unknown): undefined => {
     if (!hasCode(error, /^ERR_FORBIDDEN/)) throw error
     this.#isForbidden = true
   }

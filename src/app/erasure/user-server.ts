@@ -1,4 +1,9 @@
-/** The calls that erase a user, and the order of their steps. */
+/**
+ * `serveUsers`: the workflow that erases a user. It locks her out, revokes her tickets (access
+ * tokens), waits for her last writes, and deletes her data. A second pass an hour later, the
+ * *sweep*, deletes late uploads. Each request is an *order* in a durable queue, so any back end
+ * resumes it after a crash (`order-worker.ts`).
+ */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { backedUp } from '../../store/extension/hooks.ts'
@@ -17,7 +22,7 @@ import { hashOf } from '../model/ids.ts'
 import type { InnerTeamServer } from '../teams/team-server.ts'
 import { prepareToLeave } from '../members/user-leaving.ts'
 import { OrderWorker } from './order-worker.ts'
-import { erasedKey, lockIn, type Lock, type Order } from '../members/erasure-orders.ts'
+import { erasedKey, lockoutIn, type Lockout, type Order } from '../members/erasure-orders.ts'
 import type { Erasure, ServeUsersOptions, UserServer } from '../members/erasure-types.ts'
 import { UserData } from './user-data.ts'
 
@@ -34,8 +39,8 @@ export function serveUsersOn(
   const sessions = options.sessions as InnerSessionHandler<never>
   const files = options.files as InnerFilesHandler | undefined
   const { memberships, enforcement } = (options.teams ?? {}) as Partial<InnerTeamServer>
-  const ending = endingWith(peer)
-  const { signal } = ending
+  const lifetime = endingWith(peer)
+  const { signal } = lifetime
   const dependencies = { peer, namesUnder, files, memberships, counts: enforcement?.counts, signal }
   const isErased = async (user: string, quorum = {}): Promise<boolean> =>
     (await peer.get(erasedKey(user), quorum)).values.length > 0
@@ -55,9 +60,9 @@ export function serveUsersOn(
     const { read, write } = majorityOf(peer)
     const data = new UserData(dependencies, user, entries)
     await data.mustBeReachable()
-    const lock: Lock = { entries, private: [...(memberships?.rules.private.keys() ?? [])] }
+    const lock: Lockout = { entries, private: [...(memberships?.rules.private.keys() ?? [])] }
     const added = (old: readonly Uint8Array[]): string =>
-      JSON.stringify(lockIn([...old, utf8(JSON.stringify(lock))]))
+      JSON.stringify(lockoutIn([...old, utf8(JSON.stringify(lock))]))
     await peer.update(erasedKey(user), added, { ...read, ...write, signal })
     await sessions.renew(user)
     // With the order and the lock in the continuous backup, a restored back end erases her again.
@@ -128,7 +133,7 @@ export function serveUsersOn(
       mustBeUser(user)
       await readmit(user)
     },
-    stop: () => ending.abort()
+    stop: () => lifetime.abort()
   }
 }
 

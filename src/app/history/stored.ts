@@ -1,4 +1,7 @@
-/** Where the records of an entry are stored, and in which form. */
+/**
+ * The storage layout of an entry's history, its audit log. A record describes one change, or a
+ * *burst* of keystrokes that were coalesced (`typing.ts`).
+ */
 import type { Codec, CodecCollection } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { json } from '../../store/peer/collections/json-codec.ts'
@@ -12,7 +15,7 @@ export interface HistoryRecord extends Omit<HistoryLine, 'id' | 'before' | 'afte
   readonly before?: unknown
   readonly after?: unknown
   /** The sort key and the id of its last change. */
-  readonly last: readonly [place: string, changeId: string]
+  readonly last: readonly [sortKey: string, changeId: string]
   /** Names the device and the server that a burst has come through. */
   readonly source: string
 }

@@ -1,8 +1,15 @@
-/** The ids of own entries and of teams, and the names of groups. */
+/**
+ * Ids and names that encode ownership, so that a grant can authorise a write by its key alone. The
+ * id of an *own* entry ends with its author.
+ *
+ * The id of a team that a page creates (*founds*) begins with the founder's hash and her
+ * *generation*, an epoch number. She has a grant for that prefix, so she can fill a new team
+ * offline. Starting a new generation revokes that grant (`../teams/README.md`, "Founding offline").
+ */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../dynamo/core/bytes/hash.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
-import { endingOf, userOfId } from '../../store/support/own-id.ts'
+import { authorSuffixOf, userOfId } from '../../store/support/own-id.ts'
 import { realEnvironment } from '../../store/support/environment.ts'
 import { kindOf, utf8 } from '../../store/support/text.ts'
 import { userInKey } from '../../store/support/user-name.ts'
@@ -25,9 +32,9 @@ let lastMs = 0
 export function ownId(user: string, name?: string): string {
   if (name === undefined) {
     lastMs = Math.max(Math.floor(realEnvironment.wallMs()), lastMs + 1)
-    return `${lastMs.toString(36).padStart(9, '0')}-${randomDigits()}${endingOf(user)}`
+    return `${lastMs.toString(36).padStart(9, '0')}-${randomDigits()}${authorSuffixOf(user)}`
   }
-  if (typeof name === 'string') return name + endingOf(user)
+  if (typeof name === 'string') return name + authorSuffixOf(user)
   throw new StoreError('ERR_OPTIONS', `The name of an own id must be a text, got ${kindOf(name)}.`)
 }
 

@@ -1,4 +1,7 @@
-/** All that a server does to hold clients to an app's rules, whether or not it serves the teams. */
+/**
+ * Installs a server's write validation: the model's schemas and roles first, and then the storage
+ * quotas. It also works on a server that runs none of the app's other services.
+ */
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import type { Validator } from '../../dynamo/core/write-check.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -29,10 +32,10 @@ export function enforceRules(
   rules: CheckedRules,
   onError?: (error: unknown) => void
 ): Enforcement {
-  const ending = endingWith(peer)
-  const { signal } = ending
+  const lifetime = endingWith(peer)
+  const { signal } = lifetime
   const report = (error: unknown): void => {
-    if (!signal.aborted && !isPassing(error)) (onError ?? print)(error)
+    if (!signal.aborted && !isTransientError(error)) (onError ?? print)(error)
   }
   const counts = rules.space && new Counts({ peer, rules, namesUnder, signal, onError: report })
   // The quota check counts each write that it lets pass, so it comes last.
@@ -45,14 +48,14 @@ export function enforceRules(
     validator,
     counts,
     stop: async () => {
-      ending.abort()
+      lifetime.abort()
       await counts?.ledger.saveAll()
     }
   }
 }
 
 /** An outage and a full server are reported elsewhere, and the count is tried again. */
-const isPassing = (error: unknown): boolean =>
+const isTransientError = (error: unknown): boolean =>
   isStoreError(error) &&
   (['QuorumError', 'ClosedError'].includes(error.class) ||
     ['ERR_QUOTA', 'ERR_MAX_KEYS'].includes(error.code))

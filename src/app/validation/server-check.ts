@@ -1,4 +1,8 @@
-/** The check that a server makes of each write of a client (`README.md`). */
+/**
+ * Server-side validation of each client write against the model's schemas and roles, like
+ * Firestore's security rules (`../model/README.md`). A verdict of `undefined` allows the write, and
+ * `rejected` refuses it. `deferred` has the client retry, as when its app is newer than the server.
+ */
 import { reservedKeys } from '../keys/reserved-keys.ts'
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { documentOf, entryOfWrite } from '../../dynamo/core/document-log.ts'
@@ -7,7 +11,7 @@ import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
 import { recordExpiryMs } from '../../dynamo/core/versions/record.ts'
 import type { CheckedWrite, Validator, Verdict } from '../../dynamo/core/write-check.ts'
 import { changeOf } from '../../store/peer/collections/write-effect.ts'
-import { endingOf } from '../../store/support/own-id.ts'
+import { authorSuffixOf } from '../../store/support/own-id.ts'
 import { textOf, utf8 } from '../../store/support/text.ts'
 import { isHistory } from '../keys/history-names.ts'
 import type { Access } from '../model/access.ts'
@@ -22,7 +26,10 @@ import {
 } from '../model/validate.ts'
 import { holderOf, isGrantedByApp, rolesFor, type Holder } from './labels.ts'
 
-/** No deploy takes longer. A write that is still too new then is listed, and holds no other up. */
+/**
+ * No deploy takes longer. A write that still needs a newer model after this time is rejected, so
+ * that it stops blocking the device's other writes.
+ */
 const deployMsMax = 3_600_000
 const reportEveryMs = 60_000
 
@@ -165,7 +172,9 @@ function rolesOf(
 function isOwn(key: Uint8Array, { user }: Holder): boolean {
   const id = entryOfWrite(key)
   return (
-    id !== undefined && user !== undefined && toMapKey(id).endsWith(toMapKey(utf8(endingOf(user))))
+    id !== undefined &&
+    user !== undefined &&
+    toMapKey(id).endsWith(toMapKey(utf8(authorSuffixOf(user))))
   )
 }
 

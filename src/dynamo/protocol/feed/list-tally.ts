@@ -1,6 +1,9 @@
 /**
- * Counts the sums of a list from its rows, while writes go on. Those of a long list are saved for
- * the next run (`saved-tallies.ts`).
+ * The *tally* of a list: its item counts, and the two additive hashes that its change feed needs.
+ * `sum` names a state of the list, and `check` lets a reader verify its copy (`list-sums.ts`).
+ *
+ * One scan computes the tally while writes go on, and each later write updates it. The tally of a
+ * long list is saved for the next start (`saved-tallies.ts`).
  */
 import { equalBytes, toMapKey } from '../../core/bytes/bytes.ts'
 import { isStoreError } from '../../core/errors.ts'
@@ -12,7 +15,7 @@ import { decodeRow, keyOfRow, rowKey } from '../machine/storage-layout.ts'
 import { spawn, wait, type Semaphore, type Task } from '../machine/task.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { KeyCopy } from '../wire/messages.ts'
-import { checkOf, minus, plus, sumOf } from './list-sums.ts'
+import { checksumOf, subtractHash, addHash, stateHashOf } from './list-sums.ts'
 
 type Copy = readonly [key: Uint8Array, record: StoredRecord | undefined]
 
@@ -96,8 +99,8 @@ export class ListTally {
     before: StoredRecord | undefined,
     after: StoredRecord | undefined
   ): void {
-    this.sum = plus(minus(this.sum, sumOf(key, before)), sumOf(key, after))
-    this.check = plus(minus(this.check, checkOf(key, before)), checkOf(key, after))
+    this.sum = addHash(subtractHash(this.sum, stateHashOf(key, before)), stateHashOf(key, after))
+    this.check = addHash(subtractHash(this.check, checksumOf(key, before)), checksumOf(key, after))
     this.items += Number(after !== undefined) - Number(before !== undefined)
     this.itemsWithValue +=
       Number(after !== undefined && !isDeleted(after)) -

@@ -1,32 +1,36 @@
 /**
- * The tallies of long lists on disk, which spare a start the reading of those lists.
+ * Stores the *tallies* of long lists, which are their hashes and item counts (`list-tally.ts`). A
+ * restarted peer can then serve a change feed without scanning the whole list first.
  *
- * They are the trailer of their partition's sum row (`partition/partition-sums.ts`). Every release
+ * They are the trailer of their partition's hash row (`partition/partition-sums.ts`). Every release
  * overwrites that row in the same batch as its first write to the partition, and distrusts the row
  * after a salvage. So a tally that is on the disk is never stale.
  */
 import { keyBytesMax, scanPageRows } from '../../core/limits.ts'
-import { trailerOfRow, type StoredSums } from '../partition/partition-sums.ts'
+import { trailerOfRow, type StoredHashes } from '../partition/partition-sums.ts'
 import { bytes, codecOf, list, needed, part, rowCodec, uint } from '../wire/fields.ts'
-import { sumModulus } from './list-sums.ts'
+import { hashModulus } from './list-sums.ts'
 import type { Totals } from './list-tally.ts'
 import type { RowCodec } from './log-rows.ts'
 
 export interface SavedTally extends Totals {
   readonly prefix: Uint8Array
-  /** See `ListLog.room`. Without it, the first change of a run would read the whole log. */
+  /**
+   * How many rows the list's change log may gain until it is truncated. Without this number, the
+   * first change after a start would read the whole log.
+   */
   readonly room: number
 }
 
 /** A shorter list is counted by a single scan. */
 export const savedItemsMin: number = scanPageRows
-/** Bounds a sum row. The longest lists of the partition are saved. */
+/** Bounds the size of a partition's hash row. The longest lists of the partition are saved. */
 const savedListsMax = 64
 
 const tallyCodec = codecOf('the tally of a list', {
   prefix: needed(bytes(1, keyBytesMax)),
-  sum: uint(2, sumModulus - 1),
-  check: uint(3, sumModulus - 1),
+  sum: uint(2, hashModulus - 1),
+  check: uint(3, hashModulus - 1),
   items: uint(4),
   itemsWithValue: uint(5),
   room: uint(6)
@@ -47,7 +51,7 @@ export function encodeTallies(tallies: readonly SavedTally[]): Uint8Array {
 export function savedTalliesIn({
   isComplete,
   rows
-}: Omit<StoredSums, 'damaged'>): readonly SavedTally[] {
+}: Omit<StoredHashes, 'damaged'>): readonly SavedTally[] {
   if (!isComplete) return []
   return rows.flatMap(({ value }) => trailerCodec.decode(trailerOfRow(value))?.tallies ?? [])
 }

@@ -1,6 +1,7 @@
 /**
- * The in-memory index of hints, by target and key. A change counts as soon as its row is on the way
- * to the disk, and is undone if that write fails.
+ * The in-memory index of hinted handoff, by target and key. A hint says that this peer *owes* its
+ * copy of a key to the target: it has yet to deliver it. A change counts as soon as its row is on
+ * the way to the disk, and is undone if that write fails.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import { Counts } from '../../core/containers/counts.ts'
@@ -33,7 +34,7 @@ export class HintIndex<Dependencies> extends Machine<Dependencies> {
   /** A target's hints are in the order in which they are delivered. */
   readonly targets: Map<PeerId, { readonly hints: Map<string, Hint>; bytes: number }> = new Map()
   /** True when hints were added since deliveries were last started. */
-  hasNews = false
+  hasNewHints = false
   /** Bytes of hints for one target. The simulator lowers it. */
   bytesMax: number = hintBytesPerTargetMax
   readonly #targetsByKey = new Counts<string>()
@@ -108,7 +109,7 @@ export class HintIndex<Dependencies> extends Machine<Dependencies> {
   ): readonly BatchOperation[] {
     return mapped(targets, target => {
       const bytes = key.length + valueBytes(record) + hintRowBytes
-      this.hasNews = true
+      this.hasNewHints = true
       const before = this.find(target, key)
       this.#change(target, key, {
         key,

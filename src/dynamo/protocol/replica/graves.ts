@@ -1,7 +1,8 @@
 /**
- * A *grave* is what stays of a reaped tombstone. It is the owners' proof that they had some writes
- * and deleted them, so a copy that turns up weeks later can be recognised as deleted
- * (`buried-writes.ts`). Without such proof no write is dropped.
+ * A *grave* is the record that stays when a tombstone is garbage-collected, or *reaped*. It
+ * prevents resurrection. It is the owners' proof that they had some writes and deleted them, so a
+ * copy that turns up weeks later is recognised as deleted, or *buried* (`buried-writes.ts`).
+ * Without such proof no write is dropped.
  *
  * A grave is no key. It is in no index, list, feed or count of keys, and is read only when a write
  * of its key arrives. Graves follow their partition (`absence/grave-exchange.ts`). Once they take
@@ -49,7 +50,7 @@ export class Graves extends Machine<GravesDependencies> {
    * By partition that has graves: their hash, which is the sum of their fingerprints. Peers with
    * equal hashes have the same graves.
    */
-  readonly sums: Map<number, number> = new Map()
+  readonly hashes: Map<number, number> = new Map()
   /** True once the rows were counted after the start. Until then any key may have a grave. */
   isCounted = false
   /** The simulator lowers it. */
@@ -196,7 +197,7 @@ export class Graves extends Machine<GravesDependencies> {
   }
 
   *#drop(partition: number, sum: number): Task {
-    if (this.sums.get(partition) !== sum) return
+    if (this.hashes.get(partition) !== sum) return
     // What is left of the hash is from rows that were damaged.
     if (
       yield* this.#deleteAll(
@@ -204,7 +205,7 @@ export class Graves extends Machine<GravesDependencies> {
         () => true
       )
     )
-      this.sums.delete(partition)
+      this.hashes.delete(partition)
   }
 
   /**
@@ -258,7 +259,7 @@ export class Graves extends Machine<GravesDependencies> {
   #count(row: ScannedRow, sign: 1 | -1): void {
     const place = placeOf(row.key)
     const partition = partitionOfGrave(row.key, this.dependencies.routing.ring().partitions)
-    setOrDelete(this.sums, partition, sumWith(this.sums.get(partition) ?? 0, row.key, sign))
+    setOrDelete(this.hashes, partition, sumWith(this.hashes.get(partition) ?? 0, row.key, sign))
     setOrDelete(
       this.#positionFilter,
       bitsOf(place),

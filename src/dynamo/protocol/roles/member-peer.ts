@@ -123,7 +123,7 @@ export class MemberPeer extends CommonPeer {
     this.gossip = new Gossip(this, options)
     this.evictions = new Evictions(this, options)
     this.settling = new Settling(this, options.settling)
-    this.index = new KeyIndex(this.io, options.configuration.partitions, options.sums)
+    this.index = new KeyIndex(this.io, options.configuration.partitions, options.hashes)
     this.comparisons = new Comparisons(this)
     this.comparisonServer = new ComparisonServer(this)
     this.replica = new Replica(this, this.partBytesMax)
@@ -145,8 +145,8 @@ export class MemberPeer extends CommonPeer {
     this.coordinator = new PutCoordinator(this)
     this.checked = new CheckedPuts(this)
     this.deferredCopies = new DeferredCopies(this)
-    this.logs = new ListLogs(this, options.epochLease, options.sums)
-    this.index.sums.trailers = this.logs
+    this.logs = new ListLogs(this, options.epochLease, options.hashes)
+    this.index.hashes.trailers = this.logs
     this.listSizes = new ListSizes(this)
     this.livePages = new LivePages(this)
     this.departure = new Departure(this)
@@ -255,7 +255,7 @@ export class MemberPeer extends CommonPeer {
 
   /** A write became durable: new hints can be delivered, and a join or a leave may be complete. */
   written(): void {
-    if (this.hints.hasNews) this.hints.pump()
+    if (this.hints.hasNewHints) this.hints.pump()
     this.completion.answerQueries()
     this.departure.check()
   }
@@ -361,7 +361,7 @@ export class MemberPeer extends CommonPeer {
     this.gravesConfirmed()
   }
 
-  /** A join or a leave may have waited for graves. */
+  /** A join or a leave may have waited for the records of old deletes (`replica/graves.ts`). */
   gravesConfirmed(): void {
     this.completion.answerQueries()
     this.departure.check()
@@ -373,7 +373,10 @@ export class MemberPeer extends CommonPeer {
     this.watches.changed(key)
   }
 
-  /** This peer was away for so long that it doubts its copies. */
+  /**
+   * This peer was away for longer than tombstones are kept, so it may hold deleted values. `toldMs`
+   * is the cluster time that another member has reported.
+   */
   rejoinAfterAbsence(toldMs: number, isResumed: boolean): Rejoin {
     return new Rejoin(this, toldMs, isResumed)
   }

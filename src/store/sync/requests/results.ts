@@ -164,7 +164,7 @@ export const PUT_ERRORS: {
   failed: [
     'ERR_IO',
     'No reachable peer could store this write: their storage fails. ' +
-      'Their logs and `dynamesh status` say why. Mend it, then try again.'
+      'Their logs and `dynamesh status` say why. Fix it, then try again.'
   ],
   'hints-full': [
     'ERR_HINTS_FULL',
@@ -212,11 +212,15 @@ export function putError(
     ...(reason !== undefined && { reason }),
     ...extra
   }
-  const said = reason === undefined ? message : `${message} ${reason}`
-  return new StoreError(code, message === '' ? quorumMessage(outcome, isLeaving) : said, {
-    outcome: mayHaveHappened ? 'indeterminate' : 'none',
-    details
-  })
+  const messageWithReason = reason === undefined ? message : `${message} ${reason}`
+  return new StoreError(
+    code,
+    message === '' ? quorumMessage(outcome, isLeaving) : messageWithReason,
+    {
+      outcome: mayHaveHappened ? 'indeterminate' : 'none',
+      details
+    }
+  )
 }
 
 function quorumMessage(

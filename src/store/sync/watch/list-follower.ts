@@ -10,6 +10,10 @@
  * list, so the windows are read again whenever the feed has lost its owner. The exception is a
  * window that was not full yet, which on a bad link would never be: the feed goes on from its
  * cursor, and only the rest is read.
+ *
+ * A *window* is the result of one live query (`range-window.ts`), and a *span* is an interval of
+ * keys. In a *reset*, the change feed sends the whole list again. A page is *unproven* if it comes
+ * from this browser's own replica, which may have missed writes.
  */
 import { backoffMs } from '../../../dynamo/core/backoff.ts'
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
@@ -284,7 +288,7 @@ export class ListFollower implements WindowFeed {
       this.#applyItems(session, page, areInReplica, endsReset),
       session.ended.signal
     )
-    if (isInReset && session === this.#session) await mismatches.readFromQuorum()
+    if (isInReset && session === this.#session) await mismatches.readFromQuorum(this.#endOf(page))
     // A download must not outrun the disk, or its cursor would never get there.
     if (page.last !== undefined) await peer.view.cache.written()
     if (session !== this.#session) return
@@ -375,7 +379,7 @@ export class ListFollower implements WindowFeed {
     this.#ownersChecksum = page.check
     if (this.#isOwnLiveChange(page)) return
     if (this.#bringsWholeList(page, endsReset)) this.#markComplete([this.#all])
-    if (this.followsWholeList) this.#keepCursor()
+    if (this.followsWholeList) this.#storeCursor()
     else if (page.items.length > 0 && !this.#isUnproven(page.owner))
       this.#markComplete(this.watched.followed)
   }
@@ -394,8 +398,9 @@ export class ListFollower implements WindowFeed {
    * Takes out the names that a page of a reset has got past, and removes the items it lacks. A page
    * of this browser's replica removes nothing, but the next owner goes on behind it all the same.
    */
-  #removePassed({ items, last, owner }: FeedPage, unlisted: string[]): Generator<undefined> {
-    const end = last === undefined ? this.#all.before : this.#nameOf(last)
+  #removePassed(page: FeedPage, unlisted: string[]): Generator<undefined> {
+    const { items, owner } = page
+    const end = this.#endOf(page)
     const listed = new Set(items.map(({ key }) => toMapKey(key)))
     const passed = unlisted.splice(unlisted.findLastIndex(name => name > end) + 1)
     return this.#removeUnlisted(this.#isUnproven(owner) ? [] : passed, name => listed.has(name))
@@ -423,7 +428,7 @@ export class ListFollower implements WindowFeed {
         this.#dependencies.peer.view.cache.markComplete(this.watched.list, span)
   }
 
-  #keepCursor(): void {
+  #storeCursor(): void {
     const cursor = this.#isDiskIntact() && this.#cursor?.length !== 0 ? this.#cursor : undefined
     this.#dependencies.peer.view.cache.keepCursor(this.watched.list, cursor)
   }
@@ -468,16 +473,22 @@ export class ListFollower implements WindowFeed {
 
   /** Gives the outbox the owners' record of each of its keys, also if the key is absent. */
   #reportToOutbox(): void {
-    const { view, run } = this.#dependencies.peer
+    const { peer, signal, failed } = this.#dependencies
+    const { clock } = peer.run
     this.#cancelReport?.()
     if (!this.isLive) return
-    this.#cancelReport = run.clock.schedule(reportEveryMs, () => this.#reportToOutbox())
-    for (const key of [...view.overlay.keys(this.watched.list)])
-      if (this.#isFollowed(toMapKey(key)))
-        view.overlay.confirmed(
-          key,
-          this.watched.items.all.get(toMapKey(key))?.sourceRecord ?? emptyRecord
-        )
+    this.#cancelReport = clock.schedule(reportEveryMs, () => this.#reportToOutbox())
+    inSlices(clock, this.#reportEachKey(), signal).catch(failed)
+  }
+
+  *#reportEachKey(): Generator<undefined> {
+    const { overlay } = this.#dependencies.peer.view
+    for (const key of [...overlay.keys(this.watched.list)]) {
+      const name = toMapKey(key)
+      if (this.isCurrent(name))
+        overlay.confirmed(key, this.watched.items.all.get(name)?.sourceRecord ?? emptyRecord)
+      yield
+    }
   }
 
   async #fillAll(): Promise<void> {
@@ -538,7 +549,7 @@ export class ListFollower implements WindowFeed {
     this.#markComplete(watched.followed)
     if (session.lastAnswer?.owner !== undefined && isCovered(watched.followed, this.#all)) {
       this.followsWholeList = true
-      this.#keepCursor()
+      this.#storeCursor()
       this.#compareChecksums()
     }
     return splitAtHole([read], span, reverse).rest
@@ -550,6 +561,11 @@ export class ListFollower implements WindowFeed {
       .filter(name => name > after)
       .sort()
       .reverse()
+  }
+
+  /** The last name that a page of a reset covers. */
+  #endOf({ last }: FeedPage): string {
+    return last === undefined ? this.#all.before : this.#nameOf(last)
   }
 
   #nameOf(item: Uint8Array): string {
