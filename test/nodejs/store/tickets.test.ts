@@ -185,3 +185,31 @@ test('a page of another site cannot open a WebSocket to a local cluster', async 
     false
   ])
 })
+
+/** A server, and a ticket function whose first ticket is ended before its device can present it. */
+async function serverThatEndsFirstTicket() {
+  const server = await startPeer({
+    authority,
+    ticket: ({ peerId }) => ticketOf({ peerId, role: 'operator' })
+  })
+  await server.put('a', null, 'tea')
+  let calls = 0
+  const ticket = async ({ peerId }: { peerId: string }) => {
+    const text = ticketOf({ peerId, grants: [{ prefix: 'a', read: true }] })
+    if (++calls === 1) await server.expireTickets(peerId)
+    return text
+  }
+  return { authority, join: [addressOf(server)], ticket }
+}
+
+test('a new device starts although its rights change between its first ticket and its hello', async () => {
+  const device = await startPeer({ ...(await serverThatEndsFirstTicket()), timeoutMs: 30_000 })
+  expect((await device.get('a')).texts).toEqual(['tea'])
+})
+
+test('a new device that gets no other than its ended ticket does not start', async () => {
+  const options = await serverThatEndsFirstTicket()
+  let first: Promise<string> | undefined
+  const starting = startPeer({ ...options, ticket: asked => (first ??= options.ticket(asked)) })
+  await expect(starting).rejects.toMatchObject({ code: 'ERR_NOT_ADMITTED' })
+})

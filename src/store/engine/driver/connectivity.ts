@@ -6,6 +6,7 @@ import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import { joinAddressesMax } from '../../../dynamo/core/limits.ts'
 import { isGone } from '../../../dynamo/core/members/member-status.ts'
 import type { Refusal } from '../../../dynamo/ports/network.ts'
+import { refusalMessages } from '../../../dynamo/protocol/access/gate.ts'
 import { isFullReplica, otherMembers, waits } from '../../../dynamo/protocol/partition/routing.ts'
 import type { RingPeer } from '../../../dynamo/protocol/ring-peer.ts'
 import type { JoinRefusal } from '../../api/status.ts'
@@ -324,7 +325,10 @@ export class Connectivity {
     const persistent = joinRefusalOf(options, peer, refusal, ringPeer.membership.record?.ticket)
     if (persistent === undefined) return false
     this.#refusal = persistent
-    this.#refusing.add(peer)
+    // The user's rights have changed since her ticket was issued. A start waits for the next one.
+    const isRenewing =
+      refusal.message === refusalMessages.cutOff && typeof options.ticket === 'function'
+    if (!isRenewing) this.#refusing.add(peer)
     if (!this.#isStarting) this.#warn()
     this.#dependencies.events.emit('join:refused', persistent)
     return true
