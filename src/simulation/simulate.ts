@@ -25,7 +25,7 @@ import { isWithheld } from './run/healing.ts'
 import { LastWriteChecks } from './checks/last-write-checks.ts'
 import { listProblems } from './checks/list-checks.ts'
 import { MovedReadChecks } from './checks/moved-read-checks.ts'
-import { PartingChecks } from './checks/parting-checks.ts'
+import { HandoffChecks } from './checks/parting-checks.ts'
 import { oversized } from './checks/message-checks.ts'
 import { quietProblems } from './checks/quiet-checks.ts'
 import { replayFlags } from './run/replay.ts'
@@ -72,7 +72,7 @@ class Simulation {
     () => this.#faults.victim
   )
   readonly #conduct: ConductChecks
-  readonly #parting: PartingChecks
+  readonly #handoff: HandoffChecks
   /** Only in runs whose only faults are ring changes. */
   readonly #movedReads: MovedReadChecks | undefined
   /** Only in runs without disk faults. */
@@ -96,7 +96,7 @@ class Simulation {
     const { workload, kinds, faultsEveryMs, faults } = this.#profile
     this.#cluster = this.#createCluster()
     this.#conduct = new ConductChecks(this.#cluster, this.#profile, problem => this.#found(problem))
-    this.#parting = new PartingChecks({
+    this.#handoff = new HandoffChecks({
       cluster: this.#cluster,
       everHeld: (peer, key) => this.#checks.everHeld(peer, key),
       damaged: () => this.#faults.victim,
@@ -302,7 +302,7 @@ class Simulation {
       },
       reported: (peer, event) => {
         this.#conduct.reported(peer, event)
-        this.#parting.reported(peer, event)
+        this.#handoff.reported(peer, event)
         this.#movedReads?.reported(peer, event)
         this.#shown?.reported(peer, event)
         this.#lastWrites?.reported(peer, event)
@@ -315,7 +315,7 @@ class Simulation {
           )
         if (event.type === 'members-changed') this.#recordEvicted(peer, event.peers)
       },
-      asked: (peer, operation) => this.#parting.asked(peer, operation),
+      asked: (peer, operation) => this.#handoff.asked(peer, operation),
       becameDurable: (peer, batch) => {
         this.#checks.becameDurable(peer, batch)
         this.#deletes?.becameDurable(peer, batch)

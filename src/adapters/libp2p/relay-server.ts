@@ -38,7 +38,10 @@ export function relayServer(components: RelayComponents): unknown {
     requiredMemberParts.relayServer,
     server
   )
-  const store = requiredPart<ReservationStore>(requiredMemberParts.relayPlaces, reservationStore)
+  const store = requiredPart<ReservationStore>(
+    requiredMemberParts.relayReservations,
+    reservationStore
+  )
   const { reservations } = store
   store.reserve = (peer, addr) => {
     for (const [holder] of reservations.size < relayGrantsMax ? [] : [...reservations.entries()])

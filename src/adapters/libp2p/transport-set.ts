@@ -24,7 +24,7 @@ export type TransportFactory = NonNullable<Libp2pOptions['transports']>[number]
 export interface Entrance {
   /** How many connections are not admitted yet, and not silent. */
   readonly strangers?: number
-  came(host: string, port: number, end: () => void): PendingConnection
+  accept(host: string, port: number, end: () => void): PendingConnection
   /** False for an HTTP request that may neither connect nor read the list of peers. */
   isWelcome(request: HttpRequest): boolean
   /** The contents of `dynamesh.json`. @default not served */

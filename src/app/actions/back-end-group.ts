@@ -51,7 +51,7 @@ export class BackEndGroup<Extra extends object = object> {
     this.id = toHex(environment.randomBytes(8))
     this.#own = peer.presence(roomName)
     this.#state = { id: this.id, isStopping: false }
-    this.show({})
+    this.publish({})
     // A presence handle lists its own state at once. A second handle lists only what the host has
     // confirmed.
     const observer = peer.presence<MemberState>(roomName)
@@ -70,14 +70,14 @@ export class BackEndGroup<Extra extends object = object> {
     return this.#visitors.flatMap(({ state }) => state ?? []) as (MemberState & Partial<Extra>)[]
   }
 
-  show(changed: Extra | Partial<MemberState>): void {
+  publish(changed: Extra | Partial<MemberState>): void {
     this.#state = { ...this.#state, ...changed }
     this.#own.set({ name, state: this.#state })
   }
 
   /** The others take this back end's shard, and still wait for what it runs. */
   announceStop(): void {
-    this.show({ isStopping: true })
+    this.publish({ isStopping: true })
   }
 
   /** Rendezvous hashing, so a back end that comes or goes moves only its own shard. */

@@ -17,9 +17,9 @@ import {
   stuckList
 } from '../keys/action-keys.ts'
 import { pause } from '../../store/support/pause.ts'
-import { holdUpStop } from '../../store/extension/hooks.ts'
+import { addBeforeStopHook } from '../../store/extension/hooks.ts'
 import { by, metric } from '../../store/support/prometheus-text.ts'
-import { endingWith } from '../runtime/stopping.ts'
+import { abortOnStop } from '../runtime/stopping.ts'
 import type { Environment } from '../../store/support/environment.ts'
 import { majorityOf } from '../agree/paxos.ts'
 import type { Sender } from './attempt.ts'
@@ -65,7 +65,7 @@ export class BackEnd implements ActionServer {
     definitions: ReadonlyMap<string, ActionDefinition>,
     onError: (failure: ActionFailure) => unknown
   ) {
-    this.#lifetime = endingWith(peer)
+    this.#lifetime = abortOnStop(peer)
     const { signal } = this.#lifetime
     const basics = { peer, environment, signal }
     const wake = (): void => this.#queues.forEach(queue => queue.wake())
@@ -97,7 +97,7 @@ export class BackEnd implements ActionServer {
     this.#stopping.signal.addEventListener('abort', wake)
     signal.addEventListener('abort', () => this.#stopping.abort())
     // An app that only stops its peer has not crashed either.
-    const removeStopHook = holdUpStop(peer, ({ timeoutMs }) => {
+    const removeStopHook = addBeforeStopHook(peer, ({ timeoutMs }) => {
       void this.stop()
       return pause(environment, timeoutMs, signal)
     })

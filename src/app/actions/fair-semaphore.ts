@@ -8,7 +8,7 @@
  * within a name to the users.
  */
 import { Counts } from '../../dynamo/core/containers/counts.ts'
-import { actionTurnsMax, actionTurnsOfUserMax } from '../../dynamo/core/limits.ts'
+import { concurrentActionsMax, concurrentActionsOfUserMax } from '../../dynamo/core/limits.ts'
 import type { Environment } from '../../store/support/environment.ts'
 
 /** How long a permit counts against the global limit. */
@@ -75,12 +75,12 @@ export class FairSemaphore {
   }
 
   #hasCapacity(name: string): boolean {
-    return (this.#heldByName.get(name) ?? 0) < actionTurnsMax
+    return (this.#heldByName.get(name) ?? 0) < concurrentActionsMax
   }
 
   #grantFreePermits(): void {
     for (const [name, users] of this.#waiting) {
-      if (this.#globalPermits.size >= actionTurnsMax) return
+      if (this.#globalPermits.size >= concurrentActionsMax) return
       if (!this.#hasCapacity(name) || !this.#grantToNextUser(users)) continue
       // Inserting the name again moves it to the end, where this loop visits it once more.
       this.#waiting.delete(name)
@@ -90,7 +90,7 @@ export class FairSemaphore {
 
   #grantToNextUser(users: Map<string, (() => void)[]>): boolean {
     for (const [user, waiting] of users) {
-      if ((this.#heldByUser.get(user) ?? 0) >= actionTurnsOfUserMax) continue
+      if ((this.#heldByUser.get(user) ?? 0) >= concurrentActionsOfUserMax) continue
       waiting.shift()?.()
       users.delete(user)
       if (waiting.length > 0) users.set(user, waiting)

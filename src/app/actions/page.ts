@@ -12,7 +12,7 @@ import { cell, until, type Live } from '../../store/support/live.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
 import { pause } from '../../store/support/pause.ts'
 import { isRemoval, removalMark } from '../keys/removal-keys.ts'
-import { endingWith } from '../runtime/stopping.ts'
+import { abortOnStop } from '../runtime/stopping.ts'
 import type { Environment } from '../../store/support/environment.ts'
 import { following } from '../runtime/work.ts'
 import { workOfActions } from './actions-part.ts'
@@ -59,7 +59,7 @@ export class PageActions implements Actions {
 
   constructor(environment: Environment, peer: Peer, sender: string) {
     this.#environment = environment
-    const { signal } = endingWith(peer)
+    const { signal } = abortOnStop(peer)
     this.#inbox = new Inbox(peer, environment, sender, signal)
     this.#signal = signal
     this.#answers = new Answers({ peer, environment, signal }, sender, this.#update)

@@ -136,7 +136,7 @@ async function proposeFor(
   try {
     await proposer.propose((old, { ballot, lineage }) => {
       // A value that has this change may be at one owner only, so it is still proposed, as it is.
-      const earlier = takenOf(proposals, lineage)
+      const earlier = appliedProposalOf(proposals, lineage)
       const next = earlier === undefined ? changed(old, calls) : { ...earlier, value: old }
       outcomes = next.outcomes
       if (next.value !== old || earlier !== undefined) proposals.push({ ballot, outcomes })
@@ -156,7 +156,7 @@ async function proposeFor(
 }
 
 /** The proposal that has gone into the value with this lineage, if any has. */
-export function takenOf<Own extends { readonly ballot: Ballot }>(
+export function appliedProposalOf<Own extends { readonly ballot: Ballot }>(
   proposals: readonly Own[],
   lineage: Lineage
 ): Own | undefined {

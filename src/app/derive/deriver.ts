@@ -1,7 +1,7 @@
 /** Maintains one materialized view, from its checkpoint to its stop. `README.md` has the design. */
 import type { CollectionChanges } from '../../store/api/changes.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { holdUpStop } from '../../store/extension/hooks.ts'
+import { addBeforeStopHook } from '../../store/extension/hooks.ts'
 import { Mutex } from '../../store/support/mutex.ts'
 import { pause } from '../../store/support/pause.ts'
 import { forEachConcurrently, Semaphore } from '../../store/support/semaphore.ts'
@@ -59,7 +59,7 @@ export class Deriver implements Derivation {
     this.#reconciler = new Reconciler(this.#dependencies)
     this.#discovery = new Discovery(this.#dependencies)
     this.#checkpoints = new CheckpointStore(lifetime, view.into.list)
-    const letGo = holdUpStop(peer, ({ timeoutMs }) => this.#end(timeoutMs))
+    const letGo = addBeforeStopHook(peer, ({ timeoutMs }) => this.#end(timeoutMs))
     lifetime.signal.addEventListener('abort', letGo)
     lifetime.spawn(() => this.#run())
   }

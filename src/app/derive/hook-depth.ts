@@ -9,7 +9,7 @@
  * record is committed with that write, under the write's dot.
  */
 import { formatDot } from '../../dynamo/core/versions/dot.ts'
-import type { CompanionWrite, TakenWrite } from '../../dynamo/core/write-check.ts'
+import type { CompanionWrite, AcceptedWrite } from '../../dynamo/core/write-check.ts'
 import { utf8 } from '../../store/support/text.ts'
 import { reservedKeys } from '../keys/reserved-keys.ts'
 import { digestOf } from './digest.ts'
@@ -37,7 +37,7 @@ export function tracedNames(
   return [...traced].map(tracedName)
 }
 
-export function depthRecord(entry: EntryKey, write: TakenWrite, depth: number): CompanionWrite {
+export function depthRecord(entry: EntryKey, write: AcceptedWrite, depth: number): CompanionWrite {
   return {
     key: utf8(recordKey(entry, formatDot(write.written.dot))),
     value: utf8(String(depth)),

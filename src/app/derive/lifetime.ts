@@ -7,7 +7,7 @@ import { jitteredBackoffMs, type Backoff } from '../../dynamo/core/backoff.ts'
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { Environment } from '../../store/support/environment.ts'
-import { endingWith } from '../runtime/stopping.ts'
+import { abortOnStop } from '../runtime/stopping.ts'
 
 const backoff: Backoff = { firstMs: 1000, longestMs: 60_000 }
 
@@ -31,7 +31,7 @@ export class Lifetime {
     this.environment = environment
     this.startedAtMs = Math.floor(environment.wallMs())
     this.#onError = onError
-    this.#cancellation = endingWith(peer)
+    this.#cancellation = abortOnStop(peer)
     this.signal = this.#cancellation.signal
     this.signal.addEventListener('abort', () => this.notify())
   }

@@ -9,7 +9,7 @@ import type { Peer } from '../../store/api/peer.ts'
 import { backedUp } from '../../store/extension/hooks.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
 import { pause } from '../../store/support/pause.ts'
-import { endingWith } from '../runtime/stopping.ts'
+import { abortOnStop } from '../runtime/stopping.ts'
 import { realEnvironment } from '../../store/support/environment.ts'
 import { utf8, utf8Bytes } from '../../store/support/text.ts'
 import { mustBeUser } from '../../store/support/user-name.ts'
@@ -39,7 +39,7 @@ export function serveUsersOn(
   const sessions = options.sessions as InnerSessionHandler<never>
   const files = options.files as InnerFilesHandler | undefined
   const { memberships, enforcement } = (options.teams ?? {}) as Partial<InnerTeamServer>
-  const lifetime = endingWith(peer)
+  const lifetime = abortOnStop(peer)
   const { signal } = lifetime
   const dependencies = { peer, namesUnder, files, memberships, counts: enforcement?.counts, signal }
   const isErased = async (user: string, quorum = {}): Promise<boolean> =>

@@ -49,8 +49,8 @@ export async function openBrowserDevice(
       releaseStaleBlobs()
       return database.clear(check)
     },
-    alone: (send, signal) => lock.hold(send, signal),
-    tell: message => {
+    withSendLock: (send, signal) => lock.hold(send, signal),
+    broadcast: message => {
       releaseAfter(message)
       channel.postMessage(message)
     },

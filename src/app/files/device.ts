@@ -87,9 +87,9 @@ export interface Device {
   /** Deletes everything, unless `check` throws. */
   clear(check: (rows: readonly Row[]) => void): Promise<void>
   /** Runs `send` while no other tab does. Its signal aborts if another tab takes over. */
-  alone(send: (stolen: AbortSignal) => Promise<void>, signal: AbortSignal): Promise<void>
+  withSendLock(send: (stolen: AbortSignal) => Promise<void>, signal: AbortSignal): Promise<void>
   /** Broadcasts to the other tabs. */
-  tell(message: TabMessage): void
+  broadcast(message: TabMessage): void
   put(upload: Upload): Promise<{ readonly status: number; readonly text: string }>
   close(): void
 }

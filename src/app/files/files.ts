@@ -320,7 +320,7 @@ class DeviceFiles implements Files {
 
   #announce(message: TabMessage): void {
     if (this.#closed.signal.aborted) return
-    this.#device.tell(message)
+    this.#device.broadcast(message)
     this.receive(message)
   }
 

@@ -61,8 +61,8 @@ export async function openNodejsDevice(folder: string): Promise<Device> {
         check([...rows.values()])
         for (const path of rows.keys()) await remove(path)
       }),
-    alone: (send, signal) => send(signal),
-    tell: () => {},
+    withSendLock: (send, signal) => send(signal),
+    broadcast: () => {},
     put,
     close: () => {}
   }

@@ -93,7 +93,7 @@ export class RowCache {
   /** The change is on the disk, so its call must not fail any more. */
   async #changed(path: string): Promise<void> {
     try {
-      this.#device.tell({ kind: 'row', path })
+      this.#device.broadcast({ kind: 'row', path })
     } catch {
       // The files were closed meanwhile.
     }

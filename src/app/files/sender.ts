@@ -38,7 +38,7 @@ const writesWaitMs = 30_000
 const attemptsInARow = 3
 
 export interface SenderDependencies {
-  readonly device: Pick<Device, 'alone'>
+  readonly device: Pick<Device, 'withSendLock'>
   readonly rows: RowCache
   readonly cache: Cache
   readonly remote: Remote
@@ -80,7 +80,10 @@ export class Sender {
       this.#woken = new AbortController()
       const { signal } = this.#woken
       try {
-        await device.alone(stolen => this.#sendAll(AbortSignal.any([closed, stolen])), closed)
+        await device.withSendLock(
+          stolen => this.#sendAll(AbortSignal.any([closed, stolen])),
+          closed
+        )
         if (!signal.aborted) await new Promise(resolve => signal.addEventListener('abort', resolve))
       } catch (error) {
         const { code, message } = diskError(error)

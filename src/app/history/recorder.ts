@@ -7,7 +7,7 @@ import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import { formatDot } from '../../dynamo/core/versions/dot.ts'
 import type { StoredRecord } from '../../dynamo/core/versions/record.ts'
-import type { CompanionWrite, TakenWrite } from '../../dynamo/core/write-check.ts'
+import type { CompanionWrite, AcceptedWrite } from '../../dynamo/core/write-check.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { hooksOf } from '../../store/extension/hooks.ts'
 import { keyBytes } from '../../store/support/key-input.ts'
@@ -53,7 +53,7 @@ export class HistoryRecorder {
   record(
     { history, scope }: CheckedCollection,
     change: RecordedChange,
-    write: TakenWrite
+    write: AcceptedWrite
   ): readonly CompanionWrite[] | 'queue' {
     const burst = this.#takeBurst(change, write)
     if (isSameValue(change.before, change.after)) {
@@ -84,7 +84,7 @@ export class HistoryRecorder {
     { recordKey: key, sortKey }: Burst,
     keystroke: HistoryRecord,
     change: RecordedChange,
-    write: TakenWrite
+    write: AcceptedWrite
   ): Pick<CompanionWrite, 'key' | 'value'> | 'queue' | undefined {
     this.#keepBurst(key, change, write)
     const cached = write.rewritable(key)
@@ -104,13 +104,13 @@ export class HistoryRecorder {
   }
 
   /** The burst that this change could continue. */
-  #takeBurst({ source, at }: RecordedChange, { key, before }: TakenWrite): Burst | undefined {
+  #takeBurst({ source, at }: RecordedChange, { key, before }: AcceptedWrite): Burst | undefined {
     const burst = this.#bursts.take(toMapKey(key))
     if (burst?.source !== source || at - burst.at > typingPauseMsMax) return undefined
     return burst.version === versionOf(before) ? burst : undefined
   }
 
-  #keepBurst(recordKey: Uint8Array, last: Burst | RecordedChange, write: TakenWrite): void {
+  #keepBurst(recordKey: Uint8Array, last: Burst | RecordedChange, write: AcceptedWrite): void {
     const { sortKey, at, source } = last
     const version = versionOf(write.after)
     this.#bursts.set(toMapKey(write.key), { recordKey, sortKey, at, source, version })

@@ -3,7 +3,7 @@ import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { captureWrites } from '../runtime/write-check.ts'
 import { backedUp } from '../../store/extension/hooks.ts'
-import { endingWith } from '../runtime/stopping.ts'
+import { abortOnStop } from '../runtime/stopping.ts'
 import { realEnvironment, type Environment } from '../../store/support/environment.ts'
 import { trackAuthors } from '../../store/extension/write-author.ts'
 import { printFailure } from '../actions/calls.ts'
@@ -19,7 +19,7 @@ import { captureForBackEnds, publishHooked } from './hooked.ts'
 import { jobStartOf } from './job-run.ts'
 import { ChangeCapture, keepsHistory } from './change-capture.ts'
 import { publishSchedules } from './schedule-names.ts'
-import { TakenIds } from './taken-ids.ts'
+import { ReusedIdDetector } from './taken-ids.ts'
 import type { Jobs } from './types.ts'
 import { Worker, type WorkerDependencies } from './worker.ts'
 
@@ -44,9 +44,9 @@ export interface Background {
 export function startBackground(given: BackgroundDependencies, declared: Declared): Background {
   const dependencies = workerDependencies(given, declared)
   const { peer, environment, model, hooks } = dependencies
-  const lifetime = endingWith(peer)
+  const lifetime = abortOnStop(peer)
   const basics = { ...given, environment, signal: lifetime.signal }
-  const start = jobStartOf(dependencies, new TakenIds(dependencies))
+  const start = jobStartOf(dependencies, new ReusedIdDetector(dependencies))
   jobHooksOf(peer).startJob = start
   const traced = tracedNames(declared.derived, hooks.keys())
   const isCapturing = hooks.size > 0 || keepsHistory(model)
@@ -71,7 +71,7 @@ export function startBackground(given: BackgroundDependencies, declared: Declare
   deriveHooksOf(peer).rowsWithHistory =
     model &&
     (source => {
-      const listing = endingWith(peer)
+      const listing = abortOnStop(peer)
       const backEnd = { ...given, model, signal: listing.signal }
       return rowsWithHistory(backEnd, [...declared.derived], source).finally(() => listing.abort())
     })

@@ -11,7 +11,7 @@ import { hybridTime, wallTimeMs } from '../../dynamo/core/versions/hybrid-clock.
 import { isAtHand } from '../../dynamo/core/versions/record-values.ts'
 import { maximalSiblings, type StoredRecord } from '../../dynamo/core/versions/record.ts'
 import { isUnderWatermark, writesOfOthers } from '../../dynamo/core/versions/lost-dots.ts'
-import type { CompanionWrite, WriteCapture, TakenWrite } from '../../dynamo/core/write-check.ts'
+import type { CompanionWrite, WriteCapture, AcceptedWrite } from '../../dynamo/core/write-check.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { wasRestored } from '../runtime/write-check.ts'
 import { keyBytes } from '../../store/support/key-input.ts'
@@ -27,7 +27,7 @@ import type { CheckedCollection, CheckedModel } from '../model/checked-model.ts'
 import type { Counts } from '../quota/counts.ts'
 import { holderOf } from '../validation/labels.ts'
 import { encodeEvent, furtherKeysOf, type EventHeader, type Siblings } from './change-event.ts'
-import { digestOf, isChange, keyOf, laneNamed, placeAt, queuePrefix, timeOf } from './stored.ts'
+import { digestOf, isChange, keyOf, laneNamed, sortKeyAt, queuePrefix, timeOf } from './stored.ts'
 import { exceedsModel } from './unknown-fields.ts'
 
 /** Its values are not decoded yet. */
@@ -96,15 +96,15 @@ export class ChangeCapture implements WriteCapture {
    * So the changes within one millisecond sort by the entry's Lamport stamp, which all owners
    * share.
    */
-  #sortKeyOf({ wallMs, before, after, written }: TakenWrite): string {
+  #sortKeyOf({ wallMs, before, after, written }: AcceptedWrite): string {
     const latest = Math.max(this.#clock.time, latestTimeOf(before))
     const latestMsRoundedUp = wallTimeMs(latest - 1) + 1
     this.#clock.time = hybridTime(Math.max(wallMs, latestMsRoundedUp), [])
     const stamp = stampOf(after.context, written.dot.actor)
-    return placeAt(this.#clock.time) + placeAt(stamp) + digestOf(written.dot).slice(0, 12)
+    return sortKeyAt(this.#clock.time) + sortKeyAt(stamp) + digestOf(written.dot).slice(0, 12)
   }
 
-  companionsOf(write: TakenWrite): readonly CompanionWrite[] {
+  companionsOf(write: AcceptedWrite): readonly CompanionWrite[] {
     const { written, wallMs } = write
     const [list, id] = partsOf(write.key)?.map(part => textOf(part)) ?? []
     const { via, user, name, depth } = authorOf(write)
@@ -138,7 +138,7 @@ export class ChangeCapture implements WriteCapture {
   #recordsAndEvent(
     collection: CheckedCollection,
     change: CapturedChange,
-    write: TakenWrite
+    write: AcceptedWrite
   ): readonly CompanionWrite[] {
     const records = this.#historyRecords(collection, change, write)
     if (records === 'queue')
@@ -159,7 +159,7 @@ export class ChangeCapture implements WriteCapture {
   #historyRecords(
     collection: CheckedCollection,
     change: CapturedChange,
-    write: TakenWrite
+    write: AcceptedWrite
   ): readonly CompanionWrite[] | 'queue' {
     const { history, options } = collection
     if (history === undefined || options === undefined) return []
@@ -180,7 +180,7 @@ export class ChangeCapture implements WriteCapture {
   #event(
     collection: CheckedCollection,
     change: CapturedChange,
-    write: TakenWrite,
+    write: AcceptedWrite,
     keepMs: number | undefined
   ): readonly CompanionWrite[] {
     const { sortKey, before, after, ...facts } = change
@@ -208,7 +208,7 @@ export class ChangeCapture implements WriteCapture {
    * page can claim such an edit, so it is believed only after a restore, and its user is still
    * recorded.
    */
-  #bringsLostWrites({ grants, seen, written, before }: TakenWrite): boolean {
+  #bringsLostWrites({ grants, seen, written, before }: AcceptedWrite): boolean {
     if (grants === undefined) return false
     const hasLost = writesOfOthers(seen, written.request).some(
       ({ dot }) => !covers(before.context, dot) && !isUnderWatermark(before, dot)
@@ -217,7 +217,7 @@ export class ChangeCapture implements WriteCapture {
   }
 }
 
-function authorOf({ grants, author, written }: TakenWrite): Author {
+function authorOf({ grants, author, written }: AcceptedWrite): Author {
   if (grants !== undefined) return { via: 'page', user: holderOf(grants).user }
   if (author === undefined)
     return { via: written.value === undefined && written.expiresAtMs ? 'expiry' : 'server' }

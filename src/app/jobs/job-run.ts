@@ -21,12 +21,12 @@ import {
   keyOf,
   laneNamed,
   nameOf,
-  placeAt,
+  sortKeyAt,
   runKey,
   timeOf,
   type StoredJob
 } from './stored.ts'
-import type { TakenIds } from './taken-ids.ts'
+import type { ReusedIdDetector } from './taken-ids.ts'
 import type { JobDefinition } from './types.ts'
 
 export interface JobDependencies extends CallDependencies {
@@ -53,7 +53,7 @@ const awaitedAttempts = new WeakMap<Lane, { readonly attempts: number; readonly 
 
 export function jobStartOf(
   dependencies: Pick<JobDependencies, 'peer' | 'jobs' | 'nowMs'>,
-  takenIds: TakenIds
+  reusedIds: ReusedIdDetector
 ): JobStart {
   return async (name, input, options, idOf) => {
     if (!dependencies.jobs.has(name)) throw unknownJob(name)
@@ -74,7 +74,7 @@ export function jobStartOf(
     const isDue = (dueAt as number) <= dependencies.nowMs()
     // `depth` detects loops of hooks. A delayed job, such as tomorrow's reminder, resets it.
     const job = { id, input, user, isDue, ...(isDue && { depth }) }
-    if (chosen !== '' && !isDue) await takenIds.check(name, dueAt as number, job)
+    if (chosen !== '' && !isDue) await reusedIds.check(name, dueAt as number, job)
     await enqueue(dependencies, laneNamed('job', name, id), dueAt as number, job)
   }
 }
@@ -86,7 +86,7 @@ export async function enqueue(
   job: StoredJob
 ): Promise<void> {
   const { read, write } = majorityOf(peer)
-  const key = keyOf(`${lane}:${placeAt(Math.floor(dueAt))}`)
+  const key = keyOf(`${lane}:${sortKeyAt(Math.floor(dueAt))}`)
   await peer.update(key, ([first]) => first ?? JSON.stringify(job), { ...read, ...write })
 }
 

@@ -97,7 +97,7 @@ export class Shards {
     const busy = shards.filter(shard => this.#ownerOf(shard) !== this.group.id).join()
     const view = digestOf(this.#members)
     if (view !== this.#published.view || busy !== this.#published.busy)
-      this.group.show((this.#published = { view, busy }))
+      this.group.publish((this.#published = { view, busy }))
   }
 
   /** Rendezvous hashing, so a back end that comes or goes moves only its own share. */

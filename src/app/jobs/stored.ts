@@ -31,7 +31,7 @@ export const digestOf = (...parts: readonly unknown[]): string =>
 
 /**
  * A lane is `KIND:NAME:DIGEST`, and an item is `LANE:SORT_KEY`. A sort key begins with a time, as
- * `placeAt` encodes it.
+ * `sortKeyAt` encodes it.
  */
 export const laneNamed = (kind: 'job' | 'change', name: string, digest: string): string =>
   `${kind}:${name}:${digest}`
@@ -40,7 +40,7 @@ export const isChange = (laneOrItem: string): boolean => laneOrItem.startsWith('
 
 const timeDigits = 11
 
-export const placeAt = (time: number): string => time.toString(36).padStart(timeDigits, '0')
+export const sortKeyAt = (time: number): string => time.toString(36).padStart(timeDigits, '0')
 export const laneOf = (item: string): string => item.slice(0, item.lastIndexOf(':'))
 export const sortKeyOf = (item: string): string => item.slice(item.lastIndexOf(':') + 1)
 export const timeOf = (item: string): number =>

@@ -15,7 +15,7 @@ interface Dependencies {
   readonly onError: (failure: ActionFailure) => unknown
 }
 
-export class TakenIds {
+export class ReusedIdDetector {
   readonly #dependencies: Dependencies
   readonly #reportedJobs = new Set<string>()
 

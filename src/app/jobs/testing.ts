@@ -1,7 +1,7 @@
 /** The background work of `testApp`, which a test can wait for, and whose clock it can move. */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { pause } from '../../store/support/pause.ts'
-import { endingWith } from '../runtime/stopping.ts'
+import { abortOnStop } from '../runtime/stopping.ts'
 import { realEnvironment } from '../../store/support/environment.ts'
 import { startBackground, type BackgroundDependencies } from './background.ts'
 import type { Declared } from './declarations.ts'
@@ -31,7 +31,7 @@ export function testBackground(
     { ...dependencies, nowMs },
     { ...declared, hooks }
   )
-  const { signal } = endingWith(dependencies.peer)
+  const { signal } = abortOnStop(dependencies.peer)
 
   const rowsWritten = (): number =>
     derivations.reduce((sum, each) => sum + (each.metrics()['derive.writes'] ?? 0), 0)

@@ -8,17 +8,17 @@
  * after that many milliseconds.
  */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
-import { actionTurnsMax, waitingChangesMax } from '../../dynamo/core/limits.ts'
+import { concurrentActionsMax, waitingChangesMax } from '../../dynamo/core/limits.ts'
 import type { ListChanges } from '../../store/api/changes.ts'
 import type { KeyPart } from '../../store/api/keys.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { GetResult, RangeOptions, RangeResult } from '../../store/api/requests.ts'
 import { jobSenderPrefix, pauseKey, stuckList } from '../keys/action-keys.ts'
 import { pause } from '../../store/support/pause.ts'
-import { backedUp, holdUpStop, hooksOf } from '../../store/extension/hooks.ts'
+import { backedUp, addBeforeStopHook, hooksOf } from '../../store/extension/hooks.ts'
 import { keyBytes } from '../../store/support/key-input.ts'
 import { Lanes, type Lane, type LanesDependencies } from '../runtime/lanes.ts'
-import { endingWith } from '../runtime/stopping.ts'
+import { abortOnStop } from '../runtime/stopping.ts'
 import { followList } from '../actions/follow-list.ts'
 import { StuckActions } from '../actions/stuck-actions.ts'
 import type { ActionFailure } from '../actions/types.ts'
@@ -81,11 +81,11 @@ export class Worker {
 
   constructor(given: WorkerDependencies) {
     const { peer, environment, schedules } = given
-    this.#lifetime = endingWith(peer)
+    this.#lifetime = abortOnStop(peer)
     const { signal } = this.#lifetime
     const basics = { peer, environment, signal }
     this.#intake = this.#lanes(given, intakeAtOnce, lane => this.#record(lane))
-    this.#calls = this.#lanes(given, actionTurnsMax, lane => this.#call(lane))
+    this.#calls = this.#lanes(given, concurrentActionsMax, lane => this.#call(lane))
     this.#schedules = this.#lanes(given, 1, async ({ name }) =>
       this.#calls.all.has(name) ? pollMs : schedules.get(name)?.catchUp(this.#dependencies)
     )
@@ -120,7 +120,7 @@ export class Worker {
       }
     }
     this.#changes = new Changes(this.#dependencies)
-    const removeStopHook = holdUpStop(peer, ({ timeoutMs }) => {
+    const removeStopHook = addBeforeStopHook(peer, ({ timeoutMs }) => {
       void this.stop()
       return pause(environment, timeoutMs, signal)
     })

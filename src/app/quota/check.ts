@@ -44,7 +44,7 @@ const tooManyDeleted: Verdict = {
   reason: 'Too many entries were added and deleted here today. Try again tomorrow.'
 }
 
-export function spaceJudge(counts: Counts): Validator {
+export function quotaValidator(counts: Counts): Validator {
   const recent = new RecentMap<AccountName, DailyUsage>(accountsMax)
 
   function dailyUsageOf(name: AccountName): DailyUsage {

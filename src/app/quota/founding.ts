@@ -20,7 +20,7 @@ const dayMs = 86_400_000
 const deletedInDayMax = 10
 
 /** Reserves a slot for the team, unless it resolves to a refusal. It may be repeated. */
-export async function takePlace(
+export async function reserveTeamSlot(
   memberships: Memberships,
   user: string,
   team: string

@@ -3,7 +3,7 @@
  * after each edit, and each copy calls `startServer`. The newest copy has the newest rules.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
-import { endingWith } from '../runtime/stopping.ts'
+import { abortOnStop } from '../runtime/stopping.ts'
 import { keepPruning, moveUploads } from './files-bucket.ts'
 import type { AnyServerOptions, ServicesHost } from './services.ts'
 import { RunningServer, type Store } from './running-server.ts'
@@ -60,7 +60,7 @@ async function startOrUpdate(
         logger.warn(text)
       )
     if (filesBucket && backup)
-      void keepPruning(filesBucket, backup.retentionMs, endingWith(store.peer).signal, text =>
+      void keepPruning(filesBucket, backup.retentionMs, abortOnStop(store.peer).signal, text =>
         logger.warn(text)
       )
     return new RunningServer(host, store, settings, options)

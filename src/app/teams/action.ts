@@ -7,7 +7,7 @@ import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { realEnvironment } from '../../store/support/environment.ts'
 import { reasonOf as messageOf } from '../../store/support/text.ts'
 import { defineAction, refuse, type ActionDefinitions } from '../actions/definition.ts'
-import { takePlace } from '../quota/founding.ts'
+import { reserveTeamSlot } from '../quota/founding.ts'
 import { generationOf, hashOf } from '../model/ids.ts'
 import { checkedInput, type Input } from './inputs.ts'
 import { isProof } from './invitations.ts'
@@ -42,7 +42,7 @@ export function teamActions(memberships: Memberships): ActionDefinitions {
         const change = changeOf(asked, user)
         if (typeof change === 'string') return refuse(reasonOf(change))
         const refusal =
-          change.type === 'found' ? await takePlace(memberships, user, team) : undefined
+          change.type === 'found' ? await reserveTeamSlot(memberships, user, team) : undefined
         if (refusal !== undefined) return refuse(reasonOf(refusal))
         const request = hashOf(JSON.stringify([user, peerId, id, asked]))
         const outcome = await memberships.agree(team, change, user, request)

@@ -7,7 +7,7 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { until, type Live } from '../../store/support/live.ts'
 import { isSameData } from '../../store/support/same-data.ts'
-import { endingWith } from '../runtime/stopping.ts'
+import { abortOnStop } from '../runtime/stopping.ts'
 import { realEnvironment } from '../../store/support/environment.ts'
 import { actionsOf } from '../actions/calls.ts'
 import type { Actions } from '../actions/types.ts'
@@ -85,7 +85,7 @@ class PageTeams implements Teams, TeamDependencies {
     this.everyone = this.opened?.everyone as undefined
     this.#peer = peer
     this.#actions = actionsOf(peer, user)
-    this.#signal = endingWith(peer).signal
+    this.#signal = abortOnStop(peer).signal
     this.#ticketed = ticketedTeams(peer, user, rules)
     this.#live = following([this.#ticketed, this.#actions.live()], () => this.#read())
   }

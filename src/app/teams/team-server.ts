@@ -5,7 +5,7 @@ import type { Peer } from '../../store/api/peer.ts'
 import { backedUp, islandModeOf } from '../../store/extension/hooks.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
 import { lastRestore } from '../../store/support/restore-mark.ts'
-import { endingWith } from '../runtime/stopping.ts'
+import { abortOnStop } from '../runtime/stopping.ts'
 import { oneReplica } from '../agree/paxos.ts'
 import type { InnerFilesHandler } from '../files/server/handler.ts'
 import { unavailable } from '../http/login.ts'
@@ -61,7 +61,7 @@ export function serveTeamsOn(
   const rules = checkedRules(declared)
   mustBeValid(options)
   const memberships = new Memberships(peer, rules, async user => void (await options.renew(user)))
-  const lifetime = endingWith(peer)
+  const lifetime = abortOnStop(peer)
   const { files, onError = print } = options
   const report = (error: unknown): void => {
     try {

@@ -4,7 +4,7 @@ import type { TicketGrant } from '../../store/api/access.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { until } from '../../store/support/live.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
-import { endingWith } from '../runtime/stopping.ts'
+import { abortOnStop } from '../runtime/stopping.ts'
 import { actionsOf, serveActions } from '../actions/calls.ts'
 import type { ActionDefinitions } from '../actions/definition.ts'
 import type { Actions } from '../actions/types.ts'
@@ -119,7 +119,7 @@ export async function testAppOn<Rules extends AppRules, Definitions extends Acti
   const sent = (): Promise<unknown> =>
     Promise.all(
       [...devices.values()].flat().map(async peer => {
-        const lifetime = endingWith(peer)
+        const lifetime = abortOnStop(peer)
         await until(
           peer.sync(),
           state => state !== 'saving' && state !== 'saved here',
@@ -148,7 +148,7 @@ export async function testAppOn<Rules extends AppRules, Definitions extends Acti
         devices.set(user, [...(devices.get(user) ?? []), peer])
         const own = teamsOf({ peer, user }, rules)
         const actions = actionsOf<Definitions>(peer, user)
-        await until(own.live(), ({ isKnown }) => isKnown, endingWith(peer).signal)
+        await until(own.live(), ({ isKnown }) => isKnown, abortOnStop(peer).signal)
         return { user, peer, teams: own, actions }
       },
       stop: () => cluster.stop()

@@ -6,8 +6,8 @@ import { isStoreError } from '../../dynamo/core/errors.ts'
 import type { Validator } from '../../dynamo/core/write-check.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { checkWrites } from '../runtime/write-check.ts'
-import { endingWith } from '../runtime/stopping.ts'
-import { spaceJudge } from '../quota/check.ts'
+import { abortOnStop } from '../runtime/stopping.ts'
+import { quotaValidator } from '../quota/check.ts'
 import { Counts } from '../quota/counts.ts'
 import type { NamesUnder } from '../members/erasing.ts'
 import type { CheckedRules } from '../model/rules.ts'
@@ -32,7 +32,7 @@ export function enforceRules(
   rules: CheckedRules,
   onError?: (error: unknown) => void
 ): Enforcement {
-  const lifetime = endingWith(peer)
+  const lifetime = abortOnStop(peer)
   const { signal } = lifetime
   const report = (error: unknown): void => {
     if (!signal.aborted && !isTransientError(error)) (onError ?? print)(error)
@@ -40,7 +40,7 @@ export function enforceRules(
   const counts = rules.space && new Counts({ peer, rules, namesUnder, signal, onError: report })
   // The quota check counts each write that it lets pass, so it comes last.
   const ofModel = modelValidatorOf(rules, onError)
-  const ofSpace = counts && spaceJudge(counts)
+  const ofSpace = counts && quotaValidator(counts)
   const validator: Validator | undefined =
     ofModel && ofSpace ? write => ofModel(write) ?? ofSpace(write) : (ofModel ?? ofSpace)
   if (validator !== undefined) checkWrites(peer, validator)

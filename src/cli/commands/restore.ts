@@ -14,7 +14,7 @@ import { restorePointFlags, namesRestorePoint } from '../recovery/stream/time.ts
 import { bytesOf, isOfApp } from '../shell/terminal/backup-file.ts'
 import { namedPath } from '../shell/terminal/named-file.ts'
 import type { Terminal } from '../shell/terminal/terminal.ts'
-import { countKeptOut } from '../recovery/undo/kept-out.ts'
+import { countSuperseded } from '../recovery/undo/kept-out.ts'
 
 export const restoreCommand: Command = {
   name: 'restore',
@@ -85,7 +85,7 @@ export const restoreCommand: Command = {
       .catch(inFlags)
       .finally(() => terminal.redraw(''))
     const onlyUnsent = stale === 'skip' && merged.skipped > 0
-    const keptOut = await countKeptOut(access, file, onlyUnsent, terminal)
+    const keptOut = await countSuperseded(access, file, onlyUnsent, terminal)
     const result = { ...summary, ...merged, keptOut: keptOut ?? null }
     if (result.skipped > 0 && !isJson)
       terminal.note(`stale copies left out: ${result.skipped}; --stale restore takes them too`)

@@ -37,7 +37,7 @@ export interface Verdict {
 export type Validator = (write: CheckedWrite) => Verdict | undefined
 
 /** A write that is about to be stored. That of a member has no grants. */
-export interface TakenWrite extends Pick<CheckedWrite, 'key' | 'client' | 'written'> {
+export interface AcceptedWrite extends Pick<CheckedWrite, 'key' | 'client' | 'written'> {
   readonly grants: readonly Grant[] | undefined
   /** On whose behalf a member writes, as that member states it. */
   readonly author: Uint8Array | undefined
@@ -71,7 +71,7 @@ export interface CompanionWrite {
  */
 export interface WriteCapture {
   covers(key: Uint8Array): boolean
-  companionsOf(write: TakenWrite): readonly CompanionWrite[]
+  companionsOf(write: AcceptedWrite): readonly CompanionWrite[]
   /** Another coordinator has sent a write of this key, which may be a companion. */
   saw(key: Uint8Array, record?: StoredRecord): void
 }

@@ -10,7 +10,7 @@ import type { Context } from '../../store/api/keys.ts'
 import type { SiblingInfo } from '../../store/api/requests.ts'
 import { pause } from '../../store/support/pause.ts'
 import { accountRemovalMark } from '../../app/keys/removal-keys.ts'
-import { takenOf } from '../../app/agree/agree.ts'
+import { appliedProposalOf } from '../../app/agree/agree.ts'
 import { compare, includes, type Ballot } from '../../app/agree/ballots.ts'
 import {
   authorOf,
@@ -136,7 +136,7 @@ export class Register {
       // one has lost. An insert cannot tell whether it was its own row that has been removed.
       const mayBeOwn = before ?? (old !== undefined && proposals.some(own => !own.before))
       const taken = mayBeOwn
-        ? takenOf(proposals, lineage)
+        ? appliedProposalOf(proposals, lineage)
         : proposals.find(own => includes(lineage, own.ballot) === true)
       changed = taken ?? { before, after: await change(before) }
       if (changed.after === changed.before) return old

@@ -7,7 +7,7 @@ import type { Peer } from '../../store/api/peer.ts'
 import { actionsName } from '../../app/keys/action-keys.ts'
 import { pause } from '../../store/support/pause.ts'
 import { realEnvironment } from '../../store/support/environment.ts'
-import { holdUpStop, type BeforeStop } from '../../store/extension/hooks.ts'
+import { addBeforeStopHook, type BeforeStop } from '../../store/extension/hooks.ts'
 
 const checkEveryMs = 100
 
@@ -16,7 +16,7 @@ const heldPeers = new WeakSet<Peer>()
 export function sendBeforeStop(peer: Peer): void {
   if (heldPeers.has(peer)) return
   heldPeers.add(peer)
-  holdUpStop(peer, options => {
+  addBeforeStopHook(peer, options => {
     if (peer.sync().snapshot() === 'on the server') return undefined
     // A peer that has ended by other means has no outbox to ask.
     return sent(peer, options).catch(() => {})

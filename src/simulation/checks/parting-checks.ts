@@ -33,7 +33,7 @@ import { describeRecord, keyText } from '../cluster/trace.ts'
 import { hasSeen } from './safety-checks.ts'
 import { storedRow } from '../cluster/stored-copy.ts'
 
-export interface PartingChecksDependencies {
+export interface HandoffChecksDependencies {
   readonly cluster: Cluster
   /** All that a peer ever held durably of a key. */
   everHeld(peer: PeerId, key: Uint8Array): CausalContext
@@ -42,14 +42,14 @@ export interface PartingChecksDependencies {
   found(problem: string): void
 }
 
-export class PartingChecks {
-  readonly #dependencies: PartingChecksDependencies
+export class HandoffChecks {
+  readonly #dependencies: HandoffChecksDependencies
   /** Suspected violations among pending drops, by peer and key. */
   readonly #suspected = new Map<string, string>()
   /** Peers that had others to give their copies to when they began to leave. */
   readonly #hasSuccessors = new Set<PeerId>()
 
-  constructor(dependencies: PartingChecksDependencies) {
+  constructor(dependencies: HandoffChecksDependencies) {
     this.#dependencies = dependencies
   }
 

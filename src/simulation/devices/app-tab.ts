@@ -8,7 +8,7 @@ import type { DataTypeCollection } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { SimulatedTab } from '../browser/simulated-tab.ts'
 import { lists, openList, type AppVersion, type List, type Value } from './app.ts'
-import type { Author, Edit, Place } from './edits.ts'
+import type { Author, Edit, EntryAddress } from './edits.ts'
 import { oneOf } from './habits.ts'
 import type { Scene } from './scene.ts'
 import { Screen, type Subject } from './screen.ts'
@@ -76,7 +76,7 @@ export class AppTab {
   }
 
   /** The open screens that say what an entry is. */
-  screensOf(place: Place): readonly Screen[] {
+  screensOf(place: EntryAddress): readonly Screen[] {
     return this.screens.filter(screen => screen.covers(place))
   }
 
@@ -127,10 +127,10 @@ export class AppTab {
       screen.forget(scene.isHampered(device) ? page.openedAtMs : scene.nowMs - storedWithinMs)
     }
     for (const edit of this.edits) {
-      if (edit.fate !== 'under way') continue
+      if (edit.outcome !== 'under way') continue
       // The call may have been rejected, and the page has ended before it could hear of that.
       const mayHaveFailed = hadLoginTrouble || scene.mayHaveFailed(edit)
-      edit.fate = edit.storedAtMs < Infinity && !mayHaveFailed ? 'accepted' : 'in doubt'
+      edit.outcome = edit.storedAtMs < Infinity && !mayHaveFailed ? 'accepted' : 'in doubt'
       scene.count(`${edit.kind} interrupted`)
     }
   }

@@ -173,7 +173,7 @@ function restore(fault: FaultScene, device: Device, scene: Scene): string {
       const savedMs = edit.kind === 'delete' ? edit.calledAtMs : edit.storedAtMs
       if (savedMs < savedAtMs && !unconfirmed.includes(edit)) continue
       edit.wasWithdrawn = true
-      if (edit.confirmedAtMs === Infinity) edit.fate = 'in doubt'
+      if (edit.confirmedAtMs === Infinity) edit.outcome = 'in doubt'
     }
   }
   return undoLater(fault, () =>

@@ -19,7 +19,7 @@ import { deviceActions } from './device-faults.ts'
 import { drawDeviceRun, type DeviceProfile, type DeviceRunProfile } from './device-profile.ts'
 import { Device } from './device.ts'
 import { EditChecks } from './edit-checks.ts'
-import { checkEnding } from './ending.ts'
+import { checkFinalState } from './ending.ts'
 import type { Edit } from './edits.ts'
 import { Errands } from './errands.ts'
 import { entryBy, grantsOf } from './login.ts'
@@ -85,16 +85,16 @@ class DeviceRun {
       for (const device of this.#devices) device.heal()
       for (const peer of this.#cluster.peers) this.#cluster.peer(peer).clock.wake()
       this.#faults.stop()
-      await checkEnding(scene, this.#values, this.#users)
+      await checkFinalState(scene, this.#values, this.#users)
       const isServer = (peer: PeerId): boolean =>
         this.#deviceOf(peer) === undefined && !this.#cluster.departed.has(peer)
-      await this.#errands.checkEnding(
+      await this.#errands.checkFinalState(
         this.#cluster
           .running()
           .map(({ peer }) => peer)
           .find(isServer)
       )
-      await this.#reading?.checkEnding()
+      await this.#reading?.checkFinalState()
     } catch (error) {
       scene.problems.push(
         `the run broke: ${error instanceof Error ? (error.stack ?? error.message) : 'unknown'}`

@@ -2,7 +2,7 @@
  * Opens, halts and closes the tabs of a simulated device, under the option `tabs`. The tabs elect a
  * *leader*, which runs the peer for all of them. This file checks that there is exactly one leader
  * once the tabs have settled, and that a hanging one is replaced. It also tells the check of
- * monotonic reads (`screen.ts`) which changes a failover may roll back (`mayTakeBack`).
+ * monotonic reads (`screen.ts`) which changes a failover may roll back (`allowRollback`).
  */
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import type { Prng } from '../../dynamo/core/prng.ts'
@@ -123,7 +123,7 @@ export class DeviceTabs {
       // The disk may have filled, and evicted the cached copies, while the last leader hung.
       if (this.#latestLeader?.isHanging === true && scene.hadFailingDisk(this.#device.host.peer))
         for (const screen of this.#device.tabs.flatMap(({ screens }) => screens))
-          screen.mayTakeBack(0, scene.nowMs, 'unstored')
+          screen.allowRollback(0, scene.nowMs, 'unstored')
       this.#termBeganAtMs = scene.nowMs
       this.#latestLeader = inBrowser
     }
@@ -146,7 +146,7 @@ export class DeviceTabs {
     tab.inBrowser = undefined
     // A page that stops lives on until its calls have ended. To the next page, they are the open
     // calls of another tab, which it need not show yet.
-    const open = tab.edits.find(({ fate }) => fate === 'under way')
+    const open = tab.edits.find(({ outcome }) => outcome === 'under way')
     if (how === 'stop' && open !== undefined)
       for (const screen of tab.screens) screen.forget(open.calledAtMs)
     tab.closed(this.#device.hadLoginTrouble)
@@ -177,7 +177,7 @@ export class DeviceTabs {
     if (inBrowser.isLeading) this.#leaderLost()
     if (inBrowser.isLeading && halt !== 'frozen') this.#expectTakeover(name)
     this.#haltedAtMs.set(inBrowser, this.#scene.nowMs)
-    for (const edit of edits) edit.wasHalted ||= edit.fate === 'under way'
+    for (const edit of edits) edit.wasHalted ||= edit.outcome === 'under way'
     inBrowser.suspend(halt)
     return () => this.#resume(inBrowser)
   }
@@ -197,10 +197,10 @@ export class DeviceTabs {
     this.#scene.trace(tab.name, () => 'goes on')
     this.#changed()
     if (this.#behind.delete(inBrowser))
-      for (const screen of tab.screens) screen.mayTakeBack(nowMs, nowMs + inFlightMs)
+      for (const screen of tab.screens) screen.allowRollback(nowMs, nowMs + inFlightMs)
     // The tab's watches restart, and a full disk may have evicted the cached copies.
     if (this.#scene.hadFailingDisk(this.#device.host.peer))
-      for (const screen of tab.screens) screen.mayTakeBack(0, nowMs + inFlightMs, 'unstored')
+      for (const screen of tab.screens) screen.allowRollback(0, nowMs + inFlightMs, 'unstored')
     // The messages that its peer has got meanwhile are shown, and can no longer be stored.
     if (inBrowser.isLeading && inBrowser !== this.#latestLeader) {
       const sinceMs = (this.#haltedAtMs.get(inBrowser) ?? nowMs) - storedWithinMs
@@ -221,8 +221,8 @@ export class DeviceTabs {
       if (inBrowser?.halt !== undefined || inBrowser?.isLeading === true)
         this.#behind.add(inBrowser)
       for (const screen of screens) {
-        screen.mayTakeBack(nowMs - storedWithinMs, nowMs + inFlightMs)
-        if (isHampered) screen.mayTakeBack(0, nowMs + inFlightMs, 'unstored')
+        screen.allowRollback(nowMs - storedWithinMs, nowMs + inFlightMs)
+        if (isHampered) screen.allowRollback(0, nowMs + inFlightMs, 'unstored')
       }
     }
   }
@@ -257,7 +257,7 @@ export class DeviceTabs {
       this.#scene.found('STUCK', `${leaders.length} tabs of ${host.peer} lead`)
     for (const { usablePage, edits, screens } of tabs) {
       // The watches of a tab wait for the writes that it repeats.
-      if (usablePage === undefined || edits.some(({ fate }) => fate === 'under way')) continue
+      if (usablePage === undefined || edits.some(({ outcome }) => outcome === 'under way')) continue
       for (const screen of screens) screen.takesNothingBack()
     }
   }

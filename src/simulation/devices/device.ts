@@ -158,7 +158,7 @@ export class Device {
   unconfirmed(): readonly Edit[] {
     return this.#scene.edits
       .by(this.name)
-      .filter(({ confirmedAtMs, fate }) => confirmedAtMs === Infinity && fate !== 'void')
+      .filter(({ confirmedAtMs, outcome }) => confirmedAtMs === Infinity && outcome !== 'void')
   }
 
   #started(): void {

@@ -174,8 +174,8 @@ export class EditChecks {
     const scene = this.#scene
     if (scene.isHampered(device.name) || device.haveTabsChangedSince(scene.nowMs)) return
     // The watches of a tab wait for the writes that it repeats.
-    const isRepeated = ({ fate, calledAtMs }: Edit): boolean =>
-      fate === 'under way' && device.haveTabsChangedSince(calledAtMs)
+    const isRepeated = ({ outcome, calledAtMs }: Edit): boolean =>
+      outcome === 'under way' && device.haveTabsChangedSince(calledAtMs)
     if (tab.edits.some(isRepeated)) return
     for (const place of scene.edits.placesIn('offers')) {
       for (const screen of tab.screensOf(place)) {
@@ -190,7 +190,7 @@ export class EditChecks {
     const scene = this.#scene
     scene.cluster.time.after(atOnceMs, () => {
       // An edit whose call has failed leaves the view, even if it may yet count.
-      const hasFailed = edit.fate === 'void' || edit.fate === 'in doubt'
+      const hasFailed = edit.outcome === 'void' || edit.outcome === 'in doubt'
       const isDelayed =
         scene.isHampered(device.name) || device.haveTabsChangedSince(edit.calledAtMs)
       if (page.isAlive && !edit.wasWithdrawn && !hasFailed && !isDelayed) check()
@@ -219,6 +219,6 @@ export class EditChecks {
 }
 
 /** True for an edit that may still be waiting for the owners' state of its entry. */
-function isWaiting({ fate, storedAtMs, isBeingRepeated }: Edit): boolean {
-  return isBeingRepeated || (fate === 'under way' && storedAtMs === Infinity)
+function isWaiting({ outcome, storedAtMs, isBeingRepeated }: Edit): boolean {
+  return isBeingRepeated || (outcome === 'under way' && storedAtMs === Infinity)
 }

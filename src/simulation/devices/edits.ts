@@ -12,10 +12,10 @@ import { markOf, type Change, type List } from './app.ts'
  * The outcome of an edit, as the app knows it. An `accepted` edit must take effect, and a `void`
  * one must not. With any other outcome, both are allowed.
  */
-export type Fate = 'under way' | 'accepted' | 'in doubt' | 'refused' | 'void'
+export type EditOutcome = 'under way' | 'accepted' | 'in doubt' | 'refused' | 'void'
 
 /** The address of one entry of a list. */
-export interface Place {
+export interface EntryAddress {
   readonly list: List
   readonly id: string
 }
@@ -27,7 +27,7 @@ export interface Author {
   readonly tab: string
 }
 
-export interface Edit extends Place, Author {
+export interface Edit extends EntryAddress, Author {
   readonly number: number
   readonly mark: string
   /** A `create` is a put of an id that nobody has used. */
@@ -50,7 +50,7 @@ export interface Edit extends Place, Author {
   madeAtMs: number
   /** In virtual time. */
   expiresAtMs: number
-  fate: Fate
+  outcome: EditOutcome
   /** True while a later page repeats its call. */
   isBeingRepeated: boolean
   /** When its device first had it on the disk. */
@@ -78,7 +78,7 @@ interface Span {
   untilMs: number
 }
 
-export function keyOf({ list, id }: Place): string {
+export function keyOf({ list, id }: EntryAddress): string {
   return `${list}/${id}`
 }
 
@@ -113,7 +113,12 @@ export class Edits {
   /** The times in which a device could exchange nothing. */
   readonly #outages = new Map<PeerId, Span[]>()
 
-  add({ device, tab }: Author, { list, id }: Place, kind: Edit['kind'], nowMs: number): Edit {
+  add(
+    { device, tab }: Author,
+    { list, id }: EntryAddress,
+    kind: Edit['kind'],
+    nowMs: number
+  ): Edit {
     const number = this.#byMark.size + 1
     const edit: Edit = {
       list,
@@ -130,7 +135,7 @@ export class Edits {
       begins: 'no',
       madeAtMs: Infinity,
       expiresAtMs: Infinity,
-      fate: 'under way',
+      outcome: 'under way',
       isBeingRepeated: false,
       storedAtMs: Infinity,
       confirmedAtMs: Infinity,
@@ -149,14 +154,14 @@ export class Edits {
   }
 
   /** The entries of a list that anybody has edited. */
-  placesIn(list: List): readonly Place[] {
+  placesIn(list: List): readonly EntryAddress[] {
     return [...this.#byKey.values()].flatMap(([first]) =>
       first?.list === list ? [{ list, id: first.id }] : []
     )
   }
 
   /** The edits of one entry, in the order of their calls. */
-  at(place: Place): readonly Edit[] {
+  at(place: EntryAddress): readonly Edit[] {
     return this.#byKey.get(keyOf(place)) ?? []
   }
 
@@ -194,7 +199,7 @@ export class Edits {
   }
 
   /** The last edits of an entry, one in each line, with the ones that a problem is about. */
-  story(place: Place, about: readonly Edit[]): string {
+  story(place: EntryAddress, about: readonly Edit[]): string {
     const latest = this.at(place).slice(-reportedEditsMax)
     const reported = this.at(place).filter(
       edit => latest.includes(edit) || about.slice(-reportedEditsMax / 2).includes(edit)
@@ -220,7 +225,7 @@ export function seconds(ms: number): string {
 }
 
 export function describeEdit(edit: Edit): string {
-  const { number, tab, kind, change, saw, fate } = edit
+  const { number, tab, kind, change, saw, outcome } = edit
   const times = [
     ['stored', edit.storedAtMs],
     ['at a server', receivedAtMs(edit)],
@@ -233,6 +238,6 @@ export function describeEdit(edit: Edit): string {
     .map(([name, atMs]) => `, ${name} ${seconds(atMs)}`)
   return (
     `#${number} ${seconds(edit.calledAtMs)} ${tab} ${kind}${what} on top of ` +
-    `${namesOf(newestOf([...saw]))}: ${fate}${known.join('')}`
+    `${namesOf(newestOf([...saw]))}: ${outcome}${known.join('')}`
   )
 }

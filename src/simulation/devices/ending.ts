@@ -4,8 +4,7 @@
  * every screen is current and shows what the owners have.
  *
  * The checks poll until the run is quiescent (*at rest*) twice in a row, or a deadline has passed.
- * Then the owners' values are compared with the reference model (`edits.ts`), in which a `Place` is
- * the address of one entry.
+ * Then the owners' values are compared with the reference model (`edits.ts`).
  */
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
@@ -13,7 +12,7 @@ import type { Peer } from '../../store/api/peer.ts'
 import { sortedJson } from '../../store/crdt/dot-store.ts'
 import { lists, openList, type AppVersion, type Value } from './app.ts'
 import type { Device } from './device.ts'
-import { keyOf, namesOf, type Place } from './edits.ts'
+import { keyOf, namesOf, type EntryAddress } from './edits.ts'
 import type { Checker, Scene } from './scene.ts'
 import type { User } from './user.ts'
 import type { ValueChecks } from './value-checks.ts'
@@ -25,7 +24,7 @@ type OwnerValues = ReadonlyMap<string, Value>
 interface Blocker {
   readonly checker: Checker
   readonly what: string
-  readonly place?: Place
+  readonly place?: EntryAddress
   /**
    * True if the servers have lost something, and a lost device may still count as an owner that has
    * it. A screen then keeps a lost edit, or no owner knows whether its list is whole.
@@ -40,7 +39,7 @@ const restWithinMs = 150_000
 /** Longer than a round of anti-entropy, which may still bring something back. */
 const staysAtRestMs = 12_000
 
-export async function checkEnding(
+export async function checkFinalState(
   scene: Scene,
   values: ValueChecks,
   users: readonly User[]
@@ -142,14 +141,15 @@ function actAsUser(scene: Scene, user: User): void {
   if (page === undefined) return device.start()
   for (const screen of tab.screens) tab.show(screen)
   const hasFailed =
-    user.hasFailedToRepeat || scene.edits.by(device.name).some(({ fate }) => fate !== 'accepted')
+    user.hasFailedToRepeat ||
+    scene.edits.by(device.name).some(({ outcome }) => outcome !== 'accepted')
   if (status.hasRefused) status.decide(page)
   // After a call that has failed, the state stays "refused" until the next write.
   else if (status.state === 'refused' && hasFailed) user.create(page, 'notes')
 }
 
 function blockersOf(scene: Scene, { device, tab, status }: User): readonly Blocker[] {
-  const open = device.unconfirmed().filter(({ fate }) => fate === 'under way')
+  const open = device.unconfirmed().filter(({ outcome }) => outcome === 'under way')
   // An entry that expires while the owners are read would look like a difference.
   const isExpiring = scene.edits.all.some(
     ({ expiresAtMs }) => expiresAtMs < Infinity && expiresAtMs > scene.nowMs - pollEveryMs

@@ -137,7 +137,7 @@ export class Errands {
   }
 
   /** When all is at rest, each move has counted once at most, and an accepted errand is whole. */
-  async checkEnding(server: PeerId | undefined): Promise<void> {
+  async checkFinalState(server: PeerId | undefined): Promise<void> {
     const scene = this.#scene
     if (this.#all.length === 0 || server === undefined || scene.problems.length > 0) return
     const { entries } = await scene.cluster.ask(server, peer => listsOf(peer, 0).moves.entries())

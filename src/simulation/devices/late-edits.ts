@@ -26,7 +26,7 @@ type Cause =
 export function fateOfExpired(scene: Scene, edit: Edit, final: readonly Edit[]): Cause | undefined {
   if (
     edit.kind !== 'update' ||
-    scene.edits.replacersOf(edit).some(other => other.fate !== 'void' && !edit.saw.has(other))
+    scene.edits.replacersOf(edit).some(other => other.outcome !== 'void' && !edit.saw.has(other))
   )
     return undefined
   const dueMs = Math.min(...[edit, ...edit.saw].map(({ expiresAtMs }) => expiresAtMs))
@@ -38,7 +38,7 @@ export function fateOfExpired(scene: Scene, edit: Edit, final: readonly Edit[]):
   const mayHold = (other: Edit): boolean =>
     other.device === edit.device || receivedAtMs(edit) <= other.madeAtMs
   const isAnew = (other: Edit): boolean =>
-    other.fate !== 'void' && other.begins !== 'no' && other.madeAtMs >= dueMs - spreadMs
+    other.outcome !== 'void' && other.begins !== 'no' && other.madeAtMs >= dueMs - spreadMs
   if (scene.edits.at(edit).some(other => isAnew(other) && mayHold(other)))
     return 'a device began anew'
   return scene.profile.isCalm ? 'without cause' : 'servers had faults'
@@ -52,7 +52,9 @@ export function isRevived(scene: Scene, edit: Edit, final: readonly Edit[]): boo
   if (!scene.profile.isCalm || receivedAtMs(edit) < edit.expiresAtMs + spreadMs) return false
   const deletes = scene.edits
     .at(edit)
-    .filter(other => other.kind === 'delete' && other.fate === 'accepted' && isRelated(other, edit))
+    .filter(
+      other => other.kind === 'delete' && other.outcome === 'accepted' && isRelated(other, edit)
+    )
   const followsEnd = ({ begins, calledAtMs, device, number }: Edit): boolean =>
     begins !== 'no' &&
     (calledAtMs > edit.expiresAtMs ||

@@ -99,7 +99,7 @@ export class Reading {
   }
 
   /** When all is at rest, each device is cut off and reloaded. It must still have the manual. */
-  async checkEnding(): Promise<void> {
+  async checkFinalState(): Promise<void> {
     const { cluster, problems } = this.#scene
     if (problems.length > 0) return
     for (const device of this.#devices.filter(({ isOpen }) => isOpen)) {

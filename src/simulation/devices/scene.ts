@@ -9,7 +9,15 @@ import { damagingKinds, type FaultKind } from '../faults/fault-kinds.ts'
 import { hasDiskFailed, type FiredFault } from '../faults/fault-schedule.ts'
 import { excusedPrefix } from '../run/totals.ts'
 import type { DeviceRunProfile } from './device-profile.ts'
-import { Edits, keyOf, receivedAtMs, replaces, seconds, type Edit, type Place } from './edits.ts'
+import {
+  Edits,
+  keyOf,
+  receivedAtMs,
+  replaces,
+  seconds,
+  type Edit,
+  type EntryAddress
+} from './edits.ts'
 
 /** The checks, by the word with which their problems begin. */
 export const checkers = {
@@ -115,7 +123,7 @@ export class Scene {
    * Reports a problem. With a `place`, the edit history of that entry follows, and includes the
    * edits that the problem is `about`.
    */
-  found(checker: Checker, what: string, place?: Place, about: readonly Edit[] = []): void {
+  found(checker: Checker, what: string, place?: EntryAddress, about: readonly Edit[] = []): void {
     const reported = this.#reported.get(checker) ?? new Set()
     const subject = place === undefined ? what : keyOf(place)
     if (reported.has(subject) || reported.size === problemsPerCheckerMax) return

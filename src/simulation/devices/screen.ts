@@ -19,7 +19,7 @@ import {
   replaces,
   type Author,
   type Edit,
-  type Place
+  type EntryAddress
 } from './edits.ts'
 import type { Excuse, Scene } from './scene.ts'
 import { isOverdue, type ValueChecks } from './value-checks.ts'
@@ -144,7 +144,7 @@ export class Screen {
   }
 
   /** Allows a rollback of the changes shown in this period, except for its own tab's edits. */
-  mayTakeBack(fromMs: number, untilMs: number, excuse?: Excuse): void {
+  allowRollback(fromMs: number, untilMs: number, excuse?: Excuse): void {
     this.#unstored.push({ fromMs, untilMs, excuse })
   }
 
@@ -158,19 +158,19 @@ export class Screen {
   }
 
   /** True if the screen now says whether this entry exists, and what it is. */
-  covers({ list, id }: Place): boolean {
+  covers({ list, id }: EntryAddress): boolean {
     const snapshot = this.#snapshot
     if (snapshot === undefined || list !== this.subject.list || id !== (this.subject.id ?? id))
       return false
     return snapshot.values.has(id) || (snapshot.isWhole && id <= (snapshot.lastId ?? id))
   }
 
-  valueAt({ id }: Place): Value | undefined {
+  valueAt({ id }: EntryAddress): Value | undefined {
     return this.#snapshot?.values.get(id)
   }
 
   /** The edits that it shows of an entry, or showed last. */
-  editsAt({ list, id }: Place): readonly Edit[] {
+  editsAt({ list, id }: EntryAddress): readonly Edit[] {
     return list === this.subject.list ? [...(this.#histories.get(id)?.shown.keys() ?? [])] : []
   }
 
@@ -231,12 +231,12 @@ export class Screen {
     // A screen that is opened during a change of tabs begins with what the last leader has sent.
     const isFromLastLeader = before === undefined && this.#haveTabsChangedSince(nowMs)
     if (isFromLastLeader && this.#scene.hadFailingDisk(this.#device))
-      this.mayTakeBack(nowMs, nowMs, 'unstored')
+      this.allowRollback(nowMs, nowMs, 'unstored')
     if (snapshot.isCurrent && before?.isCurrent === false && nowMs > (this.#deposed?.untilMs ?? 0))
       this.#deposed = undefined
   }
 
-  #compare(place: Place, value: Value | undefined): void {
+  #compare(place: EntryAddress, value: Value | undefined): void {
     const scene = this.#scene
     const edits = this.#checks.editsIn(place, value, `on ${this.name}`)
     const history = this.#histories.get(place.id) ?? {
@@ -311,7 +311,7 @@ export class Screen {
    * or by as long as a slow disk takes or a tab is halted.
    */
   #checkSoon(
-    place: Place,
+    place: EntryAddress,
     edits: readonly Edit[],
     missing: readonly Edit[],
     reappeared: readonly Edit[]
@@ -325,7 +325,7 @@ export class Screen {
       const lost = missing.filter(edit => !this.#mayDisappear(edit))
       const undeleted = reappeared.filter(edit => !this.#mayReappear(edit))
       const isOpen = (edit: Edit): boolean =>
-        edit.device === this.#device && edit.fate === 'under way'
+        edit.device === this.#device && edit.outcome === 'under way'
       if (
         lost.length + undeleted.length > 0 &&
         (this.#hasSlowDisk() || wasHalted) &&
@@ -346,9 +346,9 @@ export class Screen {
   }
 
   /** True for an edit of this tab that the next leader has, or will get from this tab again. */
-  #outlastsLeader({ tab, fate, storedAtMs }: Edit): boolean {
+  #outlastsLeader({ tab, outcome, storedAtMs }: Edit): boolean {
     const isStored = storedAtMs < Infinity && !this.#scene.hadFailingDisk(this.#device)
-    return tab === this.#tab && (fate === 'under way' || isStored)
+    return tab === this.#tab && (outcome === 'under way' || isStored)
   }
 
   /**
@@ -358,7 +358,7 @@ export class Screen {
   #goesWithOwnEdit(edit: Edit, missing: readonly Edit[], shown: ShownHistory['shown']): boolean {
     const hasBrought = (own: Edit): boolean =>
       own.tab === this.#tab &&
-      own.fate !== 'accepted' &&
+      own.outcome !== 'accepted' &&
       own.saw.has(edit) &&
       shown.get(own) === shown.get(edit)
     const goes =
@@ -390,7 +390,7 @@ export class Screen {
   /** A halted tab misses the failure of its call, and may repeat that call with success. */
   #mayHaveFailedUnheard(edit: Edit): boolean {
     const scene = this.#scene
-    const isOpen = edit.device === this.#device && edit.fate === 'under way'
+    const isOpen = edit.device === this.#device && edit.outcome === 'under way'
     return isOpen && scene.mayHaveFailed(edit) && this.#haveTabsChangedSince(scene.nowMs)
   }
 
@@ -458,7 +458,7 @@ export class Screen {
     // which may yet fail or be refused.
     const isLastCopy = (own: Edit): boolean =>
       own.device === this.#device &&
-      (own.wasWithdrawn || own.fate === 'in doubt') &&
+      (own.wasWithdrawn || own.outcome === 'in doubt') &&
       this.#scene.hadFailingDisk(this.#device)
     return (
       this.#checks.mayBeGone(edit) ||
@@ -482,10 +482,10 @@ export class Screen {
   #mayBeRolledBack(edit: Edit): boolean {
     if (
       edit.device === this.#device &&
-      (edit.wasWithdrawn || edit.fate === 'in doubt' || edit.fate === 'void')
+      (edit.wasWithdrawn || edit.outcome === 'in doubt' || edit.outcome === 'void')
     )
       return true
-    return edit.device !== this.#device && edit.fate === 'in doubt' && edit.holders.size === 0
+    return edit.device !== this.#device && edit.outcome === 'in doubt' && edit.holders.size === 0
       ? true
       : this.#scene.mayBeDestroyed(edit)
   }

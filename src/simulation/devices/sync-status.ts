@@ -1,7 +1,7 @@
 /**
  * The sync indicator of the simulated app. It subscribes to `peer.sync()` and `peer.refused()`, and
  * checks that "on the server" is true. Its user retries or discards the refused writes. The outcome
- * of each edit, its *fate*, goes into the reference model (`edits.ts`). The edits in a write are
+ * of each edit goes into the reference model (`edits.ts`). The edits in a write are
  * recognised by their unique tags, or *marks*.
  */
 import type { Prng } from '../../dynamo/core/prng.ts'
@@ -60,7 +60,7 @@ export class SyncStatus {
     const listed = writes.flatMap(write => this.#editsIn(write))
     this.#scene.trace(this.#tab.name, () => `will ${how} ${namesOf(listed)}`)
     this.#scene.count(`refusal ${how}`)
-    if (how === 'discard') for (const edit of listed) edit.fate = 'in doubt'
+    if (how === 'discard') for (const edit of listed) edit.outcome = 'in doubt'
     // A confirmed write is refused if the owners have lost it and the grant has gone. Discarding it
     // gives up the device's copy too.
     if (how === 'discard')
@@ -73,7 +73,7 @@ export class SyncStatus {
       how === 'discard' && !mayBeOvertaken && writes.every(({ error }) => error.outcome === 'none')
     const decided = (): void => {
       if (isSure && page.isAlive && !this.#scene.hadFailingDisk(this.#device.name))
-        for (const edit of listed) edit.fate = 'void'
+        for (const edit of listed) edit.outcome = 'void'
     }
     this.#scene.cluster.time.watch(
       Promise.allSettled(writes.map(write => write[how]())).then(decided)
@@ -96,7 +96,7 @@ export class SyncStatus {
       edit.tab === this.#tab.name || this.#knowsOfOtherTabs(edit.storedAtMs)
     const accepted = device
       .unconfirmed()
-      .filter(edit => edit.fate === 'accepted' && isKnown(edit) && !isForgotten(edit))
+      .filter(edit => edit.outcome === 'accepted' && isKnown(edit) && !isForgotten(edit))
     this.#checks.confirmed(accepted, 'its device says "on the server"')
     if (device.life === 'to be lost') scene.cluster.time.after(0, () => this.#loseDevice())
   }
@@ -129,7 +129,7 @@ export class SyncStatus {
     // What has left the list, and was not discarded, is on its way again.
     const listed = writes.flatMap(write => this.#editsIn(write))
     for (const edit of scene.edits.by(device.name))
-      if (edit.fate === 'refused' && !listed.includes(edit)) edit.fate = 'accepted'
+      if (edit.outcome === 'refused' && !listed.includes(edit)) edit.outcome = 'accepted'
     for (const write of added) {
       scene.trace(
         this.#tab.name,
@@ -141,10 +141,11 @@ export class SyncStatus {
       // A refused write also stands for the earlier ones that it has replaced, and these have left
       // no mark in it.
       for (const edit of device.unconfirmed()) {
-        if (edit.list !== write.list || edit.id !== write.item || edit.fate === 'refused') continue
+        if (edit.list !== write.list || edit.id !== write.item || edit.outcome === 'refused')
+          continue
         if (!listed.includes(edit) && edit.holders.size > 0) continue
         edit.wasWithdrawn = true
-        edit.fate = listed.includes(edit) && edit.fate !== 'in doubt' ? 'refused' : 'in doubt'
+        edit.outcome = listed.includes(edit) && edit.outcome !== 'in doubt' ? 'refused' : 'in doubt'
       }
     }
   }

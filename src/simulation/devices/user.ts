@@ -1,7 +1,7 @@
 /**
  * The write workload of one simulated tab: a user who creates, updates and deletes random entries.
- * Each edit is recorded in the reference model (`edits.ts`), with its entry (`Place`), its unique
- * tag (`mark`) and its outcome (`fate`). The entries of the list `offers` have a time to live.
+ * Each edit is recorded in the reference model (`edits.ts`), with its entry (`EntryAddress`), its
+ * unique tag (`mark`) and its outcome. The entries of the list `offers` have a time to live.
  */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { isStoreError } from '../../dynamo/core/errors.ts'
@@ -10,7 +10,7 @@ import { sharedId, type AppTab, type Page } from './app-tab.ts'
 import { blankValue, changed, hasStock, type Change, type List, type Value } from './app.ts'
 import type { Device } from './device.ts'
 import type { EditChecks } from './edit-checks.ts'
-import { describeEdit, keyOf, type Edit, type Place } from './edits.ts'
+import { describeEdit, keyOf, type Edit, type EntryAddress } from './edits.ts'
 import { amountOf, drawChange, firstCountOf, oneOf } from './habits.ts'
 import { wallMsAt } from './login.ts'
 import type { Scene } from './scene.ts'
@@ -55,7 +55,7 @@ export class User {
     device.onRestore.push(savedAtMs => {
       for (const edit of this.#journal.keys()) if (edit.calledAtMs > savedAtMs) this.#forget(edit)
       for (const [edit, call] of this.#jobs)
-        if (edit.calledAtMs > savedAtMs && edit.fate !== 'void') this.#journal.set(edit, call)
+        if (edit.calledAtMs > savedAtMs && edit.outcome !== 'void') this.#journal.set(edit, call)
     })
   }
 
@@ -114,7 +114,7 @@ export class User {
     this.#update(page, place)
   }
 
-  #put(page: Page, place: Place, kind: 'put' | 'create'): void {
+  #put(page: Page, place: EntryAddress, kind: 'put' | 'create'): void {
     const edit = this.#begin(place, kind)
     if (kind === 'create')
       edit.begins = hasStock(place.list, page.version) ? 'with stock' : 'without stock'
@@ -132,13 +132,13 @@ export class User {
     this.#call(page, edit, ({ lists }) => lists[place.list].put(place.id, value, options))
   }
 
-  #delete(page: Page, place: Place): void {
+  #delete(page: Page, place: EntryAddress): void {
     this.#call(page, this.#begin(place, 'delete'), ({ lists }) =>
       lists[place.list].delete(place.id)
     )
   }
 
-  #update(page: Page, place: Place): void {
+  #update(page: Page, place: EntryAddress): void {
     const edit = this.#begin(place, 'update')
     const random = this.#random.fork(edit.mark)
     const { hasJobs = false } = this.#scene.profile.habits
@@ -193,7 +193,7 @@ export class User {
    * A user who is online removes a session's expiry shortly before it is due. The edits of those
    * who are offline then arrive late.
    */
-  #liftsExpiryOf(session: Place): boolean {
+  #liftsExpiryOf(session: EntryAddress): boolean {
     const [first] = this.#scene.edits.at(session)
     if (!isSession(session) || first === undefined) return false
     return this.device.outage === undefined && first.expiresAtMs - this.#scene.nowMs < liftsWithinMs
@@ -213,7 +213,7 @@ export class User {
       : { ...registers, amount: 0 }
   }
 
-  #begin(place: Place, kind: Edit['kind']): Edit {
+  #begin(place: EntryAddress, kind: Edit['kind']): Edit {
     const { tab } = this
     const edit = this.#scene.edits.add(tab.author, place, kind, this.#scene.nowMs)
     if (kind !== 'update')
@@ -225,17 +225,18 @@ export class User {
     const scene = this.#scene
     const { name } = this.tab
     scene.trace(name, () => `calls ${edit.kind} #${edit.number} of ${keyOf(edit)}`)
-    const ended = (outcome: string, fate: Edit['fate']): void => {
+    const ended = (result: string, outcome: Edit['outcome']): void => {
       if (edit.kind !== 'update') edit.madeAtMs = scene.nowMs
       if (!page.isAlive) return
-      const isRepeated = edit.fate !== 'under way'
+      const isRepeated = edit.outcome !== 'under way'
       this.#forget(edit)
-      this.hasFailedToRepeat ||= isRepeated && outcome.startsWith('ERR_')
+      this.hasFailedToRepeat ||= isRepeated && result.startsWith('ERR_')
       // The failure of a repeated call says nothing about the first one, and an edit may be listed
       // as refused before its call ends.
-      if (!isRepeated || (fate === 'accepted' && edit.fate !== 'refused')) edit.fate = fate
-      scene.count(`${edit.kind} ${outcome}`)
-      scene.trace(name, () => `${outcome}: ${describeEdit(edit)}`)
+      if (!isRepeated || (outcome === 'accepted' && edit.outcome !== 'refused'))
+        edit.outcome = outcome
+      scene.count(`${edit.kind} ${result}`)
+      scene.trace(name, () => `${result}: ${describeEdit(edit)}`)
     }
     const answered = (result: Awaited<ReturnType<Call>>): void => {
       ended(result === undefined ? 'left alone' : 'ok', result === undefined ? 'void' : 'accepted')
@@ -256,7 +257,7 @@ export class User {
     this.hasFailedToRepeat = false
     for (const [edit, call] of this.#journal) {
       edit.isBeingRepeated =
-        this.#scene.nowMs - edit.calledAtMs < repeatsWithinMs && edit.fate !== 'refused'
+        this.#scene.nowMs - edit.calledAtMs < repeatsWithinMs && edit.outcome !== 'refused'
       if (edit.isBeingRepeated) this.#call(page, edit, call, false)
       else this.#forget(edit)
     }
@@ -272,6 +273,6 @@ export class User {
  * Two of the offers are put once and then only updated, so that they often outlive their first
  * expiry.
  */
-function isSession({ list, id }: Place): boolean {
+function isSession({ list, id }: EntryAddress): boolean {
   return list === 'offers' && (id === sharedId(1) || id === sharedId(2))
 }

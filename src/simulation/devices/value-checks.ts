@@ -3,11 +3,10 @@
  * the callback of an `update`, or at the owners in the end. The value must be a merge of edits that
  * users made, and the final one must lack no accepted edit.
  *
- * The field `marks` of a value has a unique tag of each edit in it. A `Place` is the address of an
- * entry, and the `fate` of an edit is its outcome as the app knows it.
+ * The field `marks` of a value has a unique tag of each edit in it.
  */
 import type { Value } from './app.ts'
-import { keyOf, namesOf, newestOf, replaces, type Edit, type Place } from './edits.ts'
+import { keyOf, namesOf, newestOf, replaces, type Edit, type EntryAddress } from './edits.ts'
 import { fateOfExpired, isRevived, wasStoredOverdue } from './late-edits.ts'
 import { unexplained } from './merged-value.ts'
 import type { Scene } from './scene.ts'
@@ -22,7 +21,7 @@ export class ValueChecks {
   }
 
   /** Checks that a value is the merge of edits that users made, and returns these. */
-  editsIn(place: Place, value: Value | undefined, where: string): readonly Edit[] {
+  editsIn(place: EntryAddress, value: Value | undefined, where: string): readonly Edit[] {
     if (value === undefined) return []
     const scene = this.#scene
     const edits = scene.edits.marked(value.marks).toSorted((a, b) => a.number - b.number)
@@ -39,7 +38,7 @@ export class ValueChecks {
   }
 
   /** Checks what the owners have once everything is at rest. */
-  finalState(place: Place, value: Value | undefined): void {
+  finalState(place: EntryAddress, value: Value | undefined): void {
     const scene = this.#scene
     const edits = this.editsIn(place, value, 'at the owners')
     const lost = scene.edits
@@ -54,7 +53,7 @@ export class ValueChecks {
         place,
         lost
       )
-    const unwanted = edits.filter(({ fate }) => fate === 'void')
+    const unwanted = edits.filter(({ outcome }) => outcome === 'void')
     if (unwanted.length > 0)
       scene.found('UNWANTED', `the owners end with ${namesOf(unwanted)}`, place, unwanted)
     if (isOverdue(edits, scene.nowMs))
@@ -94,7 +93,7 @@ export class ValueChecks {
     // An edit that failed was shown on its own device until then, so it counts here too.
     return (
       edit.expiresAtMs <= scene.nowMs + 1 ||
-      scene.edits.replacersOf(edit).some(other => other.fate !== 'void')
+      scene.edits.replacersOf(edit).some(other => other.outcome !== 'void')
     )
   }
 
@@ -103,20 +102,20 @@ export class ValueChecks {
    * time (`late-edits.ts`).
    */
   #mustOutlast(edit: Edit, final: readonly Edit[]): boolean {
-    const fate = this.#isBinding(edit) ? fateOfExpired(this.#scene, edit, final) : undefined
-    if (fate !== undefined) this.#scene.count(`expired though renewed: ${fate}`)
-    return fate === 'without cause'
+    const outcome = this.#isBinding(edit) ? fateOfExpired(this.#scene, edit, final) : undefined
+    if (outcome !== undefined) this.#scene.count(`expired though renewed: ${outcome}`)
+    return outcome === 'without cause'
   }
 
   #isBinding(edit: Edit): boolean {
-    return edit.fate === 'accepted' && !this.#scene.mayBeDestroyed(edit)
+    return edit.outcome === 'accepted' && !this.#scene.mayBeDestroyed(edit)
   }
 
   /**
    * A value consists of edits of its own entry, and is causally closed: with each update it has the
    * edits that the update had seen, unless a put has replaced those.
    */
-  #incomplete(place: Place, value: Value, edits: readonly Edit[]): readonly string[] {
+  #incomplete(place: EntryAddress, value: Value, edits: readonly Edit[]): readonly string[] {
     if (
       edits.length === 0 ||
       edits.length < value.marks.length ||

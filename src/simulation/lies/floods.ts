@@ -28,7 +28,7 @@ export async function hintFlood(scene: LieScene): Promise<void> {
     hinted.includes(outsider),
     'BLOCKED: after a flood of hints, the fallback takes no honest write'
   )
-  scene.expectTold('hint-flood', 'via')
+  scene.expectReported('hint-flood', 'via')
   cluster.network.reconnect(second)
   await cluster.run(repairMs)
 }
@@ -49,11 +49,11 @@ export async function siblingFlood(scene: LieScene): Promise<void> {
       liar.replicate(owner, key, liar.record())
   }
   await cluster.run(100)
-  scene.expectTold('sibling-flood', 'via')
+  scene.expectReported('sibling-flood', 'via')
   const record = liar.record(heldSiblingsMax + 1)
   liar.alters = message => (message.type === 'fetched' ? { ...message, record } : undefined)
   await scene.overwrite(outsider, key, 'after a flood of siblings')
-  scene.expectTold('sibling-flood', 'culprit')
+  scene.expectReported('sibling-flood', 'culprit')
 }
 
 /** Each honest owner gets other keys, which they then pass on to each other. */
@@ -68,5 +68,5 @@ export async function keyFlood(scene: LieScene): Promise<void> {
   await cluster.run(repairMs)
   const { status } = await cluster.put(first, later, 'new', { sloppy: false, quorum: 3 })
   scene.expect(status === 'ok', `BLOCKED: after a flood of keys, the put of a new key is ${status}`)
-  scene.expectTold('key-flood', 'via')
+  scene.expectReported('key-flood', 'via')
 }

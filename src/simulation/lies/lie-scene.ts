@@ -80,7 +80,7 @@ export class LieScene {
    * Since the last such check, an honest peer must have named the liar as the culprit, or as the
    * peer that the lie came through.
    */
-  expectTold(kind: Misconduct['kind'], as: 'culprit' | 'via'): void {
+  expectReported(kind: Misconduct['kind'], as: 'culprit' | 'via'): void {
     const reports = this.cluster
       .running()
       .flatMap(({ ringPeer }) => ringPeer?.witness.reports ?? [])

@@ -1,7 +1,7 @@
 /**
  * Byzantine faults (*lies*) in the membership protocol: replayed gossip, forged member records and
  * evictions, and a forged cluster time. The honest peers must keep working, and must report the
- * misconduct (`expectTold`).
+ * misconduct (`expectReported`).
  */
 import { ceilingAt, forgedMin } from '../../dynamo/core/ceiling.ts'
 import { gossipPerSecondMax } from '../../dynamo/core/limits.ts'
@@ -35,7 +35,7 @@ export async function replayedGossip(scene: LieScene): Promise<void> {
   scene.expect(sequenceAt(second) === current.sequence, `${second} went back to an older record`)
   cluster.peer(second).gossip(first, encodeMember(update), () => undefined)
   scene.expect(sequenceAt(second) === update.sequence, 'BLOCKED: replayed gossip keeps news out')
-  scene.expectTold('replayed-gossip', 'via')
+  scene.expectReported('replayed-gossip', 'via')
   await cluster.run(5000)
 }
 
@@ -53,7 +53,7 @@ export async function forgedMember(scene: LieScene): Promise<void> {
     encodeMember({ ...record, sequence: record.sequence + 1, weight: 0 })
   )
   await cluster.run(1000)
-  scene.expectTold('forged-member', 'culprit')
+  scene.expectReported('forged-member', 'culprit')
   // With wrong clocks, the refutation of an eviction at the ceiling waits for the slowest clock.
   const highest = scene.isCalm ? ceilingAt(cluster.peer(first).clock.wallMs()) : ceilingAt(0) / 2
   for (const incarnation of [Number.MAX_SAFE_INTEGER, forgedMin - 1, highest]) {
@@ -69,7 +69,7 @@ export async function forgedMember(scene: LieScene): Promise<void> {
       'BLOCKED: a member cannot refute a forged eviction'
     )
   }
-  scene.expectTold('forged-member', 'culprit')
+  scene.expectReported('forged-member', 'culprit')
 }
 
 /** Claims a cluster time near the end of its range. Past that end no handshake could be decoded. */
@@ -86,5 +86,5 @@ export async function forgedTime(scene: LieScene): Promise<void> {
     'BLOCKED: the cluster time can be used up'
   )
   await scene.overwrite(first, key, 'after a forged time')
-  scene.expectTold('forged-time', 'culprit')
+  scene.expectReported('forged-time', 'culprit')
 }

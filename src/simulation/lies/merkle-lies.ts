@@ -14,7 +14,7 @@ const tripsMax = 1000
 export async function falseSums(scene: LieScene): Promise<void> {
   await falseReplies(scene, 1)
   await falseReplies(scene, comparedPrefixesMax)
-  scene.expectTold('false-sums', 'culprit')
+  scene.expectReported('false-sums', 'culprit')
   await falseRequests(scene)
 }
 

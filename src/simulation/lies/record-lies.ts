@@ -1,8 +1,8 @@
 /**
  * Byzantine faults (*lies*) in stored records: forged causal contexts, equivocation and withheld
- * values. Some forgeries are obvious, so an honest peer must report the liar (`expectTold`). Others
- * are plausible enough that honest peers replicate them. Either way the key must stay writable, and
- * its honest owners must converge (`expectHeld`).
+ * values. Some forgeries are obvious, so an honest peer must report the liar (`expectReported`).
+ * Others are plausible enough that honest peers replicate them. Either way the key must stay
+ * writable, and its honest owners must converge (`expectHeld`).
  */
 import { actorOf, type Actor } from '../../dynamo/core/identifiers.ts'
 import { contextActorsMax, counterMax, epochLeaseSize } from '../../dynamo/core/limits.ts'
@@ -22,7 +22,7 @@ export async function forgedContext(scene: LieScene): Promise<void> {
   await forgedCounters(scene)
   await forgedEpochs(scene)
   await forgedStamps(scene, counterMax)
-  scene.expectTold('forged-context', 'culprit')
+  scene.expectReported('forged-context', 'culprit')
   await forgedStamps(scene, forgedMin - 1)
   await forgedStamps(scene, ceilingAt(scene.cluster.peer(scene.liar.peer).clock.wallMs()))
 }
@@ -143,7 +143,7 @@ export async function equivocation(scene: LieScene): Promise<void> {
     await cluster.run(1000)
     scene.expectHeld(target, `after two values for ${how}`)
     if (how !== 'an honest dot')
-      scene.expectTold('equivocation', how === 'one owner' ? 'culprit' : 'via')
+      scene.expectReported('equivocation', how === 'one owner' ? 'culprit' : 'via')
   }
 }
 
@@ -162,5 +162,5 @@ export async function withheldValue(scene: LieScene): Promise<void> {
     scene.cluster.network.clog(second, reader, 200)
     await scene.overwrite(reader, key, 'while a value is withheld')
   }
-  if (!isAlwaysNew) scene.expectTold('withheld-value', 'culprit')
+  if (!isAlwaysNew) scene.expectReported('withheld-value', 'culprit')
 }

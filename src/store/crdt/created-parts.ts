@@ -3,12 +3,12 @@
  * that one of them was the target of a move (`moves.ts`).
  */
 import { createdKeysMax, createdPartsMax } from '../../dynamo/core/limits.ts'
-import { isRecent, type Place } from './moves.ts'
+import { isRecent, type NodeAddress } from './moves.ts'
 
 /** How many records or maps are remembered under one id, each at another path. */
 export const pathsPerIdMax = 16
 
-export class CreatedParts<Part extends { readonly place: Place; readonly atMs: number }> {
+export class CreatedParts<Part extends { readonly place: NodeAddress; readonly atMs: number }> {
   /** By key or id, the latest last. */
   readonly #byKey = new Map<string, readonly Part[]>()
   #count = 0

@@ -24,7 +24,7 @@ import {
   sumOf,
   withChildren
 } from './dot-store.ts'
-import { renewed } from './edited-key.ts'
+import { withFreshDots } from './edited-key.ts'
 import { editOfEntry } from './removals.ts'
 import type { DotNode, Edit, DataType, ValueOf } from '../api/data-types.ts'
 import { issuesOf } from './schema.ts'
@@ -312,7 +312,7 @@ export function map<Value>(type: DataType<Value>): DataType<Readonly<Record<stri
         return [
           `/${name}`,
           {
-            ...type.write(renewed(withoutSnapshots(stored), edit), value, inner),
+            ...type.write(withFreshDots(withoutSnapshots(stored), edit), value, inner),
             values: [editOfEntry(stored, edit)]
           }
         ]

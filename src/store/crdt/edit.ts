@@ -15,7 +15,7 @@ import { upgradersOf } from './upgrades.ts'
  * A dry run: a data type validates a value by writing it with this edit, and the result is
  * discarded.
  */
-export const trial: Edit = {
+export const dryRunEdit: Edit = {
   kind: 'put',
   actor: '',
   counter: 1,

@@ -16,7 +16,7 @@ import { withoutSnapshots } from './snapshots.ts'
  * the concurrent edits that it has read, so their snapshots (`snapshots.ts`) are dropped.
  */
 export function editedKey(entry: DotNode, edit: Edit): DotNode {
-  return { ...renewed(withoutSnapshots(entry), edit), values: [editOfEntry(entry, edit)] }
+  return { ...withFreshDots(withoutSnapshots(entry), edit), values: [editOfEntry(entry, edit)] }
 }
 
 /**
@@ -28,9 +28,9 @@ export function editedKey(entry: DotNode, edit: Edit): DotNode {
  * upgrade wrote the register, its value stays beside the renewed copy. A merge can then tell that
  * the copy comes from the upgrade, and is no edit by a user.
  */
-export function renewed(node: DotNode, edit: Edit): DotNode {
+export function withFreshDots(node: DotNode, edit: Edit): DotNode {
   const fields = namesIn(node, '.').map(
-    name => [`.${name}`, renewed(childOf(node, `.${name}`), edit)] as const
+    name => [`.${name}`, withFreshDots(childOf(node, `.${name}`), edit)] as const
   )
   const { values } = childOf(node, '=')
   const winner = latest(values)

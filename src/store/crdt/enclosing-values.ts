@@ -14,7 +14,7 @@ import { sha256 } from '../../dynamo/core/bytes/hash.ts'
 import { utf8 } from '../support/text.ts'
 import type { DataType, DotNode } from '../api/data-types.ts'
 import { isEntry, sortedJson } from './dot-store.ts'
-import { below, collectionOf, type Place } from './moves.ts'
+import { below, collectionOf, type NodeAddress } from './moves.ts'
 
 /** The digests of a value that contains a counter. They cover no CRDT metadata. */
 export interface EnclosingValue {
@@ -26,7 +26,7 @@ export interface EnclosingValue {
 
 /** A position in a walk down the CRDT tree of an entry (`dot-store.ts`). */
 export interface Cursor {
-  readonly place: Place
+  readonly place: NodeAddress
   /** `undefined` in a field that only another version of the app's schema has. */
   readonly type: DataType<unknown> | undefined
   /**
@@ -40,7 +40,7 @@ export interface Cursor {
 const unhashedLengthMax = 64
 
 export function cursorAt(
-  place: Place,
+  place: NodeAddress,
   type: Cursor['type'],
   node: DotNode,
   outer?: Cursor
@@ -83,7 +83,7 @@ export function isSameValue(a: readonly EnclosingValue[], b: readonly EnclosingV
   return isContainedIn(a, b) || isContainedIn(b, a)
 }
 
-function digestsOf(type: DataType<unknown>, node: DotNode, place: Place): readonly string[] {
+function digestsOf(type: DataType<unknown>, node: DotNode, place: NodeAddress): readonly string[] {
   const value = type.read(node)
   // A bare number has its meaning from its collection: 3 likes are not 3 views.
   const parts = type.fallbackOf

@@ -6,7 +6,7 @@
  * No merge can tell which of Ben's counts her 3 stands for. So a page or process remembers the
  * counts that it has read, and a counter that it puts back or moves begins with them (`README.md`).
  *
- * A *count* is one actor's share of a counter. `moves.ts` defines a move, and the `Place` of a
+ * A *count* is one actor's share of a counter. `moves.ts` defines a move, and the `NodeAddress` of a
  * counter.
  */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
@@ -31,7 +31,14 @@ import {
   type EnclosingValue
 } from './enclosing-values.ts'
 import { lastCounts } from './merge.ts'
-import { isFieldOrKey, isRecent, topOf, type Amendment, type Place, type Site } from './moves.ts'
+import {
+  isFieldOrKey,
+  isRecent,
+  topOf,
+  type Amendment,
+  type NodeAddress,
+  type EntryContext
+} from './moves.ts'
 
 /** The cache of counts, as the format of one entry uses it. */
 export interface EntryCounts {
@@ -60,7 +67,7 @@ type Observation = number | CountsEdit | 'delete'
 
 interface Counter {
   readonly counts: readonly Dotted[]
-  readonly place: Place
+  readonly place: NodeAddress
   readonly enclosing: readonly EnclosingValue[]
 }
 
@@ -73,7 +80,7 @@ interface KnownCounter extends Counter {
 /** A counter that a put has created with a count of its own. */
 interface NewCounter extends Counter {
   readonly own: Dotted
-  readonly site: Site
+  readonly site: EntryContext
   readonly atMs: number
 }
 
@@ -84,7 +91,7 @@ export class KnownCounts {
   readonly #removed = new RecentMap<string, KnownCounter>(knownCountersMax)
   readonly #created = new RecentMap<string, NewCounter>(knownCountersMax)
 
-  of(site: Site): EntryCounts {
+  of(site: EntryContext): EntryCounts {
     const top = topOf(site)
     return {
       track: (type, root, how) => this.#track(root, cursorAt(top, type, root), how, site.nowMs()),

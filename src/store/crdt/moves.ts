@@ -15,10 +15,10 @@ import type { EditWriter } from './actors.ts'
 import { withActorsListed } from './carried-counts.ts'
 import { editedKey } from './edited-key.ts'
 import { childOf, emptyNode, isEntry, withChildren, type DotStore } from './dot-store.ts'
-import { edited, trial } from './edit.ts'
+import { edited, dryRunEdit } from './edit.ts'
 
 /** The entry that is being read or written. */
-export interface Site {
+export interface EntryContext {
   readonly list: string
   readonly id: string
   nowMs(): number
@@ -27,7 +27,7 @@ export interface Site {
 }
 
 /** The address of a node: its entry, and its path in that entry's CRDT tree (`dot-store.ts`). */
-export interface Place {
+export interface NodeAddress {
   readonly list: string
   readonly id: string
   /** The entry, and the names that lead to the node. */
@@ -49,7 +49,7 @@ export interface Place {
 }
 
 export interface Amendment {
-  readonly place: Place
+  readonly place: NodeAddress
   /** The version that the entry must have at least. */
   readonly version?: number | undefined
   /**
@@ -59,12 +59,12 @@ export interface Amendment {
   change(node: DotNode, edit: Edit, carried: Dotted[]): DotNode | undefined
 }
 
-export function topOf({ list, id }: Site): Place {
+export function topOf({ list, id }: EntryContext): NodeAddress {
   const path = JSON.stringify([list, id])
   return { list, id, path, names: [], key: id, field: '', keyEdits: [], home: '' }
 }
 
-export function below(place: Place, name: string, node: DotNode): Place {
+export function below(place: NodeAddress, name: string, node: DotNode): NodeAddress {
   const step = `${name.length} ${name}`
   const path = place.path + step
   const names = [...place.names, name]
@@ -73,7 +73,7 @@ export function below(place: Place, name: string, node: DotNode): Place {
     : { ...place, path, names, field: name, home: place.home + step }
 }
 
-export function collectionOf({ list }: Place): string | undefined {
+export function collectionOf({ list }: NodeAddress): string | undefined {
   return list.split(':')[0]
 }
 
@@ -128,7 +128,7 @@ export function amended(
   amendments: readonly Amendment[],
   writer: EditWriter
 ): DotStore | undefined {
-  if (withAmendments(stored, amendments, trial) === stored) return undefined
+  if (withAmendments(stored, amendments, dryRunEdit) === stored) return undefined
   let result = stored
   const type: DataType<undefined> = {
     needsDots: true,

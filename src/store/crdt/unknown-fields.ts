@@ -28,8 +28,8 @@ import {
   topOf,
   withAmendments,
   type Amendment,
-  type Place,
-  type Site
+  type NodeAddress,
+  type EntryContext
 } from './moves.ts'
 
 type Type = DataType<unknown>
@@ -46,7 +46,7 @@ export interface EntryFields {
 /** A record or a map, and where it is. */
 interface Part {
   readonly type: Type
-  readonly place: Place
+  readonly place: NodeAddress
   /** True if it was only created or removed along with a larger value. */
   readonly isInner?: true
 }
@@ -62,7 +62,7 @@ interface Source extends Part {
 }
 
 interface NewPart extends Part {
-  readonly site: Site
+  readonly site: EntryContext
   readonly atMs: number
 }
 
@@ -73,7 +73,7 @@ export class UnknownFields {
   /** The parts that this page has created without a source. */
   readonly #created = new CreatedParts<NewPart>()
 
-  of(site: Site, type: Type, ownVersion: number): EntryFields {
+  of(site: EntryContext, type: Type, ownVersion: number): EntryFields {
     const top = (): Part => ({ type, place: topOf(site) })
     return {
       track: ({ root, version }, how) => {
@@ -106,7 +106,7 @@ export class UnknownFields {
   }
 
   /** Finds the source of a new part, or else those of the parts in it. */
-  #trackNew(part: Part, node: DotNode, site: Site, amendments: Amendment[]): void {
+  #trackNew(part: Part, node: DotNode, site: EntryContext, amendments: Amendment[]): void {
     if (part.type.shape === undefined) return
     const { key, path } = part.place
     const atMs = site.nowMs()
@@ -238,8 +238,8 @@ function amendmentOf(source: Source, { place }: Part): Amendment {
 /** The node `old` on its way from one place to another. */
 interface Copying {
   readonly old: DotNode
-  readonly from: Place
-  readonly to: Place
+  readonly from: NodeAddress
+  readonly to: NodeAddress
   readonly edit: Edit
   readonly carried: Dotted[]
 }

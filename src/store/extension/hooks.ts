@@ -79,7 +79,7 @@ export function islandModeOf(peer: object): IslandMode {
 }
 
 /** Returns a function that removes the hook again. */
-export function holdUpStop(peer: object, hook: BeforeStop): () => void {
+export function addBeforeStopHook(peer: object, hook: BeforeStop): () => void {
   const { beforeStop } = hooksOf(peer)
   beforeStop.add(hook)
   return () => void beforeStop.delete(hook)

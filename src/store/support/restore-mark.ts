@@ -1,5 +1,5 @@
 /**
- * The record, or *mark*, of the last restore from a backup: when it happened, and how old the
+ * The record of the last restore from a backup: when it happened, and how old the
  * backup was. It is stored under two reserved keys. A backup lacks later changes of users' rights,
  * so servers use the record to invalidate credentials from before the restore. Devices learn from
  * it which of their writes may be lost.
@@ -16,7 +16,7 @@ interface KeyValueStore {
 }
 
 /** Times are milliseconds since 1970, and 0 for never or unknown. */
-export interface RestoreMark {
+export interface RestoreRecord {
   readonly atMs: number
   /** The servers have all that they had acknowledged before this time. */
   readonly backupAtMs: number
@@ -48,7 +48,7 @@ export async function markRestored(
   // A device that has been away since before the last restore hears only of this one.
   const isSoonAfter = last.backupAtMs > 0 && atMs - last.atMs < retainedWriteMsMin
   const earlier = isSoonAfter ? [...(last.lostSpansMs ?? [last.backupAtMs]), last.atMs] : []
-  const mark: RestoreMark = {
+  const mark: RestoreRecord = {
     atMs,
     backupAtMs: Math.floor(isSoonAfter ? Math.min(last.backupAtMs, backupAtMs) : backupAtMs),
     lostSpansMs: [...earlier.slice(-2 * (restoresToldMax - 1)), Math.floor(backupAtMs)],
@@ -70,11 +70,11 @@ export async function restoredAtMs(
 export async function lastRestore(
   peer: Pick<KeyValueStore, 'get'>,
   quorum: object = {}
-): Promise<RestoreMark> {
+): Promise<RestoreRecord> {
   const atMs = await restoredAtMs(peer, quorum)
   const texts = atMs > 0 ? (await peer.get(detailsKey, quorum)).texts : []
   const text = texts.find(each => each?.startsWith(`{"format":1,"atMs":${atMs},`))
   return text === undefined
     ? { atMs, backupAtMs: 0, rolledBackAtMs: atMs }
-    : (JSON.parse(text) as RestoreMark)
+    : (JSON.parse(text) as RestoreRecord)
 }

@@ -25,7 +25,7 @@ import {
 import { encodeRow } from '../../../src/dynamo/protocol/replica/value-row-writes.ts'
 import { hintKey, parseHintKey } from '../../../src/dynamo/protocol/handoff/hint-keys.ts'
 import { checkpointRow } from '../../../src/dynamo/protocol/membership/contact-checkpoint.ts'
-import { leftRow } from '../../../src/dynamo/protocol/membership/minting-id.ts'
+import { mintingIdRow } from '../../../src/dynamo/protocol/membership/minting-id.ts'
 import { graveTimesRow } from '../../../src/dynamo/protocol/replica/grave-keys.ts'
 import type { MerkleHash } from '../../../src/dynamo/core/merkle/trie-sum.ts'
 import { trailerCodec } from '../../../src/dynamo/protocol/feed/saved-tallies.ts'
@@ -168,7 +168,7 @@ export const targets: readonly Target[] = [
     ['Ada', { x: 1 }]
   ),
   rows('times of graves', graveTimesRow, [{ beganMs: 7, forgottenMs: 1e9 }]),
-  rows('minting id', leftRow, [{ id: 'ab'.repeat(8) as ReplicaId, run: '1.2', wallMs: 1e12 }]),
+  rows('minting id', mintingIdRow, [{ id: 'ab'.repeat(8) as ReplicaId, run: '1.2', wallMs: 1e12 }]),
   rows('revocation', rowCodec('a revocation', parts.Revocation), [
     {
       peer: peerId,

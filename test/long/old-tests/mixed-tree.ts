@@ -28,14 +28,20 @@ const removedFunctions = {
   'src/app/http/request-limiter.ts': 'export { RequestLimiter as Accounts }',
   'src/app/history/stored.ts': 'export { historyRecordsOf as linesOf }',
   'src/app/jobs/change-capture.ts': 'export { ChangeCapture as ChangeNoter }',
+  'src/app/quota/founding.ts': 'export { reserveTeamSlot as takePlace }',
   'src/app/runtime/write-check.ts': 'export { captureWrites as noteWrites }',
   'src/app/validation/server-check.ts': 'export { modelValidatorOf as judgeOf }',
   'src/cli/console/bearer-token.ts': 'export { requireToken as behindPass }',
   'src/dynamo/core/limits/calls.ts':
     'export { attemptAnnotationsBytesMax as attemptNotesBytesMax }',
+  'src/dynamo/core/limits/members.ts': 'export { concurrentActionsMax as actionTurnsMax }',
   'src/dynamo/protocol/membership/hello.ts': 'export { validateHello as judgeHello }',
+  'src/dynamo/protocol/membership/left-minting-id.ts': 'export { saveMintingId as leaveMintingId }',
+  'src/dynamo/protocol/membership/minting-id.ts': 'export { mintingIdRow as leftRow }',
   'src/integrations/yjs/environment.ts': 'export { realEnvironment as realSurroundings }',
+  'src/simulation/checks/parting-checks.ts': 'export { HandoffChecks as PartingChecks }',
   'src/store/sync/local/cached-copies.ts': 'export { CachedCopies as KeptCopies }',
+  'src/store/sync/outbox/taken-calls.ts': 'export { DeduplicationTable as TakenCalls }',
   'src/support/backed-up.ts': `import { hooksOf } from '../store/extension/hooks.ts'
     export const backedUp = peer => hooksOf(peer).awaitBackup?.()
     export const setBackupWait = (peer, wait) => void (hooksOf(peer).awaitBackup = wait)`,
@@ -50,6 +56,20 @@ const removedFunctions = {
   'src/store/api/first-value.ts':
     'export const usersOfPeers = { set: (peer, user) => void (hooksOf(peer).user = user) }'
 }
+
+/** Members of private classes and interfaces: how earlier tests spell each, and its name today. */
+const renamedMembers = [
+  // The paths of imports stay.
+  [/\bsurroundings\b(?!\.ts)/g, 'environment'],
+  [/\bcame(?=\(|: \()/g, 'accept'],
+  [/\balone(?=: \(send)/g, 'withSendLock'],
+  [/\btell(?=: news)/g, 'broadcast'],
+  [/\btaken(?=: new TakenCalls)/g, 'deduplication'],
+  [/\btake(?= \} = Acknowledgements|'\)\.mock|\.call\(this, entry)/g, 'apply'],
+  [/(?<=tickets\?\.)doubt\b/g, 'onRefused'],
+  [/(?<=transfer\.)hold\b/g, 'pause'],
+  [/(?<=transfer\.)release\b/g, 'resume']
+] as const
 
 /** It is a clone, because some tests read still earlier releases from the history. */
 export function checkOut(commit: string, tree: string): void {
@@ -77,7 +97,7 @@ export function putProductInto(tree: string, build: string): void {
       appendFileSync(join(tree, module), text)
     }
   keepSignerOfBrowserTests(tree)
-  renameEnvironmentField(tree)
+  renameMembers(tree)
   resolveModuleUrls(tree)
   // Each package is linked by itself, so that the caches beside them are the tree's own.
   mkdirSync(join(tree, 'node_modules'))
@@ -112,13 +132,12 @@ function keepSignerOfBrowserTests(tree: string): void {
   }
 }
 
-/** Earlier tests pass the environment to private classes under the field's former name. */
-function renameEnvironmentField(tree: string): void {
+function renameMembers(tree: string): void {
   if (!existsSync(join(tree, 'src/store/support/environment.ts'))) return
   for (const file of globSync(join(tree, 'test/**/*.ts'))) {
     const text = readFileSync(file, 'utf8')
-    // The paths of imports stay.
-    const renamed = text.replaceAll(/\bsurroundings\b(?!\.ts)/g, 'environment')
+    let renamed = text
+    for (const [before, now] of renamedMembers) renamed = renamed.replaceAll(before, now)
     if (renamed !== text) writeFileSync(file, renamed)
   }
 }

@@ -58,7 +58,7 @@ test('WebRTC connection requests start a bounded number of handshakes, and finis
     createListener: () => listener as unknown as Listener
   })) as unknown as TransportFactory
   const entrance = {
-    came: () => expect.unreachable(),
+    accept: () => expect.unreachable(),
     isWelcome: () => true
   } as unknown as Entrance
   const transport = guardedWebRtc(factory, entrance)({} as never)

@@ -20,13 +20,13 @@ import { virtualClock, type VirtualClock } from '../../setup/virtual-clock.ts'
 function entrance(): {
   readonly strangers: PendingConnections
   readonly ended: string[]
-  come(host: string, port: number): ReturnType<PendingConnections['came']>
+  come(host: string, port: number): ReturnType<PendingConnections['accept']>
 } {
   const [strangers, ended] = [new PendingConnections(testClock), [] as string[]]
   return {
     strangers,
     ended,
-    come: (host, port) => strangers.came(host, port, () => ended.push(`${host} ${port}`))
+    come: (host, port) => strangers.accept(host, port, () => ended.push(`${host} ${port}`))
   }
 }
 
@@ -87,7 +87,7 @@ describe('a newcomer', () => {
       const clock = virtualClock()
       const [strangers, ended] = [new PendingConnections(clock), [] as string[]]
       const come = (host: string): PendingConnection =>
-        strangers.came(host, 1, () => ended.push(host))
+        strangers.accept(host, 1, () => ended.push(host))
       for (let host = 0; host < strangersMax; host++) {
         if (how === 'come from addresses of members') strangers.admitted(`host ${host}`, 2)
         come(`host ${host}`).queueHandshake(() => {})
@@ -117,7 +117,7 @@ describe('a newcomer', () => {
     const clock = virtualClock()
     const [strangers, ended] = [new PendingConnections(clock), [] as string[]]
     const come = (host: string): PendingConnection =>
-      strangers.came(host, 1, () => ended.push(host))
+      strangers.accept(host, 1, () => ended.push(host))
     const [silent, dripping, done] = [come('silent'), come('dripping'), come('done')]
     for (const stranger of [silent, dripping, done]) stranger.startTimeouts()
     strangers.secured('done', 1)
@@ -144,13 +144,13 @@ describe('behind a proxy', () => {
     let ports = 0
     const hoard = (): void =>
       strangers
-        .came('proxy', ports++, () => clock.schedule(20, hoard))
+        .accept('proxy', ports++, () => clock.schedule(20, hoard))
         .queueHandshake(() => {}, named('203.0.113.7'))
     for (let socket = 0; socket < sockets; socket++) hoard()
     await clock.advance(7000)
     const newcomer = { isHeard: false, isEnded: false }
     strangers
-      .came('proxy', ports++, () => (newcomer.isEnded = true))
+      .accept('proxy', ports++, () => (newcomer.isEnded = true))
       .queueHandshake(() => (newcomer.isHeard = true), named('198.51.100.9'))
     while (!newcomer.isHeard && !newcomer.isEnded && clock.monotonicMs() < 15_000)
       await clock.advance(100)

@@ -34,7 +34,7 @@ const subjects: Readonly<Record<string, readonly Limit[]>> = {
     'recentWriteBytesMax',
     'visitorsMax',
     'visitorsOfPeerMax',
-    'roomPlacesMax',
+    'roomParticipantsMax',
     'presenceBytesMax'
   ],
   'Tickets and secrets': [
@@ -58,8 +58,8 @@ const subjects: Readonly<Record<string, readonly Limit[]>> = {
     'actionRecordMsMax',
     'stepBytesMax',
     'actionStepMsMax',
-    'actionTurnsMax',
-    'actionTurnsOfUserMax',
+    'concurrentActionsMax',
+    'concurrentActionsOfUserMax',
     'claimBytesMax',
     'agreeRoundsMax',
     'agreeLineageMax',

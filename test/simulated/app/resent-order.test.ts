@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import type { HistoryRecord } from '../../../src/app/history/stored.ts'
 import { ChangeCapture } from '../../../src/app/jobs/change-capture.ts'
 import { checkedRules } from '../../../src/app/model/rules.ts'
-import type { TakenWrite } from '../../../src/dynamo/core/write-check.ts'
+import type { AcceptedWrite } from '../../../src/dynamo/core/write-check.ts'
 import { json, number, record, text } from '../../../src/entry/public.ts'
 import { defineModel } from '../../../src/entry/teams.ts'
 import { captureWrites } from '../../../src/app/runtime/write-check.ts'
@@ -56,7 +56,7 @@ test.each([
   const model = defineModel({ collections: { jobs: { of, history: true } }, roles })
   const noted: Partial<HistoryRecord>[] = []
   class Watched extends ChangeCapture {
-    override companionsOf(write: TakenWrite) {
+    override companionsOf(write: AcceptedWrite) {
       const notes = super.companionsOf(write)
       for (const { value } of notes) {
         const { user, sentBy } = json<unknown>().decode(value) as HistoryRecord

@@ -279,7 +279,7 @@ test('a device that is back online asks for a ticket as soon as a peer refuses i
   isOnline = true
   cluster.heal()
   // The simulated network does not report refusals.
-  await cluster.code(client, async peer => runOf(peer).tickets?.doubt())
+  await cluster.code(client, async peer => runOf(peer).tickets?.onRefused())
   expect(await cluster.runUntil(() => cluster.network.isConnected(ada, client), 25_000)).toBe(true)
 })
 

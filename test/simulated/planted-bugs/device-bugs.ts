@@ -158,8 +158,8 @@ const ofTabs: readonly PlantedBug[] = [
     breaks:
       'an update that the leader has passed over is lost behind a put that does not replace it',
     file: 'store/sync/outbox/taken-calls.ts',
-    find: 'if (call.overwrites) mark',
-    replace: 'if (key !== undefined) mark',
+    find: 'if (call.overwrites) record',
+    replace: 'if (key !== undefined) record',
     foundBy: 'simulated/store/repeated-calls.test.ts'
   },
   {

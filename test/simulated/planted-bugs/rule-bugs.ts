@@ -36,8 +36,8 @@ export const ruleBugs: readonly PlantedBug[] = [
     name: 'agree-forgets-its-own-proposal',
     breaks: 'a call of agree takes effect twice',
     file: 'app/agree/agree.ts',
-    find: 'takenOf(proposals, lineage)\n',
-    replace: 'takenOf([], lineage)\n',
+    find: 'appliedProposalOf(proposals, lineage)\n',
+    replace: 'appliedProposalOf([], lineage)\n',
     foundBy
   },
   {

@@ -13,7 +13,7 @@ import { withDot } from '../../../src/dynamo/core/versions/coordinated-puts.ts'
 import { rowKey } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import { encodeRow } from '../../../src/dynamo/protocol/replica/value-row-writes.ts'
 import { type Cluster, simulateCluster } from '../../../src/simulation/cluster/cluster.ts'
-import { PartingChecks } from '../../../src/simulation/checks/parting-checks.ts'
+import { HandoffChecks } from '../../../src/simulation/checks/parting-checks.ts'
 
 const key = encodeUtf8('cart')
 const dot: Dot = { actor: 'a'.repeat(24) as Actor, counter: 1 }
@@ -27,7 +27,7 @@ const record: WholeRecord = putSibling(emptyRecord, emptyContext, {
 
 interface Scene {
   readonly cluster: Cluster
-  readonly checks: PartingChecks
+  readonly checks: HandoffChecks
   readonly problems: string[]
   readonly owners: readonly PeerId[]
   /** Holds a copy, and does not own it. */
@@ -47,7 +47,7 @@ async function setUp(
   const owners = cluster.owners('cart')
   const held = (peer: PeerId): CausalContext =>
     has(peer, owners.indexOf(peer)) ? withDot(emptyContext, dot) : emptyContext
-  const checks = new PartingChecks({
+  const checks = new HandoffChecks({
     cluster,
     everHeld: held,
     damaged: () => damaged?.(owners),

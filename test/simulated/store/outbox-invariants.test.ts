@@ -111,14 +111,14 @@ describe.each(Object.entries(kinds))('%s that breaks an invariant of its outbox'
     const scene = await begin()
     const { cluster, device } = scene
     const { expectHalt } = await watch(scene)
-    const { take } = Acknowledgements.prototype
-    vi.spyOn(Acknowledgements.prototype, 'take').mockImplementationOnce(function (
+    const { apply } = Acknowledgements.prototype
+    vi.spyOn(Acknowledgements.prototype, 'apply').mockImplementationOnce(function (
       this: Acknowledgements,
       entry,
       ...rest
     ) {
       entry.state = asDraft
-      take.call(this, entry, ...rest)
+      apply.call(this, entry, ...rest)
     })
     await expect(cluster.ask(device, peer => peer.put('u:k', null, 'x'))).rejects.toMatchObject(
       internalError

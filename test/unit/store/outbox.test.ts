@@ -12,7 +12,7 @@ import { entryKey } from '../../../src/store/sync/outbox/entry-row.ts'
 import { Refused, Waiting } from '../../../src/store/sync/outbox/entry-state.ts'
 import { Invariants } from '../../../src/store/sync/outbox/invariants.ts'
 import { OutboxRows } from '../../../src/store/sync/outbox/outbox-rows.ts'
-import { TakenCalls } from '../../../src/store/sync/outbox/taken-calls.ts'
+import { DeduplicationTable } from '../../../src/store/sync/outbox/taken-calls.ts'
 import { scopesOf } from '../../../src/store/sync/outbox/sync-scopes.ts'
 
 function entryOf(number: number, key: Uint8Array): OutboxEntry {
@@ -49,7 +49,7 @@ test('an entry that replaces its own replacement keeps its row', async () => {
   const rows = new OutboxRows({
     storage,
     clock,
-    taken: new TakenCalls(storage, clock),
+    deduplication: new DeduplicationTable(storage, clock),
     invariants: new Invariants(vi.fn<() => void>()),
     needsRow: () => true,
     written: () => undefined,

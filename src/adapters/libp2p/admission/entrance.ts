@@ -33,8 +33,8 @@ export class PeerEntrance implements Entrance {
     return this.#pending.activeCount
   }
 
-  came(host: string, port: number, end: () => void): PendingConnection {
-    return this.#pending.came(host, port, end)
+  accept(host: string, port: number, end: () => void): PendingConnection {
+    return this.#pending.accept(host, port, end)
   }
 
   peerList(): string {

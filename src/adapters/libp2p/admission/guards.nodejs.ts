@@ -136,7 +136,7 @@ function asksForList(firstBytes: Uint8Array): boolean {
 /** Only the port for WebSockets has a `clientOf`. */
 function watch(socket: Socket, entrance: Entrance, clientOf?: ClientOf): PendingConnection {
   const host = hostText(socket.remoteAddress ?? '')
-  const pending = entrance.came(host, socket.remotePort ?? 0, () => socket.destroy())
+  const pending = entrance.accept(host, socket.remotePort ?? 0, () => socket.destroy())
   pending.startTimeouts()
   socket.once('close', () => pending.left())
   // A `data` listener would start consuming the stream, so wrap `push` instead.
@@ -274,7 +274,7 @@ export function guardedWebRtc(factory: TransportFactory, entrance: Entrance): Tr
       }
       const connection = listener.connections.get(`${host}:${port}:${name}`)
       if (connection === undefined) return
-      const pending = entrance.came(hostText(host), port, () => connection.close())
+      const pending = entrance.accept(hostText(host), port, () => connection.close())
       const polling = countBytes(connection, pending)
       connection.addEventListener('connectionstatechange', () => {
         if (!['failed', 'disconnected', 'closed'].includes(connection.connectionState)) return

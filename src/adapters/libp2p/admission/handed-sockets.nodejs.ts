@@ -55,7 +55,7 @@ export class HandedSockets {
     socket.on('error', end)
     if (this.#isClosed || socket.destroyed || this.#byPort.size === portsMax) return end()
     const remotePort = this.#portFor(socket)
-    const pending = this.#entrance.came(remoteAddress, remotePort, end)
+    const pending = this.#entrance.accept(remoteAddress, remotePort, end)
     const rawHeaders = Object.entries(headers).flat()
     const request = {
       method: 'GET',

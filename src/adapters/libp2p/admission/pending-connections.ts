@@ -100,7 +100,7 @@ export class PendingConnections {
     ).length
   }
 
-  came(address: string, port: number, end: () => void): PendingConnection {
+  accept(address: string, port: number, end: () => void): PendingConnection {
     const nowMs = this.#clock.monotonicMs()
     const slot: Slot = {
       host: networkOf(address),

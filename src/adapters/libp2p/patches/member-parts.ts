@@ -35,7 +35,7 @@ export const requiredMemberParts = {
     members: ['reservationStore'],
     purpose: 'to relay for as long as a peer is connected'
   },
-  relayPlaces: {
+  relayReservations: {
     package: '@libp2p/circuit-relay-v2',
     file: 'dist/src/server/reservation-store.js',
     members: ['reservations', 'reserve'],

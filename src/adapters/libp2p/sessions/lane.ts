@@ -219,7 +219,7 @@ export class Lane {
     if (this.#ended || this.#stream.writableNeedsDrain) return false
     if (!this.#window.isFull) return true
     const nowMs = this.#options.nowMs()
-    this.#window.holdsUp(nowMs)
+    this.#window.onBlocked(nowMs)
     this.#busySinceMs.out = Math.min(this.#busySinceMs.out, nowMs)
     return false
   }
@@ -358,7 +358,7 @@ export class Lane {
         'ERR_WIRE_UNEXPECTED',
         'A peer gave credit for bytes that it was not sent.'
       )
-    this.#window.taken(this.#options.nowMs(), bytes)
+    this.#window.onAcknowledged(this.#options.nowMs(), bytes)
     if (this.queuedBytes > 0) this.#flushSoon()
     if (this.#busySinceMs.out === Number.POSITIVE_INFINITY) return
     if (this.queuedBytes + this.#window.underWayBytes < creditStepBytes)

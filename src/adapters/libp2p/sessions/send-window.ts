@@ -46,12 +46,12 @@ export class SendWindow {
   }
 
   /** Messages wait because the window is full. */
-  holdsUp(nowMs: number): void {
+  onBlocked(nowMs: number): void {
     this.#sample ??= { atBytes: this.#writtenBytes, atMs: nowMs }
   }
 
   /** The other end acknowledged `bytes` more. */
-  taken(nowMs: number, bytes: number): void {
+  onAcknowledged(nowMs: number, bytes: number): void {
     this.#acknowledgedBytes += bytes
     const sample = this.#sample
     // Credit comes in steps, so the last few bytes are not acknowledged until more follow.

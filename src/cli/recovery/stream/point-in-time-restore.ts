@@ -35,8 +35,11 @@ export async function restorePointInTime(
   // As with a file, all is checked before a part is merged.
   await check(await openRestorePoint(invocation, terminal), terminal)
   const opened = await openRestorePoint(invocation, terminal)
-  const { cluster, moment } = opened.found
-  await server.import(moment.asBackup(cluster, moment.blocksToRestore(replicaPolicy)), stale)
+  const { cluster, restorePoint } = opened.found
+  await server.import(
+    restorePoint.asBackup(cluster, restorePoint.blocksToRestore(replicaPolicy)),
+    stale
+  )
   await report('restored', opened, invocation, terminal)
   if (!invocation.switch('json'))
     terminal.note(
@@ -99,21 +102,22 @@ async function check(
   { found, location, running }: OpenRestorePoint,
   terminal: Terminal
 ): Promise<void> {
-  const { moment } = found
+  const { restorePoint } = found
   try {
-    for await (const _ of moment.blocks()) terminal.redraw(`checking: ${moment.copies} copies`)
+    for await (const _ of restorePoint.blocks())
+      terminal.redraw(`checking: ${restorePoint.copies} copies`)
     await found.eachFile(async (name, file) => {
       for await (const _ of file.read()) terminal.redraw(`checking: ${name}`)
     })
   } finally {
     terminal.redraw('')
   }
-  if (running === undefined || moment.origin === 'chosen') return
+  if (running === undefined || restorePoint.origin === 'chosen') return
   const { sent, status } = running
   if (status.problem !== undefined)
     throw new StoreError(status.problem.code, status.problem.message)
   // Only the server can tell that its latest segments are missing.
-  if (sent !== undefined && (moment.origin[sent.id] ?? 0) < sent.last)
+  if (sent !== undefined && (restorePoint.origin[sent.id] ?? 0) < sent.last)
     throw new StoreError(
       'ERR_BACKUP_CORRUPT',
       `The piece ${sent.last} was sent, and is missing in ${location}. Restart the server, and it sends a new copy.`
@@ -126,10 +130,12 @@ function report(
   invocation: Invocation,
   terminal: Terminal
 ): Promise<void> {
-  const { cluster, moment } = found
-  const { servers, copies } = moment
-  const [takenAt, oldestAt] = [moment.atMs, moment.oldestMs].map(ms => new Date(ms).toISOString())
-  const files = moment.files.size
+  const { cluster, restorePoint } = found
+  const { servers, copies } = restorePoint
+  const [takenAt, oldestAt] = [restorePoint.atMs, restorePoint.oldestMs].map(ms =>
+    new Date(ms).toISOString()
+  )
+  const files = restorePoint.files.size
   return terminal.print(
     invocation.switch('json')
       ? printableJson({ location, cluster, takenAt, oldestAt, servers, copies, files, gaps })

@@ -144,7 +144,8 @@ async function* currentOf(
   for (const list of saved.wholeLists)
     for await (const now of currentItems(access, list, options)) {
       if (!hasKey(now.key) || documentOf(now.key) !== undefined) continue
-      if (!left.delete(toMapKey(now.key))) saved.hold(valuesOf(now.siblings)[0]?.length ?? 0)
+      if (!left.delete(toMapKey(now.key)))
+        saved.reserveMemory(valuesOf(now.siblings)[0]?.length ?? 0)
       yield now
     }
   const keys = [...left.values()]

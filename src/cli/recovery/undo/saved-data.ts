@@ -79,8 +79,8 @@ export class SavedData {
   }
 
   async readRestorePoint(found: FoundBackup): Promise<void> {
-    const { cluster, moment } = found
-    await this.#readStore(moment.asBackup(cluster, moment.blocks())).finally(() =>
+    const { cluster, restorePoint } = found
+    await this.#readStore(restorePoint.asBackup(cluster, restorePoint.blocks())).finally(() =>
       this.#terminal.redraw('')
     )
     for (const [name, file] of found.files())
@@ -89,7 +89,7 @@ export class SavedData {
   }
 
   /** Counts one more key towards the memory limit. */
-  hold(bytes: number): void {
+  reserveMemory(bytes: number): void {
     this.#bytes += bytesPerKey + 3 * bytes
     if (this.#bytes <= memoryBytesMax) return
     throw new StoreError(
@@ -151,7 +151,7 @@ export class SavedData {
   #add(key: Uint8Array, record: StoredRecord): void {
     const name = toMapKey(key)
     const held = this.records.get(name)?.record ?? emptyRecord
-    if (held === emptyRecord) this.hold(valueBytes(record))
+    if (held === emptyRecord) this.reserveMemory(valueBytes(record))
     this.records.set(name, { key, record: mergeHeld(held, record) ?? held })
   }
 }

@@ -7,7 +7,7 @@ import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
 import type { DataType } from '../../../store/api/data-types.ts'
 import { emptyNode } from '../../../store/crdt/dot-store.ts'
-import { trial } from '../../../store/crdt/edit.ts'
+import { dryRunEdit } from '../../../store/crdt/edit.ts'
 import { plain } from '../../../store/peer/collections/formats.ts'
 import type { Model } from '../../data/model/model.ts'
 import { columnsMax } from '../limits.ts'
@@ -75,7 +75,7 @@ export class Field {
 
   #fits(value: unknown): boolean {
     try {
-      if (!this.#isOfPlainType(value)) this.type?.write(emptyNode, value, trial)
+      if (!this.#isOfPlainType(value)) this.type?.write(emptyNode, value, dryRunEdit)
     } catch {
       return false
     }

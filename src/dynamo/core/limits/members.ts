@@ -27,9 +27,9 @@ export const actionStepMsMax = 60_000
  * Devices whose actions one back end runs concurrently; the others are queued. After a second, a
  * running action counts only towards a separate limit of the same size for actions of its name.
  */
-export const actionTurnsMax = 128
+export const concurrentActionsMax = 128
 /** Devices of one user among them. */
-export const actionTurnsOfUserMax = 4
+export const concurrentActionsOfUserMax = 4
 /** Bytes of a history record, as JSON. A larger one names its fields, and lacks their values. */
 export const historyRecordBytesMax: number = 500 * 1024
 /** Hooks in a row, each called for a write of the one before. The next one is stuck instead. */
@@ -301,7 +301,7 @@ export const mintingIdMsMax: number = 10 * 60_000
  * Visitors and readers in all the rooms that a peer hosts. No peer gets more than is still free,
  * and is then refused with `ERR_OVERLOADED`.
  */
-export const roomPlacesMax = 65_536
+export const roomParticipantsMax = 65_536
 /** Circuits of one peer at one `dynamesh relay`. A further one is closed, and dialled again later. */
 export const relayCircuitsMax = 256
 /** Circuits between two peers at one `dynamesh relay`. A further one is closed. */

@@ -174,7 +174,7 @@ export function isTransientClient(member: UnsignedMember): boolean {
 }
 
 /** The departure number after `last`. */
-export function nextEnding(last: number): number {
+export function nextDepartureNumber(last: number): number {
   return Math.min(last + 1, departureNumberMax)
 }
 

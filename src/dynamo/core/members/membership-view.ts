@@ -119,7 +119,7 @@ export class MembershipView {
   }
 
   /** Highest known departure number, 0 for none. */
-  get lastEnding(): number {
+  get lastDepartureNumber(): number {
     return this.#sorted.reduce((last, { ending }) => Math.max(last, ending), 0)
   }
 

@@ -40,7 +40,7 @@ export interface AbsenceDependencies extends Pick<
   readonly member:
     | (Pick<RejoinDependencies, 'gaps' | 'graves' | 'transfer'> & {
         readonly coordinator: PutCoordinator
-        rejoinAfterAbsence(toldMs: number, isResumed: boolean): Rejoin
+        rejoinAfterAbsence(reportedMs: number, isResumed: boolean): Rejoin
       })
     | undefined
 }
@@ -188,7 +188,7 @@ export class Absence extends Machine<AbsenceDependencies> {
   #onClusterTime(claimedMs: number): void {
     const timeMs = Math.min(claimedMs, ceilingAt(this.io.now.wallMs))
     if (this.rejoin !== undefined) {
-      this.rejoin.toldMs = Math.max(this.rejoin.toldMs, timeMs)
+      this.rejoin.reportedMs = Math.max(this.rejoin.reportedMs, timeMs)
       return
     }
     if (this.#isAlone) this.#knownMs = Math.max(this.#knownMs, timeMs)
@@ -196,7 +196,7 @@ export class Absence extends Machine<AbsenceDependencies> {
     this.dependencies.time.follow(timeMs)
   }
 
-  #doubt(toldMs: number): void {
+  #doubt(reportedMs: number): void {
     // Back in the ring, it would acknowledge writes and then stop with them.
     if (this.dependencies.membership.status === 'left') return
     this.count += 1
@@ -204,10 +204,10 @@ export class Absence extends Machine<AbsenceDependencies> {
     // A full replica has shown its copies all along. Catching up brings the graves that it lacks.
     if (member === undefined || isFullyReplicated(routing.ring())) {
       // After a suspension, no member has reported the cluster time yet.
-      if (toldMs > time.latestMs) time.follow(toldMs)
+      if (reportedMs > time.latestMs) time.follow(reportedMs)
       return this.decided()
     }
-    this.rejoin = member.rejoinAfterAbsence(toldMs, this.#wasInDoubt)
+    this.rejoin = member.rejoinAfterAbsence(reportedMs, this.#wasInDoubt)
     time.stop()
     this.#writeCheckpoint()
     this.rejoin.begin()

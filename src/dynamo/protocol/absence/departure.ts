@@ -68,7 +68,7 @@ export class Departure extends Machine<DepartureDependencies> {
       otherMembers(routing).length > 0 &&
       !(membership.record !== undefined && isTransientClient(membership.record))
     const untilMs = this.nowMs + departureAckTimeoutMs
-    if (hasHeirs) transfer.hold()
+    if (hasHeirs) transfer.pause()
     yield* wait(announced => membership.setStatus('left', announced))
     if (!hasHeirs) return this.io.report({ type: 'left', isHeard: false })
     while (!this.#isAcknowledged && this.nowMs < untilMs && otherMembers(routing).length > 0) {

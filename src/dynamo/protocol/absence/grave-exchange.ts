@@ -33,7 +33,7 @@ import { ownersInBoth } from '../membership/rings.ts'
 import { indexedKeys } from '../partition/index-rows.ts'
 import { isFullReplica, ownersOf, partitionOfKey, positionOf } from '../partition/routing.ts'
 import { ownersOwed } from '../partition/co-owners.ts'
-import { takenOf, withoutBuried } from '../replica/buried-writes.ts'
+import { storablePartOf, withoutBuried } from '../replica/buried-writes.ts'
 import { gravesIn } from '../replica/grave-rows.ts'
 import { graveRange, fingerprintBytes, fingerprintOf } from '../replica/grave-keys.ts'
 import type { Graves } from '../replica/graves.ts'
@@ -242,7 +242,7 @@ export class GraveExchange extends Machine<GraveExchangeDependencies> {
     const [key = known] = indexedKeys(rows ?? [])
     if (key === undefined) return rows !== undefined
     // The watches of a full replica follow its own feed, and only a tombstone shows up there.
-    const bury = isFullReplica(this.dependencies.routing) ? takenOf : withoutBuried
+    const bury = isFullReplica(this.dependencies.routing) ? storablePartOf : withoutBuried
     return yield* this.dependencies.replica.update(key, row => {
       const record = row && bury(row.record, [tombstone])
       if (row === undefined || record === undefined || record === row.record) return { row }

@@ -44,7 +44,7 @@ export interface RejoinDependencies extends GraveExchangeDependencies {
 
 export class Rejoin extends Machine<RejoinDependencies> {
   /** The latest cluster time that a member has reported. */
-  toldMs: number
+  reportedMs: number
   /** True once the view was compared with a member's. */
   knowsMembers = false
   readonly timer: Timer = new Timer(this.io, () => this.#ask())
@@ -65,16 +65,16 @@ export class Rejoin extends Machine<RejoinDependencies> {
    * `isResumed`: the last run ended in doubt, so the stored view is no longer the one from before
    * the absence.
    */
-  constructor(dependencies: RejoinDependencies, toldMs: number, isResumed: boolean) {
+  constructor(dependencies: RejoinDependencies, reportedMs: number, isResumed: boolean) {
     super(dependencies)
-    this.toldMs = toldMs
+    this.reportedMs = reportedMs
     this.#membersBefore = isResumed ? '' : this.#membershipFingerprint()
   }
 
   begin(): void {
     const { transfer, membership, reads } = this.dependencies
     this.timer.after(0)
-    transfer.hold()
+    transfer.pause()
     if (membership.status !== 'leaving') membership.setStatus('joining')
     reads.restart()
     this.io.count('absence.doubted')
@@ -98,7 +98,7 @@ export class Rejoin extends Machine<RejoinDependencies> {
     this.#pauseMs = Math.min(this.#pauseMs * 2, rejoinMs.askMax)
     for (const peer of otherMembers(routing))
       if (!this.#answered.has(peer) && routing.isReachable(peer))
-        this.io.send(peer, { type: 'ping', id: this.#id, timeMs: this.toldMs, missed: [] })
+        this.io.send(peer, { type: 'ping', id: this.#id, timeMs: this.reportedMs, missed: [] })
     this.#decideIfReady()
   }
 
@@ -124,7 +124,7 @@ export class Rejoin extends Machine<RejoinDependencies> {
   *#dropDeleted(): Task {
     const { absence, graveExchange, time, transfer, completion } = this.dependencies
     const partitions = this.#partitionsToDiscard()
-    time.follow(this.toldMs)
+    time.follow(this.reportedMs)
     this.io.count(partitions.size === 0 ? 'absence.kept' : 'absence.discarded')
     if (partitions.size > 0)
       yield* discard(this.dependencies, {
@@ -134,7 +134,7 @@ export class Rejoin extends Machine<RejoinDependencies> {
       })
     yield* graveExchange.catchUp()
     absence.decided()
-    transfer.release()
+    transfer.resume()
     completion.begin()
   }
 
@@ -156,6 +156,6 @@ export class Rejoin extends Machine<RejoinDependencies> {
    */
   #membershipFingerprint(): string {
     const { view, record } = this.dependencies.membership
-    return `${this.dependencies.routing.ring().digest} ${view.lastEnding} ${record?.incarnation ?? 0}`
+    return `${this.dependencies.routing.ring().digest} ${view.lastDepartureNumber} ${record?.incarnation ?? 0}`
   }
 }

@@ -16,7 +16,7 @@ import { parseTombstoneKey, tombstoneOperations } from '../replica/tombstone-ind
 import { parseValueKey } from './value-key.ts'
 
 export interface DamagedCopiesDependencies extends CompletionDependencies {
-  readonly logs: { broke(): void }
+  readonly logs: { recordGap(): void }
   readonly graves: Graves
   copyLost(key: Uint8Array): void
 }
@@ -43,7 +43,7 @@ export class DamagedCopies extends Machine<DamagedCopiesDependencies> {
         return index.hashes.repairRow(storageKey) || (yield* this.io.write([gone]))
       // The log of a list.
       default:
-        this.dependencies.logs.broke()
+        this.dependencies.logs.recordGap()
         return yield* this.io.write([gone])
     }
   }

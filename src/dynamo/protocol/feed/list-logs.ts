@@ -71,7 +71,7 @@ export class ListLog {
    * How many rows may be added until the log is truncated. Without a saved tally the length of a
    * stored log is unknown, so the first change of a run truncates it.
    */
-  room = 0
+  rowsUntilTruncation = 0
   /**
    * Set when this owner lags: the owner `behind` has had the state `sum`, and more changes since.
    */
@@ -193,7 +193,7 @@ export class ListLogs extends Machine<ListLogsDependencies> implements Trailers 
   }
 
   /** Records a break in logging: rows of the logs may be missing up to now. */
-  broke(): void {
+  recordGap(): void {
     this.#unbroken = { sinceMs: this.#clusterMs, untilMs: this.#clusterMs }
   }
 
@@ -217,18 +217,18 @@ export class ListLogs extends Machine<ListLogsDependencies> implements Trailers 
     this.#dropSavedTally(key)
     const log = this.#logOf(key)
     if (log === undefined) return
-    if (isLoss(before, after)) return this.doubt(key)
+    if (isLoss(before, after)) return this.invalidateTally(key)
     log.tally?.changed(key, before, after)
     if (before === undefined || after === undefined)
       log.head = { ...log.head, items: Math.max(log.head.items + (after ? 1 : -1), 0) }
     if (after !== undefined) this.dependencies.livePages.changed(log, key, after)
-    if (log.room-- === 0) spawn(this.#maintenanceMutex.run(this.#truncate(log)))
+    if (log.rowsUntilTruncation-- === 0) spawn(this.#maintenanceMutex.run(this.#truncate(log)))
   }
 
   /**
    * Invalidates the tally of the key's list: the stored copy may not be the one that was counted.
    */
-  doubt(key: Uint8Array): void {
+  invalidateTally(key: Uint8Array): void {
     this.#dropSavedTally(key)
     const log = this.#logOf(key)
     if (log !== undefined) this.#dropTally(log)
@@ -237,11 +237,11 @@ export class ListLogs extends Machine<ListLogsDependencies> implements Trailers 
   /** The tallies to store after each partition's Merkle hash (`saved-tallies.ts`). */
   trailersOf(partitions: ReadonlySet<number>): ReadonlyMap<number, Uint8Array> {
     const tallies = new Map<number, SavedTally[]>()
-    for (const { partition, prefix, tally, room } of this.#logs.values()) {
+    for (const { partition, prefix, tally, rowsUntilTruncation } of this.#logs.values()) {
       const totals = partitions.has(partition) ? tally?.totals : undefined
       if (totals === undefined || totals.items < savedItemsMin) continue
       const ofPartition = tallies.get(partition) ?? []
-      ofPartition.push({ ...totals, prefix, room: Math.max(room, 0) })
+      ofPartition.push({ ...totals, prefix, room: Math.max(rowsUntilTruncation, 0) })
       tallies.set(partition, ofPartition)
     }
     return new Map([...tallies].map(([partition, each]) => [partition, encodeTallies(each)]))
@@ -258,7 +258,7 @@ export class ListLogs extends Machine<ListLogsDependencies> implements Trailers 
       const log = this.#logs.get(name)
       if (log === undefined) continue
       log.tally = ListTally.fromTotals(saved)
-      log.room = saved.room
+      log.rowsUntilTruncation = saved.room
     }
     this.#savedTallies.clear()
   }
@@ -284,7 +284,7 @@ export class ListLogs extends Machine<ListLogsDependencies> implements Trailers 
       followedMs: this.#clusterMs,
       items: 0
     })
-    log.room = logRowsMin
+    log.rowsUntilTruncation = logRowsMin
     return log
   }
 
@@ -323,7 +323,8 @@ export class ListLogs extends Machine<ListLogsDependencies> implements Trailers 
    * back, or if this peer was away.
    */
   #detectBreak(): void {
-    if (this.#clusterMs - this.#unbroken.untilMs > this.dependencies.time.graceMs / 2) this.broke()
+    if (this.#clusterMs - this.#unbroken.untilMs > this.dependencies.time.graceMs / 2)
+      this.recordGap()
   }
 
   #unbrokenRow(): BatchOperation {
@@ -371,7 +372,7 @@ export class ListLogs extends Machine<ListLogsDependencies> implements Trailers 
       if (rows.length < scanPageRows) break
       before = rows.at(-1)?.key
     }
-    log.room = rowsKept
+    log.rowsUntilTruncation = rowsKept
     // The next run needs to know how long the list has grown.
     if (rowsKept > logRowsMin && this.#logs.get(log.name) === log) yield* this.#save(log, {})
   }

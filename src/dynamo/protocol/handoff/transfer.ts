@@ -129,14 +129,14 @@ export class Transfer extends Machine<TransferDependencies> {
     if (!this.#isPaused) this.#spawn(this.#plan(this.#newPass(true)))
   }
 
-  /** Sends and drops nothing until {@link release}. */
-  hold(): void {
+  /** Sends and drops nothing until {@link resume}. */
+  pause(): void {
     this.#isPaused = true
     this.#newPass(true)
   }
 
   /** Always makes a new pass: copies whose hints were delivered meanwhile have stayed. */
-  release(): void {
+  resume(): void {
     this.#isPaused = false
     this.unsettle()
     this.ringChanged()

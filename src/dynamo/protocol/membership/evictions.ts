@@ -15,7 +15,7 @@ import {
   type MemberRecord,
   isFirstRun,
   isTransientClient,
-  nextEnding,
+  nextDepartureNumber,
   signMember,
   evictionOf
 } from '../../core/members/member-record.ts'
@@ -115,7 +115,7 @@ export class Evictions extends Machine<EvictionsDependencies> {
   #evictionOf(record: MemberRecord): MemberRecord {
     const { membership } = this.dependencies
     return signMember(
-      evictionOf(record, nextEnding(membership.view.lastEnding)),
+      evictionOf(record, nextDepartureNumber(membership.view.lastDepartureNumber)),
       this.#options.configuration.cluster,
       membership.signer
     )

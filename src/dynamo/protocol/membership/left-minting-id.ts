@@ -7,7 +7,7 @@ import type { ReplicaId } from '../../core/identifiers.ts'
 import { mintingIdMsMax } from '../../core/limits.ts'
 import { runOf, type MemberRecord } from '../../core/members/member-record.ts'
 import type { BatchOperation } from '../machine/effect.ts'
-import { mintingIdKey, leftRow } from './minting-id.ts'
+import { mintingIdKey, mintingIdRow } from './minting-id.ts'
 
 export interface MintingRun {
   readonly mintingId: ReplicaId
@@ -15,14 +15,14 @@ export interface MintingRun {
 }
 
 /** The row that saves the id at a clean stop. It must be the run's last write. */
-export function leaveMintingId(
+export function saveMintingId(
   { mintingId, member }: MintingRun,
   startedWallMs: number
 ): BatchOperation {
   return {
     type: 'put',
     key: mintingIdKey,
-    value: leftRow.encode({
+    value: mintingIdRow.encode({
       id: mintingId,
       run: member === undefined ? '' : runOf(member),
       wallMs: startedWallMs
@@ -37,7 +37,7 @@ export function mintingIdOf(
   wallMs: number,
   fresh: ReplicaId
 ): ReplicaId {
-  const saved = leftRow.decode(row)
+  const saved = mintingIdRow.decode(row)
   if (saved === undefined || last === undefined || saved.run !== runOf(last)) return fresh
   const ageMs = wallMs - saved.wallMs
   return ageMs >= 0 && ageMs <= mintingIdMsMax ? saved.id : fresh

@@ -15,7 +15,7 @@ import {
   checkMember,
   encodeMember,
   isTransientClient,
-  nextEnding,
+  nextDepartureNumber,
   publishableAddresses,
   signMember,
   type MemberRecord,
@@ -489,7 +489,7 @@ export class Membership extends Machine<MembershipDependencies> {
         zone,
         replica,
         addresses: this.#addresses,
-        ending: isGone(status) ? nextEnding(this.#view.lastEnding) : 0
+        ending: isGone(status) ? nextDepartureNumber(this.#view.lastDepartureNumber) : 0
       },
       configuration.cluster,
       signer

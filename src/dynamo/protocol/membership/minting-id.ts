@@ -34,7 +34,7 @@ export function freshReplicaId(random: Prng): ReplicaId {
 }
 
 /** The id, the name of the run that left it (`runOf`), and when that run began. */
-export const leftRow = rowCodec('a minting id', {
+export const mintingIdRow = rowCodec('a minting id', {
   id: hex<ReplicaId>(1, identifierBytes.replica),
   run: text(2, 64),
   wallMs: uint(3)

@@ -11,7 +11,7 @@
 import { Counts } from '../../core/containers/counts.ts'
 import type { FairShare } from '../../core/fair-share.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { roomPlacesMax, visitorsMax, visitorsOfPeerMax } from '../../core/limits.ts'
+import { roomParticipantsMax, visitorsMax, visitorsOfPeerMax } from '../../core/limits.ts'
 import type { Gate } from '../access/gate.ts'
 import type { Rights } from '../access/rights.ts'
 import { Machine, Timer } from '../machine/io.ts'
@@ -108,7 +108,7 @@ export class HostedRoom extends Machine<HostedDependencies> implements LinkHolde
       if (!this.#links.has(host)) this.#links.set(host, new RoomLink(this.dependencies, this, host))
   }
 
-  stays(): readonly Stay[] {
+  sessionsToPublish(): readonly Stay[] {
     return []
   }
 
@@ -143,7 +143,7 @@ export class HostedRoom extends Machine<HostedDependencies> implements LinkHolde
     if (!this.#leases.has(name)) {
       const isWithinLimits =
         this.#leases.size < visitorsMax && (this.#guestsOf.get(peer) ?? 0) < visitorsOfPeerMax
-      if (!isWithinLimits || !this.#capacity.hasRoom(peer, roomPlacesMax)) return false
+      if (!isWithinLimits || !this.#capacity.hasRoom(peer, roomParticipantsMax)) return false
       this.#capacity.take(peer, 1)
       this.#guestsOf.add(peer, 1)
       this.#leases.set(name, { peer, untilMs: 0 })

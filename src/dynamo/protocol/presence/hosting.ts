@@ -5,7 +5,7 @@
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import { FairShare } from '../../core/fair-share.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { roomPlacesMax } from '../../core/limits.ts'
+import { roomParticipantsMax } from '../../core/limits.ts'
 import { Machine } from '../machine/io.ts'
 import type { MessageOf } from '../wire/messages.ts'
 import { refusalOf } from '../wire/refusals.ts'
@@ -32,7 +32,7 @@ export class Hosting extends Machine<HostedDependencies> {
     const known = this.#hosted.get(name)
     if (known?.knows(from, visit) !== true) {
       if (visit.version > 0) return this.io.send(from, refusalOf(visit, 'not-owner'))
-      if (!this.#resources.capacity.hasRoom(from, roomPlacesMax))
+      if (!this.#resources.capacity.hasRoom(from, roomParticipantsMax))
         return this.io.send(from, refusalOf(visit, 'overloaded'))
     }
     const hosted =

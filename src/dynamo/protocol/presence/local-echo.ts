@@ -24,10 +24,10 @@ export class LocalEcho {
   }
 
   /** Copies the current sessions of this peer's visitors into the roster. */
-  tell(): void {
+  publish(): void {
     const holder = this.#holder
     const peer = this.host
-    const stays = holder.stays()
+    const stays = holder.sessionsToPublish()
     for (const stay of stays.slice(0, visitorsOfPeerMax))
       holder.roster.set(this.#source, nameOf(peer, stay.id), { ...stay, peer, isRelayed: false })
     holder.answered(stays.length > visitorsOfPeerMax ? 'full' : 'ok')
@@ -38,7 +38,7 @@ export class LocalEcho {
     this.end()
     this.#source = this.#holder.roster.open()
     this.#timer.after(presenceMs.renewal)
-    this.tell()
+    this.publish()
   }
 
   end(): void {

@@ -37,7 +37,7 @@ export interface LinkHolder {
   /** True for a host, which wants only the visitors whose leases are at the other host. */
   readonly isHost: boolean
   /** The sessions to publish and renew at the host. */
-  stays(): readonly Stay[]
+  sessionsToPublish(): readonly Stay[]
   answered(status: VisitStatus): void
 }
 
@@ -46,7 +46,9 @@ export class RoomLink extends Machine<LinkDependencies> {
   readonly host: PeerId
   readonly #holder: LinkHolder
   readonly #renewal = new Timer(this.io, () => this.#renewalDue())
-  readonly #sendTimer = new Timer(this.io, () => this.#send(false, this.#holder.stays()))
+  readonly #sendTimer = new Timer(this.io, () =>
+    this.#send(false, this.#holder.sessionsToPublish())
+  )
   /** The subscription id. It changes whenever the local copy is started again. */
   #id: number
   #source: Source
@@ -69,7 +71,7 @@ export class RoomLink extends Machine<LinkDependencies> {
   }
 
   /** Schedules a send, because the state of one of this peer's visitors has changed. */
-  tell(): void {
+  publish(): void {
     this.#sendTimer.by(Math.max(this.nowMs, this.#publishedMs + sendEveryMs))
   }
 
@@ -77,7 +79,7 @@ export class RoomLink extends Machine<LinkDependencies> {
     this.#askedMs = this.nowMs
     this.#unanswered += 1
     this.#renewal.at(this.dependencies.detector.times.dueMs(this.host, this.nowMs, waits.replyMs))
-    this.#send(true, this.#holder.stays())
+    this.#send(true, this.#holder.sessionsToPublish())
   }
 
   end(): void {

@@ -74,7 +74,7 @@ export class VisitedRoom extends Machine<VisitedDependencies> implements LinkHol
     const link = this.#link
     this.review()
     if (link !== this.#link) return
-    if (isNewer) link?.tell()
+    if (isNewer) link?.publish()
     else if (known !== undefined && this.#isStale(known)) link?.renew()
   }
 
@@ -92,7 +92,7 @@ export class VisitedRoom extends Machine<VisitedDependencies> implements LinkHol
       : new LocalEcho(this.io, this, host)
   }
 
-  stays(): readonly Stay[] {
+  sessionsToPublish(): readonly Stay[] {
     // A visitor's departure is published only while a host may still have its earlier state.
     const isListed = (own: LocalSession): boolean =>
       own.stay.said.length > 0

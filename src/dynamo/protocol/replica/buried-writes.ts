@@ -44,7 +44,10 @@ export function withoutBuried(record: StoredRecord, graves: readonly StoredRecor
  * The buried values never come along. A tombstone only hides the second dot of a write, and a
  * replica that has just reaped it would drop the tombstone and keep the value.
  */
-export function takenOf(record: StoredRecord, graves: readonly StoredRecord[]): StoredRecord {
+export function storablePartOf(
+  record: StoredRecord,
+  graves: readonly StoredRecord[]
+): StoredRecord {
   const rest = withoutBuried(record, graves)
   return rest === record || rest.siblings.length > 0 ? rest : graves.reduce(mergeRecords, rest)
 }
@@ -68,7 +71,7 @@ export function recordForRetry(
  * A new dot must not be among these events. Only a forged context can have put a dot that is yet to
  * be minted into a grave.
  */
-export function takenDots({ context }: Seen, graves: readonly StoredRecord[]): Seen['context'] {
+export function usedDots({ context }: Seen, graves: readonly StoredRecord[]): Seen['context'] {
   return graves.reduce((all, grave) => joinContexts(all, grave.context), context)
 }
 
@@ -77,7 +80,7 @@ export function takenDots({ context }: Seen, graves: readonly StoredRecord[]): S
  * these as a new write. The new dots and request ids are derived from the old dots, so a value that
  * is restored twice is stored once.
  */
-export function renewed(
+export function withBuriedAsNewWrites(
   record: StoredRecord,
   graves: readonly StoredRecord[]
 ): readonly StoredRecord[] {

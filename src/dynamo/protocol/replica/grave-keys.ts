@@ -60,7 +60,7 @@ export function fingerprintOf(storageKey: Uint8Array): Uint8Array {
 }
 
 /** The hash of a partition's graves is the sum of their fingerprints. This adds or removes one. */
-export function sumWith(sum: number, storageKey: Uint8Array, sign: 1 | -1): number {
+export function updatedGraveHash(sum: number, storageKey: Uint8Array, sign: 1 | -1): number {
   const end = 2 ** (8 * fingerprintBytes)
   return (
     (sum + end + sign * fingerprintOf(storageKey).reduce((mark, byte) => mark * 256 + byte, 0)) %

@@ -29,7 +29,7 @@ import {
   graveTimesRow,
   partitionOfGrave,
   rowOfGrave,
-  sumWith
+  updatedGraveHash
 } from './grave-keys.ts'
 import type { Replica } from './replica.ts'
 
@@ -259,7 +259,11 @@ export class Graves extends Machine<GravesDependencies> {
   #count(row: ScannedRow, sign: 1 | -1): void {
     const place = placeOf(row.key)
     const partition = partitionOfGrave(row.key, this.dependencies.routing.ring().partitions)
-    setOrDelete(this.hashes, partition, sumWith(this.hashes.get(partition) ?? 0, row.key, sign))
+    setOrDelete(
+      this.hashes,
+      partition,
+      updatedGraveHash(this.hashes.get(partition) ?? 0, row.key, sign)
+    )
     setOrDelete(
       this.#positionFilter,
       bitsOf(place),

@@ -63,7 +63,7 @@ import type { ClusterTime } from '../membership/cluster-time.ts'
 import type { BatchOperation, Effect } from '../machine/effect.ts'
 import type { KeyIndex } from '../partition/key-index.ts'
 import type { MessageOf, PutCall } from '../wire/messages.ts'
-import { recordForRetry, takenDots, takenOf } from './buried-writes.ts'
+import { recordForRetry, usedDots, storablePartOf } from './buried-writes.ts'
 import type { Graves } from './graves.ts'
 import type { EpochLease } from './epoch-lease.ts'
 import { freshReplicaId } from '../membership/minting-id.ts'
@@ -229,7 +229,10 @@ export class ReplicaOperations extends Machine<ReplicaOperationsDependencies> {
       apply: row => {
         const graves = this.dependencies.graves.of(key)
         if (graves === 'wait') return graves
-        const taken = takenOf(isTrusted ? theirs : this.#ofClient(source.peer, theirs, row), graves)
+        const taken = storablePartOf(
+          isTrusted ? theirs : this.#ofClient(source.peer, theirs, row),
+          graves
+        )
         const change = this.#merge(source, row, key, taken, listener)
         newKeys = this.#countNewKey(row, change)
         return change
@@ -318,7 +321,7 @@ export class ReplicaOperations extends Machine<ReplicaOperationsDependencies> {
     if (repeated !== undefined) return repeated
     if (row !== undefined && earlier === undefined && isOutdated(record, write))
       return outdated(row, listener)
-    const mint = this.#nextMint(row, record.context, takenDots(write.seen, graves))
+    const mint = this.#nextMint(row, record.context, usedDots(write.seen, graves))
     if (mint === undefined) return 'wait'
     const dot: Dot = { actor: actorOf(this.mintingId, mint.epoch), counter: mint.minted }
     assert(

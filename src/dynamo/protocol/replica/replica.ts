@@ -108,7 +108,7 @@ export interface RowLog {
     number: number | undefined
   ): void
   /** The row on the disk may differ from what the logs were told. */
-  doubt(key: Uint8Array): void
+  invalidateTally(key: Uint8Array): void
 }
 
 export interface ReplicaDependencies {
@@ -263,7 +263,7 @@ export class Replica extends Machine<ReplicaDependencies> {
     assert(slot.writing === writing, 'a write of a key ended that was not under way')
     this.dependencies.hints.written(slot.key, true)
     writing.change?.settle(true)
-    if (slot.isMisindexed) this.dependencies.logs.doubt(slot.key)
+    if (slot.isMisindexed) this.dependencies.logs.invalidateTally(slot.key)
     if (writing.row?.record !== slot.row?.record)
       this.dependencies.logs.written(
         slot.key,
@@ -286,7 +286,8 @@ export class Replica extends Machine<ReplicaDependencies> {
     if (slot.writing !== undefined) this.dependencies.hints.written(slot.key, false)
     // The other owners may have what cannot be stored here.
     if (slot.writing !== undefined) this.dependencies.copyChanged(slot.key)
-    if (slot.writing !== undefined && failure === 'failed') this.dependencies.logs.doubt(slot.key)
+    if (slot.writing !== undefined && failure === 'failed')
+      this.dependencies.logs.invalidateTally(slot.key)
     slot.writing?.change?.settle(false)
     const operations = slot.writing?.operations ?? slot.takeWaiting()
     slot.writing = undefined

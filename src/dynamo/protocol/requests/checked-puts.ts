@@ -20,7 +20,7 @@ import type {
   Validator,
   CompanionWrite,
   WriteCapture,
-  TakenWrite,
+  AcceptedWrite,
   Verdict,
   WriteCheck
 } from '../../core/write-check.ts'
@@ -96,7 +96,7 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
     /** The owners to read from before the verdict counts. */
     let needed = 0
     let isBehind = false
-    let taken: TakenWrite | undefined
+    let taken: AcceptedWrite | undefined
     const admits: Admits = (copy, delta, written) => {
       const before = read === unread ? copy : mergeWithValues(copy, read.record)
       // A write that the owners have already has its companion.

@@ -32,7 +32,7 @@ import { spawn } from '../machine/task.ts'
 import { Evictions } from '../membership/evictions.ts'
 import { ViewNotifier } from '../membership/view-notifier.ts'
 import { Gossip } from '../membership/gossip.ts'
-import { leaveMintingId } from '../membership/left-minting-id.ts'
+import { saveMintingId } from '../membership/left-minting-id.ts'
 import { Settling } from '../membership/settling.ts'
 import { ComparisonServer } from '../partition/comparison-server.ts'
 import { Comparisons } from '../partition/comparison.ts'
@@ -263,7 +263,7 @@ export class MemberPeer extends CommonPeer {
   /** The last write of a run: it lets the next one mint its dots under the same id. */
   mintingIdRow(startedWallMs: number): BatchOperation {
     const { operations, membership } = this
-    return leaveMintingId(
+    return saveMintingId(
       { mintingId: operations.mintingId, member: membership.record },
       startedWallMs
     )
@@ -350,7 +350,7 @@ export class MemberPeer extends CommonPeer {
 
   /** The disk has lost a copy, or one of its values. */
   copyLost(key: Uint8Array): void {
-    this.logs.doubt(key)
+    this.logs.invalidateTally(key)
     this.gaps.lost(partitionOfKey(this.ring(), key))
     // If this peer stops before the copy is back, the next start asks for it.
     this.transfer.unsettle()
@@ -374,11 +374,11 @@ export class MemberPeer extends CommonPeer {
   }
 
   /**
-   * This peer was away for longer than tombstones are kept, so it may hold deleted values. `toldMs`
-   * is the cluster time that another member has reported.
+   * This peer was away for longer than tombstones are kept, so it may hold deleted values.
+   * `reportedMs` is the cluster time that another member has reported.
    */
-  rejoinAfterAbsence(toldMs: number, isResumed: boolean): Rejoin {
-    return new Rejoin(this, toldMs, isResumed)
+  rejoinAfterAbsence(reportedMs: number, isResumed: boolean): Rejoin {
+    return new Rejoin(this, reportedMs, isResumed)
   }
 
   /** Also true while copies still move to or from this peer. */

@@ -34,19 +34,19 @@ import { SpillingRows } from './spilling-rows.ts'
 /** A restore point that has been found, and whose entries and files are yet to be read. */
 export class FoundBackup {
   readonly cluster: string
-  readonly moment: RestorePoint
+  readonly restorePoint: RestorePoint
   readonly #options: RestoreOptions
   #filesDone = 0
 
-  constructor(cluster: string, moment: RestorePoint, options: RestoreOptions) {
+  constructor(cluster: string, restorePoint: RestorePoint, options: RestoreOptions) {
     this.cluster = cluster
-    this.moment = moment
+    this.restorePoint = restorePoint
     this.#options = options
   }
 
   /** The files are known once the blocks of the restore point have been read. */
   files(): ReadonlyMap<string, SavedFile> {
-    return filesOf(this.#options.sealed, this.moment)
+    return filesOf(this.#options.sealed, this.restorePoint)
   }
 
   async eachFile(take: (name: string, file: SavedFile) => Promise<void>): Promise<void> {
@@ -63,13 +63,17 @@ export class FoundBackup {
 
   /** Writes the folder of an app into the empty folder `staging`. */
   async unpack(staging: string): Promise<void> {
-    const { moment, cluster } = this
+    const { restorePoint, cluster } = this
     const writeOptions = { mode: 0o600, flush: true }
-    const store = moment.asBackup(cluster, moment.blocksToRestore(replicaPolicy))
+    const store = restorePoint.asBackup(cluster, restorePoint.blocksToRestore(replicaPolicy))
     await writeFile(join(staging, appNames.restored), store, writeOptions)
     await writeFile(
       join(staging, appNames.origin),
-      JSON.stringify({ origin: moment.origin, ends: moment.ends, mark: moment.mark }),
+      JSON.stringify({
+        origin: restorePoint.origin,
+        ends: restorePoint.ends,
+        mark: restorePoint.mark
+      }),
       writeOptions
     )
     const parents = new Set<string>()
@@ -99,16 +103,16 @@ export class FoundBackup {
 
   /** Logs the progress of the restore for as long as `work` lasts. */
   withProgress(warn: BackupStart['warn'], work: Promise<void>): Promise<void> {
-    const { moment } = this
+    const { restorePoint } = this
     const describe = (): string =>
-      `Restoring from ${this.#options.sealed.bucket.location}: ${counted(moment.copies, 'record')}, ` +
-      `and ${this.#filesDone} of ${counted(moment.files.size, 'file')}.`
+      `Restoring from ${this.#options.sealed.bucket.location}: ${counted(restorePoint.copies, 'record')}, ` +
+      `and ${this.#filesDone} of ${counted(restorePoint.files.size, 'file')}.`
     return withProgress({ clock: systemClock(), warn }, describe, work)
   }
 
   /** For the log. */
   get summary(): string {
-    const { atMs, copies, files } = this.moment
+    const { atMs, copies, files } = this.restorePoint
     return (
       `Restored from ${this.#options.sealed.bucket.location} as of ${timeText(atMs)}: ` +
       `${counted(copies, 'record')} and ${counted(files.size, 'file')}.`
@@ -140,8 +144,8 @@ export async function findRestorePoint(
   const cluster = (await direct.readLabel(wanted.cluster)) ?? wanted.cluster
   const sealed = withRetryingReads(direct, { ...wanted, clock: systemClock() })
   const options = { ...wanted, sealed, newRowMap: () => new SpillingRows() }
-  const moment = cluster === undefined ? undefined : await RestorePoint.read(options)
-  return moment && new FoundBackup(cluster as string, moment, options)
+  const restorePoint = cluster === undefined ? undefined : await RestorePoint.read(options)
+  return restorePoint && new FoundBackup(cluster as string, restorePoint, options)
 }
 
 /** The latest restore point, once no other server holds the backup lease. */
@@ -235,9 +239,9 @@ export async function restoreServer(start: BackupStart, peer: Peer): Promise<voi
   const found = isRestoring || isNew ? await latestRestorePoint(start, peer.cluster) : undefined
   if (found === undefined) return
   await writeCheckpoint(storage, { isRestoring: true })
-  const blocks = found.moment.blocks(key => !key.startsWith(rowKinds.file))
+  const blocks = found.restorePoint.blocks(key => !key.startsWith(rowKinds.file))
   await found.withProgress(start.warn, restoreBlocks(peer, blocks))
-  await markRestored(peer, found.moment.mark)
-  await writeCheckpoint(storage, { origin: found.moment.origin })
+  await markRestored(peer, found.restorePoint.mark)
+  await writeCheckpoint(storage, { origin: found.restorePoint.origin })
   start.warn(`The folder was empty. ${found.summary}`)
 }

@@ -84,7 +84,7 @@ export class TicketHolder {
   #hasStarted = false
   #listener: Listener | undefined
   #fetching: Promise<StoreError | undefined> | undefined
-  #doubtedAtMs = Number.NEGATIVE_INFINITY
+  #refusedAtMs = Number.NEGATIVE_INFINITY
   #labelsChangedAtMs = Number.NEGATIVE_INFINITY
   /** Tickets that were issued until then no longer count. */
   #cutOffMs = -1
@@ -155,7 +155,7 @@ export class TicketHolder {
   }
 
   /** Keeps the ticket fresh from now on. */
-  keep(listener: Listener): void {
+  startRenewing(listener: Listener): void {
     this.#listener = listener
     if (this.#fetching === undefined) this.#schedule()
   }
@@ -176,10 +176,10 @@ export class TicketHolder {
   /**
    * A peer refused this one. The ticket may have expired while this device slept or was offline.
    */
-  doubt(): void {
+  onRefused(): void {
     const nowMs = this.#platform.clock.monotonicMs()
-    if (nowMs - this.#doubtedAtMs < ticketMs.retryMax) return
-    this.#doubtedAtMs = nowMs
+    if (nowMs - this.#refusedAtMs < ticketMs.retryMax) return
+    this.#refusedAtMs = nowMs
     void this.#fetch()
   }
 

@@ -8,7 +8,7 @@
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { all, spawn, type Task } from '../../../dynamo/protocol/machine/task.ts'
 import { otherMembers } from '../../../dynamo/protocol/partition/routing.ts'
-import { renewed } from '../../../dynamo/protocol/replica/buried-writes.ts'
+import { withBuriedAsNewWrites } from '../../../dynamo/protocol/replica/buried-writes.ts'
 import type { Grave, KeyCopy, Revocation } from '../../../dynamo/protocol/wire/messages.ts'
 import { pause } from '../../support/pause.ts'
 import type { MemberRun } from './run.ts'
@@ -65,7 +65,7 @@ export async function unburied(
   const asked = all(copies, ({ key }) => run.ringPeer.graveExchange.ofOwners(key))
   const graves = await runTask(run, asked, signal)
   return copies.flatMap(({ key, record }, index) =>
-    renewed(record, graves[index] ?? []).map(part => ({ key, record: part }))
+    withBuriedAsNewWrites(record, graves[index] ?? []).map(part => ({ key, record: part }))
   )
 }
 

@@ -138,7 +138,7 @@ export function handlers(
     refused: (peer, refusal) => {
       metrics.count('hello.refused')
       if (refusal.by === 'other' && refusal.message === refusalMessages.cutOff) tickets?.cutOff()
-      else if (refusal.by === 'other' && refusal.code === 'ERR_NOT_ADMITTED') tickets?.doubt()
+      else if (refusal.by === 'other' && refusal.code === 'ERR_NOT_ADMITTED') tickets?.onRefused()
       // If this peer refuses members and has no other connection, the cluster has rotated its
       // secret: this peer is the one locked out.
       const isMember = peer !== undefined && ringPeer.view.get(peer) !== undefined

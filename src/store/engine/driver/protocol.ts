@@ -143,7 +143,7 @@ export class Protocol {
    * that time only when it has rejoined, but what it remembers is old at once.
    */
   get clusterMs(): number {
-    return Math.max(this.#peer.time.latestMs, this.#peer.absence.rejoin?.toldMs ?? 0)
+    return Math.max(this.#peer.time.latestMs, this.#peer.absence.rejoin?.reportedMs ?? 0)
   }
 
   /** True while this peer serves none of its copies, because it may have missed deletes. */

@@ -25,7 +25,7 @@ import type {
   WriteOptions
 } from '../../api/requests.ts'
 import { KnownCounts } from '../../crdt/known-counts.ts'
-import { amended, type Amendment, type Site } from '../../crdt/moves.ts'
+import { amended, type Amendment, type EntryContext } from '../../crdt/moves.ts'
 import { UnknownFields } from '../../crdt/unknown-fields.ts'
 import { decodeStore, encodeStore } from '../../crdt/dot-store.ts'
 import { validated } from '../../crdt/schema.ts'
@@ -149,7 +149,7 @@ export class Collections {
     const onNewerVersion = (newer: number): void =>
       this.#dependencies.notices.newerVersion(list, newer)
     const formats = this.#formats(list, given, id => {
-      const site: Site = {
+      const site: EntryContext = {
         list,
         id,
         nowMs: () => editor.nowMs,

@@ -22,7 +22,7 @@ import {
   sortedJson,
   type DotStore
 } from '../../crdt/dot-store.ts'
-import { edited, trial } from '../../crdt/edit.ts'
+import { edited, dryRunEdit } from '../../crdt/edit.ts'
 import type { EntryCounts } from '../../crdt/known-counts.ts'
 import {
   mergeUpgraded,
@@ -244,7 +244,7 @@ export function dataTypeFormat<Value>(
 
 /** A value as it is read once it is stored. A set is sorted then. */
 export function asStored<Value>(type: DataType<Value>, value: Value): Value {
-  return type.read(type.write(emptyNode, value, trial))
+  return type.read(type.write(emptyNode, value, dryRunEdit))
 }
 
 /** The result of `upgrade`, if it fits the type. */
@@ -254,7 +254,7 @@ function validatedUpgrade<Value>(
   fromVersion: number
 ): Value {
   try {
-    type.write(emptyNode, upgraded, trial)
+    type.write(emptyNode, upgraded, dryRunEdit)
     return upgraded
   } catch (cause) {
     if (!isStoreError(cause)) throw cause

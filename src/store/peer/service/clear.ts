@@ -17,10 +17,10 @@ export async function clearLists(
   lists: readonly Uint8Array[],
   { call, ...request }: CheckedRequestOptions
 ): Promise<ClearResult> {
-  const { taken } = peer.outbox
+  const { deduplication } = peer.outbox
   if (call?.isRepeated === true) {
-    await taken.load()
-    if (taken.own(call) !== undefined) throw interrupted()
+    await deduplication.load()
+    if (deduplication.own(call) !== undefined) throw interrupted()
   }
   const reading = checkRequestOptions(peer.run.options, 'range', {
     timeoutMs: request.timeoutMs,
@@ -47,7 +47,8 @@ export async function clearLists(
         peer.run.calls.advanced()
         // A clear takes many commits, so its deduplication mark (`../tabs/README.md`) can only say
         // that it has begun.
-        if (call !== undefined && taken.own(call) === undefined) await taken.begin(call)
+        if (call !== undefined && deduplication.own(call) === undefined)
+          await deduplication.begin(call)
         const deletes = page.entries.map(async ({ key, context }) => {
           if ((await peer.requests.delete(key, context, request)).existed) deleted++
         })

@@ -360,7 +360,7 @@ async function startOn(
   cache.onFailure = error => driver.checkGone(error)
   void cache.load()
   protocol.start()
-  tickets?.keep({
+  tickets?.startRenewing({
     renewed: (ticket, readsLess) => {
       protocol.present(ticket)
       network.redial?.()

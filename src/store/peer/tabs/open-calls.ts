@@ -213,7 +213,7 @@ export class OpenCalls {
   }
 
   /**
-   * A frozen tab may wake after hours. By then the mark and the request id of its write may be
+   * A frozen tab may wake after hours. By then its call record and its request id may be
    * forgotten, and a repetition would undo later writes.
    */
   #isTooOld({ sentMs = Infinity }: OpenCall): boolean {

@@ -39,7 +39,7 @@ export class Acknowledgements {
    * The owners have acknowledged the entry's write, which may also be a direct write. `wasSent` is
    * true if an earlier attempt may have been stored.
    */
-  take(entry: OutboxEntry, outcome: PutOutcome, wasSent: boolean): void {
+  apply(entry: OutboxEntry, outcome: PutOutcome, wasSent: boolean): void {
     this.#steps.invariants.mustHold()
     const { dot, stamp, wallTime } = outcome
     if (dot === undefined) return

@@ -2,8 +2,8 @@
  * Drafts: provisional writes that are stored while their final form waits for a read, so that a
  * reload loses no edit (`README.md`, "Drafts").
  *
- * A draft is stored with its `marks`, the deduplication records of its calls (`taken-calls.ts`). In
- * this run they suppress a repeated call only once the write has entered the outbox (`isTaken`).
+ * A draft is stored with its `callRecords`, which deduplicate its calls (`taken-calls.ts`). In
+ * this run they suppress a repeated call only once the write has entered the outbox (`isExecuted`).
  */
 import type { TabCall } from '../../engine/input/options.ts'
 import type { OutboxEntry, Write } from './entry.ts'
@@ -30,7 +30,9 @@ export class Drafts {
     const stopReason = this.#steps.stopReason()
     if (stopReason !== undefined) throw stopReason
     draft.rank = this.#steps.entries.at.waiting.order.rankFor([draft.key])
-    draft.marks = calls.map(call => this.#steps.taken.markOf(call, write.key, write.request))
+    draft.callRecords = calls.map(call =>
+      this.#steps.deduplication.recordOf(call, write.key, write.request)
+    )
     this.#steps.entries.move(draft, asDraft)
     this.#drafts.add(draft)
     this.#steps.rows.update(draft)
@@ -40,14 +42,14 @@ export class Drafts {
   /** Deletes a draft that no write has taken the place of. */
   async drop(draft: OutboxEntry): Promise<void> {
     if (!this.#drafts.delete(draft)) return
-    this.#steps.taken.takeBack(draft.marks.filter(({ isTaken }) => !isTaken))
+    this.#steps.deduplication.rollBack(draft.callRecords.filter(({ isExecuted }) => !isExecuted))
     await this.#steps.rows.save(draft)
   }
 
   /** Makes an ordinary entry of a draft that no write has taken the place of, and none will. */
   enter(draft: OutboxEntry): void {
     if (this.#steps.stopReason() !== undefined || !this.#drafts.delete(draft)) return
-    for (const mark of draft.marks) mark.isTaken = true
+    for (const record of draft.callRecords) record.isExecuted = true
     this.#steps.entries.move(draft, new Waiting(true))
     this.#steps.storeAndShow(draft)
     this.#steps.sender.wake(draft.name, false)

@@ -117,7 +117,7 @@ export function encodeEntry(entry: OutboxEntry): Uint8Array {
     stage: isStoredStage(state.stage) ? state.stage : 'waiting',
     mayBeStoredElsewhere,
     reason,
-    words: state.stage === 'refused' ? state.words : undefined,
+    words: state.stage === 'refused' ? state.validationError : undefined,
     dot: receipt,
     stampOrRank,
     wallTimeOrBatch,

@@ -130,10 +130,10 @@ export class Refused {
   /** The state that the entry had, and to which a retry takes it back. */
   readonly before: Waiting
   /** The validation error of a `rejected` write, in UTF-8. */
-  readonly words: Uint8Array | undefined
+  readonly validationError: Uint8Array | undefined
 
-  constructor(reason: RefusalReason, before: Waiting, words?: Uint8Array) {
-    this.words = words
+  constructor(reason: RefusalReason, before: Waiting, validationError?: Uint8Array) {
+    this.validationError = validationError
     this.reason = reason
     this.before = before
   }

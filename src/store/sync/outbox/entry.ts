@@ -35,7 +35,7 @@ import type { SiblingInfo } from '../../api/requests.ts'
 import type { OwnChange } from '../../crdt/own-change.ts'
 import { asNew, type EntryState, type Receipt, type Stage, type Version } from './entry-state.ts'
 import { isProvisional, provisionalDot } from './provisional.ts'
-import type { CallMark } from './taken-calls.ts'
+import type { CallRecord } from './taken-calls.ts'
 
 /** What the outbox needs of a write that the servers validate (`README.md`, "Under a model"). */
 export interface Provenance {
@@ -58,7 +58,7 @@ export interface Write extends Provenance {
 
 const namedOthersMax = 3
 const noRequests: readonly RequestId[] = []
-const noMarks: readonly CallMark[] = []
+const noCallRecords: readonly CallRecord[] = []
 
 export class OutboxEntry implements Write {
   /** The entries of one key are sent in the order of their numbers. */
@@ -87,7 +87,7 @@ export class OutboxEntry implements Write {
   /**
    * The deduplication records of the tabs' calls that it stands for. They are stored with its row.
    */
-  marks = noMarks
+  callRecords = noCallRecords
 
   /** True if it waits for all work before it (`dependent-writes.ts`). */
   isDependent = false

@@ -92,7 +92,7 @@ export class FailedWrites {
       if (!each.mayBeStoredElsewhere)
         this.refused(each, state.reason, {
           ...unsentOutcome(this.#dependencies, each, state.reason),
-          reason: state.words
+          reason: state.validationError
         })
   }
 
@@ -173,7 +173,7 @@ export class FailedWrites {
       'an accepted write is never withdrawn'
     )
     this.#entries.move(entry, asWithdrawn)
-    this.#steps.taken.takeBack(entry.marks)
+    this.#steps.deduplication.rollBack(entry.callRecords)
     const callers = this.#steps.callers.take(entry)
     this.#steps.storeAndShow(entry)
     void this.#steps.rows.save(entry).then(() => {
@@ -208,7 +208,7 @@ export class FailedWrites {
       else if (!this.#entries.contains(earlier)) this.#entries.add(earlier)
     }
     this.#entries.move(entry, asWithdrawn)
-    this.#steps.taken.takeBack(entry.marks.filter(({ row }) => row !== 'stored'))
+    this.#steps.deduplication.rollBack(entry.callRecords.filter(({ row }) => row !== 'stored'))
     this.#steps.storeAndShow(entry)
     this.#steps.sender.wake(entry.name, false)
   }

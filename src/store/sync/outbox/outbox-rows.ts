@@ -8,7 +8,7 @@
  *
  * - An entry that replaces earlier ones (`coalescing.ts`) is stored as their rows are deleted.
  * - The entries of a batch are stored together.
- * - An entry is stored with its `marks`, the deduplication records of its calls (`taken-calls.ts`).
+ * - An entry is stored with its `callRecords`, which deduplicate its calls (`taken-calls.ts`).
  *
  * While many puts are in flight, as in an import, rows are written behind (`DelayedRows`).
  */
@@ -29,7 +29,7 @@ import { decodeEntry, encodeEntry, entryKey } from './entry-row.ts'
 import type { OutboxEntry } from './entry.ts'
 import type { Invariants } from './invariants.ts'
 import { hasProvisionalDots } from './provisional.ts'
-import type { TakenCalls } from './taken-calls.ts'
+import type { DeduplicationTable } from './taken-calls.ts'
 
 /**
  * The write-behind delays while many puts are in flight. A `sent` entry is usually acknowledged
@@ -40,7 +40,7 @@ const delayMs = { sent: 50, delivered: 2000 } as const
 interface RowDependencies {
   readonly storage: Storage
   /** The deduplication table. Commits go through it, so that it can add its own rows. */
-  readonly taken: TakenCalls
+  readonly deduplication: DeduplicationTable
   readonly clock: Clock
   readonly invariants: Invariants
   /** False for an entry whose row is to be deleted. */
@@ -326,9 +326,9 @@ export class OutboxRows {
     if (this.#dependencies.invariants.broken !== undefined)
       return this.#dependencies.invariants.broken
     try {
-      await this.#dependencies.taken.write(
+      await this.#dependencies.deduplication.write(
         changes.flatMap(({ operations }) => operations),
-        changes.flatMap(({ entry }) => entry.marks)
+        changes.flatMap(({ entry }) => entry.callRecords)
       )
     } catch (cause) {
       return isStoreError(cause)

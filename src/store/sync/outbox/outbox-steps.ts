@@ -13,7 +13,7 @@ import type { EntryMaker } from './entry-maker.ts'
 import type { Invariants } from './invariants.ts'
 import type { OutboxRows } from './outbox-rows.ts'
 import type { Sender } from './sender.ts'
-import type { TakenCalls } from './taken-calls.ts'
+import type { DeduplicationTable } from './taken-calls.ts'
 import type { DependentWrites } from './dependent-writes.ts'
 
 export interface OutboxSteps {
@@ -29,7 +29,7 @@ export interface OutboxSteps {
   /** True while the device checks whether a restore of the servers has lost this write. */
   mayBeLost(entry: OutboxEntry): boolean
   /** The deduplication table for calls that a tab repeats. */
-  readonly taken: TakenCalls
+  readonly deduplication: DeduplicationTable
   readonly invariants: Invariants
   /** See `Outbox.isEnding`. */
   isEnding(): boolean

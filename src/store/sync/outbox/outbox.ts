@@ -43,7 +43,7 @@ import { RestoreCheck } from './restore-check.ts'
 import { forgetOldest, isRetainedForRestore, mayHaveBeenReaped } from './retention.ts'
 import { RetriedWrites } from './retried-writes.ts'
 import { Sender, streamWritesMin, type SenderDependencies, type SendingOutbox } from './sender.ts'
-import { TakenCalls } from './taken-calls.ts'
+import { DeduplicationTable } from './taken-calls.ts'
 import { DependentWrites } from './dependent-writes.ts'
 
 /** What the outbox tells the local view. */
@@ -82,8 +82,8 @@ export class Outbox implements Overlay, SendingOutbox {
   readonly delivered: DeliveredWrites
   readonly rebasing: Rebasing
   readonly restores: RestoreCheck
-  /** The deduplication table for calls that a tab repeats. A *mark* is its record of one call. */
-  readonly taken: TakenCalls
+  /** The deduplication table for calls that a tab repeats. */
+  readonly deduplication: DeduplicationTable
   readonly dependents: DependentWrites
   view: OutboxView | undefined
   showing: Promise<unknown> | undefined
@@ -111,10 +111,10 @@ export class Outbox implements Overlay, SendingOutbox {
     this.isDevice = !options.durable && (protocol.isClient || options.weight > 0)
     this.offlineKeys = new OfflineKeys(dependencies, this.entries)
     this.maker = new EntryMaker(dependencies, this.entries)
-    this.taken = new TakenCalls(storage, dependencies.clock)
+    this.deduplication = new DeduplicationTable(storage, dependencies.clock)
     this.#rows = new OutboxRows({
       storage,
-      taken: this.taken,
+      deduplication: this.deduplication,
       clock: dependencies.clock,
       invariants: this.invariants,
       needsRow: entry => this.#needsRow(entry),
@@ -149,8 +149,8 @@ export class Outbox implements Overlay, SendingOutbox {
       sender: this.#sender,
       dependents: this.dependents,
       journal: openJournal(dependencies, storage),
-      mayBeLost: entry => this.restores.mayHaveTaken(entry),
-      taken: this.taken,
+      mayBeLost: entry => this.restores.mayHaveLost(entry),
+      deduplication: this.deduplication,
       invariants: this.invariants,
       isEnding: () => this.isEnding,
       stopReason: () => this.#stopReason,
@@ -223,8 +223,8 @@ export class Outbox implements Overlay, SendingOutbox {
     await this.#rows.flushed()
     this.#callers.stop(reason)
     this.onChange?.()
-    const marking = this.taken.stop()
-    if (marking !== undefined) await marking
+    const flushingCalls = this.deduplication.stop()
+    if (flushingCalls !== undefined) await flushingCalls
   }
 
   /** An invariant is broken. Unlike `stop`, this writes no further row and resolves no call. */
@@ -279,7 +279,7 @@ export class Outbox implements Overlay, SendingOutbox {
       entry = this.maker.withFreshRequestId(entry)
     entry.rank = this.entries.at.waiting.order.rankFor([entry.key])
     if (options.call !== undefined)
-      entry.marks = [this.taken.markOf(options.call, write.key, write.request)]
+      entry.callRecords = [this.deduplication.recordOf(options.call, write.key, write.request)]
     if (draft !== undefined) passOnChange(this.#dependencies.protocol.peerId, draft, entry)
     this.#enter(entry, new Waiting(false), replaced)
     if (draft !== undefined) this.drafts.replace(draft, entry)
@@ -326,7 +326,7 @@ export class Outbox implements Overlay, SendingOutbox {
     this.mustHaveCapacity(bytes, replaced.flat(), entries.length)
     // All rows share one commit, so any entry can carry the call's deduplication record.
     if (options.call !== undefined && entries[0] !== undefined)
-      entries[0].marks = [this.taken.markOf(options.call)]
+      entries[0].callRecords = [this.deduplication.recordOf(options.call)]
     const outcomes = entries.map((entry, index) => {
       const state = new Waiting(true)
       state.awaitsCommit = true
@@ -358,7 +358,7 @@ export class Outbox implements Overlay, SendingOutbox {
   }
 
   #enter(entry: OutboxEntry, state: Waiting, replaced: readonly OutboxEntry[]): void {
-    for (const mark of entry.marks) mark.isTaken = true
+    for (const record of entry.callRecords) record.isExecuted = true
     if (this.#dependencies.protocol.isClient) {
       const previous = this.entries.of(entry.name).findLast(other => entry.hasSeen(other))
       if (previous !== undefined) entry.nameOthersSeenBy(previous)
@@ -544,8 +544,11 @@ export class Outbox implements Overlay, SendingOutbox {
       'an outbox entry is replaced only by another one of its key'
     )
     if (earlier.isAcceptedAndWaiting) later.accept()
-    if (earlier.marks.length > 0)
-      later.marks = [...earlier.marks.filter(mark => this.taken.has(mark)), ...later.marks]
+    if (earlier.callRecords.length > 0)
+      later.callRecords = [
+        ...earlier.callRecords.filter(record => this.deduplication.has(record)),
+        ...later.callRecords
+      ]
     passOnChange(this.#dependencies.protocol.peerId, earlier, later)
     earlier.replacement = later
     this.entries.remove(earlier)

@@ -68,10 +68,10 @@ export function idOf({ request, number }: OutboxEntry): string {
 
 export function refusalError(
   { key, mayBeStoredElsewhere }: OutboxEntry,
-  { reason, words }: Refused
+  { reason, validationError }: Refused
 ): PlainError {
   const [code, why] = reasons[reason]
-  const validationMessage = words === undefined ? '' : `${textOf(words)} `
+  const validationMessage = validationError === undefined ? '' : `${textOf(validationError)} `
   const message = `The write to ${namedKey(key)} was not accepted. ${validationMessage}${why}`
   return { code, message, outcome: mayBeStoredElsewhere ? 'indeterminate' : 'none' }
 }
@@ -130,7 +130,10 @@ export function tooManyUnsentSiblings(): StoreError {
 function refusalOf(entry: OutboxEntry): readonly Refusal[] {
   const { state, request } = entry
   if (state.stage !== 'refused') return []
-  const details = { requestId: request, ...(state.words && { reason: textOf(state.words) }) }
+  const details = {
+    requestId: request,
+    ...(state.validationError && { reason: textOf(state.validationError) })
+  }
   return [{ ...described(entry), error: refusalError(entry, state), details }]
 }
 

@@ -90,7 +90,7 @@ export class RestoreCheck {
   /**
    * True for a retained write that was acknowledged between the backup and the unchecked restore.
    */
-  mayHaveTaken({ receipt }: OutboxEntry): boolean {
+  mayHaveLost({ receipt }: OutboxEntry): boolean {
     const { atMs = 0, backupAtMs = 0 } = this.#unchecked ?? {}
     if (backupAtMs === 0 || receipt?.isRetained !== true) return false
     return receipt.wallMs >= backupAtMs - marginMs && wallTimeMs(receipt.wallTime) <= atMs
@@ -158,7 +158,7 @@ export class RestoreCheck {
       // No read can tell of a write in a vanished team. Sent again, it is refused, and so listed.
       for (const [entry, receipt] of retained) {
         if (receipt === undefined || receipt !== entry.receipt || !entries.contains(entry)) continue
-        if (!this.mayHaveTaken(entry) || !isLostIn(restore, receipt.wallMs) || this.#mayRead(entry))
+        if (!this.mayHaveLost(entry) || !isLostIn(restore, receipt.wallMs) || this.#mayRead(entry))
           continue
         this.#outbox.delivered.missingAtOwners(entry, receipt)
         sender.wake(entry.name, false)

@@ -2,7 +2,7 @@
  * Idempotent retries: answers a call whose write the outbox has already, so that it counts once.
  *
  * There are two kinds of retries. A tab repeats a call after a change of the leader, and the
- * deduplication table `taken` recognises it (`taken-calls.ts`). Or the application repeats a write
+ * deduplication table recognises it (`taken-calls.ts`). Or the application repeats a write
  * under the same request id.
  */
 import type { RequestId } from '../../../dynamo/core/identifiers.ts'
@@ -30,9 +30,9 @@ export class RetriedWrites {
 
   /** True if this batch was executed before. It awaits a commit in flight, which may fail. */
   async hasBatch(call: TabCall): Promise<boolean> {
-    await this.#steps.taken.load()
-    if (this.#steps.taken.own(call)?.row !== 'stored') await this.#steps.rows.flushed()
-    return this.#steps.taken.own(call) !== undefined
+    await this.#steps.deduplication.load()
+    if (this.#steps.deduplication.own(call)?.row !== 'stored') await this.#steps.rows.flushed()
+    return this.#steps.deduplication.own(call) !== undefined
   }
 
   /** Answers a call that is not made again, because the write `request` stands for it. */

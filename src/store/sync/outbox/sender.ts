@@ -89,7 +89,7 @@ export interface SendingOutbox {
   markSent(entry: OutboxEntry): Promise<void> | undefined
   readonly acknowledgements: {
     /** `wasSent` is true if an earlier attempt may have been stored. */
-    take(entry: OutboxEntry, outcome: PutOutcome, wasSent: boolean): void
+    apply(entry: OutboxEntry, outcome: PutOutcome, wasSent: boolean): void
     /** A durable peer now has a write that only devices had acknowledged (the stage `held`). */
     reachedServer(entry: OutboxEntry, receipt: Receipt): void
   }
@@ -382,7 +382,7 @@ export class Sender {
     if (flight !== undefined) this.#pipeline.ended(flight, status === 'ok')
     // A device accepts its user's write even if fewer than W peers have it.
     if (status === 'ok' || (status === 'quorum' && acknowledged.length > 0 && dot !== undefined)) {
-      this.#outbox.acknowledgements.take(entry, outcome, wasSent)
+      this.#outbox.acknowledgements.apply(entry, outcome, wasSent)
       return true
     }
     entry.mayBeStoredElsewhere = wasSent || mayHaveHappened
@@ -406,7 +406,7 @@ export class Sender {
       )
     const next = entry.isIn(record) ? 'arrived' : await rebasing.afterRejection(entry, record)
     if (next === 'arrived')
-      acknowledgements.take(entry, foundOutcome(this.#dependencies, entry), true)
+      acknowledgements.apply(entry, foundOutcome(this.#dependencies, entry), true)
     return next !== 'rejected' || this.#failed(entry, outcome)
   }
 
@@ -439,7 +439,7 @@ export class Sender {
     if (this.#isStopped || entry.stage !== 'waiting' || !this.#outbox.entries.contains(entry))
       return true
     if (record !== undefined && entry.isIn(record))
-      this.#outbox.acknowledgements.take(entry, foundOutcome(this.#dependencies, entry), true)
+      this.#outbox.acknowledgements.apply(entry, foundOutcome(this.#dependencies, entry), true)
     else if (wasGranted || !this.#isGranted('write', entry))
       this.#outbox.failed.refused(entry, reason, outcome)
     return true

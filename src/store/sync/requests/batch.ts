@@ -20,7 +20,7 @@ import type { ContextToken } from '../../engine/input/call-input.ts'
 import type { CheckedRequestOptions } from '../../engine/input/options.ts'
 import { pause } from '../../support/pause.ts'
 import type { OutboxEntry, Write } from '../outbox/entry.ts'
-import type { CallMark } from '../outbox/taken-calls.ts'
+import type { CallRecord } from '../outbox/taken-calls.ts'
 import { inSteps, TimeSlice, writesPerStep } from '../../engine/runtime/time-slice.ts'
 import { untilAborted } from '../../engine/runtime/wait.ts'
 import type { WaitPolicy } from './edit-basis.ts'
@@ -84,7 +84,7 @@ export class Batches {
     const repeated = request.call?.isRepeated === true ? request.call : undefined
     if (repeated !== undefined && (await outbox.retried.hasBatch(repeated)))
       return { durable: false }
-    const overwritten = repeated === undefined ? [] : outbox.taken.overwriting(repeated)
+    const overwritten = repeated === undefined ? [] : outbox.deduplication.overwriting(repeated)
     const { writes, unsent } = await this.#makeWrites(call, request, overwritten)
     if (writes.length > writesPerStep) await pause(run.clock, 0)
     if (signal?.aborted === true) throw aborted(undefined, signal)
@@ -112,7 +112,7 @@ export class Batches {
     const all = await untilAborted([signal], () => durable)
     if (all === undefined) throw abortedLate(signal)
     for (const { key } of writes) this.#dependencies.wrote(key)
-    outbox.taken.succeeded(request.call)
+    outbox.deduplication.succeeded(request.call)
     return { durable: all.every(Boolean) }
   }
 
@@ -123,7 +123,7 @@ export class Batches {
   async #makeWrites(
     { keys, back }: BatchCall,
     request: CheckedRequestOptions,
-    later: readonly CallMark[]
+    later: readonly CallRecord[]
   ): Promise<{ writes: Write[]; unsent: OutboxEntry[] }> {
     const { run, outbox, basis } = this.#dependencies
     const made = { writes: [] as Write[], unsent: [] as OutboxEntry[] }
@@ -214,7 +214,7 @@ export class Batches {
     } catch (error) {
       throw isStoreError(error) ? stoppedAfter(written, error) : error
     }
-    this.#dependencies.outbox.taken.succeeded(request.call)
+    this.#dependencies.outbox.deduplication.succeeded(request.call)
     return { durable }
   }
 }

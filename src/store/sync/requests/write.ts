@@ -2,8 +2,8 @@
  * Executes puts and deletes at the running peer. A device queues them in its outbox, so that they
  * work offline. Other peers send them directly to the owners, and so does a call that names a `w`.
  *
- * A tab may repeat a call after a change of the leader. The deduplication table `outbox.taken` has
- * a record, or *mark*, of each executed call (`../outbox/taken-calls.ts`).
+ * A tab may repeat a call after a change of the leader. The table `outbox.deduplication` has
+ * a record of each executed call (`../outbox/taken-calls.ts`).
  */
 import { writeOf, descends } from '../../../dynamo/core/versions/order.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
@@ -148,18 +148,18 @@ export class Writes {
     options: CheckedRequestOptions,
     releaseLock: () => void
   ): Promise<{ readonly outcome: PutOutcome; readonly hasWritten: boolean } | undefined> {
-    await this.#outbox.taken.load()
-    const mark = options.call && this.#outbox.taken.answering(options.call, key)
-    if (mark === undefined) return undefined
+    await this.#outbox.deduplication.load()
+    const executed = options.call && this.#outbox.deduplication.answering(options.call, key)
+    if (executed === undefined) return undefined
     const answer = this.#outbox.retried.answerAgain(
       key,
-      mark.request ?? this.nextRequest(),
+      executed.request ?? this.nextRequest(),
       options
     )
     releaseLock()
     const outcome = await answer
     if (outcome.status !== 'ok') return this.#failed(key, outcome, options)
-    return { outcome, hasWritten: mark.request !== undefined }
+    return { outcome, hasWritten: executed.request !== undefined }
   }
 
   /** Deletes what the caller has `seen`. */
@@ -226,7 +226,7 @@ export class Writes {
       isRetry || found.values.length > 0 || mayStillExist || deletesOverdue(current, request)
     if (!existed && status !== 'ok') throw getError(current, found, mustBeMet(request, 'r'))
     if (!existed) {
-      this.#outbox.taken.succeeded(request.call, key)
+      this.#outbox.deduplication.succeeded(request.call, key)
       return { existed: false, durable: true, context: found.context }
     }
     if (hasNoContext && !request.force && !isRetry) throw contextRequired()
@@ -295,7 +295,7 @@ export class Writes {
         return this.#failed(key, outcome, options)
       const isShown = entry.hasCallersRequestId || !this.#view.isLeftToReplica(key)
       if (isShown && this.#run.platform.inspection?.hides(request) !== true)
-        this.#outbox.acknowledgements.take(entry, outcome, false)
+        this.#outbox.acknowledgements.apply(entry, outcome, false)
       const w = Math.min(quorum, Math.max(n, 1))
       return this.#succeeded(
         key,
@@ -321,7 +321,7 @@ export class Writes {
     options: CheckedRequestOptions
   ): PutOutcome | Promise<PutOutcome> {
     this.#wrote(key)
-    this.#outbox.taken.succeeded(options.call, key, outcome.request)
+    this.#outbox.deduplication.succeeded(options.call, key, outcome.request)
     return isRepetition(options, outcome)
       ? this.#readBack(key, outcome, options).then(() => outcome)
       : outcome

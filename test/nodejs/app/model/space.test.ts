@@ -4,7 +4,7 @@ import { createElement } from 'react'
 import { renderToString } from 'react-dom/server'
 import { expect, onTestFinished, test } from 'vitest'
 import { enforceRules } from '../../../../src/app/validation/enforce.ts'
-import { takePlace } from '../../../../src/app/quota/founding.ts'
+import { reserveTeamSlot } from '../../../../src/app/quota/founding.ts'
 import { grantsFor } from '../../../../src/app/members/grants.ts'
 import { listOf, newTeamId } from '../../../../src/app/model/ids.ts'
 import { checkedRules } from '../../../../src/app/model/rules.ts'
@@ -244,7 +244,7 @@ test('two devices do not both take the last place, and founding and deleting has
   const app = await testApp({ model: modelOf({ foundedMax: 1 }) })
   onTestFinished(app.stop)
   const { memberships } = app.teams as unknown as InnerTeamServer
-  const take = (team: string) => takePlace(memberships, 'ada', team)
+  const take = (team: string) => reserveTeamSlot(memberships, 'ada', team)
   const refusals = await Promise.all(['t0', 't0b'].map(take))
   expect(new Set(refusals)).toEqual(new Set([undefined, 'too many founded']))
   let team = refusals[0] === undefined ? 't0' : 't0b'

@@ -83,7 +83,7 @@ test('a new tab connects to a busy server, and one that comes back waits for wor
 test('silent sockets do not make a server count as busy', async () => {
   const clock = virtualClock()
   const strangers = new PendingConnections(clock)
-  const [first] = [1, 2, 3].map(port => strangers.came('192.0.2.1', port, () => {}))
+  const [first] = [1, 2, 3].map(port => strangers.accept('192.0.2.1', port, () => {}))
   await clock.advance(3000)
   first?.sent(32)
   expect(strangers.activeCount).toBe(1)

@@ -54,8 +54,8 @@ export function fileDevice(page: Page): OpenDevice {
         // IndexedDB tells the other tabs, and ends the deletion when they have closed the database.
         await page.wait(5)
       },
-      alone: (send, signal) => lock.hold(send, signal),
-      tell: news => channel.post(news),
+      withSendLock: (send, signal) => lock.hold(send, signal),
+      broadcast: news => channel.post(news),
       put: async ({ url, headers, blob, signal, onProgress }) => {
         const response = await request(page, url, { method: 'PUT', headers, body: blob, signal })
         onProgress(blob.size)

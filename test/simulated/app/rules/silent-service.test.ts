@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { z } from 'zod'
 import { defineAction } from '../../../../src/app/actions/definition.ts'
 import { newId } from '../../../../src/app/actions/stored.ts'
-import { actionTurnsMax } from '../../../../src/dynamo/core/limits.ts'
+import { concurrentActionsMax } from '../../../../src/dynamo/core/limits.ts'
 import { inboxGroupOf, inboxList, senderOf } from '../../../../src/app/keys/action-keys.ts'
 import { doing } from './shop.ts'
 import { Stage } from './stage.ts'
@@ -35,13 +35,13 @@ test('a payment is done before any of the actions that hang has run out of time'
         })
       )
     )
-  const numbers = Array.from({ length: actionTurnsMax + 2 }, (_, at) => at)
+  const numbers = Array.from({ length: concurrentActionsMax + 2 }, (_, at) => at)
   // An invitation behind a payment must not hang in the turn of that payment.
   await send(numbers.map(at => [`host-${at}`, 'pay', 'invite']))
   await send(numbers.map(at => [`guest-${at}`, 'check']))
-  await cluster.runUntil(() => Math.min(hanging.invite, hanging.check) >= actionTurnsMax)
+  await cluster.runUntil(() => Math.min(hanging.invite, hanging.check) >= concurrentActionsMax)
   await send([['ben', 'pay']])
   await cluster.runUntil(() => paid.includes('ben'))
   expect([paid.includes('ben'), stage.failures]).toEqual([true, []])
-  expect(hanging).toEqual({ invite: actionTurnsMax, check: actionTurnsMax })
+  expect(hanging).toEqual({ invite: concurrentActionsMax, check: concurrentActionsMax })
 })

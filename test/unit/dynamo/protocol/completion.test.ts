@@ -17,12 +17,12 @@ test('the completion request of a peer that goes away is dropped, and the peer i
   // A peer that has started has counted its graves, and this one has none.
   peer.graves.isCounted = true
   peer.detector.connected(asker)
-  peer.transfer.hold()
+  peer.transfer.pause()
   ask()
   peer.detector.disconnected(asker)
   peer.completion.answerQueries()
   peer.detector.connected(asker)
-  peer.transfer.release()
+  peer.transfer.resume()
   expect(replies()).toEqual([])
 
   ask()

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import type { ReplicaId } from '../../../../src/dynamo/core/identifiers.ts'
 import { mintingIdMsMax } from '../../../../src/dynamo/core/limits.ts'
 import {
-  leaveMintingId,
+  saveMintingId,
   mintingIdOf,
   type MintingRun
 } from '../../../../src/dynamo/protocol/membership/left-minting-id.ts'
@@ -16,7 +16,7 @@ const last = { incarnation: 7, sequence: 5 }
 
 /** The row that a run of incarnation 7 left. */
 function row(): Uint8Array {
-  const operation = leaveMintingId(leaver, now)
+  const operation = saveMintingId(leaver, now)
   return operation.type === 'put' ? operation.value : new Uint8Array(0)
 }
 
