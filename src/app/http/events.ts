@@ -1,10 +1,11 @@
 /**
- * A feed as server-sent events. The id of an event is its cursor. So a client that connects again
- * with `Last-Event-ID` resumes after the last event that it got whole.
+ * A list's change feed as server-sent events. The id of an event is its cursor. So a client that
+ * connects again with `Last-Event-ID` resumes after the last event that it got whole.
  *
- * A stream must not outlive its grant, so the login is asked again while it runs. Some frameworks
- * cannot notice a logout in a request that has begun. So a stream also ends after an hour, as a
- * ticket does, and the client comes back with a new request.
+ * A stream must not outlive the user's permission to read the list (her *grant*), so the login is
+ * asked again while it runs. Some frameworks cannot notice a logout in a request that has begun. So
+ * a stream also ends after an hour, as a peer's access token does, and the client comes back with a
+ * new request.
  */
 import { utf8 } from '../../store/support/text.ts'
 import type { Call } from './call.ts'

@@ -2,6 +2,10 @@
  * Server-side validation of each client write against the model's schemas and roles, like
  * Firestore's security rules (`../model/README.md`). A verdict of `undefined` allows the write, and
  * `rejected` refuses it. `deferred` has the client retry, as when its app is newer than the server.
+ *
+ * The writer is the *holder* of a *ticket*, a signed access token that lists her *grants*, which
+ * are permissions on key prefixes (`labels.ts`). A role's *limits* restrict which changes she may
+ * make. They do not apply under the app's *own* grants, which its `login` has added.
  */
 import { reservedKeys } from '../keys/reserved-keys.ts'
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
@@ -58,7 +62,7 @@ export function modelValidatorOf(
     } catch (error) {
       if (performance.now() - reportedMs > reportEveryMs) {
         reportedMs = performance.now()
-        // The app's handler may write to the store, and this is the middle of a step.
+        // The app's handler may write to the store, which is still processing this write.
         queueMicrotask(() => onError(error))
       }
       verdict = rejected('The rule for this change has failed on the server.')

@@ -1,5 +1,10 @@
 /**
  * Membership churn as faults: joins, leaves, long absences and peers that vanish, at any moment.
+ *
+ * Each fault returns its description, or `undefined` if it is not possible now. A *durable* peer
+ * stands for a server, and any other for a browser tab. A *frozen* peer is paused; if it is
+ * *asleep*, its monotonic clock stops too. In a *step*, a peer handles one input and carries out
+ * the resulting *effects*, such as sends and disk writes.
  */
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import type { Cluster } from '../cluster/cluster.ts'

@@ -19,7 +19,10 @@ export interface CallSize {
   readonly extraMs?: number
 }
 
-/** A stalled request is repeated while an action still waits for it, which is for five seconds. */
+/**
+ * An *action*, a server function that a client calls, waits five seconds for its backup. This is
+ * short enough to repeat a stalled request within that time.
+ */
 const firstDeadlineMs = 2000
 /** The deadline of each attempt, as a multiple of the first. */
 const deadlineFactors = [1, 2, 4, 15] as const

@@ -2,6 +2,9 @@
  * Counts the values of a backup that a restore has not brought back (*kept out*). A restore merges
  * by vector clock, so a later write or delete supersedes the backup's value. The count tells the
  * operator that she may need `dynamesh undo`.
+ *
+ * A backup's entry is a copy from the `replica`, an `unsent` write, or a cached copy (`kept`).
+ * Cached copies are not counted, and neither are values that have expired since.
  */
 import { equalBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError } from '../../../dynamo/core/errors.ts'

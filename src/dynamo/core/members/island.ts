@@ -10,5 +10,8 @@ export type IslandMode =
   | { readonly state: 'connected' | 'expired'; readonly id?: undefined }
   | { readonly state: 'island'; readonly id: string }
 
-/** A ticket names its island by a grant for a room, which opens no key, and which every release reads. */
+/**
+ * A ticket lists *grants*, which are permissions on key prefixes. It names its island by a grant
+ * for a presence channel, since that gives access to no stored key, and every release can read it.
+ */
 export const islandGrantPrefix = (id: string): string => `${presencePrefix}@island:${id}`

@@ -6,6 +6,10 @@
  * A peer has *confirmed* a partition when it holds all of it, or durable hints make sure that it
  * will. Nothing else is durable: after a crash or another ring change everything is compared again,
  * which is cheap.
+ *
+ * The *index* lists this peer's keys by ring position, so the keys below a Merkle node are one
+ * range of its rows (`../partition/index-rows.ts`). A *sum* is a Merkle hash, and a partition is
+ * *known* once its sum is. `isVersion` marks a copy that the target holds in another version.
  */
 import { compareBytes, equalBytes } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -55,7 +59,10 @@ const senderMs = {
 } as const
 /** Ranges of the index that are read at the same time. */
 const scansMax = 16
-/** Keys that are sorted together, and the ranges from which one scan over all of them pays. */
+/**
+ * How many keys are sorted together, and how many ranges count as *dense*: one scan over them and
+ * their gaps is then cheaper than a scan for each.
+ */
 const inKeyOrder = { keysMax: 65_536, denseRangesMin: 256 } as const
 /**
  * One comparison has at most this share of all partitions, so that several donors divide the work.

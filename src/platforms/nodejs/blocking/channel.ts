@@ -1,6 +1,7 @@
 /**
  * A blocking channel between two threads. The receiver sleeps until a message arrives, without an
- * event loop.
+ * event loop. One end is the *script*: the user's code, which calls simulated clusters without
+ * `await` (`blocking-cluster.ts`). The other is the worker thread in which those clusters run.
  *
  * A sleeping thread gets no events, so a watcher thread signals the exit of the clusters' thread
  * through shared memory.

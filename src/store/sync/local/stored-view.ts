@@ -4,6 +4,10 @@
  *
  * It only reads rows, so a page uses it before the engine has loaded. A damaged row is reported,
  * and hides nothing but itself.
+ *
+ * A *kept* row holds a cached copy. The *confirmed* state of a key merges it with the replica's
+ * copy, before own writes go on top. An *overdue* value is past its time to live. A *span* is an
+ * interval of a list's keys, and a key's *name* is its bytes as a string (`spans.ts`).
  */
 import { concatBytes, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { readBytesMax } from '../../../dynamo/core/limits.ts'
@@ -71,6 +75,7 @@ export interface StoredRange {
   /** The items that have a value, as callers see them. */
   readonly items: readonly Pick<Confirmed, 'key' | 'record'>[]
   readonly next: Uint8Array | undefined
+  /** True if the spans once read from the owners cover this page and the earlier ones. */
   readonly isWhole: boolean
 }
 
