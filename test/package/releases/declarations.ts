@@ -61,6 +61,7 @@ export function entriesOf(folder: string): readonly Entry[] {
 export class Declarations {
   readonly checker: ts.TypeChecker
   readonly #program: ts.Program
+  readonly #files = new Map<string, readonly string[]>()
   readonly #exports = new Map<string, ReadonlyMap<string, ts.Symbol>>()
 
   constructor(folders: readonly string[]) {
@@ -117,14 +118,24 @@ export class Declarations {
     folder: string
   ): readonly (readonly [Export, Export])[] {
     const oldFile = declarations?.[0]?.getSourceFile().fileName ?? ''
-    const files = this.#program
-      .getSourceFiles()
-      .map(({ fileName }) => fileName)
-      .filter(file => file.startsWith(join(folder, 'dist')) && this.#exportsOf(file).has(name))
+    const files = this.#filesIn(join(folder, 'dist')).filter(file =>
+      this.#exportsOf(file).has(name)
+    )
     const samePlace = join(folder, relative(oldFolder, oldFile))
     const moved = files.find(file => basename(file) === basename(oldFile))
     const file = files.includes(samePlace) ? samePlace : (moved ?? files[0])
     return file === undefined ? [] : this.#pairOf(name, oldFile, file)
+  }
+
+  #filesIn(folder: string): readonly string[] {
+    const files =
+      this.#files.get(folder) ??
+      this.#program
+        .getSourceFiles()
+        .map(({ fileName }) => fileName)
+        .filter(file => file.startsWith(folder))
+    this.#files.set(folder, files)
+    return files
   }
 
   #pairOf(name: string, oldFile: string, file: string): readonly (readonly [Export, Export])[] {
