@@ -69,27 +69,3 @@ export async function inSlices(
     if (paused !== undefined) await paused
   }
 }
-
-/** The writes of a batch that one step takes up, in 10 ms or so. */
-export const writesPerStep = 1024
-
-/**
- * Calls `act` for each write. If they are more than one step takes, each step is a task of its own,
- * and the promise for their end is returned. Steps are counted and not timed, so that a simulated
- * run has them too.
- */
-export function inSteps<Write>(
-  clock: Clock,
-  writes: readonly Write[],
-  act: (write: Write) => void
-): Promise<void> | undefined {
-  const steps = async (): Promise<void> => {
-    for (let from = 0; from < writes.length; from += writesPerStep) {
-      await pause(clock, 0)
-      for (const write of writes.slice(from, from + writesPerStep)) act(write)
-    }
-  }
-  if (writes.length > writesPerStep) return steps()
-  for (const write of writes) act(write)
-  return undefined
-}

@@ -22,7 +22,7 @@ import type { Storage, StorageOperation } from '../../../dynamo/ports/storage.ts
 import { prefixes } from '../../../dynamo/protocol/machine/storage-layout.ts'
 import { intactRows } from '../../engine/disk/intact-rows.ts'
 import { commitAllowanceMs } from '../../engine/runtime/progress.ts'
-import { inSteps, writesPerStep } from '../../engine/runtime/time-slice.ts'
+import { inSteps, writesPerStep } from '../../engine/runtime/batch-steps.ts'
 import { pause } from '../../support/pause.ts'
 import { changeRowKey, changeRowPrefix, encodeChangeRow, readChangeRow } from './change-row.ts'
 import { decodeEntry, encodeEntry, entryKey } from './entry-row.ts'
