@@ -3,7 +3,7 @@
  */
 import type { Identity } from '../../dynamo/ports/identity.ts'
 import { ed25519Identity } from './ed25519-identity.ts'
-import { stretchedSecret, type Scrypt } from './stretched-secret.ts'
+import { clusterSeed, type Scrypt } from './cluster-seed.ts'
 
 /** The same secret and cluster name give the same key everywhere. */
 export async function clusterKey(
@@ -12,5 +12,5 @@ export async function clusterKey(
   scrypt?: Scrypt,
   identityOf: (seed: Uint8Array) => Identity = ed25519Identity
 ): Promise<Identity> {
-  return identityOf(await stretchedSecret(secret, cluster, scrypt))
+  return identityOf(await clusterSeed(secret, cluster, scrypt))
 }

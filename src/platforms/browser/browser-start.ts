@@ -62,10 +62,10 @@ export async function startInBrowser(given: PeerOptions, scripts: Scripts): Prom
   const logReader = new LogReader()
   const started = Promise.withResolvers<Peer>()
   const load: TabPlatform['load'] = async () => {
-    const stretch = async (secret: string): Promise<Uint8Array> =>
-      (await scripts.secret().catch(notLoaded)).stretchedSecret(secret, checked.cluster)
+    const seedOf = async (secret: string): Promise<Uint8Array> =>
+      (await scripts.secret().catch(notLoaded)).clusterSeed(secret, checked.cluster)
     const [seeds, { prepareToLead, fetchWhatMayBeNeeded }] = await Promise.all([
-      Promise.all(checked.secrets.map(stretch)),
+      Promise.all(checked.secrets.map(seedOf)),
       engine()
     ])
     void started.promise.then(peer => fetchWhatMayBeNeeded(member, peer, checked))

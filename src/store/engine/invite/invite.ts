@@ -10,6 +10,7 @@ import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../../dynamo/core/bytes/hash.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { replicasMax } from '../../../dynamo/core/limits.ts'
+import { inviteClusterOf } from '../../../dynamo/core/members/invite-cluster.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { kindOf, utf8 } from '../../support/text.ts'
 import type { Invite, InviteOptions, NamedInvite } from '../../api/invite.ts'
@@ -24,8 +25,6 @@ import {
 } from './link-fields.ts'
 import { namedFields } from './named-invite.ts'
 
-/** 128 bits, so that nobody finds a second secret for the name of a cluster. */
-const clusterHashBytes = 16
 /** The checksum detects accidents only. A forger can compute it. */
 const checksumBytes = 4
 /** Matches also if the start or the end of the fragment is damaged, or all of it is escaped. */
@@ -40,8 +39,7 @@ export function inviteOf(secret: string, options: InviteOptions): Invite {
   const replicas =
     reader.get('replicas') === 'all' ? 'all' : reader.integer('replicas', undefined, 1, replicasMax)
   reader.finish()
-  const cluster = `group-${hashOf(['dynamesh invite cluster', secret], clusterHashBytes)}`
-  return { cluster, secret, relays, replicas: replicas ?? 'all' }
+  return { cluster: inviteClusterOf(secret), secret, relays, replicas: replicas ?? 'all' }
 }
 
 /**
@@ -102,9 +100,6 @@ function isNamed(invite: Invite | NamedInvite): invite is NamedInvite {
 }
 
 function checksumOf(secret: string, relays: readonly string[], replicas: string): string {
-  return hashOf(['dynamesh invite checksum', secret, replicas, ...relays], checksumBytes)
-}
-
-function hashOf(parts: readonly string[], lengthBytes: number): string {
-  return toHex(sha256(utf8(JSON.stringify(parts))).subarray(0, lengthBytes))
+  const parts = ['dynamesh invite checksum', secret, replicas, ...relays]
+  return toHex(sha256(utf8(JSON.stringify(parts))).subarray(0, checksumBytes))
 }

@@ -1,0 +1,32 @@
+/** Key derivation: makes the seed of a cluster's key pair from its secret. */
+import { scryptAsync } from '@noble/hashes/scrypt.js'
+import { encodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
+import { hmacSha256 } from '../../dynamo/core/bytes/hmac.ts'
+import { inviteClusterOf } from '../../dynamo/core/members/invite-cluster.ts'
+
+/**
+ * Cost of one guess (16 MiB, some 50 ms): an attacker who is dialled sees a ticket, and could try
+ * secrets against its signature. It runs in slices to keep a page responsive.
+ */
+const cost = { N: 2 ** 14, r: 8, p: 1, dkLen: 32, asyncTick: 10 }
+
+export type Scrypt = (password: string, salt: string, options: typeof cost) => Promise<Uint8Array>
+
+/**
+ * A person may have made the secret up, so scrypt stretches it. The exception is the secret of an
+ * invite, after which its cluster is named. That secret has 125 random bits, and is about as hard to
+ * guess as Ed25519 is to break. HKDF-Extract (RFC 5869) is enough for it.
+ *
+ * Spaces around the secret do not count.
+ */
+export async function clusterSeed(
+  secret: string,
+  cluster: string,
+  scrypt: Scrypt = scryptAsync
+): Promise<Uint8Array> {
+  const password = secret.trim().normalize('NFC')
+  const salt = `dynamesh cluster key 1 of ${cluster}`
+  return cluster === inviteClusterOf(password)
+    ? hmacSha256(encodeUtf8(salt), encodeUtf8(password))
+    : scrypt(password, salt, cost)
+}
