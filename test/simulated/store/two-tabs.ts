@@ -33,5 +33,5 @@ export async function twoTabs() {
   const tabs = { leader: await open('leader'), follower: await open('follower') }
   cluster.time.watch(tabs.leader.carts.put('ours', ['milk']))
   await cluster.run(3000)
-  return { cluster, server, host, tabs, openTab: open }
+  return { cluster, server, host, browser, tabs, openTab: open }
 }

@@ -24,7 +24,7 @@ const silentTicksMax = 5
 /** A tick that is this late is kept from running by long work. */
 const overdueTickMs = 1.25 * tickMs
 
-type TermEvents = Pick<Term, 'lease' | 'fenced' | 'ended' | 'advanced' | 'running'>
+type TermEvents = Pick<Term, 'lease' | 'fenced' | 'ended' | 'advanced' | 'running' | 'wantsTick'>
 
 export interface Candidate {
   /** Of the lock and of the channel. */
@@ -74,7 +74,7 @@ export class Election {
   #failures = 0
   #pauseTicks = 0
   #isStopping = false
-  #cancelTick: () => void = () => undefined
+  #cancelTick: (() => void) | undefined
   #releaseStealLock: () => void = () => undefined
 
   constructor(tab: Candidate) {
@@ -89,17 +89,18 @@ export class Election {
     this.#aliveMs = this.#tab.clock.monotonicMs()
     this.#announce({ type: 'hello' })
     this.#request('wait')
-    this.#cancelTick = this.#tab.clock.schedule(tickMs, () => this.#tick())
+    this.#scheduleTick()
   }
 
   /** Gives up everything at once, before the page is frozen or left. It may `enter` again. */
   withdraw(): void {
-    this.#cancelTick()
     this.#releaseStealLock()
     this.#resign()
     this.#disconnect()
     this.#channel?.close()
     this.#channel = undefined
+    this.#cancelTick?.()
+    this.#cancelTick = undefined
   }
 
   /** Withdraws for good. This tab's `calls` settle first. */
@@ -203,8 +204,14 @@ export class Election {
     this.#tab.linked(undefined)
   }
 
+  readonly #scheduleTick = (): void => {
+    if (this.#channel !== undefined)
+      this.#cancelTick ??= this.#tab.clock.schedule(tickMs, () => this.#tick())
+  }
+
   #tick(): void {
-    this.#cancelTick = this.#tab.clock.schedule(tickMs, () => this.#tick())
+    this.#cancelTick = undefined
+    if (this.leader?.needsTick !== false) this.#scheduleTick()
     this.#aliveMs = this.#tab.clock.monotonicMs()
     if (this.leader !== undefined) return this.leader.tick()
     this.#session?.ping()
@@ -278,7 +285,14 @@ export class Election {
     this.#announceTerm()
     this.#tab.starting()
     try {
-      const leader = await lead({ lease, fenced, ended, advanced, running: this.running })
+      const leader = await lead({
+        lease,
+        fenced,
+        ended,
+        advanced,
+        running: this.running,
+        wantsTick: this.#scheduleTick
+      })
       if (lease.aborted) return leader.abandon()
       this.leader = leader
       this.#failures = 0
@@ -320,6 +334,7 @@ export class Election {
     this.#term = undefined
     leader?.abandon()
     this.#lease?.abort()
+    this.#scheduleTick()
   }
 }
 

@@ -26,6 +26,8 @@ export interface Term {
   readonly advanced: () => void
   /** The peer's code is running at this monotonic time. */
   readonly running: (nowMs: number) => void
+  /** The leader has work for its next tick. */
+  readonly wantsTick: () => void
   /** The database shows that another tab has taken over. */
   fenced(): void
   /** The peer has stopped for all tabs, as after `leave`. */
@@ -65,7 +67,14 @@ export class Leader {
       'storage:lost',
       ({ detail }) => detail.code === 'ERR_STORE_LOCKED' && queueMicrotask(term.fenced)
     )
+    link.events.addEventListener('storage:reopened', () => this.#observeSteps())
     this.#save()
+    this.#observeSteps()
+  }
+
+  /** False for a tab that is alone and has nothing to store. It then has no tick that wakes it. */
+  get needsTick(): boolean {
+    return this.#sessions.size > 0 || this.#version !== this.#saved
   }
 
   accept(name: string): void {
@@ -75,6 +84,7 @@ export class Leader {
       if (this.#sessions.size === 0) this.#lastFollower?.resolve()
     })
     this.#sessions.set(name, session)
+    this.#term.wantsTick()
   }
 
   tick(): void {
@@ -117,15 +127,27 @@ export class Leader {
     void this.stop()
   }
 
+  #observeSteps(): void {
+    const check = (): void => (this.needsTick ? this.#term.wantsTick() : undefined)
+    this.link.run.driver.onStepped.add(check)
+    check()
+  }
+
+  /** Changes whenever the row of the last run has to be stored again. */
+  get #version(): string {
+    const { link } = this
+    const { seal, tickets } = link.run
+    return `${link.replicaId} ${link.ring().digest} ${seal.tag} ${tickets?.changes}`
+  }
+
   #save(): void {
     const { link } = this
-    const { seal, storage, tickets } = link.run
-    const version = `${link.replicaId} ${link.ring().digest} ${seal.tag} ${tickets?.changes}`
+    const version = this.#version
     if (version === this.#saved) return
     const { state } = link.status()
     if (state === 'stopped' || state === 'storage-lost') return
     this.#saved = version
-    storage
+    link.run.storage
       .write([lastRunRow(this.#term.runName, this.route.mirror, this.link.run)])
       .catch((error: unknown) => {
         // After any other failure, the next page only has to wait for the peer.
