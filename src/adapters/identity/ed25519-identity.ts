@@ -17,6 +17,15 @@ import type { Identity, Verifier } from '../../dynamo/ports/identity.ts'
 const seedBytes = 32
 const signatureBytes = 64
 
+// The first use of the curve builds tables of points. The default window of 6 bits makes them nearly
+// three times as large, which holds a page for 50 ms and does not pay off for a few signatures.
+ed25519.Point.BASE.precompute(4)
+
+/** Builds the table that the first check of a signature would otherwise have to build. */
+export function prepareVerifier(): void {
+  ed25519.Point.BASE.multiplyUnsafe(2n)
+}
+
 /**
  * The identity whose key pair is derived from `seed` (32 secret bytes). The same seed is the same
  * peer everywhere.

@@ -107,7 +107,7 @@ function settings(options: HostOptions): Omit<Libp2pOptions, 'services'> {
   const { transports, connectionsMax, isCut } = options
   return {
     addresses: { listen: [], announce: [...options.announce] },
-    connectionEncrypters: [coalescingNoise(transports.noise)],
+    connectionEncrypters: [coalescingNoise(transports.noise, transports.nextTask)],
     streamMuxers: [optimisticStreams(patchedYamux(), Object.values(laneProtocols))],
     // The network enforces its own limits: libp2p's would refuse members while pending connections
     // hold the slots.

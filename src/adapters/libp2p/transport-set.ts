@@ -116,7 +116,7 @@ export interface TransportSet {
   /** Runs a function once, after the events of this turn (a macrotask). */
   afterTurn(run: () => void): void
   /** Lets a page draw between two steps of the start. @default the next step follows at once */
-  nextTask?(): Promise<void>
+  readonly nextTask?: () => Promise<void>
 }
 
 /** The part of libp2p's transport manager that is used, which a host only gives to its services. */

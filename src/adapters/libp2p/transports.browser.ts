@@ -12,6 +12,7 @@ import { diagnose, isMixedContent, notHttps } from './lan/local-network-access.t
 import type * as MemberTransports from './member-transports.browser.ts'
 import { needsMemberTransport, transportOnDemand } from './transport-on-demand.ts'
 import type { TransportFactory, TransportSet } from './transport-set.ts'
+import { lessBookkeeping } from './patches/bookkeeping.ts'
 import { patchedWebSockets } from './patches/web-sockets.ts'
 
 /** A client calls `loadMembers` only for a server that it cannot reach by a WebSocket. */
@@ -36,9 +37,14 @@ export function browserTransports(
     usesTurn: async connection =>
       connection.remoteAddr.getComponents().some(({ name }) => name.startsWith('webrtc')) &&
       (await loadMembers()).usesTurn(connection),
-    loadMesh: async options => (await loadMembers()).createMesh(options),
-    load: async ({ role, iceServers, webSocketPaths }) => {
+    loadMesh: async options => {
       // The protocol has just started in this task.
+      await nextTask()
+      return (await loadMembers()).createMesh(options)
+    },
+    load: async ({ role, iceServers, webSocketPaths }) => {
+      // libp2p's start sorts by `localeCompare`. Its first call takes 20 ms, so it gets its own task.
+      await nextTask().then(() => 'a'.localeCompare('b'))
       await nextTask()
       const others = async (): Promise<readonly TransportFactory[]> =>
         (await loadMembers()).memberTransports(iceServers)
@@ -46,8 +52,18 @@ export function browserTransports(
         patchedWebSockets(webSocketPaths, early),
         ...(role === 'member' ? await others() : [transportOnDemand(needsMemberTransport, others)])
       ]
-      return { factories }
+      return { factories, settings: lessBookkeeping(isDebugged()) }
     }
+  }
+}
+
+/** True if a developer has turned on libp2p's log. */
+function isDebugged(): boolean {
+  try {
+    return Boolean(localStorage.getItem('debug'))
+  } catch {
+    // A worker has no localStorage, and a page may be forbidden to use it.
+    return false
   }
 }
 

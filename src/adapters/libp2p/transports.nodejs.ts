@@ -2,9 +2,10 @@
  * The transports of a Node.js peer: TCP, WebSockets, relays, and WebRTC where its native module is
  * installed.
  */
+import process from 'node:process'
 import { tcp } from '@libp2p/tcp'
 import { connectionsMaxNodejs } from '../../dynamo/core/limits.ts'
-import { lessBookkeeping } from './patches/bookkeeping.nodejs.ts'
+import { lessBookkeeping } from './patches/bookkeeping.ts'
 import { allowUnrefOfChannels } from './patches/broadcast-channel.nodejs.ts'
 import { PeerEntrance } from './admission/entrance.ts'
 import type { HandedSockets } from './admission/handed-sockets.nodejs.ts'
@@ -54,7 +55,7 @@ export async function loadTransports(
     guardedTcp(tcp(), entrance),
     ...(await beyondSockets(options, entrance))
   ]
-  return { factories, pendingConnections, settings: lessBookkeeping() }
+  return { factories, pendingConnections, settings: lessBookkeeping(Boolean(process.env['DEBUG'])) }
 }
 
 /** Loading WebRTC takes hundreds of milliseconds, and most peers never need it. */

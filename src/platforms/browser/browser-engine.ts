@@ -3,7 +3,11 @@
  * libp2p, as far as a client needs them. `browser-member.ts` has the rest.
  */
 import { outboxPolicy } from '../../app/policy/outbox-policy.ts'
-import { ed25519Identity, ed25519Verifier } from '../../adapters/identity/ed25519-identity.ts'
+import {
+  ed25519Identity,
+  ed25519Verifier,
+  prepareVerifier
+} from '../../adapters/identity/ed25519-identity.ts'
 import { checkAddress, isLocal, parseAddress } from '../../adapters/libp2p/addresses.ts'
 import { EarlyDial } from '../../adapters/libp2p/early-dial.ts'
 import { libp2pNetwork } from '../../adapters/libp2p/network.ts'
@@ -106,7 +110,9 @@ export function prepareToLead(
     ...others,
     clusterKey: async secret => {
       const seed = seeds[secrets.indexOf(secret)]
-      // The first key pair builds the curve's tables, which takes a task of its own.
+      // The curve has one table for checks and one for key pairs. Each takes a task of its own.
+      await nextTask()
+      prepareVerifier()
       await nextTask()
       return seed === undefined ? clusterKey(secret, cluster) : ed25519Identity(seed)
     },

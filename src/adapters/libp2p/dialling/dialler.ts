@@ -357,6 +357,8 @@ export class Dialler {
   }
 
   async #dialOne(attempt: DialTry, isUpgrade: boolean, cancelled: AbortSignal): Promise<PeerId> {
+    // A relay announces all members at once, and each dial makes a key pair.
+    if (attempt.address.relayed) await this.#dependencies.options.transports.nextTask?.()
     const host = this.#dependencies.host()
     if (host === undefined) throw new StoreError('ERR_CLOSED', 'The network is not started.')
     if (!this.#mayDialAgain(attempt.address))

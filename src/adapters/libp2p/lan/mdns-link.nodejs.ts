@@ -15,7 +15,7 @@ import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import { memberAddressesMax } from '../../../dynamo/core/limits.ts'
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import { endpointOf } from '../addresses.ts'
-import { silentLogger } from '../patches/bookkeeping.nodejs.ts'
+import { silentLogger } from '../patches/bookkeeping.ts'
 import { requiredMemberParts } from '../patches/member-parts.ts'
 import { requiredPart } from '../patches/private-parts.ts'
 

@@ -23,7 +23,11 @@ export interface NoiseSettings extends Pick<NoiseInit, 'crypto'> {
   readonly tune?: (connection: object) => void
 }
 
-export function coalescingNoise({ tune, ...init }: NoiseSettings = {}): EncrypterFactory {
+/** `nextTask` separates the key exchange from all that libp2p then sets up for a connection. */
+export function coalescingNoise(
+  { tune, ...init }: NoiseSettings = {},
+  nextTask?: () => Promise<void>
+): EncrypterFactory {
   const create = noise(init)
   return components => {
     const encrypter = create(components)
@@ -37,7 +41,7 @@ export function coalescingNoise({ tune, ...init }: NoiseSettings = {}): Encrypte
     encrypter.secureInbound = (connection, options) =>
       inbound(withCoalescedWrites(connection), options).then(tuned)
     encrypter.secureOutbound = (connection, options) =>
-      outbound(withCoalescedWrites(connection), options).then(tuned)
+      outbound(withCoalescedWrites(connection), options).then(tuned).finally(nextTask)
     return encrypter
   }
 }

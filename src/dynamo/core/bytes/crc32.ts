@@ -19,11 +19,15 @@ export function crc32(bytes: Uint8Array): number {
  */
 export function rawCrc(polynomial: number): (bytes: Uint8Array, initial: number) => number {
   const tables = new Int32Array(8 * 256)
-  // Each table continues the one before it by eight more bits.
-  for (let at = 0; at < tables.length; at++) {
-    let rest = tables[at - 256] ?? at
+  for (let byte = 0; byte < 256; byte++) {
+    let rest = byte
     for (let bit = 0; bit < 8; bit++) rest = (rest >>> 1) ^ (rest & 1 ? polynomial : 0)
-    tables[at] = rest
+    tables[byte] = rest
+  }
+  // Each further table continues the one before it by a zero byte.
+  for (let at = 256; at < tables.length; at++) {
+    const rest = tables[at - 256] as number
+    tables[at] = lookUp(tables, 0, rest) ^ (rest >>> 8)
   }
   return (bytes, initial) => continued(tables, bytes, initial)
 }

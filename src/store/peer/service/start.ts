@@ -358,6 +358,7 @@ async function startOn(
   const reads = new Reads(run, view, upkeep?.restoreCopy)
   const tell = reporter(run, { watchers, ofReplica: upkeep?.report, describe: describer(run) })
   cache.onFailure = error => driver.checkGone(error)
+  if (platform.nextTask !== undefined) await platform.nextTask()
   void cache.load()
   protocol.start()
   tickets?.startRenewing({

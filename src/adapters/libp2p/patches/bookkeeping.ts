@@ -1,8 +1,7 @@
 /**
- * Disables work that libp2p does for each connection, and that a server with a thousand tabs can do
- * without.
+ * Disables work that libp2p does for each connection. It would slow down a server with a thousand
+ * tabs, and the start of a page.
  */
-import process from 'node:process'
 import type { ComponentLogger, Logger, PeerStore } from '@libp2p/interface'
 import type { ConnectionManager } from '@libp2p/interface-internal'
 import { laneProtocols } from '../frame.ts'
@@ -13,11 +12,11 @@ interface Components {
   readonly peerStore: PeerStore
 }
 
-export function lessBookkeeping(): NonNullable<Transports['settings']> {
-  // libp2p logs only where DEBUG asks for it, but makes two dozen loggers for each connection.
+/** libp2p logs only while it is debugged, but makes two dozen loggers for each connection. */
+export function lessBookkeeping(isDebugged: boolean): NonNullable<Transports['settings']> {
   return {
     services: { flatConnections, unrecordedLanes },
-    ...(!process.env['DEBUG'] && { logger: silentLogger })
+    ...(!isDebugged && { logger: silentLogger })
   }
 }
 
