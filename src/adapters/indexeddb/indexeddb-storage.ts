@@ -140,7 +140,8 @@ class IndexedDbStorage implements Storage {
   readonly #lifecycle: Lifecycle
   readonly #commits = new GroupCommit({
     commit: batches => this.#commit(batches),
-    turn: () => new Promise(afterTurn)
+    turn: () => new Promise(afterTurn),
+    answersPerTurn: 128
   })
   readonly #reads = new ReadGroup(keys => this.#readRows(keys))
   readonly #sizes = new RowSizes()

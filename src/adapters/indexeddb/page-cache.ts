@@ -20,8 +20,9 @@ export class PageCache {
   /** Counts the invalidations. */
   #changes = 0
 
+  /** The latest page is tried first, because keys are often read in their order. */
   at(text: string): Page | undefined {
-    return this.#pages.find(({ from, last }) => from <= text && text <= last)
+    return this.#pages.findLast(({ from, last }) => from <= text && text <= last)
   }
 
   /** Up to `count` pages from `text` on, with no gap between them. None begins at `end` or later. */

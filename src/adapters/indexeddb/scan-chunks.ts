@@ -2,6 +2,7 @@
  * Range scans of a database (`stored-rows.ts`), in chunks of one transaction each. A chunk merges
  * three sorted sources: the log, the pages and the large rows.
  */
+import { concatBytes } from '../../dynamo/core/bytes/bytes.ts'
 import { scanPageBytes, scanPageRows } from '../../dynamo/core/limits.ts'
 import type { ScanRange, StorageRow } from '../../dynamo/ports/storage.ts'
 import { keyBytes, keyText, scanBounds } from '../rows/key-text.ts'
@@ -79,8 +80,9 @@ export async function readScanChunk(
   const largeRows = [
     ...(await read(texts.filter(text => small.get(text) === undefined).map(keyBytes)))
   ]
-  const rows = texts.flatMap((text): StoredRow[] => {
-    const row = small.get(text)?.slice() ?? largeRows.shift()
+  const copies = copiedTogether(texts.map(text => small.get(text)))
+  const rows = texts.flatMap((text, at): StoredRow[] => {
+    const row = copies[at] ?? largeRows.shift()
     return row === undefined ? [] : [[keyBytes(text), row]]
   })
   return {
@@ -90,6 +92,13 @@ export async function readScanChunk(
         ? undefined
         : { ...range, [isBackwards ? 'before' : 'after']: keyBytes(horizon) }
   }
+}
+
+/** The copies share one buffer. A buffer for each row would make long pauses to collect them. */
+function copiedTogether(rows: readonly PackedRow[1][]): readonly PackedRow[1][] {
+  const all = concatBytes(...rows.filter(row => row !== undefined))
+  let end = 0
+  return rows.map(row => row && all.subarray(end, (end += row.length)))
 }
 
 /** The keys of a chunk: from `start` on, and before `end`. */

@@ -34,6 +34,11 @@ export interface GroupCommitOptions {
    * commit.
    */
   readonly turn: () => Promise<void>
+  /**
+   * How many writers are answered before the next `turn`; all, if it is missing. Each goes on with
+   * its work at once, and hundreds of them together would be a long task for a page.
+   */
+  readonly answersPerTurn?: number
 }
 
 interface Waiting {
@@ -96,7 +101,7 @@ export class GroupCommit {
 
   async #commit(group: readonly Waiting[]): Promise<void> {
     try {
-      settle(group, await this.#options.commit(group.map(waiting => waiting.batch)))
+      await this.#answer(group, await this.#options.commit(group.map(waiting => waiting.batch)))
     } catch (error) {
       const [first, ...others] = group
       if (others.length === 0) first?.reject(error)
@@ -110,7 +115,7 @@ export class GroupCommit {
     for (const waiting of group) {
       if (failures < commitRetryFailuresMax) {
         try {
-          settle([waiting], await this.#options.commit([waiting.batch]))
+          await this.#answer([waiting], await this.#options.commit([waiting.batch]))
           failures = 0
           continue
         } catch (error) {
@@ -121,13 +126,18 @@ export class GroupCommit {
       waiting.reject(failure)
     }
   }
-}
 
-function settle(group: readonly Waiting[], refusals: readonly (StoreError | undefined)[]): void {
-  for (const [index, waiting] of group.entries()) {
-    const refusal = refusals[index]
-    if (refusal === undefined) waiting.resolve()
-    else waiting.reject(refusal)
+  async #answer(
+    group: readonly Waiting[],
+    refusals: readonly (StoreError | undefined)[]
+  ): Promise<void> {
+    const { turn, answersPerTurn = Infinity } = this.#options
+    for (const [index, waiting] of group.entries()) {
+      if (index > 0 && index % answersPerTurn === 0) await turn()
+      const refusal = refusals[index]
+      if (refusal === undefined) waiting.resolve()
+      else waiting.reject(refusal)
+    }
   }
 }
 

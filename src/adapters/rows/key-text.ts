@@ -5,14 +5,10 @@ import { fromMapKey, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import type { ScanRange } from '../../dynamo/ports/storage.ts'
 
 /** A text that is equal exactly for equal bytes and sorts like them. */
-export function keyText(bytes: Uint8Array): string {
-  return toMapKey(bytes)
-}
+export const keyText: (bytes: Uint8Array) => string = toMapKey
 
 /** The bytes of a {@link keyText}. */
-export function keyBytes(text: string): Uint8Array {
-  return fromMapKey(text)
-}
+export const keyBytes: (text: string) => Uint8Array = fromMapKey
 
 /**
  * The bounds of a scan: `from` (exclusive if `isBehind`) and `end` (exclusive). `undefined` for an

@@ -127,3 +127,18 @@ test('drained waits for all queued writes', async () => {
   expect(written).toBe(5)
   await group.drained()
 })
+
+test('the writers of a large commit are answered over several turns, before the next commit', async () => {
+  const log: string[] = []
+  const group = new GroupCommit({
+    commit: async batches => {
+      log.push('commit')
+      return batches.map(() => undefined)
+    },
+    turn: () => turn().then(() => void log.push('|')),
+    answersPerTurn: 2
+  })
+  const write = (key: string) => group.write([put(key, '')]).then(() => log.push(key))
+  await Promise.all([write('a').then(() => write('f')), ...['b', 'c', 'd', 'e'].map(write)])
+  expect(log.join(' ')).toBe('| commit a b | c d | e | commit f')
+})

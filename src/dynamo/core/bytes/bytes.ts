@@ -47,6 +47,14 @@ export function concatBytes(...parts: readonly Uint8Array[]): Uint8Array {
   return joined
 }
 
+/**
+ * A part of bytes that nobody changes: a view or a copy, whichever is cheaper. V8 keeps up to 64
+ * bytes in its heap. A view would move them to a buffer that is slow to allocate and to collect.
+ */
+export function partOfBytes(bytes: Uint8Array, start: number, end?: number): Uint8Array {
+  return bytes.length > 64 ? bytes.subarray(start, end) : bytes.slice(start, end)
+}
+
 /** Lower-case hexadecimal text of `bytes`. */
 export function toHex(bytes: Uint8Array): string {
   return partAsHex(bytes, 0, bytes.length)

@@ -6,7 +6,7 @@
  * big-endian) · the name · the item`. No text begins with 0xff, and so the items of a list lie side
  * by side, in their own byte order, in every storage.
  */
-import { concatBytes } from '../bytes/bytes.ts'
+import { concatBytes, partOfBytes } from '../bytes/bytes.ts'
 
 const MARK = 0xff
 const headBytes = 3
@@ -34,7 +34,7 @@ export function partsOf(
   const end = headBytes + ((key[1] as number) << 8) + (key[2] as number)
   return end === headBytes || end >= key.length
     ? undefined
-    : [key.subarray(headBytes, end), key.subarray(end)]
+    : [partOfBytes(key, headBytes, end), partOfBytes(key, end)]
 }
 
 /** The list of a key, where both are map keys (`toMapKey`). */

@@ -40,7 +40,7 @@ import { copiesIn, isLastPage, type ListTally } from './list-tally.ts'
 import type { LivePages } from './live-pages.ts'
 import { changeKey, changeOf, changesPrefix } from './log-rows.ts'
 import { bytesOfItem } from './page-items.ts'
-import { noItems, packItems, packItemsAt } from './page-packer.ts'
+import { noItems, packItems, packItemsAt, pagesStayHere } from './page-packer.ts'
 import { mayLag, servesFeed, type ReadinessDependencies } from './readiness.ts'
 import type { Lineage } from '../serverless/lineage.ts'
 
@@ -352,10 +352,12 @@ export class FeedServer extends Machine<FeedServerDependencies> {
    */
   *#itemsAfter({ prefix }: ListLog, item: Uint8Array | undefined): Task<ResetPage | 'failed'> {
     const after = rowKey(item === undefined ? prefix : concatBytes(prefix, item))
+    // A tab reads, packs and unpacks its own page in one task, and a further page costs it no round trip.
+    const limit = pagesStayHere(this.dependencies.routing) ? feedItemsMax / 2 : feedItemsMax
     const rows = yield* this.io.scan({
       prefix: rowKey(prefix),
       after,
-      limit: feedItemsMax,
+      limit,
       bytesMax: scanPageBytes
     })
     if (rows === undefined) return 'failed'
@@ -368,7 +370,7 @@ export class FeedServer extends Machine<FeedServerDependencies> {
         bytes += bytesOfItem(copy)
       }
       const isLast = row === rows.at(-1)
-      if (isLast ? !isLastPage(rows, feedItemsMax, scanPageBytes) : bytes >= feedPageBytes)
+      if (isLast ? !isLastPage(rows, limit, scanPageBytes) : bytes >= feedPageBytes)
         return { items: packed(), last: row.key.slice(1 + prefix.length) }
     }
     return { items: packed() }

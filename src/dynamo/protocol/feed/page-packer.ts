@@ -1,4 +1,5 @@
 /** An owner compresses the items of a page once (`packing.ts`), however many watchers get them. */
+import { partOfBytes } from '../../core/bytes/bytes.ts'
 import { Writer } from '../../core/bytes/codec.ts'
 import { isFullReplica, type Routing } from '../partition/routing.ts'
 import type { KeyCopy } from '../wire/messages.ts'
@@ -19,17 +20,18 @@ export function packItems(prefix: Uint8Array, items: readonly KeyCopy[], namesMa
   return items.length === 0 ? noItems : pack(encodeItems(prefix, items, namesMax))
 }
 
-/**
- * With full replication a tab follows its own replica. Those pages cross no link, so they are
- * packed without a search for repeats.
- */
+/** With full replication a tab follows its own replica, so its pages cross no link. */
+export function pagesStayHere(routing: Routing): boolean {
+  return isFullReplica(routing) && !routing.isDurable(routing.self)
+}
+
+/** A page that crosses no link is packed without a search for repeats. */
 export function packItemsAt(
   routing: Routing,
   prefix: Uint8Array,
   items: readonly KeyCopy[]
 ): Uint8Array {
-  const staysHere = isFullReplica(routing) && !routing.isDurable(routing.self)
-  return staysHere && items.length > 0
+  return pagesStayHere(routing) && items.length > 0
     ? pack(encodeItems(prefix, items, 0), [])
     : packItems(prefix, items)
 }
@@ -38,7 +40,7 @@ function encodeItems(prefix: Uint8Array, items: readonly KeyCopy[], namesMax: nu
   const out = new Writer()
   itemsCodec.write(out, {
     items: items.map(({ key, record }) => ({
-      key: key.subarray(prefix.length),
+      key: partOfBytes(key, prefix.length),
       record: forReaders(record, namesMax)
     }))
   })

@@ -11,7 +11,7 @@
  *
  * A change of any row is a new format: see `dynamo/core/stored-format.ts`.
  */
-import { concatBytes, fromHex } from '../../core/bytes/bytes.ts'
+import { concatBytes, fromHex, partOfBytes } from '../../core/bytes/bytes.ts'
 import { encodeUtf8, Reader, Writer } from '../../core/bytes/codec.ts'
 import { StoreError } from '../../core/errors.ts'
 import { epochMax, type PeerId } from '../../core/identifiers.ts'
@@ -132,7 +132,7 @@ export function keptKey(key: Uint8Array): Uint8Array {
 
 /** The key that a replica row or a cached copy is stored for. */
 export function keyOfRow(storageKey: Uint8Array): Uint8Array {
-  return storageKey.subarray(1)
+  return partOfBytes(storageKey, 1)
 }
 
 export function memberKey(peer: PeerId): Uint8Array {

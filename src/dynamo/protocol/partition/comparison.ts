@@ -13,7 +13,7 @@ import { toMapKey } from '../../core/bytes/bytes.ts'
 import { Counts } from '../../core/containers/counts.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { comparedEntriesMax, comparedPrefixesMax, differencesMax } from '../../core/limits.ts'
-import { prefixOf } from '../../core/merkle/trie-node.ts'
+import { prefixOf, wordAt } from '../../core/merkle/trie-node.ts'
 import { Machine } from '../machine/io.ts'
 import type { Task } from '../machine/task.ts'
 import type { Rpc } from '../membership/rpc.ts'
@@ -213,12 +213,9 @@ function needsEntries(trie: SharedTrie, asked: Prefix, { digests, entries }: Tri
 
 /** The longest prefix of an entry, with that entry as its Merkle hash. */
 function entryPrefix(place: Uint8Array, hash: Uint8Array): SummedPrefix {
-  const position = new DataView(place.buffer, place.byteOffset)
-  const record = new DataView(hash.buffer, hash.byteOffset)
-  const prefix = prefixOf(position.getUint32(0), position.getUint32(4), placeBits)
   return {
     depth: placeBits,
-    prefix,
-    sum: { high: record.getUint32(0), low: record.getUint32(4), count: 1 }
+    prefix: prefixOf(wordAt(place, 0), wordAt(place, 4), placeBits),
+    sum: { high: wordAt(hash, 0), low: wordAt(hash, 4), count: 1 }
   }
 }

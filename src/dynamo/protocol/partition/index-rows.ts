@@ -2,7 +2,7 @@
  * Index rows: `t`, the position and the key, with the hash of the record as the value. The keys
  * below a trie node lie side by side.
  */
-import { concatBytes } from '../../core/bytes/bytes.ts'
+import { concatBytes, partOfBytes } from '../../core/bytes/bytes.ts'
 import { position, positionBytes, type Position } from '../../core/ring/position.ts'
 import { recordHashBytes } from '../../core/versions/record-hash.ts'
 import type { BatchOperation, Page, ScannedRow } from '../machine/effect.ts'
@@ -37,7 +37,7 @@ export function isIndexRow({ key, value }: ScannedRow): boolean {
 }
 
 export function indexedKeys(rows: readonly ScannedRow[]): readonly Uint8Array[] {
-  return rows.filter(isIndexRow).map(({ key }) => key.subarray(indexHeaderBytes))
+  return rows.filter(isIndexRow).map(({ key }) => partOfBytes(key, indexHeaderBytes))
 }
 
 /** The index rows whose positions begin with the `depth` bits of `prefix`, up to 48. */

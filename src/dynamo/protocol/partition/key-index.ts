@@ -9,7 +9,7 @@
  *
  * The record's own row is the truth: reading it corrects the index.
  */
-import { toMapKey } from '../../core/bytes/bytes.ts'
+import { toMapKey, partOfBytes } from '../../core/bytes/bytes.ts'
 import { Counts } from '../../core/containers/counts.ts'
 import {
   indexPageRows,
@@ -234,7 +234,7 @@ export class KeyIndex extends Machine {
         return false
       }
       for (const { key, value } of rows.filter(isIndexRow)) {
-        const place = key.subarray(1, indexHeaderBytes)
+        const place = partOfBytes(key, 1, indexHeaderBytes)
         if (changed.size === 0 || !changed.has(toMapKey(place))) trie.load(place, value)
       }
       after = rows[indexPageRows - 1]?.key

@@ -87,11 +87,13 @@ export class SharedTrie {
   }
 }
 
+/** Big-endian. A `DataView` would move the bytes out of V8's heap, at many times the cost. */
 function wordsOf(high: number, low: number): Uint8Array {
   const bytes = new Uint8Array(8)
-  const view = new DataView(bytes.buffer)
-  view.setUint32(0, high)
-  view.setUint32(4, low)
+  for (let at = 0; at < 4; at++) {
+    bytes[at] = high >>> (24 - 8 * at)
+    bytes[at + 4] = low >>> (24 - 8 * at)
+  }
   return bytes
 }
 

@@ -157,7 +157,8 @@ export class Mirror {
       slice ??= new TimeSlice(clock)
       // If the running peer knows nothing of the range, the items from an earlier leader go too.
       if (patch.isFirst || patch.view?.isKnown === false) this.#beginListing()
-      let isOver = false
+      // The task that brings the first patch has spent its slice on reading the items.
+      let isOver = patch.isFirst
       for (const received of patch.changed) {
         this.#put(received)
         isOver = slice.isOverAfterRow(received.bytes) || isOver

@@ -29,6 +29,7 @@ import { boundsOf, isCovered, isIn, pageSpan, spanOf, type Span } from '../local
 import { intersection, splitAtHole, withSpan } from '../local/span-sets.ts'
 import { hasValue } from '../local/stored-view.ts'
 import { inSlices } from '../../engine/runtime/time-slice.ts'
+import { pause } from '../../support/pause.ts'
 import type { Mismatches } from './mismatches.ts'
 import type { WatchedList, MissingSpan } from './watched-list.ts'
 import { ChangeFlag } from './change-flag.ts'
@@ -41,6 +42,8 @@ import { isCutOff, type WatchedPeer } from './watched-peer.ts'
  * windows of it are watched.
  */
 export const smallListMax = 1024
+/** A page with more items is applied in a task of its own. */
+const smallPageMax = 64
 /**
  * How long the checksums may differ before the list is read again. It doubles for as long as that
  * does not help.
@@ -280,6 +283,8 @@ export class ListFollower implements WindowFeed {
     const isInReset = session.unlisted !== undefined && this.#listsItems(page)
     const endsReset = isInReset && page.last === undefined
     const isFromOwnReplica = page.owner === peer.run.protocol.peerId
+    // This task has read and packed the page already.
+    if (isFromOwnReplica && page.items.length > smallPageMax) await pause(peer.run.clock, 0)
     const areInReplica = isFromOwnReplica
       ? page.items.map(() => true)
       : await peer.view.areInReplica(page.items)

@@ -79,7 +79,9 @@ export class RangeWindow {
     this.#range = range
     this.span = spanOf(range)
     this.limit = range.limit
-    if (firstWaitOf(peer) > 0) this.#wait(firstWaitOf(peer))
+    // The feed of a full replica reads the same disk again, so a page does not wait for it.
+    const showsOwnReplica = peer.run.protocol.isFullReplica && !peer.run.options.durable
+    if (firstWaitOf(peer) > 0 && !showsOwnReplica) this.#wait(firstWaitOf(peer))
   }
 
   /**

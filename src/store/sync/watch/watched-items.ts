@@ -126,7 +126,8 @@ export class WatchedItems {
     // has the same writes with their lists, which hide a retried write's second copy
     // (`local/hidden-writes.ts`).
     else if (order === 'equal' && record.siblings.length > 1) item.record = record
-    if (isFromSource) this.#setSourceRecord(item, record)
+    // Of two equal records only one stays in memory.
+    if (isFromSource) this.#setSourceRecord(item, order === 'equal' ? item.record : record)
     this.#show(item)
     return item.record
   }

@@ -125,3 +125,21 @@ test('a watch that begins in the middle of a join does not read its items one by
   await cluster.run(15_000)
   expect(reads.mock.calls.length).toBeLessThan(30)
 })
+
+test('a new watch shows the whole replica before its feed has read it again', async () => {
+  const { cluster } = await group(500)
+  const peer = await cluster.ask(cluster.add(browser), async started => started)
+  cluster.network.introduce(cluster.peers)
+  await cluster.run(10_000)
+  const screens: object[] = []
+  listOf(peer)
+    .live()
+    .subscribe(({ entries, isWhole, from }) => {
+      if (entries.length > 0) screens.push({ count: entries.length, isWhole, from })
+    })
+  await cluster.run(1000)
+  expect(screens).toEqual([
+    { count: 500, isWhole: true, from: 'kept' },
+    { count: 500, isWhole: true, from: 'owners' }
+  ])
+})
