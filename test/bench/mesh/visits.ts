@@ -21,7 +21,8 @@ export const figures = {
   writerCpuMs: "of these, the writer's",
   idleCpuMs: 'CPU ms of an idle second, just after the joins',
   restCpuMs: 'CPU ms of an idle second, in the long run',
-  longestTaskMs: 'CPU ms of the longest task'
+  longestTaskMs: 'CPU ms of the longest task',
+  longestWorkMs: 'the same without major garbage collections'
 } as const
 export type Figures = Partial<Record<keyof typeof figures, number>>
 
@@ -71,7 +72,9 @@ export async function measure(
   }
   if (isTraced) {
     const traced = (await browser.newBrowserCDPSession()) as TracedBrowser
-    found.longestTaskMs = (await spentOn(traced, visit)).longestTaskMs
+    const spent = await spentOn(traced, visit, { tracesCollections: true })
+    found.longestTaskMs = spent.longestTaskMs
+    found.longestWorkMs = spent.longestWorkMs
   } else await visit()
   return found
 }

@@ -12,6 +12,8 @@ interface TraceEvent {
   /** Microseconds: its start by the clock, and the CPU time that it took. */
   readonly ts: number
   readonly tdur?: number
+  /** Microseconds by the clock. */
+  readonly dur?: number
   readonly args?: { readonly name?: string }
 }
 
@@ -21,16 +23,19 @@ export interface Spent {
   readonly untilFirstMs: number
   readonly untilWholeMs: number
   readonly longestTaskMs: number
+  /** The same without V8's major garbage collections, if those are traced. */
+  readonly longestWorkMs: number
 }
 
 export type TracedBrowser = Pick<BareBrowser, 'on' | 'send'>
 
 export async function spentOn(
   browser: TracedBrowser,
-  work: () => Promise<unknown>
+  work: () => Promise<unknown>,
+  { tracesCollections = false } = {}
 ): Promise<Spent> {
   const events: TraceEvent[] = []
-  const kept = new Set(['RunTask', 'thread_name', 'begin', 'first', 'whole'])
+  const kept = new Set(['RunTask', 'MajorGC', 'thread_name', 'begin', 'first', 'whole'])
   const complete = Promise.withResolvers<unknown>()
   browser.on('Tracing.tracingComplete', complete.resolve)
   browser.on('Tracing.dataCollected', data => {
@@ -38,6 +43,7 @@ export async function spentOn(
       if (kept.has(event.name)) events.push(event)
   })
   const includedCategories = ['disabled-by-default-devtools.timeline', 'blink.user_timing']
+  if (tracesCollections) includedCategories.push('devtools.timeline')
   await browser.send('Tracing.start', {
     traceConfig: { includedCategories, excludedCategories: ['*'], traceBufferSizeInKb: 400_000 }
   })
@@ -61,11 +67,20 @@ export async function spentOn(
     const end = markOf(mark) ?? Infinity
     return msOf(tasks.filter(({ ts }) => ts <= end))
   }
+  const collections = events.filter(({ name }) => name === 'MajorGC')
+  const workMsOf = (task: TraceEvent): number => {
+    const isInTask = (event: TraceEvent): boolean =>
+      event.ts >= task.ts &&
+      event.ts < task.ts + (task.dur ?? 0) &&
+      threadOf(event) === threadOf(task)
+    return msOf([task]) - msOf(collections.filter(isInTask))
+  }
   return {
     cpuMs: msOf(tasks),
     untilFirstMs: msUntil('first'),
     untilWholeMs: msUntil('whole'),
-    longestTaskMs: tasks.reduce((most, { tdur = 0 }) => Math.max(most, tdur), 0) / 1000
+    longestTaskMs: tasks.reduce((most, { tdur = 0 }) => Math.max(most, tdur), 0) / 1000,
+    longestWorkMs: tasks.reduce((most, task) => Math.max(most, workMsOf(task)), 0)
   }
 }
 
