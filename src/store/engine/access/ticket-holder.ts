@@ -53,7 +53,7 @@ type Answer =
   | { readonly ticket?: never; readonly error: unknown }
 
 interface Listener {
-  /** `readsLess` is true if the ticket lacks a right to read that the one before had. */
+  /** `readsLess` is true if the ticket may lack a right to read that the one before had. */
   renewed(ticket: Uint8Array, readsLess: boolean): void
   failed(error: StoreError): void
 }
@@ -154,9 +154,13 @@ export class TicketHolder {
     this.#hasStarted = true
   }
 
-  /** Keeps the ticket fresh from now on. */
-  startRenewing(listener: Listener): void {
+  /**
+   * Keeps the ticket fresh from now on. The peer was made with the ticket `known`, and a slow login
+   * may have brought another since.
+   */
+  startRenewing(known: HeldTicket | undefined, listener: Listener): void {
     this.#listener = listener
+    if (this.held !== undefined && this.held !== known) listener.renewed(this.held.ticket, true)
     if (this.#fetching === undefined) this.#schedule()
   }
 

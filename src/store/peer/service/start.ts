@@ -272,6 +272,7 @@ async function startOn(
   const memberCode = await memberCodeIfNeeded(platform, storage, state, isClient)
   const role =
     memberCode === undefined ? clientCode : { ...memberCode, Role: memberCode.MemberPeer }
+  const firstTicket = tickets?.held
   const ringPeer = createRingPeer(
     { platform, ...role },
     options,
@@ -361,21 +362,7 @@ async function startOn(
   if (platform.nextTask !== undefined) await platform.nextTask()
   void cache.load()
   protocol.start()
-  tickets?.startRenewing({
-    renewed: (ticket, readsLess) => {
-      protocol.present(ticket)
-      network.redial?.()
-      outbox.failed.ticketChanged()
-      events.emit('ticket:renewed', {})
-      // Each watch reads again, and so finds out whether it still may.
-      if (readsLess)
-        for (const changed of [...watchers.values()].flatMap(each => [...each])) changed()
-    },
-    failed: ({ message }) => {
-      logger.warn('the ticket could not be renewed', { message })
-      events.emit('ticket:failed', { message })
-    }
-  })
+  renewTickets(run, firstTicket, outbox, watchers)
   try {
     await network.start(handlers(run, configuration, role.helloSeal(issuers, random)))
     await outbox.open(longLived.advanced)
@@ -412,6 +399,30 @@ async function startOn(
     startedEmpty: emptinessOf(state, remembered),
     hasMetOthers: state.view.size > 1
   }
+}
+
+/** Passes each ticket after the first on to all parts of the peer that depend on it. */
+function renewTickets(
+  { tickets, protocol, network, events, options }: Omit<Run, 'seal'>,
+  firstTicket: TicketHolder['held'],
+  outbox: Outbox,
+  watchers: Watchers
+): void {
+  tickets?.startRenewing(firstTicket, {
+    renewed: (ticket, readsLess) => {
+      protocol.present(ticket)
+      network.redial?.()
+      outbox.failed.ticketChanged()
+      events.emit('ticket:renewed', {})
+      // Each watch reads again, and so finds out whether it still may.
+      if (readsLess)
+        for (const changed of [...watchers.values()].flatMap(each => [...each])) changed()
+    },
+    failed: ({ message }) => {
+      options.logger.warn('the ticket could not be renewed', { message })
+      events.emit('ticket:failed', { message })
+    }
+  })
 }
 
 /** Under an authority, the key that seals contexts comes with the ticket. */
