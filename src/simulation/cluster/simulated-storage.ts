@@ -67,6 +67,8 @@ export class SimulatedStorage implements Storage {
   #opening: object | undefined = {}
   /** Factor on all delays. */
   slowness = 1
+  /** How long a write can be read before it is answered, as after a large commit in a browser. */
+  answerDelayMs = 0
   /** Writes and reads that fail from now on; `Infinity` for all. */
   failuresLeft = 0
   /** While true, writes that grow the storage are refused. */
@@ -152,11 +154,15 @@ export class SimulatedStorage implements Storage {
     if (this.#opening !== undefined) this.#pending.push(pending)
     const atMs = Math.max(this.#time.nowMs + this.#delay(this.#delays.writeMs), this.#lastWriteAtMs)
     this.#lastWriteAtMs = atMs
-    return this.#later(atMs - this.#time.nowMs, () => {
+    const written = this.#later(atMs - this.#time.nowMs, () => {
       this.#pending.splice(this.#pending.indexOf(pending), 1)
       if (refusal !== undefined) throw refusal
       this.#apply(batch)
     })
+    if (this.answerDelayMs === 0) return written
+    const answer = (): Promise<void> =>
+      this.#later(this.answerDelayMs, () => undefined).then(() => written)
+    return written.then(answer, answer)
   }
 
   /**

@@ -53,6 +53,7 @@ export class Friend {
   async open(): Promise<this> {
     if (this.#id === undefined) this.#id = this.#cluster.add(this.#profile)
     else this.#cluster.start(this.#id)
+    this.#cluster.peer(this.#id).storage.answerDelayMs = 2
     this.#screen = await this.ask(async peer => listOf(peer).live())
     this.#screen.subscribe(() => undefined)
     return this
