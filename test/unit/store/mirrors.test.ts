@@ -126,7 +126,7 @@ test('a list of 30,000 items is decoded in slices, and a change of it decodes on
 })
 
 test('a listing in pieces is shown only when it is whole, and raw entries that it repeats keep their identity', async () => {
-  const { mirrors, send } = scriptedTab()
+  const { mirrors, send, timers } = scriptedTab()
   const shown: (readonly { readonly itemText: string | undefined }[])[] = []
   void (async () => {
     for await (const { entries } of watchRange(
@@ -138,6 +138,7 @@ test('a listing in pieces is shown only when it is whole, and raw entries that i
   })()
   await send({ isFirst: true, changed: [itemOf('a', 1), itemOf('b', 2)] })
   await send({ isFirst: true, changed: [itemOf('b', 2)], view: undefined })
+  await timers.advance(0)
   await send({ changed: [itemOf('c', 3)] })
   await send({ changed: [itemOf('c', 3)] })
   expect(shown.map(entries => entries.map(({ itemText }) => itemText).join())).toEqual([

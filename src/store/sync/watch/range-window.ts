@@ -79,8 +79,10 @@ export class RangeWindow {
     this.#range = range
     this.span = spanOf(range)
     this.limit = range.limit
-    // The feed of a full replica reads the same disk again, so a page does not wait for it.
-    const showsOwnReplica = peer.run.protocol.isFullReplica && !peer.run.options.durable
+    // The feed of a full replica reads the same disk again, so a page waits for it only while other
+    // members are filling that disk.
+    const { protocol, options } = peer.run
+    const showsOwnReplica = protocol.isFullReplica && !protocol.isCatchingUp && !options.durable
     if (firstWaitOf(peer) > 0 && !showsOwnReplica) this.#wait(firstWaitOf(peer))
   }
 

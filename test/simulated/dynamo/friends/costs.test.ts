@@ -143,3 +143,15 @@ test('a new watch shows the whole replica before its feed has read it again', as
     { count: 500, isWhole: true, from: 'owners' }
   ])
 })
+
+test('a watch that begins while items arrive waits for its feed', async () => {
+  const cluster = new Cluster({ peers: 0, replicas: 'all', trace: false })
+  await fill(await new Friend(cluster).open(), 200)
+  const peer = await cluster.ask(cluster.add(browser), async started => started)
+  cluster.network.introduce(cluster.peers)
+  await cluster.runUntil(() => peer.status().keys > 0)
+  expect(peer.group().snapshot().isReceiving).toBe(true)
+  const first = listOf(peer).watch()[Symbol.asyncIterator]().next()
+  await cluster.run(1000)
+  expect((await first).value).toMatchObject({ from: 'owners' })
+})
