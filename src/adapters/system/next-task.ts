@@ -1,13 +1,17 @@
 /** Cooperative scheduling for the start of a peer in a page, and of its connections. */
-import { afterTurn } from './after-turn.ts'
 
-let lastTask: Promise<void> = Promise.resolve()
+const waiting: (() => void)[] = []
+let channel: MessageChannel | undefined
 
 /**
- * Lets a page draw between two steps, which together would hold it for over 50 ms. Each caller goes
- * on in a task of its own. jsdom draws nothing, and the channel would keep its process alive.
+ * Lets a page draw between two steps, which together would hold it for over 50 ms. Unlike with
+ * `afterTurn`, each caller goes on in a task of its own. jsdom draws nothing, and the channel would
+ * keep its process alive.
  */
-export function nextTask(): Promise<void> {
-  if ('indexedDB' in globalThis) lastTask = lastTask.then(() => new Promise<void>(afterTurn))
-  return lastTask
+export async function nextTask(): Promise<void> {
+  if (!('indexedDB' in globalThis)) return
+  channel ??= new MessageChannel()
+  channel.port1.onmessage ??= () => waiting.shift()?.()
+  channel.port2.postMessage(undefined)
+  await new Promise<void>(resolve => waiting.push(resolve))
 }

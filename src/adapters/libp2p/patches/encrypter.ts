@@ -40,8 +40,11 @@ export function coalescingNoise(
     }
     encrypter.secureInbound = (connection, options) =>
       inbound(withCoalescedWrites(connection), options).then(tuned)
-    encrypter.secureOutbound = (connection, options) =>
-      outbound(withCoalescedWrites(connection), options).then(tuned).finally(nextTask)
+    encrypter.secureOutbound = async (connection, options) => {
+      const secured = tuned(await outbound(withCoalescedWrites(connection), options))
+      await nextTask?.()
+      return secured
+    }
     return encrypter
   }
 }
