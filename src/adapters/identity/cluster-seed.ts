@@ -14,8 +14,9 @@ export type Scrypt = (password: string, salt: string, options: typeof cost) => P
 
 /**
  * A person may have made the secret up, so scrypt stretches it. The exception is the secret of an
- * invite, after which its cluster is named. That secret has 125 random bits, and is about as hard to
- * guess as Ed25519 is to break. HKDF-Extract (RFC 5869) is enough for it.
+ * invite, after which its cluster is named. `createInvite` gives it 125 random bits, for which
+ * HKDF-Extract (RFC 5869) is enough. No call names a cluster after a secret of the caller's choice:
+ * that takes a link whose checksum was computed by hand.
  *
  * Spaces around the secret do not count.
  */
