@@ -145,6 +145,18 @@ describe('the index', () => {
     expect(harness.stored().rows.map(({ value }) => hashOfRow(value)?.count)).toEqual([1])
   })
 
+  test('recounts a partition after a failed write, which may have reached the disk', () => {
+    const harness = new IndexHarness(partitions)
+    harness.settle()
+    const change = harness.index.change(key, undefined, rowOf(1))
+    for (const row of change.operations)
+      if (row.type === 'put') harness.disk.set(toMapKey(row.key), row)
+    change.settle(false)
+    harness.settle()
+    expect(harness.index.keys).toBe(1)
+    expect(harness.wrongRows()).toEqual([])
+  })
+
   test('vouches for partitions without a row only once all others have theirs', () => {
     const harness = new IndexHarness(partitions)
     for (const each of keys) harness.write(each, 1)
