@@ -22,14 +22,20 @@ import { addedPrefix, cellsOf } from './stored.ts'
 /** The bytes of a user's files, by their groups. */
 export type FileGroups = ReadonlyMap<string, number>
 
+/** A running sum of bytes: over all checked writes, and over those that are on the disk. */
+interface WriteProgress {
+  checked: number
+  stored: number
+}
+
 /** What this process knows of an account. */
 interface LocalState {
   /** Since the last whole recount. */
   hasChanged: boolean
   /** What deletes have subtracted since the last recount, beside other servers. */
   freed: number
-  /** What all checked writes have subtracted, and what those have that are on the disk. */
-  readonly subtracted: { checked: number; stored: number }
+  readonly added: WriteProgress
+  readonly subtracted: WriteProgress
   tookMs: number
 }
 
@@ -152,6 +158,7 @@ export class Counts {
     const local = this.#local.get(account) ?? {
       hasChanged: true,
       freed: 0,
+      added: { checked: 0, stored: 0 },
       subtracted: { checked: 0, stored: 0 },
       tookMs: 0
     }
@@ -159,11 +166,15 @@ export class Counts {
     return local
   }
 
-  #expect(id: string, { subtracted }: LocalState, bytes: number): void {
-    const checked = (subtracted.checked -= Math.min(bytes, 0))
+  #expect(id: string, { added, subtracted }: LocalState, bytes: number): void {
+    const addedSoFar = (added.checked += Math.max(bytes, 0))
+    const subtractedSoFar = (subtracted.checked -= Math.min(bytes, 0))
     this.#expected.set(id, {
       changes: (this.#expected.get(id)?.changes ?? 0) + 1,
-      stored: () => void (subtracted.stored = Math.max(subtracted.stored, checked))
+      stored: () => {
+        added.stored = Math.max(added.stored, addedSoFar)
+        subtracted.stored = Math.max(subtracted.stored, subtractedSoFar)
+      }
     })
   }
 
@@ -255,17 +266,22 @@ export class Counts {
   }
 
   async #countEntries(account: Account): Promise<boolean> {
-    const { subtracted } = this.#localStateOf(account)
+    const { added, subtracted } = this.#localStateOf(account)
     const before = account.entryBytes
     const storedBefore = subtracted.stored
+    // The reads may miss a write that is not stored yet. It may also fail, and must not take room
+    // for good. So only this recount allows for it, and another recount follows.
+    const inFlight = added.checked - added.stored
+    added.stored = added.checked
     const measured = await this.#measure(account, 'entries')
     // The reads may have met or missed each write of the meantime. A count that fits both stays.
     const estimate = account.entryBytes
-    const added = account.entryBytes - before
+    const growth = estimate - before
     // They may also have met an entry that came and went, or whose delete was not stored yet.
-    const least = measured + Math.min(added, storedBefore - subtracted.checked)
-    const most = measured + Math.max(added, 0)
-    const count = Math.max(Math.min(Math.max(estimate, least), most), 0)
+    const least = measured + Math.min(growth, storedBefore - subtracted.checked)
+    const most = measured + Math.max(growth, 0)
+    const count = Math.max(Math.min(Math.max(estimate, least), most + inFlight), 0)
+    if (count > most) this.#invalidate(account.name)
     const hasAdditions = cellsOf(account.row, addedPrefix(account.row)).length > 0
     if (count === account.row['count']?.[1] && account.pending === 0 && !hasAdditions) return false
     account.pending = 0

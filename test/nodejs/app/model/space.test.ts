@@ -10,6 +10,7 @@ import { listOf, newTeamId } from '../../../../src/app/model/ids.ts'
 import { checkedRules } from '../../../../src/app/model/rules.ts'
 import { aboutId, teamListOf } from '../../../../src/app/members/stored.ts'
 import type { InnerTeamServer } from '../../../../src/app/teams/team-server.ts'
+import type { CheckedWrite } from '../../../../src/dynamo/core/write-check.ts'
 import { openFiles } from '../../../../src/entry/nodejs-files.ts'
 import { httpHandler } from '../../../../src/entry/http.ts'
 import {
@@ -24,6 +25,7 @@ import { useSpace } from '../../../../src/entry/teams-react.ts'
 import { defineModel, defineTeams, teamsOf, type SpaceBounds } from '../../../../src/entry/teams.ts'
 import { testApp } from '../../../../src/entry/testing.ts'
 import { namesUnder } from '../../../../src/store/peer/operations/stored-names.ts'
+import { utf8 } from '../../../../src/store/support/text.ts'
 import { addressOf, errorOf, startPeer, temporaryFolder } from '../../../setup/peers.ts'
 import { eventually, until } from '../../../setup/until.ts'
 import { commands } from '../../cli/operator/book.ts'
@@ -286,6 +288,27 @@ test('a recount that meets entries on their way out refuses no later write', asy
   over.abort()
   await recounting
   expect([...outcomes]).toEqual(['taken'])
+})
+
+/** A recount runs between the check of a write of 4,000 bytes and its commit. */
+async function recountedAfterCheck() {
+  const { mesh } = await appOf({ teamBytesMax: 20_000 })
+  const counts =
+    (mesh.teams as unknown as InnerTeamServer).enforcement.counts ?? expect.unreachable()
+  await counts.recount('team:home')
+  counts.add('team:home', { key: utf8('notes:home/a'), client: 'ben' } as CheckedWrite, 4000)
+  await counts.recount('team:home')
+  return () => counts.ledger.get('team:home')?.bytes
+}
+
+test('a recount keeps a write that is checked and not yet stored', async () => {
+  const counted = await recountedAfterCheck()
+  expect(counted()).toBe(4000)
+})
+
+test('a write that is checked and never stored leaves the count', async () => {
+  const counted = await recountedAfterCheck()
+  await eventually(() => expect(counted()).toBe(0))
 })
 
 test('a user founds only so many teams, and ids that are no team share one bound', async () => {
