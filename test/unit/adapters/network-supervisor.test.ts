@@ -209,6 +209,41 @@ describe('the connection supervisor', () => {
     expect(world.dials).toHaveLength(count)
   })
 
+  /** Two browsers behind NATs, which have talked through a relay for three hours. */
+  async function relayedForHours() {
+    const world = started()
+    const address = `/ip4/127.0.0.1/tcp/1/p2p/${neighbour}/p2p-circuit/webrtc/p2p/${other}`
+    world.connect(other, 'relayed')
+    world.supervisor.want([{ peer: other, addresses: [address] }])
+    await world.clock.advance(3 * 3_600_000)
+    return world
+  }
+
+  test('tries WebRTC rarely where it always fails, and at once on another network', async () => {
+    const world = await relayedForHours()
+    expect(world.waits().slice(0, 5)).toEqual([2000, 4000, 8000, 16_000, 32_000])
+    expect(world.waits().at(-1)).toBe(900_000)
+    const count = world.dials.length
+    world.supervisor.skipBackoff()
+    expect(world.dials).toHaveLength(count + 1)
+  })
+
+  test('redials at once if a relayed connection ends between two rare tries', async () => {
+    const world = await relayedForHours()
+    world.disconnect(other)
+    await world.clock.advance(1_000)
+    expect(world.dials.at(-1)?.present).toBe('not')
+  })
+
+  test('does not count the failed dials of an absence against WebRTC', async () => {
+    const world = await relayedForHours()
+    world.disconnect(other)
+    await world.clock.advance(3_600_000)
+    world.connect(other, 'relayed')
+    await world.clock.advance(76_000)
+    expect(world.waits().at(-1)).toBe(60_000)
+  })
+
   test('upgrades WebRTC to a stream in the background, where the peer has an address for one', async () => {
     const world = started()
     world.connect(other, 'webrtc')

@@ -19,6 +19,14 @@ export const peerListBackoff: Backoff = { firstMs: 400, mostMs: 4_000 }
 /** Between attempts to replace a relayed connection by a direct one. */
 export const upgradeBackoff: Backoff = { firstMs: 2_000, mostMs: 60_000 }
 /**
+ * The same where only WebRTC could replace it. Between two NATs every attempt fails, and each is
+ * expensive. So the longest wait grows with the age of the connection, up to a quarter of an hour.
+ */
+export function webRtcUpgradeBackoff(connectedForMs: number): Backoff {
+  const { firstMs, mostMs } = upgradeBackoff
+  return { firstMs, mostMs: Math.min(Math.max(connectedForMs, mostMs), 900_000) }
+}
+/**
  * Between attempts to reach a peer that refused this one, was refused by it, or broke the rules.
  */
 export const refusedBackoff: Backoff = { firstMs: 10_000, mostMs: 300_000 }

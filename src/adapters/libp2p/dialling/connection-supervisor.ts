@@ -24,6 +24,7 @@ import {
   redialBackoff,
   refusedBackoff,
   upgradeBackoff,
+  webRtcUpgradeBackoff,
   type Backoff
 } from './backoff.ts'
 import { isUrl } from '../join-url.ts'
@@ -356,7 +357,14 @@ export class ConnectionSupervisor {
   #canImprove(target: Target): boolean {
     const reach = this.#reach(target)
     if (reach !== 'webrtc') return reach !== 'direct'
-    return target.addresses.some(text => isUrl(text) || isStream(text))
+    return target.addresses.some(isDirect)
+  }
+
+  #upgradeBackoff({ peer, addresses, announced }: Target): Backoff {
+    const connectedAtMs = peer === undefined ? undefined : this.#connectedAtMs.get(peer)
+    return connectedAtMs === undefined || [...addresses, ...announced].some(isDirect)
+      ? upgradeBackoff
+      : webRtcUpgradeBackoff(this.#options.clock.monotonicMs() - connectedAtMs)
   }
 
   #reach(target: Target): Reach {
@@ -382,7 +390,7 @@ export class ConnectionSupervisor {
     } catch (error) {
       const isAway = error instanceof PeerListError && error.reason === 'no-answer'
       const unconnected = isAway ? peerListBackoff : redialBackoff
-      const backoff = isBetter(present, 'not') ? upgradeBackoff : unconnected
+      const backoff = isBetter(present, 'not') ? this.#upgradeBackoff(target) : unconnected
       if (attempt.signal.reason === moved) this.#backOff(target, redialBackoff)
       else if (!attempt.signal.aborted || attempt.signal.reason === superseded)
         this.#backOff(target, this.#options.isPersistentError(error) ? refusedBackoff : backoff)
@@ -395,7 +403,8 @@ export class ConnectionSupervisor {
   }
 }
 
-function isStream(text: string): boolean {
+function isDirect(text: string): boolean {
+  if (isUrl(text)) return true
   const address = parseAddress(text)
   return address !== undefined && address.transport !== 'other' && reachOf(address) === 'direct'
 }
