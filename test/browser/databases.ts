@@ -1,7 +1,7 @@
 /** Bypasses the storage, to look at its database or to damage it. */
 import { deleteDB, openDB, type IDBPDatabase } from 'idb'
+import { toMapKey } from '../../src/dynamo/core/bytes/bytes.ts'
 import { unpack } from '../../src/adapters/indexeddb/packed-rows.ts'
-import { keyText } from '../../src/adapters/rows/key-text.ts'
 
 export function removeDatabase(name: string): Promise<void> {
   return deleteDB(`dynamesh:${name}`)
@@ -31,7 +31,7 @@ export function flipStoredBit(
         database.getAll(store) as Promise<Uint8Array[]>
       ])
       for (const [index, record] of records.entries()) {
-        const row = unpack(record)?.rows.find(([text]) => text === keyText(key))?.[1]
+        const row = unpack(record)?.rows.find(([text]) => text === toMapKey(key))?.[1]
         if (row === undefined) continue
         const at = where === 'row' ? row.byteOffset - record.byteOffset + row.length - 1 : 20
         record[at] = (record[at] as number) ^ 4

@@ -21,6 +21,7 @@
  * old either is. The store above finds that out from other peers.
  */
 import { join, resolve } from 'node:path'
+import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import {
   damagedRowsMax,
@@ -44,7 +45,7 @@ import { isAsClosed } from './shutdown-marker.ts'
 import { DiskReserve } from './disk-reserve.ts'
 import { filesystemError } from './filesystem-error.ts'
 import { GroupCommit, type Batch } from '../rows/group-commit.ts'
-import { keyText, scanBounds } from '../rows/key-text.ts'
+import { scanBounds } from '../rows/scan-bounds.ts'
 import { diskOf, FolderWatch } from './folder-watch.ts'
 import { LevelEngine, rowsFolder, type StoredRow } from './level-engine.ts'
 import { findLevelFiles } from './salvage/level-files.ts'
@@ -272,7 +273,7 @@ class FilesystemStorage implements Storage {
       return mapped(keys, key => {
         if (this.#absent.has(key)) return undefined
         const row = engine.get(key)
-        this.#sizes.set(keyText(key), row === undefined ? 0 : key.length + valueBytesOf(row))
+        this.#sizes.set(toMapKey(key), row === undefined ? 0 : key.length + valueBytesOf(row))
         return row && this.#checked(key, row)
       })
     } catch (error) {
@@ -283,7 +284,7 @@ class FilesystemStorage implements Storage {
   #checked(key: Uint8Array, row: Uint8Array): Uint8Array {
     const value = decodeRow(key, row)
     if (value !== undefined) return value
-    if (this.#damaged.size < damagedRowsMax) this.#damaged.set(keyText(key), row)
+    if (this.#damaged.size < damagedRowsMax) this.#damaged.set(toMapKey(key), row)
     const message = `A row of the storage ${this.#location} is damaged. Fetch it from another replica; it is kept aside when it is overwritten.`
     throw new StoreError('ERR_RECORD_CORRUPT', message, {
       details: { folder: this.#location, key }
@@ -323,17 +324,17 @@ class FilesystemStorage implements Storage {
     const overwritten =
       this.#damaged.size === 0
         ? []
-        : plan.operations.filter(({ key }) => this.#damaged.has(keyText(key)))
+        : plan.operations.filter(({ key }) => this.#damaged.has(toMapKey(key)))
     const aside = overwritten.map(({ key }): StoredRow => [
       key,
-      this.#damaged.get(keyText(key)) as Uint8Array
+      this.#damaged.get(toMapKey(key)) as Uint8Array
     ])
     await this.#reserve.take(plan.operations.reduce((sum, each) => sum + bytesOf(each), 0))
     this.#isSuspect = true
     await engine.commit(plan.operations, plan.bytes, aside)
     this.#watch?.assertCommitted()
     this.#isSuspect = false
-    for (const [key] of aside) this.#damaged.delete(keyText(key))
+    for (const [key] of aside) this.#damaged.delete(toMapKey(key))
     this.#bytes = plan.bytes
     this.#sizes.committed(plan.changed)
   }

@@ -17,6 +17,7 @@
  * (`status().persistent`); then the storage says `ERR_STORE_EVICTED`, and starts empty at the next
  * opening.
  */
+import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { browserStorageBytesMaxDefault, damagedRowsMax } from '../../dynamo/core/limits.ts'
 import type { Clock } from '../../dynamo/ports/clock.ts'
@@ -42,7 +43,6 @@ import { checkedStorages } from './checked-storages.ts'
 import { beginNewLog } from './chromium-log.ts'
 import { indexedDbError, isConnectionLost } from './connection-error.ts'
 import { damagedError } from './indexeddb-error.ts'
-import { keyText } from '../rows/key-text.ts'
 import { Lifecycle, lockedError } from '../rows/lifecycle.ts'
 import type { LogReader } from './log-reader.ts'
 import { keysToReadAhead } from './read-ahead.ts'
@@ -312,7 +312,7 @@ class IndexedDbStorage implements Storage {
       if (ahead.length > 0) await this.#withReconnect('read', database => database.read(ahead))
       const rows = await this.#withReconnect('read', database => database.read(keys))
       for (const [index, key] of keys.entries()) {
-        const text = keyText(key)
+        const text = toMapKey(key)
         if (!commits.some(changed => changed.has(text)))
           this.#sizes.set(text, rowBytes(key, rows[index]))
       }
@@ -325,7 +325,7 @@ class IndexedDbStorage implements Storage {
   #checked(key: Uint8Array, row: Uint8Array): Uint8Array {
     const value = decodeRow(key, row)
     if (value !== undefined) return value
-    if (this.#damaged.size < damagedRowsMax) this.#damaged.set(keyText(key), row)
+    if (this.#damaged.size < damagedRowsMax) this.#damaged.set(toMapKey(key), row)
     throw damagedError(this.#location, key)
   }
 
@@ -341,7 +341,7 @@ class IndexedDbStorage implements Storage {
       const { sizes, unknown } = this.#sizesBefore(batches)
       const rows = await readNeighbours(database, unknown)
       for (const [index, key] of unknown.entries())
-        sizes.set(keyText(key), rowBytes(key, rows[index]))
+        sizes.set(toMapKey(key), rowBytes(key, rows[index]))
       for (const [text, bytes] of sizes) this.#sizes.set(text, bytes)
       const rowBytesOf = (key: Uint8Array, text: string): number =>
         this.#absent.changing(key, text, () => sizes.get(text) ?? 0)
@@ -353,7 +353,7 @@ class IndexedDbStorage implements Storage {
       const refusals = batches.map(batch => plan.admit(batch))
       const changes = new Map<string, RowChange>()
       for (const operation of plan.operations) {
-        const text = keyText(operation.key)
+        const text = toMapKey(operation.key)
         const value = operation.type === 'put' ? operation.value : undefined
         changes.set(text, {
           key: operation.key,
@@ -392,7 +392,7 @@ class IndexedDbStorage implements Storage {
     for (const batch of batches) {
       for (const { key } of batch) {
         if (this.#absent.has(key)) continue
-        const text = keyText(key)
+        const text = toMapKey(key)
         const size = this.#sizes.get(text)
         if (size === undefined) unknown.set(text, key)
         else sizes.set(text, size)

@@ -5,8 +5,8 @@
  * lengths and the key. The rows follow. Each has its own checksum (`row-checksum.ts`), so a flipped
  * bit in a value costs that row alone.
  */
+import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { crc32c } from '../rows/row-checksum.ts'
-import { keyText } from '../rows/key-text.ts'
 
 /**
  * The text of a key, and its row as stored. Only the log has keys without a row: those have none in
@@ -47,7 +47,7 @@ export function unpack(bytes: unknown): Packed | undefined {
     const keyEnd = keyAt + LENGTHS_BYTES + (lengths >>> ROW_BITS)
     const rowEnd = rowAt + (lengths % 2 ** ROW_BITS)
     rows.push([
-      keyText(bytes.subarray(keyAt + LENGTHS_BYTES, keyEnd)),
+      toMapKey(bytes.subarray(keyAt + LENGTHS_BYTES, keyEnd)),
       rowEnd > rowAt ? bytes.subarray(rowAt, rowEnd) : undefined
     ])
     keyAt = keyEnd

@@ -5,7 +5,7 @@
  *
  * It takes several transactions, so nothing may be committed meanwhile.
  */
-import { keyBytes, keyText } from '../rows/key-text.ts'
+import { fromMapKey, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { after } from './page-cache.ts'
 import type { ScanChunk, ChunkRequest } from './scan-chunks.ts'
 
@@ -29,28 +29,28 @@ export async function readNeighbours(
   keys: readonly Uint8Array[]
 ): Promise<readonly (Uint8Array | undefined)[]> {
   if (keys.length < neighboursMin) return rows.read(keys)
-  const texts = keys.map(keyText)
+  const texts = keys.map(toMapKey)
   const found = new Map<string, Uint8Array | undefined>()
   // The first byte of a key says what kind of row it is.
   for (const kind of new Set(texts.map(text => text.slice(0, 1)))) {
     let run = texts.filter(text => text.slice(0, 1) === kind).sort()
     for (let sparse = 0; run.length >= neighboursMin && sparse < sparseChunksMax;) {
-      const from = keyBytes(run[0] as string)
-      const before = keyBytes(after(run.at(-1) as string))
+      const from = fromMapKey(run[0] as string)
+      const before = fromMapKey(after(run.at(-1) as string))
       const chunk = await rows.chunk({
-        range: { prefix: keyBytes(kind), from, before },
+        range: { prefix: fromMapKey(kind), from, before },
         records
       })
-      const reached = chunk.rest?.after && keyText(chunk.rest.after)
+      const reached = chunk.rest?.after && toMapKey(chunk.rest.after)
       const answered = run.filter(text => reached === undefined || text <= reached)
       for (const text of answered) found.set(text, undefined)
-      for (const [key, row] of chunk.rows) found.set(keyText(key), row)
+      for (const [key, row] of chunk.rows) found.set(toMapKey(key), row)
       if (answered.length < neighboursMin) sparse += 1
       run = run.slice(answered.length)
     }
   }
   const others = texts.filter(text => !found.has(text))
-  const otherRows = await rows.read(others.map(keyBytes))
+  const otherRows = await rows.read(others.map(fromMapKey))
   for (const [index, text] of others.entries()) found.set(text, otherRows[index])
   return texts.map(text => found.get(text))
 }

@@ -2,10 +2,10 @@
  * Range scans of a database (`stored-rows.ts`), in chunks of one transaction each. A chunk merges
  * three sorted sources: the log, the pages and the large rows.
  */
-import { concatBytes } from '../../dynamo/core/bytes/bytes.ts'
+import { concatBytes, fromMapKey, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { scanPageBytes, scanPageRows } from '../../dynamo/core/limits.ts'
 import type { ScanRange, StorageRow } from '../../dynamo/ports/storage.ts'
-import { keyBytes, keyText, scanBounds } from '../rows/key-text.ts'
+import { scanBounds } from '../rows/scan-bounds.ts'
 import type { PackedRow } from './packed-rows.ts'
 import { after, type Page } from './page-cache.ts'
 import { resultOf } from './requests.ts'
@@ -46,10 +46,11 @@ export async function readScanChunk(
   const bounds = scanBounds(range)
   if (bounds === undefined) return { rows: [], rest: undefined }
   const { isBackwards = false } = range
-  const start = bounds.isBehind ? after(keyText(bounds.from)) : keyText(bounds.from)
+  const start = bounds.isBehind ? after(toMapKey(bounds.from)) : toMapKey(bounds.from)
   // No key lies between a key and the first one after it.
-  if (bounds.end !== undefined && start >= keyText(bounds.end)) return { rows: [], rest: undefined }
-  const span = { start, end: bounds.end && keyText(bounds.end), isBackwards, records }
+  if (bounds.end !== undefined && start >= toMapKey(bounds.end))
+    return { rows: [], rest: undefined }
+  const span = { start, end: bounds.end && toMapKey(bounds.end), isBackwards, records }
   const isInRange = (text: string): boolean =>
     text >= start && (span.end === undefined || text < span.end)
   const recent: PackedRow[] = []
@@ -78,19 +79,19 @@ export async function readScanChunk(
   if (!inMemory.isEarly)
     inMemory.cache.release(pages.cached.filter(({ last }) => isInRange(last) && isNear(last)))
   const largeRows = [
-    ...(await read(texts.filter(text => small.get(text) === undefined).map(keyBytes)))
+    ...(await read(texts.filter(text => small.get(text) === undefined).map(fromMapKey)))
   ]
   const copies = copiedTogether(texts.map(text => small.get(text)))
   const rows = texts.flatMap((text, at): StoredRow[] => {
     const row = copies[at] ?? largeRows.shift()
-    return row === undefined ? [] : [[keyBytes(text), row]]
+    return row === undefined ? [] : [[fromMapKey(text), row]]
   })
   return {
     rows,
     rest:
       horizon === undefined
         ? undefined
-        : { ...range, [isBackwards ? 'before' : 'after']: keyBytes(horizon) }
+        : { ...range, [isBackwards ? 'before' : 'after']: fromMapKey(horizon) }
   }
 }
 

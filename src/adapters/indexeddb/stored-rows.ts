@@ -10,7 +10,7 @@
  *   (`write-ahead-log.ts`). The log is newer.
  * - `large`, by key: one row each. A key has a row either here or in the other two.
  */
-import { keyBytes, keyText } from '../rows/key-text.ts'
+import { fromMapKey, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { isUnreadable } from './indexeddb-error.ts'
 import type { PageCache } from './page-cache.ts'
 import { unpack, type PackedRow } from './packed-rows.ts'
@@ -44,7 +44,7 @@ export async function readRows(
   { logged, cache, isEarly, hasLargeRows }: InMemory,
   keys: readonly Uint8Array[]
 ): Promise<(Uint8Array | undefined)[]> {
-  const texts = keys.map(keyText)
+  const texts = keys.map(toMapKey)
   const pageRows = texts.map(text => (logged.has(text) ? [] : cache.at(text)?.rows))
   const known = texts.map((text, at) => logged.get(text)?.slice() ?? rowIn(pageRows[at], text))
   if (!known.includes(undefined)) return known
@@ -95,9 +95,9 @@ export function rowsOfPage(page: unknown): readonly PackedRow[] {
 
 /** What IndexedDB takes as the key with this text. */
 export function binaryKey(text: string): Uint8Array<ArrayBuffer> {
-  return keyBytes(text) as Uint8Array<ArrayBuffer>
+  return fromMapKey(text) as Uint8Array<ArrayBuffer>
 }
 
 export function textOf(key: unknown): string {
-  return keyText(new Uint8Array(key as ArrayBuffer))
+  return toMapKey(new Uint8Array(key as ArrayBuffer))
 }

@@ -5,6 +5,7 @@
  * gone with it. Keys are kept sorted lazily: a write appends, and the first scan after writes
  * merges what is new.
  */
+import { fromMapKey, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import type {
   ScanRange,
   Storage,
@@ -13,7 +14,7 @@ import type {
   StorageStatus
 } from '../../dynamo/ports/storage.ts'
 import { CommitPlan, refuseBeyond } from '../rows/commit-plan.ts'
-import { keyBytes, keyText, scanBounds } from '../rows/key-text.ts'
+import { scanBounds } from '../rows/scan-bounds.ts'
 import { Lifecycle } from '../rows/lifecycle.ts'
 
 /** Options of {@link memoryStorage}. */
@@ -55,7 +56,7 @@ class MemoryStorage implements Storage {
 
   async read(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
     this.#lifecycle.assertOpen()
-    return keys.map(key => this.#rows.get(keyText(key))?.slice())
+    return keys.map(key => this.#rows.get(toMapKey(key))?.slice())
   }
 
   async write(batch: readonly StorageOperation[]): Promise<void> {
@@ -75,10 +76,10 @@ class MemoryStorage implements Storage {
     this.#lifecycle.assertOpen()
     const bounds = scanBounds(range)
     if (bounds === undefined) return
-    const end = bounds.end === undefined ? undefined : keyText(bounds.end)
+    const end = bounds.end === undefined ? undefined : toMapKey(bounds.end)
     let left = range.limit ?? Infinity
     for (const text of this.#index.between(
-      keyText(bounds.from),
+      toMapKey(bounds.from),
       bounds.isBehind,
       end,
       range.isBackwards === true
@@ -88,7 +89,7 @@ class MemoryStorage implements Storage {
       const value = this.#rows.get(text)
       if (value === undefined) continue
       left--
-      yield { key: keyBytes(text), value: value.slice() }
+      yield { key: fromMapKey(text), value: value.slice() }
     }
   }
 
@@ -108,7 +109,7 @@ class MemoryStorage implements Storage {
   }
 
   #apply(operation: StorageOperation): void {
-    const text = keyText(operation.key)
+    const text = toMapKey(operation.key)
     if (operation.type === 'put') {
       if (!this.#rows.has(text)) this.#index.add(text)
       this.#rows.set(text, new Uint8Array(operation.value))

@@ -7,10 +7,10 @@
  * missed would be read as absent, so a scan counts only if the rows that it found add up to the
  * accounted bytes.
  */
+import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { keyFilterBytesMax, keyFilterChangesMax } from '../../dynamo/core/limits.ts'
 import type { Storage } from '../../dynamo/ports/storage.ts'
 import { KeyFilter } from './key-filter.ts'
-import { keyText } from './key-text.ts'
 
 /**
  * Fruitless lookups before the first scan, and stored bytes that a scan reads for the price of one
@@ -98,7 +98,7 @@ export class AbsentRows {
       for await (const { key, value } of this.#storage.scan({ prefix: new Uint8Array(0) })) {
         if (this.#scan !== scan) return
         scan.filter.add(key)
-        scan.reached = keyText(key)
+        scan.reached = toMapKey(key)
         if (!scan.changed.delete(scan.reached)) scan.bytesLeft -= key.length + value.length
       }
       if (this.#scan === scan && scan.bytesLeft === 0) this.#filter = scan.filter

@@ -6,10 +6,10 @@
  * in the same atomic step, and the size of a row that is replaced is looked up first. A row counts
  * the bytes of its key and its value.
  */
+import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { limitReserveBytesMin } from '../../dynamo/core/limits.ts'
 import type { StorageOperation } from '../../dynamo/ports/storage.ts'
-import { keyText } from './key-text.ts'
 
 /** Where a plan starts from. */
 export interface CommitPlanStart {
@@ -25,7 +25,7 @@ export interface CommitPlanStart {
 export class CommitPlan {
   readonly #start: CommitPlanStart
   /**
-   * The rows that the batches name, by {@link keyText}: their accounted bytes after the commit, 0
+   * The rows that the batches name, by {@link toMapKey}: their accounted bytes after the commit, 0
    * when absent.
    */
   readonly changed: Map<string, number> = new Map()
@@ -57,7 +57,7 @@ export class CommitPlan {
     let reserveShare = 0
     for (let index = 0; index < batch.length; index++) {
       const operation = batch[index] as StorageOperation
-      const text = (texts[index] = keyText(operation.key))
+      const text = (texts[index] = toMapKey(operation.key))
       const before = (sizes[index] =
         this.changed.get(text) ?? this.#start.rowBytes(operation.key, text))
       const after = operation.type === 'put' ? operation.key.length + operation.value.length : 0

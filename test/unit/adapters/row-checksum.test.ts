@@ -1,10 +1,10 @@
 import zlib from 'node:zlib'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { keyBytes, keyText, prefixEnd } from '../../../src/adapters/rows/key-text.ts'
+import { prefixEnd } from '../../../src/adapters/rows/scan-bounds.ts'
 import { crc32c, decodeRow, valueBytesOf } from '../../../src/adapters/rows/row-checksum.ts'
 import { encodeRow } from '../../../src/adapters/rows/row-writing.ts'
-import { compareBytes, toHex } from '../../../src/dynamo/core/bytes/bytes.ts'
+import { compareBytes, fromMapKey, toHex, toMapKey } from '../../../src/dynamo/core/bytes/bytes.ts'
 import { crc32 } from '../../../src/dynamo/core/bytes/crc32.ts'
 
 const bytes = fc.uint8Array({ maxLength: 70 })
@@ -56,9 +56,9 @@ test('a flipped bit, a cut row and a row of another key are noticed', () => {
 test('keys encoded as strings keep their equality and order, and round-trip', () => {
   fc.assert(
     fc.property(bytes, bytes, (a, b) => {
-      const order = keyText(a) < keyText(b) ? -1 : keyText(a) > keyText(b) ? 1 : 0
+      const order = toMapKey(a) < toMapKey(b) ? -1 : toMapKey(a) > toMapKey(b) ? 1 : 0
       expect(order).toBe(Math.sign(compareBytes(a, b)))
-      expect(keyBytes(keyText(a))).toEqual(a)
+      expect(fromMapKey(toMapKey(a))).toEqual(a)
     })
   )
 })

@@ -1,14 +1,6 @@
-/**
- * Byte strings as keys of a `Map`: one UTF-16 unit per byte, so that texts compare as the bytes do.
- */
-import { fromMapKey, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
+/** The first and the last key of a scan, as every storage needs them. */
+import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import type { ScanRange } from '../../dynamo/ports/storage.ts'
-
-/** A text that is equal exactly for equal bytes and sorts like them. */
-export const keyText: (bytes: Uint8Array) => string = toMapKey
-
-/** The bytes of a {@link keyText}. */
-export const keyBytes: (text: string) => Uint8Array = fromMapKey
 
 /**
  * The bounds of a scan: `from` (exclusive if `isBehind`) and `end` (exclusive). `undefined` for an
@@ -22,13 +14,15 @@ export function scanBounds({
 }: ScanRange):
   | { readonly from: Uint8Array; readonly isBehind: boolean; readonly end: Uint8Array | undefined }
   | undefined {
-  const start = keyText(first) > keyText(prefix) ? first : prefix
-  const isBehind = after !== undefined && keyText(after) >= keyText(start)
+  const start = toMapKey(first) > toMapKey(prefix) ? first : prefix
+  const isBehind = after !== undefined && toMapKey(after) >= toMapKey(start)
   const from = isBehind ? after : start
   const last = prefixEnd(prefix)
   const end =
-    before === undefined || (last !== undefined && keyText(last) <= keyText(before)) ? last : before
-  return end !== undefined && keyText(from) >= keyText(end) ? undefined : { from, isBehind, end }
+    before === undefined || (last !== undefined && toMapKey(last) <= toMapKey(before))
+      ? last
+      : before
+  return end !== undefined && toMapKey(from) >= toMapKey(end) ? undefined : { from, isBehind, end }
 }
 
 /**
