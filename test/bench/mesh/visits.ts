@@ -3,13 +3,11 @@
  * turns to edit. Each browser is a context of one Chromium, whose IndexedDB is in memory.
  */
 import { setTimeout as pause } from 'node:timers/promises'
-import { chromium, type Browser, type CDPSession, type Page } from 'playwright'
+import { chromium, type Browser, type CDPSession } from 'playwright'
 import { chromiumFlags, ensureBrowser } from '../../setup/browser.ts'
 import { median } from '../../setup/table.ts'
 import { spentOn, type TracedBrowser } from '../pages/meter.ts'
 import type { Observed } from './list.ts'
-
-declare const observed: Observed
 
 /** CPU times are those of all main threads together. */
 export const figures = {
@@ -26,10 +24,7 @@ export const figures = {
 } as const
 export type Figures = Partial<Record<keyof typeof figures, number>>
 
-interface Tab {
-  readonly page: Page
-  readonly session: CDPSession
-}
+type Tab = CDPSession
 
 const restMs = {
   newWindow: 2000,
@@ -58,7 +53,7 @@ export async function measure(
   })
   const founder = await open(browser, link)
   await until(founder, 'observed.app !== undefined')
-  await founder.page.evaluate(() => observed.app?.fill())
+  await evaluate(founder, 'observed.app.fill()')
   await pause(restMs.afterJoin)
   const tabs = [founder]
   const found: Figures = {}
@@ -121,16 +116,15 @@ async function measureEdits(tabs: readonly Tab[]): Promise<Figures> {
     const writer = tabs[number % tabs.length] as Tab
     const title = `edit ${number}`
     const writerBeforeMs = await cpuMsOf([writer])
-    const atMs = await writer.page.evaluate(text => {
-      const nowMs = performance.timeOrigin + performance.now()
-      observed.app?.edit(text)
-      return nowMs
-    }, title)
+    const edit = `[performance.timeOrigin + performance.now(), observed.app.edit('${title}')][0]`
+    const atMs = await evaluate<number>(writer, edit)
     await pause(restMs.afterEdit)
     made.push({ title, atMs, cpuMs: (await cpuMsOf([writer])) - writerBeforeMs })
   }
   const editCpuMs = ((await cpuMsOf(tabs)) - beforeMs) / edits
-  const seen = await Promise.all(tabs.map(({ page }) => page.evaluate(() => observed.seenAtMs)))
+  const seen = await Promise.all(
+    tabs.map(tab => evaluate<Observed['seenAtMs']>(tab, 'observed.seenAtMs'))
+  )
   const delaysMs = made.map(
     ({ title, atMs }) => Math.max(...seen.map(times => times[title] ?? Infinity)) - atMs
   )
@@ -147,17 +141,33 @@ async function open(browser: Browser, link: string): Promise<Tab> {
   // Chromium spends a second of CPU time on each new window. A user's browser is already open.
   await pause(restMs.newWindow)
   await page.goto(link)
-  return { page, session }
+  return session
 }
 
 /** Resolves with the first truthy value of the expression. */
-async function until({ page }: Tab, expression: string): Promise<number> {
-  const options = { polling: 50, timeout: 300_000 }
-  return Number(await (await page.waitForFunction(expression, undefined, options)).jsonValue())
+function until(tab: Tab, expression: string): Promise<number> {
+  const polling = `(async () => {
+    for (const endMs = Date.now() + 300_000; Date.now() < endMs; ) {
+      const value = ${expression}
+      if (value) return Number(value)
+      await new Promise(resolve => setTimeout(resolve, 50))
+    }
+    throw new Error('It is still false after five minutes.')
+  })()`
+  return evaluate(tab, polling)
+}
+
+/** Playwright's own calls would inject a large script, whose CPU time would count as the page's. */
+async function evaluate<Value>(tab: Tab, expression: string): Promise<Value> {
+  const options = { expression, awaitPromise: true, returnByValue: true }
+  const { result, exceptionDetails } = await tab.send('Runtime.evaluate', options)
+  if (exceptionDetails !== undefined)
+    throw new Error(`${expression}: ${exceptionDetails.exception?.description}`)
+  return result.value as Value
 }
 
 async function cpuMsOf(tabs: readonly Tab[]): Promise<number> {
-  const replies = await Promise.all(tabs.map(tab => tab.session.send('Performance.getMetrics')))
+  const replies = await Promise.all(tabs.map(tab => tab.send('Performance.getMetrics')))
   return replies
     .flatMap(({ metrics }) => metrics.filter(({ name }) => name === 'ThreadTime'))
     .reduce((sumMs, { value }) => sumMs + value * 1000, 0)
