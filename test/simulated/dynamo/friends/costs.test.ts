@@ -134,8 +134,8 @@ test('a new watch shows the whole replica before its feed has read it again', as
   const screens: object[] = []
   listOf(peer)
     .live()
-    .subscribe(({ entries, isWhole, from }) => {
-      if (entries.length > 0) screens.push({ count: entries.length, isWhole, from })
+    .subscribe(({ entries, isKnown, isWhole, from }) => {
+      if (isKnown) screens.push({ count: entries.length, isWhole, from })
     })
   await cluster.run(1000)
   expect(screens).toEqual([
