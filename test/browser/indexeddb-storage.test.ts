@@ -50,6 +50,14 @@ describe('what happens to a database in a browser', () => {
     expect(storage.status().bytes).toBe(18)
   })
 
+  test('a scanned value can be transferred without harm to the next', async () => {
+    await storage.write([put('a', '1'), put('b', '2')])
+    const texts = []
+    for await (const { value } of storage.scan(ALL))
+      texts.push(new TextDecoder().decode(structuredClone(value, { transfer: [value.buffer] })))
+    expect(texts).toEqual(['1', '2'])
+  })
+
   test('reads that run into a closed connection are retried on a new one', async () => {
     await storage.write([put('a', '1')])
     await storage.close()

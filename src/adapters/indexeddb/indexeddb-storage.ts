@@ -261,7 +261,9 @@ class IndexedDbStorage implements Storage {
       this.#lifecycle.assertOpen()
       return this.#withReconnect('read', database => database.chunk(wanted))
     }
-    yield* scanChunks(range, next, (key, row) => this.#checked(key, row))
+    // A chunk's rows share a buffer. Unlike the engine, an app may transfer the buffer of one row.
+    const isLeased = this.#holder !== undefined
+    yield* scanChunks(range, next, (key, row) => this.#checked(key, isLeased ? row : row.slice()))
   }
 
   withoutLimit(work: () => Promise<void>): Promise<void> {
