@@ -18,11 +18,13 @@ import { isBuilt } from './setup/built.ts'
 import { commitCount } from './setup/commit-count.ts'
 import { garbageFlags, goSettings } from './setup/cpu-settings.ts'
 import { projectFolder } from './setup/project.ts'
+import { hasHistory, missingHistory } from './setup/release-sources.ts'
 import fileSeconds from './setup/runner/file-seconds.json' with { type: 'json' }
 import {
   longestFirst,
   longShare,
   longShares,
+  needsHistory,
   projectOf,
   projects,
   testFiles,
@@ -110,7 +112,19 @@ async function prepare(files: readonly string[]): Promise<void> {
   } else if (needed.has('browser')) await run([chromium])
 }
 
+/** Without the history, one failure stands for all files that need it. Returns the others. */
+function runnable(files: readonly string[]): readonly string[] {
+  if (hasHistory()) return files
+  console.error(missingHistory)
+  const failures = [missingHistory, ...files.filter(needsHistory).map(file => `Not run: ${file}`)]
+  outcomes.push({ ...toolTally(1), name: 'history', failures })
+  return files.filter(file => !needsHistory(file))
+}
+
 async function runFirstTier(): Promise<void> {
+  // This tier must pass in a ZIP. With the repository hidden, a test that reaches the history in
+  // some other way fails for its author too.
+  process.env['GIT_DIR'] = join(scratch, 'hidden-by-npm-test')
   const files = longestFirst(tiersOf(allFiles, fileSeconds).first, fileSeconds)
   await prepare(files)
   await Promise.all([run(tools), run([queue('tests', files, [])])])
@@ -125,7 +139,7 @@ async function runRest(): Promise<void> {
   const withLongTests = longShare(testFiles(), share)
   console.log(`Share ${share} of the long tests: ${withLongTests.join(', ')}`)
   // The table does not know how long those take, so they start first.
-  const files = [...new Set([...withLongTests, ...tiersOf(allFiles, fileSeconds).rest])]
+  const files = runnable([...new Set([...withLongTests, ...tiersOf(allFiles, fileSeconds).rest])])
   // Vitest has a separate pool for these, which would run on top of the queue's workers.
   const inBrowser = files.filter(file => projectOf(file) === 'browser')
   const inNodejs = files.filter(file => projectOf(file) !== 'browser')
@@ -140,9 +154,10 @@ async function runRest(): Promise<void> {
 }
 
 async function runLong(): Promise<void> {
-  await prepare(allFiles)
+  const files = runnable(allFiles)
+  await prepare(files)
   await Promise.all([
-    run([queue('tests', allFiles, allFiles), fuzz]),
+    run([queue('tests', files, files), fuzz]),
     run([...tools, simulation], { isLowPriority: true })
   ])
 }

@@ -2,7 +2,6 @@
  * The starter as `npm start` runs it, under the policy of the shipped Caddyfile. The tests share one
  * account, so each needs those before it.
  */
-import { execFileSync } from 'node:child_process'
 import { globSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { stripTypeScriptTypes } from 'node:module'
 import { join } from 'node:path'
@@ -17,7 +16,7 @@ import { launchOptions } from '../setup/launch.ts'
 import { replaced } from '../setup/local-proxies.ts'
 import { getAs } from '../setup/page-requests.ts'
 import { poll } from '../setup/poll.ts'
-import { projectFolder } from '../setup/project.ts'
+import { textOfRelease } from '../setup/release-sources.ts'
 import { installed } from '../setup/s3-server.ts'
 import { long } from '../setup/sample.ts'
 import { deployFile } from '../setup/scrape.ts'
@@ -357,10 +356,7 @@ test('the service worker of 0.4.0 hands over, and the lines of the upgrade leave
   const workbox = readFileSync(file)
   for (const encoding of ['br', 'gzip'])
     rmSync(join(app, 'dist-server', encoding, 'service-worker.js'))
-  const released = execFileSync('git', ['show', 'a7f23a86:web/starter/page/service-worker.ts'], {
-    cwd: projectFolder,
-    encoding: 'utf8'
-  })
+  const released = textOfRelease('a7f23a86', 'web/starter/page/service-worker.ts')
   const paths = globSync(['index.html', 'assets/*'], { cwd: join(app, 'dist') })
   const build = JSON.stringify({ id: 'old', paths: paths.map(path => `/${path}`) })
   writeFileSync(file, `self.build = ${build};${stripTypeScriptTypes(released)}`)

@@ -5,6 +5,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { newFolder } from '../setup/folders.ts'
 import { Shell, stepsOf } from '../setup/followed-page.ts'
 import { projectFolder } from '../setup/project.ts'
+import { requireHistory } from '../setup/release-sources.ts'
 import { long } from '../setup/sample.ts'
 
 const commands = stepsOf('docs/guides/installing.md')
@@ -17,7 +18,8 @@ test.each([
 ])(
   'an app that is made from %s passes its tests',
   { ...long, timeout: 900_000 },
-  async (_, from, to) => {
+  async (source, from, to) => {
+    if (source === 'git') requireHistory()
     const folder = newFolder('create')
     onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
     const script = [

@@ -30,6 +30,12 @@ test('npm test runs the quick files and the new ones', () => {
   })
 })
 
+test('npm test runs no file that needs the git history, however quick or new it is', () => {
+  const file = 'test/nodejs/store/older-release.test.ts'
+  for (const seconds of [{}, { [file]: 0 }])
+    expect(tiersOf([file], seconds)).toEqual({ first: [], rest: [file] })
+})
+
 test('npm test has a test of each promise', () => {
   const [, table = ''] =
     /^\| promise \|([^]*?)\n\n/m.exec(readText('docs/design/guarantees.md')) ?? []

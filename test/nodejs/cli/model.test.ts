@@ -1,5 +1,4 @@
 /** `--model` finds the type of a list in the module that an app has anyway. */
-import { execFileSync } from 'node:child_process'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
@@ -11,6 +10,7 @@ import type { Terminal } from '../../../src/cli/shell/terminal/terminal.ts'
 import { emptyNode } from '../../../src/store/crdt/dot-store.ts'
 import { plain } from '../../../src/store/peer/collections/formats.ts'
 import { startPeer, temporaryFolder } from '../../setup/peers.ts'
+import { textOfRelease } from '../../setup/release-sources.ts'
 
 async function load(file: string): Promise<Model> {
   const invocation = new Invocation({ flags: modelFlags } as Command, new Map(), [])
@@ -31,8 +31,7 @@ const blankOf = (model: Model, list: string): unknown =>
 
 describe('a model', () => {
   test('of the team board of 0.5.0 gives each list the type that the app opens it with', async () => {
-    const released = ['show', '1176e240:web/examples/team-board/model.ts']
-    const text = execFileSync('git', released, { encoding: 'utf8' })
+    const text = textOfRelease('1176e240', 'web/examples/team-board/model.ts')
     const model = await loadFiles({ 'model.ts': text })
     expect(blankOf(model, 'board:7')).toMatchObject({ title: '', assignee: '' })
     expect(blankOf(model, 'records:7')).toBe(0)

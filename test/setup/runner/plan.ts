@@ -30,7 +30,8 @@ export function testFiles(): readonly string[] {
 /**
  * `npm test` takes the quicker half of the files, the new ones, and the tests of the promises.
  * Unlike a limit in seconds, a half does not depend on the machine that recorded the times. The
- * project `browser` is slow to start, so it stays together in the rest.
+ * project `browser` is slow to start, so it stays together in the rest. So do the files that need
+ * the git history, which a ZIP and a shallow clone lack.
  */
 export function tiersOf(
   files: readonly string[],
@@ -39,9 +40,16 @@ export function tiersOf(
   const times = Object.values(seconds).toSorted((a, b) => a - b)
   const median = times[Math.floor(times.length / 2)] ?? 0
   const ofPromises = Object.values(testsOfPromises).flat()
+  const withHistory = testFiles().filter(needsHistory)
+  const isQuick = (file: string): boolean =>
+    projectOf(file) !== 'browser' && (seconds[file] ?? 0) <= median
   const isFirst = (file: string): boolean =>
-    ofPromises.includes(file) || (projectOf(file) !== 'browser' && (seconds[file] ?? 0) <= median)
+    !withHistory.includes(file) && (ofPromises.includes(file) || isQuick(file))
   return { first: files.filter(isFirst), rest: files.filter(file => !isFirst(file)) }
+}
+
+export function needsHistory(file: string): boolean {
+  return /^(import .*|\}) from '.*\/release-sources\.ts'/m.test(readText(file))
 }
 
 /** A file marks tests with `long` from `sample.ts` or, inside a browser, with the tag itself. */

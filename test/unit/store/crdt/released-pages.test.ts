@@ -2,8 +2,6 @@
  * Pages of commit 817c4ac and of today edit the same entries. The old pages run that commit's own
  * sources, so these tests need the git history.
  */
-import { execFileSync } from 'node:child_process'
-import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { prng } from '../../../../src/dynamo/core/prng.ts'
@@ -13,7 +11,7 @@ import type { SiblingInfo } from '../../../../src/store/api/requests.ts'
 import type { EditDot, Writer } from '../../../../src/store/crdt/actors.ts'
 import * as today from '../../../../src/store/crdt/data-types.ts'
 import { dataTypeFormat, type Format } from '../../../../src/store/peer/collections/formats.ts'
-import { projectFolder } from '../../../setup/project.ts'
+import { sourcesOfRelease } from '../../../setup/release-sources.ts'
 import { long, sample } from '../../../setup/sample.ts'
 import { dayMs, requestOf, seeds, shown, siblingsOf, World } from './pages.ts'
 import {
@@ -73,15 +71,9 @@ const everything: Shape = {
 
 describe('beside pages of commit 817c4ac', long, () => {
   beforeAll(async () => {
-    const folder = join(projectFolder, '.cache', 'sources', '817c4ac')
-    mkdirSync(folder, { recursive: true })
-    const input = execFileSync('git', ['archive', '817c4ac', 'src/core', 'src/store'], {
-      cwd: projectFolder,
-      maxBuffer: 2 ** 26
-    })
-    execFileSync('tar', ['-x', '-C', folder], { input })
+    const folder = sourcesOfRelease('817c4ac')
     const load = (file: string): Promise<object> =>
-      import(join(folder, 'src', 'store', file)) as Promise<object>
+      import(join(folder, 'store', file)) as Promise<object>
     released = {
       ...(await load('data-types/data-types.ts')),
       ...(await load('collections/formats.ts'))
