@@ -138,7 +138,7 @@ export const compatibleReleases: readonly Release[] = releases.filter(
  * from 30c5d83 on have the format of 71fb525, so only `npm test -- --long` starts them.
  */
 export const startedReleases: readonly Release[] = releases.filter(
-  ({ name }) => isLong || !['30c5d83', 'a7f23a8', '1176e24', '5009066'].includes(name)
+  ({ name }) => isLong || !['30c5d83', 'a7f23a8', '1176e24', '5009066', '983afb3'].includes(name)
 )
 
 export function newestRelease(): Release {
