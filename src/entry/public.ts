@@ -50,7 +50,7 @@ export type {
   WriteOptions
 } from '../store/api/requests.ts'
 export type { HintInfo, KeyInfo, KeyPlacement, PeerStatus, RingInfo } from '../store/api/status.ts'
-export type { GroupState } from '../store/api/group.ts'
+export type { GroupOptions, GroupState } from '../store/api/group.ts'
 export type { ListInput, OfflineList, OfflineState } from '../store/api/offline.ts'
 export type { DevicePart, PartWork, Problem, SentOptions } from '../store/api/parts.ts'
 export type { Peer } from '../store/api/peer.ts'

@@ -138,6 +138,10 @@ const packed = (itemBytes: number, minItems = 0): fc.Arbitrary<Uint8Array> =>
     .integer({ min: minItems, max: 4 })
     .chain(items => fc.uint8Array({ minLength: items * itemBytes, maxLength: items * itemBytes }))
 const partitions = fc.uniqueArray(fc.nat(1023)).map(list => new Set(list))
+const source = fc.option(
+  fc.record({ origin: hex(8), keys: fc.nat(), awaited: fc.option(hex(8), { nil: undefined }) }),
+  { nil: undefined }
+)
 const graveSums = fc.array(fc.record({ partition: fc.nat(1023), sum: fc.nat() }), { maxLength: 3 })
 const grave = fc.record({
   place: fc.uint8Array({ minLength: 16, maxLength: 16 }),
@@ -291,6 +295,7 @@ export const messagesByType: {
   compare: fc.record({
     type: fc.constant('compare'),
     id,
+    source,
     ring: digest,
     prefixes: fc.array(
       fc
@@ -390,7 +395,8 @@ export const messagesByType: {
     type: fc.constant('transfer-done'),
     rings: bothRings,
     lacking: peers,
-    unreceived: partitions
+    unreceived: partitions,
+    source
   }),
   'fetch-range': fc.record({
     type: fc.constant('fetch-range'),

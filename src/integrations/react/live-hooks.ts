@@ -19,7 +19,7 @@ import type { ActionDefinitions } from '../../app/actions/definition.ts'
 import type { Actions, ActionsState } from '../../app/actions/types.ts'
 import { useLive } from './use-live.ts'
 import { useEarlyRows } from './use-rendered.ts'
-import type { GroupState } from '../../store/api/group.ts'
+import type { GroupOptions, GroupState } from '../../store/api/group.ts'
 
 export interface ReadOptions {
   /**
@@ -166,12 +166,13 @@ export function useRefused(peer: Peer | undefined): RefusedWrites {
 const noGroup: GroupState = { isKnown: false, online: [], isShared: false, isReceiving: false }
 
 /**
- * Which other members are online, and whether any of them has stored this device's edits.
+ * Which other members are online, and whether any of them has stored this device's edits. With
+ * `progress: true`, also whether the group's data has arrived, and when this device last synced.
  *
  * @example const { online, isShared } = useGroup(peer)
  */
-export function useGroup(peer: Peer | undefined): GroupState {
-  return useLive(peer?.group(), noGroup)
+export function useGroup(peer: Peer | undefined, options?: GroupOptions): GroupState {
+  return useLive(peer?.group(options), noGroup)
 }
 
 /**

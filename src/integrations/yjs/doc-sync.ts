@@ -17,6 +17,7 @@ import { Compactor } from './compactor.ts'
 import { DocPart } from './doc-part.ts'
 import { Edits } from './edits.ts'
 import { Failures, hasCode } from './failures.ts'
+import { groupArrival } from './group-arrival.ts'
 import { Manifest } from './manifest.ts'
 import { ItemMaker } from './log-items.ts'
 import type { DocDependencies } from './dependencies.ts'
@@ -49,6 +50,7 @@ export class DocSync implements SyncedDoc {
   #heldBack: Uint8Array[] | undefined = []
   /** What the callers of `caughtUp` wait for. */
   #catchingUp: PromiseWithResolvers<void> | undefined
+  #awaitsGroup = false
   #status: DocStatus | undefined
   #show: ((status: DocStatus) => void) | undefined
 
@@ -56,7 +58,7 @@ export class DocSync implements SyncedDoc {
     peer: Peer,
     given: KeyInput,
     doc: Doc,
-    { onError, awareness }: DocOptions,
+    { onError, awareness, waitForGroup }: DocOptions,
     environment: DocEnvironment
   ) {
     const key = keyBytes(given)
@@ -122,6 +124,7 @@ export class DocSync implements SyncedDoc {
       logIsFull: () => this.#compactor.wrote(true)
     })
     this.#part = new DocPart(dependencies, saver, () => this.#end())
+    if (waitForGroup === true) void this.#awaitGroup()
     this.status = this.#liveStatus()
     if (awareness !== undefined) shareAwareness(dependencies, awareness)
     doc.on('update', this.#edited)
@@ -135,7 +138,7 @@ export class DocSync implements SyncedDoc {
 
   readonly caughtUp = async (): Promise<void> => {
     if (this.#dependencies.signal.aborted) throw this.#endedError()
-    if (!this.#reader.isCurrent) await (this.#catchingUp ??= Promise.withResolvers()).promise
+    if (!this.#isCaughtUp) await (this.#catchingUp ??= Promise.withResolvers()).promise
   }
 
   readonly saved = async (): Promise<void> => {
@@ -151,6 +154,18 @@ export class DocSync implements SyncedDoc {
     this.#end()
     await this.saved()
     await this.#compactor.idle()
+  }
+
+  get #isCaughtUp(): boolean {
+    return this.#reader.isCurrent && !this.#awaitsGroup
+  }
+
+  async #awaitGroup(): Promise<void> {
+    this.#awaitsGroup = true
+    await groupArrival(this.#dependencies, this.#reader)
+    this.#awaitsGroup = false
+    if (this.#isCaughtUp) this.#endCatchingUp(undefined)
+    this.#changed()
   }
 
   #end(): void {
@@ -190,7 +205,7 @@ export class DocSync implements SyncedDoc {
     this.#manifest.changed()
     this.#edits.read()
     this.#compactor.consider()
-    if (this.#reader.isCurrent) this.#endCatchingUp(undefined)
+    if (this.#isCaughtUp) this.#endCatchingUp(undefined)
     this.#changed()
   }
 
@@ -240,7 +255,7 @@ export class DocSync implements SyncedDoc {
     const error = peer.stopped().snapshot() ?? failures.error
     const status: DocStatus = {
       isLoaded: this.#reader.isLoaded,
-      isCaughtUp: this.#reader.isCurrent && !signal.aborted,
+      isCaughtUp: this.#isCaughtUp && !signal.aborted,
       isDeleted: this.#manifest.isDeleted,
       sync: error ? 'refused' : this.#stateOfEdits(),
       error

@@ -16,6 +16,12 @@ export interface DocOptions {
    * Editors show cursors with it.
    */
   readonly awareness?: DocAwareness | undefined
+  /**
+   * With `replicas: 'all'`, true makes `caughtUp()` and `isCaughtUp` wait until this device has once
+   * synced with another member. The founder of a group then waits for her first friend.
+   * @default false
+   */
+  readonly waitForGroup?: boolean | undefined
 }
 
 export interface DocStatus {

@@ -12,7 +12,7 @@ import { useStopped } from '../react/live-hooks.ts'
 import { syncDoc } from './sync-doc.ts'
 import type { DocOptions, SyncedDoc } from './synced-doc.ts'
 
-export interface UseDocOptions extends Pick<DocOptions, 'onError'> {
+export interface UseDocOptions extends Pick<DocOptions, 'onError' | 'waitForGroup'> {
   /**
    * Becomes the field `user` of the awareness. Editors show its `name` and `color` at the cursor.
    */
@@ -84,7 +84,7 @@ const neverChanges = () => (): void => undefined
 export function useDoc(
   peer: Peer | undefined,
   key: KeyInput | undefined,
-  { user, onError }: UseDocOptions = {}
+  { user, onError, waitForGroup }: UseDocOptions = {}
 ): OpenDoc & DocOrNone {
   const name = key === undefined ? undefined : toMapKey(keyBytes(key))
   const [last, setLast] = useState<Opened>()
@@ -104,7 +104,11 @@ export function useDoc(
         name,
         doc,
         awareness,
-        synced: syncDoc(peer, key, doc, { awareness, onError: error => latest.current?.(error) })
+        synced: syncDoc(peer, key, doc, {
+          awareness,
+          waitForGroup,
+          onError: error => latest.current?.(error)
+        })
       })
     } catch (error) {
       doc.destroy()
@@ -115,7 +119,7 @@ export function useDoc(
       doc.destroy()
       setLast(undefined)
     }
-  }, [peer, name, isForgotten])
+  }, [peer, name, isForgotten, waitForGroup])
   // The render that brings another key must not show the document of the former one.
   const opened =
     last !== undefined && last.peer === peer && last.name === name && !isForgotten

@@ -65,7 +65,13 @@ async function falseRequests(scene: LieScene): Promise<void> {
     message.type === 'compare' ? { ...message, id: liar.nextId(), prefixes } : undefined
   liar.handOff(first, key, liar.record())
   for (let ms = 0; ms < 4 * repairMs && cluster.copy(second, key) === undefined; ms += 1000) {
-    liar.send(second, { type: 'compare', id: liar.nextId(), ring: ring.digest, prefixes })
+    liar.send(second, {
+      type: 'compare',
+      id: liar.nextId(),
+      ring: ring.digest,
+      prefixes,
+      source: undefined
+    })
     await cluster.run(1000)
   }
   scene.expectHeld({ ...target, key }, 'while the liar claims to have more')

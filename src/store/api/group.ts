@@ -20,6 +20,24 @@ export interface GroupState {
    * option `islandMs`. Whatever needs a majority waits meanwhile.
    */
   readonly isOnIsland?: true
+  /**
+   * Is there with `progress: true`, at a member of a group with `replicas: 'all'`. `'none'`: this
+   * device has synced with nobody, so an empty list may just not have arrived. `'partial'`: its
+   * first download has begun and not ended, and no list `isWhole`. `'complete'`: it has had all that
+   * another member had. It survives a reload.
+   */
+  readonly firstSync?: 'none' | 'partial' | 'complete'
+  /**
+   * Is there with `progress: true`, once this device has synced: when it last had all that another
+   * member had, in milliseconds since 1970 by its own clock. It advances about once a minute while a
+   * member is online, and survives a reload.
+   */
+  readonly syncedAt?: number
+}
+
+export interface GroupOptions {
+  /** True adds `firstSync` and `syncedAt` to the state. @default false */
+  readonly progress?: boolean | undefined
 }
 
 export interface GroupCalls {
@@ -30,5 +48,5 @@ export interface GroupCalls {
    *
    * @example peer.group().subscribe(({ online, isShared }) => console.log(online.length, isShared))
    */
-  group(): Live<GroupState>
+  group(options?: GroupOptions): Live<GroupState>
 }

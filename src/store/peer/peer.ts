@@ -108,8 +108,8 @@ import { OptionReader } from '../support/option-reader.ts'
 import { kindOf } from '../support/text.ts'
 import { preparing } from './service/failing-early.ts'
 import type { Link } from './service/link.ts'
-import type { GroupState } from '../api/group.ts'
-import { groupState } from './mirror/group-state.ts'
+import type { GroupOptions, GroupState } from '../api/group.ts'
+import { groupState, withoutProgress } from './mirror/group-state.ts'
 
 export class PublicPeer extends EventTarget implements Peer {
   readonly #link: Link
@@ -120,6 +120,7 @@ export class PublicPeer extends EventTarget implements Peer {
   readonly #parts = new TabParts(caller => this.#link.call('offerParts', caller))
   #refused: Live<RefusedWrites> | undefined
   #group: Live<GroupState> | undefined
+  #groupProgress: Live<GroupState> | undefined
   #offline: Live<OfflineState> | undefined
 
   constructor(link: Link) {
@@ -344,8 +345,13 @@ export class PublicPeer extends EventTarget implements Peer {
     return (this.#offline ??= offlineState(this.#link))
   }
 
-  group(): Live<GroupState> {
-    return (this.#group ??= groupState(this.#link))
+  group(options?: GroupOptions): Live<GroupState> {
+    const reader = new OptionReader('group options', options, ['progress'])
+    const hasProgress = reader.boolean('progress', false)
+    reader.finish()
+    return hasProgress
+      ? (this.#groupProgress ??= groupState(this.#link, state => state))
+      : (this.#group ??= groupState(this.#link, withoutProgress))
   }
 
   members(): readonly MemberInfo[] {

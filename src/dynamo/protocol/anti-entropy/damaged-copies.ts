@@ -65,13 +65,14 @@ export class DamagedCopies extends Machine<DamagedCopiesDependencies> {
 
   /** The meta rows of the replica, as they are in memory. */
   metaRows(): readonly BatchOperation[] {
-    const { transfer, index, graves, lineage, unshared } = this.dependencies
+    const { transfer, index, graves, lineage, unshared, firstSync } = this.dependencies
     return [
       transfer.settledRow(),
       index.hashes.summedRow(),
       graves.timesRow(),
       lineage.row(),
-      unshared.row()
+      unshared.row(),
+      ...firstSync.rows()
     ]
   }
 

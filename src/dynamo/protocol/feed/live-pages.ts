@@ -109,6 +109,10 @@ export class LivePages extends Machine<LivePagesDependencies> {
     if (live !== undefined) for (const peer of live.leases.keys()) this.#dismiss(live, peer)
   }
 
+  interruptAll(): void {
+    for (const { log } of this.#lists.values()) this.interrupt(log)
+  }
+
   /**
    * The ring has changed, or who can be reached. Watchers may now have a better owner than this
    * one.

@@ -22,6 +22,7 @@ import type { Transfer, TransferDependencies } from './transfer.ts'
 import { ConcernedMembers } from './concerned-members.ts'
 import type { Lineage } from '../serverless/lineage.ts'
 import type { UnsharedWrites } from '../serverless/unshared-writes.ts'
+import type { FirstSync } from '../serverless/first-sync.ts'
 
 /**
  * Time between two checks, time until a query is retried, and time that a member has for its first
@@ -37,6 +38,7 @@ export interface CompletionDependencies extends TransferDependencies {
   readonly comparisonServer: ComparisonServer
   /** The peers that this one was told to join by. */
   readonly entryPeers: readonly string[]
+  readonly firstSync: FirstSync
   readonly lineage: Lineage
   readonly unshared: UnsharedWrites
   readonly absence: { readonly count: number }
@@ -52,7 +54,13 @@ export class Completion extends Machine<CompletionDependencies> {
    */
   readonly #queries = new Map<
     PeerId,
-    { readonly rings: string; readonly refill: number; pass?: object; markShared?: () => void }
+    {
+      readonly rings: string
+      readonly refill: number
+      pass?: object
+      origin?: string
+      markShared?: () => void
+    }
   >()
   /** For which rings each member has given everything. */
   readonly #given = new Map<PeerId, string>()
@@ -98,13 +106,15 @@ export class Completion extends Machine<CompletionDependencies> {
   /** Sends the querying peers what they lack, and replies to those that have everything. */
   answerQueries(): void {
     if (this.#queries.size === 0) return
-    const { routing, transfer, gaps, membership, graveExchange } = this.dependencies
+    const { routing, transfer, gaps, membership, graveExchange, firstSync } = this.dependencies
     const rings = digestOfBoth(routing.rings())
     for (const [peer, query] of this.#queries) {
       // It queries again when it is back.
       if (!routing.isReachable(peer)) this.#queries.delete(peer)
       if (!this.#queries.has(peer) || query.rings !== rings) continue
-      if (query.pass !== transfer.pass) transfer.fill(peer)
+      // If the first download has ended here meanwhile, the reply vouches for its copies too.
+      if (query.pass !== transfer.pass || query.origin !== firstSync.origin) transfer.fill(peer)
+      query.origin = firstSync.origin
       query.markShared ??= this.dependencies.unshared.checkpoint(peer)
       query.pass = transfer.pass
       if (transfer.owes(peer)) continue
@@ -121,7 +131,8 @@ export class Completion extends Machine<CompletionDependencies> {
         type: 'transfer-done',
         rings,
         lacking: gaps.lackedFor(peer),
-        unreceived: this.dependencies.lineage.unreceived
+        unreceived: this.dependencies.lineage.unreceived,
+        source: firstSync.told
       })
       query.markShared?.()
     }

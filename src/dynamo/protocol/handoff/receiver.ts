@@ -19,6 +19,7 @@ import { ownersOf, partitionOfKey, type Routing } from '../partition/routing.ts'
 import type { ReplicaOperations } from '../replica/replica-operation.ts'
 import type { KeyCopy, MessageOf } from '../wire/messages.ts'
 import type { HintedHandoff } from './hinted-handoff.ts'
+import type { FirstSync } from '../serverless/first-sync.ts'
 
 export interface ReceiverDependencies {
   readonly io: Io
@@ -27,6 +28,7 @@ export interface ReceiverDependencies {
   readonly rights: Rights
   readonly listSizes: ListPlaces
   readonly operations: ReplicaOperations
+  readonly firstSync: Pick<FirstSync, 'unstoredRows'>
   readonly hints: HintedHandoff
   readonly comparisonServer: ComparisonServer
 }
@@ -110,7 +112,7 @@ function store(
   { key, record }: KeyCopy,
   done: (result: Result) => void
 ): void {
-  const { routing, operations, hints, gate } = dependencies
+  const { routing, operations, hints, gate, firstSync } = dependencies
   const isMember = gate.isMember(from)
   // An owner that offers an older version must be sent the newer one.
   const isStale = (merged: StoredRecord): boolean =>
@@ -119,7 +121,10 @@ function store(
     recordHash(merged) !== recordHash(record)
   let here: KeyCopy | 'refused' | undefined
   operations.merge({ peer: from, as: 'handoff' }, key, record, {
-    hints: merged => (isStale(merged) ? hints.store([from], key, merged) : []),
+    hints: merged => [
+      ...(isStale(merged) ? hints.store([from], key, merged) : []),
+      ...firstSync.unstoredRows
+    ],
     // A client may have no grant to read, so it is told only of its own writes.
     lacks: copy =>
       (here = {

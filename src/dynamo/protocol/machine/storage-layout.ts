@@ -99,6 +99,12 @@ export const unreceivedKey: Uint8Array = metaKey('unreceived/1')
 /** Meta row with the dirty bits of a full replica (`serverless/unshared-writes.ts`). */
 export const unsharedKey: Uint8Array = metaKey('unshared/1')
 
+/** Meta row with the time of a full replica's last sync (`serverless/first-sync.ts`). */
+export const syncedKey: Uint8Array = metaKey('synced/1')
+
+/** Meta row that is there while a full replica's first download is unfinished. */
+export const awaitedKey: Uint8Array = metaKey('awaited/1')
+
 /** Meta row that is there when every record has its index row. */
 export const indexedKey: Uint8Array = metaKey('indexed')
 export const indexedRow: BatchOperation = { type: 'put', key: indexedKey, value: Uint8Array.of(1) }

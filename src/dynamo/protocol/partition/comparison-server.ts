@@ -29,6 +29,7 @@ import type { SummedPrefix } from '../wire/trie-lists.ts'
 import { packDigests, packEntries } from '../wire/trie-answers.ts'
 import { SharedTrie } from './shared-trie.ts'
 import { RecentMap } from '../../core/containers/recent-map.ts'
+import type { FirstSync } from '../serverless/first-sync.ts'
 
 /** Silence of a donor after which another may send the partition. */
 const leaseMs = 4000
@@ -41,6 +42,7 @@ const noBytes: Uint8Array = new Uint8Array(0)
 export interface ComparisonServerDependencies {
   readonly routing: Routing
   readonly index: KeyIndex
+  readonly firstSync: Pick<FirstSync, 'offered' | 'received'>
   /** Counts what this peer takes because the ring changed. */
   readonly moves: {
     planned(direction: 'take', partition: number, records: number): void
@@ -98,7 +100,7 @@ export class ComparisonServer extends Machine<ComparisonServerDependencies> {
   *answer(from: PeerId, question: MessageOf<'compare'>): Task {
     const { id, ring, prefixes } = question
     const refuse = (): void => this.io.send(from, refusalOf(question, 'not-owner'), 'bulk')
-    const { routing, index } = this.dependencies
+    const { routing, index, firstSync } = this.dependencies
     const trie = new SharedTrie(index.trie, sharedPartitions(routing, from))
     // Above the partition level both peers need the same ring, or their hashes would cover
     // different partitions.
@@ -108,6 +110,7 @@ export class ComparisonServer extends Machine<ComparisonServerDependencies> {
         ? trie.partitions(asked).every(partition => this.#isOwner(partition))
         : ring === routing.ring().digest)
     if (!prefixes.every(isMine)) return refuse()
+    firstSync.offered(from, question)
     const later: number[] = []
     const nodes: TrieNode[] = []
     const closer: NumberedPrefix[] = []
@@ -129,6 +132,7 @@ export class ComparisonServer extends Machine<ComparisonServerDependencies> {
     const lease = { donor: from, heardMs: this.nowMs }
     for (const [number, asked] of prefixes.entries()) {
       const found = this.#compareHashes(lease, trie, asked)
+      if (found === 'same' && asked.depth === 0) firstSync.received(from, question.source)
       if (found === 'same') continue
       if (
         found === 'later' ||

@@ -26,6 +26,7 @@ import { digestBytes, placeBits, type Prefix, type SummedPrefix } from '../wire/
 import { unpackDigests, unpackEntries } from '../wire/trie-answers.ts'
 import { SharedTrie } from './shared-trie.ts'
 import type { Witness } from '../machine/witness.ts'
+import type { FirstSync } from '../serverless/first-sync.ts'
 
 /** Time for the other peer to reply, beside the round trip. */
 const replyTimeoutMs = 2000
@@ -49,6 +50,7 @@ export interface ComparisonDependencies {
   readonly rpc: Rpc
   readonly witness: Witness
   readonly index: KeyIndex
+  readonly firstSync: Pick<FirstSync, 'told'>
   readonly detector: Pick<FailureDetector, 'times'>
 }
 
@@ -104,7 +106,7 @@ export class Comparisons extends Machine<ComparisonDependencies> {
 
   /** One round trip. */
   *#ask(peer: PeerId, comparison: Comparison): Task<Compared['status']> {
-    const { rpc, routing, detector, index } = this.dependencies
+    const { rpc, routing, detector, index, firstSync } = this.dependencies
     const { trie, later } = comparison
     const prefixes = this.#nextPrefixes(comparison)
     const ring = routing.ring().digest
@@ -112,7 +114,7 @@ export class Comparisons extends Machine<ComparisonDependencies> {
     const ringChanges = this.ringChanges
     const reply = yield* rpc.call(
       peer,
-      id => ({ type: 'compare', id, ring, prefixes }),
+      id => ({ type: 'compare', id, ring, prefixes, source: firstSync.told }),
       'compared',
       replyTimeoutMs
     )

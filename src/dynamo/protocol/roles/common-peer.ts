@@ -58,6 +58,7 @@ import {
 } from '../wire/messages.ts'
 import { WireVersions } from '../wire/versions.ts'
 import { Orphans } from '../serverless/orphans.ts'
+import type { FirstSyncRows } from '../serverless/first-sync.ts'
 
 /** Who a peer is, what its storage holds, and its limits. */
 export interface RingPeerOptions
@@ -81,6 +82,7 @@ export interface RingPeerOptions
   readonly unreceivedRow?: Uint8Array | undefined
   /** From `unsharedKey`. */
   readonly unsharedRow?: Uint8Array | undefined
+  readonly firstSyncRows?: FirstSyncRows | undefined
   /** @default `gravesBytesMaxDefault` */
   readonly gravesBytesMax?: number
   /** Storage keys of the rows that the start found damaged. */

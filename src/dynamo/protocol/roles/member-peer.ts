@@ -63,6 +63,7 @@ import {
   type RingPeerOptions
 } from './common-peer.ts'
 import { CatchUp } from '../serverless/catch-up.ts'
+import { FirstSync } from '../serverless/first-sync.ts'
 import { Lineage } from '../serverless/lineage.ts'
 import { UnsharedWrites } from '../serverless/unshared-writes.ts'
 
@@ -79,6 +80,7 @@ export class MemberPeer extends CommonPeer {
   readonly catchUp: CatchUp = new CatchUp(this)
   readonly backupFlushes: BackupFlushes = new BackupFlushes(this)
   readonly unshared: UnsharedWrites
+  readonly firstSync: FirstSync
   readonly lineage: Lineage
   readonly gossip: Gossip
   readonly evictions: Evictions
@@ -138,6 +140,7 @@ export class MemberPeer extends CommonPeer {
     this.sender = new Sender(this)
     this.gaps = new Gaps(this)
     this.transfer = new Transfer(this, options.settledRing)
+    this.firstSync = new FirstSync(this, own.replica, options.firstSyncRows)
     this.lineage = new Lineage(this, options.unreceivedRow)
     this.unshared = new UnsharedWrites(this, options.unsharedRow)
     this.entryPeers = options.entryPeers ?? []
@@ -165,6 +168,7 @@ export class MemberPeer extends CommonPeer {
     this.lease.renew()
     spawn(this.absence.run())
     this.graves.start()
+    this.firstSync.start()
     this.membership.start()
     this.transfer.start()
     this.revocations.start()
@@ -199,6 +203,7 @@ export class MemberPeer extends CommonPeer {
     switch (message.type) {
       case 'transfer-done':
         this.catchUp.given(from, message)
+        this.firstSync.received(from, message.source)
         this.lineage.given(message)
         return this.completion.given(from, message)
       case 'transfer-query':

@@ -29,6 +29,7 @@ export interface LineageDependencies {
   readonly routing: Routing
   readonly meetsAtRelays: boolean
   readonly membership: Pick<Membership, 'knowsMembers' | 'view'>
+  readonly firstSync: { readonly isPartial: boolean }
   readonly transfer: { mayOwe(partition: number): boolean }
 }
 
@@ -62,7 +63,9 @@ export class Lineage extends Machine<LineageDependencies> {
     )
   }
 
+  /** A full replica receives all partitions in one download (`first-sync.ts`). */
   isOrphaned(partition: number): boolean {
+    if (this.dependencies.firstSync.isPartial) return true
     return this.#unreceived.has(partition) && isServerless(this.dependencies)
   }
 

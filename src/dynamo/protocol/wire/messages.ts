@@ -80,7 +80,7 @@ import {
   type ValuesOf
 } from './fields.ts'
 import { digestBytes, entryBytes, packPrefixes, prefixBytes, unpackPrefixes } from './trie-lists.ts'
-import { orphansSince, orderedPutsSince, verdictsSince } from './versions.ts'
+import { orphansSince, orderedPutsSince, syncSourcesSince, verdictsSince } from './versions.ts'
 import { replicasOfAll } from '../../core/ring/full-replication.ts'
 
 const replicaStatuses = [
@@ -189,6 +189,14 @@ export const parts = {
       2 * messageEntriesMax
     )
   },
+  /** How far the first download of a full replica is (`serverless/first-sync.ts`). */
+  SyncSource: {
+    origin: hex(1, 8),
+    /** How many keys the sender has, or the replica that it awaits. */
+    keys: uint(2),
+    /** The origin from which its download is unfinished. */
+    awaited: optionalHex(3, 8)
+  },
   /** A tombstone that was reaped. */
   Grave: {
     /** The position of its key. */
@@ -236,6 +244,7 @@ const keyCopy = (number: number): Field<KeyCopy | undefined> =>
   part(number, 'KeyCopy', codecOf('a record with its key', parts.KeyCopy))
 const listState = (number: number): Field<ListState | undefined> =>
   part(number, 'ListState', codecOf('a state of a list', parts.ListState))
+const syncSource = part(4, 'SyncSource', codecOf('the source of a sync', parts.SyncSource))
 const viewEntry = part(1, 'ViewEntry', codecOf('a view entry', parts.ViewEntry))
 const trieNode = part(4, 'TrieNode', codecOf('a trie node', parts.TrieNode))
 const keyStats = part(3, 'KeyStats', codecOf('the figures of a key', parts.KeyStats))
@@ -534,7 +543,9 @@ export const messages = {
        * entries below it (8), and their count (4). Above the partition level, only partitions that
        * both peers own count.
        */
-      prefixes: packed(3, comparedPrefixesMax * prefixBytes, packPrefixes, unpackPrefixes)
+      prefixes: packed(3, comparedPrefixesMax * prefixBytes, packPrefixes, unpackPrefixes),
+      /** Only with full replication. */
+      source: { ...syncSource, since: syncSourcesSince }
     },
     ({ prefixes }) => prefixes.length > 0
   ),
@@ -571,7 +582,9 @@ export const messages = {
      */
     lacking: peers(2),
     /** In a ring without servers: the partitions that the sender has not received, or has dropped. */
-    unreceived: { ...partitionSet(3), since: orphansSince }
+    unreceived: { ...partitionSet(3), since: orphansSince },
+    /** Only with full replication. */
+    source: { ...syncSource, since: syncSourcesSince }
   }),
   /**
    * The first owner asks the other owners whether they hold exactly these tombstones. If all do, it
@@ -820,6 +833,7 @@ export type KeyCopy = ValuesOf<typeof parts.KeyCopy>
 export type ListState = ValuesOf<typeof parts.ListState>
 export type KeyStats = ValuesOf<typeof parts.KeyStats>
 export type ClientStats = ValuesOf<typeof parts.ClientStats>
+export type SyncSource = ValuesOf<typeof parts.SyncSource>
 export type TrieNode = ValuesOf<typeof parts.TrieNode>
 export type Grave = ValuesOf<typeof parts.Grave>
 export type GraveSum = ValuesOf<typeof parts.GraveSum>

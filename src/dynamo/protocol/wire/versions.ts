@@ -14,7 +14,7 @@
 import type { PeerId } from '../../core/identifiers.ts'
 
 /** Oldest and newest version that this code speaks. 0.2.0 speaks 1 and 2, and 0.3.0 only 2. */
-export const protocolVersions = { min: 2, max: 5 } as const
+export const protocolVersions = { min: 2, max: 6 } as const
 
 /** The version from which a coordinator keeps the order of puts that have sequence numbers. */
 export const orderedPutsSince = 3
@@ -36,6 +36,9 @@ export const backupFlushesSince = 5
 
 /** The version from which a server tells its clients of its island mode. */
 export const islandsSince = 5
+
+/** The version from which a full replica tells how far its first download is. */
+export const syncSourcesSince = 6
 
 /** The negotiated version of each connected peer. */
 export class WireVersions extends Map<PeerId, number> {

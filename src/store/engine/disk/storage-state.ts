@@ -34,6 +34,8 @@ import {
   prefixes,
   settledRingKey,
   spareKey,
+  syncedKey,
+  awaitedKey,
   unreceivedKey,
   unsharedKey
 } from '../../../dynamo/protocol/machine/storage-layout.ts'
@@ -47,6 +49,7 @@ import { distrustIndex, ensureIndexed, storedHashes, type LoadDerivedRows } from
 import type { StoredHashes } from '../../../dynamo/protocol/partition/partition-sums.ts'
 import { utf8 } from '../../support/text.ts'
 import { replicasOption } from '../../../dynamo/core/ring/full-replication.ts'
+import type { FirstSyncRows } from '../../../dynamo/protocol/serverless/first-sync.ts'
 
 /** The in-memory state of a peer that lost its storage. */
 export interface RememberedPeer {
@@ -81,6 +84,7 @@ export interface StorageState {
   readonly contactRow: Uint8Array | undefined
   readonly unreceivedRow: Uint8Array | undefined
   readonly unsharedRow: Uint8Array | undefined
+  readonly firstSyncRows: FirstSyncRows
   readonly hintRows: readonly StorageRow[]
   readonly revocationRows: readonly StorageRow[]
   readonly cutoffRows: readonly StorageRow[]
@@ -423,25 +427,37 @@ export function parseDescription(stored: Uint8Array): readonly unknown[] {
 }
 
 /** What a few small rows say about the whole storage. */
-interface StorageMetadata extends Pick<StorageState, 'unreceivedRow' | 'unsharedRow'> {
+interface StorageMetadata extends Pick<
+  StorageState,
+  'unreceivedRow' | 'unsharedRow' | 'firstSyncRows'
+> {
   readonly format: number
   readonly ticketKeys: Uint8Array | undefined
   readonly hasExpiries: boolean
 }
 
 async function loadMetadata(storage: Storage): Promise<StorageMetadata> {
-  const keys = [keysKey, expiryMark.key, unreceivedKey, unsharedKey, ...formatKeys]
+  const keys = [
+    keysKey,
+    expiryMark.key,
+    unreceivedKey,
+    unsharedKey,
+    syncedKey,
+    awaitedKey,
+    ...formatKeys
+  ]
   const damaged: Uint8Array[] = []
   const values = await intactValues(storage, keys, key => void damaged.push(key))
-  const [ticketKeys, expiry, unreceived, unshared, ...formatRows] = keys.map((key, index) =>
-    damaged.includes(key) ? 'damaged' : values[index]
+  const [ticketKeys, expiry, unreceived, unshared, synced, awaited, ...formatRows] = keys.map(
+    (key, index) => (damaged.includes(key) ? 'damaged' : values[index])
   )
   return {
     format: await formatOf(storage, formatRows),
     ticketKeys: unlessDamaged(ticketKeys),
     hasExpiries: expiry !== undefined,
     unreceivedRow: unlessDamaged(unreceived),
-    unsharedRow: unshared === 'damaged' ? new Uint8Array(0) : unshared
+    unsharedRow: unshared === 'damaged' ? new Uint8Array(0) : unshared,
+    firstSyncRows: { synced: unlessDamaged(synced), awaited: unlessDamaged(awaited) }
   }
 }
 

@@ -94,6 +94,7 @@ export function createRingPeer(
     contactRow: state.contactRow,
     unreceivedRow: state.unreceivedRow,
     unsharedRow: state.unsharedRow,
+    firstSyncRows: state.isNew ? undefined : state.firstSyncRows,
     gravesBytesMax: Math.min(
       gravesBytesMaxDefault,
       (options.storageBytesMax ?? Number.POSITIVE_INFINITY) / 8

@@ -25,6 +25,7 @@ import type { PutCall } from '../../../dynamo/protocol/wire/messages.ts'
 import { countedOwners, writeQuorum } from './counted-peers.ts'
 import type { Driver } from './driver.ts'
 import { mayHaveOrphans } from '../../../dynamo/protocol/serverless/orphans.ts'
+import type { GroupState } from '../../api/group.ts'
 
 /** A read of one key, or of one page of a list. */
 type ReadCall = Parameters<RingPeer['reads']['start']>[1]
@@ -75,6 +76,19 @@ export class Protocol {
 
   get isCatchingUp(): boolean {
     return this.#peer.member?.catchUp.isUnderWay ?? false
+  }
+
+  /** Empty unless this peer stores everything. */
+  get syncProgress(): Pick<GroupState, 'firstSync' | 'syncedAt'> {
+    const firstSync = this.#peer.member?.firstSync
+    if (firstSync?.told === undefined) return {}
+    const { state, syncedAtMs } = firstSync
+    return { firstSync: state, ...(syncedAtMs !== undefined && { syncedAt: syncedAtMs }) }
+  }
+
+  /** True for a full replica whose first download has begun, and has not ended. */
+  get isPartlySynced(): boolean {
+    return this.#peer.member?.firstSync.isPartial === true
   }
 
   /** True for a peer with a client's ticket. */
@@ -182,6 +196,7 @@ export class Protocol {
 
   /** True if the owners of the list have said that they never received its partition. */
   isOrphaned(list: Uint8Array): boolean {
+    if (this.isPartlySynced) return true
     const { orphans } = this.#peer
     return orphans.size > 0 && orphans.has(partitionOfList(this.#peer.ring(), listPrefix(list)))
   }

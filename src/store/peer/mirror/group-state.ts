@@ -4,12 +4,22 @@ import type { GroupState } from '../../api/group.ts'
 import { untilStopped } from '../../engine/runtime/stop-reason.ts'
 import type { Link } from '../service/link.ts'
 
-export function groupState(link: Link): Live<GroupState> {
+/** A subscriber who has not asked for the progress is not called for its changes either. */
+export function withoutProgress(state: GroupState): GroupState {
+  const { firstSync: _firstSync, syncedAt: _syncedAt, ...rest } = state
+  return rest
+}
+
+export function groupState(
+  link: Link,
+  select: (state: GroupState) => GroupState
+): Live<GroupState> {
   let latest: GroupState = { isKnown: false, online: [], isShared: false, isReceiving: false }
   let subscription: AbortSignal | undefined
   /** A snapshot must stay the same object until it changes. */
   const update = (state: GroupState = latest): GroupState => {
-    if (JSON.stringify(state) !== JSON.stringify(latest)) latest = state
+    const selected = select(state)
+    if (JSON.stringify(selected) !== JSON.stringify(latest)) latest = selected
     return latest
   }
   const read = (): GroupState => update(link.group())

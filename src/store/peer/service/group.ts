@@ -14,7 +14,8 @@ export function groupOf({ run, outbox, sync }: Lifecycle): GroupState {
     online: run.protocol.onlineMembers,
     isShared: unsent === 0 && hasSharedAll(run),
     isReceiving: run.protocol.isCatchingUp,
-    ...(run.protocol.isOnIsland && { isOnIsland: true })
+    ...(run.protocol.isOnIsland && { isOnIsland: true }),
+    ...run.protocol.syncProgress
   }
 }
 

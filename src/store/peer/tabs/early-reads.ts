@@ -8,7 +8,12 @@ import { listPrefix } from '../../../dynamo/core/ring/two-part-key.ts'
 import { sealContext } from '../../../dynamo/core/versions/context-seal.ts'
 import { emptyRecord, type WholeRecord } from '../../../dynamo/core/versions/record.ts'
 import type { Clock } from '../../../dynamo/ports/clock.ts'
-import { keptKey, keyOfRow, prefixes } from '../../../dynamo/protocol/machine/storage-layout.ts'
+import {
+  keptKey,
+  keyOfRow,
+  prefixes,
+  awaitedKey
+} from '../../../dynamo/protocol/machine/storage-layout.ts'
 import { clockLeadKey, storedLeadMs } from '../../../dynamo/protocol/membership/clock-lead.ts'
 import type { GetResult, RangeEntry, RangeResult } from '../../api/requests.ts'
 import { firstIntact, intactRows } from '../../engine/disk/intact-rows.ts'
@@ -138,8 +143,12 @@ export class EarlyReads {
       () => undefined
     ))
       marks.push(toMapKey(keyOfRow(key)))
-    const found = await view.range(range, { spans: markedSpans(toMapKey(range.list), marks) })
-    if (found === undefined || damaged.length === 0) return found
+    // A newcomer who was alone has marked her lists complete, before her first download began.
+    const [found, unfinishedSync] = await Promise.all([
+      view.range(range, { spans: markedSpans(toMapKey(range.list), marks) }),
+      firstIntact(this.#rows, [awaitedKey])
+    ])
+    if (found === undefined || (damaged.length === 0 && unfinishedSync === undefined)) return found
     return found.items.length === 0 ? undefined : { ...found, isWhole: false }
   }
 

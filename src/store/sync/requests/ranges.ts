@@ -67,8 +67,11 @@ export class Ranges {
   async read(range: AskedRange, asked: CheckedRequestOptions): Promise<RangeReading> {
     this.#dependencies.tickets?.mustGrant('list', listPrefix(range.list))
     const markComplete = this.#view.pages.begin(range)
+    const { protocol } = this.#dependencies
+    // A download may end while the range is read, and the first items would still have holes.
+    const { isPartlySynced } = protocol
     const reading = await this.#read(range, asked)
-    if (this.#dependencies.protocol.isOrphaned(range.list)) return { ...reading, isWhole: false }
+    if (isPartlySynced || protocol.isOrphaned(range.list)) return { ...reading, isWhole: false }
     if (reading.status === 'ok' && reading.from === 'owners') markComplete(reading.next)
     return reading
   }

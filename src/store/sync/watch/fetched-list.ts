@@ -97,8 +97,7 @@ export class FetchedList {
 
   /** Looks at what the disk has. True if it has lost some of the list, which is fetched again. */
   review(): boolean {
-    const { cache } = this.#dependencies.peer.view
-    if (!this.isFollowed || !cache.isWhole(this.list)) this.#completenessRow = 'nowhere'
+    if (!this.isFollowed || !this.#isWhole) this.#completenessRow = 'nowhere'
     else if (this.#completenessRow === 'nowhere') void this.#awaitCompletenessRow()
     if (this.#watch?.hasLostCopies !== true) return false
     if (this.#refetches++ < refetchesMax) this.#watch.beginAgain()
@@ -106,11 +105,16 @@ export class FetchedList {
     return this.isFollowed
   }
 
+  get #isWhole(): boolean {
+    const { view, run } = this.#dependencies.peer
+    return view.cache.isWhole(this.list) && !run.protocol.isPartlySynced
+  }
+
   async #awaitCompletenessRow(): Promise<void> {
     const { peer, changed } = this.#dependencies
     this.#completenessRow = 'being written'
     await peer.view.cache.written()
-    this.#completenessRow = peer.view.cache.isWhole(this.list) ? 'on the disk' : 'nowhere'
+    this.#completenessRow = this.#isWhole ? 'on the disk' : 'nowhere'
     if (this.isReady) this.#refetches = 0
     changed()
   }

@@ -93,6 +93,7 @@ interface FeedSession {
 export class ListFollower implements WindowFeed {
   readonly watched: WatchedList
   isLive = false
+  isOrphaned = false
   followsWholeList = false
   readonly #dependencies: FollowerDependencies
   readonly #all: Span
@@ -109,7 +110,6 @@ export class ListFollower implements WindowFeed {
     | { readonly span: Span; readonly read: Set<string>; readonly paged: Set<string> }
     | undefined
   #isFilling = false
-  #isOrphaned = false
   /** True from the first page of a reset that has several, until the feed has caught up. */
   #hasPartOfDownload = false
   /**
@@ -303,13 +303,14 @@ export class ListFollower implements WindowFeed {
     const agrees = this.#compareChecksums()
     this.#setLive(page.isCurrent && (this.isLive || agrees || endsReset) && !this.#isCutOff())
     if (isInReset || (isWhole && !this.isLive)) changed()
-    this.#setOrphaned(page.isOrphaned === true)
+    // Once the owner has received the list, its items may still take several pages to get here.
+    this.#setOrphaned(page.isOrphaned === true || (this.isOrphaned && !page.isCurrent))
     this.fillWindows()
   }
 
   #setOrphaned(isOrphaned: boolean): void {
-    if (isOrphaned === this.#isOrphaned) return
-    this.#isOrphaned = isOrphaned
+    if (isOrphaned === this.isOrphaned) return
+    this.isOrphaned = isOrphaned
     this.#dependencies.changed()
   }
 

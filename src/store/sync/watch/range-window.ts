@@ -42,6 +42,8 @@ export interface WindowFeed {
   readonly watched: WatchedList
   /** True while the feed has caught up. */
   readonly isLive: boolean
+  /** True while the items here are from an owner that had not received the whole list. */
+  readonly isOrphaned: boolean
   /** True while items are arriving that do not make a whole range yet. */
   readonly isDownloading: boolean
   /** While some pages of a download have arrived and others have not: the spans of those pages. */
@@ -294,7 +296,7 @@ export class RangeWindow {
       next: edge === end ? undefined : itemNamed(watched.list, edge),
       isKnown: true,
       isFirstLoad,
-      isOrphaned: this.#peer.run.protocol.isOrphaned(watched.list),
+      isOrphaned: this.#feed.isOrphaned || this.#peer.run.protocol.isOrphaned(watched.list),
       isEditable: isCurrent || this.#peer.run.connectivity.isOffline,
       mark: this.mark
     }

@@ -132,7 +132,8 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
     type: 'compare',
     id: 31,
     ring,
-    prefixes: [{ depth: 10, prefix: 7, sum: { high: 1, low: 2, count: 3 } }]
+    prefixes: [{ depth: 10, prefix: 7, sum: { high: 1, low: 2, count: 3 } }],
+    source: { origin: '0123456789abcdef', keys: 3, awaited: undefined }
   },
   compared: {
     type: 'compared',
@@ -197,7 +198,8 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
     type: 'transfer-done',
     rings: ring + ring,
     lacking: [ada],
-    unreceived: new Set([3])
+    unreceived: new Set([3]),
+    source: { origin: '0123456789abcdef', keys: 3, awaited: 'fedcba9876543210' }
   },
   'fetch-range': {
     type: 'fetch-range',

@@ -1,0 +1,182 @@
+/**
+ * Remembers whether a full replica has finished its first download, and when it last had all that
+ * another member had. While that download is unfinished, none of its lists is called whole.
+ *
+ * A peer cannot know that it is the founder, since a founder opens the same link as her friends. So
+ * replicas join as sets do in union by size. Each begins as a set of its own, with a name that is
+ * its *origin*. A Merkle exchange tells the sender's origin and size before any copy travels. A
+ * replica that hears of a larger one with another origin awaits that origin, and takes it after a
+ * whole exchange. Until then it tells others what it awaits, so the wait passes on with the copies.
+ *
+ * Between replicas of one origin, an exchange that is cut short leaves them stale, like an absence.
+ */
+import { none } from '../../core/containers/short-list.ts'
+import type { PeerId, ReplicaId } from '../../core/identifiers.ts'
+import { isFullyReplicated } from '../../core/ring/full-replication.ts'
+import type { BatchOperation } from '../machine/effect.ts'
+import { Machine, type Io } from '../machine/io.ts'
+import { awaitedKey, syncedKey } from '../machine/storage-layout.ts'
+import { spawn } from '../machine/task.ts'
+import type { Membership } from '../membership/membership.ts'
+import type { Routing } from '../partition/routing.ts'
+import { hex, rowCodec, uint } from '../wire/fields.ts'
+import type { MessageOf, SyncSource } from '../wire/messages.ts'
+
+const syncedRow = rowCodec('the last sync', { origin: hex(1, 8), atMs: uint(2) })
+const awaitedRow = rowCodec('an unfinished download', { origin: hex(1, 8), keys: uint(2) })
+
+/** 0.7.0 kept no origin. Its members have called their lists whole since they met, and still do. */
+const earlierOrigin = '0'.repeat(16)
+const earlierSource: SyncSource = { origin: earlierOrigin, keys: 0, awaited: undefined }
+
+/** Members who stay online together agree every few seconds, which is not worth a commit each. */
+const storeEveryMs = 60_000
+
+export interface FirstSyncDependencies {
+  readonly io: Io
+  readonly routing: Routing
+  readonly membership: Pick<Membership, 'view'>
+  readonly index: { readonly keys: number }
+  readonly livePages: { interruptAll(): void }
+}
+
+export interface FirstSyncRows {
+  /** From {@link syncedKey}. */
+  readonly synced: Uint8Array | undefined
+  /** From {@link awaitedKey}. */
+  readonly awaited: Uint8Array | undefined
+}
+
+export class FirstSync extends Machine<FirstSyncDependencies> {
+  #origin: string
+  #awaited: Pick<SyncSource, 'origin' | 'keys'> | undefined
+  #syncedAtMs: number
+  #storedAtMs = Number.NEGATIVE_INFINITY
+  #isStored: boolean
+  #writes = 0
+
+  /** A new storage has no `rows`. */
+  constructor(
+    dependencies: FirstSyncDependencies,
+    replica: ReplicaId,
+    rows: FirstSyncRows | undefined
+  ) {
+    super(dependencies)
+    const synced = syncedRow.decode(rows?.synced)
+    const hasMetOthers = rows !== undefined && dependencies.membership.view.size > 1
+    this.#origin = synced?.origin ?? (hasMetOthers ? earlierOrigin : replica)
+    this.#awaited = awaitedRow.decode(rows?.awaited)
+    this.#syncedAtMs = synced?.atMs ?? 0
+    this.#isStored = synced !== undefined || !isFullyReplicated(dependencies.routing.ring())
+  }
+
+  get origin(): string {
+    return this.#origin
+  }
+
+  get isPartial(): boolean {
+    return this.#awaited !== undefined
+  }
+
+  get state(): 'none' | 'partial' | 'complete' {
+    if (this.isPartial) return 'partial'
+    return this.#origin === earlierOrigin || this.#syncedAtMs > 0 ? 'complete' : 'none'
+  }
+
+  /** By this device's wall clock. */
+  get syncedAtMs(): number | undefined {
+    return this.#syncedAtMs === 0 ? undefined : this.#syncedAtMs
+  }
+
+  /** What this peer says of itself in an exchange, if it stores everything. */
+  get told(): SyncSource | undefined {
+    if (!this.#storesAllWith(this.dependencies.routing.self)) return undefined
+    return { origin: this.#origin, keys: this.#keys, awaited: this.#awaited?.origin }
+  }
+
+  /** Received copies take these into their batch, so that no crash leaves the copies without them. */
+  get unstoredRows(): readonly BatchOperation[] {
+    return this.#isStored ? none : this.rows()
+  }
+
+  start(): void {
+    if (!this.#isStored) this.#store()
+  }
+
+  rows(): readonly BatchOperation[] {
+    const synced = { origin: this.#origin, atMs: this.#syncedAtMs }
+    return [
+      { type: 'put', key: syncedKey, value: syncedRow.encode(synced) },
+      this.#awaited === undefined
+        ? { type: 'delete', key: awaitedKey }
+        : { type: 'put', key: awaitedKey, value: awaitedRow.encode(this.#awaited) }
+    ]
+  }
+
+  /** A member compares its copies with those here, and will send what is missing. */
+  offered(from: PeerId, { source, prefixes }: MessageOf<'compare'>): void {
+    if (!this.#storesAllWith(from)) return
+    if (source !== undefined) return this.#awaitIfLarger(source)
+    // A member of 0.7.0 tells nothing. It has at least the keys that it compares, and may have the
+    // same origin as any replica that has synced before.
+    const keys = prefixes.reduce((total, { sum }) => total + sum.count, 0)
+    if (this.state === 'none' || this.#keys === 0) this.#awaitIfLarger({ ...earlierSource, keys })
+  }
+
+  /** This peer has all that the member had. */
+  received(from: PeerId, source: SyncSource = earlierSource): void {
+    if (!this.#storesAllWith(from)) return
+    if (source.awaited !== undefined) this.#awaitIfLarger(source)
+    const takesOrigin = this.#takesOriginOf(source)
+    if (this.isPartial && !takesOrigin) return
+    this.#syncedAtMs = Math.max(Math.floor(this.io.now.wallMs), 1)
+    if (takesOrigin) {
+      this.#origin = source.origin
+      this.#await(undefined)
+    } else if (!this.#isStored || this.nowMs - this.#storedAtMs >= storeEveryMs) this.#store()
+  }
+
+  get #keys(): number {
+    return this.#awaited?.keys ?? this.dependencies.index.keys
+  }
+
+  #takesOriginOf({ origin, keys, awaited }: SyncSource): boolean {
+    const isAsLarge = awaited === undefined && keys > 0 && keys >= this.#keys
+    // Of two equal replicas, neither has awaited the other. The lower name breaks the tie.
+    if (this.#awaited === undefined) return isAsLarge && origin < this.#origin
+    // Two replicas await each other if both have grown while their sizes were on the way.
+    if (awaited !== undefined && awaited !== this.#origin) return false
+    return origin === this.#awaited.origin || origin === earlierOrigin || isAsLarge
+  }
+
+  #awaitIfLarger(source: SyncSource): void {
+    const origin = source.awaited ?? source.origin
+    const isKnown = origin === this.#origin || origin === this.#awaited?.origin
+    if (!isKnown && this.#origin !== earlierOrigin && source.keys > this.#keys)
+      this.#await({ origin, keys: source.keys })
+  }
+
+  #await(awaited: Pick<SyncSource, 'origin' | 'keys'> | undefined): void {
+    const wasPartial = this.isPartial
+    this.#awaited = awaited
+    this.#store()
+    // Only the answer to a watcher's request says whether its list is whole.
+    if (wasPartial !== this.isPartial) this.dependencies.livePages.interruptAll()
+  }
+
+  #store(): void {
+    const write = ++this.#writes
+    this.#isStored = false
+    if (this.#syncedAtMs > 0) this.#storedAtMs = this.nowMs
+    spawn(this.io.write(this.rows()), isDurable => {
+      if (write === this.#writes) this.#isStored = isDurable
+    })
+  }
+
+  /** True if both peers store everything, as a member that is leaving still does. */
+  #storesAllWith(peer: PeerId): boolean {
+    const { routing } = this.dependencies
+    const { serving } = routing.rings()
+    return isFullyReplicated(serving) && serving.isMember(peer) && serving.isMember(routing.self)
+  }
+}
