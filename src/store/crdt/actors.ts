@@ -38,6 +38,8 @@ export interface Writer {
   readonly device: string
   /** How many actors of this device the value must keep apart (`retirement.ts`). */
   readonly actorsMax: number
+  /** True with full replication, where actors are retired only to keep a value writeable. */
+  readonly retiresLate: boolean
   readonly wallMs: number
   /** A put states the whole value. An update states only what it changes. */
   readonly isPut: boolean
@@ -57,7 +59,7 @@ export interface Writer {
 }
 
 /** What the edit of a store needs of its writer. */
-export type EditWriter = Omit<Writer, 'device' | 'actorsMax' | 'noteSuccess'>
+export type EditWriter = Omit<Writer, 'device' | 'actorsMax' | 'retiresLate' | 'noteSuccess'>
 
 /** An actor after one of its edits. */
 interface ActorState extends EditDot {
@@ -93,10 +95,12 @@ interface ActingPeer {
 export class Actors {
   readonly #peer: ActingPeer
   readonly #random: Random
+  readonly #retiresLate: boolean
   readonly #lastStates = new RecentMap<string, ActorState>(editedEntriesMax)
   readonly #succeeded = new RecentMap<string, true>(editedEntriesMax)
 
-  constructor(peer: ActingPeer, random: Random) {
+  constructor(peer: ActingPeer, random: Random, { retiresLate = false } = {}) {
+    this.#retiresLate = retiresLate
     this.#peer = peer
     this.#random = random
   }
@@ -156,6 +160,7 @@ export class Actors {
     return {
       device,
       actorsMax,
+      retiresLate: this.#retiresLate,
       wallMs: nowMs,
       isPut,
       request,

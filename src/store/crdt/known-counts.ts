@@ -10,9 +10,13 @@
  * counter.
  */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
-import { cancelledCountsMax, knownCountersMax } from '../../dynamo/core/limits.ts'
+import {
+  cancelledCountsMax,
+  cancelledVisitsMax,
+  knownCountersMax
+} from '../../dynamo/core/limits.ts'
 import type { DataType, DotNode, Dotted } from '../api/data-types.ts'
-import { hasSeen } from './actors.ts'
+import { hasSeen, type Writer } from './actors.ts'
 import { cancelling, moved, withActorsListed } from './carried-counts.ts'
 import {
   childOf,
@@ -56,8 +60,7 @@ export interface EntryCounts {
   ): DotStore
 }
 
-interface CountsEdit {
-  readonly isPut: boolean
+interface CountsEdit extends Pick<Writer, 'isPut' | 'retiresLate'> {
   /** The time of the latest sibling that the edit is made to, which may be a delete. */
   readonly hybridTime: number
 }
@@ -163,7 +166,7 @@ export class KnownCounts {
     // An update that moves no key may be an increment, so its own count always counts. If it is an
     // undo, the counts that were removed must not come back beside it.
     if (!edit.isPut && !isMove)
-      return cancelled(isHere && !isGone ? [] : countsOf(isHere ? here : removedSource))
+      return cancelled(isHere && !isGone ? [] : countsOf(isHere ? here : removedSource), edit)
     // A put states a count, so it takes the place of an equal one that it has not been shown.
     const gone = isGone || isHere ? countsOf(here) : []
     const isPutBack = isHere && (isSourceOf(counter, here) || isOfThisPut(here, own))
@@ -177,7 +180,7 @@ export class KnownCounts {
     const actors = new Set(counts.map(([actor]) => actor))
     const later = gone.filter(([actor]) => actors.has(actor))
     const others = gone.filter(([actor]) => !actors.has(actor))
-    return lastCounts([...counts, ...later, ...cancelled(others)])
+    return lastCounts([...counts, ...later, ...cancelled(others, edit)])
   }
 
   /** Remembers the counters below `node`, except those that are `staying`. */
@@ -279,9 +282,10 @@ function isRemoved(
 }
 
 /** The counts, and for each the one that cancels it. */
-function cancelled(counts: readonly Dotted[]): readonly Dotted[] {
+function cancelled(counts: readonly Dotted[], { retiresLate }: CountsEdit): readonly Dotted[] {
   const both = lastCounts([...counts, ...counts.map(cancelling)])
-  return both.length > 2 * cancelledCountsMax ? [] : both
+  const countsMax = retiresLate ? cancelledVisitsMax : cancelledCountsMax
+  return both.length > 2 * countsMax ? [] : both
 }
 
 function indexKeyOf({ place: { key, field }, counts }: Counter): string {

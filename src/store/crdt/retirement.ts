@@ -11,10 +11,23 @@
  * retires actors only in a value that owners have, and never its newest ones. By then the missing
  * edits have arrived. A refused write is missing for as long as the application leaves it waiting,
  * so meanwhile many more actors stay unretired.
+ *
+ * With full replication, nobody can say that the missing edits have arrived. The device is its own
+ * owner, and the edits may lie with one friend who is away for a year, or in a copy of the device's
+ * profile that no member knows of. So there a device retires actors only once the value is large.
  */
+import { unretiredBytesMax } from '../../dynamo/core/limits.ts'
 import type { DotNode, Dotted } from '../api/data-types.ts'
 import { startTimesOf, isRetired, originOf, type Writer } from './actors.ts'
-import { actorsIn, compare, leafOf, sumOf, withEachChild, type DotStore } from './dot-store.ts'
+import {
+  actorsIn,
+  compare,
+  encodeStore,
+  leafOf,
+  sumOf,
+  withEachChild,
+  type DotStore
+} from './dot-store.ts'
 import { annotationOfRemovals, removalsOf } from './removals.ts'
 
 /**
@@ -33,8 +46,17 @@ interface StartTimes {
   readonly untilMs: number
 }
 
-/** The store with the old actors of this device retired. */
-export function retired(store: DotStore, { device, actorsMax, wallMs }: Writer): DotStore {
+/** Encodes the store, with the old actors of this device retired. */
+export function encodeRetired(store: DotStore, writer: Writer): Uint8Array {
+  if (!writer.retiresLate) return encodeStore(retired(store, writer))
+  const bytes = encodeStore(store)
+  if (bytes.length <= unretiredBytesMax) return bytes
+  // Only the older half, so that the edits of a recently restored or copied profile still count.
+  const half = Math.floor(startTimesOf(writer.device, store.seen).length / 2)
+  return encodeStore(retired(store, { ...writer, actorsMax: Math.max(writer.actorsMax, half) }))
+}
+
+function retired(store: DotStore, { device, actorsMax, wallMs }: Writer): DotStore {
   const untilMs = startTimesOf(device, store.seen)[actorsMax]
   return withFewIdleNames(
     untilMs === undefined ? store : retiredUntil(store, device, untilMs),

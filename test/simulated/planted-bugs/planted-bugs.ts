@@ -373,8 +373,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'merge-drops-context',
     breaks: 'a merge joins the siblings, and keeps the context of one side',
     file: 'dynamo/core/versions/record.ts',
-    find: 'truncated(joinContexts(a.context, b.context), dots, actorsMax)',
-    replace: 'truncated(joinContexts(a.context, a.context), dots, actorsMax)'
+    find: 'const joined = joinContexts(a.context, b.context)',
+    replace: 'const joined = joinContexts(a.context, a.context)'
   },
   {
     name: 'merge-drops-loose-dots',

@@ -27,6 +27,8 @@ export const seenWritesMax = 8
  * supersede or add. Past it the least recently active are forgotten. (*wire*)
  */
 export const contextActorsMax: number = siblingsMax + 1
+/** The same with full replication, where each page load that writes a key is an actor. (*wire*) */
+export const longContextActorsMax = 4096
 /**
  * Loose dots that a context remembers besides those of current siblings; past it those with the
  * lowest counters are forgotten. (*wire*)
@@ -165,6 +167,8 @@ export const unknownFieldsBytesMax = 33_554_432
 export const movingMsMax = 600_000
 /** Counts of a removed counter that a new one cancels. Where there were more, it counts anew. */
 export const cancelledCountsMax = 128
+/** The same with full replication, where a counter keeps a count for each visit. */
+export const cancelledVisitsMax = 4096
 /**
  * Actors of one device that a counter, set or map keeps apart. Each start of a page or process that
  * edits it is one. Older ones are retired into one sum.
@@ -175,6 +179,11 @@ export const deviceActorsMax = 64
  * is retired.
  */
 export const deviceActorsBesideRefusedMax = 512
+/**
+ * With full replication, a counter, set or map retires no actor while its entry is smaller. Two such
+ * entries that have nothing in common still merge into one below `valueBytesMax`.
+ */
+export const unretiredBytesMax: number = 384 * 1024
 /**
  * Edits with a `requestId` that a value of a data type can undo, if they also ran elsewhere. It
  * keeps as many that did run twice.

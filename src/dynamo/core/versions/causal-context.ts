@@ -157,15 +157,6 @@ export function truncated(
   )
 }
 
-/**
- * True if {@link truncated} would drop an actor of this stamp from the context. Then the context no
- * longer tells whether it has seen that actor's events.
- */
-export function isTooOldFor({ vector }: CausalContext, stamp: number): boolean {
-  if (vector.size < contextActorsMax) return false
-  return [...vector.values()].filter(entry => entry.stamp > stamp).length >= contextActorsMax
-}
-
 /** Highest stamp first; all peers break ties the same way. */
 function byStamp(a: readonly [Actor, VectorEntry], b: readonly [Actor, VectorEntry]): number {
   return b[1].stamp - a[1].stamp || (a[0] < b[0] ? 1 : -1)

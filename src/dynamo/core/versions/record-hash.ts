@@ -9,6 +9,7 @@
 import { mix } from '../ring/token.ts'
 import type { CausalContext } from './causal-context.ts'
 import type { Dot } from './dot.ts'
+import { shortContextOf } from './long-contexts.ts'
 import type { StoredRecord } from './record.ts'
 import type { VectorEntry } from './version-vector.ts'
 import { toHex } from '../bytes/bytes.ts'
@@ -24,8 +25,20 @@ interface Hashed {
 
 const state = new Int32Array(2)
 
-/** The hash as 8 bytes. */
-export function recordHashBytes({ context: { vector, loose }, siblings }: Hashed): Uint8Array {
+/**
+ * The hash as 8 bytes. Of a long context (`long-contexts.ts`) it covers only the newest actors,
+ * because a member of release 0.7.0 stores no others. Its copy would otherwise differ for ever, and
+ * be sent in each Merkle exchange. The older actors travel with each write and each copy.
+ */
+export function recordHashBytes(record: Hashed): Uint8Array {
+  return hashOfVersions(shortContextOf(record), record.siblings)
+}
+
+/** A hash that covers all actors of the context. */
+export function hashOfVersions(
+  { vector, loose }: CausalContext,
+  siblings: Hashed['siblings']
+): Uint8Array {
   state[0] = 0x6a09e667
   state[1] = 0x3c6ef372
   addWords(vector.size, loose.length)

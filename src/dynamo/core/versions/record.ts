@@ -13,7 +13,8 @@
  * no current value, and replicas converge in any order of exchange. But a replica that missed more
  * than 64 writes, each by a different actor, brings its stale value back as a sibling. With half of
  * all messages lost that happens once in 2^64 writes; in practice, only to a replica that was cut
- * off (`truncation.test.ts`).
+ * off (`truncation.test.ts`). Browsers are cut off most of the time, so full replication remembers
+ * more actors (`long-contexts.ts`).
  *
  * **Retries.** A request that two coordinators carried out has two dots, which no context relates.
  * So each sibling lists the latest requests that it superseded ({@link Sibling.superseded}), and
@@ -35,6 +36,7 @@ import {
 import { compareDots, type Dot } from './dot.ts'
 import type { RequestId } from '../identifiers.ts'
 import { contextActorsMax, seenWritesMax, supersededWritesMax } from '../limits.ts'
+import { isLong, shortContextOf, truncatedLong } from './long-contexts.ts'
 
 /**
  * The size of a value that is not in memory: it has a row of its own on the disk, or another peer
@@ -114,10 +116,10 @@ export const emptyRecord: WholeRecord = { context: emptyContext, siblings: [] }
 export const nothingSeen: Seen = { context: emptyContext, writes: nothingSuperseded }
 
 /** Adds a whole record to what a caller had seen `earlier`. */
-export function seenOf({ context, siblings }: StoredRecord, earlier: Seen = nothingSeen): Seen {
+export function seenOf(record: StoredRecord, earlier: Seen = nothingSeen): Seen {
   return {
-    context: joinContexts(context, earlier.context),
-    writes: namesOf(siblings, earlier.writes, seenWritesMax).slice(0, seenWritesMax)
+    context: joinContexts(shortContextOf(record), earlier.context),
+    writes: namesOf(record.siblings, earlier.writes, seenWritesMax).slice(0, seenWritesMax)
   }
 }
 
@@ -131,7 +133,7 @@ export function mergeRecords<Value extends ValueSize>(
   return mergeWithin(a, b, contextActorsMax)
 }
 
-/** {@link mergeRecords}, remembering at most so many actors besides those of current siblings. */
+/** {@link mergeRecords}, with another limit for the actors of a context that is not long. */
 export function mergeWithin<Value extends ValueSize>(
   a: StoredRecord<Value>,
   b: StoredRecord<Value>,
@@ -146,8 +148,9 @@ export function mergeWithin<Value extends ValueSize>(
     return b
   const siblings = mergeSiblings(a, b)
   const dots = siblings.map(({ dot }) => dot)
+  const joined = joinContexts(a.context, b.context)
   const merged = {
-    context: truncated(joinContexts(a.context, b.context), dots, actorsMax),
+    context: isLong(joined) ? truncatedLong(joined, dots) : truncated(joined, dots, actorsMax),
     siblings
   }
   if (equalRecords(merged, a)) return a

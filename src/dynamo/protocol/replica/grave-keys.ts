@@ -4,7 +4,7 @@
  */
 import { concatBytes } from '../../core/bytes/bytes.ts'
 import { partitionOf, positionBytes, type Position } from '../../core/ring/position.ts'
-import { recordHashBytes } from '../../core/versions/record-hash.ts'
+import { hashOfVersions } from '../../core/versions/record-hash.ts'
 import type { StoredRecord } from '../../core/versions/record.ts'
 import type { Page, ScannedRow } from '../machine/effect.ts'
 import { metaKey, prefixes } from '../machine/storage-layout.ts'
@@ -38,8 +38,9 @@ export function graveOf(
   }
 }
 
+/** Every release stores a grave as it has arrived, so the key names its whole context. */
 export function graveKey({ place, record }: Grave): Uint8Array {
-  return concatBytes(prefixes.grave, place, recordHashBytes(record))
+  return concatBytes(prefixes.grave, place, hashOfVersions(record.context, record.siblings))
 }
 
 export function rowOfGrave(grave: Grave): ScannedRow {

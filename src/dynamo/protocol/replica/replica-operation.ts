@@ -50,6 +50,8 @@ import {
 import { writeOf, type EarlierWrite } from '../../core/versions/order.ts'
 import { deltaOf } from '../../core/versions/puts.ts'
 import { withDot, mayFollow, withStampsUpTo } from '../../core/versions/coordinated-puts.ts'
+import { isLong, lengthened } from '../../core/versions/long-contexts.ts'
+import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 import { mergeHeld } from '../../core/versions/held-records.ts'
 import { isWhole, siblingsAlone } from '../../core/versions/record-values.ts'
 import { afterSeries, withSeries } from '../../core/versions/series-in-records.ts'
@@ -62,6 +64,7 @@ import { Machine, type Io } from '../machine/io.ts'
 import type { ClusterTime } from '../membership/cluster-time.ts'
 import type { BatchOperation, Effect } from '../machine/effect.ts'
 import type { KeyIndex } from '../partition/key-index.ts'
+import type { Routing } from '../partition/routing.ts'
 import type { MessageOf, PutCall } from '../wire/messages.ts'
 import { recordForRetry, usedDots, storablePartOf } from './buried-writes.ts'
 import type { Graves } from './graves.ts'
@@ -77,6 +80,7 @@ import type { Equivocations } from './equivocations.ts'
 
 export interface ReplicaOperationsDependencies {
   readonly io: Io
+  readonly routing: Pick<Routing, 'ring'>
   readonly index: KeyIndex
   readonly replica: Replica
   readonly lease: EpochLease
@@ -337,9 +341,13 @@ export class ReplicaOperations extends Machine<ReplicaOperationsDependencies> {
       write.series
     )
     const written = { dot, request, wallTime, clusterMs, value, ...expiring(write.expiresAtMs) }
-    const delta = deltaOf(record, seen, written)
+    const delta = deltaOf(
+      record,
+      row === undefined ? this.#afterGraves(seen, graves) : seen,
+      written
+    )
     if (!listener.admits(record, delta, written)) return 'rejected'
-    const merged = mergeRecords(record, delta)
+    const merged = mergeRecords(record, this.#lengthened(delta, record))
     if (exceedsPutLimits(merged, record) && !this.#mayExceedPutLimits(from, write, merged))
       return 'too-many-siblings'
     const limit = this.#exceededLimit({ peer: from, as: 'own' }, write.key, row, merged, listener)
@@ -348,10 +356,26 @@ export class ReplicaOperations extends Machine<ReplicaOperationsDependencies> {
     return storing(
       { epoch: mint.epoch, minted: mint.minted, record: merged },
       dot,
-      delta,
+      withLongContext(delta, merged),
       wallTime,
       listener
     )
+  }
+
+  get #isFullyReplicated(): boolean {
+    return isFullyReplicated(this.dependencies.routing.ring())
+  }
+
+  #lengthened(received: StoredRecord, copy: StoredRecord): StoredRecord {
+    return this.#isFullyReplicated ? lengthened(received, copy.context) : received
+  }
+
+  /**
+   * With full replication, an absent member still holds the tombstones that were reaped here. A
+   * write that creates the key again supersedes them, or they would come back as its siblings.
+   */
+  #afterGraves(seen: Seen, graves: readonly StoredRecord[]): Seen {
+    return this.#isFullyReplicated ? { ...seen, context: usedDots(seen, graves) } : seen
   }
 
   /**
@@ -447,7 +471,7 @@ export class ReplicaOperations extends Machine<ReplicaOperationsDependencies> {
     const { hints, lacks, then = [] } = listener
     const copy = row?.record ?? this.dependencies.reaped.contextOf(key) ?? emptyRecord
     this.dependencies.equivocations.check(source, key, copy, theirs)
-    const record = mergeHeld(copy, theirs)
+    const record = mergeHeld(copy, this.#lengthened(theirs, copy))
     if (record === undefined) {
       lacks?.(copy)
       return { row }
@@ -535,6 +559,15 @@ function storing(
     siblings: maximalSiblings(record).length
   })
   return { row, operations: listener.hints(record), then }
+}
+
+/**
+ * A writer's context has only the newest actors of a long context, and so has a Merkle hash. A
+ * replica that lacks the older actors would never get them, so they travel with the write. That is
+ * safe only if the write supersedes all siblings, because the context covers them all.
+ */
+function withLongContext(delta: WholeRecord, { context, siblings }: StoredRecord): WholeRecord {
+  return isLong(context) && siblings.length === 1 ? { context, siblings: delta.siblings } : delta
 }
 
 /**

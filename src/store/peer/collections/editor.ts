@@ -12,6 +12,7 @@
  *
  * What others have written meanwhile is merged with the result, like any concurrent write.
  */
+import { isFullyReplicated } from '../../../dynamo/core/ring/full-replication.ts'
 import type { RequestId } from '../../../dynamo/core/identifiers.ts'
 import { retryIdOf } from '../../../dynamo/core/request-names.ts'
 import { hybridTime, wallTimeMs } from '../../../dynamo/core/versions/hybrid-clock.ts'
@@ -58,7 +59,7 @@ export class Editor {
     this.#link = link
     this.#edits = edits
     this.#clearings = clearings
-    this.#actors = new Actors(link, link.random)
+    this.#actors = new Actors(link, link.random, { retiresLate: isFullyReplicated(link.options) })
   }
 
   /** Writes the value that `change` makes. */

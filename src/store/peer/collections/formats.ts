@@ -32,7 +32,7 @@ import {
   withOriginal
 } from '../../crdt/originals.ts'
 import { overwrites } from '../../crdt/overwriting.ts'
-import { retired } from '../../crdt/retirement.ts'
+import { encodeRetired } from '../../crdt/retirement.ts'
 import type { EntryFields } from '../../crdt/unknown-fields.ts'
 import { isProvisional } from '../../sync/outbox/provisional.ts'
 import { validated } from '../../crdt/schema.ts'
@@ -212,7 +212,8 @@ export function dataTypeFormat<Value>(
       )
         return only
       current = upgraded(current)
-      const edit = { isPut: writer.isPut, hybridTime: latestTimeOf(siblings) }
+      const { isPut, retiresLate } = writer
+      const edit = { isPut, retiresLate, hybridTime: latestTimeOf(siblings) }
       const written = edited(
         // A field that this version does not know may be a set, which needs a dot.
         current === undefined && fields?.mayCarry() === true ? { ...of, needsDots: true } : of,
@@ -227,7 +228,7 @@ export function dataTypeFormat<Value>(
       )
       const store =
         current === undefined && upgrade !== undefined ? withOriginal(written, noOriginal) : written
-      return encodeStore(siblings.every(isAtOwners) ? retired(store, writer) : store)
+      return siblings.every(isAtOwners) ? encodeRetired(store, writer) : encodeStore(store)
     },
     overwrites: (...sides) => {
       const [base, own, theirs] = sides.map(side => upgraded(merged(side))?.root)

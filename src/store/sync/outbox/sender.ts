@@ -9,7 +9,8 @@
  */
 import { backoffMs } from '../../../dynamo/core/backoff.ts'
 import { isStoreError } from '../../../dynamo/core/errors.ts'
-import { contextActorsMax, outboxInFlightMax, timeoutMsMax } from '../../../dynamo/core/limits.ts'
+import { outboxInFlightMax, timeoutMsMax } from '../../../dynamo/core/limits.ts'
+import { actorsMaxOf } from '../../../dynamo/core/versions/long-contexts.ts'
 import { DeadlineQueue } from '../../../dynamo/core/containers/deadline-queue.ts'
 import { none } from '../../../dynamo/core/containers/short-list.ts'
 import { emptyRecord, type WholeRecord } from '../../../dynamo/core/versions/record.ts'
@@ -570,7 +571,8 @@ export class Sender {
     // back beside the value that has superseded it.
     const mayHaveIt =
       read !== undefined &&
-      (entry.isIn(read.record) || read.record.context.vector.size >= contextActorsMax)
+      (entry.isIn(read.record) ||
+        read.record.context.vector.size >= actorsMaxOf(read.record.context))
     if (mayHaveIt) this.#outbox.delivered.foundAtOwners(entry, read.record)
     else this.#outbox.delivered.missingAtOwners(entry, receipt)
     return !mayHaveIt || stage === 'delivered'

@@ -84,6 +84,7 @@ function holds<Value>(
     format.write(siblings, value, {
       device: 'none',
       actorsMax: Infinity,
+      retiresLate: false,
       wallMs,
       isPut: false,
       nextDot: seen => ({ actor, counter: (seen.get(actor) ?? 0) + 1 }),

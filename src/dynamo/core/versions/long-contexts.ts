@@ -1,0 +1,70 @@
+/**
+ * The long causal contexts of full replication.
+ *
+ * Among servers a key has few actors, and its context remembers 65. Among browsers each page load
+ * that writes the key is a new actor. Suppose that Ben has a copy of "milk", and stays away while
+ * Ada ticks it in 70 visits and then deletes it. Her tombstone must still cover the dot of his copy,
+ * or the milk is back when he returns. So a full replica lets a context grow to 4,096 actors.
+ *
+ * One actor for each device would be smaller. But a browser cannot tell that its profile was copied
+ * or restored, and would then give one dot to two writes.
+ *
+ * A long context says so itself, by a reserved dot. So whoever merges it keeps it long, without
+ * knowing the cluster's options: a watch, a backup, or a program that uses `dynamesh/core`.
+ */
+import type { Actor } from '../identifiers.ts'
+import { contextActorsMax, longContextActorsMax } from '../limits.ts'
+import { truncated, type CausalContext } from './causal-context.ts'
+import type { Dot } from './dot.ts'
+import { joinVectors, vectorOf } from './version-vector.ts'
+
+/** No replica has the id 0. The stamp is the lowest, so a context that is shortened loses it first. */
+const markerDot: Dot = { actor: '3'.padStart(24, '0') as Actor, counter: 1 }
+const markerVector = vectorOf([[markerDot.actor, { counter: markerDot.counter, stamp: 0 }]])
+
+export function isLong({ vector }: CausalContext): boolean {
+  return vector.size > contextActorsMax && vector.has(markerDot.actor)
+}
+
+/** How many actors the context remembers, besides those of current siblings. */
+export function actorsMaxOf(context: CausalContext): number {
+  return isLong(context) ? longContextActorsMax : contextActorsMax
+}
+
+/** Marks a received record as long, if a merge with the `held` context would forget an actor. */
+export function lengthened<Holder extends { readonly context: CausalContext }>(
+  received: Holder,
+  held: CausalContext
+): Holder {
+  const { vector, loose } = received.context
+  if (isLong(held) || joinVectors(held.vector, vector).size <= contextActorsMax) return received
+  return { ...received, context: { vector: joinVectors(vector, markerVector), loose } }
+}
+
+/** Truncates a long context to its limit. The events in `current` stay. */
+export function truncatedLong(context: CausalContext, current: readonly Dot[]): CausalContext {
+  return truncated(context, [markerDot, ...current], longContextActorsMax)
+}
+
+/**
+ * The context of a record as a ring of servers would store it. That is enough for a caller, whose
+ * next write only has to cover the siblings: the replica remembers the rest.
+ */
+export function shortContextOf(record: {
+  readonly context: CausalContext
+  readonly siblings: readonly { readonly dot: Dot }[]
+}): CausalContext {
+  if (!isLong(record.context)) return record.context
+  const current = record.siblings.map(({ dot }) => dot)
+  return truncated(record.context, current)
+}
+
+/**
+ * True if a merge would drop an actor of this stamp from the context. Then the context no longer
+ * tells whether it has seen that actor's events.
+ */
+export function isTooOldFor(context: CausalContext, stamp: number): boolean {
+  const actorsMax = actorsMaxOf(context)
+  if (context.vector.size < actorsMax) return false
+  return [...context.vector.values()].filter(entry => entry.stamp > stamp).length >= actorsMax
+}
