@@ -13,14 +13,19 @@
  * asked again.
  *
  * A delete cannot be undone, so whatever is deleted at a time goes by `agreedMs`, which one server
- * with a wrong date can neither move ahead nor hold back.
+ * with a wrong date can neither move ahead nor hold back. With full replication and no server,
+ * the clocks of the other browsers count for `agreedMs`. They never change the lead, because a
+ * friend's date is no more likely to be right than this peer's.
  */
 import type { PeerId } from '../../core/identifiers.ts'
+import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 import { Machine, type Instant } from '../machine/io.ts'
 import { encodeNumber } from '../machine/storage-layout.ts'
 import { spawn, type Task } from '../machine/task.ts'
+import type { Routing } from '../partition/routing.ts'
 import type { MessageOf } from '../wire/messages.ts'
 import { clockLeadKey, storedLeadMs } from './clock-lead.ts'
+import type { FailureDetector } from './failure-detector.ts'
 import type { Membership } from './membership.ts'
 
 /** A smaller lead, or change of it, may be only the time that a message took. */
@@ -43,8 +48,12 @@ interface ClockSample {
 export class ServerClocks extends Machine<{
   readonly self: PeerId
   readonly membership: Membership
+  readonly routing: Pick<Routing, 'ring'>
+  readonly detector: Pick<FailureDetector, 'isConnected'>
 }> {
   readonly #samples = new Map<PeerId, ClockSample>()
+  /** Browsers tell their time only on request. Those of release 0.7.0 never answer. */
+  readonly #askedBrowsers = new Set<PeerId>()
   #leadMs: number | undefined
   #startedWallMs = 0
   #startedMs = Infinity
@@ -69,20 +78,20 @@ export class ServerClocks extends Machine<{
     return leadMs
   }
 
-  /** True if the ring has no server but this peer. */
+  /** True if no other member's clock could ever confirm this peer's. */
   get isAlone(): boolean {
-    return this.#otherServers().length === 0
+    return this.#timeSources().length === 0
   }
 
   /**
-   * The wall time that this peer and most of the connected servers have reached. It is 0 until
-   * another server has told its time, and for the only server until it has run for a while.
+   * The wall time that this peer and most of the connected time sources have reached. It is 0 until
+   * one of them has told its time. Where there are none, it is 0 until this peer has run for a while.
    */
   agreedMs({ ms, wallMs }: Instant): number {
-    const others = this.#otherServers()
+    const others = this.#timeSources()
     if (others.length === 0) {
-      const isTab = this.dependencies.membership.record?.durable === false
-      return isTab || ms - this.#startedMs >= clockDistrustMs ? wallMs : 0
+      const isTrusted = this.#isBrowser && !this.#isBrowserOfGroup
+      return isTrusted || ms - this.#startedMs >= clockDistrustMs ? wallMs : 0
     }
     const leadsMs = others.flatMap(peer => {
       const sample = this.#samples.get(peer)
@@ -96,7 +105,11 @@ export class ServerClocks extends Machine<{
 
   /** A server does not say when its clock is set, so one that was behind may be right by now. */
   askAgain(): void {
-    for (const peer of this.#otherServers()) this.#ask(peer)
+    const servers = this.#otherServers()
+    for (const peer of this.#timeSources()) {
+      if (servers.includes(peer)) this.#ask(peer)
+      else this.#askBrowserOnce(peer)
+    }
   }
 
   *load(): Task {
@@ -108,7 +121,8 @@ export class ServerClocks extends Machine<{
 
   /** Tells the time to a peer that has connected, or has asked. */
   tell(peer: PeerId, askedMs = 0): void {
-    if (this.dependencies.membership.record?.durable === true)
+    const isServer = this.dependencies.membership.record?.durable === true
+    if (isServer || (askedMs > 0 && this.#isBrowserOfGroup))
       this.io.send(peer, { type: 'clock', wallMs: this.#wallMs, askedMs })
   }
 
@@ -127,9 +141,10 @@ export class ServerClocks extends Machine<{
       askedAtMs: -Infinity
     })
     this.heard(from)
+    if (this.#askedBrowsers.has(from)) return
     const measuredMs = Math.max(
-      ...[...this.#samples.values()].flatMap(sample =>
-        this.#isCurrent(sample) ? [sample.leadMs] : []
+      ...[...this.#samples].flatMap(([peer, sample]) =>
+        this.#isCurrent(sample) && !this.#askedBrowsers.has(peer) ? [sample.leadMs] : []
       )
     )
     const leadMs = measuredMs < toleranceMs ? 0 : measuredMs
@@ -151,6 +166,7 @@ export class ServerClocks extends Machine<{
 
   disconnected(peer: PeerId): void {
     this.#samples.delete(peer)
+    this.#askedBrowsers.delete(peer)
   }
 
   #ask(peer: PeerId): void {
@@ -158,6 +174,31 @@ export class ServerClocks extends Machine<{
     if (sample === undefined || this.nowMs - sample.askedAtMs < toleranceMs) return
     sample.askedAtMs = this.nowMs
     this.io.send(peer, { type: 'clock', wallMs: 0, askedMs: this.#wallMs })
+  }
+
+  #askBrowserOnce(peer: PeerId): void {
+    if (this.#askedBrowsers.has(peer) || !this.dependencies.detector.isConnected(peer)) return
+    this.#askedBrowsers.add(peer)
+    this.io.send(peer, { type: 'clock', wallMs: 0, askedMs: this.#wallMs })
+  }
+
+  get #isBrowser(): boolean {
+    return this.dependencies.membership.record?.durable === false
+  }
+
+  get #isBrowserOfGroup(): boolean {
+    return this.#isBrowser && isFullyReplicated(this.dependencies.routing.ring())
+  }
+
+  /** The members whose clocks count for `agreedMs`. An evicted browser is only away. */
+  #timeSources(): readonly PeerId[] {
+    const servers = this.#otherServers()
+    if (servers.length > 0 || !this.#isBrowserOfGroup) return servers
+    const { self, membership } = this.dependencies
+    return membership.view
+      .all()
+      .filter(({ peerId, status }) => peerId !== self && status !== 'left')
+      .map(({ peerId }) => peerId)
   }
 
   #otherServers(): readonly PeerId[] {

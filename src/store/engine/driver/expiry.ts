@@ -1,6 +1,7 @@
 /**
  * Time to live: deletes values whose `expiresAt` has come. One owner decides: the first durable one
- * that it can reach. It waits until the time has come for most servers
+ * that it can reach. It waits until the time has come for most servers, or among browsers alone
+ * for most of the members that are online, and for two at least
  * (`dynamo/protocol/membership/server-clocks.ts`).
  *
  * An expiry is an ordinary delete, once all siblings are due. So all peers agree whatever their

@@ -1,0 +1,73 @@
+/** One browser's clock may hide a value that expires. It takes two clocks to delete it. */
+import { expect, test } from 'vitest'
+import { isDeleted } from '../../../../src/dynamo/core/versions/record.ts'
+import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
+import type { Peer } from '../../../../src/entry/public.ts'
+import { dayMs, threeFriends } from '../../../setup/visiting-group.ts'
+
+/** Enough keys for each friend to be the first owner of one. */
+const keys = Array.from({ length: 12 }, (_, number) => `voucher-${number}`)
+
+async function countShown(peer: Peer): Promise<number> {
+  const results = await Promise.all(keys.map(key => peer.get(key)))
+  return results.filter(({ texts }) => texts.length > 0).length
+}
+
+async function withVouchers({ areShared = true } = {}) {
+  const friends = threeFriends()
+  const { group, cluster, ada, ben, cy } = friends
+  const expiresAt = cluster.peer(ada).clock.wallMs() + 10 * dayMs
+  await group.visit(areShared ? [ada, ben, cy] : [ada], peer =>
+    Promise.all(keys.map(key => peer.put(key, null, 'valid', { expiresAt })))
+  )
+  const deletedAt = (friend: PeerId): string[] =>
+    keys.filter(key => {
+      const copy = cluster.copy(friend, key)
+      return copy === undefined || isDeleted(copy)
+    })
+  return { ...friends, deletedAt }
+}
+
+test('a wrong date deletes nothing: alone or in company, briefly or for an hour', async () => {
+  const { group, cluster, ada, ben, cy, deletedAt } = await withVouchers()
+  cluster.peer(ben).clock.wallSkewMs = 365 * dayMs
+  expect(await group.visit([ben], countShown, 10_000)).toBe(0)
+  await group.visit([ben], countShown, 1_800_000)
+  expect(await group.visit([ada, ben], countShown, 10_000)).toBe(keys.length)
+  await group.meet(ada, ben, cy)
+  expect(deletedAt(ben)).toEqual([])
+  cluster.peer(ben).clock.wallSkewMs = 0
+  expect(await group.visit([ben], countShown)).toBe(keys.length)
+})
+
+test('a wrong date deletes nothing at a browser whose friends were all evicted', async () => {
+  const { group, cluster, ada, ben, cy, deletedAt } = await withVouchers()
+  for (const friend of [ada, cy])
+    await group.visit([ben], peer => peer.evict(friend, { force: true }))
+  cluster.peer(ben).clock.wallSkewMs = 365 * dayMs
+  await group.visit([ben], countShown, 1_800_000)
+  expect(deletedAt(ben)).toEqual([])
+})
+
+test('two friends delete the values whose time has come for both', async () => {
+  const { group, cluster, ada, ben, deletedAt } = await withVouchers()
+  await cluster.run(10 * dayMs)
+  await group.meet(ada, ben)
+  expect(deletedAt(ada)).toEqual(keys)
+})
+
+test('a friend whose date is behind does not bring expired values back to the screen', async () => {
+  const { group, cluster, ada, ben } = await withVouchers()
+  await cluster.run(10 * dayMs)
+  cluster.peer(ben).clock.wallSkewMs = -365 * dayMs
+  expect(await group.visit([ada, ben], countShown, 10_000)).toBe(0)
+})
+
+test('a browser that has met nobody deletes what two of its visits find expired', async () => {
+  const { group, cluster, ada, deletedAt } = await withVouchers({ areShared: false })
+  await cluster.run(30 * dayMs)
+  await group.meet(ada)
+  expect(deletedAt(ada)).toEqual([])
+  await group.meet(ada)
+  expect(deletedAt(ada)).toEqual(keys)
+})
