@@ -13,6 +13,8 @@ import { indexedKeys, indexHeaderBytes, indexOperation } from '../partition/inde
 import { ownersOf } from '../partition/routing.ts'
 import type { Graves } from '../replica/graves.ts'
 import { parseTombstoneKey, tombstoneOperations } from '../replica/tombstone-index.ts'
+import { idleMembersKey } from '../serverless/idle-members.ts'
+import { lastVisitKey } from '../serverless/time-between-visits.ts'
 import { parseValueKey } from './value-key.ts'
 
 export interface DamagedCopiesDependencies extends CompletionDependencies {
@@ -69,6 +71,8 @@ export class DamagedCopies extends Machine<DamagedCopiesDependencies> {
     return [
       transfer.settledRow(),
       index.hashes.summedRow(),
+      { type: 'delete', key: lastVisitKey },
+      { type: 'delete', key: idleMembersKey },
       graves.timesRow(),
       lineage.row(),
       unshared.row(),

@@ -9,10 +9,14 @@
  *
  * Nothing is reaped while an owner is away, the ring is changing, or an owner holds a hint for the
  * key. Other peers may still hold the value, so each owner keeps a grave (`replica/graves.ts`).
+ *
+ * With full replication some owner is always away, so the owners that are online reap without it.
+ * When that owner returns with the tombstone, the others store it, and reap it again together.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { reapBatchMax } from '../../core/limits.ts'
+import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 import { recordHash } from '../../core/versions/record-hash.ts'
 import type { HintedHandoff } from '../handoff/hinted-handoff.ts'
 import type { ScannedRow } from '../machine/effect.ts'
@@ -20,9 +24,10 @@ import { Machine } from '../machine/io.ts'
 import { decodeNumber, prefixes, type LocalRow } from '../machine/storage-layout.ts'
 import { all, type Task } from '../machine/task.ts'
 import type { ClusterTime } from '../membership/cluster-time.ts'
+import type { FailureDetector } from '../membership/failure-detector.ts'
 import type { Rpc } from '../membership/rpc.ts'
-import { ownersOf, positionOf, type Routing } from '../partition/routing.ts'
-import { graveOf } from '../replica/grave-keys.ts'
+import { otherMembers, ownersOf, positionOf, type Routing } from '../partition/routing.ts'
+import { graveKey, graveOf } from '../replica/grave-keys.ts'
 import type { Graves } from '../replica/graves.ts'
 import type { ReapedKeys } from '../replica/reaped-keys.ts'
 import type { Replica } from '../replica/replica.ts'
@@ -44,41 +49,47 @@ export interface TombstoneReaperDependencies {
   readonly replica: Replica
   readonly hints: Pick<HintedHandoff, 'holds'>
   readonly reaped: ReapedKeys
-  readonly graves: Pick<Graves, 'add'>
+  readonly graves: Pick<Graves, 'add' | 'mayHave'>
+  readonly detector: Pick<FailureDetector, 'isConnected'>
   readonly time: ClusterTime
   /** True while this peer is up and no copies move. */
   readonly isSteady: boolean
 }
 
 export class TombstoneReaper extends Machine<TombstoneReaperDependencies> {
+  #sweptUntil: Uint8Array | undefined;
+
   *run(): Task {
     const everyMs = Math.min(
       Math.max(Math.floor(this.dependencies.time.graceMs / 24), reapMs.scanMin),
       reapMs.scanMax
     )
-    for (let after: Uint8Array | undefined; ;) {
+    for (;;) {
       yield* this.io.sleep(everyMs)
-      while (this.dependencies.isSteady) {
-        const rows: readonly ScannedRow[] | undefined = yield* this.io.scan({
-          prefix: prefixes.tombstone,
-          after,
-          limit: reapBatchMax
-        })
-        if (rows === undefined) break
-        const old: readonly ScannedRow[] = rows.filter(({ key }) =>
-          this.#isOld(parseTombstoneKey(key)?.atMs ?? 0)
-        )
-        after = old[reapBatchMax - 1]?.key
-        const again = this.dependencies.reaped
-          .takeHeldElsewhere()
-          .filter(({ key }) => this.#isMine(key))
-        const due = yield* all(old, row => this.#entryIfDue(row))
-        yield* this.#reap(
-          [...again, ...due.filter(entry => entry !== undefined)].slice(0, reapBatchMax)
-        )
-        if (after === undefined) break
-        yield* this.io.sleep(reapMs.page)
-      }
+      yield* this.sweep()
+    }
+  }
+
+  /** Reaps the tombstones that are due. A sweep that was interrupted goes on where it was. */
+  *sweep(): Task {
+    while (this.dependencies.isSteady && !this.#isGroupAway) {
+      const rows = yield* this.io.scan({
+        prefix: prefixes.tombstone,
+        after: this.#sweptUntil,
+        limit: reapBatchMax
+      })
+      if (rows === undefined) return
+      const old = rows.filter(({ key }) => this.#isOld(parseTombstoneKey(key)?.atMs ?? 0))
+      this.#sweptUntil = old[reapBatchMax - 1]?.key
+      const again = this.dependencies.reaped
+        .takeHeldElsewhere()
+        .filter(({ key }) => this.#isMine(key))
+      const due = yield* all(old, row => this.#entryIfDue(row))
+      yield* this.#reap(
+        [...again, ...due.filter(entry => entry !== undefined)].slice(0, reapBatchMax)
+      )
+      if (this.#sweptUntil === undefined) return
+      yield* this.io.sleep(reapMs.page)
     }
   }
 
@@ -89,7 +100,7 @@ export class TombstoneReaper extends Machine<TombstoneReaperDependencies> {
   *answer(from: PeerId, message: MessageOf<'reap'>): Task {
     const { routing, isSteady } = this.dependencies
     const isTheirs = ({ key }: ReapEntry): boolean =>
-      ownersOf(routing, key)[0] === from && ownersOf(routing, key).includes(routing.self)
+      this.#participants(key)[0] === from && this.#participants(key).includes(routing.self)
     const entries =
       isSteady && message.ring === routing.ring().digest ? message.entries.filter(isTheirs) : []
     const results = yield* message.isOrder
@@ -102,6 +113,40 @@ export class TombstoneReaper extends Machine<TombstoneReaperDependencies> {
     )
   }
 
+  get #reapsWithoutAbsent(): boolean {
+    return isFullyReplicated(this.dependencies.routing.ring())
+  }
+
+  /** A full replica that is alone keeps its tombstones, which no other member may have yet. */
+  get #isGroupAway(): boolean {
+    if (!this.#reapsWithoutAbsent) return false
+    const { routing, detector } = this.dependencies
+    const others = otherMembers(routing)
+    return others.length > 0 && !others.some(member => detector.isConnected(member))
+  }
+
+  /** The owners that reap a key together. The first one leads. */
+  #participants(key: Uint8Array): readonly PeerId[] {
+    const { routing, detector } = this.dependencies
+    const owners = ownersOf(routing, key)
+    return this.#reapsWithoutAbsent
+      ? owners.filter(owner => owner === routing.self || detector.isConnected(owner))
+      : owners
+  }
+
+  /**
+   * True for a tombstone that a returning member has brought back. If it aged again, members that
+   * are never all online together would pass it around for ever.
+   */
+  *#wasReaped(key: Uint8Array): Task<boolean> {
+    const { graves, replica } = this.dependencies
+    if (!this.#reapsWithoutAbsent || !graves.mayHave(positionOf(key))) return false
+    const row = yield* replica.load(key)
+    if (typeof row !== 'object') return false
+    const stored = yield* this.io.read([graveKey(graveOf(positionOf(key), row.record, 0))])
+    return stored?.[0] !== undefined
+  }
+
   /** A delete without a time is aged by the first owner alone. */
   #isOld(atMs: number): boolean {
     const { time } = this.dependencies
@@ -111,7 +156,7 @@ export class TombstoneReaper extends Machine<TombstoneReaperDependencies> {
   /** True when this peer is the first owner of the key, and may reap it now. */
   #isMine(key: Uint8Array): boolean {
     const { routing, hints, replica } = this.dependencies
-    const [first, ...others] = ownersOf(routing, key)
+    const [first, ...others] = this.#participants(key)
     const areUp = others.every(owner => routing.isReachable(owner) && !routing.isJoining(owner))
     return first === routing.self && areUp && !hints.holds(key) && !replica.isBusy(key)
   }
@@ -125,8 +170,9 @@ export class TombstoneReaper extends Machine<TombstoneReaperDependencies> {
     const tombstone = parseTombstoneKey(storageKey)
     if (tombstone === undefined) return undefined
     const { key, atMs } = tombstone
-    const isUncounted = atMs === 0 && decodeNumber(value) === 0
-    const isDue = atMs > 0 || decodeNumber(value) + time.graceMs <= time.counted(this.io.now)
+    const isOld = atMs > 0 || (yield* this.#wasReaped(key))
+    const isUncounted = !isOld && decodeNumber(value) === 0
+    const isDue = isOld || decodeNumber(value) + time.graceMs <= time.counted(this.io.now)
     if (!isUncounted && (!isDue || !this.#isMine(key))) return undefined
     let entry: ReapEntry | undefined
     const isDurable = yield* replica.update(key, row => {
@@ -157,7 +203,7 @@ export class TombstoneReaper extends Machine<TombstoneReaperDependencies> {
     isOrder: boolean
   ): Task<readonly ReapEntry[]> {
     const { routing } = this.dependencies
-    const owners = entries.map(({ key }) => ownersOf(routing, key))
+    const owners = entries.map(({ key }) => this.#participants(key))
     const others = [...new Set(owners.flat())].filter(owner => owner !== routing.self)
     const ownedBy = (owner: PeerId): readonly ReapEntry[] =>
       entries.filter((_, index) => owners[index]?.includes(owner))
@@ -211,7 +257,8 @@ export class TombstoneReaper extends Machine<TombstoneReaperDependencies> {
 
   /**
    * Replaces tombstones by *graves*, the small records by which a deleted write is recognised if it
-   * arrives later. Tells which tombstones are gone. On a full disk they are dropped without graves.
+   * arrives later. Tells which tombstones are gone. On a full disk they are dropped without graves,
+   * unless an absent owner may still hold the values.
    */
   *#bury(entries: readonly ReapEntry[], from: PeerId | undefined): Task<readonly boolean[]> {
     const { replica, graves, time } = this.dependencies
@@ -222,7 +269,8 @@ export class TombstoneReaper extends Machine<TombstoneReaperDependencies> {
       return isDue ? graveOf(positionOf(entry.key), row.record, time.at(this.io.now)) : undefined
     })
     const due = newGraves.filter(grave => grave !== undefined)
-    if (due.length > 0 && (yield* graves.add(due)) === 'failed') return []
+    const result = due.length === 0 ? 'stored' : yield* graves.add(due)
+    if (result === 'failed' || (result !== 'stored' && this.#reapsWithoutAbsent)) return []
     const dropped = yield* all(
       entries.filter((_, index) => newGraves[index] !== undefined),
       entry => this.#drop(entry, from)
@@ -241,7 +289,8 @@ export class TombstoneReaper extends Machine<TombstoneReaperDependencies> {
       found.isAbsent = row === undefined
       if (row === undefined || !this.#isReapable(entry, row)) return { row }
       found.isReaped = true
-      reaped.add(key, row.record)
+      // If this peer ignored the tombstone, an owner that was absent would send it again and again.
+      if (!this.#reapsWithoutAbsent) reaped.add(key, row.record)
       return {
         row: undefined,
         then: [{ kind: 'report', event: { type: 'tombstone-reaped', key, record: row.record } }]

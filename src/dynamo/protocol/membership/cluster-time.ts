@@ -1,6 +1,6 @@
 /**
  * Cluster time: milliseconds that pass only while members are in contact. It does not depend on
- * wall clocks.
+ * wall clocks, except that a full replica adds `serverless/time-between-visits.ts`.
  *
  * Each peer counts on its monotonic clock while it hears from others or is the whole cluster. It
  * stores the total, and adopts the time of any member that is ahead. So a peer that was cut off,
@@ -93,6 +93,12 @@ export class ClusterTime {
   follow(ms: number): void {
     this.#isShared = true
     this.#ms = Math.max(this.#ms, Math.min(ms, this.#ms + clusterTimeLeadMsMax))
+  }
+
+  /** Raises {@link at} and {@link counted} to these times, where they are behind. */
+  advanceTo(now: Instant, timeMs: number, countedMs: number): void {
+    this.#ms += Math.max(timeMs - this.at(now), 0)
+    this.#countedMs += Math.max(countedMs - this.counted(now), 0)
   }
 
   /** Stops the time until {@link heard}. */

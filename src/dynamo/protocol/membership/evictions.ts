@@ -52,6 +52,10 @@ export class Evictions extends Machine<EvictionsDependencies> {
     this.#options = options
   }
 
+  get afterMs(): number {
+    return this.#options.evictAfterMs
+  }
+
   /** Called at each heartbeat. */
   evictOverdue(): void {
     const { membership } = this.dependencies

@@ -127,10 +127,15 @@ export class Graves extends Machine<GravesDependencies> {
     return this.#mutex.run(this.#drop(partition, sum))
   }
 
+  /** False if no grave has this position. It reads nothing. */
+  mayHave(place: Position): boolean {
+    return !this.isCounted || this.#positionFilter.has(bitsOf(place))
+  }
+
   #storedOf(key: Uint8Array): readonly StoredRecord[] | 'wait' {
     if (this.isCounted && this.#positionFilter.size === 0) return none
     const place = positionOf(key)
-    if (this.isCounted && !this.#positionFilter.has(bitsOf(place))) return none
+    if (!this.mayHave(place)) return none
     const name = toMapKey(place)
     const found = this.#found.get(name)
     if (found === undefined && !this.#reading.has(name)) spawn(this.#read(place, name))

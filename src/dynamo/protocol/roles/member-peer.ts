@@ -62,6 +62,7 @@ import {
   type OwnerMessage,
   type RingPeerOptions
 } from './common-peer.ts'
+import { VisitUpkeep } from '../serverless/visit-upkeep.ts'
 import { CatchUp } from '../serverless/catch-up.ts'
 import { FirstSync } from '../serverless/first-sync.ts'
 import { Lineage } from '../serverless/lineage.ts'
@@ -109,6 +110,7 @@ export class MemberPeer extends CommonPeer {
   readonly graves: Graves
   readonly graveExchange: GraveExchange
   readonly departure: Departure
+  readonly reaper: TombstoneReaper
   readonly damagedCopies: DamagedCopies
   /** Set by platforms that serve operators. */
   inspector: Inspector | undefined
@@ -117,7 +119,7 @@ export class MemberPeer extends CommonPeer {
   readonly #rangeServer: RangeServer
   readonly #watchServer: WatchServer
   readonly #feedServer: FeedServer
-  readonly #reaper: TombstoneReaper
+  readonly #upkeep: VisitUpkeep = new VisitUpkeep(this)
 
   constructor(options: RingPeerOptions) {
     super(options)
@@ -158,7 +160,7 @@ export class MemberPeer extends CommonPeer {
     this.#rangeServer = new RangeServer(this)
     this.#watchServer = new WatchServer(this)
     this.#feedServer = new FeedServer(this)
-    this.#reaper = new TombstoneReaper(this)
+    this.reaper = new TombstoneReaper(this)
     for (const row of options.hintRows) this.hints.restore(row)
   }
 
@@ -175,10 +177,11 @@ export class MemberPeer extends CommonPeer {
     this.#feedServer.start(this.status === 'up' && this.view.size > 1)
     this.cutoffs.start()
     new AntiEntropy(this).start()
+    this.#upkeep.schedule()
     for (const task of [
       this.logs.run(),
       this.index.run(),
-      this.#reaper.run(),
+      this.reaper.run(),
       scrub(this.io, this.damaged, this.damagedCopies)
     ])
       spawn(task)
@@ -205,6 +208,7 @@ export class MemberPeer extends CommonPeer {
         this.catchUp.given(from, message)
         this.firstSync.received(from, message.source)
         this.lineage.given(message)
+        this.#upkeep.schedule()
         return this.completion.given(from, message)
       case 'transfer-query':
         return isServing ? this.completion.queried(from, message) : undefined
@@ -215,7 +219,7 @@ export class MemberPeer extends CommonPeer {
       case 'flush-backup':
         return this.backupFlushes.answer(from, message)
       case 'reap':
-        return spawn(this.#reaper.answer(from, message))
+        return spawn(this.reaper.answer(from, message))
       default:
         if (!isServing)
           return this.io.send(

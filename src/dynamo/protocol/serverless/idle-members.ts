@@ -1,0 +1,70 @@
+/**
+ * Evicts the browsers that never came back, in a group whose members visit only briefly.
+ *
+ * `membership/evictions.ts` times an absence in memory, and no short visit lasts `evictAfterMs`. So
+ * this is mark and sweep across visits. The mark stores the latest run of each absent browser. A
+ * member publishes a new record at each start, so whoever still has that run a grace period later has
+ * not been seen by anybody whom this peer has met.
+ *
+ * An evicted full replica keeps its data, and is a member again when it returns.
+ */
+import { membersMax } from '../../core/limits.ts'
+import { runOf, type MemberRecord } from '../../core/members/member-record.ts'
+import { isGone } from '../../core/members/member-status.ts'
+import type { Io } from '../machine/io.ts'
+import { metaKey } from '../machine/storage-layout.ts'
+import type { Task } from '../machine/task.ts'
+import type { ClusterTime } from '../membership/cluster-time.ts'
+import type { Evictions } from '../membership/evictions.ts'
+import type { FailureDetector } from '../membership/failure-detector.ts'
+import type { Membership } from '../membership/membership.ts'
+import { codecOf, list, part, peer, rowCodec, text, uint } from '../wire/fields.ts'
+
+export const idleMembersKey: Uint8Array = metaKey('idle-members')
+
+const idleMember = codecOf('an idle member', { peerId: peer(1), run: text(2, 64) })
+const idleMembersRow = rowCodec('the idle members', {
+  countedMs: uint(1),
+  members: list(part(2, 'IdleMember', idleMember), membersMax)
+})
+
+/** Each eviction takes a signature and a new ring, so a page makes one in each task. */
+const betweenEvictionsMs = 20
+
+export interface IdleMembersDependencies {
+  readonly io: Io
+  readonly time: ClusterTime
+  readonly membership: Pick<Membership, 'view' | 'record'>
+  readonly detector: Pick<FailureDetector, 'isConnected'>
+  readonly evictions: Pick<Evictions, 'evict' | 'afterMs'>
+}
+
+/** A sweep that a closed tab cuts short goes on at the next visit, because the mark comes last. */
+export function* evictIdleMembers(dependencies: IdleMembersDependencies): Task {
+  const { io, time, membership, detector, evictions } = dependencies
+  const rows = yield* io.read([idleMembersKey])
+  if (rows === undefined) return
+  const marked = idleMembersRow.decode(rows[0])
+  const countedMs = time.counted(io.now)
+  const idleMsMax = Math.max(time.graceMs, evictions.afterMs)
+  if (marked !== undefined && countedMs - marked.countedMs < idleMsMax) return
+
+  const isAbsentBrowser = (member: MemberRecord): boolean =>
+    member !== membership.record &&
+    !member.durable &&
+    !isGone(member.status) &&
+    !detector.isConnected(member.peerId)
+  for (const { peerId, run } of marked?.members ?? []) {
+    const member = membership.view.get(peerId)
+    if (member === undefined || !isAbsentBrowser(member) || runOf(member) !== run) continue
+    evictions.evict(peerId)
+    yield* io.sleep(betweenEvictionsMs)
+  }
+
+  const members = membership.view
+    .all()
+    .filter(isAbsentBrowser)
+    .map(member => ({ peerId: member.peerId, run: runOf(member) }))
+  const value = idleMembersRow.encode({ countedMs, members })
+  yield* io.write([{ type: 'put', key: idleMembersKey, value }])
+}

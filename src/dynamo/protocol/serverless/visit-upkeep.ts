@@ -1,0 +1,46 @@
+/**
+ * Schedules the garbage collection of a full replica. A server reaps tombstones and evicts members
+ * on timers of ten minutes, which never fire in a page that is open for twenty seconds. So a full
+ * replica also does both soon after its start, and after it has caught up with another member.
+ */
+import type { TombstoneReaper } from '../anti-entropy/tombstone-reaper.ts'
+import { Machine, Timer } from '../machine/io.ts'
+import { spawn, type Task } from '../machine/task.ts'
+import { isFullReplica, type Routing } from '../partition/routing.ts'
+import type { CatchUp } from './catch-up.ts'
+import { evictIdleMembers, type IdleMembersDependencies } from './idle-members.ts'
+import { countTimeSinceLastVisit } from './time-between-visits.ts'
+
+/** The user's first screen comes first, and so does what the other member has yet to receive. */
+const delayMs = 2000
+
+export interface VisitUpkeepDependencies extends IdleMembersDependencies {
+  readonly routing: Routing
+  readonly reaper: Pick<TombstoneReaper, 'sweep'>
+  readonly catchUp: Pick<CatchUp, 'isUnderWay'>
+}
+
+export class VisitUpkeep extends Machine<VisitUpkeepDependencies> {
+  readonly #timer = new Timer(this.io, () => this.#begin())
+  #isRunning = false
+
+  schedule(): void {
+    if (isFullReplica(this.dependencies.routing)) this.#timer.after(delayMs)
+  }
+
+  #begin(): void {
+    if (this.#isRunning || this.dependencies.catchUp.isUnderWay) return this.schedule()
+    this.#isRunning = true
+    spawn(this.#run(), () => (this.#isRunning = false))
+  }
+
+  *#run(): Task {
+    const { io, time, reaper, routing, detector } = this.dependencies
+    yield* countTimeSinceLastVisit(io, time)
+    // An eviction changes the ring, and nothing is reaped until the members agree on the new ring.
+    yield* reaper.sweep()
+    // A peer that is alone cannot tell who has been away.
+    if (routing.ring().members.some(({ peerId }) => detector.isConnected(peerId)))
+      yield* evictIdleMembers(this.dependencies)
+  }
+}
