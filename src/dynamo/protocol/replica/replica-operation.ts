@@ -341,11 +341,7 @@ export class ReplicaOperations extends Machine<ReplicaOperationsDependencies> {
       write.series
     )
     const written = { dot, request, wallTime, clusterMs, value, ...expiring(write.expiresAtMs) }
-    const delta = deltaOf(
-      record,
-      row === undefined ? this.#afterGraves(seen, graves) : seen,
-      written
-    )
+    const delta = deltaOf(record, this.#afterGraves(seen, row, graves), written)
     if (!listener.admits(record, delta, written)) return 'rejected'
     const merged = mergeRecords(record, this.#lengthened(delta, record))
     if (exceedsPutLimits(merged, record) && !this.#mayExceedPutLimits(from, write, merged))
@@ -374,8 +370,9 @@ export class ReplicaOperations extends Machine<ReplicaOperationsDependencies> {
    * With full replication, an absent member still holds the tombstones that were reaped here. A
    * write that creates the key again supersedes them, or they would come back as its siblings.
    */
-  #afterGraves(seen: Seen, graves: readonly StoredRecord[]): Seen {
-    return this.#isFullyReplicated ? { ...seen, context: usedDots(seen, graves) } : seen
+  #afterGraves(seen: Seen, row: LocalRow | undefined, graves: readonly StoredRecord[]): Seen {
+    if (row !== undefined || !this.#isFullyReplicated) return seen
+    return { ...seen, context: usedDots(seen, graves) }
   }
 
   /**

@@ -62,7 +62,7 @@ export function createRingPeer(
     random: prng(toHex(platform.random.bytes(16))),
     own: ownMemberOf(identity.peerId, options, state, isClient),
     mintingId: mintingIdOf(
-      state.mintingId,
+      mayReuseMintingId(options) ? state.mintingId : undefined,
       own,
       platform.clock.wallMs(),
       toHex(platform.random.bytes(8)) as ReplicaId
@@ -201,4 +201,12 @@ function sharedWork(
     ...(ringOf === undefined ? {} : { ringOf }),
     ...(recordOf === undefined ? {} : { recordOf })
   }
+}
+
+/**
+ * A browser cannot tell that its profile was copied or restored. With full replication it mints the
+ * dots of its own writes, so two runs with one id would lose a write.
+ */
+function mayReuseMintingId(options: CheckedPeerOptions): boolean {
+  return options.durable || !isFullyReplicated(options)
 }

@@ -67,7 +67,7 @@ test('an edit from before many visits is a sibling, and a short context replaces
 
 test('a restored profile keeps the edits that only an absent friend has', async () => {
   const { group, cluster, ada, ben, cy } = threeFriends()
-  const books = (peer: Peer) => peer.collection('books', { of: set<string>() })
+  const books = (peer: Peer) => peer.collection('books', { of: set() })
   const add = (title: string) => async (peer: Peer) => {
     await score(peer)
     await books(peer).update('read', (titles = []) => [...titles, title])
@@ -81,6 +81,21 @@ test('a restored profile keeps the edits that only an absent friend has', async 
   const { value } = await group.visit([ben, ada], peer => books(peer).get('read'), 5000)
   expect(value).toContain('after the backup')
   expect(await group.visit([ada], readScore)).toBe(72)
+})
+
+test('a profile that is restored just after a clean stop gives no dot to two writes', async () => {
+  const { group, cluster, ada, ben } = threeFriends()
+  group.pauseMs = 1000
+  cluster.start(ada)
+  await cluster.ask(ada, overwrite('first'))
+  await cluster.run(1000)
+  await cluster.stop(ada)
+  const backup = cluster.peer(ada).storage.snapshot()
+  await group.visit([ada, ben], overwrite('before the restore'))
+  cluster.peer(ada).storage.restore(backup)
+  await group.visit([ada], overwrite('after the restore'))
+  const texts = await group.visit([ben, ada], readNote, 5000)
+  expect(texts.toSorted()).toEqual(['after the restore', 'before the restore'])
 })
 
 test('a count of many visits that is deleted and put anew is not added to a late edit', async () => {
