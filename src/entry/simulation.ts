@@ -37,7 +37,8 @@ export {
   lieKinds,
   type MessageFault,
   messageFaults,
-  tabFaultKinds
+  tabFaultKinds,
+  visitFaultKinds
 } from '../simulation/faults/fault-kinds.ts'
 export type { FiredFault } from '../simulation/faults/fault-schedule.ts'
 export { replayFlags } from '../simulation/run/replay.ts'

@@ -37,9 +37,10 @@ import { SharedSet } from './run/shared-sets.ts'
 import { excusedPrefix } from './run/totals.ts'
 import { list, Workload } from './run/workload.ts'
 import { simulateDevices } from './devices/device-run.ts'
-import { isLie, isOfDevices, isOfTabs } from './faults/fault-kinds.ts'
+import { isLie, isOfDevices, isOfTabs, isOfVisits } from './faults/fault-kinds.ts'
 import { simulateLies } from './lies/lying-run.ts'
 import type { SimulationOptions, SimulationResult } from './run/simulation-api.ts'
+import { simulateVisits } from './visits/visit-run.ts'
 
 /** Virtual time within which everything must have come to rest. */
 const restWithinMs = 300_000
@@ -55,7 +56,8 @@ const problemsMax = 20
 
 /** Runs one simulation. Never throws: failures are listed in the result. */
 export function simulate(options: SimulationOptions): Promise<SimulationResult> {
-  const { devices = false, tabs = false, faults = [] } = options
+  const { devices = false, tabs = false, visits = false, faults = [] } = options
+  if (visits || faults.some(isOfVisits)) return simulateVisits(options)
   if (devices || tabs || faults.some(isOfDevices) || faults.some(isOfTabs))
     return simulateDevices(options)
   return faults.some(isLie) ? simulateLies(options) : new Simulation(options).run()

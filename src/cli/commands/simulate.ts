@@ -5,7 +5,13 @@
 import { availableParallelism } from 'node:os'
 import process from 'node:process'
 import { StoreError } from '../../dynamo/core/errors.ts'
-import { deviceFaultKinds, tabFaultKinds, faultKinds, lieKinds } from '../../entry/simulation.ts'
+import {
+  deviceFaultKinds,
+  tabFaultKinds,
+  visitFaultKinds,
+  faultKinds,
+  lieKinds
+} from '../../entry/simulation.ts'
 import type { Command, Invocation } from '../shell/invocation/command.ts'
 import { printableJson } from '../../store/support/escape.ts'
 import { exitCode, interruptedCode } from '../shell/outcome/exit-code.ts'
@@ -50,6 +56,10 @@ export const simulateCommand: Command = {
     tabs: {
       kind: 'switch',
       help: `Like --devices, with several tabs on each device. Further faults: ${tabFaultKinds.join(', ')}.`
+    },
+    visits: {
+      kind: 'switch',
+      help: `Run that app among browsers alone, which all store everything and are open for short visits. Further faults: ${visitFaultKinds.join(', ')}.`
     },
     peers: {
       kind: 'integer',

@@ -157,7 +157,7 @@ function drawTabKinds(random: Prng, otherKinds: number): readonly FaultKind[] {
   return Array.from({ length }, () => oneOf(random, tabFaultKinds))
 }
 
-function drawNetwork(random: Prng, hasFaults: boolean): Partial<NetworkQuality> {
+export function drawNetwork(random: Prng, hasFaults: boolean): Partial<NetworkQuality> {
   const sometimes = (max: number): number =>
     hasFaults && random.below(3) === 0 ? random.below(max) : 0
   return {

@@ -18,6 +18,7 @@ export interface TabbedDevice {
   readonly host: SimulatedPeer
   readonly tabs: readonly AppTab[]
   readonly hadLoginTrouble: boolean
+  readonly isForgetting: boolean
   /** A tab begins to load the app. Returns the function that opens the page. */
   loading(tab: AppTab): (peer: Peer) => void
 }
@@ -265,6 +266,7 @@ export class DeviceTabs {
   /** `createPeer` has failed, or the peer has stopped by itself. */
   #failed(tab: AppTab, error: unknown): void {
     if (!isStoreError(error)) throw error
+    if (this.#device.isForgetting) return
     const scene = this.#scene
     const { host, hadLoginTrouble } = this.#device
     const what = `${tab.name} loses its peer with ${error.code}: ${error.message}`

@@ -39,6 +39,8 @@ export class Device {
   /** True once the login has been anything but a user's, or a ticket may have run out. */
   hadLoginTrouble = false
   loginChangedAtMs = 0
+  /** True while its user calls `forget()`, which ends the peer in all tabs. */
+  isForgetting = false
   /** When its user last retried or discarded refused edits. */
   decidedAtMs = -Infinity
   outage: Outage | undefined

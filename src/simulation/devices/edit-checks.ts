@@ -111,6 +111,7 @@ export class EditChecks {
           !other.wasWithdrawn &&
           !scene.isHampered(device.name)
         )
+      if (scene.hadInReplica(device.name, other, askedAtMs - spreadMs)) return true
       if (this.#appliedToCachedCopy.has(edit)) return false
       return scene.profile.isCalm && isLinkHealthy && receivedAtMs(other) < askedAtMs - spreadMs
     }
@@ -163,7 +164,11 @@ export class EditChecks {
       device.haveTabsChangedSince(scene.nowMs)
     )
       return
-    if (scene.profile.isCalm || error.code === 'ERR_NOT_KNOWN_YET' || error.code === 'ERR_INTERNAL')
+    if (
+      !scene.mayReject(device.name) ||
+      error.code === 'ERR_NOT_KNOWN_YET' ||
+      error.code === 'ERR_INTERNAL'
+    )
       scene.found('REFUSED', `#${edit.number} fails with ${error.code}: ${error.message}`, edit, [
         edit
       ])
@@ -176,7 +181,7 @@ export class EditChecks {
     // The watches of a tab wait for the writes that it repeats.
     const isRepeated = ({ outcome, calledAtMs }: Edit): boolean =>
       outcome === 'under way' && device.haveTabsChangedSince(calledAtMs)
-    if (tab.edits.some(isRepeated)) return
+    if (tab.edits.some(isRepeated) || scene.misjudgesExpiry(device.name, 'offers')) return
     for (const place of scene.edits.placesIn('offers')) {
       for (const screen of tab.screensOf(place)) {
         const edits = screen.editsAt(place)

@@ -194,7 +194,7 @@ export class Edits {
    */
   replacersOf(edit: Edit): readonly Edit[] {
     return this.at(edit).filter(
-      other => replaces(other) && other !== edit && this.#mayHaveSeen(other, edit)
+      other => replaces(other) && other !== edit && this.mayHaveSeen(other, edit)
     )
   }
 
@@ -207,7 +207,7 @@ export class Edits {
     return reported.map(edit => `\n      ${describeEdit(edit)}`).join('')
   }
 
-  #mayHaveSeen(later: Edit, edit: Edit): boolean {
+  protected mayHaveSeen(later: Edit, edit: Edit): boolean {
     if (later.tab === edit.tab) return edit.number < later.number
     if (later.device === edit.device) return edit.calledAtMs <= later.madeAtMs
     const leftAtMs = this.#outageAt(edit.device, edit.calledAtMs)?.untilMs ?? edit.calledAtMs

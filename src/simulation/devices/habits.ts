@@ -17,6 +17,8 @@ export interface Habits {
   /** The ids that all of them edit in each list. */
   readonly sharedIds: number
   readonly deletesPerCent: number
+  /** An offer expires within this time, and a second. */
+  readonly offerLifeMsMax: number
   /** Faults that are more frequent than others. */
   readonly faults: readonly DeviceFaultKind[]
   /** True if tombstones are reaped, and devices are away for longer than that takes. */
@@ -38,11 +40,12 @@ export interface Habits {
 }
 
 const allFields: readonly Field[] = ['registers', 'count', 'amount', 'tags', 'goods']
-const usual: Habits = {
+export const usual: Habits = {
   lists: ['carts'],
   fields: allFields,
   sharedIds: 2,
   deletesPerCent: 0,
+  offerLifeMsMax: 20_000,
   faults: [],
   forgets: false
 }
@@ -86,6 +89,7 @@ const withRenewals: Habits = {
   lists: ['offers'],
   deletesPerCent: 20,
   faults: ['offline', 'offline', 'offline'],
+  offerLifeMsMax: 8000,
   renews: true
 }
 

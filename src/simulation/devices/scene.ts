@@ -2,12 +2,15 @@
  * The shared state of one simulation with devices (`device-run.ts`): the cluster, the reference
  * model of all edits (`edits.ts`), the faults injected so far, and the problems found. The checks
  * also ask it whether a fault explains what they see. An *excuse* is such a tolerated anomaly.
+ *
+ * Its answers hold for a ring with servers. `../visits/visit-scene.ts` has those for full replication.
  */
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { damagingKinds, type FaultKind } from '../faults/fault-kinds.ts'
 import { hasDiskFailed, type FiredFault } from '../faults/fault-schedule.ts'
 import { excusedPrefix } from '../run/totals.ts'
+import type { List } from './app.ts'
 import type { DeviceRunProfile } from './device-profile.ts'
 import {
   Edits,
@@ -63,6 +66,12 @@ export const excuses = {
 
 export type Excuse = keyof typeof excuses
 
+/** What the app and its checks need to know of a run. */
+export type SceneProfile = Pick<
+  DeviceRunProfile,
+  'habits' | 'graceMs' | 'longestFaultMs' | 'areClocksRight' | 'isCalm'
+>
+
 export interface FaultsSoFar {
   readonly events: readonly FiredFault[]
   /** The one peer whose disk may lose data in this run. */
@@ -80,8 +89,8 @@ const aftermathMs = 5000
 
 export class Scene {
   readonly cluster: Cluster
-  readonly profile: DeviceRunProfile
-  readonly edits: Edits = new Edits()
+  readonly profile: SceneProfile
+  readonly edits: Edits
   readonly problems: string[] = []
   /** How calls ended, and how often each check had something to check. */
   readonly outcomes: Record<string, number> = {}
@@ -90,7 +99,8 @@ export class Scene {
   faults: FaultsSoFar = { events: [], victim: undefined }
   readonly #reported = new Map<Checker, Set<string>>()
 
-  constructor(cluster: Cluster, profile: DeviceRunProfile) {
+  constructor(cluster: Cluster, profile: SceneProfile, edits: Edits = new Edits()) {
+    this.edits = edits
     this.cluster = cluster
     this.profile = profile
   }
@@ -146,6 +156,26 @@ export class Scene {
   /** True if its device's disk, or a full server, may have failed the call of an edit. */
   mayHaveFailed({ device, calledAtMs }: Edit): boolean {
     return this.hadFailingDisk(device) || (this.toldFullAtMs.get(device) ?? -1) >= calledAtMs
+  }
+
+  /** True if a fault elsewhere, or of its disk, explains that a device rejects an edit. */
+  mayReject(_device: PeerId): boolean {
+    return !this.profile.isCalm
+  }
+
+  /** True if a device's date is so wrong that it cannot tell which entries of a list have expired. */
+  misjudgesExpiry(_device: PeerId, _list: List): boolean {
+    return false
+  }
+
+  /** True if the device of an edit has lost all record of having made it. */
+  isDisowned(_edit: Edit): boolean {
+    return false
+  }
+
+  /** True if a device is a full replica, and had stored an edit by `atMs`. */
+  hadInReplica(_device: PeerId, _edit: Edit, _atMs: number): boolean {
+    return false
   }
 
   /** True if a fault may have kept a peer from doing at once what needs no network. */

@@ -239,6 +239,7 @@ export class Screen {
   #compare(place: EntryAddress, value: Value | undefined): void {
     const scene = this.#scene
     const edits = this.#checks.editsIn(place, value, `on ${this.name}`)
+    if (scene.misjudgesExpiry(this.#device, place.list)) return
     const history = this.#histories.get(place.id) ?? {
       shown: new Map<Edit, number>(),
       gone: new Map<Edit, number>()

@@ -97,6 +97,7 @@ export class SyncStatus {
     const accepted = device
       .unconfirmed()
       .filter(edit => edit.outcome === 'accepted' && isKnown(edit) && !isForgotten(edit))
+      .filter(edit => !scene.isDisowned(edit))
     this.#checks.confirmed(accepted, 'its device says "on the server"')
     if (device.life === 'to be lost') scene.cluster.time.after(0, () => this.#loseDevice())
   }

@@ -66,6 +66,7 @@ export class User {
     const random = this.#random
     const { sharedIds, lists, deletesPerCent, renews = false } = this.#scene.profile.habits
     const list = oneOf(random, lists)
+    if (this.#scene.misjudgesExpiry(this.device.name, list)) return
     if (renews) return this.#useNewestOffer(page, editsMax)
     if (random.below(10) === 0) return this.create(page, list)
     const known = this.#scene.edits.placesIn(list)
@@ -123,7 +124,7 @@ export class User {
       edit.expiresAtMs =
         Math.floor(edit.calledAtMs) +
         1000 +
-        this.#random.below(this.#scene.profile.habits.renews === true ? 8000 : 20_000)
+        this.#random.below(this.#scene.profile.habits.offerLifeMsMax)
     const options =
       place.list === 'offers'
         ? { expiresAt: wallMsAt(edit.expiresAtMs, this.#scene.cluster) }

@@ -124,10 +124,11 @@ export class ValueChecks {
       return [`nobody wrote ${JSON.stringify(value)}`]
     const isReplaced = (edit: Edit): boolean =>
       this.#scene.edits.replacersOf(edit).some(({ kind }) => kind !== 'delete')
+    const contained = new Set(edits)
     return edits
       .filter(({ kind }) => kind === 'update')
       .flatMap(edit => {
-        const missing = [...edit.saw].filter(seen => !edits.includes(seen) && !isReplaced(seen))
+        const missing = [...edit.saw].filter(seen => !contained.has(seen) && !isReplaced(seen))
         return missing.length === 0
           ? []
           : [`#${edit.number} is there without ${namesOf(missing)}, to which it was made`]

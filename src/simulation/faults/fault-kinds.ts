@@ -79,13 +79,35 @@ export const deviceFaultKinds = [
 /** Faults of one tab of a device. They happen only in runs with tabs. */
 export const tabFaultKinds = ['tab-closed', 'tab-frozen', 'tab-hangs'] as const
 
+/** What only happens in runs of short visits (`visits/visit-run.ts`). */
+export const visitFaultKinds = [
+  'cut-short',
+  'months-away',
+  'newcomer',
+  'one-time-visitor',
+  'wrong-date',
+  'profile-restored',
+  'profile-copied',
+  'profile-cleared',
+  'profile-full',
+  'forget',
+  'copy-down'
+] as const
+
+export type VisitFaultKind = (typeof visitFaultKinds)[number]
+
 export type TabFaultKind = (typeof tabFaultKinds)[number]
 
 export type DeviceFaultKind = (typeof deviceFaultKinds)[number]
 
 export type LieKind = (typeof lieKinds)[number]
 
-export type FaultKind = (typeof faultKinds)[number] | LieKind | DeviceFaultKind | TabFaultKind
+export type FaultKind =
+  | (typeof faultKinds)[number]
+  | LieKind
+  | DeviceFaultKind
+  | TabFaultKind
+  | VisitFaultKind
 
 export function isOfDevices(kind: FaultKind): kind is DeviceFaultKind {
   return deviceFaultKinds.some(each => each === kind)
@@ -93,6 +115,10 @@ export function isOfDevices(kind: FaultKind): kind is DeviceFaultKind {
 
 export function isOfTabs(kind: FaultKind): kind is TabFaultKind {
   return tabFaultKinds.some(each => each === kind)
+}
+
+export function isOfVisits(kind: FaultKind): kind is VisitFaultKind {
+  return visitFaultKinds.some(each => each === kind)
 }
 
 export function isLie(kind: FaultKind): kind is LieKind {

@@ -26,7 +26,8 @@ import {
   type FaultProfile,
   isLie,
   isOfDevices,
-  isOfTabs
+  isOfTabs,
+  isOfVisits
 } from './fault-kinds.ts'
 import type { FaultSchedule, FiredFault, ScheduledFault } from './fault-schedule.ts'
 import {
@@ -195,7 +196,7 @@ export class Faults {
 
   #fire({ number, kind, random }: ScheduledFault): void {
     const cluster = this.#cluster
-    if (isLie(kind)) return
+    if (isLie(kind) || isOfVisits(kind)) return
     const action =
       isOfDevices(kind) || isOfTabs(kind) ? this.#profile.ofDevices?.[kind] : actions[kind]
     const what = action?.({

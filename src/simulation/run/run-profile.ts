@@ -48,6 +48,12 @@ export interface RunInput {
    * @default false
    */
   readonly tabs?: boolean
+  /**
+   * True runs that app with full replication, among friends who open it for short visits. Some of
+   * their devices have several tabs, and with `tabs` all do.
+   * @default false
+   */
+  readonly visits?: boolean
   /** Peers at the start. @default drawn from the seed, 1..7 */
   readonly peers?: number
   /** Calls of clients. @default 200 */

@@ -2,6 +2,7 @@
 import {
   deviceFaultKinds,
   tabFaultKinds,
+  visitFaultKinds,
   faultKinds,
   lieKinds,
   type FaultKind,
@@ -54,6 +55,7 @@ function commonOf(invocation: Invocation): Omit<SimulationOptions, 'seed'> {
     operations: invocation.number('ops') ?? operationsDefault,
     ...(invocation.switch('devices') ? { devices: true } : {}),
     ...(invocation.switch('tabs') ? { tabs: true } : {}),
+    ...(invocation.switch('visits') ? { visits: true } : {}),
     ...(peers === undefined ? {} : { peers }),
     ...(faults === undefined ? {} : { faults: parseFaults(faults) }),
     ...(only === undefined ? {} : { only: parseOnly(only) }),
@@ -78,7 +80,13 @@ function parseHours(text: string): number {
 }
 
 function parseFaults(text: string): readonly FaultKind[] {
-  const kinds = [...faultKinds, ...lieKinds, ...deviceFaultKinds, ...tabFaultKinds]
+  const kinds = [
+    ...faultKinds,
+    ...lieKinds,
+    ...deviceFaultKinds,
+    ...tabFaultKinds,
+    ...visitFaultKinds
+  ]
   return items(text).flatMap<FaultKind>(name => {
     if (name === 'lies') return lieKinds
     const kind = kinds.find(each => each === name)

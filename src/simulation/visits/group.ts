@@ -1,0 +1,52 @@
+/** The members of the simulated group, and who of them comes to each visit. */
+import type { Prng } from '../../dynamo/core/prng.ts'
+import type { SimulatedPeer } from '../cluster/simulated-peer.ts'
+import { shuffled } from '../faults/fault-kinds.ts'
+import { Friend } from './friend.ts'
+import type { VisitScene } from './visit-scene.ts'
+
+export class Group {
+  readonly alwaysOnCopy: SimulatedPeer | undefined
+  /** The always-on copy is down until the visit with this number. */
+  copyReturnsAtVisit = 0
+  readonly #scene: VisitScene
+  readonly #random: Prng
+  readonly #everybody: Friend[] = []
+
+  constructor(scene: VisitScene, random: Prng) {
+    const { cluster, profile } = scene
+    this.#scene = scene
+    this.#random = random
+    if (profile.hasAlwaysOnCopy)
+      this.alwaysOnCopy = cluster.peer(cluster.add({ durable: true, isEntrance: false, weight: 4 }))
+    for (let count = 0; count < profile.founders; count++) this.invite()
+  }
+
+  /** Those who have not left for good. */
+  get friends(): readonly Friend[] {
+    return this.#everybody.filter(({ device }) => device.life !== 'lost')
+  }
+
+  invite(): Friend {
+    const friend = new Friend(this.#scene, this.#random.fork(`friend ${this.#everybody.length}`))
+    this.#everybody.push(friend)
+    return friend
+  }
+
+  /** The first founder stays, so that the archive does (`first-download.ts`). */
+  mayLeave(friend: Friend): boolean {
+    const hasTwin = this.#scene.disks.twins.has(friend.name)
+    return friend !== this.#everybody[0] && this.friends.length > 2 && !hasTwin
+  }
+
+  /** The friends who are not away at the visit with this number. */
+  availableAt(visit: number): readonly Friend[] {
+    const available = this.friends.filter(({ returnsAtVisit }) => returnsAtVisit <= visit)
+    return available.length > 0 ? available : this.friends
+  }
+
+  drawVisitors(random: Prng, visit: number): readonly Friend[] {
+    const isMeeting = random.below(100) < this.#scene.profile.meetingsPerCent
+    return shuffled(random, this.availableAt(visit)).slice(0, isMeeting ? 2 + random.below(2) : 1)
+  }
+}

@@ -1,0 +1,188 @@
+/** Fault injection for short visits. A visit has one fault at most, which may outlast it. */
+import type { Prng } from '../../dynamo/core/prng.ts'
+import { deviceActions } from '../devices/device-faults.ts'
+import { oneOf } from '../devices/habits.ts'
+import { tabActions } from '../devices/tab-faults.ts'
+import {
+  isOfDevices,
+  isOfTabs,
+  isOfVisits,
+  type DeviceFaultKind,
+  type FaultKind,
+  type TabFaultKind,
+  type VisitFaultKind
+} from '../faults/fault-kinds.ts'
+import { archivedAt } from './first-download.ts'
+import { forget } from './forgetting.ts'
+import type { Friend } from './friend.ts'
+import type { Group } from './group.ts'
+import { dayMs } from './visit-profile.ts'
+import type { VisitScene } from './visit-scene.ts'
+import type { Visit } from './visit.ts'
+
+/** What a fault sees, just before its visit begins. */
+interface Stage {
+  readonly scene: VisitScene
+  readonly group: Group
+  readonly visit: Visit
+  readonly random: Prng
+}
+
+/** Returns a description, or `undefined` if the fault is not possible now. */
+type VisitAction = (stage: Stage, friend: Friend) => string | undefined
+
+const friendsMax = 6
+/** A follower steals the lock of a hanging leader within this time. */
+const takeoverMs = 9000
+
+/** Calls `happened` with a description if the fault is possible, which may turn out only later. */
+export function planFault(stage: Stage, kind: FaultKind, happened: (what: string) => void): void {
+  const { visit, random } = stage
+  const report = (what: string | undefined): void => (what === undefined ? what : happened(what))
+  if (isOfVisits(kind)) report(actions[kind](stage, oneOf(random, visit.friends)))
+  else if (isOfDevices(kind) || isOfTabs(kind)) visit.onOpen = () => report(hitPage(stage, kind))
+}
+
+/** A fault of the runs with devices and tabs. */
+function hitPage(
+  { scene, visit, random }: Stage,
+  kind: DeviceFaultKind | TabFaultKind
+): string | undefined {
+  const devices = visit.friends.map(({ device }) => device)
+  const longestMs = scene.profile.longestFaultMs
+  const all = {
+    ...deviceActions({ scene, devices, rest: () => undefined }),
+    ...tabActions(devices)
+  }
+  const what = all[kind]({
+    cluster: scene.cluster,
+    random,
+    profile: { longestMs, pauseMsMax: 0, membersMin: 0, membersMax: 0, longAbsenceMs: 0 },
+    victim: () => undefined,
+    isOver: () => visit.isFaultOver
+  })
+  if (what !== undefined)
+    visit.staysMs = random.below(longestMs) + (kind === 'tab-hangs' ? takeoverMs : 0)
+  return what
+}
+
+const cutShort: VisitAction = ({ scene, visit, random }) => {
+  const afterMs = random.below(2 ** (7 + random.below(5)))
+  const atMs = scene.nowMs + afterMs
+  visit.isCutShort = () => scene.nowMs >= atMs
+  return `after ${afterMs} ms`
+}
+
+const stayAway: VisitAction = (stage, friend) => {
+  if (stage.group.availableAt(stage.visit.number + 1).length < 2) return undefined
+  friend.returnsAtVisit = drawLateVisit(stage)
+  return `${friend.name} until visit ${friend.returnsAtVisit}`
+}
+
+/** Some newcomers meet nobody, and half of the others go in the middle of their first download. */
+function welcome({ scene, group, visit, random }: Stage): Friend {
+  const friend = group.invite()
+  visit.friends = random.below(4) === 0 ? [friend] : [friend, ...visit.friends]
+  if (random.below(2) === 0) visit.isCutShort = () => archivedAt(scene, friend.name) > 0
+  return friend
+}
+
+const visitOnce: VisitAction = stage => {
+  const visitor = welcome(stage)
+  stage.visit.onClosed = () => void visitor.leave()
+  return visitor.name
+}
+
+const setWrongDate: VisitAction = ({ visit, random }, { name, device }) => {
+  const days = oneOf(random, [-400, -30, -1, 1, 30, 30, 400])
+  device.host.clock.wallSkewMs = days * dayMs
+  visit.staysMs = oneOf(random, [0, 15_000])
+  visit.onClosed = () => void (device.host.clock.wallSkewMs = 0)
+  return `${name} by ${days} days`
+}
+
+/** The first such fault saves a backup, and the next one puts it back. */
+const restore: VisitAction = (stage, visitor) => {
+  const friend = stage.group.friends.find(({ backup }) => backup !== undefined)
+  if (friend === undefined) {
+    visitor.backup = stage.scene.disks.imageOf(visitor.name)
+    return `${visitor.name} saves a backup`
+  }
+  friend.replaceProfile(friend.backup)
+  friend.backup = undefined
+  return `${friend.name} puts it back${mayStayAlone(stage, friend)}`
+}
+
+const switchMachine: VisitAction = (stage, visitor) => {
+  const friend = stage.group.friends.find(({ name }) => stage.scene.disks.twins.has(name))
+  ;(friend ?? visitor).switchMachine()
+  return friend === undefined
+    ? `${visitor.name} copies it to a second machine`
+    : `${friend.name} takes her other machine${mayStayAlone(stage, friend)}`
+}
+
+/** An old profile does most harm if it is used for long before it learns what it has missed. */
+function mayStayAlone(stage: Stage, friend: Friend): string {
+  const { scene, group, visit, random } = stage
+  const staysAlone = scene.profile.earlyFaults.has(visit.number) || random.below(4) === 0
+  if (!staysAlone || group.copyReturnsAtVisit > visit.number) return ''
+  const untilVisit = drawLateVisit(stage)
+  for (const other of group.friends) other.returnsAtVisit = other === friend ? 0 : untilVisit
+  group.copyReturnsAtVisit = untilVisit
+  visit.friends = [friend]
+  return `, and is alone until visit ${untilVisit}`
+}
+
+const clear: VisitAction = ({ group, visit }, friend) => {
+  if (!group.mayLeave(friend)) return undefined
+  visit.onClosed = () => void friend.leave()
+  return friend.name
+}
+
+const fillDisk: VisitAction = ({ scene, visit, random }, { name, device }) => {
+  const { storage } = device.host
+  const afterMs = random.below(2 ** random.below(11))
+  const fill = (): void => void (storage.isFull = !visit.isFaultOver)
+  scene.fullDisks.add(name)
+  visit.staysMs = 2000
+  visit.onOpen = () => scene.cluster.time.after(afterMs, fill)
+  visit.onClosed = () => {
+    storage.isFull = false
+    scene.fullDisks.delete(name)
+  }
+  return `${name} after ${afterMs} ms`
+}
+
+const callForget: VisitAction = ({ scene, group, visit, random }, friend) => {
+  if (!group.mayLeave(friend)) return undefined
+  const timeoutMs = random.below(2) === 0 ? undefined : 20 + random.below(1000)
+  const cutAfterMessages = random.below(2) === 0 ? undefined : random.below(60)
+  visit.friends = [...new Set([...visit.friends, oneOf(random, group.availableAt(visit.number))])]
+  visit.beforeClosing = () => forget(scene, friend, { timeoutMs, cutAfterMessages })
+  return `${friend.name} with ${JSON.stringify({ timeoutMs, cutAfterMessages })}`
+}
+
+const stopCopy: VisitAction = ({ group, visit, random }) => {
+  if (group.alwaysOnCopy?.isRunning !== true) return undefined
+  group.copyReturnsAtVisit = visit.number + 1 + random.below(8)
+  return `until visit ${group.copyReturnsAtVisit}`
+}
+
+/** A visit that is about half of the run away. */
+function drawLateVisit({ scene, visit, random }: Stage): number {
+  return visit.number + Math.ceil(scene.profile.visits * (0.4 + 0.3 * random.fraction()))
+}
+
+const actions: Readonly<Record<VisitFaultKind, VisitAction>> = {
+  'cut-short': cutShort,
+  'months-away': stayAway,
+  newcomer: stage => (stage.group.friends.length < friendsMax ? welcome(stage).name : undefined),
+  'one-time-visitor': visitOnce,
+  'wrong-date': setWrongDate,
+  'profile-restored': restore,
+  'profile-copied': switchMachine,
+  'profile-cleared': clear,
+  'profile-full': fillDisk,
+  forget: callForget,
+  'copy-down': stopCopy
+}

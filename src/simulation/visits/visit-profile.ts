@@ -1,0 +1,108 @@
+/** What a seed decides about a run of short visits before it begins. */
+import { tombstoneGraceMsDefault, tombstoneGraceMsMin } from '../../dynamo/core/limits.ts'
+import type { Prng } from '../../dynamo/core/prng.ts'
+import type { NetworkQuality } from '../cluster/simulated-network.ts'
+import { drawNetwork } from '../devices/device-profile.ts'
+import { oneOf, usual, type Habits } from '../devices/habits.ts'
+import type { SceneProfile } from '../devices/scene.ts'
+import {
+  isOfTabs,
+  isOfVisits,
+  tabFaultKinds,
+  visitFaultKinds,
+  type FaultKind
+} from '../faults/fault-kinds.ts'
+import { withOnly, type RunInput } from '../run/run-profile.ts'
+
+export interface VisitProfile extends SceneProfile {
+  /** The friends who found the group together. */
+  readonly founders: number
+  readonly hasAlwaysOnCopy: boolean
+  readonly devicesWithTabsPerCent: number
+  readonly operations: number
+  readonly visits: number
+  /** The visits in which several friends are online together. */
+  readonly meetingsPerCent: number
+  readonly faultyVisitsPerCent: number
+  /** One that is named twice is twice as likely. */
+  readonly kinds: readonly FaultKind[]
+  /** By visit: faults that must come early, because their effect takes a hundred more visits. */
+  readonly earlyFaults: ReadonlyMap<number, FaultKind>
+  readonly evictAfterMs: number
+  readonly network: Partial<NetworkQuality>
+}
+
+/** Swarm testing, as in `../devices/habits.ts`: habits, with the faults that go with them. */
+interface Theme {
+  readonly habits: Partial<Habits>
+  readonly faults: readonly FaultKind[]
+  /** True if all edit one entry, in far more visits than a ring's causal context has actors. */
+  readonly hasHotEntry?: boolean
+}
+
+export const dayMs = 86_400_000
+
+/** The faults of the runs with devices that need no server and no login. */
+const pageFaultKinds: readonly FaultKind[] = [
+  'reload',
+  'reload-mid-call',
+  'offline',
+  'silent-link',
+  'lost-answers'
+]
+
+const hotCart: Partial<Habits> = { sharedIds: 1, fields: ['registers', 'count', 'tags'] }
+
+const themes: readonly Theme[] = [
+  { habits: { ...hotCart, deletesPerCent: 1 }, faults: ['months-away'], hasHotEntry: true },
+  { habits: hotCart, faults: ['profile-restored', 'profile-copied'], hasHotEntry: true },
+  { habits: { lists: ['carts', 'carts', 'notes', 'offers'], deletesPerCent: 5 }, faults: [] },
+  { habits: { lists: ['carts', 'notes'], deletesPerCent: 10 }, faults: ['forget', 'newcomer'] },
+  { habits: { deletesPerCent: 3 }, faults: ['profile-restored', 'profile-copied'] },
+  { habits: { deletesPerCent: 3 }, faults: ['profile-full', 'cut-short', 'offline'] },
+  { habits: { fields: ['goods', 'tags'], sharedIds: 1 }, faults: ['months-away', 'cut-short'] },
+  { habits: { lists: ['notes'], deletesPerCent: 10 }, faults: ['newcomer', 'profile-cleared'] },
+  { habits: { lists: ['offers'], sharedIds: 4, deletesPerCent: 3 }, faults: ['wrong-date'] },
+  {
+    habits: { lists: ['carts', 'notes'], sharedIds: 5, deletesPerCent: 25 },
+    faults: ['months-away', 'one-time-visitor']
+  }
+]
+
+export function drawVisitRun(random: Prng, input: RunInput): VisitProfile {
+  const { operations = 200 } = input
+  const { habits, faults, hasHotEntry = false } = oneOf(random, themes)
+  const founders = 2 + random.below(3)
+  const hasTabs = random.below(hasHotEntry ? 6 : 2) === 0
+  const needsTabs = input.tabs === true || input.faults?.some(isOfTabs) === true
+  const reapsSoon = random.below(3) === 0
+  const drawnKinds = [
+    ...faults.flatMap(kind => [kind, kind, kind]),
+    ...[...visitFaultKinds, ...pageFaultKinds].filter(kind => random.fork(kind).below(2) === 0),
+    ...(hasTabs || needsTabs ? [...tabFaultKinds, ...tabFaultKinds] : [])
+  ]
+  const kinds = (input.faults ?? drawnKinds).filter(
+    kind => isOfVisits(kind) || isOfTabs(kind) || pageFaultKinds.includes(kind)
+  )
+  const early = oneOf(random, hasHotEntry ? faults : [undefined])
+  const hasEarly = early !== undefined && kinds.includes(early)
+  return {
+    habits: { ...usual, offerLifeMsMax: 14 * dayMs, ...habits },
+    founders: Math.max(input.peers ?? founders, 2),
+    hasAlwaysOnCopy: random.below(3) === 0,
+    devicesWithTabsPerCent: needsTabs ? 100 : 60 * Number(hasTabs),
+    operations,
+    visits: Math.ceil(operations * (hasHotEntry ? 0.67 : 0.12)),
+    meetingsPerCent: hasHotEntry ? 12 : 35,
+    faultyVisitsPerCent: hasHotEntry ? 12 : 60,
+    kinds,
+    earlyFaults: new Map(hasEarly ? [10, 35].map(visit => [visit, early]) : []),
+    graceMs: reapsSoon ? tombstoneGraceMsMin : tombstoneGraceMsDefault,
+    evictAfterMs: reapsSoon ? 20_000 : 600_000,
+    network: withOnly(drawNetwork(random.fork('network'), random.below(3) === 0), input.only),
+    longestFaultMs: 1000 + random.below(8000),
+    areClocksRight: !kinds.includes('wrong-date'),
+    // An edit reaches the others at their next meeting, so nothing arrives within a known time.
+    isCalm: false
+  }
+}

@@ -1,0 +1,61 @@
+/**
+ * The rules by which the checks of devices (`../devices/`) judge full replicas. A full replica reads
+ * and writes only its own disk. So what it may know, and must know, follows from what that disk has
+ * stored (`disks.ts`), and no fault of another peer explains a failure.
+ */
+import type { PeerId } from '../../dynamo/core/identifiers.ts'
+import type { Cluster } from '../cluster/cluster.ts'
+import type { List } from '../devices/app.ts'
+import { Edits, type Edit } from '../devices/edits.ts'
+import { Scene } from '../devices/scene.ts'
+import { ValueChecks } from '../devices/value-checks.ts'
+import { Disks } from './disks.ts'
+import type { VisitProfile } from './visit-profile.ts'
+
+export class VisitScene extends Scene {
+  declare readonly profile: VisitProfile
+  readonly disks: Disks = new Disks(this)
+  readonly values: ValueChecks = new ValueChecks(this)
+  /** The devices whose disks are full in the current visit, or were. */
+  readonly fullDisks: Set<PeerId> = new Set()
+
+  constructor(cluster: Cluster, profile: VisitProfile) {
+    super(cluster, profile, new ReplicatedEdits(() => this.disks))
+  }
+
+  override hadFailingDisk(peer: PeerId): boolean {
+    return this.fullDisks.has(peer)
+  }
+
+  override mayReject(device: PeerId): boolean {
+    return this.fullDisks.has(device)
+  }
+
+  override misjudgesExpiry(device: PeerId, list: List): boolean {
+    return list === 'offers' && this.cluster.peer(device).clock.wallSkewMs !== 0
+  }
+
+  override isDisowned(edit: Edit): boolean {
+    return edit.wasWithdrawn && !this.disks.of(edit.device).own.has(edit)
+  }
+
+  override hadInReplica(device: PeerId, edit: Edit, atMs: number): boolean {
+    return (this.disks.of(device).storedAtMs.get(edit) ?? Infinity) <= atMs
+  }
+}
+
+/** A put or a delete can replace only those edits of others that have reached its device. */
+class ReplicatedEdits extends Edits {
+  readonly #disks: () => Disks
+
+  constructor(disks: () => Disks) {
+    super()
+    this.#disks = disks
+  }
+
+  protected override mayHaveSeen(later: Edit, edit: Edit): boolean {
+    if (later.device === edit.device) return super.mayHaveSeen(later, edit)
+    const arrivedAtMs = this.#disks().arrivalsOf(edit).get(later.device)
+    return later.saw.has(edit) || (arrivedAtMs !== undefined && arrivedAtMs <= later.madeAtMs)
+  }
+}
