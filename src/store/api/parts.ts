@@ -112,6 +112,9 @@ export interface PartCalls {
    * caller may be a part of your own, so for an action that waits for such a part, it waits only
    * five seconds of being online.
    *
+   * With `replicas: 'all'`, it waits until an always-on copy has all earlier writes of this device.
+   * Where the cluster has no server, or its last one has left or was evicted, it waits for none.
+   *
    * @example await peer.sent({ signal: AbortSignal.timeout(10_000) })
    */
   sent(options?: SentOptions): Promise<void>

@@ -93,7 +93,8 @@ export type RefusedWrites = readonly RefusedWrite[] & {
 
 export interface OutboxCalls {
   /**
-   * The writes that no server has yet, oldest first.
+   * The writes that no server has yet, oldest first. With `replicas: 'all'`, a write leaves this list
+   * once it is in the device's own replica, and `sync()` and `group()` say who else has it.
    *
    * @example for (const { list, item, state } of await peer.outbox()) console.log(list, item, state)
    */

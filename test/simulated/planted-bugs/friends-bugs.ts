@@ -3,6 +3,8 @@ import type { PlantedBug } from './planted-bug.ts'
 
 const friends = 'simulated/dynamo/friends/friends.test.ts'
 const defaults = 'simulated/dynamo/friends/defaults.test.ts'
+const holders = 'simulated/dynamo/friends/holders.test.ts'
+const firstSync = 'simulated/dynamo/friends/first-sync.test.ts'
 
 export const friendsBugs: readonly PlantedBug[] = [
   {
@@ -20,6 +22,22 @@ export const friendsBugs: readonly PlantedBug[] = [
     find: 'this.missed = Number(wasDirty)',
     replace: 'this.missed = 0',
     foundBy: 'simulated/dynamo/friends/full-replication.test.ts'
+  },
+  {
+    name: 'forget-drops-before-it-decides',
+    breaks: 'a refused forget() has emptied lists',
+    file: 'store/sync/local/group-holders.ts',
+    find: 'keepsCopies = true',
+    replace: 'keepsCopies = false',
+    foundBy: holders
+  },
+  {
+    name: 'early-read-calls-a-part-whole',
+    breaks: 'a reloaded page calls an unfinished first download whole until its peer runs',
+    file: 'store/peer/tabs/early-reads.ts',
+    find: ' && unfinishedSync === undefined',
+    replace: '',
+    foundBy: firstSync
   },
   {
     name: 'orphan-passes-for-received',

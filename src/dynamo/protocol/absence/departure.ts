@@ -31,6 +31,8 @@ export class Departure extends Machine<DepartureDependencies> {
   isUnderWay = false
   /** True once all reachable members know that this peer is leaving. */
   isDismissed = false
+  /** True once this peer has left, and its heirs have every copy that has no hint. */
+  areCopiesWithHeirs = false
   /** All heirs since the beginning, except those that have left and passed their copies on. */
   readonly #heirs = new Set<PeerId>()
   #isAcknowledged = false
@@ -78,6 +80,7 @@ export class Departure extends Machine<DepartureDependencies> {
     }
     transfer.dropAll()
     yield* this.#until(() => !transfer.isRunning)
+    this.areCopiesWithHeirs = true
     // The walk may have found a copy whose index row was damaged, so that no heir has confirmed it.
     yield* this.#until(() => hints.waiting().length === 0, this.nowMs + departureAckTimeoutMs)
     this.io.report({ type: 'left', isHeard: this.#isAcknowledged })

@@ -64,6 +64,8 @@ export class Transfer extends Machine<TransferDependencies> {
   pass: Pass = new Pass()
   /** True until the pass has ended. */
   isRunning = false
+  /** Is set before a departure that may be taken back. No copy is dropped for the rest of the run. */
+  keepsCopies = false
   #settledDigest: string
   #digestWrites = 0
   /**
@@ -87,6 +89,7 @@ export class Transfer extends Machine<TransferDependencies> {
    * confirmed it.
    */
   isMoving(key: Uint8Array): boolean {
+    if (this.keepsCopies) return true
     return this.isRunning && this.mayOwe(partitionOfKey(this.dependencies.routing.ring(), key))
   }
 
@@ -260,7 +263,7 @@ export class Transfer extends Machine<TransferDependencies> {
     const { routing, hints, index } = this.dependencies
     // After another ring change, the new owners have not confirmed the copy.
     const stays = (key: Uint8Array): boolean =>
-      pass !== this.pass || ownsInEitherRing(routing, key) || hints.holds(key)
+      this.keepsCopies || pass !== this.pass || ownsInEitherRing(routing, key) || hints.holds(key)
     while (pass.dropping[0] !== undefined) {
       const range = indexRange(index.trie.partitionBits, pass.dropping[0])
       yield* updateAll(this.dependencies, range, indexedKeys, (key, row) => ({

@@ -9,7 +9,6 @@ import { isRoomKey } from '../../core/room-key.ts'
 import { Machine } from '../machine/io.ts'
 import { ownersOf, partitionOfKey } from '../partition/routing.ts'
 import type { CompletionDependencies } from './completion.ts'
-import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 
 interface UnsentDependencies extends Pick<
   CompletionDependencies,
@@ -45,9 +44,6 @@ export class UnsentCopies extends Machine<UnsentDependencies> {
    */
   count(counted: ReadonlySet<string>, doomed: readonly PeerId[]): number {
     const { routing, index, hints, coordinator } = this.dependencies
-    // With full replication, any other holder may have deleted its data since. So a copy is safe
-    // only once a leave has handed it over, and has dropped it here.
-    if (isFullyReplicated(routing.ring())) return index.keys + coordinator.open.size
     const ring = routing.ring()
     const otherOwners = Array.from({ length: ring.partitions }, (_, partition) =>
       this.#ownersWithCopies(partition).filter(peer => !doomed.includes(peer))

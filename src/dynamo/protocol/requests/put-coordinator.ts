@@ -247,7 +247,7 @@ class Coordination extends QuorumRequest<PutCoordinatorDependencies> {
         hints.takes({ peer: this.#from, as: 'own' }, ownHints, key, record),
       hints: record => {
         const own = hints.store(ownHints, key, record)
-        const marks = this.#from === routing.self ? unshared.began(this.id) : none
+        const marks = this.#from === routing.self ? unshared.began(this.id, key) : none
         if (companionRows === none && marks === none) return own
         return [...own, ...marks, ...companionRows.flatMap(({ batch }) => batch)]
       },

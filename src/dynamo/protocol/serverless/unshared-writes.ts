@@ -6,8 +6,10 @@
  * write, so they are right after a crash too. A write is shared once another member acknowledges it.
  * Writes that nobody has acknowledged are shared once a Merkle exchange with a member has ended.
  */
+import { toMapKey } from '../../core/bytes/bytes.ts'
 import { none } from '../../core/containers/short-list.ts'
 import type { PeerId } from '../../core/identifiers.ts'
+import type { MemberRecord } from '../../core/members/member-record.ts'
 import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 import type { BatchOperation } from '../machine/effect.ts'
 import { Machine, type Io } from '../machine/io.ts'
@@ -44,6 +46,9 @@ export class UnsharedWrites extends Machine<UnsharedDependencies> {
   readonly #ofMembers: Backlog
   readonly #ofServers: Backlog
   #hasWritten: boolean
+  #view = this.dependencies.membership.view
+  /** Is set if all writes that no server has are of this one key. */
+  #onlyUnsentName: string | undefined
 
   /** `row` is from {@link unsharedKey}: a byte for each bit. An empty row was damaged. */
   constructor(dependencies: UnsharedDependencies, row: Uint8Array | undefined) {
@@ -67,9 +72,11 @@ export class UnsharedWrites extends Machine<UnsharedDependencies> {
   }
 
   /** This peer stores a put of its own, or an imported copy. Returns the rows for that batch. */
-  began(id: number): readonly BatchOperation[] {
+  began(id: number, key: Uint8Array): readonly BatchOperation[] {
     if (!isFullyReplicated(this.dependencies.routing.ring())) return none
     this.#hasWritten = true
+    const name = toMapKey(key)
+    this.#onlyUnsentName = this.areAllOnServer || name === this.#onlyUnsentName ? name : undefined
     for (const backlog of this.#both) backlog.open.add(id)
     return [this.row()]
   }
@@ -84,17 +91,38 @@ export class UnsharedWrites extends Machine<UnsharedDependencies> {
     for (const backlog of this.#both) if (backlog.open.delete(id)) backlog.missed += 1
   }
 
-  /** A member that leaves deletes its copies, and may have been the only other one with a write. */
+  /** A member that loses its copies may have been the only other one with a write. */
   membersChanged(peers: readonly PeerId[]): void {
     const { routing, membership } = this.dependencies
-    const isLeaving = (peer: PeerId): boolean => {
-      const status = membership.view.get(peer)?.status
-      return peer !== routing.self && (status === 'leaving' || status === 'left')
+    const before = this.#view
+    this.#view = membership.view
+    if (!this.#hasWritten) return
+    const lost = peers.filter(
+      peer => peer !== routing.self && losesCopies(before.get(peer), this.#view.get(peer))
+    )
+    if (lost.length === 0) return
+    this.#ofMembers.missed += 1
+    if (lost.some(peer => before.get(peer)?.durable === true)) {
+      this.#ofServers.missed += 1
+      this.#onlyUnsentName = undefined
     }
-    if (!this.#hasWritten || !peers.some(isLeaving)) return
-    for (const peer of peers.filter(isLeaving))
-      for (const backlog of this.#backlogsOf(peer)) backlog.missed += 1
     spawn(this.io.write([this.row()]))
+  }
+
+  /**
+   * Returns a check that a server has the writes so far, except those of one key. Later writes keep
+   * the dirty bit set while the user types, and do not count.
+   */
+  checkOfServers(exceptedName: string | undefined): () => boolean {
+    if (exceptedName !== undefined && exceptedName === this.#onlyUnsentName) return () => true
+    const backlog = this.#ofServers
+    const open = [...backlog.open]
+    let missed: number | undefined
+    return () => {
+      if (open.some(id => backlog.open.has(id))) return false
+      missed ??= backlog.missed
+      return backlog.verified >= missed
+    }
   }
 
   /** True if a Merkle exchange with the peer could clear a dirty bit. */
@@ -131,4 +159,14 @@ export class UnsharedWrites extends Machine<UnsharedDependencies> {
   #storeIfClean(changed: readonly Backlog[]): void {
     if (changed.some(({ isDirty }) => !isDirty)) spawn(this.io.write([this.row()]))
   }
+}
+
+/**
+ * A browser is evicted for a mere absence, but a server only when it is gone for good. A new replica
+ * id means that the storage was emptied or rolled back.
+ */
+function losesCopies(before: MemberRecord | undefined, after: MemberRecord | undefined): boolean {
+  if (after?.status === 'leaving' || after?.status === 'left') return true
+  if (before === undefined || after === undefined) return false
+  return (after.status === 'evicted' && after.durable) || before.replica !== after.replica
 }

@@ -94,7 +94,7 @@ function* merge(
   const id = io.nextId()
   const result = yield* wait<keyof typeof refusals | undefined>(resume =>
     operations.merge({ peer: self, as: 'relayed' }, key, record, {
-      hints: merged => [...hints.store(targets, key, merged), ...unshared.began(id)],
+      hints: merged => [...hints.store(targets, key, merged), ...unshared.began(id, key)],
       refused: limit => (refusal = limit === 'max-keys' ? 'ERR_MAX_KEYS' : 'ERR_TOO_MANY_SIBLINGS'),
       settled: () => resume(refusal),
       fail: failure => {

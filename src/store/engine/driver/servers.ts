@@ -2,15 +2,23 @@
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import type { StoredRecord } from '../../../dynamo/core/versions/record.ts'
 import { all, spawn } from '../../../dynamo/protocol/machine/task.ts'
-import { ownersOf, waits } from '../../../dynamo/protocol/partition/routing.ts'
+import { ownersOf, waits, type Routing } from '../../../dynamo/protocol/partition/routing.ts'
 import { fetchOf } from '../../../dynamo/protocol/wire/messages.ts'
 import type { Run } from './run.ts'
 
 type Dependencies = Pick<Run, 'ringPeer' | 'driver'>
 
 /** True if the ring has a durable member, whether or not it answers. */
-export function hasServers({ ringPeer }: Dependencies): boolean {
+export function hasServers({ ringPeer }: Pick<Run, 'ringPeer'>): boolean {
   return ringPeer.ring().members.some(({ peerId }) => ringPeer.isDurable(peerId))
+}
+
+/** The durable members that have their copies: a leaving one counts, and a joining one does not. */
+export function servingServers(routing: Routing): readonly PeerId[] {
+  return routing
+    .rings()
+    .serving.members.map(({ peerId }) => peerId)
+    .filter(peer => routing.isDurable(peer))
 }
 
 /** The durable owners of a key that answer. */

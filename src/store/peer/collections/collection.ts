@@ -58,6 +58,7 @@ import {
 import type { Notices } from './notices.ts'
 import type { ContextInput } from '../../api/keys.ts'
 import type { Random } from '../../../dynamo/ports/random.ts'
+import { isFullyReplicated } from '../../../dynamo/core/ring/full-replication.ts'
 
 type Key = ReturnType<typeof entryKey>
 type Updater<Value> = (value: Value | undefined) => Value | undefined
@@ -409,7 +410,10 @@ export class Collections {
     const { peer } = this.#dependencies
     const state = peer.sync({ key }).snapshot()
     if (state === 'saved here' || state === 'waiting for the network') return false
-    return peer.members().some(({ durable }) => durable)
+    if (state === 'on the server') return true
+    // Another call hides the state. The owner that has answered a full replica is the peer itself.
+    const isOwnAnswer = isFullyReplicated(peer.ring())
+    return peer.members().some(({ durable, self }) => durable && (self || !isOwnAnswer))
   }
 }
 

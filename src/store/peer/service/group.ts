@@ -3,7 +3,7 @@
  * this device's writes have reached others. A page shows that where no server keeps the data.
  */
 import type { GroupState } from '../../api/group.ts'
-import { hasSharedAll } from '../../sync/local/unsent.ts'
+import { holdersOf } from '../../sync/local/unsent.ts'
 import type { Lifecycle } from './lifecycle.ts'
 
 export function groupOf({ run, outbox, sync }: Lifecycle): GroupState {
@@ -12,7 +12,7 @@ export function groupOf({ run, outbox, sync }: Lifecycle): GroupState {
   return {
     isKnown: true,
     online: run.protocol.onlineMembers,
-    isShared: unsent === 0 && hasSharedAll(run),
+    isShared: unsent === 0 && holdersOf(run).areAllShared,
     isReceiving: run.protocol.isCatchingUp,
     ...(run.protocol.isOnIsland && { isOnIsland: true }),
     ...run.protocol.syncProgress

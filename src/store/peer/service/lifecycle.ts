@@ -323,6 +323,12 @@ export class Lifecycle {
         // were on the server.
         for (const { key } of outbox.entries.undelivered())
           if (started.outbox.entries.ofKey(key).length === 0) this.sync.lost({ key })
+        // The same goes for those that a full replica had delivered only to itself.
+        if (
+          started.startedEmpty !== undefined &&
+          run.ringPeer.member?.unshared.areAllShared === false
+        )
+          this.sync.lost({})
         this.persistence.reopened()
         if (this.#isCut) this.#applyNetworkCut()
         if (this.#phase === 'storage-lost') this.#phase = 'running'

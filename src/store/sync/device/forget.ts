@@ -14,7 +14,7 @@ import { intactRows } from '../../engine/disk/intact-rows.ts'
 import type { ForgetResult } from '../../api/device.ts'
 import { ringOf } from '../../engine/cluster/status.ts'
 import { pause } from '../../support/pause.ts'
-import { unsentKeys } from '../local/unsent.ts'
+import { holdersOf, unsentKeys } from '../local/unsent.ts'
 import type { CheckedForgetting } from '../../engine/input/call-input.ts'
 import { AllParts, pendingCountOf } from './all-parts.ts'
 import type { AskParts } from './tab-parts.ts'
@@ -104,6 +104,7 @@ export async function forgetDevice(
   const leave = (peer: Forgetting): void => {
     const over = (): boolean => leaving.delete(peer)
     leaving.add(peer)
+    holdersOf(peer.run).beforeLeaving?.()
     void peer.leave().then(over, over)
   }
   for (const peer of left.peers) if (!isBlocked && isOnline(peer)) leave(peer)

@@ -1,62 +1,39 @@
-/**
- * Finds the copies in this device's replica that no other peer has, from the protocol's hints and
- * transfers. A member has such copies where it has coordinated a write or stood in for an owner.
- * `sync`, `forget` and `export` ask here, and then the outbox.
- */
+/** Chooses a peer's {@link Holders}, and adds the cases that all kinds of rings have in common. */
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
-import {
-  isFullReplica,
-  ownsInEitherRing,
-  otherMembers
-} from '../../../dynamo/protocol/partition/routing.ts'
+import { isFullyReplicated } from '../../../dynamo/core/ring/full-replication.ts'
+import { otherMembers } from '../../../dynamo/protocol/partition/routing.ts'
 import type { RingPeer } from '../../../dynamo/protocol/ring-peer.ts'
 import type { SyncState } from '../../api/sync.ts'
 import { peerState } from '../../engine/cluster/peer-view.ts'
 import type { Run } from '../../engine/driver/run.ts'
+import { servingServers } from '../../engine/driver/servers.ts'
+import { GroupHolders } from './group-holders.ts'
+import type { Holders, KeyScope } from './holders.ts'
+import { RingHolders } from './ring-holders.ts'
 
-/**
- * Whether the copies of the keys in `scope` have reached a server. If the device still holds a hint
- * for every durable owner of a key, no server has that key's copy. Hints are on disk, so the answer
- * is also right after a reload.
- */
-export function whereCopiesAre(run: Run, scope: (name: string) => boolean): SyncState {
+type Dependencies = Pick<Run, 'ringPeer' | 'options'>
+
+/** The options decide, because a full replica that is leaving is no longer in the ring. */
+export function holdersOf({ ringPeer, options }: Dependencies): Holders {
+  return ringPeer.member !== undefined && isFullyReplicated(options) && options.weight > 0
+    ? new GroupHolders(ringPeer.member)
+    : new RingHolders(ringPeer)
+}
+
+/** Whether the copies of the keys in `scope` have reached a server. */
+export function whereCopiesAre(run: Run, scope: KeyScope): SyncState {
   const { ringPeer, options, connectivity } = run
   if (options.durable) return 'on the server'
   // A peer that has just met the cluster may not have made its hints yet.
   if (
-    serversOf(ringPeer).length === 0 ||
+    servingServers(ringPeer).length === 0 ||
     ringPeer.status === 'joining' ||
     mayHaveUnhintedWrites(ringPeer)
   )
     return peerState(ringPeer, connectivity) === 'isolated'
       ? 'waiting for the network'
       : 'saved here'
-  // A full replica keeps no hints for an absent server, and knows only of all its writes together.
-  if (ringPeer.member?.unshared.areAllOnServer === false)
-    return serversOf(ringPeer).some(server => ringPeer.isReachable(server))
-      ? 'saved here'
-      : 'waiting for the network'
-  for (const [, state] of hintedCopies(run, scope)) return state
-  return 'on the server'
-}
-
-/**
- * The keys in `scope` for which the device holds a hint for each durable owner, with their states.
- */
-export function* hintedCopies(
-  { ringPeer, options }: Run,
-  scope: (name: string) => boolean
-): Generator<readonly [Uint8Array, SyncState]> {
-  if (options.durable || ringPeer.member === undefined) return
-  for (const [key, isReached] of ringPeer.unsent.hinted(serversOf(ringPeer), scope))
-    yield [key, isReached ? 'saved here' : 'waiting for the network']
-}
-
-function serversOf(ringPeer: RingPeer): readonly PeerId[] {
-  return ringPeer
-    .rings()
-    .serving.members.map(({ peerId }) => peerId)
-    .filter(peer => ringPeer.isDurable(peer))
+  return holdersOf(run).stateOf(scope)
 }
 
 /**
@@ -69,34 +46,17 @@ function mayHaveUnhintedWrites({ member }: RingPeer): boolean {
   )
 }
 
-/** True for a copy in the replica that a backup must not lose, however old the backup gets. */
-export function mayBeUnsent(
-  { ringPeer, options }: Pick<Run, 'ringPeer' | 'options'>,
-  key: Uint8Array
-): boolean {
-  const isLoneDevice = !options.durable && otherMembers(ringPeer).length === 0
-  return (
-    ringPeer.member?.hints.holds(key) === true || !ownsInEitherRing(ringPeer, key) || isLoneDevice
-  )
+/** See {@link Holders.mayBeOnlyHere}. */
+export function mayBeUnsent(run: Dependencies, key: Uint8Array): boolean {
+  const isLoneDevice = !run.options.durable && otherMembers(run.ringPeer).length === 0
+  return isLoneDevice || holdersOf(run).mayBeOnlyHere(key)
 }
 
-/** True if other members have stored all of this peer's writes that have left its outbox. */
-export function hasSharedAll(run: Pick<Run, 'ringPeer'>): boolean {
-  const { member } = run.ringPeer
-  return member !== undefined && isFullReplica(member)
-    ? member.unshared.areAllShared
-    : unsentKeys(run) === 0
-}
-
-/**
- * Counts the keys with writes that no other owner is known to have. A key counts unless it is
- * certainly safe, or is named in `counted`. The copies of `doomed` peers are about to be deleted,
- * and make nothing safe.
- */
+/** See {@link Holders.keysAtRisk}. */
 export function unsentKeys(
-  { ringPeer }: Pick<Run, 'ringPeer'>,
+  run: Dependencies,
   counted: ReadonlySet<string> = new Set(),
   doomed: readonly PeerId[] = []
 ): number {
-  return ringPeer.member?.unsent.count(counted, doomed) ?? 0
+  return holdersOf(run).keysAtRisk(counted, doomed)
 }

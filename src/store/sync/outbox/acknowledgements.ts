@@ -12,6 +12,7 @@ import { emptyRecord, nothingSeen } from '../../../dynamo/core/versions/record.t
 import { isRoomKey } from '../../../dynamo/core/room-key.ts'
 import type { PutOutcome } from '../../../dynamo/protocol/machine/effect.ts'
 import { hasServers } from '../../engine/driver/servers.ts'
+import { holdersOf } from '../local/unsent.ts'
 import type { OutboxEntry } from './entry.ts'
 import { Delivered, Held, Receipt } from './entry-state.ts'
 import type { OutboxSteps } from './outbox-steps.ts'
@@ -105,7 +106,7 @@ export class Acknowledgements {
   #becomeHeldOrDelivered(
     entry: OutboxEntry,
     receipt: Receipt,
-    { durable, acknowledged }: PutOutcome
+    { durable, acknowledged, coordinator }: PutOutcome
   ): void {
     const { protocol, options } = this.#dependencies
     // The heartbeats of a presence room are soon outdated, so their loss does no harm.
@@ -116,8 +117,9 @@ export class Acknowledgements {
     receipt.isUnreadResend = entry.state.stage === 'waiting' && entry.state.isResend
     receipt.earlierEcho = entry.echo
     stampReceipt(this.#dependencies, receipt)
-    // A full replica keeps the write for good, so an absent server must not fill its outbox.
-    const isHeld = isAtRisk && !durable && hasServers(this.#dependencies) && !protocol.isFullReplica
+    receipt.isFromServer = durable
+    const lacksServer = isAtRisk && !durable && hasServers(this.#dependencies)
+    const isHeld = lacksServer && holdersOf(this.#dependencies).needsOutbox(coordinator)
     this.#steps.entries.move(entry, isHeld ? new Held(receipt) : new Delivered(receipt))
   }
 

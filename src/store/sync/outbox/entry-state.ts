@@ -166,6 +166,8 @@ export class Receipt implements Dot, Version {
    * Any other delivered write is remembered briefly, and in memory only.
    */
   isRetained = true
+  /** True if a server was among those who acknowledged the write, in this run. */
+  isFromServer = false
 
   // A *repetition* is an attempt to send a write that the owners know already. They acknowledge it
   // without writing anything, and their answer does not say what the key has now.

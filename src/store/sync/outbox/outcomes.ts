@@ -7,7 +7,7 @@ import { hybridTime } from '../../../dynamo/core/versions/hybrid-clock.ts'
 import type { PutOutcome } from '../../../dynamo/protocol/machine/effect.ts'
 import { nothingWritten } from '../../../dynamo/protocol/wire/messages.ts'
 import type { Run } from '../../engine/driver/run.ts'
-import { hasServers } from '../../engine/driver/servers.ts'
+import { holdersOf } from '../local/unsent.ts'
 import type { Entries } from './entries.ts'
 import type { OutboxEntry } from './entry.ts'
 import { provisionalDot } from './provisional.ts'
@@ -42,7 +42,7 @@ export function foundOutcome(dependencies: Dependencies, entry: OutboxEntry): Pu
     dot: provisionalDot(entry.request),
     stamp: 1,
     siblings: 1,
-    durable: hasServers(dependencies)
+    durable: holdersOf(dependencies).areAllOnServer
   }
   return { ...unsentOutcome(dependencies, entry, 'ok'), ...found }
 }
@@ -73,7 +73,9 @@ export function storedHereOutcome(
     coordinator: self,
     acknowledged: [self],
     hinted: owners.includes(self) ? [] : [self],
-    durable: entry.stage === 'delivered' && hasServers(dependencies),
+    durable:
+      entry.stage === 'delivered' &&
+      (receipt?.isFromServer === true || holdersOf(dependencies).areAllOnServer),
     siblings: 1 + others.filter(other => !entry.hasSeen(other) && !other.hasSeen(entry)).length,
     w: Math.min(protocol.writeQuorum(key, w), Math.max(owners.length, 1))
   }

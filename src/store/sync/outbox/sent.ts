@@ -1,11 +1,13 @@
 /**
  * `peer.sent()`: waits until the writes that are in the outbox now have been sent, either
- * themselves or coalesced into later writes.
+ * themselves or coalesced into later writes. A full replica delivers to its own disk, so its
+ * writes must then still reach a server (`../local/holders.ts`).
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { Run } from '../../engine/driver/run.ts'
 import { untilAborted, within } from '../../engine/runtime/wait.ts'
+import { holdersOf } from '../local/unsent.ts'
 import type { OutboxEntry } from './entry.ts'
 import type { Outbox } from './outbox.ts'
 import type { SyncStates } from './sync-state.ts'
@@ -50,6 +52,7 @@ export async function untilSent(
   )
   const { clock, connectivity } = peer.run
   let sinceMs = clock.monotonicMs()
+  let areOnServer: (() => boolean) | undefined
   let wake = (): void => undefined
   const unsubscribe = peer.sync.onChange(() => wake())
   try {
@@ -61,9 +64,10 @@ export async function untilSent(
         })
       // After a lost storage, the next run has the writes that are left.
       if (peer.outbox !== outbox) return await untilSent(peer, except, signal)
-      if (areSent()) return
       if (!connectivity.isReaching || !areOthersSent()) sinceMs = clock.monotonicMs()
-      if (clock.monotonicMs() - sinceMs >= ownPartMsMax) return
+      if (areSent() || clock.monotonicMs() - sinceMs >= ownPartMsMax)
+        areOnServer ??= holdersOf(peer.run).checkOfSent(exceptedName)
+      if (areOnServer?.() === true) return
       await untilAborted([signal, peer.stopped], () =>
         within(clock, pollEveryMs, done => (wake = done))
       )

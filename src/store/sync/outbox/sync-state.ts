@@ -15,7 +15,7 @@ import type { Run } from '../../engine/driver/run.ts'
 import { hasServers, reachableServers } from '../../engine/driver/servers.ts'
 import type { CheckedScope } from '../../engine/input/call-input.ts'
 import { pause } from '../../support/pause.ts'
-import { hintedCopies, whereCopiesAre } from '../local/unsent.ts'
+import { holdersOf, whereCopiesAre } from '../local/unsent.ts'
 import { live, type Live } from '../../support/live.ts'
 import { untilAborted } from '../../engine/runtime/wait.ts'
 import type { OutboxEntry } from './entry.ts'
@@ -151,7 +151,7 @@ export class SyncStates {
       clears.some(clear => this.#clears.has(clear))
   }
 
-  /** Resolves when other peers have all writes, or when one of the signals aborts. */
+  /** Resolves when owners have taken all writes, or when one of the signals aborts. */
   async sent(signals: readonly (AbortSignal | undefined)[]): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>()
     const unsubscribe = this.onChange(() =>
@@ -338,7 +338,9 @@ export class SyncStates {
     }
     for (const reason of this.#reasons(undefined, this.#savingWrites())) addReason(reason)
     if (rest === 'on the server')
-      for (const [key, state] of hintedCopies(run, name => !name.startsWith(presencePrefix)))
+      for (const [key, state] of holdersOf(run).laggingKeys(
+        name => !name.startsWith(presencePrefix)
+      ))
         addReason({ state, key })
     this.#sentToFollowers = { rest, states }
     this.#nextWalkMs = run.clock.monotonicMs() + states.size * pauseMsPerScope

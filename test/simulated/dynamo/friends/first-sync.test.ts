@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { Doc } from 'yjs'
 import { prng } from '../../../../src/dynamo/core/prng.ts'
+import { syncedKey } from '../../../../src/dynamo/protocol/machine/storage-layout.ts'
 import { syncDoc } from '../../../../src/entry/yjs.ts'
 import { DocSync } from '../../../../src/integrations/yjs/doc-sync.ts'
 import { realEnvironment } from '../../../../src/integrations/yjs/environment.ts'
@@ -120,6 +121,20 @@ test('a later exchange that is cut short leaves the lists whole', async () => {
     await ada.ask(peer => peer.put([`day-${day}`, 'dinner'], null, 'fish'))
   await meetAdaBriefly(ben)
   expect(await claimsOf(ben)).toEqual(complete)
+})
+
+test('a member whose storage is from 0.7.0 stays whole, and fills a newcomer', async () => {
+  const { cluster, ada, ben, cy, dee, meet, meetAdaBriefly } = await founded()
+  await ben.edit('add', 'tea')
+  await meet(ben, cy)
+  ben.close()
+  cluster.peer(ben.id).storage.tamper({ type: 'delete', key: syncedKey })
+  await ben.open()
+  await meetAdaBriefly(ben)
+  expect(await claimsOf(ben)).toEqual(complete)
+  await meet(ada, ben)
+  await meet(ben, dee)
+  expect(await claimsOf(dee)).toEqual(complete)
 })
 
 test('the time of the last sync advances only in company, and survives a reload', async () => {

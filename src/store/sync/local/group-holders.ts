@@ -1,0 +1,79 @@
+/**
+ * Who has the writes of a full replica. It acknowledges its own writes, so "delivered" means only
+ * that they are on its own disk. It keeps no hints for absent members either. Its dirty bits answer
+ * for all its writes together (`dynamo/protocol/serverless/unshared-writes.ts`).
+ */
+import { none } from '../../../dynamo/core/containers/short-list.ts'
+import type { PeerId } from '../../../dynamo/core/identifiers.ts'
+import type { MemberPeer } from '../../../dynamo/protocol/roles/member-peer.ts'
+import type { SyncState } from '../../api/sync.ts'
+import { hasServers, servingServers } from '../../engine/driver/servers.ts'
+import type { Holders } from './holders.ts'
+
+export class GroupHolders implements Holders {
+  readonly #peer: MemberPeer
+
+  constructor(peer: MemberPeer) {
+    this.#peer = peer
+  }
+
+  get areAllShared(): boolean {
+    return this.#peer.unshared.areAllShared
+  }
+
+  get areAllOnServer(): boolean {
+    return this.#isServer || (this.#hasServers && this.#peer.unshared.areAllOnServer)
+  }
+
+  /**
+   * The replica keeps its writes for good, so an absent server need not fill the outbox. Only while
+   * this peer is leaving does another one coordinate them.
+   */
+  needsOutbox(coordinator: PeerId | undefined): boolean {
+    return coordinator !== this.#peer.self
+  }
+
+  stateOf(): SyncState {
+    if (this.areAllOnServer) return 'on the server'
+    return servingServers(this.#peer).some(server => this.#peer.isReachable(server))
+      ? 'saved here'
+      : 'waiting for the network'
+  }
+
+  laggingKeys(): readonly never[] {
+    return none
+  }
+
+  checkOfSent(exceptedName: string | undefined): () => boolean {
+    const areOnServer = this.#peer.unshared.checkOfServers(exceptedName)
+    return () => this.#isServer || !this.#hasServers || areOnServer()
+  }
+
+  /** A dirty bit does not say which keys it is for. */
+  mayBeOnlyHere(key: Uint8Array): boolean {
+    return this.#peer.hints.holds(key) || !(this.#isServer || this.areAllShared)
+  }
+
+  /**
+   * Any other holder may have deleted its data since it was last seen. So the copies are safe only
+   * once this peer has left, and has handed them to members who stay.
+   */
+  keysAtRisk(): number {
+    const { departure, index, hints, coordinator } = this.#peer
+    const hinted = hints.waiting().reduce((total, { count }) => total + count, 0)
+    return coordinator.open.size + (departure.areCopiesWithHeirs ? hinted : index.keys)
+  }
+
+  /** Its user reads only this replica, so nothing may be missing there after a refusal. */
+  beforeLeaving(): void {
+    this.#peer.transfer.keepsCopies = true
+  }
+
+  get #isServer(): boolean {
+    return this.#peer.isDurable(this.#peer.self)
+  }
+
+  get #hasServers(): boolean {
+    return hasServers({ ringPeer: this.#peer })
+  }
+}
