@@ -173,8 +173,9 @@ function survivors(
   drops: (side: Side, value: Dotted) => boolean
 ): readonly Dotted[] {
   const all = new Set(sides.flatMap(({ node }) => node.values))
+  // `hasDot` is a linear search, and an annotation can have a value for each of thousands of visits.
   const remaining = [...all].filter(
-    value => !sides.some(side => !hasDot(side.node, value) && drops(side, value))
+    value => !sides.some(side => drops(side, value) && !hasDot(side.node, value))
   )
   return [...new Map(remaining.sort(byTime).map(value => [value[0], value])).values()]
 }

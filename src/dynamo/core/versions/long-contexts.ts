@@ -46,6 +46,9 @@ export function truncatedLong(context: CausalContext, current: readonly Dot[]): 
   return truncated(context, [markerDot, ...current], longContextActorsMax)
 }
 
+/** By record. One write hashes its record several times, and a truncation sorts all actors. */
+const shortContexts = new WeakMap<object, CausalContext>()
+
 /**
  * The context of a record as a ring of servers would store it. That is enough for a caller, whose
  * next write only has to cover the siblings: the replica remembers the rest.
@@ -56,7 +59,9 @@ export function shortContextOf(record: {
 }): CausalContext {
   if (!isLong(record.context)) return record.context
   const current = record.siblings.map(({ dot }) => dot)
-  return truncated(record.context, current)
+  const short = shortContexts.get(record) ?? truncated(record.context, current)
+  shortContexts.set(record, short)
+  return short
 }
 
 /**
