@@ -149,8 +149,9 @@ export interface PeerOptions {
    */
   readonly settleMs?: number | undefined
   /**
-   * Time in milliseconds after which a deleted key is dropped, once all owners hold the delete. A
-   * small grave keeps its value from coming back. At least 60,000; best the same on all peers.
+   * Time in milliseconds after which a deleted key is dropped, once all owners hold the delete, or
+   * with `replicas: 'all'` those that are online. A small grave keeps its value from coming back.
+   * At least 60,000; best the same on all peers.
    * @default 86,400,000 (24 hours)
    */
   readonly tombstoneGraceMs?: number | undefined

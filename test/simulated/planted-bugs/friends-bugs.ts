@@ -40,6 +40,30 @@ export const friendsBugs: readonly PlantedBug[] = [
     foundBy: firstSync
   },
   {
+    name: 'write-travels-without-its-history',
+    breaks: 'a member that got only the last write brings an old value back',
+    file: 'dynamo/protocol/replica/replica-operation.ts',
+    find: 'withLongContext(delta, merged),',
+    replace: 'delta,',
+    foundBy: 'simulated/dynamo/friends/many-visits.test.ts'
+  },
+  {
+    name: 'returned-tombstone-ages-again',
+    breaks: 'friends who meet in pairs pass tombstones around for ever',
+    file: 'dynamo/protocol/anti-entropy/tombstone-reaper.ts',
+    find: 'return stored?.[0] !== undefined',
+    replace: 'return false',
+    foundBy: 'simulated/dynamo/friends/upkeep.test.ts'
+  },
+  {
+    name: 'browser-trusts-its-own-date',
+    breaks: 'a wrong date deletes the expiring values of a group',
+    file: 'dynamo/protocol/membership/server-clocks.ts',
+    find: 'if (servers.length > 0 || !this.#isBrowserOfGroup) return servers',
+    replace: 'if (servers.length >= 0) return servers',
+    foundBy: 'simulated/dynamo/friends/wrong-dates.test.ts'
+  },
+  {
     name: 'orphan-passes-for-received',
     breaks: 'an owner that never received a partition vouches for it to the next',
     file: 'dynamo/protocol/serverless/lineage.ts',
