@@ -3,7 +3,6 @@
  * on timers of ten minutes, which never fire in a page that is open for twenty seconds. So a full
  * replica also does both soon after its start, and after it has caught up with another member.
  */
-import type { TombstoneReaper } from '../anti-entropy/tombstone-reaper.ts'
 import { Machine, Timer } from '../machine/io.ts'
 import { spawn, type Task } from '../machine/task.ts'
 import { isFullReplica, type Routing } from '../partition/routing.ts'
@@ -16,7 +15,7 @@ const delayMs = 2000
 
 export interface VisitUpkeepDependencies extends IdleMembersDependencies {
   readonly routing: Routing
-  readonly reaper: Pick<TombstoneReaper, 'sweep'>
+  readonly reaper: { sweep(): Task }
   readonly catchUp: Pick<CatchUp, 'isUnderWay'>
 }
 
