@@ -34,6 +34,8 @@ export class EditChecks {
   readonly #values: ValueChecks
   /** Updates of what a screen has shown while it was not current. They wait for no owner. */
   readonly #appliedToCachedCopy = new WeakSet<Edit>()
+  /** The errors of the calls that a halted tab has given up. */
+  readonly #givenUp = new WeakSet<Error>()
 
   constructor(scene: Scene, values: ValueChecks) {
     this.#scene = scene
@@ -156,7 +158,9 @@ export class EditChecks {
     // A tab that was halted for long gives its calls up.
     const isGivenUp = error.code === 'ERR_NO_TAB' || error.code === 'ERR_ABORTED'
     if (isGivenUp && device.sharing !== undefined && scene.nowMs - edit.calledAtMs >= leaderWaitMs)
-      return
+      return void this.#givenUp.add(error)
+    // A new edit that was made to the result of such a call contains it, and so must fail with it.
+    if (error.cause instanceof Error && this.#givenUp.has(error.cause)) return
     // To a leader that hung in the middle of a write, its disk seems to hang.
     if (
       error.code === 'ERR_IO' &&

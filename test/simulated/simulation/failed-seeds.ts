@@ -1139,5 +1139,11 @@ export const failedSeeds: readonly (SimulationOptions & { readonly found: string
     seed: 8300041,
     operations: 300,
     found: 'a browser took its own reply and that of a fallback for a quorum, and then refused it'
+  },
+  {
+    seed: 9140098,
+    operations: 300,
+    tabs: true,
+    found: 'a check forgot that an edit fails with the given-up call whose result it contains'
   }
 ]
