@@ -8,6 +8,8 @@
  * when she is back. If she has closed it by then, she is told when she opens it.
  */
 import { encodeStateAsUpdate } from 'yjs'
+import { isFullyReplicated } from '../../dynamo/core/ring/full-replication.ts'
+import type { RangeEntry } from '../../store/api/requests.ts'
 import { strandedError } from './gaps.ts'
 import type { Manifest } from './manifest.ts'
 import { inLikelyOrder, updatesOf, type LogRecord } from './log-items.ts'
@@ -35,14 +37,25 @@ export class Edits {
   readonly #components: Components
   /** Is set from an edit until all are on the server. It ends the subscription to their state. */
   #stopFollowing: (() => void) | undefined
-  /** True once the key was written for the edits that cannot be sent. */
-  #isRenewed = false
+  /**
+   * `'done'` once the key was written for the edits that cannot be sent. `'seen'` if a member has
+   * left since: her delete may cover that write, so it protects no later edit.
+   */
+  #renewal: 'due' | 'done' | 'seen' = 'due'
   #wasCurrent = false
 
   constructor(dependencies: DocDependencies, components: Components) {
     this.#dependencies = dependencies
     this.#components = components
-    dependencies.signal.addEventListener('abort', () => this.#stopFollowing?.())
+    const { peer, signal } = dependencies
+    signal.addEventListener('abort', () => this.#stopFollowing?.())
+    if (isFullyReplicated(peer.ring()))
+      for (const name of ['connection:closed', 'member:suspect'] as const)
+        peer.addEventListener(name, this.#memberLeft, { signal })
+  }
+
+  readonly #memberLeft = (): void => {
+    if (this.#renewal === 'done') this.#renewal = 'seen'
   }
 
   get mayBeUnsent(): boolean {
@@ -62,10 +75,13 @@ export class Edits {
   }
 
   save(update: Uint8Array): void {
-    const { saver, manifest } = this.#components
+    const { saver, manifest, progress } = this.#components
     if (manifest.isDeleted || this.#buildsOnLostEdits) return this.saveWhole()
+    if (this.#renewal === 'seen') this.#renewal = 'due'
     manifest.list()
     saver.add(update)
+    // Without a server there is no answer to wait for, and the visit may end with this edit.
+    if (this.#renewal === 'due' && progress.isPeerToPeer) this.#protectFromDelete()
     this.#follow()
   }
 
@@ -82,7 +98,7 @@ export class Edits {
     const { reader, saver, manifest, progress } = this.#components
     if (this.mayBeUnsent && manifest.isListed && progress.state !== 'on the server') {
       if (!reader.isCurrent) this.#protectFromDelete()
-      else if (!this.#isRenewed) manifest.renewInOrder()
+      else if (this.#renewal === 'due') manifest.renewInOrder()
     }
     saver.flush()
   }
@@ -92,7 +108,7 @@ export class Edits {
     const { isCurrent } = this.#components.reader
     const hasCaughtUp = isCurrent && !this.#wasCurrent
     this.#wasCurrent = isCurrent
-    if (hasCaughtUp) this.#isRenewed = false
+    if (hasCaughtUp) this.#renewal = 'due'
     if (
       hasCaughtUp ||
       (isCurrent && this.#dependencies.failures.of('stranded edits') !== undefined)
@@ -118,7 +134,7 @@ export class Edits {
     if (progress.state === 'on the server' && !saver.hasUnsaved) {
       this.#stopFollowing?.()
       this.#stopFollowing = undefined
-      this.#isRenewed = false
+      this.#renewal = 'due'
     }
     // With full replication, a member who is away may delete the document at any time.
     const mayMeetDelete =
@@ -128,21 +144,42 @@ export class Edits {
 
   /** The edits cannot be sent, so the document may be deleted before they arrive. */
   #protectFromDelete(): void {
-    const { reader, manifest } = this.#components
-    if (this.#isRenewed || !reader.isLoaded || !manifest.isListed) return
-    this.#isRenewed = true
-    const stored = [...reader.keyValues, ...reader.records.flatMap(updatesOf)]
-    if (stored.reduce((bytes, { length }) => bytes + length, 0) <= wholeBytesMax) this.saveWhole()
-    else manifest.renew()
+    const { reader, saver, manifest } = this.#components
+    if (this.#renewal !== 'due' || !reader.isLoaded || !manifest.isListed) return
+    this.#renewal = 'done'
+    manifest.renew()
+    const whole = encodeStateAsUpdate(this.#dependencies.doc)
+    if (whole.length > wholeBytesMax) return
+    reader.savedWhole()
+    const earlier = this.#earlierCopy()
+    if (earlier === undefined) saver.add(whole)
+    else void saver.put({ key: earlier.key, context: earlier.context, value: whole })
+  }
+
+  /**
+   * Each visit saves a copy, and may be too short for a compaction, or offline. So a copy overwrites
+   * the largest item of this device's earlier visits, all of whose edits the `Doc` has. Unlike a put
+   * and a delete, that cannot reach another replica by half.
+   */
+  #earlierCopy(): RangeEntry | undefined {
+    const { edition, writer } = this.#dependencies.items
+    return this.#components.reader.records
+      .filter(({ name }) => name?.edition === edition && name.writer !== writer && name.parts === 1)
+      .filter(record => this.#isOfThisDevice(record))
+      .toSorted((a, b) => b.bytes - a.bytes)[0]?.entries[0]
+  }
+
+  #isOfThisDevice({ entries }: LogRecord): boolean {
+    const { replicaId } = this.#dependencies.peer
+    return entries.some(({ siblings }) => siblings.some(it => it.writerReplica === replicaId))
   }
 
   /** Looks for edits of this device that build on deleted text. */
   #repairOrReport(): void {
     const { reader, manifest } = this.#components
-    const { peer, doc, failures } = this.#dependencies
-    const isOwn = ({ name, entries }: LogRecord): boolean =>
-      name?.generation === 0 &&
-      entries.some(({ siblings }) => siblings.some(it => it.writerReplica === peer.replicaId))
+    const { doc, failures } = this.#dependencies
+    const isOwn = (record: LogRecord): boolean =>
+      record.name?.generation === 0 && this.#isOfThisDevice(record)
     const isDocWhole = doc.store.pendingStructs === null
     const mayHaveGap = !isDocWhole || reader.hasLostEdits || reader.uncounted.some(isOwn)
     const readable = mayHaveGap

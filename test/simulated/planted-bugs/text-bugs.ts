@@ -41,8 +41,8 @@ export const textBugs: readonly PlantedBug[] = [
     name: 'offline-edit-not-whole',
     breaks: 'an offline edit of a small document loses to a delete',
     file: 'integrations/yjs/edits.ts',
-    find: '<= wholeBytesMax',
-    replace: '< 0 * wholeBytesMax',
+    find: '> wholeBytesMax',
+    replace: '> 0 * wholeBytesMax',
     foundBy
   },
   {

@@ -1,0 +1,113 @@
+/** A note that is opened for a moment, again and again, on a page that ends without a goodbye. */
+import { expect, test } from 'vitest'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { deleteDoc } from '../../../src/entry/yjs.ts'
+import { Cluster } from '../../../src/simulation/cluster/cluster.ts'
+import { ada as server, addTab, clusterOf, cutOff } from '../../setup/cast.ts'
+import { long } from '../../setup/sample.ts'
+import { browser } from '../dynamo/friends/friend.ts'
+import { openNote, storedText, type OpenNote } from './open-doc.ts'
+
+const text = 'Pack the tent, Ben. '.repeat(500)
+
+async function typeInto(cluster: Cluster, at: PeerId, letters: string): Promise<OpenNote> {
+  const note = await openNote(cluster, at)
+  await cluster.ask(at, async () => note.synced.loaded)
+  note.type(letters)
+  await cluster.ask(at, note.synced.saved)
+  await cluster.run(500)
+  return note
+}
+
+function reload(cluster: Cluster, at: PeerId, note: OpenNote): void {
+  note.freeze()
+  cluster.crash(at)
+  cluster.start(at)
+}
+
+async function visit(cluster: Cluster, at: PeerId, letters: string): Promise<void> {
+  reload(cluster, at, await typeInto(cluster, at, letters))
+}
+
+async function logBytes(cluster: Cluster, at: PeerId): Promise<number> {
+  const { entries } = await cluster.ask(at, peer => peer.range('note:@yjs', { limit: 10_000 }))
+  return entries.flatMap(({ values }) => values).reduce((sum, { length }) => sum + length, 0)
+}
+
+async function meet(cluster: Cluster): Promise<void> {
+  cluster.heal()
+  cluster.network.introduce(cluster.peers)
+  await cluster.run(30_000)
+}
+
+async function friends() {
+  const cluster = new Cluster({ peers: 0, replicas: 'all', trace: false })
+  const [ada, ben] = [cluster.add(browser), cluster.add(browser)]
+  await visit(cluster, ada, text)
+  await meet(cluster)
+  return { cluster, ada, ben }
+}
+
+async function expectOneCopyAfter(visits: number): Promise<void> {
+  const { cluster, ada, ben } = await friends()
+  await cutOff(cluster, ada)
+  for (let count = 0; count < visits; count++) await visit(cluster, ada, 'x')
+  // Each letter is in its edit and in the copy, and Yjs stores an id for each visit.
+  expect(await logBytes(cluster, ada)).toBeLessThan(2 * text.length + 60 * visits)
+  await meet(cluster)
+  await cutOff(cluster, ada)
+  await visit(cluster, ada, '!')
+  await cluster.ask(ben, peer => deleteDoc(peer, 'note'))
+  await meet(cluster)
+  for (const at of [ada, ben])
+    expect(await storedText(cluster, at)).toBe(`${text}${'x'.repeat(visits)}!`)
+}
+
+test('after 20 visits a note has one copy, and an edit still wins over a delete', () =>
+  expectOneCopyAfter(20))
+
+test('that also holds after 300 visits, with their compactions', long, () =>
+  expectOneCopyAfter(300)
+)
+
+test('a short note with a long log survives a delete', async () => {
+  const { cluster, ada, ben } = await friends()
+  const note = await typeInto(cluster, ben, 'y'.repeat(150_000))
+  note.doc.getText().delete(text.length, 150_000)
+  await cluster.ask(ben, note.synced.stop)
+  await meet(cluster)
+  await cutOff(cluster, ada)
+  await visit(cluster, ada, '!')
+  await cluster.ask(ben, peer => deleteDoc(peer, 'note'))
+  await meet(cluster)
+  expect(await storedText(cluster, ben)).toBe(`${text}!`)
+})
+
+test.each([
+  ['wins over his delete', '!', `${text}x!`],
+  ['is needed for that', '', '']
+])('an edit after a friend has left with the copy of this visit %s', async (_, letters, left) => {
+  const { cluster, ada, ben } = await friends()
+  const note = await typeInto(cluster, ada, 'x')
+  await cutOff(cluster, ada)
+  note.type(letters)
+  await cluster.ask(ada, note.synced.stop)
+  await cluster.ask(ben, peer => deleteDoc(peer, 'note'))
+  await meet(cluster)
+  expect(await storedText(cluster, ben)).toBe(left)
+})
+
+test('a device that is cut off from its server queues no copy for each visit', async () => {
+  const cluster = await clusterOf(1)
+  const device = await addTab(cluster, 1)
+  await visit(cluster, device, text)
+  await cutOff(cluster, device)
+  for (let count = 0; count < 20; count++) {
+    await cluster.run(5000)
+    await visit(cluster, device, 'x')
+  }
+  expect(await logBytes(cluster, device)).toBeLessThan(2 * text.length)
+  await cluster.ask(server, peer => deleteDoc(peer, 'note'))
+  await meet(cluster)
+  expect(await storedText(cluster, server)).toBe(text + 'x'.repeat(20))
+})
