@@ -19,6 +19,10 @@ describe.runIf(hasNamespaces)('on a LAN', { timeout: 900_000 }, () => {
     expect(await stepsPassedIn('answers peers link-local')).toBe(6)
   })
 
+  test('a copied device takes a new identity, and a copied server warns', async () => {
+    expect(await stepsPassedIn('copies')).toBe(2)
+  })
+
   test('tickets and https pages work without the uplink', { tags: ['long'] }, async () => {
     expect(await stepsPassedIn('tickets page app')).toBe(7)
   })

@@ -193,6 +193,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
         fraction: () => this.#jitter.fraction(),
         gossiped: (from, bytes) => this.#gossiped(from, bytes),
         announced: (peer, addresses, isNewcomer) => this.#announced(peer, addresses, isNewcomer),
+        duplicated: () => handlers.duplicated?.(),
         reserved: () => this.#updateAddresses()
       })
     const host = await startHost({
@@ -345,12 +346,23 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
       ...this.#options,
       lan,
       listening: () => manager.getAddrs().map(own => own.encapsulate(`/p2p/${this.peerId}`)),
+      probeDuplicate: addresses => this.#probeDuplicate(addresses),
       changed: peer => {
         // Withdrawing the former addresses ends their backoff, and a dial that waits for them.
         this.#supervisor.announce(peer, [], false)
         this.#announced(peer, this.#rendezvous?.addressesOf(peer) ?? [], false)
       }
     })
+  }
+
+  /** An mDNS answer may be stale or forged. Only a handshake proves who has this peer's key. */
+  async #probeDuplicate(addresses: readonly string[]): Promise<void> {
+    try {
+      await this.#dialler.dial(undefined, addresses, 'not', new AbortController().signal)
+    } catch (error) {
+      if (error instanceof StoreError && error.code === 'ERR_DUPLICATE_IDENTITY')
+        this.#handlers?.duplicated?.()
+    }
   }
 
   #announced(peer: PeerId, atRelays: readonly string[], isNewcomer: boolean): void {

@@ -138,6 +138,8 @@ export interface LanDiscoveryOptions {
   readonly listening: () => readonly Multiaddr[]
   /** A peer has appeared on the LAN, has moved, or has fallen silent. */
   readonly changed: (peer: PeerId) => void
+  /** An answer has this peer's id with addresses of another process. Calls do not overlap. */
+  readonly probeDuplicate?: (addresses: readonly string[]) => Promise<void>
 }
 
 /** Finds peers by mDNS: see `lan/discovery.nodejs.ts`. */
@@ -170,6 +172,8 @@ export interface MeshOptions {
   readonly gossiped: (from: PeerId, bytes: Uint8Array) => 'accept' | 'ignore' | 'reject'
   /** A relay has given this peer a further address. */
   readonly reserved: () => void
+  /** Another process has registered at one of `relays` with this peer's key. */
+  readonly duplicated: () => void
   /** A peer has come to one of `relays`, or has left it. A newcomer has come after this peer. */
   readonly announced: (peer: PeerId, addresses: readonly string[], isNewcomer: boolean) => void
 }

@@ -359,7 +359,8 @@ export interface ErrorTable {
   ERR_MEMBER_REACHABLE: 'InvalidArgumentError'
   /**
    * Two running processes have the same peer id, as happens when a data folder was copied.
-   * @remedy Stop one of them, and start it on an empty folder.
+   * @remedy Stop one of them, and start it on an empty folder. A browser in a group with
+   * `replicas: 'all'` takes a new id by itself.
    */
   ERR_DUPLICATE_IDENTITY: 'ProtocolError'
   /**

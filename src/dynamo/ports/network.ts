@@ -117,6 +117,8 @@ export interface NetworkHandlers {
   disconnected(peer: PeerId): void
   /** This peer refused another or was refused by it. */
   refused(peer: PeerId | undefined, refusal: Refusal): void
+  /** Another process has shown this peer's key while this one was running. */
+  duplicated?(): void
   /** A gossip message arrived. The answer decides whether it is passed on. */
   gossip(peer: PeerId, bytes: Uint8Array): 'accept' | 'ignore' | 'reject'
   /**

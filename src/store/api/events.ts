@@ -144,7 +144,7 @@ export interface PeerEvents {
   'storage:lost': { readonly code: ErrorCode; readonly message: string }
   /**
    * The storage is open again. If it was empty, it has a new `replicaId` and the other owners
-   * refill it.
+   * refill it. A device whose storage was copied also reopens it, to take a new `peerId`.
    */
   'storage:reopened': { readonly replicaId: string }
   /**

@@ -1,6 +1,7 @@
 /** `run.ts` starts this file in new namespaces. */
 import assert from 'node:assert/strict'
 import { answersStory } from './answers.ts'
+import { copiesStory } from './copies.ts'
 import { appStory, pageStory } from './pages.ts'
 import { linkLocalStory, peersStory, ticketsStory } from './peers.ts'
 import { createLan, endPrograms } from './site.ts'
@@ -9,6 +10,7 @@ const stories = new Map([
   ['peers', peersStory],
   ['tickets', ticketsStory],
   ['link-local', linkLocalStory],
+  ['copies', copiesStory],
   ['answers', answersStory],
   ['page', pageStory],
   ['app', appStory]

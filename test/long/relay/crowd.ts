@@ -32,6 +32,7 @@ export async function crowd(url: string): Promise<void> {
       clock: testClock,
       credentials: new Credentials(testRandom.bytes(32), [key]),
       offersWebRtc: false,
+      duplicated: () => undefined,
       describeCircuit: () => ({ remoteAddr: multiaddr('/p2p-circuit'), log }),
       changed: (peer, isNewcomer) => (isNewcomer ? use(socket.open(peer)) : undefined),
       accepted: use

@@ -32,6 +32,7 @@ export class MdnsDiscovery implements LanDiscovery {
   /** By the CIDR of the interface. */
   readonly #links = new Map<string, MdnsLink>()
   readonly #sightings = new Map<string, Sighting>()
+  #probe: Promise<void> | undefined
   #lastWarning: string | undefined
   #cancelQuery: () => void = () => {}
 
@@ -103,10 +104,21 @@ export class MdnsDiscovery implements LanDiscovery {
 
   #heard(key: string, peer: PeerId, addresses: readonly string[]): void {
     const known = this.#sightings.get(key)
-    if (peer === this.#options.peerId) return
+    if (peer === this.#options.peerId) return void this.#heardOwnId(addresses)
     if (known === undefined && this.#sightings.size >= sightingsMax) return
     this.#sightings.set(key, { peer, addresses, atMs: this.#options.clock.monotonicMs() })
     if (known?.addresses.join() !== addresses.join()) this.#options.changed(peer)
+  }
+
+  /** A peer hears its own answers too, from each of its interfaces. */
+  async #heardOwnId(addresses: readonly string[]): Promise<void> {
+    const own = [...this.#links.keys()].flatMap(cidr => this.#listeningAt(cidr).map(String))
+    const foreign = addresses.filter(address => !own.includes(address))
+    if (foreign.length === 0 || this.#probe !== undefined) return
+    // libp2p does not dial an address that ends in its own id.
+    this.#probe = this.#options.probeDuplicate?.(foreign.map(each => each.replace(/\/p2p\/.*/, '')))
+    await this.#probe
+    this.#probe = undefined
   }
 
   #forgetSilentPeers(): void {

@@ -10,7 +10,14 @@ import type { EarlyDial } from '../early-dial.ts'
 import { Heartbeat } from '../sessions/heartbeat.ts'
 import { Circuit } from './circuit.ts'
 import type { Credentials } from './credentials.ts'
-import { headerBytes, parseMessage, relayVersion, type Arrival, type RelayMessage } from './wire.ts'
+import {
+  headerBytes,
+  parseMessage,
+  relayVersion,
+  replacedMessage,
+  type Arrival,
+  type RelayMessage
+} from './wire.ts'
 
 export interface RelaySocketOptions {
   readonly clock: Clock
@@ -21,6 +28,7 @@ export interface RelaySocketOptions {
   /** A peer has come or gone. A newcomer is one that has come after this peer. */
   changed(peer: PeerId, isNewcomer: boolean): void
   accepted(circuit: Circuit, peer: PeerId): void
+  duplicated(): void
 }
 
 const lost: Obstacle = { reason: 'no-answer', message: 'The connection to the relay was lost.' }
@@ -109,6 +117,8 @@ export class RelaySocket {
       case 'registered':
         return this.#registered()
       case 'refused':
+        // A reload or a reconnect replaces a socket too, but one that nobody reads any more.
+        if (message.message === replacedMessage) this.#options.duplicated()
         // The sentence ends up in terminals, where control characters would act.
         return this.close(refusal(message.message.replace(/[^ -~]/g, '?')))
       case 'arrived':

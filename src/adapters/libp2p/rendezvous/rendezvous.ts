@@ -111,6 +111,7 @@ export class RelayRendezvous implements Rendezvous {
       clock: meshOptions.clock,
       logger: meshOptions.logger,
       fraction: meshOptions.fraction,
+      duplicated: meshOptions.duplicated,
       credentials,
       early: meshOptions.transports.early,
       offersWebRtc: meshOptions.listen.includes('/webrtc'),

@@ -9,6 +9,9 @@ import { addressBytesMax, clusterKeysMax } from '../../../dynamo/core/limits.ts'
 export const relayVersion = 1
 /** The field `service` of the health route, by which a peer tells a relay from another server. */
 export const relayService = 'dynamesh relay'
+/** A refusal has no code, so peers know this one by its text, which must never change. */
+export const replacedMessage =
+  'Another process with the identity of this peer has connected to the relay.'
 export const headerBytes = 4
 export const chunkBytesMax: number = 32 * 1024
 /**

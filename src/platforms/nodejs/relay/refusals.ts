@@ -1,4 +1,5 @@
 /** Why a relay refuses a peer. The name labels a metric, and the peer shows the sentence. */
+import { replacedMessage } from '../../../adapters/libp2p/rendezvous/wire.ts'
 import type { RelayLimits } from './options.ts'
 
 const units: Readonly<Record<keyof RelayLimits, string>> = {
@@ -17,7 +18,7 @@ const faults: Readonly<Record<Fault, string>> = {
   origin: "The relay does not serve this page's origin. Its operator can add that to the origins.",
   proof: 'The relay got no valid proof of the key and the secret.',
   malformed: 'The relay got a message that breaks its protocol.',
-  replaced: 'Another process with the identity of this peer has connected to the relay.',
+  replaced: replacedMessage,
   slow: 'This peer reads too slowly what the relay sends.'
 }
 

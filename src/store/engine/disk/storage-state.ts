@@ -39,6 +39,7 @@ import {
   unreceivedKey,
   unsharedKey
 } from '../../../dynamo/protocol/machine/storage-layout.ts'
+import { formerIdsIn, formerIdsKey } from './former-ids.ts'
 import { joinKey } from './remembered-join.ts'
 import { replicaIdKey } from '../../../dynamo/protocol/membership/membership.ts'
 import { mintingIdKey } from '../../../dynamo/protocol/membership/minting-id.ts'
@@ -77,6 +78,7 @@ export interface StorageState {
   readonly isNew: boolean
   /** 32 secret bytes of the peer's key. */
   readonly seed: Uint8Array
+  readonly formerIds: readonly string[]
   readonly replica: ReplicaId
   readonly view: MembershipView
   readonly epochLease: number
@@ -211,8 +213,12 @@ export async function ensureSeed(storage: Storage, random: Random): Promise<Uint
   )
   if (stored !== undefined) return stored
   const seed = random.bytes(32)
-  await storage.write(rowsOf(seedKeys, seed))
+  await storage.write(seedRows(seed))
   return seed
+}
+
+export function seedRows(seed: Uint8Array): readonly StorageOperation[] {
+  return rowsOf(seedKeys, seed)
 }
 
 /**
@@ -429,7 +435,7 @@ export function parseDescription(stored: Uint8Array): readonly unknown[] {
 /** What a few small rows say about the whole storage. */
 interface StorageMetadata extends Pick<
   StorageState,
-  'unreceivedRow' | 'unsharedRow' | 'firstSyncRows'
+  'unreceivedRow' | 'unsharedRow' | 'firstSyncRows' | 'formerIds'
 > {
   readonly format: number
   readonly ticketKeys: Uint8Array | undefined
@@ -439,6 +445,7 @@ interface StorageMetadata extends Pick<
 async function loadMetadata(storage: Storage): Promise<StorageMetadata> {
   const keys = [
     keysKey,
+    formerIdsKey,
     expiryMark.key,
     unreceivedKey,
     unsharedKey,
@@ -448,12 +455,12 @@ async function loadMetadata(storage: Storage): Promise<StorageMetadata> {
   ]
   const damaged: Uint8Array[] = []
   const values = await intactValues(storage, keys, key => void damaged.push(key))
-  const [ticketKeys, expiry, unreceived, unshared, synced, awaited, ...formatRows] = keys.map(
-    (key, index) => (damaged.includes(key) ? 'damaged' : values[index])
-  )
+  const [ticketKeys, formerIds, expiry, unreceived, unshared, synced, awaited, ...formatRows] =
+    keys.map((key, index) => (damaged.includes(key) ? 'damaged' : values[index]))
   return {
     format: await formatOf(storage, formatRows),
     ticketKeys: unlessDamaged(ticketKeys),
+    formerIds: formerIdsIn(unlessDamaged(formerIds)),
     hasExpiries: expiry !== undefined,
     unreceivedRow: unlessDamaged(unreceived),
     unsharedRow: unshared === 'damaged' ? new Uint8Array(0) : unshared,

@@ -22,7 +22,8 @@ import type { Run } from './run.ts'
 export function handlers(
   run: Omit<Run, 'seal'>,
   configuration: ClusterConfiguration,
-  seal: HelloSeal
+  seal: HelloSeal,
+  duplicated: () => void
 ): PeerHandlers {
   const {
     platform,
@@ -39,6 +40,8 @@ export function handlers(
   // A greeting stays after its connection has opened: two handshakes may end before either
   // connection is reported, and both need it.
   const admitted = new RecentMap<PeerId, Greeting>(greetedPeersMax)
+  /** The peers that have let this run in. */
+  const hosts = new RecentMap<PeerId | undefined, true>(greetedPeersMax)
   const reasons = new RecentMap<PeerId | undefined, Refusal['reason']>(greetedPeersMax)
   /** Sessions through a gateway are no connections to an application. */
   const announced = new Set<PeerId>()
@@ -120,6 +123,7 @@ export function handlers(
     partMoved: peer =>
       driver.step(() => ringPeer.gate.isMember(peer) && ringPeer.detector.partMoved(peer)),
     connected: peer => {
+      hosts.set(peer, true)
       connectivity.connected()
       const greeting = admitted.get(peer)
       driver.step(() => ringPeer.connected(peer, greeting))
@@ -135,8 +139,13 @@ export function handlers(
       driver.step(() => ringPeer.disconnected(peer))
       if (announced.delete(peer)) events.emit('connection:closed', { peer })
     },
+    duplicated,
     refused: (peer, refusal) => {
       metrics.count('hello.refused')
+      // A peer drops all earlier runs when it lets one in. So if it has let this run in and now has
+      // another, that is no connection which lingers from before a reload.
+      if (refusal.by === 'other' && refusal.code === 'ERR_DUPLICATE_IDENTITY' && hosts.get(peer))
+        duplicated()
       if (refusal.by === 'other' && refusal.message === refusalMessages.cutOff) tickets?.cutOff()
       else if (refusal.by === 'other' && refusal.code === 'ERR_NOT_ADMITTED') tickets?.onRefused()
       // If this peer refuses members and has no other connection, the cluster has rotated its

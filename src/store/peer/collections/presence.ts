@@ -153,6 +153,8 @@ class Visit {
     const { clock } = this.#dependencies
     this.#cancelTick = clock.schedule(visitMs.alive, () => this.#tick())
     this.#wake()
+    // The peer may have taken a new identity.
+    if (this.#own !== undefined && this.#shown?.every(({ id }) => id !== this.#id)) this.#show()
     if (this.#earlier.size === 0 || clock.monotonicMs() < this.#earlierUntilMs) return
     this.#earlier.clear()
     this.#show()

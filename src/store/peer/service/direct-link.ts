@@ -1,6 +1,6 @@
 /**
  * The link to a peer that runs in this thread. A call is a call of the service's function: nothing
- * is copied, queued or repeated.
+ * is copied or repeated, and calls are queued only while the peer takes a new identity.
  */
 import { engineView } from '../../engine/cluster/engine-view.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
@@ -20,7 +20,13 @@ import type { CheckedPeerOptions } from '../../engine/input/options.ts'
 import { refusedWrites } from '../../sync/outbox/refused-writes.ts'
 import type { Live } from '../../support/live.ts'
 import type { Stopped } from '../../engine/runtime/stop-reason.ts'
-import type { AnswerOf, CallerOf, CallName, InputOf } from './call-table.ts'
+import {
+  callTable,
+  type AnswerOf,
+  type CallerOf,
+  type CallName,
+  type InputOf
+} from './call-table.ts'
 import type { Lifecycle } from './lifecycle.ts'
 import type { Link } from './link.ts'
 import { serviceOf, type Service } from './service.ts'
@@ -70,6 +76,10 @@ export class DirectLink implements Link {
     return this.run.protocol.peerId
   }
 
+  get formerIds(): readonly string[] {
+    return this.#peer.formerIds
+  }
+
   get clockLeadMs(): number {
     return this.run.protocol.clockLeadMs
   }
@@ -101,7 +111,11 @@ export class DirectLink implements Link {
       caller: CallerOf<Name>,
       ...input: readonly unknown[]
     ) => AnswerOf<Name>
-    return serve(caller, ...input)
+    const { restarting, memberCode } = this.#peer
+    if (restarting === undefined || memberCode === undefined) return serve(caller, ...input)
+    const call = (): unknown => serve(caller, ...input)
+    const { answer } = callTable[name]
+    return memberCode.heldCall(answer, restarting, call, this.options.logger) as AnswerOf<Name>
   }
 
   listen(): void {

@@ -3,7 +3,8 @@
  *
  * A *run* is the peer's components on one open storage (`store/engine/driver/run.ts`). If the
  * storage is lost, as when a browser evicts its database, the run ends. The storage is then
- * reopened with exponential backoff, and a new run begins behind the same `Peer`.
+ * reopened with exponential backoff, and a new run begins behind the same `Peer`. A peer that takes
+ * a new identity begins a new run too (`new-identity.ts`).
  */
 import { backoffMs } from '../../../dynamo/core/backoff.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
@@ -53,6 +54,7 @@ export interface Started {
   /** Releases listeners and timers outside the driver. */
   readonly release: () => void
   readonly seed: Uint8Array
+  readonly formerIds: readonly string[]
   readonly startedEmpty: PeerStatus['startedEmpty']
   /** True for a storage that knows of other members. */
   readonly hasMetOthers: boolean
@@ -62,6 +64,8 @@ export interface Started {
   readonly storageGone: Promise<StoreError>
   /** Resolves when an invariant is found broken, and the peer must stop. */
   readonly broken: Promise<StoreError>
+  /** Resolves when another process is proven to run with this peer's key. */
+  readonly duplicated: Promise<void>
 }
 
 /** Lifecycle hooks supplied by the peer's creator. */
@@ -80,12 +84,14 @@ export class Lifecycle {
   readonly persistence = new Persistence(() => this.run)
   readonly stopReason = new StopReason()
   readonly tabsWithParts = new Set<AskParts>()
+  readonly firstId: string
   readonly #origin: Origin
   #started: Started
   #requests: Requests
   #phase: 'running' | 'storage-lost' | 'stopped' = 'running'
   /** The restart after a storage loss; resolves to true if the peer is running. */
   #recovering: Promise<boolean> = Promise.resolve(true)
+  #restart: PromiseWithResolvers<void> | undefined
   #endPause: () => void = () => undefined
   #stopping: Promise<void> | undefined
   #departure: Departure | undefined
@@ -94,6 +100,7 @@ export class Lifecycle {
   #forgetting: Promise<ForgetResult> | undefined
 
   constructor(started: Started, origin: Origin) {
+    this.firstId = started.run.protocol.peerId
     this.#origin = origin
     this.#started = started
     this.#requests = this.#begin(started)
@@ -136,6 +143,15 @@ export class Lifecycle {
     return this.#origin.ticketSources
   }
 
+  get formerIds(): readonly string[] {
+    return this.#started.formerIds
+  }
+
+  /** What new calls wait for during a {@link restart}. */
+  get restarting(): Promise<void> | undefined {
+    return this.#restart?.promise
+  }
+
   get isStopped(): boolean {
     return this.#phase === 'stopped'
   }
@@ -157,7 +173,8 @@ export class Lifecycle {
     this.mustRun()
     return () => {
       this.mustRun()
-      if (run !== this.run) throw storageLostError(run.storage.status().location)
+      if (run !== this.run || this.#restart !== undefined)
+        throw storageLostError(run.storage.status().location)
     }
   }
 
@@ -256,20 +273,36 @@ export class Lifecycle {
     await stopping
   }
 
+  /** Ends the run with `lastWrite`, and begins the next, unless the peer is about to end anyway. */
+  restart(lastWrite: () => Promise<void>): void {
+    if (this.#phase !== 'running' || (this.#departure ?? this.#restart) !== undefined) return
+    this.#restart = Promise.withResolvers()
+    // This is the first reaction, so that no new call overtakes those that have waited.
+    void this.#restart.promise.then(() => (this.#restart = undefined))
+    this.#requests.hurryAll()
+    const reason = new StoreError('ERR_ABORTED', 'The peer has taken a new identity. Try again.')
+    this.#recovering = this.#replaceRun(reason, lastWrite).finally(this.#restart.resolve)
+  }
+
   stop(reason = stoppedError()): Promise<void> {
     this.#stopping ??= this.#stop()
     this.stopReason.set(reason)
     return this.#stopping
   }
 
-  #begin({ run, view, outbox, reads, storageGone, broken }: Started): Requests {
+  #begin({ run, view, outbox, reads, storageGone, broken, duplicated }: Started): Requests {
     outbox.onChange = this.sync.notify
     run.driver.onStepped.add(this.sync.checkSoon)
     run.connectivity.onChange(this.sync.checkSoon)
     outbox.dependents.tabs = this.tabsWithParts
     this.sync.notify()
-    void storageGone.then(error => {
-      if (this.#phase === 'running') this.#recovering = this.#recover(error)
+    const isCurrent = (): boolean => this.#phase === 'running' && this.run === run
+    void storageGone.then(async error => {
+      if (this.#restart !== undefined) await this.#restart.promise
+      if (isCurrent()) this.#recovering = this.#recover(error)
+    })
+    void duplicated.then(async () => {
+      if (isCurrent()) await this.memberCode?.resolveDuplicate(this)
     })
     void broken.then(async error => {
       // No call can be answered any more, so none gets the grace period of an ordinary stop.
@@ -298,8 +331,13 @@ export class Lifecycle {
     const { events, options } = this.run
     options.logger.warn('the storage is gone', { code: error.code, message: error.message })
     events.emit('storage:lost', { code: error.code, message: error.message })
+    return this.#replaceRun(error)
+  }
+
+  async #replaceRun(reason: StoreError, lastWrite?: () => Promise<void>): Promise<boolean> {
+    const { options } = this.run
     try {
-      await this.#end(error)
+      await this.#end(reason, lastWrite)
     } catch (failure) {
       // Failing to close a lost storage is harmless.
       options.logger.warn('the storage could not be closed', { reason: reasonOf(failure) })
@@ -310,7 +348,7 @@ export class Lifecycle {
   async #reopen(): Promise<boolean> {
     const { run, seed, outbox } = this.#started
     const { events, options, clock, protocol } = run
-    for (let attempt = 1; this.#phase === 'storage-lost'; attempt++) {
+    for (let attempt = 1; !this.isStopped; attempt++) {
       try {
         const started = await this.#origin.restart({ seed, view: protocol.members })
         // A storage may be lost again while it is being refilled, and is not empty then.
@@ -336,6 +374,9 @@ export class Lifecycle {
         return true
       } catch (failure) {
         options.logger.warn('the storage cannot be opened again yet', { reason: reasonOf(failure) })
+        // Calls wait for a restart, but not for a storage that does not open.
+        if (this.#phase === 'running') this.#phase = 'storage-lost'
+        this.#restart?.resolve()
         await within(clock, backoffMs(attempt, reopenBackoff), done => (this.#endPause = done))
       }
     }

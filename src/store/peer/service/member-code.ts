@@ -17,6 +17,8 @@ import { mintingIdOf } from '../../../dynamo/protocol/membership/left-minting-id
 import { replicaBackup } from '../../sync/device/replica-backup.ts'
 import { storedCopies } from '../../engine/cluster/stored-copies.ts'
 import { chunksFrom } from './backup-chunks.ts'
+import { heldCall } from './held-call.ts'
+import { resolveDuplicate } from './new-identity.ts'
 
 const code = {
   MemberPeer,
@@ -30,6 +32,8 @@ const code = {
   derivedRowsOf,
   helloSeal,
   importBackup,
+  resolveDuplicate,
+  heldCall,
   evict,
   expireTickets,
   revoke

@@ -283,5 +283,6 @@ function notifying<Value>(
 
 /** Keeps a call open until its caller aborts, and then calls `end`. */
 function during(signal: AbortSignal | undefined, end: () => void): Promise<void> {
+  if (signal?.aborted === true) return Promise.resolve(end())
   return new Promise(resolve => signal?.addEventListener('abort', () => resolve(end())))
 }

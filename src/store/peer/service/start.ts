@@ -314,6 +314,7 @@ async function startOn(
   }
   const gone = Promise.withResolvers<StoreError>()
   const broken = Promise.withResolvers<StoreError>()
+  const duplicated = Promise.withResolvers<void>()
   const driver = new Driver({
     peer: ringPeer,
     storage: cache.makingRoom(),
@@ -364,7 +365,9 @@ async function startOn(
   protocol.start()
   renewTickets(run, firstTicket, outbox, watchers)
   try {
-    await network.start(handlers(run, configuration, role.helloSeal(issuers, random)))
+    await network.start(
+      handlers(run, configuration, role.helloSeal(issuers, random), duplicated.resolve)
+    )
     await outbox.open(longLived.advanced)
   } catch (error) {
     hasIndexed()
@@ -387,6 +390,7 @@ async function startOn(
     watchers,
     memberCode,
     seed: state.seed,
+    formerIds: state.formerIds,
     release: () => {
       connectivity.stop()
       cache.firstScan.release()
@@ -395,6 +399,7 @@ async function startOn(
     },
     storageGone: gone.promise,
     broken: broken.promise,
+    duplicated: duplicated.promise,
     indexed,
     startedEmpty: emptinessOf(state, remembered),
     hasMetOthers: state.view.size > 1

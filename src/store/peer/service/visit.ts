@@ -62,7 +62,7 @@ export async function serveVisit(
       const { protocol } = peer.run
       sender ??= new UpdateSender(
         () => peer.run.protocol.roomState(room),
-        nameOf(protocol.peerId, session.id),
+        () => nameOf(peer.run.protocol.peerId, session.id),
         askTab
       )
       protocol.showVisitor(room, session, sender.wake)
@@ -78,7 +78,7 @@ export async function serveVisit(
 /** Sends a tab the difference between the room and what the tab was sent before. */
 class UpdateSender {
   readonly #state: () => RoomState | undefined
-  readonly #self: string
+  readonly #self: () => string
   readonly #askTab: AskTab
   #sent = new Map<string, RemoteVisitor>()
   #sentStatus: RoomState['status'] | undefined
@@ -86,7 +86,7 @@ class UpdateSender {
   #isSending = false
   #hasEnded = false
 
-  constructor(state: () => RoomState | undefined, self: string, askTab: AskTab) {
+  constructor(state: () => RoomState | undefined, self: () => string, askTab: AskTab) {
     this.#state = state
     this.#self = self
     this.#askTab = askTab
@@ -119,7 +119,7 @@ class UpdateSender {
     const others = new Map<string, RemoteVisitor>(
       [...visitors].map(([id, { peer, said }]) => [id, { id, peerId: peer, said }])
     )
-    others.delete(this.#self)
+    others.delete(this.#self())
     const gone = [...this.#sent.keys()].filter(id => !others.has(id))
     const changed = [...others.values()].filter(
       ({ id, said }) => !isSame(this.#sent.get(id)?.said, said)

@@ -175,7 +175,12 @@ function routeOver(link: DirectLink): Route {
 function stateCopyOf(link: DirectLink): PeerStateCopy {
   const sync = link.sync({})
   return {
-    peerId: link.peerId,
+    get peerId() {
+      return link.peerId
+    },
+    get formerIds() {
+      return link.formerIds
+    },
     get replicaId() {
       return link.replicaId
     },

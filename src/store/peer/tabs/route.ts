@@ -12,6 +12,8 @@ import type { AskedCaller } from '../service/service.ts'
 /** A copy of the state of the running peer, from which a tab answers synchronous calls. */
 export interface PeerStateCopy {
   readonly peerId: string
+  /** See `engine/disk/former-ids.ts`. */
+  readonly formerIds: readonly string[]
   readonly replicaId: string
   readonly status: PeerStatus
   readonly members: readonly MemberInfo[]

@@ -285,7 +285,7 @@ export class Tab {
   #linked(route: Route | undefined): void {
     const before = this.#source?.mirror
     // The next user has started a new peer meanwhile, which must not get this tab's calls.
-    if (route !== undefined && before !== undefined && route.mirror.peerId !== before.peerId)
+    if (route !== undefined && before !== undefined && !isSamePeer(route.mirror, before))
       return void this.forgotten()
     // The state of a peer that has resigned would say that it is stopped.
     this.#source = route ?? (before && { mirror: { ...before } })
@@ -386,6 +386,10 @@ export class Tab {
     this.#report(error)
     void this.stop(error)
   }
+}
+
+function isSamePeer(now: PeerStateCopy, { peerId }: PeerStateCopy): boolean {
+  return now.peerId === peerId || now.formerIds.includes(peerId)
 }
 
 /**

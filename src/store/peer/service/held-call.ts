@@ -1,0 +1,36 @@
+/** Delays a call while the peer restarts. Calls that wait for one promise keep their order. */
+import type { Logger } from '../../../dynamo/ports/logger.ts'
+import { reasonOf } from '../../support/text.ts'
+
+/** Returns an answer of the kind that `call` returns (`call-table.ts`). */
+export function heldCall(
+  kind: 'result' | 'stream' | 'nothing',
+  restarted: Promise<unknown>,
+  call: () => unknown,
+  logger: Logger
+): unknown {
+  switch (kind) {
+    case 'result':
+      return restarted.then(call)
+    case 'stream':
+      return heldStream(restarted, call as () => AsyncIterable<unknown>)
+    case 'nothing':
+      return void restarted
+        .then(call)
+        .catch((error: unknown) => logger.warn('a call has failed', { reason: reasonOf(error) }))
+  }
+}
+
+/** A generator would begin the stream some microtasks late, behind the calls that resize it. */
+function heldStream(
+  restarted: Promise<unknown>,
+  open: () => AsyncIterable<unknown>
+): AsyncIterable<unknown> {
+  let items: AsyncIterator<unknown> | undefined
+  const stream: AsyncIterableIterator<unknown> = {
+    next: () => restarted.then(() => (items ??= open()[Symbol.asyncIterator]()).next()),
+    return: () => restarted.then(() => items?.return?.() ?? { done: true, value: undefined }),
+    [Symbol.asyncIterator]: () => stream
+  }
+  return stream
+}

@@ -1,0 +1,50 @@
+/**
+ * What a peer does when another process is proven to run with its key, because a folder or a browser
+ * profile was copied. Two peers with one id cannot connect, and displace each other everywhere.
+ *
+ * A page offers its user no remedy, so a device with full replication takes a new key pair. It owns
+ * every key under any id, so no data moves, and the old id stays a member: the other process. A
+ * server's id is in the ring and in addresses, and a ticket is issued for one id, so those only warn.
+ */
+import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
+import { isStoreError } from '../../../dynamo/core/errors.ts'
+import { replicaIdKey } from '../../../dynamo/protocol/membership/membership.ts'
+import { formerIdsRow } from '../../engine/disk/former-ids.ts'
+import { withShare } from '../../engine/disk/reserve-share.ts'
+import { seedRows } from '../../engine/disk/storage-state.ts'
+import type { Run } from '../../engine/driver/run.ts'
+import { utf8 } from '../../support/text.ts'
+
+interface DuplicatedPeer {
+  readonly run: Run
+  readonly formerIds: readonly string[]
+  /** The id with which this process has started the peer. */
+  readonly firstId: string
+  restart(lastWrite: () => Promise<void>): void
+}
+
+export async function resolveDuplicate(peer: DuplicatedPeer): Promise<void> {
+  const { run } = peer
+  const { protocol, options, tickets, storage, random, driver } = run
+  // A relay's word cannot be checked. One change for each start keeps it from filling the views.
+  const isFirst = protocol.peerId === peer.firstId
+  if (!protocol.isFullReplica || options.durable || tickets !== undefined || !isFirst)
+    return warn(run)
+  try {
+    // A tab that has lost the lead is displaced too, by its successor. The database fences its write.
+    await storage.write(withShare([formerIdsRow([...peer.formerIds, protocol.peerId])]))
+  } catch (error) {
+    return isStoreError(error) && error.code === 'ERR_QUOTA' ? warn(run) : driver.checkGone(error)
+  }
+  options.logger.info('a copy of this storage is running, so this peer takes a new identity')
+  // Request ids and the cursors of feeds name the replica, so the two must not share that either.
+  const replica = { type: 'put', key: replicaIdKey, value: utf8(toHex(random.bytes(8))) } as const
+  peer.restart(() => storage.write(withShare([...seedRows(random.bytes(32)), replica])))
+}
+
+function warn({ options, protocol }: Run): void {
+  options.logger.warn(
+    "another process runs with this peer's identity, as when a data folder was copied: stop one of them, and start it on an empty folder",
+    { code: 'ERR_DUPLICATE_IDENTITY', peer: protocol.peerId }
+  )
+}
