@@ -108,7 +108,8 @@ export class Edits {
     const { isCurrent } = this.#components.reader
     const hasCaughtUp = isCurrent && !this.#wasCurrent
     this.#wasCurrent = isCurrent
-    if (hasCaughtUp) this.#renewal = 'due'
+    // Without a server, a full replica catches up only with its own disk, which ends no outage.
+    if (hasCaughtUp && !this.#components.progress.isPeerToPeer) this.#renewal = 'due'
     if (
       hasCaughtUp ||
       (isCurrent && this.#dependencies.failures.of('stranded edits') !== undefined)
