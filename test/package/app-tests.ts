@@ -41,7 +41,7 @@ function appProject(blocks: AppFiles): string {
 }
 
 /** Every test among these files must pass, and none may print a warning. */
-export function expectAppTestsPass(blocks: AppFiles): void {
+export function expectAppTestsPass(blocks: AppFiles, testsMin = 5): void {
   if (!isBuilt) expect(run(projectFolder, 'npm', ['run', 'build'])).toMatchObject({ exitCode: 0 })
   const folder = appProject(blocks)
   // The guide's files wait for a second, as users' tests do. That is too little where the whole
@@ -71,5 +71,5 @@ export function expectAppTestsPass(blocks: AppFiles): void {
     readFileSync(join(folder, 'results.json'), 'utf8')
   ) as JsonTestResults
   expect(numPassedTests).toBe(blocks.flatMap(({ text }) => text.match(/^test\(/gm) ?? []).length)
-  expect(numPassedTests).toBeGreaterThan(4)
+  expect(numPassedTests).toBeGreaterThanOrEqual(testsMin)
 }

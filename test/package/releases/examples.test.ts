@@ -21,7 +21,9 @@ describe.each(releases.filter(release => release.has('examples.json')))(
 
     test('the tests of its React app pass', long, () => {
       const files = Object.entries(examples).map(([file, text]) => ({ file, text }))
-      expectAppTestsPass(files.filter(({ file }) => /\.jsx?$/.test(file)))
+      const scripts = files.filter(({ file }) => /\.jsx?$/.test(file))
+      // The manual of 0.7.0 prints three tests.
+      expectAppTestsPass(scripts, 3)
     })
 
     describe('its clients of the HTTP port', () => {
