@@ -171,8 +171,11 @@ const noGroup: GroupState = { isKnown: false, online: [], isShared: false, isRec
  *
  * @example const { online, isShared } = useGroup(peer)
  */
+export function useGroup(peer: Peer | undefined, options: GroupOptions | undefined): GroupState
+export function useGroup(peer: Peer | undefined): GroupState
 export function useGroup(peer: Peer | undefined, options?: GroupOptions): GroupState {
-  return useLive(peer?.group(options), noGroup)
+  // As an argument of `map`, this gets an index in place of options.
+  return useLive(peer?.group({ progress: options?.progress }), noGroup)
 }
 
 /**

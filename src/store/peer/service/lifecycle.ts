@@ -36,6 +36,7 @@ import { within } from '../../engine/runtime/wait.ts'
 import { statusOf } from '../../engine/cluster/status.ts'
 import type { MemberCode } from './member-code.ts'
 import type { CheckedForgetting } from '../../engine/input/call-input.ts'
+import { holdersOf } from '../../sync/local/unsent.ts'
 
 /** How long requests in flight may make no progress when the peer stops or loses its storage. */
 const drainTimeoutMs = 2000
@@ -362,10 +363,7 @@ export class Lifecycle {
         for (const { key } of outbox.entries.undelivered())
           if (started.outbox.entries.ofKey(key).length === 0) this.sync.lost({ key })
         // The same goes for those that a full replica had delivered only to itself.
-        if (
-          started.startedEmpty !== undefined &&
-          run.ringPeer.member?.unshared.areAllShared === false
-        )
+        if (started.startedEmpty !== undefined && holdersOf(run).hasSelfAcknowledged)
           this.sync.lost({})
         this.persistence.reopened()
         if (this.#isCut) this.#applyNetworkCut()

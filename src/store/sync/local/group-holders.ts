@@ -25,6 +25,10 @@ export class GroupHolders implements Holders {
     return this.#isServer || (this.#hasServers && this.#peer.unshared.areAllOnServer)
   }
 
+  get hasSelfAcknowledged(): boolean {
+    return !this.#isServer && !this.areAllShared
+  }
+
   /**
    * The replica keeps its writes for good, so an absent server need not fill the outbox. Only while
    * this peer is leaving does another one coordinate them.
@@ -51,7 +55,7 @@ export class GroupHolders implements Holders {
 
   /** A dirty bit does not say which keys it is for. */
   mayBeOnlyHere(key: Uint8Array): boolean {
-    return this.#peer.hints.holds(key) || !(this.#isServer || this.areAllShared)
+    return this.#peer.hints.holds(key) || this.hasSelfAcknowledged
   }
 
   /**

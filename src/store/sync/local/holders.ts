@@ -14,6 +14,8 @@ export interface Holders {
   readonly areAllShared: boolean
   /** True if a server has every delivered write. */
   readonly areAllOnServer: boolean
+  /** True if the outbox has let go of a write that only this device has acknowledged. */
+  readonly hasSelfAcknowledged: boolean
   /** True if the outbox must hold a write that no server has acknowledged, until one has it. */
   needsOutbox(coordinator: PeerId | undefined): boolean
   /** Where the delivered writes of these keys are, in a ring that has a server. */

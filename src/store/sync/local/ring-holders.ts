@@ -11,6 +11,7 @@ import { hasServers, servingServers } from '../../engine/driver/servers.ts'
 import type { Holders, KeyScope } from './holders.ts'
 
 export class RingHolders implements Holders {
+  readonly hasSelfAcknowledged: boolean = false
   readonly #peer: RingPeer
 
   constructor(peer: RingPeer) {

@@ -303,12 +303,13 @@ export class ListFollower implements WindowFeed {
     const agrees = this.#compareChecksums()
     this.#setLive(page.isCurrent && (this.isLive || agrees || endsReset) && !this.#isCutOff())
     if (isInReset || (isWhole && !this.isLive)) changed()
-    // Once the owner has received the list, its items may still take several pages to get here.
-    this.#setOrphaned(page.isOrphaned === true || (this.isOrphaned && !page.isCurrent))
+    this.#updateOrphaned(page)
     this.fillWindows()
   }
 
-  #setOrphaned(isOrphaned: boolean): void {
+  /** Once the owner has received the list, its items may still take several pages to get here. */
+  #updateOrphaned(page: FeedPage): void {
+    const isOrphaned = page.isOrphaned === true || (this.isOrphaned && !page.isCurrent)
     if (isOrphaned === this.isOrphaned) return
     this.isOrphaned = isOrphaned
     this.#dependencies.changed()

@@ -2,6 +2,8 @@ import { Readable } from 'node:stream'
 import { expect, test } from 'vitest'
 import type { Peer } from '../../../../src/entry/public.ts'
 import { Cluster, type ClusterOptions } from '../../../../src/simulation/cluster/cluster.ts'
+import type { PartWork } from '../../../../src/store/api/parts.ts'
+import { cell } from '../../../../src/store/support/live.ts'
 import { Friend, listOf } from './friend.ts'
 
 const minuteMs = 60_000
@@ -77,23 +79,19 @@ test('sent() waits for nobody in a group without a copy, or once its copy is evi
   expect(await cluster.runUntil(await beginSent(ada))).toBe(true)
 })
 
-test('no result is durable while the always-on copy is away', async () => {
+test('a retry is durable only once the always-on copy has its write', async () => {
   const { cluster, ada, copy } = await pairWithAbsentCopy()
-  const write = (id: string) =>
+  // The outbox coalesces these, and then answers the retry of an earlier one by itself.
+  const type = () =>
     ada.ask(async peer => {
-      const put = () => peer.put(id, null, 'north', { requestId: id.repeat(32) })
-      const keep = () => listOf(peer).update(id, () => 'same')
-      const results = [
-        await put(),
-        await put(),
-        await keep(),
-        ...(await Promise.all([keep(), keep()]))
-      ]
-      return results.map(({ durable }) => durable)
+      const results = ['a', 'b', 'c', 'd'].map(letter =>
+        listOf(peer).update('note', (text = '') => text + letter, { requestId: letter.repeat(32) })
+      )
+      return (await Promise.all(results)).map(({ durable }) => durable)
     })
-  expect(await write('a')).not.toContain(true)
+  expect([...(await type()), ...(await type())]).not.toContain(true)
   await meet(cluster, copy)
-  expect((await write('b')).slice(0, 3)).not.toContain(false)
+  expect(await type()).toContain(true)
 })
 
 test('a write is no longer on a server once the copy that had it is replaced', async () => {
@@ -101,9 +99,11 @@ test('a write is no longer on a server once the copy that had it is replaced', a
   const [first, second] = [new Friend(cluster, alwaysOn), new Friend(cluster, alwaysOn)]
   await meet(cluster, first, second)
   second.close()
+  await cluster.run(minuteMs)
   await ada.edit('add', 'map')
   await ada.ask(peer => peer.sent())
   first.close()
+  await cluster.run(minuteMs)
   cluster.peer(ben.id).evict(first.id)
   await cluster.run(minuteMs)
   expect(await syncOf(ada)).toBe('waiting for the network')
@@ -144,15 +144,15 @@ test.each(['is refused', 'crashes'])(
   'a forget() that %s after the leave has dropped nothing',
   async how => {
     const { cluster, ada, ben } = await pair()
-    for (let day = 0; day < 30; day++)
-      await ada.ask(peer => peer.put([`day-${day}`, 'lunch'], null, 'soup'))
-    const host = cluster.peer(ada.id)
-    host.storage.answerDelayMs = 100
-    const { outcome } = await ada.ask(async peer => ({
-      outcome: peer.forget({ timeoutMs: 2500 }).catch((error: unknown) => error)
-    }))
-    expect(await cluster.runUntil(() => host.ringPeer?.status === 'left')).toBe(true)
-    await cluster.run(1000)
+    const idle = { state: 'saved here', unsent: 0, refused: 0, problems: [] } as const
+    const work = cell<PartWork>(idle)
+    const { outcome } = await ada.ask(async peer => {
+      peer.addPart({ kind: 'photo', work })
+      // She takes a photo in the last moment before the decision.
+      peer.addEventListener('member:left', () => work.set({ ...idle, unsent: 1 }), { once: true })
+      return { outcome: peer.forget().catch((error: unknown) => error) }
+    })
+    while (work.snapshot().unsent === 0) await cluster.run(1)
     ben.close()
     if (how === 'crashes') {
       ada.close()
@@ -160,8 +160,8 @@ test.each(['is refused', 'crashes'])(
     }
     await cluster.run(minuteMs)
     if (how === 'is refused') expect(await outcome).toMatchObject({ code: 'ERR_UNSENT_WRITES' })
-    expect([cluster.keys(ada.id).length, ada.shownIds]).toEqual([31, ['tent']])
-    host.storage.answerDelayMs = 2
+    expect([cluster.keys(ada.id).length, ada.shownIds]).toEqual([1, ['tent']])
+    work.set(idle)
     await meet(cluster, ben)
     expect(await ada.ask(peer => peer.forget())).toEqual({ givenUp: 0 })
   }
