@@ -8,13 +8,15 @@ import { startRelay } from '../../src/entry/relay.ts'
 import { newFolder } from '../setup/folders.ts'
 import { serveFriendsPage, Visit } from '../setup/friends-page.ts'
 import { openProfile, startBrowser } from '../setup/launch.ts'
+import { long } from '../setup/sample.ts'
 import { serveTabPage } from '../setup/tab-page.ts'
 import { eventually } from '../setup/until.ts'
 
 const relay = await startRelay({ port: 0, host: '127.0.0.1' })
 afterAll(() => relay.stop())
 
-test("the guide's list outlives its founder, and moves to a new link", async () => {
+/** Serves the guide's page. Each name has a browser profile that outlasts its visits. */
+async function guidePage() {
   const folder = newFolder('friends')
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
   const site = await serveFriendsPage(join(folder, 'site'), relay.url)
@@ -24,11 +26,16 @@ test("the guide's list outlives its founder, and moves to a new link", async () 
     onTestFinished(() => profile.close())
     return Visit.open(profile, address)
   }
+  return { site, visit }
+}
 
+test("the guide's list outlives its founder, and moves to a new link", async () => {
+  const { site, visit } = await guidePage()
   const ada = await visit('ada', site.url)
   await ada.add('tea')
   await ada.add('milk')
   await ada.says('Others online: 0. Some edits are only on this device.')
+  await ada.says('Not synced yet.')
   const link = ada.page.url()
   const ben = await visit('ben', link.slice(0, -1))
   await ben.says('This invite link is cut short')
@@ -39,6 +46,7 @@ test("the guide's list outlives its founder, and moves to a new link", async () 
   await ben.says('Others online: 0.')
   await ben.page.reload()
   await ben.lists('tea', 'milk')
+  await ben.says('Last synced: ')
   await ben.remove('milk')
   const cara = await visit('cara', link)
   await cara.add('jam')
@@ -53,6 +61,41 @@ test("the guide's list outlives its founder, and moves to a new link", async () 
   await cara.lists('tea', 'jam', 'cake')
   expect([ada, ben, cara].flatMap(({ complaints }) => complaints)).toEqual([])
 }, 400_000)
+
+test(
+  'after a hundred reloads with edits, a friend returns to the right list',
+  long,
+  async () => {
+    const { site, visit } = await guidePage()
+    const ada = await visit('ada', site.url)
+    for (const title of ['tea', 'milk']) await ada.add(title)
+    const link = ada.page.url()
+    const firstVisit = await visit('ben', link)
+    await firstVisit.lists('tea', 'milk')
+    await ada.says('Last synced: ')
+    await firstVisit.close()
+
+    const titles = ['milk']
+    for (let reload = 1; reload <= 100; reload++) {
+      await ada.reload()
+      await ada.says('Last synced: ')
+      // Each visit is one more writer of the entry that Ben still has in its first version.
+      await ada.rename(reload === 1 ? 'tea' : `tea (${reload - 1})`, `tea (${reload})`)
+      if (reload % 3 === 0) await ada.remove(titles.pop() ?? '')
+      titles.push(`item (${reload})`)
+      await ada.add(`item (${reload})`)
+    }
+    await ada.remove('tea (100)')
+    await ada.reload()
+    await ada.says('Others online: 0. Some edits are only on this device.')
+
+    const ben = await visit('ben', link)
+    for (const each of [ada, ben]) await each.says('Others online: 1. You have no unshared edits.')
+    for (const each of [ada, ben]) await each.lists(...titles)
+    expect([ada, ben].flatMap(({ complaints }) => complaints)).toEqual([])
+  },
+  900_000
+)
 
 test('the React hooks show a collection, presence, shared text and the group', async () => {
   const site = await serveTabPage(new URL('browsers-alone/react-app.ts', import.meta.url))
@@ -72,7 +115,14 @@ test('the React hooks show a collection, presence, shared text and the group', a
 
   const ada = await open('Ada')
   await ada.getByRole('button').click()
-  await expectShown(ada, { online: 0, isShared: false, visitors: ['Ada'], likes: 1, text: 'Ada' })
+  await expectShown(ada, {
+    online: 0,
+    isShared: false,
+    firstSync: 'none',
+    visitors: ['Ada'],
+    likes: 1,
+    text: 'Ada'
+  })
 
   const ben = await open('Ben')
   await expectShown(ben, { likes: 1, text: 'Ada' })
@@ -86,6 +136,7 @@ test('the React hooks show a collection, presence, shared text and the group', a
   await expectShown(ben, {
     online: 0,
     isShared: false,
+    firstSync: 'complete',
     visitors: ['Ben'],
     likes: 3,
     text: 'BenBenAda'

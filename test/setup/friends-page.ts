@@ -14,7 +14,7 @@ const patienceMs = 120_000
 
 /**
  * Differs from the guide in the relay's URL and in `options`, which are added to those of the peer.
- * It also makes `peer` and the guide's `moveGroup` global.
+ * It also makes `peer`, `items` and the guide's `moveGroup` global.
  */
 export async function serveFriendsPage(
   folder: string,
@@ -28,7 +28,7 @@ export async function serveFriendsPage(
     ['http://localhost:4310', relayUrl],
     ['{ ...invite,', `$& ...${JSON.stringify(options)},`],
     ['const find =', `import { moveGroup } from './move-group.js'\n$&`],
-    ['const items =', 'Object.assign(globalThis, { peer, moveGroup })\n$&']
+    ['const items =', 'Object.assign(globalThis, { peer, moveGroup })\n$& globalThis.items =']
   ] as const) {
     assert.ok(html.includes(before), `the guide's page has ${before}`)
     html = html.replace(before, after)
@@ -79,6 +79,14 @@ export class Visit {
     await item.waitFor({ state: 'detached' })
   }
 
+  /** The page has no button for this. */
+  async rename(title: string, newTitle: string): Promise<void> {
+    await this.page.evaluate(`items.entries({ limit: 1000 }).then(({ entries }) => {
+      const { id } = entries.find(({ value }) => value.title === ${JSON.stringify(title)})
+      return items.update(id, () => ({ title: ${JSON.stringify(newTitle)} }))
+    })`)
+  }
+
   /** Waits until the list has exactly these titles. */
   async lists(...titles: readonly string[]): Promise<void> {
     const expected = titles.map(title => `${title} Remove`).toSorted()
@@ -95,9 +103,18 @@ export class Visit {
     return this.page.getByText(text).waitFor()
   }
 
-  /** Waits until the edits are on the disk, which is a moment after they show, and quits. */
+  async reload(): Promise<void> {
+    await this.#saved()
+    await this.page.reload()
+  }
+
   async close(): Promise<void> {
-    await this.page.waitForFunction(`peer.sync().snapshot() !== 'saving'`)
+    await this.#saved()
     await this.page.context().close()
+  }
+
+  /** Waits until the edits are on the disk, which is a moment after they show. */
+  async #saved(): Promise<void> {
+    await this.page.waitForFunction(`peer.sync().snapshot() !== 'saving'`)
   }
 }

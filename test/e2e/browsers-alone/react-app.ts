@@ -12,7 +12,7 @@ function App(): ReactElement {
   const peer = usePeer(invite && { ...invite, storage: invite.cluster })
   const likes = peer?.collection('likes', { of: counter() })
   const { entries } = useEntries(likes)
-  const { online, isShared } = useGroup(peer)
+  const { online, isShared, firstSync } = useGroup(peer, { progress: true })
   const visitors = usePresence(peer, 'lobby', { name })
   const { doc, isLoaded } = useDoc(peer, ['notes', 'soup'])
   const [text, setText] = useState('')
@@ -30,6 +30,7 @@ function App(): ReactElement {
   const shown = {
     online: online.length,
     isShared,
+    firstSync,
     visitors: visitors.map(visitor => visitor.name),
     likes: entries[0]?.value,
     text
