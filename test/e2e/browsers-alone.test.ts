@@ -64,7 +64,7 @@ test("the guide's list outlives its founder, and moves to a new link", async () 
 
 test(
   'after a hundred reloads with edits, a friend returns to the right list',
-  long,
+  { ...long, timeout: 900_000 },
   async () => {
     const { site, visit } = await guidePage()
     const ada = await visit('ada', site.url)
@@ -93,8 +93,7 @@ test(
     for (const each of [ada, ben]) await each.says('Others online: 1. You have no unshared edits.')
     for (const each of [ada, ben]) await each.lists(...titles)
     expect([ada, ben].flatMap(({ complaints }) => complaints)).toEqual([])
-  },
-  900_000
+  }
 )
 
 test('the React hooks show a collection, presence, shared text and the group', async () => {

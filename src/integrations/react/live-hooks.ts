@@ -169,9 +169,14 @@ const noGroup: GroupState = { isKnown: false, online: [], isShared: false, isRec
  * Which other members are online, and whether any of them has stored this device's edits. With
  * `progress: true`, also whether the group's data has arrived, and when this device last synced.
  *
- * @example const { online, isShared } = useGroup(peer)
+ * @example const { firstSync, syncedAt } = useGroup(peer, { progress: true })
  */
 export function useGroup(peer: Peer | undefined, options: GroupOptions | undefined): GroupState
+/**
+ * The same without the progress.
+ *
+ * @example const { online, isShared } = useGroup(peer)
+ */
 export function useGroup(peer: Peer | undefined): GroupState
 export function useGroup(peer: Peer | undefined, options?: GroupOptions): GroupState {
   // As an argument of `map`, this gets an index in place of options.
