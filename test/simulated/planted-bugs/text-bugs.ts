@@ -25,7 +25,7 @@ export const textBugs: readonly PlantedBug[] = [
     name: 'kept-text-counts-as-caught-up',
     breaks: 'an app takes a stale copy for the current one',
     file: 'integrations/yjs/doc-sync.ts',
-    find: 'if (!this.#reader.isCurrent) await',
+    find: 'if (!this.#isCaughtUp) await',
     replace: 'if (!this.#reader.isLoaded) await',
     foundBy
   },
