@@ -56,7 +56,8 @@ const folderOrder: Readonly<Record<string, readonly string[]>> = {
     'inspection',
     'roles'
   ],
-  store: ['support', 'extension', 'api', 'crdt', 'engine', 'sync', 'peer', 'backup'],
+  store: ['support', 'extension', 'api', 'crdt', 'engine', 'sync', 'mailbox', 'peer', 'backup'],
+  'store/mailbox': ['format', 'relay', 'member'],
   'store/engine': ['runtime', 'input', 'invite', 'disk', 'access', 'driver', 'cluster'],
   'store/sync': ['local', 'outbox', 'feed', 'requests', 'watch', 'device'],
   'store/peer': ['service', 'mirror', 'collections', 'operations', 'tabs'],

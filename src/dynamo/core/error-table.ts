@@ -462,6 +462,12 @@ export interface ErrorTable {
    */
   ERR_NETWORK: 'NetworkError'
   /**
+   * A relay's mailbox could not be used. The relay is away, keeps no mailboxes, has refused this
+   * group, or has sent data that no member has signed. The device has lost nothing.
+   * @remedy The message names the cause. A peer tries again by itself, but repeat `eraseMailbox`.
+   */
+  ERR_MAILBOX: 'NetworkError'
+  /**
    * A command was typed wrongly, or a simulated cluster or another part of the library was used in
    * a way that cannot work.
    * @remedy Follow the message. `dynamesh COMMAND --help` has examples.

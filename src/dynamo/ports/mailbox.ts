@@ -1,0 +1,27 @@
+/**
+ * One group's mailbox at one relay: a list of immutable, encrypted segments. A member uses it over
+ * HTTP, and the relay implements it on a bucket. `docs/design/mailbox.md` has the format.
+ *
+ * Each call rejects with `ERR_MAILBOX` if the relay is away, refuses, or makes no progress.
+ */
+export interface MailboxPort {
+  /** The names of the segments, oldest first. `undefined` if they still have `knownDigest`. */
+  list(knownDigest: string, signal?: AbortSignal): Promise<readonly string[] | undefined>
+  /** `undefined` for a segment that is no longer listed. */
+  read(name: string, signal?: AbortSignal): Promise<Uint8Array | undefined>
+  /** A compare-and-swap on the listing. After a rejection, the segment may still have been stored. */
+  append(segment: Uint8Array, signal?: AbortSignal): Promise<AppendResult>
+}
+
+export type AppendResult =
+  /** The segment is durable. */
+  | { readonly status: 'stored' }
+  /** The listing is not the one that the segment's header names. */
+  | { readonly status: 'conflict' }
+  | {
+      readonly status: 'full'
+      /** By how much the mailbox may still grow. It is negative while the reserve is in use. */
+      readonly freeBytes: number
+      /** Names the quota, for people. */
+      readonly message: string
+    }
