@@ -1,0 +1,89 @@
+/** One request to a server that is not trusted: its answer is bounded in size and in time. */
+import type { Clock } from '../../dynamo/ports/clock.ts'
+
+export interface BoundedRequest {
+  readonly url: string
+  readonly answerBytesMax: number
+  /** Makes it a POST. */
+  readonly body?: Uint8Array
+  readonly signal: AbortSignal | undefined
+}
+
+export interface Answer {
+  readonly status: number
+  readonly headers: Headers
+  /** `undefined` if it is longer than allowed. */
+  readonly body: Uint8Array | undefined
+}
+
+const silenceMsMax = 30_000
+/** An eighth of 64 kbit/s, since other requests and the peers share the link. */
+const bytesPerMsMin = 1
+/** Browsers allow 64 KiB for all such requests of a page together. */
+const keepaliveBytesMax = 32 * 1024
+
+/** Rejects as `fetch` does. */
+export async function boundedFetch(
+  request: BoundedRequest,
+  clock: Clock
+): Promise<Answer | 'stalled'> {
+  const controller = new AbortController()
+  const abort = (): void => controller.abort()
+  request.signal?.throwIfAborted()
+  request.signal?.addEventListener('abort', abort)
+  // `fetch` does not tell the progress of an upload, so that gets the time of the slowest link.
+  let cancelDeadline = clock.schedule(
+    silenceMsMax + (request.body?.length ?? 0) / bytesPerMsMin,
+    abort
+  )
+  // An answer that trickles in makes progress, and must end all the same.
+  const totalBytes = (request.body?.length ?? 0) + request.answerBytesMax
+  const cancelLimit = clock.schedule(2 * silenceMsMax + totalBytes / bytesPerMsMin, abort)
+  const progressed = (): void => {
+    cancelDeadline()
+    cancelDeadline = clock.schedule(silenceMsMax, abort)
+  }
+  try {
+    const response = await send(request, controller.signal)
+    const body = await readBody(response, request.answerBytesMax, progressed)
+    return { status: response.status, headers: response.headers, body }
+  } catch (error) {
+    if (controller.signal.aborted && request.signal?.aborted !== true) return 'stalled'
+    throw error
+  } finally {
+    cancelDeadline()
+    cancelLimit()
+    request.signal?.removeEventListener('abort', abort)
+  }
+}
+
+function send({ url, body }: BoundedRequest, signal: AbortSignal): Promise<Response> {
+  // A redirect would let a relay aim a member's requests at the member's own network.
+  const get = { signal, cache: 'no-store', redirect: 'manual' } as const
+  if (body === undefined) return fetch(url, get)
+  const post = { ...get, method: 'POST', body: body as Uint8Array<ArrayBuffer> }
+  if (body.length > keepaliveBytesMax) return fetch(url, post)
+  // `keepalive` outlives a closing page. Past the page's allowance, it fails like a broken network.
+  return fetch(url, { ...post, keepalive: true }).catch(() => fetch(url, post))
+}
+
+async function readBody(
+  response: Response,
+  bytesMax: number,
+  progressed: () => void
+): Promise<Uint8Array | undefined> {
+  if (response.body === null) return new Uint8Array()
+  const reader = (response.body as ReadableStream<Uint8Array>).getReader()
+  const body = new Uint8Array(bytesMax)
+  let length = 0
+  for (;;) {
+    progressed()
+    const { done, value } = await reader.read()
+    if (done) return body.subarray(0, length)
+    if (length + value.length > bytesMax) break
+    body.set(value, length)
+    length += value.length
+  }
+  await reader.cancel()
+  return undefined
+}

@@ -1,0 +1,134 @@
+/** A group's mailbox at a relay, by `fetch`. The caller validates the names and the segments. */
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { mailboxSegmentBytesMax, mailboxSegmentsMax } from '../../dynamo/core/limits.ts'
+import type { Clock } from '../../dynamo/ports/clock.ts'
+import type { AppendResult, MailboxPort } from '../../dynamo/ports/mailbox.ts'
+import { boundedFetch, type Answer, type BoundedRequest } from './bounded-fetch.ts'
+import { markHeader, statuses } from './wire.ts'
+
+const refusalBytesMax = 2048
+const listingBytesMax = 64 * mailboxSegmentsMax
+const messageLengthMax = 300
+
+const bodyLimitRemedy = 'Its operator must allow bodies of 10 MiB (client_max_body_size in nginx).'
+const problems = {
+  away: 'cannot be reached. Check the connection, and that it runs with --mailboxes.',
+  stalled: 'has stopped answering. Check the connection.',
+  noMailboxes:
+    'keeps no mailboxes. Check its URL. Its operator can update it, and start it with --mailboxes.',
+  tooLarge: `is behind a proxy that refuses a large upload. ${bodyLimitRemedy}`,
+  brokenUpload: `runs, but an upload has broken off, perhaps at a proxy's limit. ${bodyLimitRemedy}`,
+  throttled: 'is behind a proxy that limits the rate of requests. Try later.',
+  malformed: 'has sent an answer that breaks the protocol. Tell its operator.'
+} as const
+
+export function httpMailbox(relayUrl: string, mailboxId: string, clock: Clock): MailboxPort {
+  const relay = relayUrl.replace(/\/+$/, '')
+  const url = `${relay}/mailboxes/${mailboxId}`
+
+  const failure = (problem: string, cause?: unknown): StoreError =>
+    new StoreError('ERR_MAILBOX', `The relay ${relay} ${problem}`, { cause })
+
+  /** The relay's own words reach logs and pages, so they are short, printable and without the id. */
+  function messageIn(answer: Answer): string | undefined {
+    const { message } = fieldsOf(answer)
+    if (typeof message !== 'string') return undefined
+    return message
+      .replaceAll(/[^ -~]/g, '')
+      .replaceAll(mailboxId, 'ID')
+      .slice(0, messageLengthMax)
+  }
+
+  function refusalIn(answer: Answer): StoreError {
+    const message = messageIn(answer)
+    return failure(message === undefined ? problems.malformed : `refuses: ${message}`)
+  }
+
+  async function ask(request: BoundedRequest): Promise<Answer> {
+    const answer = await boundedFetch(request, clock).catch(async (cause: unknown) => {
+      throw failure(await diagnose(relay, request, clock), cause)
+    })
+    if (answer === 'stalled') throw failure(problems.stalled)
+    if (!answer.headers.has(markHeader)) throw failure(foreignProblem(answer.status))
+    return answer
+  }
+
+  return {
+    list: async (knownDigest, signal) => {
+      const answer = await ask({
+        url: `${url}?known=${knownDigest}`,
+        answerBytesMax: listingBytesMax,
+        signal
+      })
+      if (answer.status === statuses.unchanged) return undefined
+      const { names } = fieldsOf(answer)
+      if (answer.status === statuses.found && isTexts(names)) return names
+      throw refusalIn(answer)
+    },
+    read: async (name, signal) => {
+      // A name ends with the size of its segment.
+      const bytes = Math.min(Number(/\d+$/.exec(name)?.[0] ?? 0), mailboxSegmentBytesMax)
+      const answerBytesMax = Math.max(bytes, refusalBytesMax)
+      const answer = await ask({
+        url: `${url}/${encodeURIComponent(name)}`,
+        answerBytesMax,
+        signal
+      })
+      if (answer.status === statuses.gone) return undefined
+      if (answer.status === statuses.found && answer.body !== undefined) return answer.body
+      throw refusalIn(answer)
+    },
+    append: async (body, signal): Promise<AppendResult> => {
+      const answer = await ask({ url, body, answerBytesMax: refusalBytesMax, signal })
+      if (answer.status === statuses.stored) return { status: 'stored' }
+      if (answer.status === statuses.conflict) return { status: 'conflict' }
+      const { freeBytes } = fieldsOf(answer)
+      const message = messageIn(answer)
+      if (
+        answer.status === statuses.full &&
+        Number.isSafeInteger(freeBytes) &&
+        message !== undefined
+      )
+        return { status: 'full', freeBytes: Number(freeBytes), message }
+      throw refusalIn(answer)
+    }
+  }
+}
+
+/** Explains an answer that is not from the routes of the mailboxes. */
+function foreignProblem(status: number): string {
+  if (status === 413) return problems.tooLarge
+  if (status === 429) return problems.throttled
+  if (status >= 500) return `is away: its proxy answers with status ${status}. Try later.`
+  if ([200, 404, 405].includes(status)) return problems.noMailboxes
+  return `is behind a server that redirects or refuses the request (status ${status}). Check its URL.`
+}
+
+/**
+ * To a page, an answer without CORS headers looks like a broken network. Such are a proxy's 413, and
+ * the 404 of a relay without mailboxes. But any page may read a relay's `/health`.
+ */
+async function diagnose(
+  relay: string,
+  { body, signal }: BoundedRequest,
+  clock: Clock
+): Promise<string> {
+  const request = { url: `${relay}/health`, answerBytesMax: refusalBytesMax, signal }
+  const answer = await boundedFetch(request, clock).catch(() => undefined)
+  const { healthy, mailboxes } = typeof answer === 'object' ? fieldsOf(answer) : {}
+  if (healthy !== true) return problems.away
+  if (mailboxes !== true) return problems.noMailboxes
+  return body === undefined ? problems.away : problems.brokenUpload
+}
+
+function fieldsOf({ body }: Answer): Readonly<Record<string, unknown>> {
+  try {
+    return Object(JSON.parse(new TextDecoder().decode(body))) as Record<string, unknown>
+  } catch {
+    return {}
+  }
+}
+
+function isTexts(value: unknown): value is readonly string[] {
+  return Array.isArray(value) && value.every(item => typeof item === 'string')
+}

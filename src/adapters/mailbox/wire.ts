@@ -1,0 +1,20 @@
+/**
+ * Mailboxes over HTTP, as both ends know them. `docs/operating/relay.md` lists the routes. No request
+ * has a header of ours or a content type, so a browser sends no CORS preflight.
+ */
+
+/**
+ * Marks each answer of the routes. A captive portal, or a site that serves its page at every path,
+ * also answers with a success, which must not pass for an acknowledgement.
+ */
+export const markHeader = 'dynamesh-mailbox'
+
+/** Any other status is a refusal, with a `message` in JSON. */
+export const statuses = {
+  found: 200,
+  stored: 201,
+  unchanged: 204,
+  conflict: 409,
+  gone: 410,
+  full: 507
+} as const

@@ -1,0 +1,116 @@
+/** The relay's side: all mailboxes on one bucket. It has no timer, and knows no platform. */
+import { Counts } from '../../../dynamo/core/containers/counts.ts'
+import { mailboxSegmentBytesMax } from '../../../dynamo/core/limits.ts'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+import type { MailboxPort } from '../../../dynamo/ports/mailbox.ts'
+import type { Bucket } from '../../support/bucket.ts'
+import { isSignedFor, readEnvelope } from '../format/envelope.ts'
+import { listingDigest } from '../format/listing.ts'
+import { Catalog, type MailboxEvent } from './catalog.ts'
+import { Claim } from './claim.ts'
+import { mailboxLimitDefaults, type MailboxLimits } from './limits.ts'
+import { isRefusal, refusal } from './refusal.ts'
+
+export interface MailboxStoreOptions {
+  readonly bucket: Bucket
+  readonly clock: Pick<Clock, 'wallMs'>
+  /** Differs between any two processes that may start on the bucket at once. */
+  readonly runId: string
+  readonly limits?: Partial<MailboxLimits>
+}
+
+export interface MailboxCounts {
+  readonly mailboxes: number
+  readonly storedBytes: number
+  readonly events: ReadonlyMap<MailboxEvent, number>
+}
+
+export class MailboxStore {
+  readonly #options: MailboxStoreOptions
+  readonly #events = new Counts<MailboxEvent>()
+  #catalog: Catalog | undefined
+  #loading: Promise<Catalog> | undefined
+
+  constructor(options: MailboxStoreOptions) {
+    this.#options = options
+  }
+
+  get counts(): MailboxCounts {
+    return { mailboxes: 0, storedBytes: 0, ...this.#catalog?.counts, events: this.#events }
+  }
+
+  /** True once another process has claimed the bucket. This one then refuses every call. */
+  get isSuperseded(): boolean {
+    return this.#catalog?.claim.state === 'superseded'
+  }
+
+  /** Claims and lists the bucket, as any first call does. Rejects with the bucket's error. */
+  async open(): Promise<void> {
+    await this.#current()
+  }
+
+  has(id: string): Promise<boolean> {
+    return this.#serve(async catalog => catalog.has(id))
+  }
+
+  /** `id` has 64 hexadecimal digits in lower case. `address` is the caller's, for the quotas. */
+  mailbox(id: string, address = ''): MailboxPort {
+    return {
+      list: async knownDigest => {
+        const names = await this.#serve(catalog => catalog.list(id))
+        return listingDigest(names) === knownDigest ? undefined : names
+      },
+      read: name => this.#serve(catalog => catalog.read(id, name)),
+      append: async segment => {
+        const header = readEnvelope(segment)?.header
+        if (header === undefined || segment.length > mailboxSegmentBytesMax)
+          throw refusal('malformed')
+        if (!isSignedFor(id, segment)) throw refusal('proof')
+        return this.#serve(catalog => catalog.append(id, header, segment, address))
+      }
+    }
+  }
+
+  /**
+   * Notices a successor or an emptied bucket, expires idle mailboxes, and repeats failed deletes.
+   * Rejects with the bucket's error.
+   */
+  async maintain(): Promise<void> {
+    const catalog = await this.#current()
+    await catalog.maintain(this.#options.clock.wallMs())
+  }
+
+  /** For an orderly stop. Without it, the reads since the last `maintain` do not count as use. */
+  async flush(): Promise<void> {
+    await this.#catalog?.flush()
+  }
+
+  async #serve<Result>(call: (catalog: Catalog) => Promise<Result>): Promise<Result> {
+    try {
+      return await call(await this.#current())
+    } catch (error) {
+      throw isRefusal(error) ? error : refusal('storage', error)
+    }
+  }
+
+  async #current(): Promise<Catalog> {
+    if (this.isSuperseded) throw refusal('superseded')
+    if (this.#catalog?.claim.state === 'held') return this.#catalog
+    this.#loading ??= this.#load(this.#catalog?.claim.epoch ?? 0).finally(() => {
+      this.#loading = undefined
+    })
+    return this.#loading
+  }
+
+  async #load(afterEpoch: number): Promise<Catalog> {
+    const { bucket, runId } = this.#options
+    const limits = { ...mailboxLimitDefaults, ...this.#options.limits }
+    const claim = await Claim.take(bucket, runId, afterEpoch)
+    const catalog = new Catalog(bucket, claim, limits, event => this.#events.add(event, 1))
+    const writtenEpoch = await catalog.load()
+    // A bucket may have lost its claims and kept its segments, and stamps must still ascend.
+    if (writtenEpoch >= claim.epoch) return this.#load(writtenEpoch)
+    this.#catalog = catalog
+    return catalog
+  }
+}
