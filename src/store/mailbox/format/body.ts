@@ -1,0 +1,93 @@
+/**
+ * The inside of a segment, which only members read: protobuf, compressed by raw DEFLATE (RFC 1951),
+ * and encrypted by AES-256-GCM with the header as associated data. Browsers have all of these built
+ * in, so a page can read a mailbox without this library's code.
+ *
+ *     ciphertext = nonce (12) | AES-GCM( length of the body (4) | DEFLATE(body) )
+ */
+import { gcm } from '@noble/ciphers/aes.js'
+import { deflateSync, inflateSync } from 'fflate'
+import { concatBytes } from '../../../dynamo/core/bytes/bytes.ts'
+import { mailboxSegmentBytesMax } from '../../../dynamo/core/limits.ts'
+import {
+  bool,
+  bytes,
+  codecOf,
+  list,
+  needed,
+  part,
+  peer,
+  rowCodec,
+  uint,
+  type ValuesOf
+} from '../../../dynamo/protocol/wire/fields.ts'
+import { parts } from '../../../dynamo/protocol/wire/messages.ts'
+import { encodeHeader, signedSegment, type Envelope, type SegmentHeader } from './envelope.ts'
+import type { MailboxKeys } from './keys.ts'
+
+export const nonceBytes = 12
+const lengthBytes = 4
+/** Leaves room for the envelope, and for what DEFLATE adds to random bytes. */
+export const bodyBytesMax: number = mailboxSegmentBytesMax - 64 * 1024
+/** A larger body is one big value, which is mostly compressed already and would hold up a page. */
+const compressedBytesMax = 512 * 1024
+
+const summaryFields = {
+  /** Tells a newcomer whether the mailbox is a whole replica (`serverless/first-sync.ts`). */
+  source: needed(part(1, 'SyncSource', codecOf('the source of a sync', parts.SyncSource))),
+  /** The writer and its date: a second clock for deleting expired values. */
+  writer: peer(2),
+  wallMs: uint(3),
+  /** True tells all members to upload nothing. */
+  isErased: bool(4)
+}
+
+/** What a segment says of the whole mailbox. Only the head's summary counts. */
+export type Summary = ValuesOf<typeof summaryFields>
+
+export interface Body {
+  readonly summary: Summary
+  /** Encoded by `entry.ts`. */
+  readonly entries: readonly Uint8Array[]
+}
+
+export const summaryCodec = codecOf('the summary of a mailbox', summaryFields)
+
+const bodyCodec = rowCodec('the body of a segment', {
+  summary: needed(part(1, 'Summary', summaryCodec)),
+  entries: list(bytes(2, bodyBytesMax), bodyBytesMax)
+})
+
+/** `nonce` must be random. A counter would repeat after a rollback of the relay or of a device. */
+export function sealSegment(
+  { readKey, signingKey }: MailboxKeys,
+  header: SegmentHeader,
+  body: Body,
+  nonce: Uint8Array
+): Uint8Array {
+  const encoded = bodyCodec.encode(body)
+  const deflated = deflateSync(encoded, { level: encoded.length > compressedBytesMax ? 0 : 3 })
+  const plain = concatBytes(new Uint8Array(lengthBytes), deflated)
+  new DataView(plain.buffer, plain.byteOffset).setUint32(0, encoded.length)
+  const headerBytes = encodeHeader(header)
+  const encrypted = gcm(readKey, nonce, headerBytes).encrypt(plain)
+  return signedSegment(signingKey, headerBytes, concatBytes(nonce, encrypted))
+}
+
+/** `undefined` if the body is damaged, or is under another key. */
+export function openBody(
+  readKey: Uint8Array,
+  { headerBytes, ciphertext }: Envelope
+): Body | undefined {
+  try {
+    const cipher = gcm(readKey, ciphertext.subarray(0, nonceBytes), headerBytes)
+    const plain = cipher.decrypt(ciphertext.subarray(nonceBytes))
+    const length = new DataView(plain.buffer, plain.byteOffset, plain.length).getUint32(0)
+    if (length > mailboxSegmentBytesMax) return undefined
+    const out = new Uint8Array(length)
+    return bodyCodec.decode(inflateSync(plain.subarray(lengthBytes), { out }))
+  } catch {
+    // Both libraries report bad input by a plain error.
+    return undefined
+  }
+}

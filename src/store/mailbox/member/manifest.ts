@@ -1,0 +1,62 @@
+/**
+ * A segment's *manifest* has the place, the hash and the size of each of its entries. A member stores
+ * it, and so knows what a mailbox holds without downloading it again.
+ */
+import { fromMapKey, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { positionBytes } from '../../../dynamo/core/ring/position.ts'
+import type { Entry } from '../format/entry.ts'
+
+export interface ListedEntry {
+  readonly place: string
+  readonly hash: string
+  /** Before compression. */
+  readonly bytes: number
+  /** The name of its segment. */
+  readonly segment: string
+}
+
+export interface Manifest {
+  readonly entries: readonly ListedEntry[]
+  /** True while the replica has merged the segment's values, and not yet its deletes. */
+  readonly hasUnmergedDeletes: boolean
+}
+
+const sizeOffset = positionBytes + 8
+const entryBytes = sizeOffset + 4
+
+export function listed(segment: string, entries: readonly Entry[]): readonly ListedEntry[] {
+  return entries.map(({ place, hash, encoded }) => ({
+    place,
+    hash,
+    bytes: encoded.length,
+    segment
+  }))
+}
+
+/** One byte for the flag, and then `place (16) | hash (8) | size (4)` for each entry. */
+export function encodeManifest({ entries, hasUnmergedDeletes }: Manifest): Uint8Array {
+  const row = new Uint8Array(1 + entries.length * entryBytes)
+  const view = new DataView(row.buffer)
+  row[0] = Number(hasUnmergedDeletes)
+  for (const [index, { place, hash, bytes }] of entries.entries()) {
+    const start = 1 + index * entryBytes
+    row.set(fromMapKey(place + hash), start)
+    view.setUint32(start + sizeOffset, bytes)
+  }
+  return row
+}
+
+/** `undefined` for a malformed row. */
+export function decodeManifest(segment: string, row: Uint8Array): Manifest | undefined {
+  if (row.length % entryBytes !== 1) return undefined
+  const view = new DataView(row.buffer, row.byteOffset)
+  const entries: ListedEntry[] = []
+  for (let start = 1; start < row.length; start += entryBytes)
+    entries.push({
+      place: toMapKey(row.subarray(start, start + positionBytes)),
+      hash: toMapKey(row.subarray(start + positionBytes, start + sizeOffset)),
+      bytes: view.getUint32(start + sizeOffset),
+      segment
+    })
+  return { entries, hasUnmergedDeletes: row[0] !== 0 }
+}

@@ -1,0 +1,147 @@
+/** Format 1 of a mailbox. The vectors are those of `docs/design/mailbox.md`, and never change. */
+import { createHash, hkdfSync } from 'node:crypto'
+import { inflateRawSync } from 'node:zlib'
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { toHex } from '../../../../src/dynamo/core/bytes/bytes.ts'
+import type { Actor, PeerId, RequestId } from '../../../../src/dynamo/core/identifiers.ts'
+import { emptyContext, emptyRecord, position, putSibling } from '../../../../src/entry/core.ts'
+import { openBody, sealSegment } from '../../../../src/store/mailbox/format/body.ts'
+import { decodeEntry, entryOf } from '../../../../src/store/mailbox/format/entry.ts'
+import {
+  encodeHeader,
+  isSignedFor,
+  readEnvelope
+} from '../../../../src/store/mailbox/format/envelope.ts'
+import { mailboxKeys } from '../../../../src/store/mailbox/format/keys.ts'
+import {
+  isListing,
+  listingDigest,
+  segmentName
+} from '../../../../src/store/mailbox/format/listing.ts'
+import { decodeManifest, encodeManifest } from '../../../../src/store/mailbox/member/manifest.ts'
+import { utf8 } from '../../../../src/store/support/text.ts'
+import { readText } from '../../../setup/project.ts'
+
+const [, page = ''] = readText('docs/design/mailbox.md').split('### Test vectors')
+const vector = (name: string): string =>
+  new RegExp(`^${name} +(\\S+(?:\\n +\\S+)*)`, 'm').exec(page)?.[1]?.replaceAll(/\s/g, '') ?? ''
+const bytesOf = (name: string) => Uint8Array.from(Buffer.from(vector(name), 'hex'))
+
+const keys = mailboxKeys(vector('secret'), vector('cluster'))
+const fixed = bytesOf('segment')
+const entry = entryOf(
+  position(utf8('cart')),
+  utf8('cart'),
+  putSibling(emptyRecord, emptyContext, {
+    dot: { actor: 'aa'.repeat(12) as Actor, counter: 1 },
+    request: 'bb'.repeat(16) as RequestId,
+    wallTime: 1024,
+    value: utf8('milk')
+  })
+)
+const source = { origin: 'cc'.repeat(8), keys: 1, awaited: undefined }
+const summary = { source, writer: 'ada' as PeerId, wallMs: 1, isErased: false }
+const body = { summary, entries: [entry.encoded] }
+const empty = listingDigest([])
+const header = {
+  number: 1,
+  previousDigest: empty,
+  keptDigest: empty,
+  replaces: [],
+  usesReserve: false
+}
+const fresh = sealSegment(keys, header, body, new Uint8Array(12))
+
+test('the keys are those of the vectors, and of the HKDF in Node.js', () => {
+  const derived = (use: string) =>
+    new Uint8Array(
+      hkdfSync('sha256', vector('secret'), vector('cluster'), `dynamesh mailbox 1 ${use}`, 32)
+    )
+  expect(keys).toEqual({
+    id: vector('mailbox id'),
+    readKey: bytesOf('read key'),
+    signingKey: bytesOf('signing key')
+  })
+  expect([derived('read'), derived('sign')]).toEqual([keys.readKey, keys.signingKey])
+})
+
+test('the segment of the vectors has its name, its header and its entry', () => {
+  const envelope = readEnvelope(fixed)
+  expect(segmentName(1, fixed)).toBe(vector('name'))
+  expect(listingDigest([vector('name')])).toBe(vector('digest'))
+  expect(isSignedFor(keys.id, fixed)).toBe(true)
+  expect(envelope?.header).toEqual(header)
+  expect(envelope && openBody(keys.readKey, envelope)).toEqual(body)
+  expect(decodeEntry(entry.encoded)).toEqual(entry)
+})
+
+test('WebCrypto and zlib read what this version writes', async () => {
+  const { subtle } = crypto
+  const content = fresh.slice(0, -64)
+  const hash = createHash('sha256').update(content).digest()
+  const publicKey = await subtle.importKey('raw', bytesOf('mailbox id'), 'Ed25519', false, [
+    'verify'
+  ])
+  expect(await subtle.verify('Ed25519', publicKey, fresh.slice(-64), hash)).toBe(true)
+  const readKey = await subtle.importKey('raw', bytesOf('read key'), 'AES-GCM', false, ['decrypt'])
+  const cipher = {
+    name: 'AES-GCM',
+    additionalData: content.slice(0, 43),
+    iv: content.slice(43, 55)
+  }
+  const plain = Buffer.from(await subtle.decrypt(cipher, readKey, content.slice(55)))
+  expect(plain.readUint32BE()).toBe(bytesOf('body').length)
+  expect(toHex(inflateRawSync(plain.subarray(4)))).toBe(vector('body'))
+})
+
+/** The bytes with one bit flipped, or cut short. */
+const mutantsOf = (bytes: Uint8Array) =>
+  fc
+    .tuple(fc.nat(bytes.length - 1), fc.nat(8))
+    .map(([at, bit]) =>
+      bit === 8 ? bytes.slice(0, at) : bytes.with(at, (bytes[at] as number) ^ (1 << bit))
+    )
+
+test('no changed segment has a valid signature, or opens to another body', () => {
+  fc.assert(
+    fc.property(mutantsOf(fixed), mutant => {
+      const envelope = readEnvelope(mutant)
+      expect(isSignedFor(keys.id, mutant)).toBe(false)
+      expect([undefined, body]).toContainEqual(envelope && openBody(keys.readKey, envelope))
+    })
+  )
+})
+
+test('a header, an entry and a manifest are refused, or are encoded as they were read', () => {
+  const manifest = Uint8Array.from({ length: 57 }, (_, at) => at)
+  fc.assert(
+    fc.property(
+      mutantsOf(fixed),
+      mutantsOf(entry.encoded),
+      mutantsOf(manifest),
+      (one, two, three) => {
+        const envelope = readEnvelope(one)
+        expect(envelope && encodeHeader(envelope.header)).toEqual(envelope?.headerBytes)
+        const read = decodeEntry(two)
+        expect(read?.key && entryOf(position(read.key), read.key, read.record)).toEqual(read)
+        const listed = decodeManifest('name', three)
+        expect(listed && encodeManifest(listed).slice(1)).toEqual(listed && three.slice(1))
+      }
+    ),
+    { numRuns: 1000 }
+  )
+})
+
+test('a listing has only well-formed names, in ascending order', () => {
+  const [first, second] = [segmentName(1, fixed), segmentName(2, fixed)]
+  const bad = [
+    [second, first],
+    [first, first],
+    [segmentName(0, fixed)],
+    [`${first}00000`],
+    [`../${first}`]
+  ]
+  expect(isListing([first, second])).toBe(true)
+  expect(bad.filter(isListing)).toEqual([])
+})
