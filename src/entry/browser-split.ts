@@ -46,6 +46,7 @@ export function createPeer(options: PeerOptions): Promise<Peer> {
   return startInBrowser(options, {
     engine: importEngine,
     member: importMember,
+    mailboxes: () => import('../platforms/browser/browser-mailboxes.ts'),
     secret: () => import('../platforms/browser/browser-secret.ts'),
     outbox: () => import('../platforms/browser/browser-outbox.ts')
   })

@@ -13,6 +13,7 @@ import * as migration from '../store/engine/disk/earlier-releases/migration/migr
 import * as storedOutbox from '../store/sync/outbox/stored-overlay.ts'
 import * as engine from '../platforms/browser/browser-engine.ts'
 import * as member from '../platforms/browser/browser-member.ts'
+import * as mailboxes from '../platforms/mailboxes.ts'
 import * as secret from '../platforms/browser/browser-secret.ts'
 import { startInBrowser } from '../platforms/browser/browser-start.ts'
 import {
@@ -36,6 +37,7 @@ export function createPeer(options: PeerOptions): Promise<Peer> {
   return startInBrowser(options, {
     engine: async () => engine,
     member: async () => member,
+    mailboxes: async () => mailboxes,
     secret: async () => secret,
     outbox: async () => storedOutbox
   })

@@ -51,6 +51,7 @@ export type {
 } from '../store/api/requests.ts'
 export type { HintInfo, KeyInfo, KeyPlacement, PeerStatus, RingInfo } from '../store/api/status.ts'
 export type { GroupOptions, GroupState } from '../store/api/group.ts'
+export type { MailboxState, MailboxStatus } from '../store/api/mailbox.ts'
 export type { ListInput, OfflineList, OfflineState } from '../store/api/offline.ts'
 export type { DevicePart, PartWork, Problem, SentOptions } from '../store/api/parts.ts'
 export type { Peer } from '../store/api/peer.ts'

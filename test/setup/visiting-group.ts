@@ -2,6 +2,7 @@
 import type { PeerId } from '../../src/dynamo/core/identifiers.ts'
 import type { Peer } from '../../src/entry/public.ts'
 import { Cluster, type ClusterOptions } from '../../src/simulation/cluster/cluster.ts'
+import type { PeerProfile } from '../../src/simulation/cluster/peer-dependencies.ts'
 
 export const dayMs = 86_400_000
 
@@ -17,8 +18,8 @@ export class VisitingGroup {
   }
 
   /** A browser that has the link, and has not opened it yet. */
-  invite(): PeerId {
-    const friend = this.cluster.add({ durable: false, isEntrance: false })
+  invite(profile: PeerProfile = {}): PeerId {
+    const friend = this.cluster.add({ durable: false, isEntrance: false, ...profile })
     this.cluster.crash(friend)
     return friend
   }

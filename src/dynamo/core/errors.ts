@@ -100,6 +100,7 @@ const CODES: {
   ERR_INVITE: ['ConfigError', false],
   ERR_SECRET_WEAK: ['ConfigError', false],
   ERR_NETWORK: ['NetworkError', true],
+  ERR_MAILBOX: ['NetworkError', true],
   ERR_USAGE: ['UsageError', false],
   ERR_DELETED: ['NotFoundError', false],
   ERR_NOT_FOUND: ['NotFoundError', false],

@@ -16,6 +16,7 @@ import { TabLink } from '../../store/peer/tabs/tab-link.ts'
 import { Tab, type TabPlatform } from '../../store/peer/tabs/tab.ts'
 import { browserDefaults } from './browser-defaults.ts'
 import type * as Engine from './browser-engine.ts'
+import type * as Mailboxes from '../mailboxes.ts'
 import type * as Secret from './browser-secret.ts'
 
 /** The parts of the code that a page may fetch later. */
@@ -23,7 +24,13 @@ export interface Scripts {
   readonly engine: () => Promise<typeof Engine>
   readonly member: Engine.LoadMember
   readonly secret: () => Promise<typeof Secret>
+  readonly mailboxes: () => Promise<typeof Mailboxes>
   readonly outbox: TabPlatform['loadOutbox']
+}
+
+async function memberWithMailboxes(scripts: Scripts): ReturnType<Engine.LoadMember> {
+  const [member, { startMailboxes }] = await Promise.all([scripts.member(), scripts.mailboxes()])
+  return { ...member, memberCode: { ...member.memberCode, startMailboxes } }
 }
 
 export async function startInBrowser(given: PeerOptions, scripts: Scripts): Promise<Peer> {
@@ -37,7 +44,8 @@ export async function startInBrowser(given: PeerOptions, scripts: Scripts): Prom
   }
   const checked = checkPeerOptions({ defaults: browserDefaults }, given)
   const options = { ...given }
-  const member: Engine.LoadMember = () => scripts.member().catch(notLoaded)
+  const member: Engine.LoadMember = () =>
+    (checked.mailbox ? memberWithMailboxes(scripts) : scripts.member()).catch(notLoaded)
   const engine = async (): Promise<typeof Engine> => {
     // Only a peer that gets in by a ticket may be a client, which does without the member's script.
     const isMember = checked.authorities.length === 0 || checked.secrets.length > 0

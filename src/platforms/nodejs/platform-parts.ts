@@ -12,6 +12,7 @@ import { memoryStorage } from '../../adapters/memory/memory-storage.ts'
 import { systemClock } from '../../adapters/system/system-clock.ts'
 import { systemRandom } from '../../adapters/system/system-random.ts'
 import { Inspector } from '../../dynamo/protocol/inspection/inspector.ts'
+import { startMailboxes } from '../mailboxes.ts'
 import { memberCodeWith } from '../../store/peer/service/member-code.ts'
 import { releasedPlatform, type ReleasedPlatform } from '../earlier-releases/released-platform.ts'
 import { rowMigration } from '../../store/engine/disk/earlier-releases/row-migration.ts'
@@ -47,7 +48,7 @@ export function platformWith(
       const { searchLan } = await import('../../adapters/libp2p/lan/discovery.nodejs.ts')
       return searchLan({ lan, peerId, clock })
     },
-    loadMemberCode: async () => memberCodeWith(replicaPolicy),
+    loadMemberCode: async () => ({ ...memberCodeWith(replicaPolicy), startMailboxes }),
     outboxPolicy,
     clusterKey: nodejsClusterKey,
     inspector: ringPeer => new Inspector(ringPeer),

@@ -1,5 +1,6 @@
 /** The dependencies, profile and observer of a simulated peer. */
 import type { PeerId, RequestId } from '../../dynamo/core/identifiers.ts'
+import type { MailboxPort } from '../../dynamo/ports/mailbox.ts'
 import type { Prng } from '../../dynamo/core/prng.ts'
 import type { Effect, ProtocolEvent } from '../../dynamo/protocol/machine/effect.ts'
 import type { ClusterConfiguration } from '../../dynamo/protocol/membership/hello.ts'
@@ -17,7 +18,15 @@ import type { VirtualTime } from './virtual-time.ts'
 export const simulatedInFlightMax = 2048
 
 /** What a peer says about itself. */
+/** How a simulated peer reaches the mailboxes of simulated relays. */
+export interface MailboxAccess {
+  readonly options: Pick<PeerOptions, 'secret' | 'relays' | 'mailbox'>
+  connect(peer: PeerId, relay: string, mailboxId: string): MailboxPort
+}
+
 export interface PeerProfile {
+  /** @default no mailbox */
+  readonly mailboxes?: MailboxAccess
   /** @default 1 */
   readonly weight?: number
   /** @default true */

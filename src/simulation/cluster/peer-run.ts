@@ -21,6 +21,9 @@ import { memberCodeWith, type PeerPlatform } from '../../store/peer/service/memb
 import type { RingPeer } from '../../dynamo/protocol/ring-peer.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
 import type { Peer } from '../../store/api/peer.ts'
+import { assert } from '../../dynamo/core/errors.ts'
+import type { MailboxPort } from '../../dynamo/ports/mailbox.ts'
+import { Mailboxes } from '../../store/mailbox/member/mailboxes.ts'
 import { PublicPeer } from '../../store/peer/peer.ts'
 import { startPeer } from '../../store/peer/service/start.ts'
 import type { Inspection, JoiningNetwork } from '../../store/engine/runtime/platform.ts'
@@ -138,6 +141,7 @@ export class PeerRun {
       ...configuration,
       replicas: replicasOption(configuration.replicas),
       ...profile.entry,
+      ...profile.mailboxes?.options,
       storage: this.#storage(),
       join: this.#host.entrances(),
       weight,
@@ -176,7 +180,10 @@ export class PeerRun {
       identity: () => simulatedSigner(peer),
       storage: () => this.#storage(),
       network: () => this.#network(),
-      loadMemberCode: async () => memberCodeWith(replicaPolicy),
+      loadMemberCode: async () => ({
+        ...memberCodeWith(replicaPolicy),
+        startMailboxes: run => new Mailboxes(run, (relay, id) => this.#mailbox(relay, id))
+      }),
       outboxPolicy,
       clusterKey: async secret => simulatedSigner(`key${secret}` as PeerId),
       inspector: ringPeer =>
@@ -239,6 +246,30 @@ export class PeerRun {
       scan: range => storage.scan(range),
       mayBeCopy: () => storage.mayBeCopy(),
       status: () => storage.status()
+    }
+  }
+
+  /** A request that is under way when the run ends still reaches the relay, but gets no answer. */
+  #mailbox(relay: string, mailboxId: string): MailboxPort {
+    const { peer, profile } = this.#host.parts
+    assert(profile.mailboxes !== undefined, 'a peer without simulated relays has a mailbox')
+    const port = profile.mailboxes.connect(peer, relay, mailboxId)
+    const asked = <Answer>(
+      signal: AbortSignal | undefined,
+      ask: () => Promise<Answer>
+    ): Promise<Answer> =>
+      new Promise((resolve, reject) => {
+        if (this.isOver) return
+        signal?.throwIfAborted()
+        ask().then(
+          answer => this.input(() => resolve(answer)),
+          (error: unknown) => this.input(() => reject(error))
+        )
+      })
+    return {
+      list: (knownDigest, signal) => asked(signal, () => port.list(knownDigest)),
+      read: (name, signal) => asked(signal, () => port.read(name)),
+      append: (segment, signal) => asked(signal, () => port.append(segment))
     }
   }
 

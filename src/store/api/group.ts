@@ -2,6 +2,7 @@
  * The public types of `peer.group()`: the state that a page shows where no server keeps the data.
  */
 import type { Live } from '../support/live.ts'
+import type { MailboxState } from './mailbox.ts'
 
 export interface GroupState {
   /** False in the first moment, before the peer has told its state. */
@@ -20,6 +21,13 @@ export interface GroupState {
    * option `islandMs`. Whatever needs a majority waits meanwhile.
    */
   readonly isOnIsland?: true
+  /** Is there with the option `mailbox`. With several relays, it is the best of their states. */
+  readonly mailbox?: MailboxState
+  /**
+   * Is there with the option `mailbox`. True when a relay has durably stored every write that was made
+   * on this device, which counts for `isShared` too. It survives a reload.
+   */
+  readonly isInMailbox?: boolean
   /**
    * Is there with `progress: true`, at a member of a group with `replicas: 'all'`. `'none'`: this
    * device has synced with nobody, so an empty list may just not have arrived. `'partial'`: its

@@ -40,10 +40,17 @@ export interface PeerOptions {
   /**
    * URLs of relays that run `dynamesh relay`, such as `https://relay.example`. A relay introduces
    * the peers that have the same secret, and forwards their encrypted traffic where WebRTC fails.
-   * It is no member, and stores nothing. The secret must come from `createSecret` or `createInvite`.
+   * It is no member. The secret must come from `createSecret` or `createInvite`.
    * @default none
    */
   readonly relays?: string | readonly string[] | undefined
+  /**
+   * Keeps an encrypted copy of the group's data at each relay that runs with `--mailboxes`, so that
+   * edits reach members who are never online together. Whoever has the invite can then read the data
+   * while nobody is online. Needs `relays` and `replicas: 'all'`.
+   * @default false
+   */
+  readonly mailbox?: boolean | undefined
   /**
    * Under Node.js, finds the cluster's other peers on the local network by mDNS, so that none needs
    * `join` or a fixed address. A secret must come from `createSecret`.

@@ -54,10 +54,11 @@ import type { OfflineCalls } from './offline.ts'
 import type { PartCalls } from './parts.ts'
 import type { Presence } from './presence.ts'
 import type { GroupCalls } from './group.ts'
+import type { MailboxCalls } from './mailbox.ts'
 
 /** A member of the ring: a running store with its own identity, storage and network. */
 export interface Peer
-  extends EventTarget, DeviceCalls, GroupCalls, OfflineCalls, OutboxCalls, PartCalls {
+  extends EventTarget, DeviceCalls, GroupCalls, MailboxCalls, OfflineCalls, OutboxCalls, PartCalls {
   readonly peerId: string
   readonly replicaId: string
   readonly cluster: string

@@ -1,4 +1,5 @@
 /** What a peer tells about itself, its storage and its connections. */
+import type { MailboxStatus } from './mailbox.ts'
 import type { ErrorCode } from '../../dynamo/core/errors.ts'
 import type { ConnectionInfo, Obstacle, RelayStatus } from '../../dynamo/ports/network.ts'
 import type { StorageStatus } from '../../dynamo/ports/storage.ts'
@@ -102,6 +103,8 @@ export interface PeerStatus {
   readonly joinFailures: readonly JoinFailure[]
   /** With the option `relays`: whether each relay is connected, and if not, why. */
   readonly relays?: readonly RelayStatus[]
+  /** With the option `mailbox`: the state of the mailbox at each relay. */
+  readonly mailboxes?: readonly MailboxStatus[]
   /** Where the data is, and how many bytes it takes. */
   readonly storage: StorageStatus
   /**

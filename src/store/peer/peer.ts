@@ -354,6 +354,14 @@ export class PublicPeer extends EventTarget implements Peer {
       : (this.#group ??= groupState(this.#link, withoutProgress))
   }
 
+  async eraseMailbox(): Promise<void> {
+    return this.#link.call('setMailboxErased', {}, true)
+  }
+
+  async refillMailbox(): Promise<void> {
+    return this.#link.call('setMailboxErased', {}, false)
+  }
+
   members(): readonly MemberInfo[] {
     return this.#link.members()
   }

@@ -52,6 +52,7 @@ export interface TombstoneReaperDependencies {
   readonly graves: Pick<Graves, 'add' | 'mayHave'>
   readonly detector: Pick<FailureDetector, 'isConnected'>
   readonly time: ClusterTime
+  readonly hasMailbox: boolean
   /** True while this peer is up and no copies move. */
   readonly isSteady: boolean
 }
@@ -117,9 +118,12 @@ export class TombstoneReaper extends Machine<TombstoneReaperDependencies> {
     return isFullyReplicated(this.dependencies.routing.ring())
   }
 
-  /** A full replica that is alone keeps its tombstones, which no other member may have yet. */
+  /**
+   * A full replica that is alone keeps its tombstones, which no other member may have yet. With a
+   * mailbox it may be alone for ever, and each member reaps by itself.
+   */
   get #isGroupAway(): boolean {
-    if (!this.#reapsWithoutAbsent) return false
+    if (!this.#reapsWithoutAbsent || this.dependencies.hasMailbox) return false
     const { routing, detector } = this.dependencies
     const others = otherMembers(routing)
     return others.length > 0 && !others.some(member => detector.isConnected(member))

@@ -48,6 +48,7 @@ interface ClockSample {
 export class ServerClocks extends Machine<{
   readonly self: PeerId
   readonly membership: Membership
+  readonly hasMailbox: boolean
   readonly routing: Pick<Routing, 'ring'>
   readonly detector: Pick<FailureDetector, 'isConnected'>
 }> {
@@ -55,6 +56,7 @@ export class ServerClocks extends Machine<{
   /** Browsers tell their time only on request. Those of release 0.7.0 never answer. */
   readonly #askedBrowsers = new Set<PeerId>()
   #leadMs: number | undefined
+  #mailboxWallMs = 0
   #startedWallMs = 0
   #startedMs = Infinity
 
@@ -80,7 +82,7 @@ export class ServerClocks extends Machine<{
 
   /** True if no other member's clock could ever confirm this peer's. */
   get isAlone(): boolean {
-    return this.#timeSources().length === 0
+    return this.#timeSources().length === 0 && !(this.#isBrowser && this.dependencies.hasMailbox)
   }
 
   /**
@@ -88,16 +90,15 @@ export class ServerClocks extends Machine<{
    * one of them has told its time. Where there are none, it is 0 until this peer has run for a while.
    */
   agreedMs({ ms, wallMs }: Instant): number {
-    const others = this.#timeSources()
-    if (others.length === 0) {
+    if (this.isAlone) {
       const isTrusted = this.#isBrowser && !this.#isBrowserOfGroup
       return isTrusted || ms - this.#startedMs >= clockDistrustMs ? wallMs : 0
     }
-    const leadsMs = others.flatMap(peer => {
+    const leadsMs = this.#timeSources().flatMap(peer => {
       const sample = this.#samples.get(peer)
       return sample !== undefined && this.#isCurrent(sample, wallMs - ms) ? sample.mostMs : []
     })
-    if (leadsMs.length === 0) return 0
+    if (leadsMs.length === 0) return Math.min(wallMs, this.#mailboxWallMs)
     // The median, in which this peer's own clock counts with a lead of 0.
     const leadMs = [0, ...leadsMs].toSorted((a, b) => a - b)[(leadsMs.length + 1) >> 1] ?? 0
     return leadMs < toleranceMs ? wallMs : wallMs - leadMs
@@ -157,6 +158,11 @@ export class ServerClocks extends Machine<{
           : { type: 'put', key: clockLeadKey, value: encodeNumber(leadMs) }
       ])
     )
+  }
+
+  /** Another member has signed this date in a mailbox. It counts while no time source is online. */
+  toldByMailbox(wallMs: number): void {
+    this.#mailboxWallMs = wallMs
   }
 
   heard(from: PeerId): void {

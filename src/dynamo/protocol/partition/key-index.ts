@@ -54,6 +54,8 @@ export class KeyIndex extends Machine {
   readonly hashes: PartitionHashes
   /** Estimated keys of the partitions whose Merkle hash is unknown. */
   readonly #unknown: Map<number, number>
+  /** Is called when a change of a key is durable. A key that is dropped has no hash. */
+  onChanged: ((place: Position, key: Uint8Array, hash?: Uint8Array) => void) | undefined
   readonly #loads = new Map<number, Load>()
   readonly #scans = new Semaphore(partitionLoadsMax)
   /** Comparisons that need a partition in memory. */
@@ -158,6 +160,7 @@ export class KeyIndex extends Machine {
       if (!isDurable) return
       this.#loads.get(partition)?.changed?.add(toMapKey(place))
       this.trie.replace(place, before && recordHashBytes(before.record), hash)
+      this.onChanged?.(place, key, hash)
       this.#trim(trimStepMax)
     }
     const operation = indexOperation(key, hash, place)

@@ -55,6 +55,8 @@ export class Graves extends Machine<GravesDependencies> {
   isCounted = false
   /** The simulator lowers it. */
   bytesMax: number
+  /** Is called when a new grave is durable. */
+  onAdded: ((place: Position) => void) | undefined
   #bytes = 0
   #times = { beganMs: this.dependencies.time.latestMs, forgottenMs: 0 }
   /**
@@ -195,7 +197,10 @@ export class Graves extends Machine<GravesDependencies> {
       this.io.emit({ kind: 'write', batch, done: () => done('stored'), fail: done })
     )
     if (result !== 'stored') return result
-    for (const row of newRows) this.#count(row, 1)
+    for (const row of newRows) {
+      this.#count(row, 1)
+      this.onAdded?.(placeOf(row.key))
+    }
     if (this.#bytes > this.bytesMax) spawn(this.#mutex.run(this.#forgetOldest()))
     this.dependencies.gravesChanged()
     return result

@@ -93,6 +93,8 @@ export interface RingPeerOptions
   readonly entryPeers?: readonly string[]
   /** True if it finds the other members at relays alone. */
   readonly meetsAtRelays?: boolean
+  /** True if members that this peer never meets may share its data. @default false */
+  readonly hasMailbox?: boolean
   readonly keysMax?: number
   /** True for a key that may exceed `keysMax` by `spareKeysMax`. @default none may */
   readonly isSpareKey?: (key: Uint8Array) => boolean
@@ -151,6 +153,7 @@ export abstract class CommonPeer implements Routing {
   heldSiblingsMax: number = heldSiblingsMax
   /** Such a peer never joins. It founds a ring, which merges with the rings that it meets. */
   readonly meetsAtRelays: boolean
+  readonly hasMailbox: boolean
   readonly writeCheck: WriteCheck
   readonly witness: Witness
   readonly equivocations: Equivocations
@@ -187,6 +190,7 @@ export abstract class CommonPeer implements Routing {
     this.partBytesMax = options.partBytesMax ?? partBytesMaxDefault
     this.writeCheck = options.writeCheck ?? { validator: undefined }
     this.meetsAtRelays = options.meetsAtRelays === true
+    this.hasMailbox = options.hasMailbox === true
     this.witness = new Witness(this)
     this.equivocations = new Equivocations(this)
     this.gate = new Gate(this, options)

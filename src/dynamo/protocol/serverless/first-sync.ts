@@ -116,17 +116,21 @@ export class FirstSync extends Machine<FirstSyncDependencies> {
   /** A member compares its copies with those here, and will send what is missing. */
   offered(from: PeerId, { source, prefixes }: MessageOf<'compare'>): void {
     if (!this.#storesAllWith(from)) return
-    if (source !== undefined) return this.#awaitIfLarger(source)
+    if (source !== undefined) return this.awaitIfLarger(source)
     // A member of 0.7.0 tells nothing. It has at least the keys that it compares, and may have the
     // same origin as any replica that has synced before.
     const keys = prefixes.reduce((total, { sum }) => total + sum.count, 0)
-    if (this.state === 'none' || this.#keys === 0) this.#awaitIfLarger({ ...earlierSource, keys })
+    if (this.state === 'none' || this.#keys === 0) this.awaitIfLarger({ ...earlierSource, keys })
   }
 
   /** This peer has all that the member had. */
   received(from: PeerId, source: SyncSource = earlierSource): void {
-    if (!this.#storesAllWith(from)) return
-    if (source.awaited !== undefined) this.#awaitIfLarger(source)
+    if (this.#storesAllWith(from)) this.receivedAll(source)
+  }
+
+  /** This peer has all that a member or a mailbox had. */
+  receivedAll(source: SyncSource): void {
+    if (source.awaited !== undefined) this.awaitIfLarger(source)
     const takesOrigin = this.#takesOriginOf(source)
     if (this.isPartial && !takesOrigin) return
     this.#syncedAtMs = Math.max(Math.floor(this.io.now.wallMs), 1)
@@ -149,7 +153,8 @@ export class FirstSync extends Machine<FirstSyncDependencies> {
     return origin === this.#awaited.origin || origin === earlierOrigin || isAsLarge
   }
 
-  #awaitIfLarger(source: SyncSource): void {
+  /** Copies of this source are about to arrive. */
+  awaitIfLarger(source: SyncSource): void {
     const origin = source.awaited ?? source.origin
     const isKnown = origin === this.#origin || origin === this.#awaited?.origin
     if (!isKnown && this.#origin !== earlierOrigin && source.keys > this.#keys)

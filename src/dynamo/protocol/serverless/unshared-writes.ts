@@ -1,6 +1,6 @@
 /**
  * Tells whether a full replica has writes of its own that no other member has stored, and whether
- * it has some that no server has stored.
+ * it has some that no server has stored, or no mailbox.
  *
  * One dirty bit answers each question for all writes. The bits are stored in the batch of each
  * write, so they are right after a crash too. A write is shared once another member acknowledges it.
@@ -46,6 +46,7 @@ export class UnsharedWrites extends Machine<UnsharedDependencies> {
   readonly #ofMembers: Backlog
   readonly #ofServers: Backlog
   #hasWritten: boolean
+  #areAllInMailbox: boolean
   #view = this.dependencies.membership.view
   /** Is set if all writes that no server has are of this one key. */
   #onlyUnsentName: string | undefined
@@ -56,10 +57,22 @@ export class UnsharedWrites extends Machine<UnsharedDependencies> {
     this.#hasWritten = row !== undefined
     this.#ofMembers = new Backlog(row !== undefined && row[0] !== 0)
     this.#ofServers = new Backlog(row !== undefined && row[1] !== 0)
+    this.#areAllInMailbox = row === undefined || row[2] === 0
   }
 
   get areAllShared(): boolean {
-    return !this.#ofMembers.isDirty
+    return !this.#ofMembers.isDirty || this.#areAllInMailbox
+  }
+
+  get areAllInMailbox(): boolean {
+    return this.#areAllInMailbox
+  }
+
+  /** A mailbox is no member, so the store reports when one has all writes, or has lost some. */
+  setAllInMailbox(areAll: boolean): void {
+    if (areAll === this.#areAllInMailbox || !this.#hasWritten) return
+    this.#areAllInMailbox = areAll
+    spawn(this.io.write([this.row()]))
   }
 
   get areAllOnServer(): boolean {
@@ -67,7 +80,8 @@ export class UnsharedWrites extends Machine<UnsharedDependencies> {
   }
 
   row(): BatchOperation {
-    const value = Uint8Array.from(this.#both, ({ isDirty }) => Number(isDirty))
+    const bits = [this.#ofMembers.isDirty, this.#ofServers.isDirty, !this.#areAllInMailbox]
+    const value = Uint8Array.from(bits, Number)
     return { type: 'put', key: unsharedKey, value }
   }
 
@@ -75,6 +89,7 @@ export class UnsharedWrites extends Machine<UnsharedDependencies> {
   began(id: number, key: Uint8Array): readonly BatchOperation[] {
     if (!isFullyReplicated(this.dependencies.routing.ring())) return none
     this.#hasWritten = true
+    this.#areAllInMailbox = false
     const name = toMapKey(key)
     this.#onlyUnsentName = this.areAllOnServer || name === this.#onlyUnsentName ? name : undefined
     for (const backlog of this.#both) backlog.open.add(id)

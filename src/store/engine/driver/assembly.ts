@@ -79,6 +79,7 @@ export function createRingPeer(
     fixedRows: [...state.fixedRows, expiryMark],
     entryPeers: entryPeersOf(options.join),
     meetsAtRelays: meetsAtRelays(options),
+    hasMailbox: options.mailbox,
     keysMax,
     isSpareKey: key => policy?.isSpareKey(key) === true,
     writeCheck: options.hooks,

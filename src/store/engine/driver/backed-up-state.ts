@@ -69,7 +69,8 @@ export async function unburied(
   )
 }
 
-async function runTask<Result>(
+/** Runs a task of the protocol as a call, so that the end of the run rejects it. */
+export async function runTask<Result>(
   { calls, driver, ringPeer }: MemberRun,
   task: Task<Result>,
   signal: AbortSignal | undefined

@@ -31,8 +31,8 @@ export interface Run {
   readonly storage: Storage
   readonly network: JoiningNetwork
   /**
-   * The protocol's own state. Only `engine/`, `cluster/`, `operations/`, `local/unsent.ts` and
-   * `disk/earlier-releases/client-hints.ts` read it; all others ask `protocol`.
+   * The protocol's own state. Only `engine/`, `cluster/`, `operations/`, `mailbox/`,
+   * `local/unsent.ts` and `disk/earlier-releases/client-hints.ts` read it; all others ask `protocol`.
    */
   readonly ringPeer: RingPeer
   readonly protocol: Protocol

@@ -48,6 +48,7 @@ export interface CheckedPeerOptions {
   readonly isLocalOnly: boolean
   readonly join: readonly string[]
   readonly relays: readonly string[]
+  readonly mailbox: boolean
   readonly lan: boolean
   readonly storage: string | Storage
   readonly partitions: number
@@ -84,6 +85,7 @@ const PEER_OPTIONS = [
   'open',
   'join',
   'relays',
+  'mailbox',
   'lan',
   'storage',
   'tabs',
@@ -149,6 +151,7 @@ export function checkPeerOptions(
     isLocalOnly,
     join: joinOption(reader, 'join'),
     relays: relaysOption(reader, secrets),
+    mailbox: reader.boolean('mailbox', false),
     lan: reader.boolean('lan', false),
     storage: storageOption(reader),
     partitions: partitionsOption(reader),
@@ -193,9 +196,22 @@ export function checkPeerOptions(
   }
   if (![undefined, 'shared', 'each'].some(known => known === reader.get('tabs')))
     reader.problem('ERR_OPTIONS', "tabs must be 'shared' or 'each'")
+  checkMailbox(reader, checked)
   checkAddresses?.(reader, checked)
   reader.finish()
   return checked
+}
+
+function checkMailbox(reader: OptionReader, options: CheckedPeerOptions): void {
+  const storesAll = isFullyReplicated(options) && options.weight > 0
+  if (
+    options.mailbox &&
+    (!storesAll || options.relays.length === 0 || options.authorities.length > 0)
+  )
+    reader.problem(
+      'ERR_OPTIONS',
+      "mailbox needs relays and replicas: 'all', as an invite has, a weight above 0 and no authority"
+    )
 }
 
 function quorumOption(

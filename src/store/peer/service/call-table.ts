@@ -75,6 +75,7 @@ export const callTable: { readonly [Name in CallName]: Traits<AnswerOf<Name>> } 
   forget: { answer: 'result', isFrequent: false, isCounted: true, isEndless: false },
   join: { answer: 'nothing', isFrequent: false, isCounted: true, isEndless: false },
   cutNetwork: { answer: 'nothing', isFrequent: false, isCounted: true, isEndless: false },
+  setMailboxErased: { answer: 'result', isFrequent: false, isCounted: true, isEndless: false },
   revoke: { answer: 'result', isFrequent: false, isCounted: true, isEndless: false },
   expireTickets: { answer: 'result', isFrequent: false, isCounted: true, isEndless: false },
   renewTicket: { answer: 'result', isFrequent: false, isCounted: true, isEndless: false },

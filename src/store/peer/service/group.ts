@@ -6,14 +6,18 @@ import type { GroupState } from '../../api/group.ts'
 import { holdersOf } from '../../sync/local/unsent.ts'
 import type { Lifecycle } from './lifecycle.ts'
 
-export function groupOf({ run, outbox, sync }: Lifecycle): GroupState {
+export function groupOf({ run, outbox, sync, mailboxes }: Lifecycle, isSaving = false): GroupState {
   const { waiting, refused } = outbox.entries.at
-  const unsent = sync.underWay().length + waiting.size + refused.size
+  const unsent = Number(isSaving) + sync.underWay().length + waiting.size + refused.size
   return {
     isKnown: true,
     online: run.protocol.onlineMembers,
     isShared: unsent === 0 && holdersOf(run).areAllShared,
-    isReceiving: run.protocol.isCatchingUp,
+    isReceiving: run.protocol.isCatchingUp || mailboxes?.isDownloading === true,
+    ...(mailboxes && {
+      mailbox: mailboxes.state,
+      isInMailbox: unsent === 0 && mailboxes.haveOwnWrites
+    }),
     ...(run.protocol.isOnIsland && { isOnIsland: true }),
     ...run.protocol.syncProgress
   }
@@ -25,7 +29,7 @@ export function followGroup(peer: Lifecycle, listener: (state: GroupState) => vo
   let reportedJson = ''
   const check = (): void => {
     if (peer.isStopped) return
-    const state = { ...groupOf(peer), ...(isSaving && { isShared: false }) }
+    const state = groupOf(peer, isSaving)
     if (JSON.stringify(state) === reportedJson) return
     reportedJson = JSON.stringify(state)
     listener(state)

@@ -27,6 +27,7 @@ import {
   StopReason
 } from '../../engine/runtime/stop-reason.ts'
 import { reasonOf } from '../../support/text.ts'
+import type { Mailboxes } from '../../mailbox/member/mailboxes.ts'
 import type { Run } from '../../engine/driver/run.ts'
 import type { CachedCopies } from '../../sync/local/cached-copies.ts'
 import type { LocalView } from '../../sync/local/local-view.ts'
@@ -52,6 +53,8 @@ export interface Started {
   readonly watchers: Watchers
   /** A client does without it. */
   readonly memberCode: MemberCode | undefined
+  /** Only with the option `mailbox`. */
+  readonly mailboxes: Mailboxes | undefined
   /** Releases listeners and timers outside the driver. */
   readonly release: () => void
   readonly seed: Uint8Array
@@ -140,6 +143,10 @@ export class Lifecycle {
     return this.#started.memberCode
   }
 
+  get mailboxes(): Mailboxes | undefined {
+    return this.#started.mailboxes
+  }
+
   get ticketSources(): TicketSources {
     return this.#origin.ticketSources
   }
@@ -180,11 +187,12 @@ export class Lifecycle {
   }
 
   status(): PeerStatus {
-    return statusOf(this.run, this.outbox.offlineKeys, {
+    const status = statusOf(this.run, this.outbox.offlineKeys, {
       phase: this.#phase,
       startedEmpty: this.#started.startedEmpty,
       networkCut: this.#isCut
     })
+    return this.mailboxes ? { ...status, mailboxes: this.mailboxes.statuses } : status
   }
 
   /** Disconnects the peer from the network, or reconnects it. That also applies to later runs. */
@@ -199,6 +207,7 @@ export class Lifecycle {
   #applyNetworkCut(): void {
     this.run.network.cut(this.#isCut)
     this.run.connectivity.cut(this.#isCut)
+    this.mailboxes?.cut(this.#isCut)
   }
 
   async leave(signal: AbortSignal | undefined): Promise<void> {
@@ -414,6 +423,8 @@ export class Lifecycle {
     const { calls, clock, network, protocol, storage } = run
     const progressMs = (): number => Math.max(calls.progressMs, outbox.progressMs)
     await whileAdvancing(clock, drainTimeoutMs, calls.idle(), progressMs)
+    if (this.isStopped && this.mailboxes !== undefined)
+      await this.mailboxes.flushed(() => outbox.entries.at.waiting.size === 0, drainTimeoutMs)
     const outboxStopped = outbox.stop(reason)
     calls.close(reason)
     release()

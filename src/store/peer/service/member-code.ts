@@ -7,6 +7,7 @@ import { MemberPeer } from '../../../dynamo/protocol/roles/member-peer.ts'
 import { evict } from '../../engine/cluster/eviction.ts'
 import { expireTickets, revoke } from '../../engine/cluster/revoking.ts'
 import { importBackup } from '../../sync/device/import.ts'
+import type { StartMailboxes } from '../../mailbox/member/mailboxes.ts'
 import { memberRole } from '../../engine/driver/forwarding/member-role.ts'
 import type { Platform } from '../../engine/runtime/platform.ts'
 import { helloSeal } from '../../engine/driver/hello-seal.ts'
@@ -39,7 +40,11 @@ const code = {
   revoke
 } as const
 
-export type MemberCode = typeof code & { readonly policy: ReplicaPolicy }
+export type MemberCode = typeof code & {
+  readonly policy: ReplicaPolicy
+  /** A page loads it only for the option `mailbox`. */
+  readonly startMailboxes?: StartMailboxes
+}
 
 export const memberCodeWith = (policy: ReplicaPolicy): MemberCode => ({ ...code, policy })
 

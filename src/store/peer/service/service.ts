@@ -226,6 +226,15 @@ export function serviceOf(peer: Lifecycle) {
     },
     join: (_caller: Caller, addresses: readonly string[]) => join(running(), addresses),
     cutNetwork: (_caller: Caller, isCut: boolean) => peer.cutNetwork(isCut),
+    setMailboxErased: async (_caller: Caller, isErased: boolean) => {
+      peer.mustRun()
+      if (peer.mailboxes === undefined)
+        throw new StoreError(
+          'ERR_OPTIONS',
+          'This peer has no mailbox. Start it with mailbox: true.'
+        )
+      await peer.mailboxes.setErased(isErased)
+    },
     revoke: async ({ signal }: Caller, name: string, onlyClient: boolean) =>
       asOperator(peer, 'revoke', (code, run) => code.revoke(run, name, onlyClient, signal)),
     expireTickets: async ({ signal }: Caller, peerId: string, lifetimeMs: number) =>

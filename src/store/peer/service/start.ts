@@ -45,7 +45,7 @@ import {
 import { createNetwork, createRingPeer, sealOf } from '../../engine/driver/assembly.ts'
 import { Protocol } from '../../engine/driver/protocol.ts'
 import { reporter, type Watchers } from '../../engine/driver/reporter.ts'
-import type { Run } from '../../engine/driver/run.ts'
+import { isMemberRun, type Run } from '../../engine/driver/run.ts'
 import { within } from '../../engine/runtime/wait.ts'
 import { describer } from '../../engine/cluster/status.ts'
 import { DirectLink } from './direct-link.ts'
@@ -179,10 +179,17 @@ async function startLifecycle(
 }
 
 /** Waits, for a bounded time, for the members that this peer's first read needs. */
-async function firstContact({ run, hasMetOthers }: Started, isNewcomer: boolean): Promise<void> {
+async function firstContact(
+  { run, hasMetOthers, mailboxes }: Started,
+  isNewcomer: boolean
+): Promise<void> {
   const { connectivity, protocol, options } = run
   if (protocol.isFullReplica || meetsAtRelays(options)) {
-    if (!hasMetOthers && protocol.keys === 0) await connectivity.firstCaughtUp(run.driver.onStepped)
+    if (!hasMetOthers && protocol.keys === 0)
+      await Promise.all([
+        connectivity.firstCaughtUp(run.driver.onStepped),
+        mailboxes?.firstDownloaded(options.timeoutMs)
+      ])
   } else if (isNewcomer) await connectivity.firstReadable()
   else if (options.join.length > 0 && protocol.isOnlyOwner) await connectivity.firstMet()
 }
@@ -382,8 +389,11 @@ async function startOn(
   connectivity.dialling()
   upkeep?.resume(outbox, state.hasExpiries)
   protocol.announce(network.addresses())
+  const sealed = { ...run, seal: sealOfRun(cluster, issuers, tickets) }
+  const mailboxes = startMailboxes(sealed, memberCode)
   return {
-    run: { ...run, seal: sealOfRun(cluster, issuers, tickets) },
+    run: sealed,
+    mailboxes,
     view,
     outbox,
     reads,
@@ -396,6 +406,7 @@ async function startOn(
       cache.firstScan.release()
       tickets?.stop()
       upkeep?.stop()
+      mailboxes?.stop()
     },
     storageGone: gone.promise,
     broken: broken.promise,
@@ -404,6 +415,10 @@ async function startOn(
     startedEmpty: emptinessOf(state, remembered),
     hasMetOthers: state.view.size > 1
   }
+}
+
+function startMailboxes(run: Run, code: Started['memberCode']): Started['mailboxes'] {
+  return run.options.mailbox && isMemberRun(run) ? code?.startMailboxes?.(run) : undefined
 }
 
 /** Passes each ticket after the first on to all parts of the peer that depend on it. */

@@ -27,6 +27,13 @@ export function lastRunRow(
           obstacle: undefined
         }))
       }),
+      ...(running.status.mailboxes && {
+        mailboxes: running.status.mailboxes.map(each => ({
+          ...each,
+          state: 'checking',
+          problem: undefined
+        }))
+      }),
       networkCut: false
     },
     members: running.members.map(member =>

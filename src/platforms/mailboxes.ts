@@ -1,0 +1,6 @@
+/** Mailboxes over HTTP, for pages and for Node.js. */
+import { httpMailbox } from '../adapters/mailbox/http-mailbox.ts'
+import { Mailboxes, type StartMailboxes } from '../store/mailbox/member/mailboxes.ts'
+
+export const startMailboxes: StartMailboxes = run =>
+  new Mailboxes(run, (relay, mailboxId) => httpMailbox(relay, mailboxId, run.clock))

@@ -1,0 +1,99 @@
+/** A relay's real mailbox store, on a bucket in memory and behind a link under virtual time. */
+import { Counts } from '../../dynamo/core/containers/counts.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import type { MailboxPort } from '../../dynamo/ports/mailbox.ts'
+import { MailboxStore, type MailboxStoreOptions } from '../../store/mailbox/relay/mailbox-store.ts'
+import type { Bucket } from '../../store/support/bucket.ts'
+import type { VirtualTime } from './virtual-time.ts'
+
+export type RelayDisk = ReadonlyMap<string, Uint8Array>
+
+export class SimulatedRelay {
+  /** The requests that have arrived. */
+  readonly requests: Counts<keyof MailboxPort> = new Counts()
+  uploadedBytes = 0
+  isAway = false
+  /** The time of a request, and that of its answer. */
+  delayMs = 20
+  /** They count from the next {@link restart}. */
+  limits: NonNullable<MailboxStoreOptions['limits']> = {}
+  readonly #time: VirtualTime
+  #objects = new Map<string, Uint8Array>()
+  #store: MailboxStore
+  #runs = 0
+
+  constructor(time: VirtualTime) {
+    this.#time = time
+    this.#store = this.#open()
+  }
+
+  get storedBytes(): number {
+    return [...this.#objects.values()].reduce((sum, { length }) => sum + length, 0)
+  }
+
+  snapshot(): RelayDisk {
+    return new Map(this.#objects)
+  }
+
+  /** With an earlier snapshot the relay goes back in time, and with an empty map it is replaced. */
+  restart(disk: RelayDisk = this.#objects): void {
+    this.#objects = new Map(disk)
+    this.#store = this.#open()
+  }
+
+  mailbox(id: string): MailboxPort {
+    return {
+      list: knownDigest => this.#serve('list', store => store.mailbox(id).list(knownDigest)),
+      read: name => this.#serve('read', store => store.mailbox(id).read(name)),
+      append: segment => {
+        this.uploadedBytes += segment.length
+        return this.#serve('append', store => store.mailbox(id).append(segment))
+      }
+    }
+  }
+
+  async #serve<Answer>(
+    kind: keyof MailboxPort,
+    call: (store: MailboxStore) => Promise<Answer>
+  ): Promise<Answer> {
+    await this.#travel()
+    this.requests.add(kind, 1)
+    const answer = await call(this.#store)
+    await this.#travel()
+    return answer
+  }
+
+  async #travel(): Promise<void> {
+    await new Promise<void>(resolve => this.#time.after(this.delayMs, resolve))
+    if (this.isAway) throw new StoreError('ERR_MAILBOX', 'The simulated relay is away.')
+  }
+
+  #open(): MailboxStore {
+    return new MailboxStore({
+      bucket: bucketOf(this.#objects),
+      clock: { wallMs: () => this.#time.nowMs },
+      runId: `run-${++this.#runs}`,
+      limits: this.limits
+    })
+  }
+}
+
+function bucketOf(objects: Map<string, Uint8Array>): Bucket {
+  return {
+    location: 'a simulated bucket',
+    create: async (name, bytes) => {
+      if (objects.has(name)) return false
+      objects.set(name, bytes)
+      return true
+    },
+    replace: async (name, bytes) => void objects.set(name, bytes),
+    read: async name => objects.get(name),
+    list: async prefix =>
+      [...objects.keys()]
+        .filter(name => name.startsWith(prefix))
+        .map(name => ({ name, storedAtMs: 0 })),
+    delete: async names => {
+      for (const name of names) objects.delete(name)
+    }
+  }
+}

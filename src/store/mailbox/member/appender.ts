@@ -1,0 +1,157 @@
+/** Seals one segment, appends it by a compare-and-swap, and advances the checkpoint. */
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { bodyBytesMax, nonceBytes, sealSegment, type Body, type Summary } from '../format/body.ts'
+import type { Entry } from '../format/entry.ts'
+import {
+  listingDigest,
+  nextSegmentNumber,
+  segmentName,
+  segmentNumberOf
+} from '../format/listing.ts'
+import { Contents } from './contents.ts'
+import { conflictError, type Exchange } from './exchange.ts'
+import { storedBytesOf } from './known-mailbox.ts'
+import { listed } from './manifest.ts'
+
+/** For this long, a segment that cannot fit is not sent again. Then the quota may have changed. */
+const capacityKnownMs = 600_000
+
+/** The mailbox has no room for a segment. */
+export interface Refusal {
+  readonly message: string
+  readonly freeBytes: number
+  /** The size of that segment, divided by that of its entries. */
+  readonly compression: number
+}
+
+interface AppendOptions {
+  readonly usesReserve: boolean
+  /** True if the mailbox then has all of this replica. */
+  readonly isLast: boolean
+}
+
+interface Capacity {
+  readonly bytes: number
+  readonly message: string
+  readonly untilMs: number
+}
+
+export class Appender {
+  readonly #exchange: Exchange
+  /** From the last refusal with the reserve, and from the last without it. */
+  readonly #capacities = new Map<boolean, Capacity>()
+
+  constructor(exchange: Exchange) {
+    this.#exchange = exchange
+  }
+
+  /** A segment is deleted only when newer ones shadow all its entries. */
+  async append(entries: readonly Entry[], options: AppendOptions): Promise<Refusal | undefined> {
+    const { known } = this.#exchange
+    const { usesReserve, isLast } = options
+    const plainBytes = entries.reduce((sum, { encoded }) => sum + encoded.length, 0)
+    if (plainBytes > bodyBytesMax) return tooLarge
+    const contents = await known.contents()
+    const { names } = known.checkpoint
+    const places = entries.map(({ place }) => place)
+    const dead = contents.deadAfter(names, places)
+    const summary = this.#summary(isLast)
+    const body = { summary, entries: entries.map(({ encoded }) => encoded) }
+    const { segment, name, listing } = this.#seal(names, dead, body, usesReserve)
+
+    const exceeded = await this.#sendIfItMayFit(segment, storedBytesOf(listing), usesReserve)
+    if (exceeded !== undefined)
+      return {
+        message: exceeded.message,
+        freeBytes: exceeded.bytes - storedBytesOf(names),
+        compression: Math.min(segment.length / plainBytes, 1)
+      }
+    const manifest = { entries: listed(name, entries), hasUnmergedDeletes: false }
+    contents.add(manifest.entries)
+    known.setManifest(name, manifest)
+    known.advance(listing, summary, contents)
+    return undefined
+  }
+
+  /** Replaces all segments of a listing by an empty one, without reading them. */
+  async replaceAll(names: readonly string[], isErased: boolean): Promise<void> {
+    const { known, port, signal } = this.#exchange
+    await known.contents()
+    known.forget()
+    const summary = { ...this.#summary(false), isErased }
+    const { segment, name, listing } = this.#seal(names, names, { summary, entries: [] }, true)
+    const result = await port.append(segment, signal())
+    if (result.status === 'conflict') throw conflictError()
+    if (result.status === 'full') throw new StoreError('ERR_MAILBOX', result.message)
+    known.setManifest(name, { entries: [], hasUnmergedDeletes: false })
+    known.advance(listing, summary, new Contents())
+  }
+
+  /** Returns the capacity that a mailbox of `bytesAfter` would exceed. */
+  async #sendIfItMayFit(
+    segment: Uint8Array,
+    bytesAfter: number,
+    usesReserve: boolean
+  ): Promise<Capacity | undefined> {
+    const { known, port, signal, run } = this.#exchange
+    const bytesBefore = storedBytesOf(known.checkpoint.names)
+    const last = this.#capacities.get(usesReserve)
+    const isKnown = last !== undefined && run.clock.monotonicMs() < last.untilMs
+    if (isKnown && bytesAfter > Math.max(last.bytes, bytesBefore)) return last
+    const result = await port.append(segment, signal())
+    if (result.status === 'stored') return undefined
+    if (result.status === 'conflict') throw conflictError()
+    const capacity = {
+      // `freeBytes` leaves out the reserve, and a relay may round sizes up.
+      bytes: Math.min(bytesAfter - 1, usesReserve ? Infinity : bytesBefore + result.freeBytes),
+      message: result.message,
+      untilMs: run.clock.monotonicMs() + capacityKnownMs
+    }
+    this.#capacities.set(usesReserve, capacity)
+    return capacity
+  }
+
+  #seal(
+    names: readonly string[],
+    replaced: readonly string[],
+    body: Body,
+    usesReserve: boolean
+  ): { readonly segment: Uint8Array; readonly name: string; readonly listing: readonly string[] } {
+    const { keys, run } = this.#exchange
+    const gone = new Set(replaced)
+    const kept = names.filter(name => !gone.has(name))
+    const header = {
+      number: nextSegmentNumber(names),
+      previousDigest: listingDigest(names),
+      keptDigest: listingDigest(kept),
+      replaces: replaced.map(segmentNumberOf),
+      usesReserve
+    }
+    const segment = sealSegment(keys, header, body, run.random.bytes(nonceBytes))
+    const name = segmentName(header.number, segment)
+    return { segment, name, listing: [...kept, name] }
+  }
+
+  /** A mailbox that is being filled says that it awaits this replica, as a newcomer would. */
+  #summary(isLast: boolean): Summary {
+    const { known, run } = this.#exchange
+    const own = run.ringPeer.firstSync.told
+    // A member that has left drops its copies, and must not compact by what remains.
+    if (own === undefined || run.protocol.isLeaving)
+      throw new StoreError('ERR_MAILBOX', 'This peer is leaving its group.')
+    const before = known.checkpoint.summary?.source
+    const isWhole = isLast || (before?.origin === own.origin && before.awaited === undefined)
+    return {
+      source: isWhole ? own : { ...own, awaited: own.awaited ?? own.origin },
+      writer: run.protocol.peerId,
+      wallMs: Math.max(Math.floor(run.clock.wallMs()), 0),
+      isErased: false
+    }
+  }
+}
+
+const tooLarge: Refusal = {
+  message: 'One key has more values than a segment holds. Merge its siblings, or delete it.',
+  freeBytes: -Infinity,
+  compression: 1
+}

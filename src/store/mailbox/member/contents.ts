@@ -1,0 +1,70 @@
+/**
+ * The contents of a mailbox, as an index over its manifests. A mailbox is a log-structured map: the
+ * newest entry at a place is *live*, and *shadows* the older ones, which are garbage.
+ */
+import { Counts } from '../../../dynamo/core/containers/counts.ts'
+import type { ListedEntry } from './manifest.ts'
+
+/** Sizes before compression. */
+export interface SegmentUsage {
+  readonly name: string
+  readonly bytes: number
+  readonly liveBytes: number
+}
+
+export class Contents {
+  readonly #live = new Map<string, ListedEntry>()
+  readonly #bytes = new Counts<string>()
+  readonly #liveBytes = new Counts<string>()
+
+  /** By place. */
+  get live(): ReadonlyMap<string, ListedEntry> {
+    return this.#live
+  }
+
+  usageOf(name: string): SegmentUsage {
+    return { name, bytes: this.#bytes.get(name) ?? 0, liveBytes: this.#liveBytes.get(name) ?? 0 }
+  }
+
+  /** Takes the entries of one segment. Segments may come in any order, since names sort by age. */
+  add(entries: readonly ListedEntry[]): void {
+    for (const entry of entries) {
+      this.#bytes.add(entry.segment, entry.bytes)
+      if (this.isShadowed(entry.place, entry.segment)) continue
+      this.drop(entry.place)
+      this.#live.set(entry.place, entry)
+      this.#liveBytes.add(entry.segment, entry.bytes)
+    }
+  }
+
+  isShadowed(place: string, segment: string): boolean {
+    return (this.#live.get(place)?.segment ?? '') > segment
+  }
+
+  /** The entry at this place becomes garbage. */
+  drop(place: string): void {
+    const entry = this.#live.get(place)
+    if (entry !== undefined) this.#liveBytes.add(entry.segment, -entry.bytes)
+    this.#live.delete(place)
+  }
+
+  /** A segment without live entries was deleted. */
+  deleted(segment: string): void {
+    this.#bytes.delete(segment)
+  }
+
+  /** Those of the segments that have no live entry once a new segment has these places. */
+  deadAfter(segments: readonly string[], places: readonly string[]): readonly string[] {
+    const shadowed = new Counts<string>()
+    for (const { segment, bytes } of places.flatMap(place => this.#live.get(place) ?? []))
+      shadowed.add(segment, bytes)
+    return segments.filter(name => this.usageOf(name).liveBytes === (shadowed.get(name) ?? 0))
+  }
+
+  /** The places at which the other contents have another entry, or none. */
+  *placesDifferingFrom(other: Contents): Generator<string> {
+    for (const { place, hash } of this.#live.values())
+      if (other.live.get(place)?.hash !== hash) yield place
+    for (const place of other.live.keys()) if (!this.#live.has(place)) yield place
+  }
+}

@@ -1,0 +1,129 @@
+/**
+ * Finds the entries of the replica that differ from those of a mailbox. The replica has merged the
+ * mailbox, so such an entry is newer, whoever has written it.
+ *
+ * A place is *dirty* if either side has changed there, and *pending* once a read has shown a
+ * difference. Both sets are in memory. So a run scans all keys once, unless the replica still has the
+ * digest of the checkpoint.
+ */
+import { compareBytes } from '../../../dynamo/core/bytes/bytes.ts'
+import { isDeleted } from '../../../dynamo/core/versions/record.ts'
+import type { Entry } from '../format/entry.ts'
+import { segmentBytesTarget } from './compaction.ts'
+import type { Contents } from './contents.ts'
+import { conflictError, type Exchange } from './exchange.ts'
+import type { EntryRef } from './local-entries.ts'
+
+export interface PendingEntry extends EntryRef {
+  readonly bytes: number
+  readonly isDelete: boolean
+}
+
+const noKey: Uint8Array = new Uint8Array(0)
+
+export class Differences {
+  readonly #exchange: Pick<Exchange, 'local' | 'known'>
+  readonly #dirty = new Map<string, EntryRef>()
+  /**
+   * In the order of their upload. A photo must not hold up a tick. Deletes go last, so that an upload
+   * which is cut short never has the delete of a move without its put.
+   */
+  readonly #pending = {
+    small: new Map<string, PendingEntry>(),
+    large: new Map<string, PendingEntry>(),
+    deletes: new Map<string, PendingEntry>()
+  }
+  #needsScan = true
+  #hasDownloadedAgain = false
+
+  constructor(exchange: Pick<Exchange, 'local' | 'known'>) {
+    this.#exchange = exchange
+  }
+
+  get hasDirty(): boolean {
+    return this.#needsScan || this.#dirty.size > 0
+  }
+
+  get pendingCount(): number {
+    return Object.values(this.#pending).reduce((count, { size }) => count + size, 0)
+  }
+
+  *pending(): Generator<PendingEntry> {
+    for (const queue of Object.values(this.#pending)) yield* queue.values()
+  }
+
+  replicaChanged(ref: EntryRef): void {
+    this.#dirty.set(ref.place, ref)
+  }
+
+  mailboxChanged(places: Iterable<string>): void {
+    for (const place of places) if (!this.#dirty.has(place)) this.#dirty.set(place, { place })
+  }
+
+  /** Skips the scan if the replica is as it was at the checkpoint. */
+  compareDigests(): void {
+    const { local, known } = this.#exchange
+    if (this.#needsScan && local.digest === known.checkpoint.localDigest) this.#needsScan = false
+  }
+
+  /** The next {@link refresh} scans all keys. */
+  reset(): void {
+    this.#needsScan = true
+    this.#dirty.clear()
+    for (const queue of Object.values(this.#pending)) queue.clear()
+  }
+
+  settled(place: string): void {
+    for (const queue of Object.values(this.#pending)) queue.delete(place)
+  }
+
+  /** Compares the places that are dirty now. */
+  async refresh(): Promise<void> {
+    if (!this.hasDirty) return
+    const { local, known } = this.#exchange
+    const contents = await known.contents()
+    if (this.#needsScan || known.checkpoint.names.length === 0) await this.#scan(contents)
+    const dirty = [...this.#dirty.values()]
+    this.#dirty.clear()
+    for (const { place } of dirty) this.settled(place)
+    // In the order of keys, a segment compresses better, and its reader writes each page once.
+    const unread = dirty
+      .filter(({ place, hash }) => hash === undefined || hash !== contents.live.get(place)?.hash)
+      .sort((a, b) => compareBytes(a.key ?? noKey, b.key ?? noKey))
+    try {
+      await local.read(unread, (entry, { place }) => this.#compare(place, entry, contents))
+    } catch (error) {
+      this.reset()
+      throw error
+    }
+  }
+
+  async #scan(contents: Contents): Promise<void> {
+    this.reset()
+    const refs = await this.#exchange.local.scan()
+    // A change that was reported during the scan is newer than the scanned row.
+    for (const [place, ref] of refs) if (!this.#dirty.has(place)) this.#dirty.set(place, ref)
+    this.mailboxChanged(contents.live.keys())
+    this.#needsScan = false
+  }
+
+  #compare(place: string, entry: Entry | undefined, contents: Contents): void {
+    if (entry?.hash === contents.live.get(place)?.hash) return
+    if (entry === undefined) return this.#lost(place, contents)
+    const bytes = entry.encoded.length
+    const isDelete = isDeleted(entry.record)
+    const queue = isDelete ? 'deletes' : bytes > segmentBytesTarget / 2 ? 'large' : 'small'
+    this.#pending[queue].set(place, { place, key: entry.key, bytes, isDelete })
+  }
+
+  /**
+   * The replica lacks an entry that it has merged, as after a damaged row. A new download brings it
+   * back. What is missing even then is a grave that this device has no room for.
+   */
+  #lost(place: string, contents: Contents): void {
+    if (this.#hasDownloadedAgain) return contents.drop(place)
+    this.#hasDownloadedAgain = true
+    this.#exchange.known.forget()
+    throw conflictError()
+  }
+}

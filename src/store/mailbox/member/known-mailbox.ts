@@ -1,0 +1,148 @@
+/**
+ * What this device has stored about one mailbox: a checkpoint, and a manifest for each segment.
+ *
+ * The invariant: the replica has durably merged every live entry of the checkpoint's listing. All of
+ * this is a cache, and without it the device downloads the mailbox again.
+ */
+import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { mailboxSegmentsMax } from '../../../dynamo/core/limits.ts'
+import type { StorageOperation } from '../../../dynamo/ports/storage.ts'
+import { metaKey } from '../../../dynamo/protocol/machine/storage-layout.ts'
+import { list, part, rowCodec, text } from '../../../dynamo/protocol/wire/fields.ts'
+import { firstIntact, intactRows } from '../../engine/disk/intact-rows.ts'
+import type { Run } from '../../engine/driver/run.ts'
+import { TimeSlice } from '../../engine/runtime/time-slice.ts'
+import { summaryCodec, type Summary } from '../format/body.ts'
+import { listingDigest, segmentBytesOf } from '../format/listing.ts'
+import { Contents } from './contents.ts'
+import { decodeManifest, encodeManifest, type Manifest } from './manifest.ts'
+
+interface Checkpoint {
+  readonly names: readonly string[]
+  /** That of the head. */
+  readonly summary: Summary | undefined
+  /** The replica's digest when it was equal to this listing, or empty if it never was. */
+  readonly localDigest: string
+}
+
+const checkpointRow = rowCodec('the checkpoint of a mailbox', {
+  names: list(text(1, 64), mailboxSegmentsMax),
+  summary: part(2, 'Summary', summaryCodec),
+  localDigest: text(3, 64)
+})
+
+const noCheckpoint: Checkpoint = { names: [], summary: undefined, localDigest: '' }
+
+export function storedBytesOf(names: readonly string[]): number {
+  return names.reduce((sum, name) => sum + segmentBytesOf(name), 0)
+}
+
+export class KnownMailbox {
+  /** Also has the segments of a download that was cut short. Empty before {@link contents}. */
+  readonly manifests: Map<string, Manifest> = new Map()
+  readonly #run: Pick<Run, 'storage' | 'clock'>
+  readonly #rowName: string
+  readonly #unsavedManifests = new Set<string>()
+  #checkpoint = noCheckpoint
+  #savedCheckpoint: Checkpoint | undefined
+  #contents: Contents | undefined
+
+  constructor(run: Pick<Run, 'storage' | 'clock'>, relay: string, mailboxId: string) {
+    this.#run = run
+    this.#rowName = `mailbox/1/${listingDigest([relay, mailboxId]).slice(0, 16)}`
+  }
+
+  get checkpoint(): Checkpoint {
+    return this.#checkpoint
+  }
+
+  /** Reads only the checkpoint, which is all that a visit without news needs. */
+  async open(): Promise<void> {
+    if (this.#savedCheckpoint !== undefined) return
+    const row = await firstIntact(this.#run.storage, [metaKey(this.#rowName)])
+    this.#checkpoint = checkpointRow.decode(row) ?? noCheckpoint
+    this.#savedCheckpoint = this.#checkpoint
+  }
+
+  /** The first call reads the manifests. If one is missing, it forgets the checkpoint. */
+  async contents(): Promise<Contents> {
+    if (this.#contents !== undefined) return this.#contents
+    const { names } = this.#checkpoint
+    const contents = new Contents()
+    const prefix = this.#manifestKey('')
+    const nameOf = (key: Uint8Array): string => toMapKey(key.subarray(prefix.length))
+    const damaged = (key: Uint8Array): void => void this.#unsavedManifests.add(nameOf(key))
+    const slice = new TimeSlice(this.#run.clock)
+    for await (const { key, value } of intactRows(this.#run.storage, { prefix }, damaged)) {
+      const name = nameOf(key)
+      const manifest = decodeManifest(name, value)
+      if (manifest === undefined) continue
+      this.manifests.set(name, manifest)
+      if (names.includes(name)) contents.add(manifest.entries)
+      await slice.pauseIfOver()
+    }
+    this.#contents = contents
+    if (!names.every(name => this.manifests.has(name))) this.forget()
+    return this.#contents
+  }
+
+  /** Only once the replica has durably merged what the manifest says. */
+  setManifest(name: string, manifest: Manifest): void {
+    this.manifests.set(name, manifest)
+    this.#unsavedManifests.add(name)
+  }
+
+  /** The replica has merged all of this listing. */
+  advance(names: readonly string[], summary: Summary | undefined, contents: Contents): void {
+    this.#checkpoint = { names, summary, localDigest: '' }
+    this.#contents = contents
+    const listed = new Set(names)
+    for (const name of this.manifests.keys()) {
+      if (listed.has(name)) continue
+      contents.deleted(name)
+      this.manifests.delete(name)
+      this.#unsavedManifests.add(name)
+    }
+  }
+
+  /** The replica has this digest, and exactly the entries of the listing. */
+  markEqual(localDigest: string): void {
+    if (localDigest !== this.#checkpoint.localDigest)
+      this.#checkpoint = { ...this.#checkpoint, localDigest }
+  }
+
+  forget(): void {
+    this.advance([], undefined, new Contents())
+  }
+
+  /** Writes all changes in one batch. */
+  async save(): Promise<void> {
+    const checkpoint = this.#checkpoint
+    const batch = [...this.#unsavedManifests].map((name): StorageOperation => {
+      const key = this.#manifestKey(name)
+      const manifest = this.manifests.get(name)
+      return manifest
+        ? { type: 'put', key, value: encodeManifest(manifest) }
+        : { type: 'delete', key }
+    })
+    if (checkpoint !== this.#savedCheckpoint)
+      batch.push({
+        type: 'put',
+        key: metaKey(this.#rowName),
+        value: checkpointRow.encode(checkpoint)
+      })
+    if (batch.length === 0) return
+    try {
+      await this.#run.storage.write(batch)
+    } catch {
+      // A full disk must not keep edits from the mailbox. The next call tries again.
+      return
+    }
+    this.#unsavedManifests.clear()
+    this.#savedCheckpoint = checkpoint
+  }
+
+  #manifestKey(segment: string): Uint8Array {
+    return metaKey(`${this.#rowName}/${segment}`)
+  }
+}

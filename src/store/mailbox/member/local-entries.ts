@@ -1,0 +1,179 @@
+/** This device's replica as a map of entries (`../format/entry.ts`): it reads them, and merges them. */
+import { concatBytes, fromMapKey, toHex, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { encodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
+import { sha256 } from '../../../dynamo/core/bytes/hash.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { lengthened } from '../../../dynamo/core/versions/long-contexts.ts'
+import { isWhole } from '../../../dynamo/core/versions/record-values.ts'
+import { mergeRecords, type StoredRecord } from '../../../dynamo/core/versions/record.ts'
+import type { StorageRow } from '../../../dynamo/ports/storage.ts'
+import { decodeRow, prefixes, rowKey } from '../../../dynamo/protocol/machine/storage-layout.ts'
+import { all, wait, type Task } from '../../../dynamo/protocol/machine/task.ts'
+import { indexedKeys, indexHeaderBytes } from '../../../dynamo/protocol/partition/index-rows.ts'
+import { gravesIn, placeOf } from '../../../dynamo/protocol/replica/grave-rows.ts'
+import { valueRowsOf, withStoredValues } from '../../../dynamo/protocol/replica/value-rows.ts'
+import type { KeyCopy } from '../../../dynamo/protocol/wire/messages.ts'
+import { intactPages, intactValues } from '../../engine/disk/intact-rows.ts'
+import { restoreGraves, runTask } from '../../engine/driver/backed-up-state.ts'
+import type { MemberRun } from '../../engine/driver/run.ts'
+import { TimeSlice } from '../../engine/runtime/time-slice.ts'
+import { entryOf, type Entry } from '../format/entry.ts'
+
+/** Names an entry, with whatever is known of it without a read. */
+export interface EntryRef {
+  readonly place: string
+  readonly key?: Uint8Array | undefined
+  readonly hash?: string | undefined
+}
+
+/** Entries that are read together, and that are merged in one step. */
+const batchEntries = { read: 64, merge: 256 } as const
+
+export class LocalEntries {
+  readonly #run: MemberRun
+  readonly #damaged = (row: Uint8Array): void => this.#run.protocol.damaged(row)
+
+  constructor(run: MemberRun) {
+    this.#run = run
+  }
+
+  /** False just after the start, while the replica counts its keys and graves. */
+  get isReady(): boolean {
+    const { index, graves } = this.#run.ringPeer
+    return index.isComplete && graves.isCounted
+  }
+
+  /** A hash of all entries, from the Merkle hashes that are in memory anyway. */
+  get digest(): string {
+    const { index, graves } = this.#run.ringPeer
+    const sums: number[] = []
+    for (let partition = 0; partition < index.trie.partitions; partition++) {
+      const { high, low, count } = index.merkleHashOf(partition)
+      const graveSum = graves.hashes.get(partition) ?? 0
+      if (count + graveSum > 0) sums.push(partition, high, low, graveSum)
+    }
+    return toHex(sha256(encodeUtf8(sums.join())))
+  }
+
+  /** Calls `changed` when a change of an entry is durable. */
+  observe(changed: (ref: EntryRef) => void): void {
+    const { index, graves } = this.#run.ringPeer
+    index.onChanged = (place, key, hash) =>
+      changed({
+        place: toMapKey(place),
+        key,
+        hash: hash === undefined || graves.mayHave(place) ? undefined : toMapKey(hash)
+      })
+    graves.onAdded = place => changed({ place: toMapKey(place) })
+  }
+
+  /** All entries by their places. It reads the index and the graves, and no record. */
+  async scan(): Promise<ReadonlyMap<string, EntryRef>> {
+    const refs = new Map<string, EntryRef>()
+    await this.#walk(prefixes.index, ({ key, value }) => {
+      const place = toMapKey(placeOf(key))
+      refs.set(place, { place, key: key.slice(indexHeaderBytes), hash: toMapKey(value) })
+    })
+    await this.#walk(prefixes.grave, ({ key }) => {
+      const place = toMapKey(placeOf(key))
+      const other = refs.get(place)
+      const hash = other === undefined ? toMapKey(key.subarray(indexHeaderBytes)) : undefined
+      refs.set(place, { place, key: other?.key, hash })
+    })
+    return refs
+  }
+
+  /** Gives `visit` each entry as it is now, or `undefined` if there is none. */
+  async read(
+    refs: readonly EntryRef[],
+    visit: (entry: Entry | undefined, ref: EntryRef) => void
+  ): Promise<void> {
+    const { storage, clock } = this.#run
+    const slice = new TimeSlice(clock)
+    for (let start = 0; start < refs.length; start += batchEntries.read) {
+      const batch = refs.slice(start, start + batchEntries.read)
+      const keys = await Promise.all(batch.map(async ref => ref.key ?? this.#keyAt(ref.place)))
+      const storageKeys = keys.flatMap(key => (key === undefined ? [] : [rowKey(key)]))
+      const rows = (await intactValues(storage, storageKeys, this.#damaged)).values()
+      for (const [index, ref] of batch.entries()) {
+        const key = keys[index]
+        const row = key && rows.next().value
+        const copy = key && row && { key, record: await this.#withValues(key, row) }
+        visit(await this.#withGraves(fromMapKey(ref.place), copy), ref)
+        await slice.pauseAfterRow(row?.length)
+      }
+    }
+  }
+
+  /** Resolves when all are durable. Unlike an import, it does not count as this device's writes. */
+  async merge(entries: readonly Entry[]): Promise<void> {
+    for (let start = 0; start < entries.length; start += batchEntries.merge) {
+      const batch = entries.slice(start, start + batchEntries.merge)
+      const dugMs = this.#run.ringPeer.time.latestMs
+      const graves = batch
+        .filter(({ key }) => key === undefined)
+        .map(({ place, record }) => ({ place: fromMapKey(place), dugMs, record }))
+      await restoreGraves(this.#run, graves, undefined)
+      const copies = batch.flatMap(({ key, record }) => (key ? [{ key, record }] : []))
+      const merging = all(copies, copy => this.#mergeCopy(copy))
+      if ((await runTask(this.#run, merging, undefined)).includes(false))
+        throw new StoreError(
+          'ERR_IO',
+          'This device cannot store what the mailbox has. Free some of its storage, or raise keysMax.'
+        )
+    }
+  }
+
+  #mergeCopy({ key, record }: KeyCopy): Task<boolean> {
+    const { operations, self, firstSync } = this.#run.ringPeer
+    return wait<boolean>(done => {
+      let isRefused = false
+      operations.merge({ peer: self, as: 'relayed' }, key, record, {
+        hints: () => firstSync.unstoredRows,
+        refused: () => (isRefused = true),
+        settled: () => done(!isRefused),
+        fail: () => done(false)
+      })
+    })
+  }
+
+  async #keyAt(place: string): Promise<Uint8Array | undefined> {
+    return indexedKeys(await this.#rowsAt(prefixes.index, fromMapKey(place)))[0]
+  }
+
+  /** Large values have rows of their own. */
+  async #withValues(key: Uint8Array, row: Uint8Array): Promise<StoredRecord> {
+    const { record } = decodeRow(row)
+    if (isWhole(record)) return record
+    const values = await intactValues(this.#run.storage, valueRowsOf(key, record), this.#damaged)
+    if (values.includes(undefined))
+      throw new StoreError('ERR_IO', 'A value was replaced or damaged while it was read.')
+    return withStoredValues(record, values)
+  }
+
+  /** The graves are read after the copy, because a reaper stores a grave before it drops the copy. */
+  async #withGraves(place: Uint8Array, copy: KeyCopy | undefined): Promise<Entry | undefined> {
+    let record = copy?.record
+    if (this.#run.ringPeer.graves.mayHave(place))
+      for (const grave of gravesIn(await this.#rowsAt(prefixes.grave, place)))
+        record = record
+          ? mergeRecords(record, lengthened(grave.record, record.context))
+          : grave.record
+    if (record === undefined || record.siblings.length === 0 || !isWhole(record)) return undefined
+    return entryOf(place, copy?.key, record)
+  }
+
+  async #rowsAt(kind: Uint8Array, place: Uint8Array): Promise<readonly StorageRow[]> {
+    const rows: StorageRow[] = []
+    await this.#walk(concatBytes(kind, place), row => void rows.push(row))
+    return rows
+  }
+
+  async #walk(prefix: Uint8Array, visit: (row: StorageRow) => void): Promise<void> {
+    const slice = new TimeSlice(this.#run.clock)
+    for await (const page of intactPages(this.#run.storage, { prefix }, this.#damaged)) {
+      for (const row of page) visit(row)
+      await slice.pauseIfOver()
+    }
+  }
+}

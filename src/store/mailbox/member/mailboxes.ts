@@ -1,0 +1,121 @@
+/** A peer's mailboxes, one at each of its relays. Only a peer with the option `mailbox` loads this. */
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import type { MailboxPort } from '../../../dynamo/ports/mailbox.ts'
+import type { MailboxState, MailboxStatus } from '../../api/mailbox.ts'
+import type { MemberRun } from '../../engine/driver/run.ts'
+import { within } from '../../engine/runtime/wait.ts'
+import { mailboxKeys } from '../format/keys.ts'
+import { KnownMailbox } from './known-mailbox.ts'
+import { LocalEntries } from './local-entries.ts'
+import { MailboxSync } from './mailbox-sync.ts'
+
+/** One mailbox is enough, so the group's state is the first of these that any mailbox has. */
+const statesByRank = ['synced', 'syncing', 'checking', 'full', 'erased', 'away'] as const
+
+export type StartMailboxes = (run: MemberRun) => Mailboxes
+
+export class Mailboxes {
+  readonly #run: MemberRun
+  readonly #syncs: readonly MailboxSync[]
+  #connected = new AbortController()
+  #isStopped = false
+
+  constructor(run: MemberRun, connect: (relay: string, mailboxId: string) => MailboxPort) {
+    this.#run = run
+    const { secrets, cluster, relays } = run.options
+    const keys = mailboxKeys(secrets[0] as string, cluster)
+    const local = new LocalEntries(run)
+    const signal = (): AbortSignal => this.#connected.signal
+    // The state of the group is computed after each step.
+    const changed = (): void => run.driver.step(() => undefined)
+    const lostEntries = (): void =>
+      run.driver.step(() => {
+        if (this.state !== 'synced') run.ringPeer.unshared.setAllInMailbox(false)
+      })
+    this.#syncs = [...new Set(relays)].map(relay => {
+      const known = new KnownMailbox(run, relay, keys.id)
+      const exchange = { run, keys, local, known, signal, port: connect(relay, keys.id) }
+      return new MailboxSync(relay, exchange, { changed, lostEntries })
+    })
+    local.observe(ref => {
+      for (const sync of this.#syncs) sync.replicaChanged(ref)
+    })
+    run.driver.onStepped.add(() => {
+      for (const sync of this.#syncs) sync.pollIfDue()
+      this.#confirmOwnWrites()
+    })
+    for (const sync of this.#syncs) sync.resume()
+  }
+
+  get state(): MailboxState {
+    return statesByRank.find(state => this.#syncs.some(sync => sync.state === state)) ?? 'away'
+  }
+
+  get statuses(): readonly MailboxStatus[] {
+    return this.#syncs.map(({ status }) => status)
+  }
+
+  get isDownloading(): boolean {
+    return this.#syncs.some(({ isDownloading }) => isDownloading)
+  }
+
+  /** True if a mailbox has every write that this device has made in its replica. */
+  get haveOwnWrites(): boolean {
+    return this.#run.ringPeer.unshared.areAllInMailbox
+  }
+
+  /** For a new peer, whose first read would otherwise be empty. An empty mailbox is not enough. */
+  firstDownloaded(timeoutMs: number): Promise<void> {
+    const isChecked = ({ state }: MailboxSync): boolean => state !== 'checking'
+    const hasData = (): boolean => this.state === 'synced' && this.#run.protocol.keys > 0
+    return this.#until(() => this.#syncs.every(isChecked) || hasData(), timeoutMs)
+  }
+
+  /** For a peer that stops: gives its last edits some time to reach a mailbox that works. */
+  flushed(isOutboxEmpty: () => boolean, timeoutMs: number): Promise<void> {
+    const isHopeless = (): boolean => ['full', 'erased', 'away'].includes(this.state)
+    return this.#until(() => (isOutboxEmpty() && this.haveOwnWrites) || isHopeless(), timeoutMs)
+  }
+
+  /** Tries every relay, and rejects if one has failed. */
+  async setErased(isErased: boolean): Promise<void> {
+    if (this.#connected.signal.aborted) throw this.#connected.signal.reason
+    const results = await Promise.allSettled(this.#syncs.map(sync => sync.setErased(isErased)))
+    for (const result of results) if (result.status === 'rejected') throw result.reason
+  }
+
+  cut(isCut: boolean): void {
+    if (isCut) return this.#disconnect('The network is cut by cutNetwork().')
+    if (this.#isStopped || !this.#connected.signal.aborted) return
+    this.#connected = new AbortController()
+    for (const sync of this.#syncs) sync.resume()
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#disconnect('The peer has stopped.')
+  }
+
+  #disconnect(problem: string): void {
+    this.#connected.abort(new StoreError('ERR_MAILBOX', problem))
+    for (const sync of this.#syncs) sync.suspend(problem)
+  }
+
+  /** A write that is on its way to the disk is not dirty yet, and has a round of its own. */
+  #confirmOwnWrites(): void {
+    const { ringPeer, driver } = this.#run
+    if (this.haveOwnWrites || this.state !== 'synced') return
+    if (ringPeer.replica.keysUnderWay().length === 0)
+      driver.step(() => ringPeer.unshared.setAllInMailbox(true))
+  }
+
+  async #until(holds: () => boolean, timeoutMs: number): Promise<void> {
+    if (holds()) return
+    const { clock, driver } = this.#run
+    let wake = (): void => undefined
+    const stepped = (): void => (holds() ? wake() : undefined)
+    driver.onStepped.add(stepped)
+    await within(clock, timeoutMs, done => (wake = done))
+    driver.onStepped.delete(stepped)
+  }
+}

@@ -1,0 +1,111 @@
+/** Appends the pending entries to a mailbox, compacts it, and makes room in it when it is full. */
+import { isDeleted } from '../../../dynamo/core/versions/record.ts'
+import type { Entry } from '../format/entry.ts'
+import type { Appender, Refusal } from './appender.ts'
+import { garbageOf, segmentBytesTarget, segmentsToCompact } from './compaction.ts'
+import type { Differences } from './differences.ts'
+import type { Exchange } from './exchange.ts'
+import type { EntryRef } from './local-entries.ts'
+
+export class Upload {
+  readonly #exchange: Exchange
+  readonly #differences: Differences
+  readonly #appender: Appender
+  /** Only an own append makes a member compact, so a visit without news reads no manifest. */
+  #mayCompact = false
+
+  constructor(exchange: Exchange, differences: Differences, appender: Appender) {
+    this.#exchange = exchange
+    this.#differences = differences
+    this.#appender = appender
+  }
+
+  /** Entries that change meanwhile are dirty afterwards. */
+  async sendPending(): Promise<Refusal | undefined> {
+    const { known, run } = this.#exchange
+    while (this.#differences.pendingCount > 0) {
+      await known.save()
+      const batch = this.#nextBatch()
+      const refusal = await this.#append(batch, false)
+      if (refusal !== undefined && !(await this.#makeRoom(batch, refusal))) return refusal
+      if (this.#differences.hasDirty) return undefined
+    }
+    // The last writer had only a part of the group's data, and this member has completed it.
+    const isCalledPartial = known.checkpoint.summary?.source.awaited !== undefined
+    if (!isCalledPartial || run.protocol.isPartlySynced || this.#differences.hasDirty)
+      return undefined
+    return this.#appender.append([], { usesReserve: true, isLast: true })
+  }
+
+  /** One step of compaction. True if it has rewritten something, and another step may follow. */
+  async compact(): Promise<boolean> {
+    if (!this.#mayCompact || this.#differences.pendingCount > 0) return false
+    this.#mayCompact = false
+    const { known } = this.#exchange
+    const contents = await known.contents()
+    const chosen = segmentsToCompact(known.checkpoint.names.map(name => contents.usageOf(name)))
+    return chosen.length > 0 && this.#rewrite(chosen)
+  }
+
+  /** Small entries share a segment. A large one travels alone, so that its refusal stops no other. */
+  #nextBatch(): readonly EntryRef[] {
+    const batch: EntryRef[] = []
+    let bytes = 0
+    for (const pending of this.#differences.pending()) {
+      bytes += pending.bytes
+      const isLarge = pending.bytes > segmentBytesTarget / 2
+      if (batch.length > 0 && (isLarge || bytes > segmentBytesTarget)) break
+      batch.push(pending)
+    }
+    return batch
+  }
+
+  /**
+   * Goes on only if all pending values will fit once the garbage is gone. Otherwise the mailbox could
+   * end up with the delete of a move, and without room for its put.
+   */
+  async #makeRoom(batch: readonly EntryRef[], refusal: Refusal): Promise<boolean> {
+    const { known } = this.#exchange
+    const pending = [...this.#differences.pending()]
+    const garbage = garbageOf(known.checkpoint.names, await known.contents(), pending)
+    const roomBytes = garbage.reduce((sum, { storedBytes }) => sum + storedBytes, refusal.freeBytes)
+    const valueBytes = pending.reduce((sum, { isDelete, bytes }) => sum + (isDelete ? 0 : bytes), 0)
+    if (valueBytes * refusal.compression > Math.max(roomBytes, 0)) return false
+    if ((await this.#append(batch, true)) === undefined) return true
+    return garbage[0] !== undefined && this.#rewrite([garbage[0].name])
+  }
+
+  async #rewrite(segments: readonly string[]): Promise<boolean> {
+    const { known } = this.#exchange
+    const contents = await known.contents()
+    const live = segments
+      .flatMap(name => known.manifests.get(name)?.entries ?? [])
+      .filter(({ place, segment }) => contents.live.get(place)?.segment === segment)
+    return (await this.#append(live, true)) === undefined
+  }
+
+  /** Appends the entries as they are now. Those that have to wait become dirty again. */
+  async #append(refs: readonly EntryRef[], usesReserve: boolean): Promise<Refusal | undefined> {
+    const { known, local } = this.#exchange
+    const contents = await known.contents()
+    const read: Entry[] = []
+    await local.read(refs, entry => void (entry && read.push(entry)))
+    // A dirty entry may be the put of a move, whose delete must not go before it.
+    const isNewDelete = ({ place, hash, record }: Entry): boolean =>
+      isDeleted(record) && hash !== contents.live.get(place)?.hash
+    const entries = this.#differences.hasDirty ? read.filter(entry => !isNewDelete(entry)) : read
+    const places = new Set(entries.map(({ place }) => place))
+    const waiting = refs.map(({ place }) => place).filter(place => !places.has(place))
+    this.#differences.mailboxChanged(waiting)
+    if (entries.length === 0 && waiting.length > 0) return undefined
+
+    const isLast =
+      this.#differences.pendingCount <= places.size &&
+      [...this.#differences.pending()].every(({ place }) => places.has(place))
+    const refusal = await this.#appender.append(entries, { usesReserve, isLast })
+    if (refusal !== undefined) return refusal
+    for (const place of places) this.#differences.settled(place)
+    this.#mayCompact = true
+    return undefined
+  }
+}

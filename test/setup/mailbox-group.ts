@@ -1,0 +1,25 @@
+/** Three simulated browsers with the option `mailbox`, and their relays. */
+import type { MailboxPort } from '../../src/dynamo/ports/mailbox.ts'
+import { SimulatedRelay } from '../../src/simulation/cluster/simulated-relay.ts'
+import { VisitingGroup } from './visiting-group.ts'
+
+/** It was made for these tests, and guards nothing. */
+export const secret = '8k8xf-b878w-en2nq-njvuw-hzpqi'
+
+export function mailboxGroup(urls = ['https://relay.example']) {
+  const group = new VisitingGroup()
+  group.stayMs = 5000
+  const { cluster } = group
+  const relays = urls.map(() => new SimulatedRelay(cluster.time))
+  /** A test may change both between two visits. */
+  const options = { secret, relays: urls, mailbox: true }
+  const link = { tamper: (port: MailboxPort): Partial<MailboxPort> => port }
+  const connect = (_peer: string, url: string, id: string): MailboxPort => {
+    const port = (relays[urls.indexOf(url)] as SimulatedRelay).mailbox(id)
+    return { ...port, ...link.tamper(port) }
+  }
+  const invite = (own = options) => group.invite({ mailboxes: { options: own, connect } })
+  const [ada, ben, cy] = [invite(), invite(), invite()]
+  const relay = relays[0] as SimulatedRelay
+  return { group, cluster, relay, relays, options, link, invite, ada, ben, cy }
+}
