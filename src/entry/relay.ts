@@ -1,3 +1,8 @@
 /** `dynamesh/relay`: a relay that introduces the peers of any cluster, and is a member of none. */
+export type {
+  MailboxLimits,
+  MailboxRequest,
+  RelayMailboxOptions
+} from '../platforms/nodejs/relay/mailboxes/options.ts'
 export type { RelayLimits, RelayOptions } from '../platforms/nodejs/relay/options.ts'
 export { startRelay, type Relay } from '../platforms/nodejs/relay/start-relay.ts'

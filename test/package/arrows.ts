@@ -188,6 +188,11 @@ const exceptions: readonly Exception[] = [
     ]
   },
   {
+    reason: "A relay keeps its mailboxes in a folder or in S3 with the code of an app's backup.",
+    from: ['platforms/nodejs/relay/mailboxes'],
+    to: ['app/server/backup', 'app/files/server/s3-bucket.ts', 'app/files/server/s3-keys.ts']
+  },
+  {
     reason: 'Commands find and import accounts with the code that keeps their indexes right.',
     from: ['cli/access', 'cli/transfer', 'cli/commands'],
     to: ['integrations/better-auth', 'app/agree/paxos.ts']

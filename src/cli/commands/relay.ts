@@ -1,14 +1,21 @@
 /** `dynamesh relay`: runs a relay until it is interrupted. */
 import { once } from 'node:events'
 import {
+  mailboxLimitDefaults,
+  type MailboxLimits,
+  type RelayMailboxOptions
+} from '../../platforms/nodejs/relay/mailboxes/options.ts'
+import {
   relayLimitDefaults,
   relayPortDefault,
   type RelayLimits
 } from '../../platforms/nodejs/relay/options.ts'
 import { printableJson } from '../../store/support/escape.ts'
-import type { Command, Flag } from '../shell/invocation/command.ts'
+import { usageError } from '../shell/invocation/arguments.ts'
+import type { Command, Flag, Invocation } from '../shell/invocation/command.ts'
 import { commonFlags } from '../shell/invocation/shared-flags.ts'
 import { exitCode } from '../shell/outcome/exit-code.ts'
+import type { Terminal } from '../shell/terminal/terminal.ts'
 
 const limitHelp: Readonly<Record<keyof RelayLimits, string>> = {
   connectionsMax: 'Connected peers in all.',
@@ -19,20 +26,50 @@ const limitHelp: Readonly<Record<keyof RelayLimits, string>> = {
   hourlyBytesMax: 'Bytes an hour in all.',
   addressHourlyBytesMax: 'Bytes an hour from one address.'
 }
-const limitNames = Object.keys(limitHelp) as readonly (keyof RelayLimits)[]
+const mailboxLimitHelp: Readonly<Record<keyof MailboxLimits, string>> = {
+  mailboxBytesMax: 'Bytes in one mailbox.',
+  storedBytesMax: 'Bytes in all mailboxes.',
+  addressStoredBytesMax: 'Bytes in the mailboxes of one address.',
+  mailboxesMax: 'Mailboxes in all.',
+  addressMailboxesMax: 'Mailboxes of one address.',
+  idleDaysMax: 'Days for which an unused mailbox is kept.'
+}
 
 const flagName = (limit: string): string => limit.replace(/[A-Z]/g, '-$&').toLowerCase()
 
-function limitFlag(limit: keyof RelayLimits): Flag {
-  const help = `${limitHelp[limit]} Default: ${relayLimitDefaults[limit]}.`
-  return { kind: 'integer', value: 'N', min: 1, max: Number.MAX_SAFE_INTEGER, help }
+function limitFlags<Name extends string>(
+  helps: Readonly<Record<Name, string>>,
+  defaults: Readonly<Record<Name, number>>
+): Record<string, Flag> {
+  const flagOf = (limit: Name): Flag => {
+    const help = `${helps[limit]} Default: ${defaults[limit]}.`
+    return { kind: 'integer', value: 'N', min: 1, max: Number.MAX_SAFE_INTEGER, help }
+  }
+  const limits = Object.keys(helps) as Name[]
+  return Object.fromEntries(limits.map(limit => [flagName(limit), flagOf(limit)]))
+}
+
+function givenLimits(invocation: Invocation, helps: object): Record<string, number | undefined> {
+  const given = Object.keys(helps).filter(limit => invocation.has(flagName(limit)))
+  return Object.fromEntries(given.map(limit => [limit, invocation.number(flagName(limit))]))
+}
+
+function mailboxesOf(invocation: Invocation, terminal: Terminal): RelayMailboxOptions | undefined {
+  const storage = invocation.text('mailboxes')
+  const limits = givenLimits(invocation, mailboxLimitHelp)
+  if (storage !== undefined)
+    return { storage, limits, onError: ({ message }) => terminal.note(`warning: ${message}`) }
+  const [limit] = Object.keys(limits)
+  if (limit === undefined) return undefined
+  throw usageError(`--${flagName(limit)} needs --mailboxes.`)
 }
 
 export const relayCommand: Command = {
   name: 'relay',
   summary: 'Run a relay, at which browsers find each other.',
   description: [
-    'Introduces the peers of a cluster to each other, and forwards their encrypted traffic where WebRTC fails. One relay serves any number of clusters. It has no secret, and stores nothing.',
+    'Introduces the peers of a cluster to each other, and forwards their encrypted traffic where WebRTC fails. One relay serves any number of clusters. It has no secret, and stores nothing without --mailboxes.',
+    'With --mailboxes, an edit waits here, encrypted, for members who are offline. A bucket takes its key from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and its place from AWS_REGION or AWS_ENDPOINT_URL.',
     'One port has the WebSockets, /health and /metrics. For https pages, put a proxy with a certificate in front of it, and give the URL of that proxy to the peers in their option relays.'
   ],
   arguments: [],
@@ -55,12 +92,19 @@ export const relayCommand: Command = {
       value: 'NETWORK',
       help: 'Address or network of a proxy whose X-Forwarded-For is trusted; may be repeated. Default: this machine.'
     },
-    ...Object.fromEntries(limitNames.map(limit => [flagName(limit), limitFlag(limit)])),
+    ...limitFlags(limitHelp, relayLimitDefaults),
+    mailboxes: {
+      kind: 'text',
+      value: 'PLACE',
+      help: 'Keep mailboxes in this folder, or in s3://BUCKET/FOLDER. Default: none.'
+    },
+    ...limitFlags(mailboxLimitHelp, mailboxLimitDefaults),
     ...commonFlags
   },
   examples: [
     ['dynamesh relay', 'for this machine, or behind a proxy on it'],
-    ['dynamesh relay --origin https://lists.example', 'only for the pages of one site']
+    ['dynamesh relay --origin https://lists.example', 'only for the pages of one site'],
+    ['dynamesh relay --mailboxes ./mailboxes', 'edits wait for members who are offline']
   ],
   run: async (invocation, terminal) => {
     const { startRelay } = await import('../../entry/relay.ts')
@@ -69,9 +113,8 @@ export const relayCommand: Command = {
       host: invocation.text('host'),
       origins: invocation.has('origin') ? invocation.list('origin') : undefined,
       proxies: invocation.has('proxy') ? invocation.list('proxy') : undefined,
-      limits: Object.fromEntries(
-        limitNames.map(limit => [limit, invocation.number(flagName(limit))])
-      )
+      limits: givenLimits(invocation, limitHelp),
+      mailboxes: mailboxesOf(invocation, terminal)
     })
     try {
       const { url } = relay

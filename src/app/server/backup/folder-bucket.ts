@@ -1,4 +1,4 @@
-/** A backup in a folder on another disk. */
+/** A bucket in a folder, for a backup on another disk or for a relay's mailboxes. */
 import { open, readdir, rename, rm, stat } from 'node:fs/promises'
 import { join, sep } from 'node:path'
 import { Readable } from 'node:stream'
@@ -10,6 +10,7 @@ import { Semaphore } from '../../../store/support/semaphore.ts'
 import { reasonOf } from '../../../store/support/text.ts'
 import { publishOnce } from '../../files/server/folder-tree.ts'
 import { deleteOldDrafts, unlessMissing, atomicWriteIn } from '../../files/atomic-files.ts'
+import { backupRemedies, type Remedies } from './remedies.ts'
 
 const listingsMax = 5
 /**
@@ -21,7 +22,7 @@ const threads = new Semaphore(2)
 const extraMs = 8000
 const transientCodes = /^E(IO|AGAIN|BUSY|INTR|STALE|TIMEDOUT|CONNRESET|HOSTDOWN)$/
 
-export function folderBucket(root: string): Bucket {
+export function folderBucket(root: string, remedies: Remedies = backupRemedies): Bucket {
   const calls = new BucketCalls(threads)
   /** The folder is never made, because a disk that is not mounted would look like an empty backup. */
   function inRoot<Result>(
@@ -39,7 +40,7 @@ export function folderBucket(root: string): Bucket {
       }
     }
     return calls.run(call, { sentBytes, extraMs }).catch((cause: unknown) => {
-      throw folderError(root, cause)
+      throw folderError(root, cause, remedies)
     })
   }
   const write = (name: string, bytes: Uint8Array, publish: typeof publishOnce): Promise<void> =>
@@ -107,17 +108,15 @@ async function objectsIn(
   return objects
 }
 
-function folderError(root: string, cause: unknown): StoreError {
+function folderError(root: string, cause: unknown, remedies: Remedies): StoreError {
   const { code } = cause as NodeJS.ErrnoException
   if (code === 'ENOSPC' || code === 'EDQUOT')
-    return new StoreError(
-      'ERR_QUOTA',
-      `The disk of ${root} is full. Make room there, but delete nothing of the backup. Consider a shorter retention.`,
-      { cause }
-    )
+    return new StoreError('ERR_QUOTA', `The disk of ${root} is full. ${remedies.whenFull}`, {
+      cause
+    })
   const message =
     code === 'ENOENT'
-      ? `The folder ${root} is not there. Mount its disk. For a new backup, make the folder.`
+      ? `The folder ${root} is not there. Mount its disk. ${remedies.whenMissing}`
       : `${root} cannot be used: ${reasonOf(cause)}. Check its disk, and that this user may read and write it.`
   return new StoreError('ERR_IO', message, {
     cause,

@@ -99,12 +99,13 @@ export function backupSettingsOf(
     delayMs: number('delayMs', streamTimesDefault.delayMs, 10, 600_000),
     takeoverMs: number('takeoverMs', streamTimesDefault.takeoverMs, 1000, 3_600_000)
   }
-  // A scheme has two or more characters, so that `D:` is a path.
-  const isUrl = /^[a-z][a-z\d+]+:/i.test(to)
-  const { bucket, asOptions } = isUrl ? inS3(to, reader, variable) : inFolder(to, reader, data)
+  const { bucket, asOptions } = isUrl(to) ? inS3(to, reader, variable) : inFolder(to, reader, data)
   reader.finish()
   return { ...times, bucket, secret, asOptions: async () => ({ ...(await asOptions()), secret }) }
 }
+
+/** A scheme has two or more characters, so that `D:` is a path. */
+export const isUrl = (place: string): boolean => /^[a-z][a-z\d+]+:/i.test(place)
 
 interface Destination {
   readonly bucket: Bucket

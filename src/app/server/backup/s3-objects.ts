@@ -1,20 +1,25 @@
-/** A backup in a bucket of S3. */
+/** A bucket of S3, for a backup or for a relay's mailboxes. */
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import type { Bucket, BucketObject } from '../../../store/support/bucket.ts'
 import { reasonOf } from '../../../store/support/text.ts'
 import { textOf, timeOf, unexpected, type S3Bucket } from '../../files/server/s3-bucket.ts'
+import { backupRemedies, type Remedies } from './remedies.ts'
 
 /** By S3's code of an error. */
-const ADVICE: readonly (readonly [RegExp, string])[] = [
-  [/^NoSuchBucket/, 'The bucket does not exist. Create it, or correct DYNAMESH_BACKUP.'],
+const adviceOf = ({
+  option,
+  setting,
+  whenFull
+}: Remedies): readonly (readonly [RegExp, string])[] => [
+  [/^NoSuchBucket/, `The bucket does not exist. Create it, or correct ${setting}.`],
   [/^(InvalidAccessKeyId|SignatureD)/, 'Check AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.'],
   [/^AccessDenied/, 'Allow the key to list the bucket, and to get, put and delete its objects.'],
-  [/Token/, 'The key has ended. Give the option backup a function credentials, which renews it.'],
-  [/Redirect|^AuthorizationHeader|Region/, "Set AWS_REGION to the bucket's region."],
   [
-    /Full|Quota/,
-    'The bucket is full. Make room there, but delete nothing of the backup. Consider a shorter retention.'
+    /Token/,
+    `The key has ended. Give the option ${option} a function credentials, which renews it.`
   ],
+  [/Redirect|^AuthorizationHeader|Region/, "Set AWS_REGION to the bucket's region."],
+  [/Full|Quota/, `The bucket is full. ${whenFull}`],
   [
     /^InvalidObjectState/,
     'The object is archived. Restore it at the provider, and remove the lifecycle rule.'
@@ -27,9 +32,13 @@ const ADVICE: readonly (readonly [RegExp, string])[] = [
 /** S3 lists an object of these storage classes, and refuses to read it. */
 const archives = new Set<unknown>(['GLACIER', 'DEEP_ARCHIVE'])
 
-export function s3Objects(s3: S3Bucket, location: string): Bucket {
+export function s3Objects(
+  s3: S3Bucket,
+  location: string,
+  remedies: Remedies = backupRemedies
+): Bucket {
   const explain = (error: unknown): never => {
-    throw bucketError(location, error)
+    throw bucketError(location, error, remedies)
   }
   async function list(prefix: string): Promise<readonly BucketObject[]> {
     const objects: BucketObject[] = []
@@ -56,11 +65,11 @@ export function s3Objects(s3: S3Bucket, location: string): Bucket {
   }
 }
 
-function bucketError(location: string, cause: unknown): StoreError {
+function bucketError(location: string, cause: unknown, remedies: Remedies): StoreError {
   const details = isStoreError(cause) ? cause.details : {}
   const { status, s3Code = '' } = details as { readonly status?: number; readonly s3Code?: string }
-  const [, advice = 'Check DYNAMESH_BACKUP, the key, the network, and that the service runs.'] =
-    ADVICE.find(([codes]) => codes.test(s3Code)) ?? []
+  const [, advice = `Check ${remedies.setting}, the key, the network, and that the service runs.`] =
+    adviceOf(remedies).find(([codes]) => codes.test(s3Code)) ?? []
   let root = cause
   while (root instanceof Error && root.cause !== undefined) root = root.cause
   const fact =

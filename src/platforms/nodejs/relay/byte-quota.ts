@@ -1,4 +1,4 @@
-/** Token buckets for what a relay receives: one for each address, and one for all of them. */
+/** Token buckets for the traffic of a relay: one for each address, and one for all of them. */
 import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import type { RelayLimits } from './options.ts'
@@ -42,7 +42,7 @@ export class ByteQuota {
   }
 
   /** Counts the bytes, or returns the limit that they would exceed. */
-  take(address: string, bytes: number): keyof RelayLimits | undefined {
+  take(address: string, bytes: number): 'addressHourlyBytesMax' | 'hourlyBytesMax' | undefined {
     const nowMs = this.#clock.monotonicMs()
     const own = this.#ofAddresses.get(address) ?? this.#add(address)
     if (!own.has(bytes, nowMs)) return 'addressHourlyBytesMax'

@@ -1,27 +1,32 @@
 /** The HTTP server of a relay that has a port of its own. */
 import { once } from 'node:events'
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
+import { createServer, type RequestListener, type Server } from 'node:http'
 import type { Socket } from 'node:net'
-import { hostText } from '../../../adapters/libp2p/addresses.ts'
-import { addressOf, amongProxies } from '../../../adapters/libp2p/admission/proxies.nodejs.ts'
+import { amongProxies } from '../../../adapters/libp2p/admission/proxies.nodejs.ts'
 import { networkOf } from '../../../adapters/libp2p/admission/pending-connections.ts'
 import { listenFailure } from '../../../adapters/libp2p/listening.ts'
-import { relayService } from '../../../adapters/libp2p/rendezvous/wire.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { strangersMax, strangersOfHostMax } from '../../../dynamo/core/limits.ts'
+import { hostOf } from './client-address.ts'
 import { Multimap } from './multimap.ts'
 import type { RelaySettings } from './options.ts'
 
 const requestTimeoutMs = 10_000
 
 /** Throws `ERR_LISTEN`. */
-export async function openPort(settings: RelaySettings, metrics: () => string): Promise<Server> {
+export async function openPort(
+  settings: RelaySettings,
+  listener: RequestListener
+): Promise<Server> {
   const { host, port } = settings
   const server = createServer(
     { requestTimeout: requestTimeoutMs, connectionsCheckingInterval: requestTimeoutMs },
-    (request, response) => answer(request, response, metrics)
+    listener
   )
-  server.maxRequestsPerSocket = 1
+  // The routes of the mailboxes time a body by its progress, and serve many segments on one
+  // connection. The headers keep their timeout, and any other route closes its connection.
+  if (settings.mailboxes === undefined) server.maxRequestsPerSocket = 1
+  else server.requestTimeout = 0
   server.timeout = requestTimeoutMs
   limitSockets(server, settings)
   await once(server.listen(port, host), 'listening').catch((cause: unknown) => {
@@ -32,39 +37,22 @@ export async function openPort(settings: RelaySettings, metrics: () => string): 
   return server.on('error', () => {})
 }
 
-/** The IP address at the other end of a socket. A Unix socket is on this machine. */
-export function hostOf({ remoteAddress = '127.0.0.1' }: Socket): string {
-  return hostText(addressOf(remoteAddress))
-}
-
 /** There are more sockets than connections, so that a full relay can still say that it is full. */
-function limitSockets(server: Server, { limits, proxies }: RelaySettings): void {
+function limitSockets(server: Server, { limits, proxies, mailboxes }: RelaySettings): void {
   const isProxy = amongProxies(proxies)
   const sockets = new Multimap<Socket>()
-  server.maxConnections = limits.connectionsMax + strangersMax
+  // A peer reaches its mailbox on another socket than its WebSocket's.
+  const socketsOfPeer = mailboxes === undefined ? 1 : 2
+  server.maxConnections = socketsOfPeer * limits.connectionsMax + strangersMax
   server.on('connection', socket => {
     if (isProxy(hostOf(socket))) return
     const address = networkOf(hostOf(socket))
     sockets.add(address, socket)
     socket.once('close', () => sockets.delete(address, socket))
-    if (sockets.get(address).size > limits.addressConnectionsMax + strangersOfHostMax)
+    if (
+      sockets.get(address).size >
+      socketsOfPeer * limits.addressConnectionsMax + strangersOfHostMax
+    )
       socket.destroy()
   })
-}
-
-function answer(
-  { method, url = '' }: IncomingMessage,
-  response: ServerResponse,
-  metrics: () => string
-): void {
-  const [path = ''] = url.split('?', 1)
-  const send = (status: number, body: string, type = 'text/plain'): void =>
-    void response.writeHead(status, { 'content-type': type, connection: 'close' }).end(body)
-  if (method !== 'GET' && method !== 'HEAD') return send(405, 'Only GET is served.\n')
-  if (path === '/metrics') return send(200, metrics(), 'text/plain; version=0.0.4; charset=utf-8')
-  // A proxy may pass on the path that the relay stands behind.
-  if (!path.endsWith('/health'))
-    return send(404, 'This is a dynamesh relay. It has WebSockets, /health and /metrics.\n')
-  response.setHeader('access-control-allow-origin', '*')
-  send(200, `${JSON.stringify({ service: relayService, healthy: true })}\n`, 'application/json')
 }

@@ -4,6 +4,8 @@ import type { Server } from 'node:http'
 import { addressBytesMax, joinAddressesMax } from '../../../dynamo/core/limits.ts'
 import { proxiesOption } from '../../../store/engine/input/proxies.ts'
 import { OptionReader } from '../../../store/support/option-reader.ts'
+import { limitsOption, mailboxSettings } from './mailboxes/options.ts'
+import type { MailboxSettings, RelayMailboxOptions } from './mailboxes/options.ts'
 
 /** Past a limit, a peer is refused and told why. An address is an IPv4 address, or an IPv6 /64. */
 export interface RelayLimits {
@@ -31,7 +33,7 @@ export interface RelayOptions {
   readonly host?: string | undefined
   /**
    * An HTTP server of your own that is listening, in place of `port` and `host`. The relay takes
-   * only its WebSockets at `path`.
+   * only its WebSockets at `path`, and with `mailboxes` their routes below it.
    * @default none
    */
   readonly server?: Server | undefined
@@ -50,6 +52,11 @@ export interface RelayOptions {
   readonly proxies?: readonly string[] | undefined
   /** The limits that differ from their defaults. @default none */
   readonly limits?: { readonly [Name in keyof RelayLimits]?: number | undefined } | undefined
+  /**
+   * Keeps an encrypted mailbox for each group that asks for one. A text is short for `{ storage }`.
+   * @default none: the relay stores nothing
+   */
+  readonly mailboxes?: string | RelayMailboxOptions | undefined
 }
 
 export interface RelaySettings {
@@ -61,6 +68,7 @@ export interface RelaySettings {
   readonly origins: readonly string[] | undefined
   readonly proxies: readonly string[]
   readonly limits: RelayLimits
+  readonly mailboxes: MailboxSettings | undefined
 }
 
 export const relayPortDefault = 4310
@@ -74,7 +82,7 @@ export const relayLimitDefaults: RelayLimits = {
   addressHourlyBytesMax: 4 * 2 ** 30
 }
 
-const optionNames = ['port', 'host', 'server', 'path', 'origins', 'proxies', 'limits']
+const optionNames = ['port', 'host', 'server', 'path', 'origins', 'proxies', 'limits', 'mailboxes']
 
 /** Throws `ERR_OPTIONS`. */
 export function relaySettings(options: RelayOptions): RelaySettings {
@@ -95,7 +103,11 @@ export function relaySettings(options: RelayOptions): RelaySettings {
   if (settings.server?.address() === null)
     reader.problem('ERR_OPTIONS', 'server is not listening yet: wait for its event "listening"')
   reader.finish()
-  return { ...settings, limits: limitsOption(reader.get('limits')) }
+  return {
+    ...settings,
+    limits: limitsOption('the limits of startRelay', reader.get('limits'), relayLimitDefaults),
+    mailboxes: isGiven('mailboxes') ? mailboxSettings(reader.get('mailboxes')) : undefined
+  }
 }
 
 function originsOption(reader: OptionReader): readonly string[] {
@@ -106,14 +118,4 @@ function originsOption(reader: OptionReader): readonly string[] {
     reader.problem('ERR_OPTIONS', 'an origin has no path or wildcard, like https://lists.example')
     return text
   })
-}
-
-function limitsOption(given: unknown): RelayLimits {
-  const limits = { ...relayLimitDefaults }
-  const names = Object.keys(limits) as (keyof RelayLimits)[]
-  const reader = new OptionReader('the limits of startRelay', given ?? {}, names)
-  for (const name of names)
-    limits[name] = reader.integer(name, limits[name], 1, Number.MAX_SAFE_INTEGER)
-  reader.finish()
-  return limits
 }

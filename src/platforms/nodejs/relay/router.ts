@@ -49,6 +49,10 @@ export class Router {
     this.#quota = new ByteQuota(settings.limits, clock)
   }
 
+  get quota(): ByteQuota {
+    return this.#quota
+  }
+
   get counts(): RelayCounts {
     const ends = [...this.#connections.keys()].reduce((sum, { circuits }) => sum + circuits.size, 0)
     return {

@@ -1,15 +1,16 @@
-/** `startRelay`: hands the WebSockets of an HTTP server to a router. */
+/** `startRelay`: hands the WebSockets of an HTTP server to a router, and starts the mailboxes. */
 import { once } from 'node:events'
 import type { IncomingMessage, Server } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { Server as TlsServer } from 'node:tls'
 import { WebSocketServer } from 'ws'
-import { clientsBehind } from '../../../adapters/libp2p/admission/proxies.nodejs.ts'
-import { networkOf } from '../../../adapters/libp2p/admission/pending-connections.ts'
-import { headOf } from '../../../adapters/libp2p/admission/tunnels.nodejs.ts'
 import { chunkBytesMax, headerBytes } from '../../../adapters/libp2p/rendezvous/wire.ts'
 import { systemClock } from '../../../adapters/system/system-clock.ts'
-import { hostOf, openPort } from './http-port.ts'
+import { addressesBehind } from './client-address.ts'
+import { openPort } from './http-port.ts'
+import { interceptRequests, portListener } from './http-routes.ts'
+import { mailboxGate } from './mailbox-gate.ts'
+import type { MailboxService } from './mailboxes/service.ts'
 import { metricsText } from './metrics.ts'
 import { relaySettings, type RelayOptions, type RelaySettings } from './options.ts'
 import { Router } from './router.ts'
@@ -26,35 +27,57 @@ export interface Relay {
 
 /**
  * Starts a relay for any number of clusters. It introduces the peers of a cluster to each other, and
- * forwards their encrypted traffic where WebRTC fails. It has no secret, and stores nothing.
- * Rejects with `ERR_OPTIONS` or `ERR_LISTEN`.
+ * forwards their encrypted traffic where WebRTC fails. It has no secret, and stores nothing
+ * unless it has `mailboxes`. Rejects with `ERR_OPTIONS`, `ERR_LISTEN`, or an error of their storage,
+ * such as `ERR_IO`.
  *
  * @example const relay = await startRelay({ port: 4310, origins: ['https://lists.example'] })
  */
 export async function startRelay(options: RelayOptions = {}): Promise<Relay> {
   const settings = relaySettings(options)
   const router = new Router(settings, systemClock())
-  const metrics = (): string => metricsText(router.counts)
-  const server = settings.server ?? (await openPort(settings, metrics))
+  const mailboxes = await mailboxesOf(settings, router)
+  const metrics = (): string => metricsText(router.counts) + (mailboxes?.metrics() ?? '')
+  const server = settings.server ?? (await openPort(settings, portListener(metrics, mailboxes)))
+  const stopIntercepting =
+    settings.server && mailboxes && interceptRequests(server, settings.path, mailboxes)
   const upgrade = upgradeListener(settings, router)
   server.on('upgrade', upgrade)
   const stop = async (): Promise<void> => {
     server.off('upgrade', upgrade)
     router.stop()
-    if (settings.server !== undefined) return
-    server.close().closeAllConnections()
-    await once(server, 'close')
+    stopIntercepting?.()
+    if (settings.server === undefined) {
+      server.close().closeAllConnections()
+      await once(server, 'close')
+    }
+    await mailboxes?.stop()
   }
+  // A second start by mistake must fail at the port, before it takes the storage from the first.
+  await mailboxes?.start().catch(async (error: unknown) => {
+    await stop()
+    throw error
+  })
   let stopping: Promise<void> | undefined
   const url = originOf(server) + (settings.server === undefined ? '' : settings.path)
   return { url, metrics, stop: () => (stopping ??= stop()) }
+}
+
+/** A relay without mailboxes does not load the code of buckets. */
+async function mailboxesOf(
+  settings: RelaySettings,
+  { quota }: Router
+): Promise<MailboxService | undefined> {
+  if (settings.mailboxes === undefined) return undefined
+  const { MailboxService } = await import('./mailboxes/service.ts')
+  return MailboxService.create(settings.mailboxes, mailboxGate(settings, quota), systemClock())
 }
 
 function upgradeListener(
   { server, path, proxies }: RelaySettings,
   router: Router
 ): (request: IncomingMessage, socket: Duplex, head: Buffer) => void {
-  const clientOf = clientsBehind(proxies)
+  const addressOf = addressesBehind(proxies)
   const webSockets = new WebSocketServer({
     noServer: true,
     clientTracking: false,
@@ -68,9 +91,7 @@ function upgradeListener(
       if (server.listenerCount('upgrade') === 1) socket.destroy()
       return
     }
-    const host = hostOf(request.socket)
-    const client = clientOf(host, headOf('/', request.rawHeaders, head))
-    const address = networkOf(client?.isTrusted === true ? client.address : host)
+    const address = addressOf(request)
     webSockets.handleUpgrade(request, socket, head, opened =>
       router.accept(opened, address, request.headers.origin)
     )

@@ -1,0 +1,52 @@
+/** What the routes of the mailboxes answer. The reason of a refusal labels a metric. */
+import type { ServerResponse } from 'node:http'
+import { markHeader } from '../../../../adapters/mailbox/wire.ts'
+import { StoreError } from '../../../../dynamo/core/errors.ts'
+
+export interface Answer {
+  readonly status: number
+  readonly body?: Uint8Array
+  readonly type?: string
+}
+
+export const refusalStatuses = {
+  malformed: 400,
+  proof: 403,
+  origin: 403,
+  admission: 403,
+  slow: 408,
+  addressConnectionsMax: 429,
+  addressHourlyBytesMax: 429,
+  hourlyBytesMax: 429,
+  busy: 503,
+  storage: 503,
+  superseded: 503
+} as const
+
+export type HttpRefusal = keyof typeof refusalStatuses
+
+/** The member gets the message, and the operator gets the cause. */
+export function httpRefusal(reason: HttpRefusal, message: string, cause?: unknown): StoreError {
+  return new StoreError('ERR_MAILBOX', message, { cause, details: { reason } })
+}
+
+export function jsonAnswer(status: number, fields: object): Answer {
+  return { status, body: Buffer.from(JSON.stringify(fields)), type: 'application/json' }
+}
+
+export function send(response: ServerResponse, { status, body, type }: Answer): void {
+  response.writeHead(status, {
+    [markHeader]: '1',
+    // A page of a refused origin may read why.
+    'access-control-allow-origin': '*',
+    'access-control-expose-headers': markHeader,
+    'cache-control': 'no-store',
+    // Anybody can store any bytes, which must never run as a page or a script of this origin.
+    'x-content-type-options': 'nosniff',
+    ...(body && {
+      'content-type': type ?? 'application/octet-stream',
+      'content-length': body.length
+    })
+  })
+  response.end(body)
+}

@@ -1,0 +1,104 @@
+/**
+ * Shares the relay's memory and its storage among the addresses that have requests under way.
+ *
+ * An upload holds only the bytes that have arrived. When memory runs out, the address that holds most
+ * loses its largest transfer (longest queue drop). So slow clients cannot keep others out.
+ */
+import { Semaphore } from '../../../../store/support/semaphore.ts'
+import { httpRefusal } from './answers.ts'
+import type { Transfer } from './transfer.ts'
+
+const heldBytesMax = 32 * 2 ** 20
+/** The bucket serves its calls in order, so no address may fill that queue. */
+const storageCallsOfAddressMax = 4
+
+interface Share {
+  readonly bytesByTransfer: Map<Transfer, number>
+  readonly storageCalls: Semaphore
+  heldBytes: number
+}
+
+export class FairShares {
+  readonly #addressRequestsMax: number
+  readonly #shares = new Map<string, Share>()
+  /** A call to the bucket cannot be cancelled, so dropping one of these would free nothing. */
+  readonly #inStorage = new Set<Transfer>()
+  #heldBytes = 0
+
+  constructor(addressRequestsMax: number) {
+    this.#addressRequestsMax = addressRequestsMax
+  }
+
+  get heldBytes(): number {
+    return this.#heldBytes
+  }
+
+  /** Throws a refusal. */
+  enter(transfer: Transfer): void {
+    const share = this.#shares.get(transfer.address) ?? {
+      bytesByTransfer: new Map<Transfer, number>(),
+      storageCalls: new Semaphore(storageCallsOfAddressMax),
+      heldBytes: 0
+    }
+    if (share.bytesByTransfer.size >= this.#addressRequestsMax)
+      throw httpRefusal(
+        'addressConnectionsMax',
+        `The relay is at its limit of ${this.#addressRequestsMax} requests at once from one address. Try later, or ask its operator to raise addressConnectionsMax.`
+      )
+    share.bytesByTransfer.set(transfer, 0)
+    this.#shares.set(transfer.address, share)
+  }
+
+  /** Counts more bytes until the transfer leaves. Throws a refusal if that drops this transfer. */
+  hold(transfer: Transfer, bytes: number): void {
+    const share = this.#shareOf(transfer)
+    share.bytesByTransfer.set(transfer, (share.bytesByTransfer.get(transfer) ?? 0) + bytes)
+    share.heldBytes += bytes
+    this.#heldBytes += bytes
+    while (this.#heldBytes > heldBytesMax) {
+      const dropped = this.#largest() ?? transfer
+      this.leave(dropped)
+      dropped.abort(httpRefusal('busy', 'The relay has too many transfers at once. Try later.'))
+      transfer.signal.throwIfAborted()
+    }
+  }
+
+  /** Waits for the turn of the transfer's address, and then holds `bytes` for what `call` reads. */
+  useStorage<Result>(
+    transfer: Transfer,
+    bytes: number,
+    call: () => Promise<Result>
+  ): Promise<Result> {
+    return this.#shareOf(transfer).storageCalls.run(() => {
+      this.hold(transfer, bytes)
+      this.#inStorage.add(transfer)
+      return call().finally(() => this.#inStorage.delete(transfer))
+    }, transfer.signal)
+  }
+
+  leave(transfer: Transfer): void {
+    const share = this.#shares.get(transfer.address)
+    const bytes = share?.bytesByTransfer.get(transfer)
+    if (share === undefined || bytes === undefined) return
+    share.bytesByTransfer.delete(transfer)
+    share.heldBytes -= bytes
+    this.#heldBytes -= bytes
+    if (share.bytesByTransfer.size === 0) this.#shares.delete(transfer.address)
+  }
+
+  #shareOf(transfer: Transfer): Share {
+    transfer.signal.throwIfAborted()
+    const share = this.#shares.get(transfer.address)
+    if (share === undefined) throw new Error('The transfer has not entered.')
+    return share
+  }
+
+  #largest(): Transfer | undefined {
+    for (const share of [...this.#shares.values()].sort((a, b) => b.heldBytes - a.heldBytes)) {
+      const droppable = [...share.bytesByTransfer].filter(([each]) => !this.#inStorage.has(each))
+      const [largest] = droppable.sort(([, a], [, b]) => b - a)
+      if (largest !== undefined) return largest[0]
+    }
+    return undefined
+  }
+}

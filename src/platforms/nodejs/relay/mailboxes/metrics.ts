@@ -1,0 +1,40 @@
+/** The metrics of the mailboxes. They name no mailbox and no address. */
+import type { MailboxCounts } from '../../../../store/mailbox/relay/mailbox-store.ts'
+import { shortageReasons } from '../../../../store/mailbox/relay/quotas.ts'
+import { by, metric, type Sample } from '../../../../store/support/prometheus-text.ts'
+import { refusalStatuses } from './answers.ts'
+import type { MailboxRoutes } from './routes.ts'
+
+export function mailboxMetrics(
+  { mailboxes, storedBytes, events }: MailboxCounts,
+  routes: MailboxRoutes
+): string {
+  const requests = samples('call', ['list', 'read', 'append'], routes.requests)
+  const traffic = samples('direction', ['received', 'sent'], routes.traffic)
+  const emptied = samples('reason', ['expired', 'damaged'], events)
+  const refusals = [
+    ...samples('reason', shortageReasons, events),
+    ...samples('reason', Object.keys(refusalStatuses), routes.refusals)
+  ]
+  return [
+    metric('relay_mailboxes', 'gauge', 'Mailboxes that have a segment.', mailboxes),
+    metric('relay_mailbox_stored_bytes', 'gauge', 'Bytes that count for the quota.', storedBytes),
+    metric('relay_mailbox_held_bytes', 'gauge', 'Bytes of transfers in memory.', routes.heldBytes),
+    metric('relay_mailbox_requests_total', 'counter', 'Admitted requests.', requests),
+    metric('relay_mailbox_traffic_bytes_total', 'counter', 'Uploads and downloads.', traffic),
+    metric('relay_mailbox_refusals_total', 'counter', 'Refused requests.', refusals),
+    metric('relay_mailbox_emptied_total', 'counter', 'Mailboxes that the relay emptied.', emptied)
+  ].join('')
+}
+
+/** Prometheus sees the first increase of a counter only if it was there with 0. */
+function samples(
+  label: string,
+  values: readonly string[],
+  counts: ReadonlyMap<string, number>
+): readonly Sample[] {
+  return by(
+    label,
+    values.map(value => [value, counts.get(value) ?? 0])
+  )
+}

@@ -1,0 +1,97 @@
+/** The option `mailboxes` of `startRelay`. */
+/// <reference types="node" preserve="true" />
+import type { IncomingHttpHeaders } from 'node:http'
+import process from 'node:process'
+import type { S3Credentials } from '../../../../app/files/server/s3-keys.ts'
+import { mailboxLimitDefaults, type MailboxLimits } from '../../../../store/mailbox/relay/limits.ts'
+import { OptionReader } from '../../../../store/support/option-reader.ts'
+
+export { mailboxLimitDefaults, type MailboxLimits }
+
+/** Where a relay keeps mailboxes, and for whom. */
+export interface RelayMailboxOptions {
+  /**
+   * A place that holds nothing else: the path of a folder, `s3://BUCKET/FOLDER`, or the URL of a
+   * bucket or of a folder in it.
+   */
+  readonly storage: string
+  /** The region of the bucket. @default the variable `AWS_REGION`, or `'us-east-1'` */
+  readonly region?: string | undefined
+  /**
+   * The key for the bucket, or a function that gives the current one.
+   * @default the variables `AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY` and `AWS_SESSION_TOKEN`
+   */
+  readonly credentials?:
+    | S3Credentials
+    | (() => S3Credentials | PromiseLike<S3Credentials>)
+    | undefined
+  /** The limits that differ from their defaults. @default none */
+  readonly limits?: { readonly [Name in keyof MailboxLimits]?: number | undefined } | undefined
+  /** Is asked for each request, which is served only if it returns `true`. @default all are served */
+  readonly admit?: ((request: MailboxRequest) => boolean | PromiseLike<boolean>) | undefined
+  /**
+   * Gets the failures of the storage and of `admit`, at most one in a minute.
+   * @default a warning of the process
+   */
+  readonly onError?: ((error: Error) => void) | undefined
+}
+
+/** What `admit` decides on. */
+export interface MailboxRequest {
+  /** The mailbox's id: 64 hexadecimal digits. */
+  readonly mailbox: string
+  /** `create` is an append to a mailbox that the relay does not have. */
+  readonly action: 'read' | 'append' | 'create'
+  /** The IPv4 address or the IPv6 /64 that the request counts for. */
+  readonly address: string
+  /** A page of the relay's own origin sends its cookies. */
+  readonly headers: IncomingHttpHeaders
+}
+
+export interface MailboxSettings {
+  readonly storage: string
+  /** The bucket's code checks these. */
+  readonly s3Options: { readonly region: unknown; readonly credentials: unknown }
+  readonly limits: MailboxLimits
+  readonly admit: ((request: MailboxRequest) => unknown) | undefined
+  readonly onError: (error: Error) => unknown
+}
+
+const optionNames = ['storage', 'region', 'credentials', 'limits', 'admit', 'onError']
+const pathBytesMax = 4096
+
+/** Throws `ERR_OPTIONS`. */
+export function mailboxSettings(given: unknown): MailboxSettings {
+  const options = typeof given === 'string' ? { storage: given } : given
+  const reader = new OptionReader('the mailboxes of startRelay', options, optionNames)
+  const storage = reader.text('storage', '', pathBytesMax)
+  if (reader.get('storage') === undefined)
+    reader.problem('ERR_OPTIONS', 'storage must name a folder or a bucket')
+  const hook = (name: string): ((argument: unknown) => unknown) | undefined => {
+    const value = reader.get(name)
+    if (typeof value === 'function') return value as (argument: unknown) => unknown
+    if (value !== undefined) reader.problem('ERR_OPTIONS', `${name} must be a function`)
+    return undefined
+  }
+  const admit = hook('admit')
+  const onError = hook('onError') ?? ((error: Error): void => process.emitWarning(error))
+  reader.finish()
+  const limits = limitsOption('the limits of mailboxes', reader.get('limits'), mailboxLimitDefaults)
+  const s3Options = { region: reader.get('region'), credentials: reader.get('credentials') }
+  return { storage, s3Options, limits, admit, onError }
+}
+
+/** Throws `ERR_OPTIONS`. */
+export function limitsOption<Name extends string>(
+  what: string,
+  given: unknown,
+  defaults: Readonly<Record<Name, number>>
+): Record<Name, number> {
+  const limits: Record<Name, number> = { ...defaults }
+  const names = Object.keys(limits) as Name[]
+  const reader = new OptionReader(what, given ?? {}, names)
+  for (const name of names)
+    limits[name] = reader.integer(name, limits[name], 1, Number.MAX_SAFE_INTEGER)
+  reader.finish()
+  return limits
+}

@@ -1,0 +1,111 @@
+/** The mailboxes of a running relay: their start, their periodic maintenance and their stop. */
+import { randomUUID } from 'node:crypto'
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
+import type { Clock } from '../../../../dynamo/ports/clock.ts'
+import { MailboxStore } from '../../../../store/mailbox/relay/mailbox-store.ts'
+import type { Bucket } from '../../../../store/support/bucket.ts'
+import { pause } from '../../../../store/support/pause.ts'
+import { reasonOf } from '../../../../store/support/text.ts'
+import { mailboxMetrics } from './metrics.ts'
+import type { MailboxSettings } from './options.ts'
+import type { Route } from './route.ts'
+import { MailboxRoutes, type Gate } from './routes.ts'
+import { openBucket } from './storage.ts'
+import { Transfer } from './transfer.ts'
+
+const maintainEveryMs = 60_000
+const reportEveryMs = 60_000
+const flushMsMax = 5000
+
+export class MailboxService {
+  readonly #bucket: Bucket
+  readonly #onError: MailboxSettings['onError']
+  readonly #gate: Gate
+  readonly #clock: Clock
+  readonly #store: MailboxStore
+  readonly #routes: MailboxRoutes
+  /** The latest response of each connection that has a request under way. */
+  readonly #responses = new Map<Socket, ServerResponse>()
+  readonly #stopping = new AbortController()
+  #reportedAtMs = -Infinity
+
+  private constructor(bucket: Bucket, settings: MailboxSettings, gate: Gate, clock: Clock) {
+    const { limits, admit, onError } = settings
+    const report = (failure: unknown): void => this.#report(failure)
+    this.#bucket = bucket
+    this.#onError = onError
+    this.#gate = gate
+    this.#clock = clock
+    this.#store = new MailboxStore({ bucket, clock, limits, runId: randomUUID() })
+    this.#routes = new MailboxRoutes({ store: this.#store, gate, admit, report })
+  }
+
+  /** Does not claim the bucket yet. */
+  static async create(
+    settings: MailboxSettings,
+    gate: Gate,
+    clock: Clock
+  ): Promise<MailboxService> {
+    return new MailboxService(await openBucket(settings), settings, gate, clock)
+  }
+
+  get isSuperseded(): boolean {
+    return this.#store.isSuperseded
+  }
+
+  async start(): Promise<void> {
+    await this.#store.open()
+    void this.#keepMaintaining()
+  }
+
+  serve(route: Route, request: IncomingMessage, response: ServerResponse): void {
+    const { socket } = request
+    // No browser pipelines requests, and each one that waits would take memory.
+    if (response.socket === null) return void socket.destroy()
+    this.#responses.set(socket, response)
+    const transfer = new Transfer(request, response, this.#gate.addressOf(request), this.#clock)
+    void this.#routes
+      .serve(route, transfer)
+      .catch((failure: unknown) => {
+        socket.destroy()
+        this.#report(failure)
+      })
+      .finally(() => {
+        if (this.#responses.get(socket) === response) this.#responses.delete(socket)
+      })
+  }
+
+  metrics(): string {
+    return mailboxMetrics(this.#store.counts, this.#routes)
+  }
+
+  /** All that was acknowledged is durable, so this does not wait long for a bucket that is away. */
+  async stop(): Promise<void> {
+    this.#stopping.abort()
+    for (const socket of this.#responses.keys()) socket.destroy()
+    const cancel = this.#clock.schedule(flushMsMax, () => this.#bucket.close?.())
+    await this.#store.flush().catch(() => undefined)
+    cancel()
+    this.#bucket.close?.()
+  }
+
+  async #keepMaintaining(): Promise<void> {
+    const { signal } = this.#stopping
+    while (!signal.aborted) {
+      await this.#store.maintain().catch((failure: unknown) => this.#report(failure))
+      await pause(this.#clock, maintainEveryMs, signal)
+    }
+  }
+
+  #report(failure: unknown): void {
+    const nowMs = this.#clock.monotonicMs()
+    if (this.#stopping.signal.aborted || nowMs - this.#reportedAtMs < reportEveryMs) return
+    this.#reportedAtMs = nowMs
+    const error = failure instanceof Error ? failure : new Error(reasonOf(failure))
+    // A failure of the app's own handler has nowhere to go.
+    Promise.resolve(error)
+      .then(this.#onError)
+      .catch(() => undefined)
+  }
+}
