@@ -24,12 +24,11 @@ import type { KeyIndex } from './key-index.ts'
 import type { FailureDetector } from '../membership/failure-detector.ts'
 import type { Routing } from './routing.ts'
 import { sharedPartitions } from './co-owners.ts'
-import type { MessageOf, TrieNode } from '../wire/messages.ts'
+import type { MessageOf, SyncSource, TrieNode } from '../wire/messages.ts'
 import type { SummedPrefix } from '../wire/trie-lists.ts'
 import { packDigests, packEntries } from '../wire/trie-answers.ts'
 import { SharedTrie } from './shared-trie.ts'
 import { RecentMap } from '../../core/containers/recent-map.ts'
-import type { FirstSync } from '../serverless/first-sync.ts'
 
 /** Silence of a donor after which another may send the partition. */
 const leaseMs = 4000
@@ -42,7 +41,10 @@ const noBytes: Uint8Array = new Uint8Array(0)
 export interface ComparisonServerDependencies {
   readonly routing: Routing
   readonly index: KeyIndex
-  readonly firstSync: Pick<FirstSync, 'offered' | 'received'>
+  readonly firstSync: {
+    offered(from: PeerId, question: MessageOf<'compare'>): void
+    received(from: PeerId, source: SyncSource | undefined): void
+  }
   /** Counts what this peer takes because the ring changed. */
   readonly moves: {
     planned(direction: 'take', partition: number, records: number): void

@@ -21,12 +21,11 @@ import type { KeyIndex } from './key-index.ts'
 import type { FailureDetector } from '../membership/failure-detector.ts'
 import type { Routing } from './routing.ts'
 import { sharedPartitions } from './co-owners.ts'
-import type { TrieNode } from '../wire/messages.ts'
+import type { SyncSource, TrieNode } from '../wire/messages.ts'
 import { digestBytes, placeBits, type Prefix, type SummedPrefix } from '../wire/trie-lists.ts'
 import { unpackDigests, unpackEntries } from '../wire/trie-answers.ts'
 import { SharedTrie } from './shared-trie.ts'
 import type { Witness } from '../machine/witness.ts'
-import type { FirstSync } from '../serverless/first-sync.ts'
 
 /** Time for the other peer to reply, beside the round trip. */
 const replyTimeoutMs = 2000
@@ -50,7 +49,7 @@ export interface ComparisonDependencies {
   readonly rpc: Rpc
   readonly witness: Witness
   readonly index: KeyIndex
-  readonly firstSync: Pick<FirstSync, 'told'>
+  readonly firstSync: { readonly told: SyncSource | undefined }
   readonly detector: Pick<FailureDetector, 'times'>
 }
 
