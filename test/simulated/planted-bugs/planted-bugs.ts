@@ -109,8 +109,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'retired-while-offline',
     breaks: 'a restored device retires the actors of its other life',
     file: 'store/peer/collections/formats.ts',
-    find: 'encodeStore(siblings.every(isAtOwners)',
-    replace: 'encodeStore(siblings.every(() => isAtOwners)',
+    find: 'return siblings.every(isAtOwners) ?',
+    replace: 'return siblings.every(() => isAtOwners) ?',
     foundBy: 'unit/store/crdt/histories.test.ts'
   },
   {
@@ -358,8 +358,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'context-names-no-writes',
     breaks: 'a retried write comes back when the next coordinator holds only its other dot',
     file: 'dynamo/protocol/replica/replica-operation.ts',
-    find: 'deltaOf(record, seen, written)',
-    replace: 'deltaOf(record, { ...seen, writes: [] }, written)',
+    find: 'this.#afterGraves(seen, row, graves)',
+    replace: 'this.#afterGraves({ ...seen, writes: [] }, row, graves)',
     foundBy: 'simulated/dynamo/repeated-requests.test.ts'
   },
   {
@@ -417,15 +417,15 @@ export const plantedBugs: readonly PlantedBug[] = [
     breaks:
       "a put is replicated with the coordinator's whole context, and erases siblings that its caller has never seen",
     file: 'dynamo/protocol/replica/replica-operation.ts',
-    find: 'dot,\n      delta,',
+    find: 'dot,\n      withLongContext(delta, merged),',
     replace: 'dot,\n      { context: merged.context, siblings: delta.siblings },'
   },
   {
     name: 'last-write-wins',
     breaks: 'an incoming record replaces the copy instead of being merged',
     file: 'dynamo/protocol/replica/replica-operation.ts',
-    find: 'mergeHeld(copy, theirs)',
-    replace: 'mergeHeld(emptyRecord, theirs)'
+    find: 'mergeHeld(copy, ',
+    replace: 'mergeHeld(emptyRecord, '
   },
   {
     name: 'retry-writes-again',

@@ -22,7 +22,6 @@ import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 import { Machine, type Instant } from '../machine/io.ts'
 import { encodeNumber } from '../machine/storage-layout.ts'
 import { spawn, type Task } from '../machine/task.ts'
-import type { Routing } from '../partition/routing.ts'
 import type { MessageOf } from '../wire/messages.ts'
 import { clockLeadKey, storedLeadMs } from './clock-lead.ts'
 import type { FailureDetector } from './failure-detector.ts'
@@ -48,7 +47,7 @@ interface ClockSample {
 export class ServerClocks extends Machine<{
   readonly self: PeerId
   readonly membership: Membership
-  readonly routing: Pick<Routing, 'ring'>
+  readonly routing: { ring(): { readonly replicas: number } }
   readonly detector: Pick<FailureDetector, 'isConnected'>
 }> {
   readonly #samples = new Map<PeerId, ClockSample>()
