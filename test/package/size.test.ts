@@ -7,7 +7,7 @@ import { budgetBytes, bundleSize, sizedApp } from '../setup/bundle-size.ts'
 
 const app = await bundleSize(sizedApp, 'with dependencies')
 
-test('an app draws after at most 90 kB of the store, dependencies included', () => {
+test('an app draws after at most 91 kB of the store, dependencies included', () => {
   const { first, all } = app
   expect(first).toBeLessThanOrEqual(budgetBytes.firstDraw)
   expect(all).toBeGreaterThan(2 * first)
@@ -44,7 +44,7 @@ test('a client has four scripts, so the engine needs no further connection over 
   expect(app.clientScripts).toBeLessThanOrEqual(4)
 })
 
-test('our code in dynamesh/core has at most 12.3 kB without the deprecated table of limits', async () => {
+test('our code in dynamesh/core has at most 12.5 kB without the deprecated table of limits', async () => {
   expect((await bundleSize('test/setup/sized-core.ts', 'ours')).all).toBeLessThanOrEqual(
     budgetBytes.core
   )

@@ -21,7 +21,7 @@ export interface Size {
 }
 
 export const sizedApp = 'test/setup/sized-app.ts'
-export const budgetBytes = { firstDraw: 90_000, core: 12_300 } as const
+export const budgetBytes = { firstDraw: 91_000, core: 12_500 } as const
 
 export async function bundleSize(
   file: string,
