@@ -66,6 +66,10 @@ const configFlags: Flags = {
     value: 'PLACE',
     help: 'Bucket or folder for a continuous backup, encrypted with DYNAMESH_BACKUP_SECRET. An empty server without --join, --relay, --lan or an invite restores itself from it. Default: DYNAMESH_BACKUP.'
   },
+  mailbox: {
+    kind: 'switch',
+    help: "Also sync with the group's encrypted mailbox at each relay, as pages with the option mailbox do. Needs an invite, or --relay and --replicas all."
+  },
   lan: {
     kind: 'switch',
     help: 'Find the other peers on the local network by mDNS, and let https pages connect without a certificate. It listens on 0.0.0.0, and for WebRTC on the UDP port of --port.'
@@ -359,6 +363,7 @@ async function peerOptions(
     storage: data,
     listen: await listen(invocation, terminal),
     join: invocation.list('join'),
+    mailbox: invocation.switch('mailbox'),
     lan: invocation.switch('lan'),
     announce: invocation.list('announce'),
     proxies: invocation.list('proxy'),

@@ -10,7 +10,7 @@ import { runCommand } from '../../setup/test-terminal.ts'
 import { until } from '../../setup/until.ts'
 
 const folder = newFolder('invite')
-const relay = await startRelay({ port: 0, host: '127.0.0.1' })
+const relay = await startRelay({ port: 0, host: '127.0.0.1', mailboxes: join(folder, 'relay') })
 afterAll(async () => {
   await relay.stop()
   rmSync(folder, { recursive: true, force: true })
@@ -47,6 +47,21 @@ test('start keeps a copy after the founder has gone, and other commands reach it
     text: 'jam'
   })
   expect(JSON.stringify([copy.lines, copy.notes])).not.toContain(invite.secret)
+}, 240_000)
+
+test('start --mailbox gets the data of a founder whom it never meets', async () => {
+  const group = createInvite({ relays: relay.url })
+  const founder = await createPeer({ ...group, storage: 'memory', mailbox: true })
+  onTestFinished(() => founder.stop())
+  await founder.put('cart', null, 'tea')
+  await until(() => founder.group().snapshot().isInMailbox)
+  await founder.stop()
+  const data = join(folder, 'late')
+  const file = saved('late.link', inviteLink('https://list.example/', group))
+  const copy = new RunningProgram(['start', '--invite-file', file, '--data', data, '--mailbox'])
+  onTestFinished(async () => void (await copy.stop()))
+  await copy.event(line => line.event === 'ready')
+  await until(async () => (await runCommand(['get', 'cart', '--data', data])).text === 'tea')
 }, 240_000)
 
 test('flags and a configuration file name relays and full replication without a link', async () => {
