@@ -180,7 +180,7 @@ describe('a demo with one server', () => {
   })
 })
 
-test('with --serverless, a newcomer gets the data from another browser', async () => {
+test('with --serverless, an edit waits at the relay, and browsers also meet there', async () => {
   const demo = new RunningProgram(['demo', '--serverless', '--data', folder, '--port', '0'])
   onTestFinished(async () => void (await demo.stop()))
   const { url, peers } = await demo.event(({ event }) => event === 'ready')
@@ -190,8 +190,13 @@ test('with --serverless, a newcomer gets the data from another browser', async (
   const ada = await openTab(first, String(url))
   await ada.page.getByText('Up, nobody else yet').waitFor()
   await put(ada.page, 'tea')
+  await ada.page.getByText(/edits wait at the relay\. It holds [1-9]/).waitFor()
+  await ada.page.getByText('at the relay, encrypted').waitFor()
+  await ada.page.close()
   const ben = await openTab(second, String(url))
   await valuesAre(ben.page, 'tea')
+  await openTab(first, String(url))
+  await ben.page.getByText('Nobody else is online').waitFor({ state: 'detached' })
   expect([...ada.complaints, ...ben.complaints]).toEqual([])
 })
 

@@ -30,6 +30,8 @@ export interface NamedPeer {
 export interface Invitation extends NamedInvite, Partial<Pick<Invite, 'relays' | 'replicas'>> {
   /** The page's URL for other devices, if its server was started with `--lan`. */
   readonly lanUrl?: string
+  /** Only the page's own server can say so, and no link. */
+  readonly mailbox?: true
   /** Names of the servers, for people. */
   readonly peers: readonly NamedPeer[]
 }
@@ -55,7 +57,10 @@ export function linkOf(invitation: Invitation, page: string): string {
 /** Reads `dynamesh.json`; a file of another shape gives `undefined`. */
 export function parseServed(json: unknown): Invitation | undefined {
   if (typeof json !== 'object' || json === null) return undefined
-  const { cluster, join, peers, secret, replicas, lanUrl } = json as Record<string, unknown>
+  const { cluster, join, peers, secret, replicas, mailbox, lanUrl } = json as Record<
+    string,
+    unknown
+  >
   if (typeof cluster !== 'string' || !Array.isArray(join)) return undefined
   const relays = relaysOf(json)
   return {
@@ -65,6 +70,7 @@ export function parseServed(json: unknown): Invitation | undefined {
     ...secretOf(secret),
     ...(relays.length > 0 && { relays }),
     ...(replicas === 'all' && { replicas }),
+    ...(mailbox === true && { mailbox }),
     ...(typeof lanUrl === 'string' && { lanUrl })
   }
 }

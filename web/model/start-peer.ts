@@ -21,12 +21,13 @@ export async function startPeer(inMemory: boolean, prompts: Prompts): Promise<St
   const invitation = await findInvitation(prompts)
   checkAddresses(invitation)
   const storage = inMemory ? 'memory' : await storageName(invitation)
-  const { cluster, join, secret, relays, replicas } = invitation
+  const { cluster, join, secret, relays, replicas, mailbox } = invitation
   const peer = await createPeer({
     cluster,
     join,
     relays,
     replicas,
+    mailbox,
     storage,
     tabs: 'each',
     settleMs: 0,

@@ -19,7 +19,7 @@ export function NewGroup({ onFounded }: { readonly onFounded: (group: Invite) =>
       <Mark />
       <h1>Start a group of browsers</h1>
       <p>
-        Each browser stores all data. They find each other at a relay, which stores nothing:{' '}
+        Each browser stores all data. They find each other at a relay, which cannot read it:{' '}
         <code class='command'>npx dynamesh relay</code> runs one.
       </p>
       <form class='editor' onSubmit={found}>

@@ -3,10 +3,11 @@
  * is wrong now.
  */
 import type { ComponentChildren } from 'preact'
-import { useState } from 'preact/hooks'
+import { useMemo, useState } from 'preact/hooks'
 import { isFullyReplicated } from '../model/cluster-view.ts'
 import { forgetInvite } from '../model/invitation.ts'
-import { visibleText } from '../model/plain-text.ts'
+import { byteCount, visibleText } from '../model/plain-text.ts'
+import { useLive } from '../model/use-live.ts'
 import { usePeerView } from '../model/use-peer.ts'
 import { useTroubles } from '../model/use-troubles.ts'
 
@@ -31,6 +32,7 @@ export function Notices() {
         </Notice>
       )}
       <RelayNotice />
+      {status.mailboxes !== undefined && !status.networkCut && <MailboxNotice />}
       {status.startedEmpty === 'emptied' && status.replicaId !== dismissedReplica && (
         <Notice tone='plain' onClose={() => setDismissedReplica(status.replicaId)}>
           <strong>This browser’s data was cleared.</strong>{' '}
@@ -87,6 +89,27 @@ function RelayNotice() {
           Give up this group, and start over
         </button>
       )}
+    </Notice>
+  )
+}
+
+/** It stays while an edit is on its way, so that the page below it does not jump. */
+function MailboxNotice() {
+  const { peer } = usePeerView()
+  const { online } = useLive(useMemo(() => peer.group(), [peer]))
+  const [mailbox] = peer.status().mailboxes ?? []
+  if (mailbox?.problem !== undefined)
+    return (
+      <Notice tone='alone'>
+        <strong>The mailbox is {mailbox.state}.</strong> {visibleText(mailbox.problem)}
+      </Notice>
+    )
+  if (mailbox === undefined || mailbox.state === 'erased' || online.length > 0) return null
+  return (
+    <Notice tone='plain'>
+      <strong>Nobody else is online, so edits wait at the relay.</strong> It holds{' '}
+      {byteCount(mailbox.bytes)}, encrypted. Make an edit, close this tab, and open the page in
+      another browser.
     </Notice>
   )
 }

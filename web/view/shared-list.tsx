@@ -1,7 +1,15 @@
 /**
  * A list that all tabs share, and who is here. Unlike the open key, its items merge by themselves.
  */
-import { counter, flag, record, text, type SyncState, type ValueOf } from 'dynamesh'
+import {
+  counter,
+  flag,
+  record,
+  text,
+  type GroupState,
+  type SyncState,
+  type ValueOf
+} from 'dynamesh'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { isFullyReplicated } from '../model/cluster-view.ts'
 import { errorWords, type ErrorWords } from '../model/error-words.ts'
@@ -105,21 +113,23 @@ export function SharedList() {
   )
 }
 
-/** Without a server, `sync` stays at 'saved here'. What counts then is another member's copy. */
+/** Without a server, `sync` stays at 'saved here'. What counts then is a copy elsewhere. */
 function SyncSign({ sync }: { readonly sync: SyncState }) {
   const { peer, ring } = usePeerView()
-  const { isShared } = useLive(useMemo(() => peer.group(), [peer]))
-  const inGroup = isShared
-    ? (['good', 'no unshared edits'] as const)
-    : (['busy', 'only in this tab'] as const)
+  const group = useLive(useMemo(() => peer.group(), [peer]))
   const isInGroup = isFullyReplicated(ring) && sync !== 'saving' && sync !== 'refused'
-  const [tone, words] = isInGroup ? inGroup : [tones[sync], sync]
+  const [tone, words] = isInGroup ? groupSign(group) : [tones[sync], sync]
   return (
     <p class={`fine tone tone-${tone}`} role='status'>
       <span class='tone-sign' aria-hidden='true' />
       {words}
     </p>
   )
+}
+
+function groupSign({ isShared, isInMailbox }: GroupState): readonly [tone: string, words: string] {
+  if (isInMailbox === true) return ['good', 'at the relay, encrypted']
+  return isShared ? ['good', 'no unshared edits'] : ['busy', 'only in this tab']
 }
 
 interface RowProps {

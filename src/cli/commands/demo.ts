@@ -50,7 +50,7 @@ export const demoCommand: Command = {
     },
     serverless: {
       kind: 'switch',
-      help: 'Run no servers: the browsers meet at a relay, and each stores everything.'
+      help: 'Run no servers: each browser stores everything, and edits wait at a relay, encrypted.'
     },
     lan: {
       kind: 'switch',
@@ -63,7 +63,7 @@ export const demoCommand: Command = {
     ['dynamesh demo', 'three servers and the page'],
     ['dynamesh demo --peers 5 --open', 'five, and the page in the browser'],
     ['dynamesh demo --lan', 'a phone joins by a QR code'],
-    ['dynamesh demo --lan --serverless', 'the same with no server that stores'],
+    ['dynamesh demo --lan --serverless', 'the same with no server that can read'],
     ['dynamesh demo --data /tmp/demo --port 9000', 'elsewhere']
   ],
   run: async (invocation, terminal) => {
@@ -91,7 +91,7 @@ export const demoCommand: Command = {
     }
     if (!invocation.switch('json'))
       terminal.note(
-        `stopped; the data is kept in ${peers === 0 ? 'the browsers' : typedPath(terminal.folder, folder)}`
+        `stopped; the data is kept in ${peers === 0 ? 'the browsers and in ' : ''}${typedPath(terminal.folder, folder)}`
       )
     return exitCode.ok
   }
@@ -128,7 +128,7 @@ function readyJson(demo: Demo, folder: string): string {
 
 function readyText(demo: Demo, folder: string, terminal: Terminal): string {
   if (demo.edges.length === 0)
-    return `${pairs([['page', demo.url ?? '']])}\n\nNo server stores anything. Tabs meet at a relay on this port, and each stores all keys.\n\nCtrl-C stops the page and the relay.`
+    return `${pairs([['page', demo.url ?? '']])}\n\nTabs meet at a relay on this port, and each stores all keys. Edits wait there, encrypted:\nadd an item, close the tab, and open the page in another browser.\n\nCtrl-C stops the page and the relay.`
   const call = invocationText(terminal.environment, process.argv[1] ?? 'dynamesh', terminal.folder)
   const dataOf = (index: number): string =>
     shellQuoted(

@@ -22,7 +22,7 @@ import {
 } from './layout.ts'
 import { pageFolder } from './page-folder.ts'
 import { defaultPagePort, openPageServer } from './page-port.ts'
-import { relayPath, startPageRelay } from './page-relay.ts'
+import { groupMailbox, relayPath, startPageRelay } from './page-relay.ts'
 import type { PageConfig, PageServer } from './page-server.ts'
 
 /** What a demo is made of. */
@@ -150,8 +150,11 @@ export class Demo {
     const config = (): PageConfig => this.#pageConfig()
     this.#page = await openPageServer(files, port, defaultPagePort, config, this.#lan)
     if (!needsRelay) return
-    this.#relay = await startPageRelay(this.#page, this.#lanUrls)
-    if (peers === 0) this.#cluster = inviteOf(this.#secret, { relays: this.#relay.url }).cluster
+    if (peers === 0)
+      this.#cluster = inviteOf(this.#secret, { relays: `${this.url}${relayPath}` }).cluster
+    const mailboxes =
+      peers === 0 ? await groupMailbox(folder, this.#secret, this.#cluster) : undefined
+    this.#relay = await startPageRelay(this.#page, this.#lanUrls, mailboxes)
   }
 
   /**
@@ -184,7 +187,7 @@ export class Demo {
         edge.addresses.filter(address => /\/ws(\/|$)/.test(address))
       ),
       relays: this.#relay && [relayPath],
-      replicas: this.edges.length === 0 ? 'all' : undefined,
+      ...(this.edges.length === 0 && { replicas: 'all', mailbox: true }),
       lanUrl: this.#lanUrls[0]
     }
   }

@@ -2,7 +2,8 @@
  * The demo's relay, on the port of its page. A phone reaches the servers through it, so they stay
  * on loopback, and the phone has only one certificate to accept.
  */
-import type { Relay } from '../../../entry/relay.ts'
+import { join } from 'node:path'
+import type { Relay, RelayOptions } from '../../../entry/relay.ts'
 import type { Listeners } from './listeners.ts'
 import { loopbackNames } from './page-server.ts'
 
@@ -10,11 +11,28 @@ export const relayPath = '/relay'
 
 export async function startPageRelay(
   { port, servers: [server, ...others] }: Listeners,
-  lanOrigins: readonly string[]
+  lanOrigins: readonly string[],
+  mailboxes: RelayOptions['mailboxes']
 ): Promise<Relay> {
   const { startRelay } = await import('../../../entry/relay.ts')
   const origins = [...loopbackNames.map(name => `http://${name}:${port}`), ...lanOrigins]
-  const relay = await startRelay({ server, path: relayPath, origins })
-  for (const other of others) other.on('upgrade', (...parts) => server.emit('upgrade', ...parts))
+  const relay = await startRelay({ server, path: relayPath, origins, mailboxes })
+  for (const other of others) {
+    // All servers have the page's listener, and only the first has the relay before it.
+    other.removeAllListeners('request')
+    other.on('request', (...parts) => server.emit('request', ...parts))
+    other.on('upgrade', (...parts) => server.emit('upgrade', ...parts))
+  }
   return relay
+}
+
+/** With `--lan`, neighbours reach the relay too. So it stores only for the demo's own group. */
+export async function groupMailbox(
+  folder: string,
+  secret: string,
+  cluster: string
+): Promise<RelayOptions['mailboxes']> {
+  const { mailboxKeys } = await import('../../../store/mailbox/format/keys.ts')
+  const { id } = mailboxKeys(secret, cluster)
+  return { storage: join(folder, 'relay'), admit: ({ mailbox }) => mailbox === id }
 }

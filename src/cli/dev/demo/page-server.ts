@@ -52,6 +52,7 @@ export interface PageConfig {
   /** Paths of relays on this port. */
   readonly relays?: readonly string[] | undefined
   readonly replicas?: 'all' | undefined
+  readonly mailbox?: true | undefined
   /** The page's URL for other devices. */
   readonly lanUrl?: string | undefined
   readonly peers: readonly { readonly name: string; readonly peerId: string | undefined }[]
