@@ -12,14 +12,18 @@ import { long } from '../setup/sample.ts'
 import { serveTabPage } from '../setup/tab-page.ts'
 import { eventually } from '../setup/until.ts'
 
-const relay = await startRelay({ port: 0, host: '127.0.0.1' })
-afterAll(() => relay.stop())
+const mailboxes = newFolder('mailboxes')
+const relay = await startRelay({ port: 0, host: '127.0.0.1', mailboxes })
+afterAll(async () => {
+  await relay.stop()
+  rmSync(mailboxes, { recursive: true })
+})
 
 /** Serves the guide's page. Each name has a browser profile that outlasts its visits. */
-async function guidePage() {
+async function guidePage(options: { readonly mailbox?: false } = {}) {
   const folder = newFolder('friends')
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
-  const site = await serveFriendsPage(join(folder, 'site'), relay.url)
+  const site = await serveFriendsPage(join(folder, 'site'), relay.url, options)
   onTestFinished(() => site.close())
   const visit = async (name: string, address: string): Promise<Visit> => {
     const profile = await openProfile(join(folder, name))
@@ -29,8 +33,44 @@ async function guidePage() {
   return { site, visit }
 }
 
-test("the guide's list outlives its founder, and moves to a new link", async () => {
+test("the guide's list reaches friends whose browsers are never open at once", async () => {
   const { site, visit } = await guidePage()
+  const ada = await visit('ada', site.url)
+  await ada.add('tea')
+  await ada.hasUploaded()
+  const link = ada.page.url()
+  await ada.add('milk')
+  await ada.close()
+
+  // Whether the milk has left in time is a race. If it has not, it leaves on her next visit.
+  const ben = await visit('ben', link)
+  await ben.says('Last synced: ')
+  const follower = await Visit.open(ben.page.context(), link)
+  await follower.remove('tea')
+  await follower.add('jam')
+  await follower.hasUploaded()
+  await ben.close()
+
+  const adaAgain = await visit('ada', link)
+  await adaAgain.lists('milk', 'jam')
+  await adaAgain.hasUploaded()
+
+  const mover = await Visit.open(adaAgain.page.context(), link)
+  await mover.lists('milk', 'jam')
+  const newLink = await mover.page.evaluate<string>(
+    `moveGroup(peer, location.href, '${relay.url}')`
+  )
+  await mover.page.evaluate('peer.eraseMailbox()')
+  for (const tab of [adaAgain, mover]) await tab.says('Mailbox: erased.')
+  await Promise.all([mover.page.waitForEvent('load'), mover.page.goto(newLink)])
+  await mover.lists('milk', 'jam')
+  await mover.hasUploaded()
+  const visits = [ada, ben, follower, adaAgain, mover]
+  expect(visits.flatMap(({ complaints }) => complaints)).toEqual([])
+}, 400_000)
+
+test("without a mailbox, the guide's list outlives its founder, and moves to a new link", async () => {
+  const { site, visit } = await guidePage({ mailbox: false })
   const ada = await visit('ada', site.url)
   await ada.add('tea')
   await ada.add('milk')
@@ -66,7 +106,7 @@ test(
   'after a hundred reloads with edits, a friend returns to the right list',
   { ...long, timeout: 900_000 },
   async () => {
-    const { site, visit } = await guidePage()
+    const { site, visit } = await guidePage({ mailbox: false })
     const ada = await visit('ada', site.url)
     for (const title of ['tea', 'milk']) await ada.add(title)
     const link = ada.page.url()
@@ -102,9 +142,9 @@ test('the React hooks show a collection, presence, shared text and the group', a
   const browser = await startBrowser()
   onTestFinished(() => browser.close())
   const invite = createInvite({ relays: relay.url })
-  const open = async (name: string): Promise<Page> => {
+  const open = async (query: string): Promise<Page> => {
     const page = await browser.newPage()
-    await page.goto(inviteLink(`${site.url}?${name}`, invite))
+    await page.goto(inviteLink(`${site.url}?${query}`, invite))
     return page
   }
   const expectShown = (page: Page, expected: object): Promise<void> =>
@@ -112,7 +152,7 @@ test('the React hooks show a collection, presence, shared text and the group', a
       expect(JSON.parse(await page.getByRole('button').innerText())).toMatchObject(expected)
     )
 
-  const ada = await open('Ada')
+  const ada = await open('name=Ada')
   await ada.getByRole('button').click()
   await expectShown(ada, {
     online: 0,
@@ -123,7 +163,7 @@ test('the React hooks show a collection, presence, shared text and the group', a
     text: 'Ada'
   })
 
-  const ben = await open('Ben')
+  const ben = await open('name=Ben')
   await expectShown(ben, { likes: 1, text: 'Ada' })
   await ben.getByRole('button').click()
   const together = { online: 1, isShared: true, visitors: ['Ada', 'Ben'], likes: 2, text: 'BenAda' }
@@ -140,4 +180,11 @@ test('the React hooks show a collection, presence, shared text and the group', a
     likes: 3,
     text: 'BenBenAda'
   })
+
+  // One page with the option uploads what the others have written without it.
+  const cara = await open('name=Cara&mailbox')
+  const uploaded = { mailbox: 'synced', isInMailbox: true, likes: 3, text: 'BenBenAda' }
+  await expectShown(cara, uploaded)
+  await Promise.all([ben.close(), cara.close()])
+  await expectShown(await open('name=Dan&mailbox'), { ...uploaded, online: 0 })
 }, 400_000)

@@ -23,10 +23,11 @@ export async function serveFriendsPage(
 ): Promise<TabPage> {
   const steps = stepsOf('docs/guides/browsers-alone.md')
   const textOf = (name: string): string => steps.find(({ file }) => file === name)?.text ?? ''
+  const withOptions = ['mailbox: true', `$&, ...${JSON.stringify(options)}`] as const
   let html = textOf('friends.html')
   for (const [before, after] of [
     ['http://localhost:4310', relayUrl],
-    ['{ ...invite,', `$& ...${JSON.stringify(options)},`],
+    withOptions,
     ['const find =', `import { moveGroup } from './move-group.js'\n$&`],
     ['const items =', 'Object.assign(globalThis, { peer, moveGroup })\n$& globalThis.items =']
   ] as const) {
@@ -36,7 +37,7 @@ export async function serveFriendsPage(
   mkdirSync(folder, { recursive: true })
   linkPackages(folder)
   writeFileSync(join(folder, 'index.html'), html)
-  writeFileSync(join(folder, 'move-group.js'), textOf('move-group.js'))
+  writeFileSync(join(folder, 'move-group.js'), textOf('move-group.js').replace(...withOptions))
   await new Shell(folder, 'npx vite build').succeeds()
   const server = await preview({
     root: folder,
@@ -97,6 +98,14 @@ export class Visit {
       async () => isDeepStrictEqual(await shown(), expected),
       patienceMs
     ).catch(async () => assert.deepEqual(await shown(), expected))
+  }
+
+  /** Waits until the page says that the mailbox has all its edits. */
+  async hasUploaded(): Promise<void> {
+    await this.#saved()
+    await this.page.waitForFunction('peer.group({ progress: true }).snapshot().isInMailbox')
+    await this.says('You have no unshared edits.')
+    await this.says('Mailbox: synced.')
   }
 
   says(text: string): Promise<void> {

@@ -156,6 +156,7 @@ const design: Section = {
       ['How dynamesh implements Dynamo', 'docs/design/dynamo.md'],
       ['Guarantees', 'docs/design/guarantees.md'],
       ['Consistency', 'docs/design/consistency.md'],
+      ['Mailboxes', 'docs/design/mailbox.md'],
       ['Threat model', 'docs/design/threat-model.md'],
       ['Performance', 'docs/performance.md'],
       ['Architecture', 'docs/design/architecture.md'],

@@ -6,13 +6,16 @@ import { counter, readInvite } from '../../../src/entry/browser-split.ts'
 import { useEntries, useGroup, usePeer, usePresence } from '../../../src/entry/react.ts'
 
 const invite = readInvite(location.hash)
-const name = location.search.slice(1)
+const query = new URLSearchParams(location.search)
+const name = query.get('name') ?? ''
 
 function App(): ReactElement {
-  const peer = usePeer(invite && { ...invite, storage: invite.cluster })
+  const peer = usePeer(
+    invite && { ...invite, storage: invite.cluster, mailbox: query.has('mailbox') }
+  )
   const likes = peer?.collection('likes', { of: counter() })
   const { entries } = useEntries(likes)
-  const { online, isShared, firstSync } = useGroup(peer, { progress: true })
+  const { online, isShared, firstSync, mailbox, isInMailbox } = useGroup(peer, { progress: true })
   const visitors = usePresence(peer, 'lobby', { name })
   const { doc, isLoaded } = useDoc(peer, ['notes', 'soup'])
   const [text, setText] = useState('')
@@ -31,6 +34,8 @@ function App(): ReactElement {
     online: online.length,
     isShared,
     firstSync,
+    mailbox,
+    isInMailbox,
     visitors: visitors.map(visitor => visitor.name),
     likes: entries[0]?.value,
     text

@@ -223,6 +223,8 @@ createInternet()
 startCoturn()
 const homes = new Map(people.map(person => [person, buildHome(homeOf(person))]))
 const site = await serveFriendsPage('/run/site', `https://${serverIp}:8443`, {
+  // A mailbox would hide a failure of the connections between the homes.
+  mailbox: false,
   iceServers: [{ urls: `stun:${serverIp}` }]
 })
 await startCaddy(new URL(site.url).host)
