@@ -44,6 +44,13 @@ test('a client has four scripts, so the engine needs no further connection over 
   expect(app.clientScripts).toBeLessThanOrEqual(4)
 })
 
+test('a member without the option mailbox has two more scripts, and no code of mailboxes', () => {
+  expect(app.memberFiles.filter(file => file.endsWith('/member-peer.ts'))).toHaveLength(1)
+  const ofMailboxes = /src\/(store|adapters)\/mailbox\/|\/fflate\//
+  expect(app.memberFiles.filter(file => ofMailboxes.test(file))).toEqual([])
+  expect(app.memberScripts).toBe(app.clientScripts + 2)
+})
+
 test('our code in dynamesh/core has at most 12.5 kB without the deprecated table of limits', async () => {
   expect((await bundleSize('test/setup/sized-core.ts', 'ours')).all).toBeLessThanOrEqual(
     budgetBytes.core

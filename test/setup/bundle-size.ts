@@ -18,6 +18,9 @@ export interface Size {
   readonly clientScripts: number
   /** The files that those chunks are made of. */
   readonly clientFiles: readonly string[]
+  /** The same two for a member without the option `mailbox`. */
+  readonly memberScripts: number
+  readonly memberFiles: readonly string[]
 }
 
 export const sizedApp = 'test/setup/sized-app.ts'
@@ -50,6 +53,7 @@ export async function bundleSize(
   }
   const first = loadedBy(chunks.filter(({ isEntry }) => isEntry))
   const client = loadedBy([...first, ...chunks.filter(({ name }) => name === 'browser-engine')])
+  const member = loadedBy([...client, ...chunks.filter(({ name }) => name === 'browser-member')])
   const bytes = (some: readonly Rolldown.OutputChunk[]): number =>
     some.reduce((sum, { code }) => sum + compress(code).length, 0)
   return {
@@ -57,10 +61,16 @@ export async function bundleSize(
     all: bytes(chunks),
     client: bytes(client),
     clientScripts: client.length,
-    clientFiles: client.flatMap(({ modules }) =>
-      Object.entries(modules).flatMap(([id, { renderedLength }]) =>
-        renderedLength > 0 ? [id.replaceAll('\\', '/')] : []
-      )
-    )
+    clientFiles: filesOf(client),
+    memberScripts: member.length,
+    memberFiles: filesOf(member)
   }
+}
+
+function filesOf(chunks: readonly Rolldown.OutputChunk[]): readonly string[] {
+  return chunks.flatMap(({ modules }) =>
+    Object.entries(modules).flatMap(([id, { renderedLength }]) =>
+      renderedLength > 0 ? [id.replaceAll('\\', '/')] : []
+    )
+  )
 }
