@@ -82,7 +82,7 @@ export function readEnvelope(segment: Uint8Array): Envelope | undefined {
   }
 }
 
-/** Verifies by the strict rules of RFC 8032, as WebCrypto does. */
+/** Verifies by RFC 8032, which refuses the non-canonical encodings that ZIP 215 allows. */
 export function isSignedFor(mailboxId: string, segment: Uint8Array): boolean {
   const publicKey = fromHex(mailboxId)
   if (publicKey?.length !== 32 || segment.length < signatureBytes) return false
