@@ -34,7 +34,8 @@ export class Differences {
     deletes: new Map<string, PendingEntry>()
   }
   #needsScan = true
-  #hasDownloadedAgain = false
+  /** The lost entry for which the mailbox was downloaded again, until its record is back. */
+  #lostPlace: string | undefined
 
   constructor(exchange: Pick<Exchange, 'local' | 'known'>) {
     this.#exchange = exchange
@@ -49,11 +50,16 @@ export class Differences {
   }
 
   *pending(): Generator<PendingEntry> {
-    for (const queue of Object.values(this.#pending)) yield* queue.values()
+    const { small, large, deletes } = this.#pending
+    yield* small.values()
+    // A refusal ends an upload, so the value that is least likely to fit comes last.
+    yield* [...large.values()].sort((a, b) => a.bytes - b.bytes)
+    yield* deletes.values()
   }
 
   replicaChanged(ref: EntryRef): void {
     this.#dirty.set(ref.place, ref)
+    if (ref.place === this.#lostPlace && ref.hash !== undefined) this.#lostPlace = undefined
   }
 
   mailboxChanged(places: Iterable<string>): void {
@@ -121,8 +127,8 @@ export class Differences {
    * back. What is missing even then is a grave that this device has no room for.
    */
   #lost(place: string, contents: Contents): void {
-    if (this.#hasDownloadedAgain) return contents.drop(place)
-    this.#hasDownloadedAgain = true
+    if (this.#lostPlace !== undefined) return contents.drop(place)
+    this.#lostPlace = place
     this.#exchange.known.forget()
     throw conflictError()
   }

@@ -209,12 +209,15 @@ export class MailboxSync {
       return false
     }
     await this.#differences.refresh()
-    if (this.#differences.pendingCount > 0 && this.#state !== 'full' && this.#failures === 0)
-      this.#setState('syncing')
+    if (this.#differences.pendingCount > 0) {
+      if (this.#state !== 'full' && this.#failures === 0) this.#setState('syncing')
+      // Another relay or secret means another mailbox, for which no earlier upload counts.
+      if (headBefore === undefined) this.#listener.lostEntries()
+    }
     const refusal = await this.#upload.sendPending()
     if (refusal !== undefined) {
       this.#setState('full', refusal.message)
-      return false
+      return this.#upload.compact()
     }
     const isEqual = !this.#differences.hasDirty
     if (isEqual) known.markEqual(local.digest)

@@ -20,15 +20,18 @@ export class Upload {
     this.#appender = appender
   }
 
-  /** Entries that change meanwhile are dirty afterwards. */
+  /**
+   * Entries that change meanwhile are dirty afterwards, and end the call so that they go next. But a
+   * user who types has a new edit after every append, so a second segment goes on with what waits.
+   */
   async sendPending(): Promise<Refusal | undefined> {
     const { known, run } = this.#exchange
-    while (this.#differences.pendingCount > 0) {
+    for (let batches = 1; this.#differences.pendingCount > 0; batches++) {
       await known.save()
       const batch = this.#nextBatch()
       const refusal = await this.#append(batch, false)
       if (refusal !== undefined && !(await this.#makeRoom(batch, refusal))) return refusal
-      if (this.#differences.hasDirty) return undefined
+      if (batches > 1 && this.#differences.hasDirty) return undefined
     }
     // The last writer had only a part of the group's data, and this member has completed it.
     const isCalledPartial = known.checkpoint.summary?.source.awaited !== undefined
@@ -39,11 +42,15 @@ export class Upload {
 
   /** One step of compaction. True if it has rewritten something, and another step may follow. */
   async compact(): Promise<boolean> {
-    if (!this.#mayCompact || this.#differences.pendingCount > 0) return false
+    if (!this.#mayCompact) return false
     this.#mayCompact = false
     const { known } = this.#exchange
     const contents = await known.contents()
-    const chosen = segmentsToCompact(known.checkpoint.names.map(name => contents.usageOf(name)))
+    // A rewrite sends entries as they are now, so a pending one would leave before its turn.
+    const pending = [...this.#differences.pending()]
+    const outdated = new Set(pending.map(({ place }) => contents.live.get(place)?.segment))
+    const current = known.checkpoint.names.filter(name => !outdated.has(name))
+    const chosen = segmentsToCompact(current.map(name => contents.usageOf(name)))
     return chosen.length > 0 && this.#rewrite(chosen)
   }
 

@@ -156,3 +156,19 @@ test('a record that the disk has damaged comes back from the mailbox', async () 
   await group.visit([ada], peer => ids(peer).catch(() => []))
   expect(await group.visit([ada], ids)).toEqual(['tea'])
 })
+
+test('records that are damaged one after another all come back in that visit', async () => {
+  const { group, cluster, ada } = mailboxGroup()
+  // A replica with few rows would repair them from its cache.
+  const all = numbered('item', 80)
+  await group.visit([ada], add(all))
+  const { storage } = cluster.peer(ada)
+  const rows = [...storage.snapshot().values()].filter(({ key }) => key[0] === prefixes.row[0])
+  cluster.start(ada)
+  for (const damaged of [rows, rows.slice(-20)]) {
+    for (const { key } of damaged) storage.flip(key)
+    await cluster.ask(ada, peer => ids(peer).catch(() => []))
+    await cluster.run(10_000)
+    expect(await cluster.ask(ada, ids), `${damaged.length} damaged`).toEqual(all)
+  }
+})

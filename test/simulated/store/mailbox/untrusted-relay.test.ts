@@ -39,6 +39,16 @@ test('an edit is no longer called shared once its relay is seen to have lost it'
   expect(await group.visit([ada], state)).toMatchObject({ isInMailbox: false, isShared: false })
 })
 
+test('an edit is not said to be in the mailbox of a new relay that has refused it', async () => {
+  const urls = ['https://old.example', 'https://new.example']
+  const { group, options, link, ada } = mailboxGroup(urls)
+  options.relays = urls.slice(0, 1)
+  await group.visit([ada], add(['tea']))
+  options.relays = urls.slice(1)
+  link.tamper = () => ({ append: cut })
+  expect(await group.visit([ada], state)).toMatchObject({ isInMailbox: false, isShared: false })
+})
+
 test('an edit that waits at one relay reaches the other', async () => {
   const { group, relays, ada, ben, cy } = mailboxGroup(['https://a.example', 'https://b.example'])
   const setAway = (away?: number) => relays.forEach((relay, at) => (relay.isAway = at === away))
