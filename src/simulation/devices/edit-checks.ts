@@ -169,7 +169,7 @@ export class EditChecks {
     )
       return
     if (
-      !scene.mayReject(device.name) ||
+      !scene.mayReject(device.name, error) ||
       error.code === 'ERR_NOT_KNOWN_YET' ||
       error.code === 'ERR_INTERNAL'
     )

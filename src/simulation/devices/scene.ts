@@ -5,6 +5,7 @@
  *
  * Its answers hold for a ring with servers. `../visits/visit-scene.ts` has those for full replication.
  */
+import type { StoreError } from '../../dynamo/core/errors.ts'
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { damagingKinds, type FaultKind } from '../faults/fault-kinds.ts'
@@ -159,7 +160,7 @@ export class Scene {
   }
 
   /** True if a fault elsewhere, or of its disk, explains that a device rejects an edit. */
-  mayReject(_device: PeerId): boolean {
+  mayReject(_device: PeerId, _error: StoreError): boolean {
     return !this.profile.isCalm
   }
 

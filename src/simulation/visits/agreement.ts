@@ -2,9 +2,11 @@
  * The liveness check of a meeting. Members who stay online together without faults soon store the
  * same versions, show them on all screens, and say that there is nothing left to exchange.
  */
+import type { Peer } from '../../store/api/peer.ts'
 import { sortedJson } from '../../store/crdt/dot-store.ts'
 import type { Page } from '../devices/app-tab.ts'
 import { lists, type Value } from '../devices/app.ts'
+import type { Device } from '../devices/device.ts'
 import { keyOf, namesOf, type EntryAddress } from '../devices/edits.ts'
 import type { Checker } from '../devices/scene.ts'
 import type { Friend } from './friend.ts'
@@ -73,9 +75,22 @@ function unrest(scene: VisitScene, friend: Friend): readonly Blocker[] {
     if (online.toSorted().join() !== othersText) found.push(`has [${online.join()}] online`)
     if (isReceiving) found.push('still says isReceiving')
     if (others.length > 0 && !isShared) found.push('never says isShared')
+    if (mustHaveSynced(scene) && !saysSynced(peer, device))
+      found.push('never says that she has just synced')
     if (isCopyOnline && state !== 'on the server') found.push(`still says "${state}"`)
   }
   return found.map(what => ['STUCK', `${name}, who is with [${othersText}], ${what}`])
+}
+
+/** Newcomers who meet only each other may all still lack a part of their first download. */
+function mustHaveSynced({ cluster, founders }: VisitScene): boolean {
+  const online = cluster.running()
+  return online.length > 1 && online.some(({ peer }) => founders.has(peer))
+}
+
+function saysSynced(peer: Peer, { host }: Device): boolean {
+  const { firstSync, syncedAt = 0 } = peer.group({ progress: true }).snapshot()
+  return firstSync === 'complete' && Math.abs(host.clock.wallMs() - syncedAt) < agreeWithinMs
 }
 
 async function readAll(
@@ -100,7 +115,7 @@ function outdatedScreens(scene: VisitScene, friend: Friend, entries: Entries): r
   for (const screen of friend.device.tabs.flatMap(({ screens }) => screens)) {
     const { list } = screen.subject
     if (!screen.isOpen || scene.misjudgesExpiry(friend.name, list)) continue
-    if (!screen.isCurrent && scene.cluster.running().length > 1)
+    if (!screen.isCurrent && mustHaveSynced(scene))
       found.push(['STUCK', `${screen.name} is not whole and current`])
     for (const place of scene.edits.placesIn(list).filter(each => screen.covers(each))) {
       const shown = sortedJson(screen.valueAt(place) ?? 'nothing')

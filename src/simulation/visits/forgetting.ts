@@ -12,6 +12,8 @@ interface Interruption {
   readonly timeoutMs: number | undefined
   /** Her link fails after this many messages, or as soon as she has dropped a version. */
   readonly cutAfterMessages: number | undefined
+  /** On a slow disk, a timeout more often falls between two steps. */
+  readonly diskSlowness: number
 }
 
 const endsWithinMs = 120_000
@@ -21,7 +23,7 @@ const aftermathMs = 2000
 export async function forget(
   scene: VisitScene,
   friend: Friend,
-  { timeoutMs, cutAfterMessages }: Interruption
+  { timeoutMs, cutAfterMessages, diskSlowness }: Interruption
 ): Promise<void> {
   const { cluster } = scene
   const { name, device } = friend
@@ -31,6 +33,7 @@ export async function forget(
   scene.trace(name, () => 'calls forget()')
   let outcome: string | undefined
   device.isForgetting = true
+  device.host.storage.slowness = diskSlowness
   page.peer.forget({ timeoutMs }).then(
     () => (outcome = 'ok'),
     (error: unknown) => (outcome = isStoreError(error) ? error.code : 'an unknown error')
@@ -45,6 +48,7 @@ export async function forget(
   }
   await cluster.runUntil(() => outcome !== undefined, endsWithinMs)
   device.isForgetting = false
+  device.host.storage.slowness = 1
   if (outcome === undefined) return scene.found('STUCK', `${name}'s forget() never ends`)
   scene.count(`forget ${outcome}`)
   scene.trace(name, () => `forget() ends with ${outcome}`)

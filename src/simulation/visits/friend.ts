@@ -9,6 +9,7 @@ import { namesOf, type Edit } from '../devices/edits.ts'
 import { User } from '../devices/user.ts'
 import type { DiskImage } from './disks.ts'
 import { checkFirstDownload } from './first-download.ts'
+import { ProgressChecks } from './progress-checks.ts'
 import { SharingChecks } from './sharing-checks.ts'
 import type { VisitScene } from './visit-scene.ts'
 
@@ -19,6 +20,7 @@ export class Friend {
   readonly users: readonly User[]
   readonly editChecks: EditChecks
   readonly sharingChecks: SharingChecks
+  readonly progressChecks: ProgressChecks
   /** She stays away until the visit with this number. */
   returnsAtVisit = 0
   backup: DiskImage | undefined
@@ -44,6 +46,7 @@ export class Friend {
     this.device = new Device(scene, scene.values, this.name, profile, random.fork('pages'))
     this.editChecks = new EditChecks(scene, scene.values)
     this.sharingChecks = new SharingChecks(scene, this.device)
+    this.progressChecks = new ProgressChecks(scene, this.device)
     this.users = this.device.tabs.map(
       tab => new User(scene, this.editChecks, this.device, tab, random.fork(tab.name))
     )
@@ -84,6 +87,7 @@ export class Friend {
       if (edit.outcome === 'accepted') edit.outcome = 'in doubt'
     for (const edit of edits.by(this.name)) edit.wasWithdrawn ||= !disks.of(this.name).own.has(edit)
     for (const screen of this.device.tabs.flatMap(({ screens }) => screens)) screen.forget(0)
+    this.progressChecks.profileReplaced()
     return binding
   }
 

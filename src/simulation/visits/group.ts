@@ -1,4 +1,5 @@
 /** The members of the simulated group, and who of them comes to each visit. */
+import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import type { Prng } from '../../dynamo/core/prng.ts'
 import type { SimulatedPeer } from '../cluster/simulated-peer.ts'
 import { shuffled } from '../faults/fault-kinds.ts'
@@ -25,6 +26,10 @@ export class Group {
   /** Those who have not left for good. */
   get friends(): readonly Friend[] {
     return this.#everybody.filter(({ device }) => device.life !== 'lost')
+  }
+
+  named(peer: PeerId): Friend | undefined {
+    return this.#everybody.find(({ name }) => name === peer)
   }
 
   invite(): Friend {

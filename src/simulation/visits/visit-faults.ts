@@ -155,11 +155,12 @@ const fillDisk: VisitAction = ({ scene, visit, random }, { name, device }) => {
 
 const callForget: VisitAction = ({ scene, group, visit, random }, friend) => {
   if (!group.mayLeave(friend)) return undefined
-  const timeoutMs = random.below(2) === 0 ? undefined : 20 + random.below(1000)
+  const timeoutMs = random.below(3) === 0 ? undefined : 20 + random.below(3000)
   const cutAfterMessages = random.below(2) === 0 ? undefined : random.below(60)
+  const interruption = { timeoutMs, cutAfterMessages, diskSlowness: oneOf(random, [1, 30, 100]) }
   visit.friends = [...new Set([...visit.friends, oneOf(random, group.availableAt(visit.number))])]
-  visit.beforeClosing = () => forget(scene, friend, { timeoutMs, cutAfterMessages })
-  return `${friend.name} with ${JSON.stringify({ timeoutMs, cutAfterMessages })}`
+  visit.beforeClosing = () => forget(scene, friend, interruption)
+  return `${friend.name} with ${JSON.stringify(interruption)}`
 }
 
 const stopCopy: VisitAction = ({ group, visit, random }) => {

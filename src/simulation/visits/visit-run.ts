@@ -76,8 +76,11 @@ class VisitRun {
   #observe(): void {
     const { cluster, disks, problems } = this.#scene
     cluster.withholds = ({ to }, from) =>
-      to !== from && this.#group.friends.find(({ name }) => name === to)?.device.outage === 'deaf'
+      to !== from && this.#group.named(to)?.device.outage === 'deaf'
     cluster.observer = {
+      sent: (from, to) => {
+        if (from !== to) this.#group.named(to)?.progressChecks.contacted()
+      },
       reported: (_peer, { type }) => {
         if (type === 'tombstone-reaped') this.#reaped += 1
       },
@@ -95,6 +98,7 @@ class VisitRun {
     const page = meeting.friends[0]?.pages[0]
     if (page !== undefined) cluster.time.watch(writeArchive(page.peer))
     await cluster.run(2000)
+    for (const peer of cluster.peers) this.#scene.founders.add(peer)
     await awaitAgreement(this.#scene, meeting.friends)
     await meeting.close()
   }

@@ -3,6 +3,7 @@
  * and writes only its own disk. So what it may know, and must know, follows from what that disk has
  * stored (`disks.ts`), and no fault of another peer explains a failure.
  */
+import type { StoreError } from '../../dynamo/core/errors.ts'
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { List } from '../devices/app.ts'
@@ -18,6 +19,8 @@ export class VisitScene extends Scene {
   readonly values: ValueChecks = new ValueChecks(this)
   /** The devices whose disks are full in the current visit, or were. */
   readonly fullDisks: Set<PeerId> = new Set()
+  /** The members who were there when the archive was written (`first-download.ts`). */
+  readonly founders: Set<PeerId> = new Set()
 
   constructor(cluster: Cluster, profile: VisitProfile) {
     super(cluster, profile, new ReplicatedEdits(() => this.disks))
@@ -27,8 +30,9 @@ export class VisitScene extends Scene {
     return this.fullDisks.has(peer)
   }
 
-  override mayReject(device: PeerId): boolean {
-    return this.fullDisks.has(device)
+  override mayReject(device: PeerId, { code }: StoreError): boolean {
+    // An edit that builds on a rejected one is rejected too, as a conflict.
+    return (code === 'ERR_QUOTA' || code === 'ERR_CONFLICT') && this.fullDisks.has(device)
   }
 
   override misjudgesExpiry(device: PeerId, list: List): boolean {
