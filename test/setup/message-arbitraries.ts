@@ -284,6 +284,7 @@ export const messagesByType: {
   handoff: fc.record({
     type: fc.constant('handoff'),
     id,
+    source,
     entries: fc.array(entry, { minLength: 1, maxLength: 4 })
   }),
   'handed-off': fc.record({

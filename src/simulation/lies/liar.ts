@@ -61,7 +61,8 @@ export class Liar {
     this.send(to, {
       type: 'handoff',
       id: this.nextId(),
-      entries: [{ key: encodeUtf8(key), record }]
+      entries: [{ key: encodeUtf8(key), record }],
+      source: undefined
     })
   }
 

@@ -276,7 +276,12 @@ describe('a write that races with reaping', () => {
         .peer(peer)
         .frame(
           ada,
-          bytesOf({ type: 'handoff', id: 1, entries: [{ key: encodeUtf8('k'), record: stale }] })
+          bytesOf({
+            type: 'handoff',
+            source: undefined,
+            id: 1,
+            entries: [{ key: encodeUtf8('k'), record: stale }]
+          })
         )
     await cluster.run(30_000)
     expect(holders(cluster, 'k')).toEqual([])

@@ -64,6 +64,7 @@ function handoff(
   ]
   return {
     type: 'handoff',
+    source: undefined,
     id: lastId,
     entries: [{ key: bytes(key), record: { context: withDots(seen, [dot]), siblings } }]
   }

@@ -26,7 +26,7 @@ test.each(['replicate', 'handoff'] as const)(
     const message: Message =
       type === 'replicate'
         ? { type, id: 1, key, record, hintFor: [], isOwn: false }
-        : { type, id: 1, entries: [{ key, record }] }
+        : { type, id: 1, entries: [{ key, record }], source: undefined }
     send(cluster, owner, ben, message)
     await cluster.run(1000)
     expect(cluster.copy(ben, name)).toBeUndefined()

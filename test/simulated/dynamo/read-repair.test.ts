@@ -208,7 +208,15 @@ describe('a repair', () => {
     if (record === undefined) throw new Error('ada owns the key')
     cluster
       .peer(dee)
-      .frame(ada, bytesOf({ type: 'handoff', id: 1, entries: [{ key: encodeUtf8(key), record }] }))
+      .frame(
+        ada,
+        bytesOf({
+          type: 'handoff',
+          source: undefined,
+          id: 1,
+          entries: [{ key: encodeUtf8(key), record }]
+        })
+      )
     await cluster.run(1000)
     expect(cluster.copy(dee, key)).toBeUndefined()
   })

@@ -31,6 +31,7 @@ import { ownsInEitherRing, partitionOfKey, type Routing } from '../partition/rou
 import { ownersOwed } from '../partition/co-owners.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { ValueReader } from '../replica/value-reader.ts'
+import type { FirstSync } from '../serverless/first-sync.ts'
 import type { KeyCopy, MessageOf } from '../wire/messages.ts'
 import { HintIndex, hintsStored, type Hint } from './hint-index.ts'
 import type { Reserves, Source } from '../replica/reserves.ts'
@@ -57,6 +58,7 @@ export interface HintedHandoffDependencies {
   readonly routing: Routing
   readonly replica: Replica
   readonly values: ValueReader
+  readonly firstSync: Pick<FirstSync, 'told'>
   readonly reserves: Reserves
   readonly admission: AdmissionControl
   readonly transfer: { isMoving(key: Uint8Array): boolean }
@@ -145,7 +147,7 @@ export class HintedHandoff extends HintIndex<HintedHandoffDependencies> {
   ): Task<MessageOf<'handed-off'> | 'silent' | 'unsent'> {
     return this.dependencies.rpc.call(
       target,
-      id => ({ type: 'handoff', id, entries }),
+      id => ({ type: 'handoff', id, entries, source: this.dependencies.firstSync.told }),
       'handed-off',
       storingMs * (1 + messagesAhead)
     )

@@ -28,7 +28,7 @@ export interface ReceiverDependencies {
   readonly rights: Rights
   readonly listSizes: ListPlaces
   readonly operations: ReplicaOperations
-  readonly firstSync: Pick<FirstSync, 'unstoredRows'>
+  readonly firstSync: Pick<FirstSync, 'unstoredRows' | 'receiving'>
   readonly hints: HintedHandoff
   readonly comparisonServer: ComparisonServer
 }
@@ -46,8 +46,9 @@ interface Offer extends KeyCopy {
 export function* receiveHandoff(
   dependencies: ReceiverDependencies,
   from: PeerId,
-  { id, entries }: MessageOf<'handoff'>
+  { id, entries, source }: MessageOf<'handoff'>
 ): Task {
+  if (source !== undefined) dependencies.firstSync.receiving(from, source)
   const ring = dependencies.routing.ring()
   // A key that is a view would keep the whole message in memory, and its position would not be
   // cached.

@@ -111,6 +111,15 @@ export class Sender extends Machine<SenderDependencies> {
     this.#handovers.get(target)?.compareNow()
   }
 
+  /** Ends the transfer to a target that will ask again for what it lacks. */
+  cancel(target: PeerId): void {
+    const handover = this.#handovers.get(target)
+    if (handover === undefined) return
+    handover.isStopped = true
+    this.#handovers.delete(target)
+    this.dependencies.transfer.progressed()
+  }
+
   stop(): void {
     for (const handover of this.#handovers.values()) handover.isStopped = true
     this.#handovers.clear()

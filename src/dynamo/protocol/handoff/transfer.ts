@@ -21,7 +21,7 @@ import { settledRingKey } from '../machine/storage-layout.ts'
 import { all, spawn, type Task } from '../machine/task.ts'
 import { ownersInBoth, type Rings } from '../membership/rings.ts'
 import { indexedKeys, indexRange } from '../partition/index-rows.ts'
-import { ownsInEitherRing, partitionOfKey } from '../partition/routing.ts'
+import { isFullReplica, ownsInEitherRing, partitionOfKey } from '../partition/routing.ts'
 import { ownersOwed } from '../partition/co-owners.ts'
 import { updateAll } from '../replica/row-walk.ts'
 import type { Gaps } from './gaps.ts'
@@ -184,9 +184,11 @@ export class Transfer extends Machine<TransferDependencies> {
     this.#endPass()
   }
 
-  /** A leaving peer may not have to wait for a tab that went away (see `ownersOwed`). */
   unreachable(peer: PeerId): void {
     const { routing, sender } = this.dependencies
+    // Full replicas catch up when they next meet. To go on would store a hint for each key.
+    if (isFullReplica(routing) && !routing.isLeaving()) sender.cancel(peer)
+    // A leaving peer may not have to wait for a tab that went away (see `ownersOwed`).
     if (routing.isLeaving() && !routing.isDurable(peer) && sender.isSendingTo(peer)) this.restart()
   }
 

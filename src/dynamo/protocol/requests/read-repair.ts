@@ -26,7 +26,7 @@ export class ReadRepair extends Machine<{
       for (const record of records)
         this.io.send(
           target,
-          { type: 'handoff', id: this.io.nextId(), entries: [{ key, record }] },
+          { type: 'handoff', id: this.io.nextId(), entries: [{ key, record }], source: undefined },
           lane
         )
       this.io.report({ type: 'repair-sent', target, key })

@@ -123,6 +123,11 @@ export class FirstSync extends Machine<FirstSyncDependencies> {
     if (this.state === 'none' || this.#keys === 0) this.#awaitIfLarger({ ...earlierSource, keys })
   }
 
+  /** A member hands copies over. It may have them as hints, which follow no exchange. */
+  receiving(from: PeerId, source: SyncSource): void {
+    if (this.#storesAllWith(from)) this.#awaitIfLarger(source)
+  }
+
   /** This peer has all that the member had. */
   received(from: PeerId, source: SyncSource = earlierSource): void {
     if (!this.#storesAllWith(from)) return

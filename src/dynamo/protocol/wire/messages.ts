@@ -520,7 +520,17 @@ export const messages = {
     namesList
   ),
   /** Copies for an owner, or parts of them, for whatever reason they move. */
-  handoff: message(9, 'anyone', { id: id(), entries: list(keyCopy(2)) }, hasEntries),
+  handoff: message(
+    9,
+    'anyone',
+    {
+      id: id(),
+      entries: list(keyCopy(2)),
+      /** Only with full replication. Hints may arrive before any `compare`. */
+      source: { ...syncSource, since: syncSourcesSince }
+    },
+    hasEntries
+  ),
   'handed-off': message(10, 'asked', {
     id: id(),
     /** Indexes of the entries that are durable, one bit each. */

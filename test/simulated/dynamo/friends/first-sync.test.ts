@@ -207,3 +207,30 @@ test('with waitForGroup, a document is caught up only once it has the text of th
   await meet(ada, ben)
   expect(await text).toBe('ferry')
 })
+
+test('a newcomer who leaves before her download begins gets no hints, and all when she is back', async () => {
+  const { cluster, ada, ben, meet } = await founded()
+  cluster.observer.sent = (_from, to, { type }) => {
+    if (to === ben.id && type === 'compare') ben.close()
+  }
+  await meet(ada, ben)
+  await cluster.run(5 * minuteMs)
+  expect(cluster.hintCount(ada.id)).toBe(0)
+  cluster.observer = {}
+  await meet(ada, await ben.open())
+  expect(await claimsOf(ben)).toEqual(complete)
+  expect(ben.shownIds).toHaveLength(items)
+})
+
+test('copies that arrive before any Merkle exchange begin a first download too', async () => {
+  const { cluster, ada, ben, meet } = await founded()
+  // Ada gives the exchange up, and sends her copies as hints. Only the first batch arrives.
+  let batches = 0
+  cluster.withholds = ({ to, message: { type } }) =>
+    to === ben.id && (type === 'compare' || (type === 'handoff' && ++batches > 1))
+  await meet(ada, ben)
+  await cluster.run(5 * minuteMs)
+  expect(cluster.keys(ben.id).length).toBeGreaterThan(0)
+  expect(cluster.keys(ben.id).length).toBeLessThan(items + lists)
+  expect(await claimsOf(ben)).toEqual(partial)
+})

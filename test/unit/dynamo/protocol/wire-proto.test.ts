@@ -126,7 +126,12 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
     isList: true
   },
   fetched: { type: 'fetched', id: 3, status: 'ok', record, hasGaps: true, version: 5 },
-  handoff: { type: 'handoff', id: 4, entries: [{ key, record }] },
+  handoff: {
+    type: 'handoff',
+    source: { origin: '0123456789abcdef', keys: 3, awaited: undefined },
+    id: 4,
+    entries: [{ key, record }]
+  },
   'handed-off': { type: 'handed-off', id: 4, stored: [0, 2, 9], copies: [] },
   compare: {
     type: 'compare',
