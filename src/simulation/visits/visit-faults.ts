@@ -115,7 +115,8 @@ const restore: VisitAction = (stage, visitor) => {
 
 const switchMachine: VisitAction = (stage, visitor) => {
   const friend = stage.group.friends.find(({ name }) => stage.scene.disks.twins.has(name))
-  ;(friend ?? visitor).switchMachine()
+  const user = friend ?? visitor
+  user.switchMachine()
   return friend === undefined
     ? `${visitor.name} copies it to a second machine`
     : `${friend.name} takes her other machine${mayStayAlone(stage, friend)}`

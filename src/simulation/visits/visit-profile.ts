@@ -92,7 +92,7 @@ export function drawVisitRun(random: Prng, input: RunInput): VisitProfile {
     hasAlwaysOnCopy: random.below(3) === 0,
     devicesWithTabsPerCent: needsTabs ? 100 : 60 * Number(hasTabs),
     operations,
-    visits: Math.ceil(operations * (hasHotEntry ? 0.67 : 0.12)),
+    visits: Math.round(operations * (hasHotEntry ? 0.67 : 0.12)),
     meetingsPerCent: hasHotEntry ? 12 : 35,
     faultyVisitsPerCent: hasHotEntry ? 12 : 60,
     kinds,

@@ -12,6 +12,10 @@ import type { VisitScene } from './visit-scene.ts'
 /** Longer than a frozen tab sleeps. Nothing else may delay a call of a full replica for long. */
 const endsWithinMs = 90_000
 const pollEveryMs = 50
+/** A little more than the shortest grace period of tombstones. */
+const reapsWithinMs = 80_000
+/** The checks of a page's last moments wait for this long, and must still see the visit's fault. */
+const lateChecksMs = 200
 const editsAtOnceMax = 3
 
 export class Visit {
@@ -81,8 +85,7 @@ export class Visit {
     const areClosed = (): boolean => this.friends.every(({ device }) => !device.host.isRunning)
     if (!(await scene.cluster.runUntil(areClosed, endsWithinMs)))
       scene.found('STUCK', `a call of stop() never ends in visit ${this.number}`)
-    // The checks of the last moments wait for this long, and must still see the visit's fault.
-    await scene.cluster.run(200)
+    await scene.cluster.run(lateChecksMs)
     for (const friend of this.friends) {
       friend.device.heal()
       friend.device.closedUntilMs = Infinity
@@ -123,7 +126,7 @@ export class Visit {
       device.heal()
     }
     await awaitAgreement(scene, this.friends)
-    if (this.#random.below(6) === 0) await scene.cluster.run(80_000)
+    if (this.#random.below(6) === 0) await scene.cluster.run(reapsWithinMs)
     for (const { sharingChecks } of this.friends) sharingChecks.look()
   }
 

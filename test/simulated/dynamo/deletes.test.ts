@@ -272,17 +272,15 @@ describe('a write that races with reaping', () => {
     expect(holders(cluster, 'k')).toEqual([])
     if (stale === undefined) throw new Error('ada held the value')
     for (const peer of cluster.peers)
-      cluster
-        .peer(peer)
-        .frame(
-          ada,
-          bytesOf({
-            type: 'handoff',
-            source: undefined,
-            id: 1,
-            entries: [{ key: encodeUtf8('k'), record: stale }]
-          })
-        )
+      cluster.peer(peer).frame(
+        ada,
+        bytesOf({
+          type: 'handoff',
+          source: undefined,
+          id: 1,
+          entries: [{ key: encodeUtf8('k'), record: stale }]
+        })
+      )
     await cluster.run(30_000)
     expect(holders(cluster, 'k')).toEqual([])
   })

@@ -206,17 +206,15 @@ describe('a repair', () => {
     await cluster.put(ada, key, 'v', { quorum: 3 })
     const record = cluster.copy(ada, key)
     if (record === undefined) throw new Error('ada owns the key')
-    cluster
-      .peer(dee)
-      .frame(
-        ada,
-        bytesOf({
-          type: 'handoff',
-          source: undefined,
-          id: 1,
-          entries: [{ key: encodeUtf8(key), record }]
-        })
-      )
+    cluster.peer(dee).frame(
+      ada,
+      bytesOf({
+        type: 'handoff',
+        source: undefined,
+        id: 1,
+        entries: [{ key: encodeUtf8(key), record }]
+      })
+    )
     await cluster.run(1000)
     expect(cluster.copy(dee, key)).toBeUndefined()
   })

@@ -3,7 +3,7 @@
  * a separate process, because each copy has its own modules, and a planted bug may loop for ever or
  * exhaust the memory.
  *
- *   node hunt.ts FOLDER SEED,SEED,… [keys|devices|tabs|day|rules] [FAULT …]
+ *   node hunt.ts FOLDER SEED,SEED,… [keys|devices|tabs|visits|day|rules] [FAULT …]
  *
  * The seeds mean the same runs as in `test/simulated/simulation/run.ts`.
  */
@@ -16,8 +16,8 @@ export interface HuntMessage {
   readonly problems: readonly string[]
 }
 
-/** What is simulated: callers of plain keys, devices, devices with tabs, a whole day, or rules. */
-export type RunKind = 'keys' | 'devices' | 'tabs' | 'day' | 'rules'
+/** What is simulated: callers of plain keys, devices, tabs, short visits, a whole day, or rules. */
+export type RunKind = 'keys' | 'devices' | 'tabs' | 'visits' | 'day' | 'rules'
 
 /** Client calls in a run. */
 const operations = 300
@@ -27,6 +27,7 @@ type Simulate = (options: {
   readonly operations: number
   readonly devices: boolean
   readonly tabs: boolean
+  readonly visits: boolean
   readonly faults?: readonly string[]
 }) => Promise<{ readonly problems: readonly string[] }>
 
@@ -63,6 +64,7 @@ async function problemsOf(seed: number): Promise<readonly string[]> {
         operations,
         devices: kind === 'devices',
         tabs: kind === 'tabs',
+        visits: kind === 'visits',
         ...given
       })
     ).problems

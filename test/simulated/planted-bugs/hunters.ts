@@ -26,7 +26,10 @@ export interface Catch {
 }
 
 export function runKindOf(bug: PlantedBug): RunKind {
-  return (['rules', 'day', 'tabs', 'devices'] as const).find(kind => bug[kind] === true) ?? 'keys'
+  return (
+    (['rules', 'day', 'visits', 'tabs', 'devices'] as const).find(kind => bug[kind] === true) ??
+    'keys'
+  )
 }
 
 /** The arguments of `hunt.ts` that say what is simulated. */

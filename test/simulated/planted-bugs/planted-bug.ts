@@ -18,6 +18,8 @@ export interface PlantedBug {
   readonly devices?: boolean
   /** True for a bug that the runs with tabs find. */
   readonly tabs?: boolean
+  /** True for a bug that the runs of short visits find. */
+  readonly visits?: boolean
   /** True for a bug that the day in the life finds (`test/simulated/app/day`). */
   readonly day?: boolean
   /** True if only a day with teams finds it. */

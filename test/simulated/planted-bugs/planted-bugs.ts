@@ -27,6 +27,7 @@ import { textBugs } from './text-bugs.ts'
 import { restoreBugs } from './restore-bugs.ts'
 import { ruleBugs } from './rule-bugs.ts'
 import { viewBugs } from './view-bugs.ts'
+import { visitBugs } from './visit-bugs.ts'
 
 export const plantedBugs: readonly PlantedBug[] = [
   ...absenceBugs,
@@ -47,6 +48,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...viewBugs,
   ...outboxBugs,
   ...batchBugs,
+  ...visitBugs,
   ...friendsBugs,
   // Data types and expiry.
   {

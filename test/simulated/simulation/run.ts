@@ -7,9 +7,9 @@
  *   node test/simulated/simulation/run.ts --report FILE          also writes the counts as JSON
  *
  * Each of these counts as one check: a seed that once failed; the seeds that find planted bugs; the
- * seeds with tabs; a
- * group of 100 seeds; a kind of fault, which must have happened; a way in which a call can end,
- * which must have been seen. A seed that fails is shrunk, and its story is printed.
+ * seeds with tabs; those with visits; a group of 100 seeds; a kind of fault, which must have
+ * happened; a way in which a call can end, which must have been seen. A seed that fails is shrunk,
+ * and its story is printed.
  */
 import { writeFile } from 'node:fs/promises'
 import { availableParallelism } from 'node:os'
@@ -27,6 +27,7 @@ import { failedSeeds } from './failed-seeds.ts'
 const operations = 300
 const seedsPerCheck = 100
 const seedsWithTabs = sample(24)
+const seedsWithVisits = sample(16)
 const latestFailedSeeds = 6
 /** The run stops after this many failures. */
 const failuresMax = 5
@@ -69,14 +70,30 @@ async function runFailedSeeds(
   pool: WorkerPool
 ): Promise<{ totals: SimulationTotals; failures: readonly ReportedRun[] }> {
   const finding = Object.entries(findingSeeds).flatMap(([name, seed]) => {
-    const { devices = false, tabs = false, day } = plantedBugs.find(bug => bug.name === name) ?? {}
+    const {
+      devices = false,
+      tabs = false,
+      visits = false,
+      day
+    } = plantedBugs.find(bug => bug.name === name) ?? {}
     if (day === true) return []
-    return { seed, operations, ...(devices && { devices }), ...(tabs && { tabs }) }
+    return {
+      seed,
+      operations,
+      ...(devices && { devices }),
+      ...(tabs && { tabs }),
+      ...(visits && { visits })
+    }
   })
   const withTabs = Array.from({ length: seedsWithTabs }, (_, index) => ({
     seed: index + 1,
     operations,
     tabs: true
+  }))
+  const withVisits = Array.from({ length: seedsWithVisits }, (_, index) => ({
+    seed: index + 1,
+    operations,
+    visits: true
   }))
   // CI takes the latest: a seed repeats its fault only until the protocol's timing changes.
   const kept = report === undefined || isLong ? failedSeeds : failedSeeds.slice(-latestFailedSeeds)
@@ -84,6 +101,7 @@ async function runFailedSeeds(
     ...kept.map(({ found: _found, ...options }) => options),
     ...finding,
     ...withTabs,
+    ...withVisits,
     ...rareOutcomeSeeds.map(seed => ({ seed, operations }))
   ]
   const runs = [...new Map(all.map(options => [JSON.stringify(options), options])).values()]
@@ -100,6 +118,7 @@ async function runFailedSeeds(
     !reported.some(({ options }) => rareOutcomeSeeds.includes(Number(options.seed)))
   )
   check('the seeds with tabs', !reported.some(({ options }) => options.tabs === true))
+  check('the seeds with visits', !reported.some(({ options }) => options.visits === true))
   const isFinding = ({ options }: ReportedRun): boolean =>
     finding.some(run => JSON.stringify(run) === JSON.stringify(options))
   check('the seeds that find planted bugs', !reported.some(isFinding))
