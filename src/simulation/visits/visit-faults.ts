@@ -1,4 +1,4 @@
-/** Fault injection for short visits. A visit has one fault at most, which may outlast it. */
+/** Fault injection for short visits. A fault begins with a visit, and may outlast it. */
 import type { Prng } from '../../dynamo/core/prng.ts'
 import { deviceActions } from '../devices/device-faults.ts'
 import { oneOf } from '../devices/habits.ts'
@@ -62,7 +62,7 @@ function hitPage(
     isOver: () => visit.isFaultOver
   })
   if (what !== undefined)
-    visit.staysMs = random.below(longestMs) + (kind === 'tab-hangs' ? takeoverMs : 0)
+    visit.staysMs += random.below(longestMs) + (kind === 'tab-hangs' ? takeoverMs : 0)
   return what
 }
 
@@ -142,11 +142,11 @@ const clear: VisitAction = ({ group, visit }, friend) => {
 
 const fillDisk: VisitAction = ({ scene, visit, random }, { name, device }) => {
   const { storage } = device.host
-  const afterMs = random.below(2 ** random.below(11))
+  const afterMs = random.below(2 ** random.below(13))
   const fill = (): void => void (storage.isFull = !visit.isFaultOver)
   scene.fullDisks.add(name)
   visit.staysMs = 2000
-  visit.onOpen = () => scene.cluster.time.after(afterMs, fill)
+  scene.cluster.time.after(afterMs, fill)
   visit.onClosed = () => {
     storage.isFull = false
     scene.fullDisks.delete(name)

@@ -57,7 +57,10 @@ const themes: readonly Theme[] = [
   { habits: { ...hotCart, deletesPerCent: 1 }, faults: ['months-away'], hasHotEntry: true },
   { habits: hotCart, faults: ['profile-restored', 'profile-copied'], hasHotEntry: true },
   { habits: { lists: ['carts', 'carts', 'notes', 'offers'], deletesPerCent: 5 }, faults: [] },
-  { habits: { lists: ['carts', 'notes'], deletesPerCent: 10 }, faults: ['forget', 'newcomer'] },
+  {
+    habits: { lists: ['carts', 'notes'], deletesPerCent: 10 },
+    faults: ['forget', 'forget', 'newcomer']
+  },
   { habits: { deletesPerCent: 3 }, faults: ['profile-restored', 'profile-copied'] },
   { habits: { deletesPerCent: 3 }, faults: ['profile-full', 'cut-short', 'offline'] },
   { habits: { fields: ['goods', 'tags'], sharedIds: 1 }, faults: ['months-away', 'cut-short'] },

@@ -9,7 +9,7 @@ import { Cluster } from '../cluster/cluster.ts'
 import { lists } from '../devices/app.ts'
 import { keyOf } from '../devices/edits.ts'
 import { oneOf } from '../devices/habits.ts'
-import { messageFaults } from '../faults/fault-kinds.ts'
+import { isOfVisits, messageFaults, type FaultKind } from '../faults/fault-kinds.ts'
 import type { FiredFault } from '../faults/fault-schedule.ts'
 import { replayFlags } from '../run/replay.ts'
 import type { SimulationOptions, SimulationResult } from '../run/simulation-api.ts'
@@ -61,7 +61,7 @@ class VisitRun {
   async run(): Promise<SimulationResult> {
     const { problems, profile } = this.#scene
     try {
-      await this.#found()
+      await this.#foundGroup()
       for (let number = 1; number <= profile.visits && problems.length === 0; number++)
         await this.#visit(number)
       if (problems.length === 0) await this.#reunite()
@@ -90,7 +90,7 @@ class VisitRun {
     }
   }
 
-  async #found(): Promise<void> {
+  async #foundGroup(): Promise<void> {
     const { cluster } = this.#scene
     const meeting = await this.#gather(0)
     this.#options.prepare?.(cluster)
@@ -129,13 +129,22 @@ class VisitRun {
 
   /** A fault has the number of its visit, and its own generator, so `only` can leave it out. */
   #drawFault(visit: Visit): void {
-    const scene = this.#scene
-    const { kinds, faultyVisitsPerCent, earlyFaults } = scene.profile
+    const { kinds, faultyVisitsPerCent, earlyFaults } = this.#scene.profile
     const { number } = visit
     const random = this.#random.fork(`fault ${number}`)
     const isFaulty = kinds.length > 0 && random.below(100) < faultyVisitsPerCent
     const kind = earlyFaults.get(number) ?? (isFaulty ? oneOf(random, kinds) : undefined)
     if (kind === undefined || this.#options.only?.includes(number) === false) return
+    this.#plan(visit, kind, random)
+    // In some of these visits, a page or its link fails too.
+    const second = oneOf(random, kinds)
+    if (isOfVisits(kind) && kind !== 'forget' && !isOfVisits(second))
+      this.#plan(visit, second, random)
+  }
+
+  #plan(visit: Visit, kind: FaultKind, random: Prng): void {
+    const scene = this.#scene
+    const { number } = visit
     planFault({ scene, group: this.#group, visit, random }, kind, what => {
       this.#faults.push({ number, kind, atMs: scene.nowMs, what })
       scene.cluster.trace.add(scene.nowMs, '', `FAULT ${number} ${kind} ${what}`)
@@ -188,7 +197,7 @@ class VisitRun {
       schedule: this.#faults,
       selection: [
         ...messageFaults.filter(fault => network.statistics[fault] > 0),
-        ...this.#faults.map(({ number }) => number)
+        ...new Set(this.#faults.map(({ number }) => number))
       ],
       trace: trace.lines,
       fingerprint: trace.fingerprint,
