@@ -1,4 +1,4 @@
-/** Fault injection for short visits. A visit has one fault at most, which may outlast it. */
+/** Fault injection for short visits. A fault begins with a visit, and may outlast it. */
 import type { Prng } from '../../dynamo/core/prng.ts'
 import { deviceActions } from '../devices/device-faults.ts'
 import { oneOf } from '../devices/habits.ts'
@@ -62,7 +62,7 @@ function hitPage(
     isOver: () => visit.isFaultOver
   })
   if (what !== undefined)
-    visit.staysMs = random.below(longestMs) + (kind === 'tab-hangs' ? takeoverMs : 0)
+    visit.staysMs += random.below(longestMs) + (kind === 'tab-hangs' ? takeoverMs : 0)
   return what
 }
 
@@ -115,7 +115,8 @@ const restore: VisitAction = (stage, visitor) => {
 
 const switchMachine: VisitAction = (stage, visitor) => {
   const friend = stage.group.friends.find(({ name }) => stage.scene.disks.twins.has(name))
-  ;(friend ?? visitor).switchMachine()
+  const user = friend ?? visitor
+  user.switchMachine()
   return friend === undefined
     ? `${visitor.name} copies it to a second machine`
     : `${friend.name} takes her other machine${mayStayAlone(stage, friend)}`
@@ -141,11 +142,11 @@ const clear: VisitAction = ({ group, visit }, friend) => {
 
 const fillDisk: VisitAction = ({ scene, visit, random }, { name, device }) => {
   const { storage } = device.host
-  const afterMs = random.below(2 ** random.below(11))
+  const afterMs = random.below(2 ** random.below(13))
   const fill = (): void => void (storage.isFull = !visit.isFaultOver)
   scene.fullDisks.add(name)
   visit.staysMs = 2000
-  visit.onOpen = () => scene.cluster.time.after(afterMs, fill)
+  scene.cluster.time.after(afterMs, fill)
   visit.onClosed = () => {
     storage.isFull = false
     scene.fullDisks.delete(name)
@@ -155,11 +156,12 @@ const fillDisk: VisitAction = ({ scene, visit, random }, { name, device }) => {
 
 const callForget: VisitAction = ({ scene, group, visit, random }, friend) => {
   if (!group.mayLeave(friend)) return undefined
-  const timeoutMs = random.below(2) === 0 ? undefined : 20 + random.below(1000)
+  const timeoutMs = random.below(3) === 0 ? undefined : 20 + random.below(3000)
   const cutAfterMessages = random.below(2) === 0 ? undefined : random.below(60)
+  const interruption = { timeoutMs, cutAfterMessages, diskSlowness: oneOf(random, [1, 30, 100]) }
   visit.friends = [...new Set([...visit.friends, oneOf(random, group.availableAt(visit.number))])]
-  visit.beforeClosing = () => forget(scene, friend, { timeoutMs, cutAfterMessages })
-  return `${friend.name} with ${JSON.stringify({ timeoutMs, cutAfterMessages })}`
+  visit.beforeClosing = () => forget(scene, friend, interruption)
+  return `${friend.name} with ${JSON.stringify(interruption)}`
 }
 
 const stopCopy: VisitAction = ({ group, visit, random }) => {

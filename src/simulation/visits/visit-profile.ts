@@ -57,7 +57,10 @@ const themes: readonly Theme[] = [
   { habits: { ...hotCart, deletesPerCent: 1 }, faults: ['months-away'], hasHotEntry: true },
   { habits: hotCart, faults: ['profile-restored', 'profile-copied'], hasHotEntry: true },
   { habits: { lists: ['carts', 'carts', 'notes', 'offers'], deletesPerCent: 5 }, faults: [] },
-  { habits: { lists: ['carts', 'notes'], deletesPerCent: 10 }, faults: ['forget', 'newcomer'] },
+  {
+    habits: { lists: ['carts', 'notes'], deletesPerCent: 10 },
+    faults: ['forget', 'forget', 'newcomer']
+  },
   { habits: { deletesPerCent: 3 }, faults: ['profile-restored', 'profile-copied'] },
   { habits: { deletesPerCent: 3 }, faults: ['profile-full', 'cut-short', 'offline'] },
   { habits: { fields: ['goods', 'tags'], sharedIds: 1 }, faults: ['months-away', 'cut-short'] },
@@ -92,7 +95,7 @@ export function drawVisitRun(random: Prng, input: RunInput): VisitProfile {
     hasAlwaysOnCopy: random.below(3) === 0,
     devicesWithTabsPerCent: needsTabs ? 100 : 60 * Number(hasTabs),
     operations,
-    visits: Math.ceil(operations * (hasHotEntry ? 0.67 : 0.12)),
+    visits: Math.round(operations * (hasHotEntry ? 0.67 : 0.12)),
     meetingsPerCent: hasHotEntry ? 12 : 35,
     faultyVisitsPerCent: hasHotEntry ? 12 : 60,
     kinds,
