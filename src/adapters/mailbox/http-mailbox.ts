@@ -25,6 +25,7 @@ const problems = {
 export function httpMailbox(relayUrl: string, mailboxId: string, clock: Clock): MailboxPort {
   const relay = relayUrl.replace(/\/+$/, '')
   const url = `${relay}/mailboxes/${mailboxId}`
+  let relayWallMs = 0
 
   const failure = (problem: string, cause?: unknown): StoreError =>
     new StoreError('ERR_MAILBOX', `The relay ${relay} ${problem}`, { cause })
@@ -50,10 +51,12 @@ export function httpMailbox(relayUrl: string, mailboxId: string, clock: Clock): 
     })
     if (answer === 'stalled') throw failure(problems.stalled)
     if (!answer.headers.has(markHeader)) throw failure(foreignProblem(answer.status))
+    relayWallMs = Date.parse(answer.headers.get('date') ?? '') || 0
     return answer
   }
 
   return {
+    relayWallMs: () => relayWallMs,
     list: async (knownDigest, signal) => {
       const answer = await ask({
         url: `${url}?known=${knownDigest}`,

@@ -11,6 +11,8 @@ export interface MailboxPort {
   read(name: string, signal?: AbortSignal): Promise<Uint8Array | undefined>
   /** A compare-and-swap on the listing. After a rejection, the segment may still have been stored. */
   append(segment: Uint8Array, signal?: AbortSignal): Promise<AppendResult>
+  /** The relay's date at its last answer, in milliseconds since 1970. 0 if it has told none. */
+  relayWallMs(): number
 }
 
 export type AppendResult =

@@ -267,6 +267,7 @@ export class PeerRun {
         )
       })
     return {
+      ...port,
       list: (knownDigest, signal) => asked(signal, () => port.list(knownDigest)),
       read: (name, signal) => asked(signal, () => port.read(name)),
       append: (segment, signal) => asked(signal, () => port.append(segment))

@@ -3,7 +3,10 @@ import { Counts } from '../../dynamo/core/containers/counts.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { MailboxPort } from '../../dynamo/ports/mailbox.ts'
 import { MailboxStore, type MailboxStoreOptions } from '../../store/mailbox/relay/mailbox-store.ts'
+import { isSegmentName } from '../../store/mailbox/format/listing.ts'
+import { nameIn, segmentIn } from '../../store/mailbox/relay/objects.ts'
 import type { Bucket } from '../../store/support/bucket.ts'
+import { PeerClock } from './peer-clock.ts'
 import type { VirtualTime } from './virtual-time.ts'
 
 export type RelayDisk = ReadonlyMap<string, Uint8Array>
@@ -17,6 +20,9 @@ export class SimulatedRelay {
   delayMs = 20
   /** They count from the next {@link restart}. */
   limits: NonNullable<MailboxStoreOptions['limits']> = {}
+  /** The relay crashes after this many further writes and deletes, and starts again at once. */
+  writesUntilCrash: number = Infinity
+  onStored: (segment: Uint8Array) => void = () => undefined
   readonly #time: VirtualTime
   #objects = new Map<string, Uint8Array>()
   #store: MailboxStore
@@ -43,6 +49,7 @@ export class SimulatedRelay {
 
   mailbox(id: string): MailboxPort {
     return {
+      relayWallMs: () => this.#store.mailbox(id).relayWallMs(),
       list: knownDigest => this.#serve('list', store => store.mailbox(id).list(knownDigest)),
       read: name => this.#serve('read', store => store.mailbox(id).read(name)),
       append: segment => {
@@ -70,30 +77,40 @@ export class SimulatedRelay {
 
   #open(): MailboxStore {
     return new MailboxStore({
-      bucket: bucketOf(this.#objects),
-      clock: { wallMs: () => this.#time.nowMs },
+      bucket: this.#bucket(),
+      clock: new PeerClock(this.#time, 0),
       runId: `run-${++this.#runs}`,
       limits: this.limits
     })
   }
-}
 
-function bucketOf(objects: Map<string, Uint8Array>): Bucket {
-  return {
-    location: 'a simulated bucket',
-    create: async (name, bytes) => {
-      if (objects.has(name)) return false
-      objects.set(name, bytes)
-      return true
-    },
-    replace: async (name, bytes) => void objects.set(name, bytes),
-    read: async name => objects.get(name),
-    list: async prefix =>
-      [...objects.keys()]
-        .filter(name => name.startsWith(prefix))
-        .map(name => ({ name, storedAtMs: 0 })),
-    delete: async names => {
-      for (const name of names) objects.delete(name)
+  /** A process that has crashed or was restarted changes and learns nothing more. */
+  #bucket(): Bucket {
+    const objects = this.#objects
+    const mustRun = (): void => {
+      if (objects !== this.#objects)
+        throw new StoreError('ERR_IO', 'The simulated relay has ended.')
+    }
+    const write = async (name: string, bytes: Uint8Array | undefined): Promise<void> => {
+      mustRun()
+      if (bytes === undefined) objects.delete(name)
+      else objects.set(name, bytes)
+      if (bytes !== undefined && isSegmentName(nameIn(name))) this.onStored(segmentIn(name, bytes))
+      if (this.writesUntilCrash-- === 0) this.restart()
+      mustRun()
+    }
+    return {
+      location: 'a simulated bucket',
+      create: async (name, bytes) => !objects.has(name) && write(name, bytes).then(() => true),
+      replace: write,
+      read: async name => objects.get(name),
+      list: async prefix =>
+        [...objects.keys()]
+          .filter(name => name.startsWith(prefix))
+          .map(name => ({ name, storedAtMs: 0 })),
+      delete: async names => {
+        for (const name of names) await write(name, undefined)
+      }
     }
   }
 }

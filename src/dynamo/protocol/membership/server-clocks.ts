@@ -159,7 +159,7 @@ export class ServerClocks extends Machine<{
     )
   }
 
-  /** Another member has signed this date in a mailbox. It counts while no time source is online. */
+  /** A relay and another member have reached this date. It counts while no time source is online. */
   toldByMailbox(wallMs: number): void {
     this.#mailboxWallMs = wallMs
   }

@@ -125,7 +125,7 @@ export class FirstSync extends Machine<FirstSyncDependencies> {
 
   /** A member hands copies over. It may have them as hints, which follow no exchange. */
   receiving(from: PeerId, source: SyncSource): void {
-    if (this.#storesAllWith(from)) this.#awaitIfLarger(source)
+    if (this.#storesAllWith(from)) this.awaitIfLarger(source)
   }
 
   /** This peer has all that the member had. */

@@ -260,13 +260,15 @@ export class MailboxSync {
 
   /** The replica has all that the mailbox has. */
   #synced(): void {
-    const { known, run } = this.#exchange
+    const { known, run, port } = this.#exchange
     const { summary } = known.checkpoint
     if (summary === undefined || summary.isErased) return
     const { firstSync, clocks, self } = run.ringPeer
     run.driver.step(() => {
       firstSync.receivedAll(summary.source)
-      if (summary.writer !== self) clocks.toldByMailbox(summary.wallMs)
+      // The writer may be another browser on this very phone, so the relay must agree too.
+      if (summary.writer !== self)
+        clocks.toldByMailbox(Math.min(summary.wallMs, port.relayWallMs()))
     })
   }
 

@@ -60,6 +60,7 @@ export class MailboxStore {
         const names = await this.#serve(catalog => catalog.list(id))
         return listingDigest(names) === knownDigest ? undefined : names
       },
+      relayWallMs: () => this.#options.clock.wallMs(),
       read: name => this.#serve(catalog => catalog.read(id, name)),
       append: async segment => {
         const header = readEnvelope(segment)?.header

@@ -38,6 +38,18 @@ test('edits that were made while the relay was away are siblings, and counts add
   expect(await group.visit([ada], state)).toMatchObject({ isInMailbox: true, isShared: true })
 })
 
+test('a newcomer never stores a value that was deleted before she came', async () => {
+  const { group, cluster, ada, ben } = mailboxGroup()
+  await group.visit([ada], peer => Promise.all(['map', 'tent'].map(id => items(peer).put(id, id))))
+  await group.visit([ada], remove(['map']))
+  let values = 0
+  cluster.observer.reported = (_peer, event) => {
+    if (event.type === 'key-changed' && !isDeleted(event.record)) values += 1
+  }
+  expect(await group.visit([ben], ids)).toEqual(['tent'])
+  expect(values).toBe(1)
+})
+
 test('shared text arrives', async () => {
   const { group, ada, ben, cy } = mailboxGroup()
   const type = (letters: string) => async (peer: Peer) => {
@@ -105,13 +117,15 @@ test('a delete that is reaped before its upload arrives, and reaping uploads not
   expect([cluster.copy(ben, 'tea'), relay.requests.get('append')]).toEqual([undefined, undefined])
 })
 
-test('an expired value is deleted only once another member has signed a later date', async () => {
-  const { group, cluster, ada, ben } = mailboxGroup()
+test('an expired value is deleted only once the relay and another member agree', async () => {
+  const { group, cluster, ada, ben, cy } = mailboxGroup()
   const expiresAt = cluster.peer(ada).clock.wallMs() + 10 * dayMs
   const read = async (peer: Peer) => (await peer.get('offer')).texts
   await group.visit([ada], peer => peer.put('offer', null, 'sofa', { expiresAt }))
-  cluster.peer(ben).clock.wallSkewMs = 30 * dayMs
+  // Two browsers on one tablet.
+  for (const friend of [ben, cy]) cluster.peer(friend).clock.wallSkewMs = 30 * dayMs
   for (const id of ['one', 'two', 'three']) await group.visit([ben], add([id]))
+  await group.meet(cy)
   cluster.peer(ben).clock.wallSkewMs = 0
   expect(await group.visit([ada], read)).toEqual(['sofa'])
   await cluster.run(10 * dayMs)

@@ -39,7 +39,7 @@ export function send(response: ServerResponse, { status, body, type }: Answer): 
     [markHeader]: '1',
     // A page of a refused origin may read why.
     'access-control-allow-origin': '*',
-    'access-control-expose-headers': markHeader,
+    'access-control-expose-headers': `${markHeader}, date`,
     'cache-control': 'no-store',
     // Anybody can store any bytes, which must never run as a page or a script of this origin.
     'x-content-type-options': 'nosniff',
