@@ -37,6 +37,7 @@ export {
   lieKinds,
   type MessageFault,
   messageFaults,
+  relayFaultKinds,
   tabFaultKinds,
   visitFaultKinds
 } from '../simulation/faults/fault-kinds.ts'

@@ -40,6 +40,7 @@ import { simulateDevices } from './devices/device-run.ts'
 import { isLie, isOfDevices, isOfTabs, isOfVisits } from './faults/fault-kinds.ts'
 import { simulateLies } from './lies/lying-run.ts'
 import type { SimulationOptions, SimulationResult } from './run/simulation-api.ts'
+import { hasMailboxes } from './visits/visit-profile.ts'
 import { simulateVisits } from './visits/visit-run.ts'
 
 /** Virtual time within which everything must have come to rest. */
@@ -57,7 +58,7 @@ const problemsMax = 20
 /** Runs one simulation. Never throws: failures are listed in the result. */
 export function simulate(options: SimulationOptions): Promise<SimulationResult> {
   const { devices = false, tabs = false, visits = false, faults = [] } = options
-  if (visits || faults.some(isOfVisits)) return simulateVisits(options)
+  if (visits || faults.some(isOfVisits) || hasMailboxes(options)) return simulateVisits(options)
   if (devices || tabs || faults.some(isOfDevices) || faults.some(isOfTabs))
     return simulateDevices(options)
   return faults.some(isLie) ? simulateLies(options) : new Simulation(options).run()

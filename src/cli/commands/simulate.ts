@@ -9,6 +9,7 @@ import {
   deviceFaultKinds,
   tabFaultKinds,
   visitFaultKinds,
+  relayFaultKinds,
   faultKinds,
   lieKinds
 } from '../../entry/simulation.ts'
@@ -60,6 +61,10 @@ export const simulateCommand: Command = {
     visits: {
       kind: 'switch',
       help: `Run that app among browsers alone, which all store everything and are open for short visits. Further faults: ${visitFaultKinds.join(', ')}.`
+    },
+    mailboxes: {
+      kind: 'switch',
+      help: `Like --visits, with mailboxes at one or two relays. Further faults: ${relayFaultKinds.join(', ')}.`
     },
     peers: {
       kind: 'integer',

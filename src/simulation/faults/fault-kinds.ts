@@ -94,6 +94,18 @@ export const visitFaultKinds = [
   'copy-down'
 ] as const
 
+/** What only happens in those of them that have mailboxes (`visits/relay-faults.ts`). */
+export const relayFaultKinds = [
+  'relay-away',
+  'relay-crash',
+  'relay-rollback',
+  'relay-replaced',
+  'segment-lost',
+  'mailbox-full'
+] as const
+
+export type RelayFaultKind = (typeof relayFaultKinds)[number]
+
 export type VisitFaultKind = (typeof visitFaultKinds)[number]
 
 export type TabFaultKind = (typeof tabFaultKinds)[number]
@@ -108,6 +120,7 @@ export type FaultKind =
   | DeviceFaultKind
   | TabFaultKind
   | VisitFaultKind
+  | RelayFaultKind
 
 export function isOfDevices(kind: FaultKind): kind is DeviceFaultKind {
   return deviceFaultKinds.some(each => each === kind)
@@ -119,6 +132,10 @@ export function isOfTabs(kind: FaultKind): kind is TabFaultKind {
 
 export function isOfVisits(kind: FaultKind): kind is VisitFaultKind {
   return visitFaultKinds.some(each => each === kind)
+}
+
+export function isOfRelays(kind: FaultKind): kind is RelayFaultKind {
+  return relayFaultKinds.some(each => each === kind)
 }
 
 export function isLie(kind: FaultKind): kind is LieKind {

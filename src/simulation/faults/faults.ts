@@ -27,6 +27,7 @@ import {
   isLie,
   isOfDevices,
   isOfTabs,
+  isOfRelays,
   isOfVisits
 } from './fault-kinds.ts'
 import type { FaultSchedule, FiredFault, ScheduledFault } from './fault-schedule.ts'
@@ -196,7 +197,7 @@ export class Faults {
 
   #fire({ number, kind, random }: ScheduledFault): void {
     const cluster = this.#cluster
-    if (isLie(kind) || isOfVisits(kind)) return
+    if (isLie(kind) || isOfVisits(kind) || isOfRelays(kind)) return
     const action =
       isOfDevices(kind) || isOfTabs(kind) ? this.#profile.ofDevices?.[kind] : actions[kind]
     const what = action?.({

@@ -54,6 +54,12 @@ export interface RunInput {
    * @default false
    */
   readonly visits?: boolean
+  /**
+   * Like `visits`, with mailboxes at one or two relays. In half of the runs, no two friends are ever
+   * online together.
+   * @default false
+   */
+  readonly mailboxes?: boolean
   /** Peers at the start. @default drawn from the seed, 1..7 */
   readonly peers?: number
   /** Calls of clients. @default 200 */

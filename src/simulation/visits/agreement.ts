@@ -10,10 +10,11 @@ import type { Device } from '../devices/device.ts'
 import { keyOf, namesOf, type EntryAddress } from '../devices/edits.ts'
 import type { Checker } from '../devices/scene.ts'
 import type { Friend } from './friend.ts'
+import { mailboxUnrest } from './mailbox-checks.ts'
 import type { VisitScene } from './visit-scene.ts'
 
 /** The entries of all lists, by their keys. */
-type Entries = ReadonlyMap<string, Value>
+export type Entries = ReadonlyMap<string, Value>
 
 /** A reason why the members do not agree yet. It is reported if it lasts until the deadline. */
 type Blocker = readonly [checker: Checker, what: string, place?: EntryAddress]
@@ -29,6 +30,7 @@ export async function awaitAgreement(
   friends: readonly Friend[]
 ): Promise<Entries | undefined> {
   const untilMs = scene.nowMs + agreeWithinMs
+  scene.relays.heal()
   let blockers: readonly Blocker[] = []
   while (scene.nowMs < untilMs) {
     await scene.cluster.run(pollEveryMs)
@@ -64,7 +66,7 @@ function unrest(scene: VisitScene, friend: Friend): readonly Blocker[] {
     .toSorted()
     .join()
   const isCopyOnline = others.some(({ parts }) => parts.profile.durable === true)
-  const found: string[] = []
+  const found = [...mailboxUnrest(scene, friend)]
   if (pages.length < device.tabs.length) found.push('has a page that does not open')
   if (openEdits.length > 0) found.push(`never ends the calls of ${namesOf(openEdits)}`)
   if (sharingChecks.isAwaitingSent && (isCopyOnline || !scene.profile.hasAlwaysOnCopy))

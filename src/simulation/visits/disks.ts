@@ -8,7 +8,7 @@
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import { covers } from '../../dynamo/core/versions/causal-context.ts'
 import { formatDot, type Dot } from '../../dynamo/core/versions/dot.ts'
-import type { StoredRecord } from '../../dynamo/core/versions/record.ts'
+import type { StoredRecord, WholeRecord } from '../../dynamo/core/versions/record.ts'
 import type { BatchOperation } from '../../dynamo/protocol/machine/effect.ts'
 import { keyOfRow, prefixes } from '../../dynamo/protocol/machine/storage-layout.ts'
 import { gravesIn } from '../../dynamo/protocol/replica/grave-rows.ts'
@@ -67,6 +67,13 @@ export class Disks {
     const { cluster, edits } = this.#scene
     const rows = dataPrefixes.flatMap(prefix => cluster.peer(peer).storage.rows(prefix))
     return new Set(rows.flatMap(({ value }) => edits.marked(marksIn(value))))
+  }
+
+  /** The edits whose marks are in a record, and the deletes that it has seen. */
+  editsIn({ context, siblings }: WholeRecord): readonly Edit[] {
+    const marks = siblings.flatMap(({ value }) => (value === undefined ? [] : marksIn(value)))
+    const deletes = [...this.#tombstones].filter(([, dot]) => covers(context, dot))
+    return [...this.#scene.edits.marked(marks), ...deletes.map(([edit]) => edit)]
   }
 
   imageOf(peer: PeerId): DiskImage {

@@ -40,7 +40,11 @@ export class Friend {
       ...(hasTabs && { tabs: 2 })
     }
     this.#scene = scene
-    this.name = cluster.add({ durable: false, isEntrance: false, hasTabs })
+    const mailboxes = scene.relays.profileOf(true, {
+      outage: () => this.device.outage,
+      answered: () => this.progressChecks.contacted()
+    })
+    this.name = cluster.add({ durable: false, isEntrance: false, hasTabs, ...mailboxes })
     cluster.network.introduce(cluster.peers)
     cluster.network.lines.set(this.name, { bytesPerMs: Infinity, distanceMs })
     this.device = new Device(scene, scene.values, this.name, profile, random.fork('pages'))

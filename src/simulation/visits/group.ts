@@ -19,8 +19,17 @@ export class Group {
     this.#scene = scene
     this.#random = random
     if (profile.hasAlwaysOnCopy)
-      this.alwaysOnCopy = cluster.peer(cluster.add({ durable: true, isEntrance: false, weight: 4 }))
-    for (let count = 0; count < profile.founders; count++) this.invite()
+      this.alwaysOnCopy = cluster.peer(
+        cluster.add({
+          durable: true,
+          isEntrance: false,
+          weight: 4,
+          ...scene.relays.profileOf(false)
+        })
+      )
+    // Friends who stay apart open the link one after the other.
+    const together = profile.areApart ? 1 : profile.founders
+    for (let count = 0; count < together; count++) this.invite()
   }
 
   /** Those who have not left for good. */

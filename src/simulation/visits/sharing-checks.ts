@@ -58,11 +58,13 @@ export class SharingChecks {
   }
 
   #checkIsShared(tab: AppTab, page: Page): void {
-    const { isKnown, isShared } = page.peer.group().snapshot()
+    const { isKnown, isShared, isInMailbox } = page.peer.group().snapshot()
     if (!page.isAlive || !isKnown || !isShared) return
-    const { disks } = this.#scene
+    const { disks, relays } = this.#scene
     this.#scene.count('checked: shared')
-    const unshared = this.#editsKnownTo(tab, page).filter(edit => disks.arrivalsOf(edit).size < 2)
+    const unposted = this.#editsKnownTo(tab, page).filter(edit => !relays.posted.has(edit))
+    if (isInMailbox === true) this.#report(unposted, `${tab.name} says isInMailbox, and no relay`)
+    const unshared = unposted.filter(edit => disks.arrivalsOf(edit).size < 2)
     this.#report(unshared, `${tab.name} says isShared, and no other member`)
   }
 

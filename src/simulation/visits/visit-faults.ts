@@ -5,6 +5,7 @@ import { oneOf } from '../devices/habits.ts'
 import { tabActions } from '../devices/tab-faults.ts'
 import {
   isOfDevices,
+  isOfRelays,
   isOfTabs,
   isOfVisits,
   type DeviceFaultKind,
@@ -17,6 +18,7 @@ import { forget } from './forgetting.ts'
 import type { Friend } from './friend.ts'
 import type { Group } from './group.ts'
 import { dayMs } from './visit-profile.ts'
+import { hitRelay } from './relay-faults.ts'
 import type { VisitScene } from './visit-scene.ts'
 import type { Visit } from './visit.ts'
 
@@ -40,6 +42,7 @@ export function planFault(stage: Stage, kind: FaultKind, happened: (what: string
   const { visit, random } = stage
   const report = (what: string | undefined): void => (what === undefined ? what : happened(what))
   if (isOfVisits(kind)) report(actions[kind](stage, oneOf(random, visit.friends)))
+  else if (isOfRelays(kind)) report(hitRelay(stage, kind))
   else if (isOfDevices(kind) || isOfTabs(kind)) visit.onOpen = () => report(hitPage(stage, kind))
 }
 

@@ -6,8 +6,10 @@ import { drawNetwork } from '../devices/device-profile.ts'
 import { oneOf, usual, type Habits } from '../devices/habits.ts'
 import type { SceneProfile } from '../devices/scene.ts'
 import {
+  isOfRelays,
   isOfTabs,
   isOfVisits,
+  relayFaultKinds,
   tabFaultKinds,
   visitFaultKinds,
   type FaultKind
@@ -18,6 +20,10 @@ export interface VisitProfile extends SceneProfile {
   /** The friends who found the group together. */
   readonly founders: number
   readonly hasAlwaysOnCopy: boolean
+  /** The relays that keep mailboxes. */
+  readonly relays: number
+  /** True if no two friends are ever online together. */
+  readonly areApart: boolean
   readonly devicesWithTabsPerCent: number
   readonly operations: number
   readonly visits: number
@@ -72,7 +78,26 @@ const themes: readonly Theme[] = [
   }
 ]
 
+export function hasMailboxes({ mailboxes = false, faults = [] }: RunInput): boolean {
+  return mailboxes || faults.some(isOfRelays)
+}
+
 export function drawVisitRun(random: Prng, input: RunInput): VisitProfile {
+  const profile = drawGroup(random, input)
+  if (!hasMailboxes(input)) return profile
+  const areApart = random.below(2) === 0
+  const drawn = relayFaultKinds.filter(() => random.below(3) > 0).flatMap(kind => [kind, kind])
+  return {
+    ...profile,
+    relays: 1 + random.below(2),
+    areApart,
+    hasAlwaysOnCopy: profile.hasAlwaysOnCopy && !areApart,
+    meetingsPerCent: areApart ? 0 : profile.meetingsPerCent,
+    kinds: [...profile.kinds, ...(input.faults?.filter(isOfRelays) ?? drawn)]
+  }
+}
+
+function drawGroup(random: Prng, input: RunInput): VisitProfile {
   const { operations = 200 } = input
   const { habits, faults, hasHotEntry = false } = oneOf(random, themes)
   const founders = 2 + random.below(3)
@@ -93,6 +118,8 @@ export function drawVisitRun(random: Prng, input: RunInput): VisitProfile {
     habits: { ...usual, offerLifeMsMax: 14 * dayMs, ...habits },
     founders: Math.max(input.peers ?? founders, 2),
     hasAlwaysOnCopy: random.below(3) === 0,
+    relays: 0,
+    areApart: false,
     devicesWithTabsPerCent: needsTabs ? 100 : 60 * Number(hasTabs),
     operations,
     visits: Math.round(operations * (hasHotEntry ? 0.67 : 0.12)),

@@ -13,8 +13,9 @@ import { isOfVisits, messageFaults, type FaultKind } from '../faults/fault-kinds
 import type { FiredFault } from '../faults/fault-schedule.ts'
 import { replayFlags } from '../run/replay.ts'
 import type { SimulationOptions, SimulationResult } from '../run/simulation-api.ts'
-import { awaitAgreement } from './agreement.ts'
+import { awaitAgreement, type Entries } from './agreement.ts'
 import { writeArchive } from './first-download.ts'
+import type { Friend } from './friend.ts'
 import { Group } from './group.ts'
 import { planFault } from './visit-faults.ts'
 import { dayMs, drawVisitRun } from './visit-profile.ts'
@@ -23,6 +24,8 @@ import { Visit } from './visit.ts'
 
 /** Time for the always-on copy to notice that the pages have gone. */
 const afterVisitMs = 10_000
+/** One round collects the edits, and one spreads them. Expiries and compactions may add some. */
+const lastRoundsMax = 6
 const gapsMsMax = [1000, 3_600_000, dayMs / 2, dayMs / 2, 2 * dayMs]
 
 export function simulateVisits(options: SimulationOptions): Promise<SimulationResult> {
@@ -64,7 +67,7 @@ class VisitRun {
       await this.#foundGroup()
       for (let number = 1; number <= profile.visits && problems.length === 0; number++)
         await this.#visit(number)
-      if (problems.length === 0) await this.#reunite()
+      if (problems.length === 0) await (profile.areApart ? this.#endApart() : this.#reunite())
     } catch (error) {
       problems.push(
         `the run broke: ${error instanceof Error ? (error.stack ?? error.message) : 'unknown'}`
@@ -101,6 +104,8 @@ class VisitRun {
     for (const peer of cluster.peers) this.#scene.founders.add(peer)
     await awaitAgreement(this.#scene, meeting.friends)
     await meeting.close()
+    while (this.#group.friends.length < this.#scene.profile.founders)
+      await this.#syncAlone(this.#group.invite())
   }
 
   async #visit(number: number): Promise<void> {
@@ -161,7 +166,7 @@ class VisitRun {
 
   async #reunite(): Promise<void> {
     const scene = this.#scene
-    const { cluster, disks, edits, values, profile } = scene
+    const { cluster, disks, profile } = scene
     const { network } = cluster
     network.quality = { ...network.quality, lossPerMille: 0, duplicatePerMille: 0, tailPerMille: 0 }
     await this.#passGap(this.#random.fork('last gap'), profile.visits + 1)
@@ -177,7 +182,42 @@ class VisitRun {
     const { friends } = await this.#gather(profile.visits + 2)
     if ((await awaitAgreement(scene, friends)) === undefined) return
     for (const problem of await quietProblems(cluster)) scene.found('STUCK', problem)
-    const entries = await awaitAgreement(scene, friends)
+    const { appends } = scene.relays
+    this.#checkFinal(await awaitAgreement(scene, friends))
+    if (scene.relays.appends > appends) scene.found('STUCK', 'the uploads never end')
+  }
+
+  /** The friends visit in turn until a round uploads nothing. Then a newcomer must get everything. */
+  async #endApart(): Promise<void> {
+    const scene = this.#scene
+    await this.#passGap(this.#random.fork('last gap'), scene.profile.visits + 1)
+    for (let round = 0; round < lastRoundsMax; round++) {
+      const { appends } = scene.relays
+      for (const friend of this.#group.friends) {
+        await this.#syncAlone(friend)
+        if (!scene.disks.twins.has(friend.name)) continue
+        friend.switchMachine()
+        await this.#syncAlone(friend)
+      }
+      if (scene.problems.length > 0) return
+      if (scene.relays.appends > appends) continue
+      for (const friend of this.#group.friends) this.#checkFinal(await this.#syncAlone(friend))
+      return this.#checkFinal(await this.#syncAlone(this.#group.invite()))
+    }
+    scene.found('STUCK', 'the uploads never end')
+  }
+
+  async #syncAlone(friend: Friend): Promise<Entries | undefined> {
+    const scene = this.#scene
+    const visit = new Visit(scene, this.#random.fork(`alone at ${scene.nowMs}`), 0, [friend])
+    await visit.open()
+    const entries = await awaitAgreement(scene, [friend])
+    await visit.close()
+    return entries
+  }
+
+  #checkFinal(entries: Entries | undefined): void {
+    const { edits, values } = this.#scene
     if (entries === undefined) return
     for (const place of lists.flatMap(list => edits.placesIn(list)))
       values.finalState(place, entries.get(keyOf(place)))

@@ -11,11 +11,13 @@ import { Edits, type Edit } from '../devices/edits.ts'
 import { Scene } from '../devices/scene.ts'
 import { ValueChecks } from '../devices/value-checks.ts'
 import { Disks } from './disks.ts'
+import { Relays } from './relays.ts'
 import type { VisitProfile } from './visit-profile.ts'
 
 export class VisitScene extends Scene {
   declare readonly profile: VisitProfile
   readonly disks: Disks = new Disks(this)
+  readonly relays: Relays
   readonly values: ValueChecks = new ValueChecks(this)
   /** The devices whose disks are full in the current visit, or were. */
   readonly fullDisks: Set<PeerId> = new Set()
@@ -24,6 +26,7 @@ export class VisitScene extends Scene {
 
   constructor(cluster: Cluster, profile: VisitProfile) {
     super(cluster, profile, new ReplicatedEdits(() => this.disks))
+    this.relays = new Relays(this, this.disks, profile.relays)
   }
 
   override hadFailingDisk(peer: PeerId): boolean {

@@ -62,6 +62,7 @@ export class Visit {
   }
 
   async open(): Promise<void> {
+    if (this.#scene.profile.areApart) this.friends = this.friends.slice(0, 1)
     const names = this.friends.map(({ name }) => name).join()
     this.#scene.trace('', () => `visit ${this.number} of ${names}`)
     this.#scene.count(this.friends.length > 1 ? 'visit together' : 'visit alone')

@@ -3,7 +3,7 @@
  * a separate process, because each copy has its own modules, and a planted bug may loop for ever or
  * exhaust the memory.
  *
- *   node hunt.ts FOLDER SEED,SEED,… [keys|devices|tabs|visits|day|rules] [FAULT …]
+ *   node hunt.ts FOLDER SEED,SEED,… [keys|devices|tabs|visits|mailboxes|day|rules] [FAULT …]
  *
  * The seeds mean the same runs as in `test/simulated/simulation/run.ts`.
  */
@@ -17,7 +17,7 @@ export interface HuntMessage {
 }
 
 /** What is simulated: callers of plain keys, devices, tabs, short visits, a whole day, or rules. */
-export type RunKind = 'keys' | 'devices' | 'tabs' | 'visits' | 'day' | 'rules'
+export type RunKind = 'keys' | 'devices' | 'tabs' | 'visits' | 'mailboxes' | 'day' | 'rules'
 
 /** Client calls in a run. */
 const operations = 300
@@ -28,6 +28,7 @@ type Simulate = (options: {
   readonly devices: boolean
   readonly tabs: boolean
   readonly visits: boolean
+  readonly mailboxes: boolean
   readonly faults?: readonly string[]
 }) => Promise<{ readonly problems: readonly string[] }>
 
@@ -65,6 +66,7 @@ async function problemsOf(seed: number): Promise<readonly string[]> {
         devices: kind === 'devices',
         tabs: kind === 'tabs',
         visits: kind === 'visits',
+        mailboxes: kind === 'mailboxes',
         ...given
       })
     ).problems

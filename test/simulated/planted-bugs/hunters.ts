@@ -27,8 +27,9 @@ export interface Catch {
 
 export function runKindOf(bug: PlantedBug): RunKind {
   return (
-    (['rules', 'day', 'visits', 'tabs', 'devices'] as const).find(kind => bug[kind] === true) ??
-    'keys'
+    (['rules', 'day', 'mailboxes', 'visits', 'tabs', 'devices'] as const).find(
+      kind => bug[kind] === true
+    ) ?? 'keys'
   )
 }
 

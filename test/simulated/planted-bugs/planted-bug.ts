@@ -20,6 +20,8 @@ export interface PlantedBug {
   readonly tabs?: boolean
   /** True for a bug that the runs of short visits find. */
   readonly visits?: boolean
+  /** True for a bug that those with mailboxes find. */
+  readonly mailboxes?: boolean
   /** True for a bug that the day in the life finds (`test/simulated/app/day`). */
   readonly day?: boolean
   /** True if only a day with teams finds it. */

@@ -27,6 +27,7 @@ import { textBugs } from './text-bugs.ts'
 import { restoreBugs } from './restore-bugs.ts'
 import { ruleBugs } from './rule-bugs.ts'
 import { viewBugs } from './view-bugs.ts'
+import { mailboxBugs } from './mailbox-bugs.ts'
 import { visitBugs } from './visit-bugs.ts'
 
 export const plantedBugs: readonly PlantedBug[] = [
@@ -48,6 +49,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...viewBugs,
   ...outboxBugs,
   ...batchBugs,
+  ...mailboxBugs,
   ...visitBugs,
   ...friendsBugs,
   // Data types and expiry.

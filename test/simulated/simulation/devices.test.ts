@@ -23,11 +23,11 @@ test.each(seeds)(
   }
 )
 
-test.each(['devices', 'tabs', 'visits'])(
+test.each(['devices', 'tabs', 'visits', 'mailboxes'])(
   'a run with %s is decided by its seed, with or without a trace',
   { timeout },
   async kind => {
-    const options = { seed: 1, [kind]: true, operations: kind === 'visits' ? 30 : 100 }
+    const options = { seed: 1, [kind]: true, operations: /visits|mailboxes/.test(kind) ? 30 : 100 }
     const once = await simulate({ ...options, trace: true })
     expect(once.trace.filter(line => line.includes(' APP ')).length).toBeGreaterThan(20)
     expect((await simulate({ ...options, trace: true })).trace).toEqual(once.trace)

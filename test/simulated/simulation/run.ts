@@ -74,6 +74,7 @@ async function runFailedSeeds(
       devices = false,
       tabs = false,
       visits = false,
+      mailboxes = false,
       day
     } = plantedBugs.find(bug => bug.name === name) ?? {}
     if (day === true) return []
@@ -82,7 +83,8 @@ async function runFailedSeeds(
       operations,
       ...(devices && { devices }),
       ...(tabs && { tabs }),
-      ...(visits && { visits })
+      ...(visits && { visits }),
+      ...(mailboxes && { mailboxes })
     }
   })
   const withTabs = Array.from({ length: seedsWithTabs }, (_, index) => ({
@@ -93,7 +95,8 @@ async function runFailedSeeds(
   const withVisits = Array.from({ length: seedsWithVisits }, (_, index) => ({
     seed: index + 1,
     operations,
-    visits: true
+    visits: true,
+    ...(index % 2 === 1 && { mailboxes: true })
   }))
   // CI takes the latest: a seed repeats its fault only until the protocol's timing changes.
   const kept = report === undefined || isLong ? failedSeeds : failedSeeds.slice(-latestFailedSeeds)

@@ -3,6 +3,7 @@ import {
   deviceFaultKinds,
   tabFaultKinds,
   visitFaultKinds,
+  relayFaultKinds,
   faultKinds,
   lieKinds,
   type FaultKind,
@@ -56,6 +57,7 @@ function commonOf(invocation: Invocation): Omit<SimulationOptions, 'seed'> {
     ...(invocation.switch('devices') ? { devices: true } : {}),
     ...(invocation.switch('tabs') ? { tabs: true } : {}),
     ...(invocation.switch('visits') ? { visits: true } : {}),
+    ...(invocation.switch('mailboxes') ? { mailboxes: true } : {}),
     ...(peers === undefined ? {} : { peers }),
     ...(faults === undefined ? {} : { faults: parseFaults(faults) }),
     ...(only === undefined ? {} : { only: parseOnly(only) }),
@@ -85,7 +87,8 @@ function parseFaults(text: string): readonly FaultKind[] {
     ...lieKinds,
     ...deviceFaultKinds,
     ...tabFaultKinds,
-    ...visitFaultKinds
+    ...visitFaultKinds,
+    ...relayFaultKinds
   ]
   return items(text).flatMap<FaultKind>(name => {
     if (name === 'lies') return lieKinds

@@ -1,0 +1,76 @@
+/** Faults of a relay that keeps mailboxes. Each hits one relay, before or during a visit. */
+import type { Prng } from '../../dynamo/core/prng.ts'
+import type { RelayDisk, SimulatedRelay } from '../cluster/simulated-relay.ts'
+import { oneOf } from '../devices/habits.ts'
+import type { RelayFaultKind } from '../faults/fault-kinds.ts'
+import type { VisitScene } from './visit-scene.ts'
+import type { Visit } from './visit.ts'
+
+interface Stage {
+  readonly scene: VisitScene
+  readonly visit: Visit
+  readonly random: Prng
+}
+
+/** Returns a description, or `undefined` if the fault is not possible now. */
+type RelayAction = (stage: Stage, relay: SimulatedRelay) => string | undefined
+
+export function hitRelay(stage: Stage, kind: RelayFaultKind): string | undefined {
+  const { all } = stage.scene.relays
+  const relay = oneOf(stage.random, all)
+  const what = actions[kind](stage, relay)
+  return what === undefined ? what : `relay ${all.indexOf(relay)} ${what}`
+}
+
+/** In half of the cases the pages are open by then. */
+function restartOn(
+  { scene, visit, random }: Stage,
+  relay: SimulatedRelay,
+  disk: RelayDisk
+): string {
+  const afterMs = random.below(2) * random.below(1500)
+  scene.cluster.time.after(afterMs, () => {
+    if (visit.isFaultOver) return
+    relay.restart(disk)
+    scene.relays.waiting.clear()
+  })
+  return `after ${afterMs} ms`
+}
+
+const actions: Readonly<Record<RelayFaultKind, RelayAction>> = {
+  'relay-away': (_stage, relay) => {
+    relay.isAway = true
+    return 'until somebody stays'
+  },
+  'relay-crash': ({ random }, relay) => {
+    relay.writesUntilCrash = random.below(4)
+    return `after ${relay.writesUntilCrash} writes`
+  },
+  'relay-rollback': (stage, relay) => {
+    const { backups } = stage.scene.relays
+    const backup = backups.get(relay)
+    backups.set(relay, relay.snapshot())
+    return backup === undefined ? 'saves a backup' : restartOn(stage, relay, backup)
+  },
+  'relay-replaced': (stage, relay) => restartOn(stage, relay, new Map()),
+  'segment-lost': (stage, relay) => {
+    const disk = new Map(relay.snapshot())
+    if (disk.size === 0) return undefined
+    disk.delete(oneOf(stage.random, [...disk.keys()]))
+    return restartOn(stage, relay, disk)
+  },
+  'mailbox-full': ({ visit, random }, relay) => {
+    const mailboxBytesMax = 1 + random.below(relay.storedBytes + 1000)
+    const restartWith = (limits: SimulatedRelay['limits']): void => {
+      relay.limits = limits
+      relay.restart()
+    }
+    restartWith({ mailboxBytesMax })
+    const { onClosed } = visit
+    visit.onClosed = () => {
+      onClosed?.()
+      restartWith({})
+    }
+    return `at ${mailboxBytesMax} bytes`
+  }
+}

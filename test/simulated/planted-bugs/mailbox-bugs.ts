@@ -1,0 +1,76 @@
+/** Bugs of mailboxes. Those with a `check` are found by the runs with `--mailboxes`. */
+import type { PlantedBug } from './planted-bug.ts'
+
+const member = 'store/mailbox/member'
+const apart = 'simulated/store/mailbox/never-together.test.ts'
+const untrusted = 'simulated/store/mailbox/untrusted-relay.test.ts'
+const full = 'simulated/store/mailbox/full-and-erased.test.ts'
+
+export const mailboxBugs: readonly PlantedBug[] = [
+  {
+    name: 'mailbox-replays-its-log',
+    breaks: 'a newcomer is shown entries that were deleted long ago',
+    file: `${member}/download.ts`,
+    find: '!this.#contents.isShadowed(place, name)',
+    replace: 'place !== name',
+    foundBy: apart
+  },
+  {
+    name: 'mailbox-leaves-out-graves',
+    breaks: 'a delete that is reaped before its upload is lost',
+    file: `${member}/local-entries.ts`,
+    find: 'if (this.#run.ringPeer.graves.mayHave(place))',
+    replace: 'if (place.length === 0)',
+    foundBy: apart
+  },
+  {
+    name: 'mailbox-uploads-deletes-first',
+    breaks: 'an upload that is cut short loses moved entries',
+    file: `${member}/differences.ts`,
+    find: "isDelete ? 'deletes' : bytes > segmentBytesTarget / 2 ? 'large' : 'small'",
+    replace: "isDelete ? 'small' : 'deletes'",
+    foundBy: untrusted
+  },
+  {
+    name: 'mailbox-downloads-deletes-first',
+    breaks: 'a download that is cut short loses moved entries',
+    file: `${member}/download.ts`,
+    find: 'news.filter(({ record }) => !isDeleted(record))',
+    replace: 'news',
+    foundBy: untrusted
+  },
+  {
+    name: 'mailbox-trusts-its-listing',
+    breaks: 'a relay leaves out a segment unnoticed',
+    file: `${member}/download.ts`,
+    find: 'keptDigest !== listingDigest(this.#names.slice(0, -1))',
+    replace: "keptDigest === listingDigest([''.padEnd(9)])",
+    foundBy: untrusted
+  },
+  {
+    name: 'full-mailbox-is-retried',
+    breaks: 'a full mailbox is sent the same segment again and again',
+    file: `${member}/appender.ts`,
+    find: 'const capacityKnownMs = 600_000',
+    replace: 'const capacityKnownMs = 0',
+    foundBy: full
+  },
+  {
+    name: 'mailbox-confirms-before-the-upload',
+    breaks: 'isInMailbox is true for an edit that no relay has',
+    file: `${member}/mailboxes.ts`,
+    find: "this.haveOwnWrites || this.state !== 'synced'",
+    replace: "this.haveOwnWrites || this.state === 'away'",
+    mailboxes: true,
+    check: 'UNSENT'
+  },
+  {
+    name: 'mailbox-drops-a-live-segment',
+    breaks: 'an append deletes a segment of which it shadows only a part',
+    file: `${member}/contents.ts`,
+    find: 'this.usageOf(name).liveBytes === (shadowed.get(name) ?? 0)',
+    replace: 'shadowed.has(name)',
+    mailboxes: true,
+    check: 'STUCK'
+  }
+]
