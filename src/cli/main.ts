@@ -9,7 +9,9 @@ import { restartWithSmallYoungHeap } from './young-heap.ts'
 
 const problem = nodeVersionProblem(process.versions.node)
 if (problem === undefined) {
-  if (process.argv[2] === 'start') restartWithSmallYoungHeap()
+  const [, , command, ...words] = process.argv
+  const keepsMailboxes = command === 'relay' && words.some(word => word.startsWith('--mailboxes'))
+  if (command === 'start' || keepsMailboxes) restartWithSmallYoungHeap()
   // The compile cache speeds up later starts. Deno and an older Node.js lack the function, so it is
   // not imported above.
   const loader: { readonly enableCompileCache?: () => unknown } = await import('node:module')

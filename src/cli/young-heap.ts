@@ -2,7 +2,7 @@
  * Node.js 24 lets the heap's young generation grow to 128 MB, which a server then keeps for good.
  * With 16 MB, a server needs the same CPU time and a third less memory. V8 takes that size only at
  * its start, so `dynamesh start` replaces its own process with one that has the flag. The process
- * id, the standard streams and the environment stay.
+ * id, the standard streams and the environment stay. A relay with mailboxes does the same.
  */
 import { fstatSync, type Stats } from 'node:fs'
 import process from 'node:process'

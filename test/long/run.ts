@@ -128,6 +128,11 @@ const runs: Readonly<Record<string, LongRun>> = {
     shows: 'one relay serves 1,000 peers, a class of 36, and pages behind nginx and Caddy',
     needsBuild: true
   },
+  'mailbox-relay': {
+    script: 'mailbox-relay/run.ts',
+    shows: 'a relay that is killed during appends loses none, on a folder and on MinIO',
+    needsBuild: true
+  },
   everywhere: {
     script: 'everywhere/run.ts',
     shows: 'the package works with the usual bundlers and browsers'

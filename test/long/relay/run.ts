@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { RunningProgram } from '../../setup/program-process.ts'
 import { projectFolder } from '../../setup/project.ts'
-import { crowd } from './crowd.ts'
+import { crowd } from '../../setup/relay-crowd.ts'
 import { mesh } from './mesh.ts'
 import { proxies } from './proxies.ts'
 

@@ -5,6 +5,7 @@
 import type { AppendResult } from '../../../dynamo/ports/mailbox.ts'
 import type { Bucket } from '../../support/bucket.ts'
 import { KeyedMutex } from '../../support/mutex.ts'
+import { Semaphore } from '../../support/semaphore.ts'
 import type { SegmentHeader } from '../format/envelope.ts'
 import { isIntact, listingDigest, nextSegmentNumber, segmentName } from '../format/listing.ts'
 import { epochOf, type Claim } from './claim.ts'
@@ -19,6 +20,9 @@ import { refusal } from './refusal.ts'
 /** A mailbox was emptied, or a quota has refused an append. */
 export type MailboxEvent = 'damaged' | 'expired' | Shortage['reason']
 
+/** Each has a whole segment in memory. */
+const recoveriesAtOnce = 4
+
 export class Catalog {
   readonly claim: Claim
   readonly #bucket: Bucket
@@ -32,6 +36,7 @@ export class Catalog {
   /** The mailboxes that are unused since the start. Their labels may include garbage. */
   readonly #unrecovered = new Set<string>()
   readonly #changes = new KeyedMutex<string>()
+  readonly #recoveries = new Semaphore(recoveriesAtOnce)
 
   constructor(
     bucket: Bucket,
@@ -191,7 +196,7 @@ export class Catalog {
   async #recover(id: string): Promise<void> {
     if (!this.#unrecovered.has(id)) return
     const labels = this.#labelsOf(id)
-    const head = await this.#intactObject(id, labels.at(-1) ?? '')
+    const head = await this.#recoveries.run(() => this.#intactObject(id, labels.at(-1) ?? ''))
     const committed = head === undefined ? [] : committedLabels(labels, head)
     if (committed.length === 0) return this.#empty(id, 'damaged')
     if (committed.length < labels.length) await this.claim.confirm()

@@ -96,7 +96,14 @@ describe('a relay with mailboxes', () => {
 
   test.each([
     ['Express', async () => createServer(express().use(express.raw({ type: () => true })))],
-    ['Fastify', async () => (await fastify().ready()).server]
+    [
+      'Fastify',
+      async () => {
+        const app = fastify()
+        await app.ready()
+        return app.server
+      }
+    ]
   ])('takes only its own routes on a server of %s, until it stops', async (_, create) => {
     const server = await create()
     const origin = await listen(server)

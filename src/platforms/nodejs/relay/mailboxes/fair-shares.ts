@@ -11,6 +11,8 @@ import type { Transfer } from './transfer.ts'
 const heldBytesMax = 32 * 2 ** 20
 /** The bucket serves its calls in order, so no address may fill that queue. */
 const storageCallsOfAddressMax = 4
+/** A larger call counts as several, so that one address cannot pin all the memory in the bucket. */
+const storageCallBytes = 2 ** 20
 
 interface Share {
   readonly bytesByTransfer: Map<Transfer, number>
@@ -64,16 +66,22 @@ export class FairShares {
   }
 
   /** Waits for the turn of the transfer's address, and then holds `bytes` for what `call` reads. */
-  useStorage<Result>(
+  async useStorage<Result>(
     transfer: Transfer,
     bytes: number,
     call: () => Promise<Result>
   ): Promise<Result> {
-    return this.#shareOf(transfer).storageCalls.run(() => {
+    const { storageCalls, bytesByTransfer } = this.#shareOf(transfer)
+    const weight = Math.ceil((bytes + (bytesByTransfer.get(transfer) ?? 0)) / storageCallBytes)
+    const release = await storageCalls.acquire({ weight, signal: transfer.signal })
+    try {
       this.hold(transfer, bytes)
       this.#inStorage.add(transfer)
-      return call().finally(() => this.#inStorage.delete(transfer))
-    }, transfer.signal)
+      return await call()
+    } finally {
+      this.#inStorage.delete(transfer)
+      release()
+    }
   }
 
   leave(transfer: Transfer): void {

@@ -6,20 +6,21 @@ import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
-import { nodejsIdentity } from '../../../src/adapters/identity/ed25519-identity.nodejs.ts'
-import type { Circuit } from '../../../src/adapters/libp2p/rendezvous/circuit.ts'
-import { Credentials } from '../../../src/adapters/libp2p/rendezvous/credentials.ts'
-import { RelaySocket } from '../../../src/adapters/libp2p/rendezvous/relay-socket.ts'
-import type { Identity } from '../../../src/dynamo/ports/identity.ts'
-import { testClock, testRandom } from '../../setup/network-peers.ts'
-import { poll } from '../../setup/poll.ts'
-import { samplesOf } from '../../setup/scrape.ts'
+import { nodejsIdentity } from '../../src/adapters/identity/ed25519-identity.nodejs.ts'
+import type { Circuit } from '../../src/adapters/libp2p/rendezvous/circuit.ts'
+import { Credentials } from '../../src/adapters/libp2p/rendezvous/credentials.ts'
+import { RelaySocket } from '../../src/adapters/libp2p/rendezvous/relay-socket.ts'
+import type { Identity } from '../../src/dynamo/ports/identity.ts'
+import { testClock, testRandom } from './network-peers.ts'
+import { poll } from './poll.ts'
+import { samplesOf } from './scrape.ts'
 
 const [clusters, peersOfCluster, pairsOfCluster] = [200, 5, 10]
 const rounds = 30
 const residentBytesMax = 300e6
 
-export async function crowd(url: string): Promise<void> {
+/** `meanwhile` runs beside the traffic, and the peers stay until it has ended. */
+export async function crowd(url: string, meanwhile?: () => Promise<void>): Promise<void> {
   const log = (await createLibp2p({ start: false })).logger.forComponent('crowd')
   const ends: Circuit[] = []
   let [sentBytes, receivedBytes, peakBytes] = [0, 0, 0]
@@ -52,6 +53,7 @@ export async function crowd(url: string): Promise<void> {
     await scrape()
   }
   await poll('each pair has a circuit', () => ends.length === 2 * clusters * pairsOfCluster)
+  const other = meanwhile?.()
   const [edit, list] = [testRandom.bytes(500), testRandom.bytes(1e6)]
   for (let round = 0; round < rounds; round++) {
     for (const [index, end] of ends.entries()) {
@@ -62,6 +64,7 @@ export async function crowd(url: string): Promise<void> {
     await Promise.all([scrape(), sleep(1000)])
     await poll('all bytes arrive', () => receivedBytes === sentBytes)
   }
+  await other
   const {
     relay_connections: peers,
     relay_topics: topics,
