@@ -193,6 +193,11 @@ const exceptions: readonly Exception[] = [
     to: ['app/server/backup', 'app/files/server/s3-bucket.ts', 'app/files/server/s3-keys.ts']
   },
   {
+    reason: "The demo's relay needs the id of its own group's mailbox.",
+    from: ['cli/dev/demo'],
+    to: ['store/mailbox/format/keys.ts']
+  },
+  {
     reason: 'Commands find and import accounts with the code that keeps their indexes right.',
     from: ['cli/access', 'cli/transfer', 'cli/commands'],
     to: ['integrations/better-auth', 'app/agree/paxos.ts']
@@ -320,7 +325,7 @@ export function unexportedNames(text: string, exported: string): readonly string
 
 /** The parts of the store that may read the fields of a `RingPeer`. */
 const protocolReaders =
-  /^src\/store\/(engine\/(driver|cluster)\/|peer\/operations\/|sync\/local\/unsent\.ts$|engine\/disk\/earlier-releases\/client-hints\.ts$)/
+  /^src\/store\/(engine\/(driver|cluster)\/|mailbox\/member\/|peer\/operations\/|sync\/local\/unsent\.ts$|engine\/disk\/earlier-releases\/client-hints\.ts$)/
 
 /**
  * A sentence for each line by which another part of the store reaches into the protocol, past

@@ -121,8 +121,8 @@ describe('texts', () => {
     const sleeps = /await (sleep|delay|wait)\(\s*\d|new Promise\(\s*\w+ => setTimeout\(\s*\w+,\s*\d/
     expect(
       linesThatMatch(
-        // Benchmarks and attackers need real delays.
-        tests.filter(file => !/^test\/(bench|long\/strangers)\//.test(file)),
+        // Benchmarks, attackers and a slow link need real delays.
+        tests.filter(file => !/^test\/(bench|long\/(strangers|mailbox-relay))\//.test(file)),
         sleeps
       ),
       'wait for an event or a condition'
