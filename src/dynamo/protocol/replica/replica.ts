@@ -148,9 +148,10 @@ export class Replica extends Machine<ReplicaDependencies> {
 
   /** Keys with changes that are not durable yet. */
   keysUnderWay(): readonly Uint8Array[] {
-    return [...this.#slots.values()].flatMap(slot =>
-      slot.writing !== undefined || slot.waiting.length > 0 ? [slot.key] : []
-    )
+    const keys: Uint8Array[] = []
+    for (const { key, writing, waiting } of this.#slots.values())
+      if (writing !== undefined || waiting.length > 0) keys.push(key)
+    return keys
   }
 
   /** The last durable records of the keys that are being written. */

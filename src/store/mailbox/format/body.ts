@@ -5,7 +5,6 @@
  *
  *     ciphertext = nonce (12) | AES-GCM( length of the body (4) | DEFLATE(body) )
  */
-import { gcm } from '@noble/ciphers/aes.js'
 import { deflateSync, inflateSync } from 'fflate'
 import { concatBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { mailboxSegmentBytesMax } from '../../../dynamo/core/limits.ts'
@@ -22,8 +21,8 @@ import {
   type ValuesOf
 } from '../../../dynamo/protocol/wire/fields.ts'
 import { parts } from '../../../dynamo/protocol/wire/messages.ts'
+import type { MailboxCipher } from './cipher.ts'
 import { encodeHeader, signedSegment, type Envelope, type SegmentHeader } from './envelope.ts'
-import type { MailboxKeys } from './keys.ts'
 
 export const nonceBytes = 12
 const lengthBytes = 4
@@ -59,35 +58,35 @@ const bodyCodec = rowCodec('the body of a segment', {
 })
 
 /** `nonce` must be random. A counter would repeat after a rollback of the relay or of a device. */
-export function sealSegment(
-  { readKey, signingKey }: MailboxKeys,
+export async function sealSegment(
+  cipher: MailboxCipher,
   header: SegmentHeader,
   body: Body,
   nonce: Uint8Array
-): Uint8Array {
+): Promise<Uint8Array> {
   const encoded = bodyCodec.encode(body)
   const deflated = deflateSync(encoded, { level: encoded.length > compressedBytesMax ? 0 : 3 })
   const plain = concatBytes(new Uint8Array(lengthBytes), deflated)
   new DataView(plain.buffer, plain.byteOffset).setUint32(0, encoded.length)
   const headerBytes = encodeHeader(header)
-  const encrypted = gcm(readKey, nonce, headerBytes).encrypt(plain)
-  return signedSegment(signingKey, headerBytes, concatBytes(nonce, encrypted))
+  const encrypted = await cipher.encrypt(nonce, headerBytes, plain)
+  return signedSegment(cipher, headerBytes, concatBytes(nonce, encrypted))
 }
 
 /** `undefined` if the body is damaged, or is under another key. */
-export function openBody(
-  readKey: Uint8Array,
+export async function openBody(
+  cipher: MailboxCipher,
   { headerBytes, ciphertext }: Envelope
-): Body | undefined {
+): Promise<Body | undefined> {
   try {
-    const cipher = gcm(readKey, ciphertext.subarray(0, nonceBytes), headerBytes)
-    const plain = cipher.decrypt(ciphertext.subarray(nonceBytes))
+    const nonce = ciphertext.subarray(0, nonceBytes)
+    const plain = await cipher.decrypt(nonce, headerBytes, ciphertext.subarray(nonceBytes))
     const length = new DataView(plain.buffer, plain.byteOffset, plain.length).getUint32(0)
     if (length > mailboxSegmentBytesMax) return undefined
     const out = new Uint8Array(length)
     return bodyCodec.decode(inflateSync(plain.subarray(lengthBytes), { out }))
   } catch {
-    // Both libraries report bad input by a plain error.
+    // The cipher and fflate report bad input by a plain error.
     return undefined
   }
 }

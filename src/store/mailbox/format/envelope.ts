@@ -10,6 +10,7 @@
 import { ed25519 } from '@noble/curves/ed25519.js'
 import { concatBytes, equalBytes, fromHex, partAsHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../../dynamo/core/bytes/hash.ts'
+import type { MailboxCipher } from './cipher.ts'
 import { digestBytes } from './listing.ts'
 
 export interface SegmentHeader {
@@ -50,13 +51,13 @@ export function encodeHeader(header: SegmentHeader): Uint8Array {
   return bytes
 }
 
-export function signedSegment(
-  signingKey: Uint8Array,
+export async function signedSegment(
+  cipher: MailboxCipher,
   headerBytes: Uint8Array,
   ciphertext: Uint8Array
-): Uint8Array {
+): Promise<Uint8Array> {
   const content = concatBytes(headerBytes, ciphertext)
-  return concatBytes(content, ed25519.sign(sha256(content), signingKey))
+  return concatBytes(content, await cipher.sign(sha256(content)))
 }
 
 /** Checks no signature. `undefined` for bytes that are no segment of this format. */

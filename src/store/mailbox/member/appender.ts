@@ -57,7 +57,7 @@ export class Appender {
     const dead = contents.deadAfter(names, places)
     const summary = this.#summary(isLast)
     const body = { summary, entries: entries.map(({ encoded }) => encoded) }
-    const { segment, name, listing } = this.#seal(names, dead, body, usesReserve)
+    const { segment, name, listing } = await this.#seal(names, dead, body, usesReserve)
 
     const exceeded = await this.#sendIfItMayFit(segment, storedBytesOf(listing), usesReserve)
     if (exceeded !== undefined)
@@ -79,7 +79,12 @@ export class Appender {
     await known.contents()
     known.forget()
     const summary = { ...this.#summary(false), isErased }
-    const { segment, name, listing } = this.#seal(names, names, { summary, entries: [] }, true)
+    const { segment, name, listing } = await this.#seal(
+      names,
+      names,
+      { summary, entries: [] },
+      true
+    )
     const result = await port.append(segment, signal())
     if (result.status === 'conflict') throw conflictError()
     if (result.status === 'full') throw new StoreError('ERR_MAILBOX', result.message)
@@ -111,13 +116,17 @@ export class Appender {
     return capacity
   }
 
-  #seal(
+  async #seal(
     names: readonly string[],
     replaced: readonly string[],
     body: Body,
     usesReserve: boolean
-  ): { readonly segment: Uint8Array; readonly name: string; readonly listing: readonly string[] } {
-    const { keys, run } = this.#exchange
+  ): Promise<{
+    readonly segment: Uint8Array
+    readonly name: string
+    readonly listing: readonly string[]
+  }> {
+    const { cipher, run } = this.#exchange
     const gone = new Set(replaced)
     const kept = names.filter(name => !gone.has(name))
     const header = {
@@ -127,7 +136,7 @@ export class Appender {
       replaces: replaced.map(segmentNumberOf),
       usesReserve
     }
-    const segment = sealSegment(keys, header, body, run.random.bytes(nonceBytes))
+    const segment = await sealSegment(cipher, header, body, run.random.bytes(nonceBytes))
     const name = segmentName(header.number, segment)
     return { segment, name, listing: [...kept, name] }
   }

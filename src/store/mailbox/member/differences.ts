@@ -33,6 +33,9 @@ export class Differences {
     large: new Map<string, PendingEntry>(),
     deletes: new Map<string, PendingEntry>()
   }
+  /** The first pending entries of the last refresh, which their upload need not read again. */
+  readonly #cached = new Map<string, Entry>()
+  #cachedBytes = 0
   #needsScan = true
   /** The lost entry for which the mailbox was downloaded again, until its record is back. */
   #lostPlace: string | undefined
@@ -55,6 +58,13 @@ export class Differences {
     // A refusal ends an upload, so the value that is least likely to fit comes last.
     yield* [...large.values()].sort((a, b) => a.bytes - b.bytes)
     yield* deletes.values()
+  }
+
+  /** These entries as they are now, if none needs a read. */
+  cached(refs: readonly EntryRef[]): readonly Entry[] | undefined {
+    if (this.hasDirty) return undefined
+    const entries = refs.flatMap(({ place }) => this.#cached.get(place) ?? [])
+    return entries.length === refs.length ? entries : undefined
   }
 
   replicaChanged(ref: EntryRef): void {
@@ -80,12 +90,15 @@ export class Differences {
   }
 
   settled(place: string): void {
+    this.#cached.delete(place)
     for (const queue of Object.values(this.#pending)) queue.delete(place)
   }
 
   /** Compares the places that are dirty now. */
   async refresh(): Promise<void> {
     if (!this.hasDirty) return
+    this.#cached.clear()
+    this.#cachedBytes = 0
     const { local, known } = this.#exchange
     const contents = await known.contents()
     if (this.#needsScan || known.checkpoint.names.length === 0) await this.#scan(contents)
@@ -120,6 +133,8 @@ export class Differences {
     const isDelete = isDeleted(entry.record)
     const queue = isDelete ? 'deletes' : bytes > segmentBytesTarget / 2 ? 'large' : 'small'
     this.#pending[queue].set(place, { place, key: entry.key, bytes, isDelete })
+    this.#cachedBytes += bytes
+    if (this.#cachedBytes <= segmentBytesTarget) this.#cached.set(place, entry)
   }
 
   /**

@@ -116,7 +116,7 @@ export class Download {
 
   /** The head must be read first, because its signature is what makes the other names authentic. */
   async #read(name: string): Promise<Segment> {
-    const { keys, run } = this.#exchange
+    const { keys, cipher, run } = this.#exchange
     const bytes = await this.#request(name)
     this.#requests.delete(name)
     if (bytes === undefined) throw conflictError()
@@ -130,7 +130,7 @@ export class Download {
         throw untrusted('a listing that no member has signed')
     }
     await slice.pauseIfOver()
-    const body = openBody(keys.readKey, envelope)
+    const body = await openBody(cipher, envelope)
     if (body === undefined) throw untrusted('a segment that cannot be read')
     const entries: Entry[] = []
     for (const encoded of body.entries) {

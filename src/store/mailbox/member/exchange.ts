@@ -2,6 +2,7 @@
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { MailboxPort } from '../../../dynamo/ports/mailbox.ts'
 import type { MemberRun } from '../../engine/driver/run.ts'
+import type { MailboxCipher } from '../format/cipher.ts'
 import type { MailboxKeys } from '../format/keys.ts'
 import type { KnownMailbox } from './known-mailbox.ts'
 import type { LocalEntries } from './local-entries.ts'
@@ -9,6 +10,7 @@ import type { LocalEntries } from './local-entries.ts'
 export interface Exchange {
   readonly run: MemberRun
   readonly keys: MailboxKeys
+  readonly cipher: MailboxCipher
   readonly port: MailboxPort
   readonly local: LocalEntries
   readonly known: KnownMailbox

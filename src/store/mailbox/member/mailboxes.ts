@@ -4,7 +4,8 @@ import type { MailboxPort } from '../../../dynamo/ports/mailbox.ts'
 import type { MailboxState, MailboxStatus } from '../../api/mailbox.ts'
 import type { MemberRun } from '../../engine/driver/run.ts'
 import { within } from '../../engine/runtime/wait.ts'
-import { mailboxKeys } from '../format/keys.ts'
+import { portableCipher, type MailboxCipher } from '../format/cipher.ts'
+import { mailboxKeys, type MailboxKeys } from '../format/keys.ts'
 import { KnownMailbox } from './known-mailbox.ts'
 import { LocalEntries } from './local-entries.ts'
 import { MailboxSync } from './mailbox-sync.ts'
@@ -20,10 +21,15 @@ export class Mailboxes {
   #connected = new AbortController()
   #isStopped = false
 
-  constructor(run: MemberRun, connect: (relay: string, mailboxId: string) => MailboxPort) {
+  constructor(
+    run: MemberRun,
+    connect: (relay: string, mailboxId: string) => MailboxPort,
+    cipherOf: (keys: MailboxKeys) => MailboxCipher = portableCipher
+  ) {
     this.#run = run
     const { secrets, cluster, relays } = run.options
     const keys = mailboxKeys(secrets[0] as string, cluster)
+    const cipher = cipherOf(keys)
     const local = new LocalEntries(run)
     const signal = (): AbortSignal => this.#connected.signal
     // The state of the group is computed after each step.
@@ -34,7 +40,7 @@ export class Mailboxes {
       })
     this.#syncs = [...new Set(relays)].map(relay => {
       const known = new KnownMailbox(run, relay, keys.id)
-      const exchange = { run, keys, local, known, signal, port: connect(relay, keys.id) }
+      const exchange = { run, keys, cipher, local, known, signal, port: connect(relay, keys.id) }
       return new MailboxSync(relay, exchange, { changed, lostEntries })
     })
     local.observe(ref => {

@@ -91,12 +91,17 @@ export class Upload {
     return (await this.#append(live, true)) === undefined
   }
 
+  async #read(refs: readonly EntryRef[]): Promise<readonly Entry[]> {
+    const entries: Entry[] = []
+    await this.#exchange.local.read(refs, entry => void (entry && entries.push(entry)))
+    return entries
+  }
+
   /** Appends the entries as they are now. Those that have to wait become dirty again. */
   async #append(refs: readonly EntryRef[], usesReserve: boolean): Promise<Refusal | undefined> {
-    const { known, local } = this.#exchange
+    const { known } = this.#exchange
     const contents = await known.contents()
-    const read: Entry[] = []
-    await local.read(refs, entry => void (entry && read.push(entry)))
+    const read = this.#differences.cached(refs) ?? (await this.#read(refs))
     // A dirty entry may be the put of a move, whose delete must not go before it.
     const isNewDelete = ({ place, hash, record }: Entry): boolean =>
       isDeleted(record) && hash !== contents.live.get(place)?.hash

@@ -6,6 +6,8 @@ import { expect, test } from 'vitest'
 import { toHex } from '../../../../src/dynamo/core/bytes/bytes.ts'
 import type { Actor, PeerId, RequestId } from '../../../../src/dynamo/core/identifiers.ts'
 import { emptyContext, emptyRecord, position, putSibling } from '../../../../src/entry/core.ts'
+import { nativeCipher } from '../../../../src/platforms/mailbox-cipher.ts'
+import { portableCipher } from '../../../../src/store/mailbox/format/cipher.ts'
 import { openBody, sealSegment } from '../../../../src/store/mailbox/format/body.ts'
 import { decodeEntry, entryOf } from '../../../../src/store/mailbox/format/entry.ts'
 import {
@@ -51,7 +53,8 @@ const header = {
   replaces: [],
   usesReserve: false
 }
-const fresh = sealSegment(keys, header, body, new Uint8Array(12))
+const [portable, native] = [portableCipher(keys), nativeCipher(keys)]
+const fresh = await sealSegment(portable, header, body, new Uint8Array(12))
 
 test('the keys are those of the vectors, and of the HKDF in Node.js', () => {
   const derived = (use: string) =>
@@ -66,14 +69,19 @@ test('the keys are those of the vectors, and of the HKDF in Node.js', () => {
   expect([derived('read'), derived('sign')]).toEqual([keys.readKey, keys.signingKey])
 })
 
-test('the segment of the vectors has its name, its header and its entry', () => {
+test('the segment of the vectors has its name, its header and its entry', async () => {
   const envelope = readEnvelope(fixed)
   expect(segmentName(1, fixed)).toBe(vector('name'))
   expect(listingDigest([vector('name')])).toBe(vector('digest'))
   expect(isSignedFor(keys.id, fixed)).toBe(true)
   expect(envelope?.header).toEqual(header)
-  expect(envelope && openBody(keys.readKey, envelope)).toEqual(body)
+  for (const cipher of [portable, native])
+    expect(envelope && (await openBody(cipher, envelope))).toEqual(body)
   expect(decodeEntry(entry.encoded)).toEqual(entry)
+})
+
+test('both ciphers write the same segment', async () => {
+  expect(await sealSegment(native, header, body, new Uint8Array(12))).toEqual(fresh)
 })
 
 test('WebCrypto and zlib read what this version writes', async () => {
@@ -103,12 +111,13 @@ const mutantsOf = (bytes: Uint8Array) =>
       bit === 8 ? bytes.slice(0, at) : bytes.with(at, (bytes[at] as number) ^ (1 << bit))
     )
 
-test('no changed segment has a valid signature, or opens to another body', () => {
-  fc.assert(
-    fc.property(mutantsOf(fixed), mutant => {
+test('no changed segment has a valid signature, or opens to another body', async () => {
+  await fc.assert(
+    fc.asyncProperty(mutantsOf(fixed), async mutant => {
       const envelope = readEnvelope(mutant)
       expect(isSignedFor(keys.id, mutant)).toBe(false)
-      expect([undefined, body]).toContainEqual(envelope && openBody(keys.readKey, envelope))
+      for (const cipher of [portable, native])
+        expect([undefined, body]).toContainEqual(envelope && (await openBody(cipher, envelope)))
     })
   )
 })

@@ -1,0 +1,21 @@
+/** AES-256-GCM and Ed25519 under the keys of one mailbox. */
+import { gcm } from '@noble/ciphers/aes.js'
+import { ed25519 } from '@noble/curves/ed25519.js'
+import type { MailboxKeys } from './keys.ts'
+
+export interface MailboxCipher {
+  encrypt(nonce: Uint8Array, associated: Uint8Array, plain: Uint8Array): Promise<Uint8Array>
+  /** Rejects if the tag is wrong. */
+  decrypt(nonce: Uint8Array, associated: Uint8Array, encrypted: Uint8Array): Promise<Uint8Array>
+  sign(message: Uint8Array): Promise<Uint8Array>
+}
+
+/** WebCrypto answers from another thread, at a moment that no seed decides. This one does not. */
+export function portableCipher({ readKey, signingKey }: MailboxKeys): MailboxCipher {
+  return {
+    encrypt: async (nonce, associated, plain) => gcm(readKey, nonce, associated).encrypt(plain),
+    decrypt: async (nonce, associated, encrypted) =>
+      gcm(readKey, nonce, associated).decrypt(encrypted),
+    sign: async message => ed25519.sign(message, signingKey)
+  }
+}
