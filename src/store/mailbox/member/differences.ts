@@ -104,7 +104,7 @@ export class Differences {
     if (this.#needsScan || known.checkpoint.names.length === 0) await this.#scan(contents)
     const dirty = [...this.#dirty.values()]
     this.#dirty.clear()
-    for (const { place } of dirty) this.settled(place)
+    if (this.pendingCount > 0) for (const { place } of dirty) this.settled(place)
     // In the order of keys, a segment compresses better, and its reader writes each page once.
     const unread = dirty
       .filter(({ place, hash }) => hash === undefined || hash !== contents.live.get(place)?.hash)

@@ -89,7 +89,7 @@ export class LocalEntries {
     visit: (entry: Entry | undefined, ref: EntryRef) => void
   ): Promise<void> {
     const { storage, clock } = this.#run
-    const slice = new TimeSlice(clock)
+    const [slice, wholeRead] = [new TimeSlice(clock), new TimeSlice(clock)]
     for (let start = 0; start < refs.length; start += batchEntries.read) {
       const batch = refs.slice(start, start + batchEntries.read)
       const keys = await Promise.all(batch.map(async ref => ref.key ?? this.#keyAt(ref.place)))
@@ -103,6 +103,8 @@ export class LocalEntries {
         await slice.pauseAfterRow(row?.length)
       }
     }
+    // The caller compresses many entries in one piece, which needs a task of its own.
+    if (refs.length > batchEntries.read) await wholeRead.pauseIfOver()
   }
 
   /** Resolves when all are durable. Unlike an import, it does not count as this device's writes. */
