@@ -22,7 +22,7 @@ export class SimulatedRelay {
   limits: NonNullable<MailboxStoreOptions['limits']> = {}
   /** The relay crashes after this many further writes and deletes, and starts again at once. */
   writesUntilCrash: number = Infinity
-  onStored: (segment: Uint8Array) => void = () => undefined
+  onStored: (segment: Uint8Array) => Promise<void> = async () => undefined
   readonly #time: VirtualTime
   #objects = new Map<string, Uint8Array>()
   #store: MailboxStore
@@ -95,7 +95,8 @@ export class SimulatedRelay {
       mustRun()
       if (bytes === undefined) objects.delete(name)
       else objects.set(name, bytes)
-      if (bytes !== undefined && isSegmentName(nameIn(name))) this.onStored(segmentIn(name, bytes))
+      if (bytes !== undefined && isSegmentName(nameIn(name)))
+        await this.onStored(segmentIn(name, bytes))
       if (this.writesUntilCrash-- === 0) this.restart()
       mustRun()
     }

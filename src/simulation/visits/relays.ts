@@ -6,6 +6,7 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import type { MailboxPort } from '../../dynamo/ports/mailbox.ts'
 import { openBody } from '../../store/mailbox/format/body.ts'
+import { portableCipher } from '../../store/mailbox/format/cipher.ts'
 import { decodeEntry } from '../../store/mailbox/format/entry.ts'
 import { readEnvelope } from '../../store/mailbox/format/envelope.ts'
 import { mailboxKeys } from '../../store/mailbox/format/keys.ts'
@@ -39,11 +40,11 @@ export class Relays {
   constructor({ cluster }: Scene, disks: Disks, count: number) {
     this.all = Array.from({ length: count }, () => new SimulatedRelay(cluster.time))
     if (count === 0) return
-    const { readKey } = mailboxKeys(secret, cluster.configuration.cluster)
+    const cipher = portableCipher(mailboxKeys(secret, cluster.configuration.cluster))
     for (const relay of this.all)
-      relay.onStored = segment => {
+      relay.onStored = async segment => {
         const envelope = readEnvelope(segment)
-        const entries = (envelope && openBody(readKey, envelope))?.entries ?? []
+        const entries = (envelope && (await openBody(cipher, envelope)))?.entries ?? []
         const records = entries.flatMap(entry => decodeEntry(entry)?.record ?? [])
         for (const edit of records.flatMap(record => disks.editsIn(record))) {
           this.posted.add(edit)
