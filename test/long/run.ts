@@ -118,6 +118,11 @@ const runs: Readonly<Record<string, LongRun>> = {
     shows: 'a phone joins the demo by its QR code, and a neighbour does not; needs root',
     needsBuild: true
   },
+  'never-together': {
+    script: 'relay/never-together.ts',
+    shows: 'browsers that are never open at once share a list, behind proxies and at 64 kbit/s',
+    needsBuild: true
+  },
   proxies: {
     script: 'proxies/run.ts',
     shows: 'pages use three edge peers through one address of nginx and of Caddy',

@@ -178,6 +178,7 @@ describe.each(links)('$link', ({ open }) => {
     expect(await errorOf(() => peer.evict(peerId))).toMatchObject({ code: 'ERR_MEMBER_SELF' })
     expect(await errorOf(() => peer.revoke(peerId))).toMatchObject({ code: 'ERR_SECRET_REQUIRED' })
     expect(await errorOf(() => peer.expireTickets(peerId))).toMatchObject({ code: 'ERR_CONFIG' })
+    expect(await errorOf(() => peer.eraseMailbox())).toMatchObject({ code: 'ERR_OPTIONS' })
     await expect(peer.renewTicket()).resolves.toBeUndefined()
   })
 
