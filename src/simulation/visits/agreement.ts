@@ -69,6 +69,7 @@ function unrest(scene: VisitScene, friend: Friend): readonly Blocker[] {
   if (openEdits.length > 0) found.push(`never ends the calls of ${namesOf(openEdits)}`)
   if (sharingChecks.isAwaitingSent && (isCopyOnline || !scene.profile.hasAlwaysOnCopy))
     found.push('never ends a call of sent()')
+  if (isCopyOnline && keepsStaleLead(scene, device)) found.push('still takes her clock for ahead')
   for (const { peer } of pages) {
     const { online, isShared, isReceiving } = peer.group().snapshot()
     const state = peer.sync().snapshot()
@@ -80,6 +81,13 @@ function unrest(scene: VisitScene, friend: Friend): readonly Blocker[] {
     if (isCopyOnline && state !== 'on the server') found.push(`still says "${state}"`)
   }
   return found.map(what => ['STUCK', `${name}, who is with [${othersText}], ${what}`])
+}
+
+/** The always-on copy tells its time once for each connection, and a fault may lose that message. */
+function keepsStaleLead(scene: VisitScene, { name, host, linkChangedAtMs }: Device): boolean {
+  const hadOutage = linkChangedAtMs >= (host.startedAtMs ?? 0)
+  const mayHaveMissedTime = hadOutage || scene.cluster.network.quality.lossPerMille > 0
+  return scene.hasStaleLead(name) && !mayHaveMissedTime && !scene.hadFailingDisk(name)
 }
 
 /** Newcomers who meet only each other may all still lack a part of their first download. */

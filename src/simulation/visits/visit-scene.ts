@@ -5,13 +5,14 @@
  */
 import type { StoreError } from '../../dynamo/core/errors.ts'
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
+import { clockLeadKey, storedLeadMs } from '../../dynamo/protocol/membership/clock-lead.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { List } from '../devices/app.ts'
 import { Edits, type Edit } from '../devices/edits.ts'
 import { Scene } from '../devices/scene.ts'
 import { ValueChecks } from '../devices/value-checks.ts'
 import { Disks } from './disks.ts'
-import type { VisitProfile } from './visit-profile.ts'
+import { dayMs, type VisitProfile } from './visit-profile.ts'
 
 export class VisitScene extends Scene {
   declare readonly profile: VisitProfile
@@ -21,6 +22,8 @@ export class VisitScene extends Scene {
   readonly fullDisks: Set<PeerId> = new Set()
   /** The members who were there when the archive was written (`first-download.ts`). */
   readonly founders: Set<PeerId> = new Set()
+  /** The devices of the current visit that began it with a stale lead. */
+  openedWithStaleLead: ReadonlySet<PeerId> = new Set()
 
   constructor(cluster: Cluster, profile: VisitProfile) {
     super(cluster, profile, new ReplicatedEdits(() => this.disks))
@@ -36,7 +39,20 @@ export class VisitScene extends Scene {
   }
 
   override misjudgesExpiry(device: PeerId, list: List): boolean {
-    return list === 'offers' && this.cluster.peer(device).clock.wallSkewMs !== 0
+    return list === 'offers' && (this.#hasWrongDate(device) || this.openedWithStaleLead.has(device))
+  }
+
+  /**
+   * A device stores how far its clock is ahead of the always-on copy's. Once its date is corrected,
+   * it reckons with a time that is too early, until that copy tells it the time again.
+   */
+  hasStaleLead(device: PeerId): boolean {
+    const leadMs = storedLeadMs(this.cluster.peer(device).storage.get(clockLeadKey))
+    return leadMs > dayMs / 2 && !this.#hasWrongDate(device)
+  }
+
+  #hasWrongDate(device: PeerId): boolean {
+    return this.cluster.peer(device).clock.wallSkewMs !== 0
   }
 
   override isDisowned(edit: Edit): boolean {

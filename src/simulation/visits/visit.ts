@@ -62,7 +62,11 @@ export class Visit {
   }
 
   async open(): Promise<void> {
-    const names = this.friends.map(({ name }) => name).join()
+    const devices = this.friends.map(({ name }) => name)
+    const names = devices.join()
+    this.#scene.openedWithStaleLead = new Set(
+      devices.filter(name => this.#scene.hasStaleLead(name))
+    )
     this.#scene.trace('', () => `visit ${this.number} of ${names}`)
     this.#scene.count(this.friends.length > 1 ? 'visit together' : 'visit alone')
     for (const { device } of this.friends) {
