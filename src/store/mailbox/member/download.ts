@@ -54,7 +54,8 @@ export class Download {
     const unmerged = older.filter(name => !known.manifests.has(name))
     this.#readAhead([headName, ...unmerged])
     const head = await this.#read(headName)
-    run.driver.step(() => run.ringPeer.firstSync.awaitIfLarger(head.summary.source))
+    if (!head.summary.isErased)
+      run.driver.step(() => run.ringPeer.firstSync.awaitIfLarger(head.summary.source))
     await this.#mergeValues(headName, head)
     const slice = new TimeSlice(run.clock)
     for (const name of older) {

@@ -221,7 +221,6 @@ export class MailboxSync {
     }
     const isEqual = !this.#differences.hasDirty
     if (isEqual) known.markEqual(local.digest)
-    if (headBefore === undefined) this.#synced()
     this.#setState(isEqual ? 'synced' : 'syncing')
     return this.#upload.compact()
   }
@@ -265,7 +264,9 @@ export class MailboxSync {
     if (summary === undefined || summary.isErased) return
     const { firstSync, clocks, self } = run.ringPeer
     run.driver.step(() => {
-      firstSync.receivedAll(summary.source)
+      // A newcomer at an empty mailbox finds only her own edits there, and has synced with nobody.
+      if (summary.writer !== self || firstSync.state !== 'none')
+        firstSync.receivedAll(summary.source)
       // The writer may be another browser on this very phone, so the relay must agree too.
       if (summary.writer !== self)
         clocks.toldByMailbox(Math.min(summary.wallMs, port.relayWallMs()))

@@ -176,7 +176,8 @@ describe('a relay with mailboxes', () => {
     {},
     'ftp://a',
     { storage: 'a', admit: 1 },
-    { storage: 'a', limits: { a: 1 } }
+    { storage: 'a', limits: { a: 1 } },
+    'memory'
   ])('does not start with %j', async mailboxes => {
     await expect(testRelay({ mailboxes } as RelayOptions)).rejects.toMatchObject({
       code: 'ERR_OPTIONS'

@@ -52,6 +52,7 @@ test('an erased mailbox stays empty until a member refills it', async () => {
   await group.visit([ben], add(['tent'], 10_000))
   expect(relay.storedBytes).toBeLessThan(1000)
   expect(await group.visit([cy], ids)).toEqual([])
+  expect(await group.visit([cy], state)).toMatchObject({ firstSync: 'none' })
 
   await group.visit([ada], peer => peer.refillMailbox())
   expect(await group.visit([cy], ids)).toEqual(['map'])

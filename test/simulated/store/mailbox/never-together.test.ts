@@ -13,6 +13,8 @@ test('puts and deletes arrive, and a newcomer has them when her start resolves',
   const { group, ada, ben, cy } = mailboxGroup()
   expect(await group.visit([ada], state)).toMatchObject({ firstSync: 'none', mailbox: 'synced' })
   await group.visit([ada], add(['map', 'tent']))
+  // She may be a newcomer whose group has yet to fill this mailbox.
+  expect(await group.visit([ada], state)).toMatchObject({ firstSync: 'none', isInMailbox: true })
   await group.visit([ben], remove(['map']))
   expect(await group.visit([ada], ids)).toEqual(['tent'])
   expect(await group.visit([cy], ids, 0)).toEqual(['tent'])

@@ -65,8 +65,9 @@ export function mailboxSettings(given: unknown): MailboxSettings {
   const options = typeof given === 'string' ? { storage: given } : given
   const reader = new OptionReader('the mailboxes of startRelay', options, optionNames)
   const storage = reader.text('storage', '', pathBytesMax)
-  if (reader.get('storage') === undefined)
-    reader.problem('ERR_OPTIONS', 'storage must name a folder or a bucket')
+  // A peer takes 'memory', and its option `mailbox` takes true. Neither must become a folder here.
+  if (reader.get('storage') === undefined || ['memory', 'true', 'false'].includes(storage))
+    reader.problem('ERR_OPTIONS', 'storage must name a folder, such as ./mailboxes, or a bucket')
   const hook = (name: string): ((argument: unknown) => unknown) | undefined => {
     const value = reader.get(name)
     if (typeof value === 'function') return value as (argument: unknown) => unknown
