@@ -27,3 +27,10 @@ export type AppendResult =
       /** Names the quota, for people. */
       readonly message: string
     }
+
+declare global {
+  /** The ports compile without the types of any platform. This merges with the platform's own. */
+  interface AbortSignal {
+    readonly aborted: boolean
+  }
+}
