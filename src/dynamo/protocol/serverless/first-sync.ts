@@ -150,7 +150,7 @@ export class FirstSync extends Machine<FirstSyncDependencies> {
   }
 
   #takesOriginOf({ origin, keys, awaited }: SyncSource): boolean {
-    const isAsLarge = awaited === undefined && keys > 0 && keys >= this.#keys
+    const isAsLarge = awaited === undefined && keys >= this.#keys
     // Of two equal replicas, neither has awaited the other. The lower name breaks the tie.
     if (this.#awaited === undefined) return isAsLarge && origin < this.#origin
     // Two replicas await each other if both have grown while their sizes were on the way.
@@ -161,7 +161,9 @@ export class FirstSync extends Machine<FirstSyncDependencies> {
   /** Copies of this source are about to arrive. */
   awaitIfLarger(source: SyncSource): void {
     const origin = source.awaited ?? source.origin
-    const isKnown = origin === this.#origin || origin === this.#awaited?.origin
+    // Friends who met before the first write share an origin, and have downloaded nothing yet.
+    const isOwn = origin === this.#origin && this.#keys > 0
+    const isKnown = isOwn || origin === this.#awaited?.origin
     if (!isKnown && this.#origin !== earlierOrigin && source.keys > this.#keys)
       this.#await({ origin, keys: source.keys })
   }

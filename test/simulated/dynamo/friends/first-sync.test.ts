@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { threeFriends } from '../../../setup/visiting-group.ts'
 import { Doc } from 'yjs'
 import { prng } from '../../../../src/dynamo/core/prng.ts'
 import { syncedKey } from '../../../../src/dynamo/protocol/machine/storage-layout.ts'
@@ -233,4 +234,18 @@ test('copies that arrive before any Merkle exchange begin a first download too',
   expect(cluster.keys(ben.id).length).toBeGreaterThan(0)
   expect(cluster.keys(ben.id).length).toBeLessThan(items + lists)
   expect(await claimsOf(ben)).toEqual(partial)
+})
+
+test('friends who met before their first write stay whole when a later exchange is cut', async () => {
+  const { group, cluster, ada, ben } = threeFriends()
+  // They part before anti-entropy has compared their first entry.
+  await group.visit([ada, ben], peer => {
+    cluster.withholds = ({ message }) => message.type === 'compare'
+    return peer.put('first', null, 'of both')
+  })
+  await group.visit([ben], peer => peer.put('second', null, 'of Ben'))
+  cluster.withholds = ({ message }) => message.type === 'handoff'
+  await group.meet(ada, ben)
+  const state = await group.visit([ada], async peer => peer.group({ progress: true }).snapshot())
+  expect(state.firstSync).toBe('complete')
 })
