@@ -258,13 +258,12 @@ export class PeerRun {
       signal: AbortSignal | undefined,
       ask: () => Promise<Answer>
     ): Promise<Answer> =>
-      new Promise((resolve, reject) => {
+      new Promise(resolve => {
         if (this.isOver) return
         signal?.throwIfAborted()
-        ask().then(
-          answer => this.input(() => resolve(answer)),
-          (error: unknown) => this.input(() => reject(error))
-        )
+        const answer = ask()
+        const deliver = (): void => this.input(() => resolve(answer))
+        answer.then(deliver, deliver)
       })
     return {
       ...port,

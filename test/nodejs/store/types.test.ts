@@ -71,9 +71,17 @@ test('every public call has an example', () => {
           : []
       })
   )
+  // Users see the overloads of a function, and never the implementation that follows them.
+  const isImplementation = (call: ts.NamedDeclaration, index: number): boolean =>
+    ts.isFunctionDeclaration(call) &&
+    call.body !== undefined &&
+    calls[index - 1]?.parent === call.parent &&
+    calls[index - 1]?.name?.getText() === call.name?.getText()
   const bare = calls.filter(
-    call =>
-      !call.getFullText().includes('@example') && !call.getText().includes('Parameters<EventTarget')
+    (call, index) =>
+      !isImplementation(call, index) &&
+      !call.getFullText().includes('@example') &&
+      !call.getText().includes('Parameters<EventTarget')
   )
   expect(calls.length).toBeGreaterThan(50)
   expect(bare.map(call => call.name?.getText())).toEqual([])
