@@ -126,7 +126,7 @@ const beforeAdmission: readonly BadPeer[] = [
     'a newer version only',
     'ERR_WIRE_UNSUPPORTED',
     visit => altered(visit, [8, 7, 16, 9]),
-    /speaks 2\.\.5, the refused one 7\.\.9/
+    /speaks 2\.\.6, the refused one 7\.\.9/
   ],
   ['a frame of an unknown kind', 'ERR_WIRE_UNEXPECTED', () => frame(99)],
   [
