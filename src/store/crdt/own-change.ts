@@ -93,6 +93,29 @@ function changedRegister(was: DotNode, is: DotNode): readonly Dotted[] | undefin
     : undefined
 }
 
+/**
+ * True if `theirs` reads as the value to which this change was made. The leaves of the change cannot
+ * be compared, since their old content is gone. But a later value in a changed register counts as a
+ * difference, because it would hide the change.
+ */
+export function readsAsBaseOf(change: OwnChange, written: DotStore, theirs: DotStore): boolean {
+  const isSame = (own: DotNode, other: DotNode, parent: string): boolean =>
+    [...new Set([...own.children.keys(), ...other.children.keys()])].every(name => {
+      const ownChild = childOf(own, name)
+      const otherChild = childOf(other, name)
+      const path = pathTo(parent, name)
+      if (isField(name)) return isSame(ownChild, otherChild, path)
+      if (!isLeaf(name) || contentOf(name, ownChild) === contentOf(name, otherChild)) return true
+      if (name !== '=') return change.leaves.has(path)
+      const ownMs = latest(ownChild.values)?.[2]
+      const otherMs = latest(otherChild.values)?.[2]
+      // A page of another version has more fields, or fewer.
+      if (ownMs === undefined || otherMs === undefined) return true
+      return change.leaves.has(path) && ownMs > otherMs
+    })
+  return isSame(written.root, theirs.root, '')
+}
+
 /** What a reader sees of a node, without its dots, times and annotations. */
 function contentOf(name: string, { values, children }: DotNode): string {
   if (name === '=') return latest(values)?.[3] ?? ''

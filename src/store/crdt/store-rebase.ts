@@ -156,10 +156,10 @@ function isOverdrawn(rebased: DotNode, theirs: DotNode, merged: DotNode): boolea
   )
 }
 
-/** A delete forgets an entry's edits. So a later value that has seen none of them follows a delete. */
-export function wasDeletedBetween(earlier: DotStore, later: DotStore): boolean {
-  const editors = [...earlier.seen].filter(
+/** A delete forgets an entry's edits. So one lies between two values that have no edit in common. */
+export function wasDeletedBetween(one: DotStore, other: DotStore): boolean {
+  const editors = [...one.seen].filter(
     ([actor, counter]) => counter > 0 && originOf(actor) !== undefined
   )
-  return editors.length > 0 && !editors.some(([actor]) => hasSeen(later.seen, [actor, 1, 0, '']))
+  return editors.length > 0 && !editors.some(([actor]) => hasSeen(other.seen, [actor, 1, 0, '']))
 }

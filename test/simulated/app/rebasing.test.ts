@@ -172,6 +172,83 @@ test('an offline edit counts after a delete that was undone', async () => {
   expect(await office.read()).toEqual({ ...first, notes: 'Valve', hours: 2 })
 })
 
+test('an offline edit counts if another page has put the deleted job back', async () => {
+  const { cluster, office, ada, ben } = await firmWithJob()
+  await ben.read()
+  await ben.offline(async () => {
+    await ada.ask(jobs => jobs.delete('1'))
+    await office.put(first)
+    await cluster.run(1000)
+    await ben.edit(() => ({ notes: 'Valve', hours: 2 }))
+  })
+  expect(await office.read()).toEqual({ ...first, notes: 'Valve', hours: 2 })
+})
+
+test('an offline edit counts if the job was put back, and has been edited since', async () => {
+  const { cluster, office, ada, ben } = await firmWithJob()
+  await ben.read()
+  await ben.offline(async () => {
+    await ada.ask(jobs => jobs.delete('1'))
+    await ada.put(first)
+    await ada.edit(() => ({ address: 'Oak 2', tags: [] }))
+    await cluster.run(1000)
+    await ben.edit(() => ({ notes: 'Valve' }))
+  })
+  expect(await office.read()).toEqual({ ...first, address: 'Oak 2', tags: [], notes: 'Valve' })
+})
+
+test.each([{ address: 'Oak 2' }, { tags: [] }, { notes: 'Next' }])(
+  'an offline edit is refused if its id now has another job, with %o',
+  async difference => {
+    const { cluster, office, ada, ben } = await firmWithJob()
+    const second = { ...first, ...difference }
+    await ben.read()
+    await ben.offline(async () => {
+      await ben.edit(() => ({ notes: 'Valve', hours: 2 }))
+      await cluster.run(1000)
+      await ada.ask(jobs => jobs.delete('1'))
+      await ada.put(second)
+    })
+    expect([await office.read(), await ben.unsent()]).toEqual([second, ['refused']])
+  }
+)
+
+test.each([
+  ['technician', 'online'],
+  ['boss', 'online'],
+  ['boss', 'offline']
+])('the offline edit of a %s outlasts a later delete that is undone %s', async (role, where) => {
+  const { cluster, office, ada, device } = await firmWithJob()
+  const old = { ...first, ticked: ['a'], hours: 1, parts: { pipe: { used: 1, price: 2 } } }
+  const change = { notes: 'Valve', ticked: ['b'], hours: 3, parts: { pipe: { used: 2, price: 5 } } }
+  await ada.put(old)
+  const ben = await device(role)
+  await ben.read()
+  const undo = async () => {
+    await ada.ask(jobs => jobs.delete('1'))
+    await ada.put(old)
+  }
+  await ben.offline(async () => {
+    await ben.edit(() => change)
+    await cluster.run(1000)
+    await (where === 'online' ? undo() : ada.offline(undo))
+  })
+  expect([await office.read(), await ben.unsent()]).toEqual([{ ...old, ...change }, []])
+})
+
+test('a put after the undo wins over an earlier offline edit, as any put does', async () => {
+  const { cluster, office, ada, ben } = await firmWithJob()
+  await ben.read()
+  await ben.offline(async () => {
+    await ben.edit(() => ({ notes: 'Valve' }))
+    await cluster.run(1000)
+    await ada.ask(jobs => jobs.delete('1'))
+    await ada.put(first)
+    await ada.put(first)
+  })
+  expect(await office.read()).toEqual(first)
+})
+
 test("yesterday's page saves the whole form, and is judged by the fields that it has changed", async () => {
   const firm = await firmWithJob()
   const yesterday = defineModel({

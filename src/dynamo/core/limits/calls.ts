@@ -163,6 +163,11 @@ export const createdKeysMax = 20_000
  * forgotten loses those fields if it is put back.
  */
 export const unknownFieldsBytesMax = 33_554_432
+/**
+ * Stored bytes of the deleted entries that a page or process remembers. One that it has forgotten is
+ * written anew if it is put back.
+ */
+export const deletedEntriesBytesMax = 1_048_576
 /** The longest time between the put and the delete of a move. */
 export const movingMsMax = 600_000
 /** Counts of a removed counter that a new one cancels. Where there were more, it counts anew. */

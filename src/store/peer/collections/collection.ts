@@ -26,6 +26,7 @@ import type {
 } from '../../api/requests.ts'
 import { KnownCounts } from '../../crdt/known-counts.ts'
 import { amended, type Amendment, type EntryContext } from '../../crdt/moves.ts'
+import { DeletedEntries } from '../../crdt/deleted-entries.ts'
 import { UnknownFields } from '../../crdt/unknown-fields.ts'
 import { decodeStore, encodeStore } from '../../crdt/dot-store.ts'
 import { validated } from '../../crdt/schema.ts'
@@ -88,6 +89,7 @@ export class Collections {
   readonly #writings = new WeakMap<object, EntryWriting>()
   readonly #counts = new KnownCounts()
   readonly #fields = new UnknownFields()
+  readonly #deleted = new DeletedEntries()
   readonly amending = new Amending()
 
   constructor(dependencies: CollectionDependencies) {
@@ -163,7 +165,8 @@ export class Collections {
         given,
         onNewerVersion,
         type.needsDots ? this.#counts.of(site) : undefined,
-        type.shape === undefined ? undefined : this.#fields.of(site, type, given.version ?? 1)
+        type.shape === undefined ? undefined : this.#fields.of(site, type, given.version ?? 1),
+        this.#deleted.of(site, type)
       )
     })
     return {

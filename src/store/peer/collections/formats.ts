@@ -14,6 +14,7 @@ import type {
 import type { DataType } from '../../api/data-types.ts'
 import type { SiblingInfo } from '../../api/requests.ts'
 import { hasAttempt, writtenBy } from '../../crdt/attempts.ts'
+import type { EntryUndo } from '../../crdt/deleted-entries.ts'
 import {
   decodeStore,
   emptyNode,
@@ -69,8 +70,7 @@ export interface Format<Value> {
    */
   contains(siblings: readonly SiblingInfo[], request: string): boolean
   /**
-   * Is told the siblings that are being deleted. Only a data type that may have counters or fields
-   * wants to know. Never throws.
+   * Is told the siblings that are being deleted. Only a data type wants to know. Never throws.
    */
   readonly noteDelete?: ((siblings: readonly SiblingInfo[]) => void) | undefined
   /**
@@ -124,14 +124,15 @@ export function plain<Inner>(given: Inner | Encrypted<Inner>): Inner {
 }
 
 /**
- * `onNewerVersion` is called for each read of an entry of a higher version. With `counts` or
- * `fields`, it is the format of one entry.
+ * `onNewerVersion` is called for each read of an entry of a higher version. With `counts`,
+ * `fields` or `undo`, it is the format of one entry.
  */
 export function dataTypeFormat<Value>(
   { of: type, schema, version = 1, upgrade }: DataTypeCollectionOptions<Value>,
   onNewerVersion?: (version: number) => void,
   counts?: EntryCounts,
-  fields?: EntryFields
+  fields?: EntryFields,
+  undo?: EntryUndo
 ): Format<Value> {
   const of = plain(type)
   const mergeStores = (stores: readonly DotStore[]): DotStore =>
@@ -169,13 +170,17 @@ export function dataTypeFormat<Value>(
   return {
     statesChanges: true,
     noteDelete:
-      (counts ?? fields) &&
+      (counts ?? fields ?? undo) &&
       (siblings => {
         try {
           const store = upgraded(merged(siblings))
           if (store === undefined) return
           counts?.track(of, store.root, 'delete')
           fields?.track(store, 'delete')
+          undo?.noteDelete(
+            store,
+            siblings.reduce((sum, { value }) => sum + (value?.length ?? 0), 0)
+          )
         } catch {
           // Nobody can put back a value that cannot be read.
         }
@@ -223,7 +228,8 @@ export function dataTypeFormat<Value>(
         writer,
         (after, dotted) => {
           const counted = counts?.carriedInto(of, current, after, edit) ?? after
-          return fields?.carriedInto(current, counted, dotted) ?? counted
+          const whole = fields?.carriedInto(current, counted, dotted) ?? counted
+          return undo?.restoredIn(current, whole, writer) ?? whole
         }
       )
       const store =

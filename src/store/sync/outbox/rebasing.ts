@@ -25,7 +25,7 @@ import { deviceOf } from '../../crdt/actors.ts'
 import { writtenBy } from '../../crdt/attempts.ts'
 import { decodeStore, encodeStore, textOfStore, type DotStore } from '../../crdt/dot-store.ts'
 import { mergeWithOriginals } from '../../crdt/originals.ts'
-import { isActorOf, type OwnChange } from '../../crdt/own-change.ts'
+import { isActorOf, readsAsBaseOf, type OwnChange } from '../../crdt/own-change.ts'
 import {
   rebasedStore,
   unseenRemovals,
@@ -97,7 +97,8 @@ export class Rebasing {
     const theirs = storeIn(record)
     if (change === undefined || value === undefined) return 'rejected'
     const written = storeOfWrite(value, request)
-    if (!isSameEntry(entry, written, record)) return 'rejected'
+    if (!isSameEntry(entry, written, record) || isReplaced(change, written, theirs))
+      return 'rejected'
     const rebase = { device: deviceOf(this.#dependencies.protocol.peerId), written, change }
     const theirExpiryMs = recordExpiryMs(record) ?? 0
     const expiresAtMs = change.setsExpiry ? entry.expiresAtMs : theirExpiryMs
@@ -201,6 +202,18 @@ function isSameEntry(
     covers(seen.context, dot) &&
     wasDeletedBetween(decodeStore(value), written)
   return !isDeleted(record) && !record.siblings.some(isEarlierEntry)
+}
+
+/**
+ * True if the entry was deleted, and its id now has another one: Cara's drinks must not go onto Dan's
+ * tab. An entry that was put back unchanged is still the same.
+ */
+function isReplaced(change: OwnChange, written: DotStore, theirs: DotStore | undefined): boolean {
+  return (
+    theirs !== undefined &&
+    wasDeletedBetween(theirs, written) &&
+    !readsAsBaseOf(change, written, theirs)
+  )
 }
 
 function storeOfWrite(value: Uint8Array, request: RequestId): DotStore {

@@ -1,0 +1,87 @@
+/**
+ * Lets the undo of a delete restore an entry's CRDT state. Ben edits a job's notes offline. Later
+ * Ada deletes the job by mistake, and puts it back. If her put stated the old notes anew, its later
+ * time would win over Ben's edit. So a page remembers what it has deleted, and the same value under
+ * the same key gets its old timestamps and dots back.
+ */
+import { deletedEntriesBytesMax } from '../../dynamo/core/limits.ts'
+import type { DataType, DotNode } from '../api/data-types.ts'
+import type { Writer } from './actors.ts'
+import { childOf, isSameJson, latest, leafOf, withChildren, type DotStore } from './dot-store.ts'
+import { isRecent, topOf, type EntryContext } from './moves.ts'
+
+/** The cache of deleted entries, as the format of one entry uses it. */
+export interface EntryUndo {
+  noteDelete(store: DotStore, bytes: number): void
+  /** The store `after` an edit, with the old state if that edit undoes a delete. */
+  restoredIn(before: DotStore | undefined, after: DotStore, writer: Writer): DotStore
+}
+
+interface Deleted {
+  readonly store: DotStore
+  readonly bytes: number
+  readonly atMs: number
+  undoneBy?: Writer
+}
+
+export class DeletedEntries {
+  /** The latest last. */
+  readonly #byPath = new Map<string, Deleted>()
+  #bytes = 0
+
+  of(site: EntryContext, type: DataType<unknown>): EntryUndo {
+    return {
+      noteDelete: (store, bytes) => {
+        const { path } = topOf(site)
+        this.#forget(path)
+        if (this.#bytes > deletedEntriesBytesMax)
+          for (const oldest of this.#byPath.keys())
+            if (this.#bytes > deletedEntriesBytesMax / 2) this.#forget(oldest)
+        this.#byPath.set(path, { store, bytes, atMs: site.nowMs() })
+        this.#bytes += bytes
+      },
+      restoredIn: (before, after, writer) => {
+        const deleted = this.#byPath.get(topOf(site).path)
+        if (deleted === undefined || !isRecent(deleted.atMs, site.nowMs())) return after
+        const old = deleted.store
+        const isUnchanged = ({ root, seen }: DotStore): boolean =>
+          isSameJson(type.read(root), type.read(old.root)) &&
+          [...seen].every(
+            ([actor, counter]) =>
+              actor.startsWith(writer.device) || counter <= (old.seen.get(actor) ?? 0)
+          )
+        // A put may be made again, on top of its own draft.
+        const isCreation =
+          before === undefined || (deleted.undoneBy === writer && isUnchanged(before))
+        if (!isCreation || !isUnchanged(after)) return after
+        deleted.undoneBy = writer
+        // An update may be an increment. And the dots of an upgrade need its annotations.
+        const takesDots = writer.isPut && !old.root.children.has('^')
+        const seen = takesDots ? new Map([...after.seen, ...old.seen]) : after.seen
+        return { ...after, seen, root: restored(after.root, old.root, takesDots) }
+      }
+    }
+  }
+
+  #forget(path: string): void {
+    this.#bytes -= this.#byPath.get(path)?.bytes ?? 0
+    this.#byPath.delete(path)
+  }
+}
+
+/** Registers get their old times. With `takesDots`, counts, elements and keys are the old ones. */
+function restored(node: DotNode, old: DotNode, takesDots: boolean): DotNode {
+  const childAfter = (name: string): DotNode => {
+    const is = childOf(node, name)
+    const was = childOf(old, name)
+    if (name.startsWith('.')) return restored(is, was, takesDots)
+    const value = name === '=' ? latest(is.values) : undefined
+    if (value !== undefined) return leafOf(['', 0, latest(was.values)?.[2] ?? 0, value[3]])
+    return takesDots && /^[#+/]/.test(name) ? was : is
+  }
+  const names = [...new Set([...node.children.keys(), ...old.children.keys()])]
+  return withChildren(
+    node,
+    names.map(name => [name, childAfter(name)])
+  )
+}
