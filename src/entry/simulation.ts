@@ -34,6 +34,7 @@ export {
   deviceFaultKinds,
   type FaultKind,
   faultKinds,
+  placementKinds,
   lieKinds,
   type MessageFault,
   messageFaults,

@@ -392,6 +392,8 @@ export const messagesByType: {
     rings: bothRings,
     refill: fc.nat()
   }),
+  'gaps-query': fc.record({ type: fc.constant('gaps-query'), id, rings: bothRings }),
+  'gaps-state': fc.record({ type: fc.constant('gaps-state'), id, isFilled: fc.boolean() }),
   'transfer-done': fc.record({
     type: fc.constant('transfer-done'),
     rings: bothRings,

@@ -11,6 +11,7 @@ import {
   visitFaultKinds,
   relayFaultKinds,
   faultKinds,
+  placementKinds,
   lieKinds
 } from '../../entry/simulation.ts'
 import type { Command, Invocation } from '../shell/invocation/command.ts'
@@ -82,7 +83,7 @@ export const simulateCommand: Command = {
     faults: {
       kind: 'text',
       value: 'KINDS',
-      help: `Kinds of faults, with commas, or none. Default: drawn from the seed, of: ${faultKinds.join(', ')}. A member lies only if asked to, with lies or some of: ${lieKinds.join(', ')}.`
+      help: `Kinds of faults, with commas, or none. Default: drawn from the seed, of: ${[...faultKinds, ...placementKinds].join(', ')}. A member lies only if asked to, with lies or some of: ${lieKinds.join(', ')}.`
     },
     only: {
       kind: 'text',

@@ -56,6 +56,8 @@ function viewDivergences(cluster: Cluster): readonly string[] {
         found.push(`${self} knows ${stranger}, which should have been refused`)
   for (const peer of peers) {
     if (peer.status !== 'up') found.push(`${peer.self} is ${peer.status}`)
+    if (peer.member?.placementChange.isUnderWay === true)
+      found.push(`${peer.self} is still changing its weight or zone`)
     const known = peer.view.get(peer.self)?.status
     if (known !== peer.status)
       found.push(

@@ -41,6 +41,9 @@ export const faultKinds = [
   'mixed-configuration'
 ] as const
 
+/** An operator restarts a server with another weight or zone. Some runs of the ring draw these. */
+export const placementKinds = ['new-weight', 'new-zone'] as const
+
 /**
  * Byzantine faults, of a member that lies. They happen only where they are asked for, in a run with
  * its own checks (`lies/lying-run.ts`).
@@ -114,8 +117,10 @@ export type DeviceFaultKind = (typeof deviceFaultKinds)[number]
 
 export type LieKind = (typeof lieKinds)[number]
 
+export type RingFaultKind = (typeof faultKinds | typeof placementKinds)[number]
+
 export type FaultKind =
-  | (typeof faultKinds)[number]
+  | RingFaultKind
   | LieKind
   | DeviceFaultKind
   | TabFaultKind

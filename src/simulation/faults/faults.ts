@@ -22,7 +22,7 @@ import {
   startAgain,
   type FaultAction,
   type FaultKind,
-  type faultKinds,
+  type RingFaultKind,
   type FaultProfile,
   isLie,
   isOfDevices,
@@ -39,6 +39,8 @@ import {
   leaveDeserted,
   longAbsence,
   mixedConfiguration,
+  newWeight,
+  newZone,
   vanish
 } from './member-faults.ts'
 import {
@@ -64,7 +66,7 @@ import {
 } from './peer-faults.ts'
 import type { SimulatedPeer } from '../cluster/simulated-peer.ts'
 
-const actions: Readonly<Record<(typeof faultKinds)[number], FaultAction>> = {
+const actions: Readonly<Record<RingFaultKind, FaultAction>> = {
   'partition-halves': partitionHalves,
   'partition-one': partitionOne,
   'partition-bridge': partitionBridge,
@@ -97,7 +99,9 @@ const actions: Readonly<Record<(typeof faultKinds)[number], FaultAction>> = {
   absence,
   'long-absence': longAbsence,
   vanish,
-  'mixed-configuration': mixedConfiguration
+  'mixed-configuration': mixedConfiguration,
+  'new-weight': newWeight,
+  'new-zone': newZone
 }
 
 /** Time after which the operator evicts a peer whose departure went unnoticed. */

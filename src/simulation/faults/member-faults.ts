@@ -18,6 +18,7 @@ import {
   type FaultAction,
   type FaultScene
 } from './fault-kinds.ts'
+import type { PeerProfile } from '../cluster/peer-dependencies.ts'
 import type { SimulatedPeer } from '../cluster/simulated-peer.ts'
 
 /** Long enough for an isolated leaving peer to lose its successor and try to finish leaving. */
@@ -46,6 +47,24 @@ export const crashAtJoin: FaultAction = scene => {
       )
   })
   return `${joined}, and ${peer.peer} crashes ${afterMs} ms later`
+}
+
+export const newWeight: FaultAction = scene =>
+  restartWith(scene, { weight: 1 + scene.random.below(16) })
+
+export const newZone: FaultAction = scene =>
+  restartWith(scene, { zone: `zone ${scene.random.below(3)}` })
+
+/** The operator does not wait for earlier changes, not even for those of the same server. */
+function restartWith(scene: FaultScene, change: PeerProfile): string | undefined {
+  const server = drawRunning(scene)
+  if (server === undefined || server.run?.isAskedToLeave === true) return undefined
+  const { profile } = server.parts
+  if (profile.durable === false || profile.weight === 0) return undefined
+  server.crash()
+  server.parts.profile = { ...profile, ...change }
+  scene.cluster.time.after(scene.random.below(1000), () => startAgain(scene.cluster, server.peer))
+  return `${server.peer} restarts with ${JSON.stringify(change)}`
 }
 
 /** A peer goes for good, while enough others stay. */

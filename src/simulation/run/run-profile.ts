@@ -9,6 +9,7 @@ import {
   damagingKinds,
   faultKinds,
   messageFaults,
+  placementKinds,
   type FaultKind,
   type FaultProfile,
   type MessageFault
@@ -220,7 +221,7 @@ function drawUsual(random: Prng, input: RunInput): RunProfile {
   const kindsDrawn = (): readonly FaultKind[] =>
     drawKinds(
       random.fork('kinds'),
-      isCalm ? drawCalmKinds(random.fork('calm kinds')) : faultKinds,
+      isCalm ? drawCalmKinds(random.fork('calm kinds')) : drawRoughKinds(random.fork('placement')),
       forgetting
     )
   const drawn = input.faults ?? (isMoving ? movingKinds : kindsDrawn())
@@ -381,6 +382,11 @@ const movingKinds: readonly FaultKind[] = ['join', 'leave']
 /** Some checks hold only in runs without crashes. */
 function drawCalmKinds(random: Prng): readonly FaultKind[] {
   return random.below(2) === 0 ? calmKinds : calmKinds.filter(kind => kind !== 'crash')
+}
+
+/** In a fifth of the runs that are not calm, servers may also get new weights and zones. */
+function drawRoughKinds(random: Prng): readonly FaultKind[] {
+  return random.below(5) === 0 ? [...faultKinds, ...placementKinds] : faultKinds
 }
 
 function calmNetwork(random: Prng): Partial<NetworkQuality> {

@@ -75,7 +75,8 @@ export interface PeerStatus {
   /**
    * `isolated` while no other member can be reached though some are known or there is an address to
    * join by; `storage-lost` while the storage is gone: nothing is served then, until it can be
-   * opened again. A peer that `createPeer` has returned is past `starting`.
+   * opened again. A peer that `createPeer` has returned is past `starting`. A server is also
+   * `joining` while copies move for its new weight or zone.
    */
   readonly state:
     | 'starting'

@@ -5,6 +5,7 @@ import {
   visitFaultKinds,
   relayFaultKinds,
   faultKinds,
+  placementKinds,
   lieKinds,
   type FaultKind,
   type FaultSelection,
@@ -84,6 +85,7 @@ function parseHours(text: string): number {
 function parseFaults(text: string): readonly FaultKind[] {
   const kinds = [
     ...faultKinds,
+    ...placementKinds,
     ...lieKinds,
     ...deviceFaultKinds,
     ...tabFaultKinds,

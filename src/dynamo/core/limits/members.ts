@@ -123,9 +123,11 @@ export const rememberedRequestsMax = 8192
 export const epochLeaseSize = 1024
 /**
  * Bytes of hints kept for one peer; past it the fallback refuses further hints and does not count
- * toward W.
+ * toward W, and a server that owns the key leaves it to anti-entropy.
  */
 export const hintBytesPerTargetMax: number = 64 * 1024 * 1024
+/** Hints for one peer past which a server adds none that it can do without. Each is in memory. */
+export const optionalHintsMax = 65_536
 /** Hints in one delivery batch. */
 export const hintBatchMax = 64
 /** Bytes of records in one handoff batch; a larger part of a record travels alone. */

@@ -27,6 +27,7 @@ import {
 } from '../identifiers.ts'
 import { addressBytesMax, memberAddressesMax, nameBytesMax, weightMax } from '../limits.ts'
 import { checkTicket, ticketBytesMax, type Admittance } from './ticket.ts'
+import { addressOfFormer, formerOfAddress, type Placement } from './former-placement.ts'
 import { isGone, type MemberStatus } from './member-status.ts'
 
 /** A member record as it is signed. */
@@ -41,6 +42,8 @@ export interface UnsignedMember {
   readonly weight: number
   readonly durable: boolean
   readonly zone: string | undefined
+  /** The weight and zone that serve until the copies have moved. It takes an address's place. */
+  readonly former?: Placement
   /** Storage incarnation. */
   readonly replica: ReplicaId
   /** Multiaddr texts by which it can be dialled, best first. */
@@ -173,6 +176,11 @@ export function isTransientClient(member: UnsignedMember): boolean {
   )
 }
 
+/** True for a member with a weight, or one that is still handing its copies over to have none. */
+export function storesData({ weight, former }: UnsignedMember): boolean {
+  return weight > 0 || former !== undefined
+}
+
 /** The departure number after `last`. */
 export function nextDepartureNumber(last: number): number {
   return Math.min(last + 1, departureNumberMax)
@@ -303,6 +311,8 @@ export function readMember(reader: Reader): MemberRecord {
     throw malformed('a member record lacks its status or its replica')
   if (read.issuer === read.peerId)
     throw malformed('a member record names its own peer as its issuer')
+  const former = formerOfAddress(addresses.at(-1))
+  if (former !== undefined) addresses.pop()
   return {
     peerId: asPeerId(read.peerId),
     incarnation: read.incarnation,
@@ -311,6 +321,7 @@ export function readMember(reader: Reader): MemberRecord {
     weight: read.weight,
     durable: read.durable,
     zone: read.zone === '' ? undefined : read.zone,
+    ...(former && { former }),
     replica: read.replica as ReplicaId,
     addresses,
     ending: read.ending,
@@ -327,6 +338,10 @@ export function memberContentHash(record: MemberRecord): Uint8Array {
   return sha256(out.view()).slice(0, 8)
 }
 
+function encodedAddresses({ addresses, former }: UnsignedMember): readonly string[] {
+  return former === undefined ? addresses : [...addresses, addressOfFormer(former)]
+}
+
 /** An issuer is named only where it is another peer. */
 function writeUnsigned(out: Writer, member: UnsignedMember): void {
   out.string(1, member.peerId)
@@ -337,7 +352,7 @@ function writeUnsigned(out: Writer, member: UnsignedMember): void {
   out.bool(6, member.durable)
   out.string(7, member.zone ?? '')
   out.hex(8, member.replica)
-  for (const address of member.addresses) out.string(ADDRESSES, address, true)
+  for (const address of encodedAddresses(member)) out.string(ADDRESSES, address, true)
   out.string(10, member.issuer === member.peerId ? '' : member.issuer)
   out.uint(11, member.ending)
 }
@@ -371,15 +386,20 @@ function checkFields(member: UnsignedMember): void {
   if (!isPeerId(member.peerId) || !isPeerId(member.issuer)) throw invalid('it names no peer')
   if (!isCount(member.incarnation) || !isCount(member.sequence))
     throw invalid('its version is no pair of whole numbers')
-  if (!isCount(member.weight) || member.weight > weightMax)
-    throw invalid(`its weight is not within 0..${weightMax}`)
-  if (member.zone !== undefined && !isName(member.zone))
-    throw invalid(`its zone is not a text of 1..${nameBytesMax} bytes`)
-  if (member.addresses.length > memberAddressesMax)
+  checkPlacement(member)
+  if (member.former !== undefined) checkPlacement(member.former)
+  if (encodedAddresses(member).length > memberAddressesMax)
     throw invalid(`it has more than ${memberAddressesMax} addresses`)
   if (!member.addresses.every(address => isAddressOf(member.peerId, address)))
     throw invalid('an address is no multiaddr of its peer')
   checkAuthority(member)
+}
+
+function checkPlacement({ weight, zone }: Placement): void {
+  if (!isCount(weight) || weight > weightMax)
+    throw invalid(`its weight is not within 0..${weightMax}`)
+  if (zone !== undefined && !isName(zone))
+    throw invalid(`its zone is not a text of 1..${nameBytesMax} bytes`)
 }
 
 function checkAuthority(member: UnsignedMember): void {
@@ -391,7 +411,8 @@ function checkAuthority(member: UnsignedMember): void {
     throw invalid('a departure number is required for left and evicted, and only for them')
   if (isEviction !== (member.sequence === evictedSequence))
     throw invalid('an eviction, and nothing else, has the highest sequence')
-  const isBare = member.weight === 0 && member.zone === undefined && member.addresses.length === 0
+  const isBare =
+    member.weight === 0 && member.zone === undefined && encodedAddresses(member).length === 0
   if (isEviction && !isBare) throw invalid('an eviction says more than that the peer is gone')
 }
 

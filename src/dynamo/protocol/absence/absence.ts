@@ -96,6 +96,11 @@ export class Absence extends Machine<AbsenceDependencies> {
     if (this.rejoin === undefined && this.vouchers.add(peer, partitions)) this.#writeCheckpoint()
   }
 
+  /** Another owner lacks a copy that has no hint. So what it lacks need not have been deleted. */
+  missedBy(peer: PeerId): void {
+    if (this.vouchers.remove(peer)) this.#writeCheckpoint()
+  }
+
   /**
    * Called first for every message and every new connection. `helloMs` is the cluster time of a
    * hello.

@@ -33,6 +33,11 @@ export class Vouchers {
     return true
   }
 
+  /** False when `peer` vouched for nothing. */
+  remove(peer: PeerId): boolean {
+    return this.#partitions.delete(peer)
+  }
+
   /**
    * Forgets vouchers that are no longer co-owners. Call it only after all unowned partitions were
    * handed over.

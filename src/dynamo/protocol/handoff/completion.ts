@@ -41,7 +41,7 @@ export interface CompletionDependencies extends TransferDependencies {
   readonly firstSync: FirstSync
   readonly lineage: Lineage
   readonly unshared: UnsharedWrites
-  readonly absence: { readonly count: number }
+  readonly absence: TransferDependencies['absence'] & { readonly count: number }
   readonly graveExchange: { owes(peer: PeerId): boolean }
   /** All reachable members have the same rings as this peer, and have given it what it owns. */
   completed(): void

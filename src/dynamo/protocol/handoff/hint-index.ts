@@ -7,7 +7,7 @@ import { toMapKey } from '../../core/bytes/bytes.ts'
 import { Counts } from '../../core/containers/counts.ts'
 import { assert } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { hintBytesPerTargetMax } from '../../core/limits.ts'
+import { hintBytesPerTargetMax, optionalHintsMax } from '../../core/limits.ts'
 import { mapped } from '../../core/containers/short-list.ts'
 import { valueBytes, type StoredRecord } from '../../core/versions/record.ts'
 import type { BatchOperation, Effect, ScannedRow } from '../machine/effect.ts'
@@ -77,6 +77,12 @@ export class HintIndex<Dependencies> extends Machine<Dependencies> {
     return this.targets.size > 0 && this.#targetsByKey.has(toMapKey(key))
   }
 
+  /** True if the target's hints may grow by so many bytes, for a hint that is not essential. */
+  hasRoom(target: PeerId, moreBytes: number = hintRowBytes): boolean {
+    const usedBytes = this.targets.get(target)?.bytes ?? 0
+    return usedBytes + moreBytes <= this.bytesMax && this.count(target) < optionalHintsMax
+  }
+
   /** The bytes of a target's hints, and how many more a hint for this record would make them. */
   protected growth(
     target: PeerId,
@@ -112,7 +118,8 @@ export class HintIndex<Dependencies> extends Machine<Dependencies> {
       this.hasNewHints = true
       const before = this.find(target, key)
       this.#change(target, key, {
-        key,
+        // The key may be a view of a large message, which a hint must not keep alive for days.
+        key: before?.key ?? new Uint8Array(key),
         bytes,
         sinceMs: before?.sinceMs ?? this.nowMs,
         held: held ?? before?.held

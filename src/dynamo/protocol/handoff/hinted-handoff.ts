@@ -27,7 +27,7 @@ import { workOf, type AdmissionControl } from '../machine/admission-control.ts'
 import type { Io } from '../machine/io.ts'
 import { all, spawn, type Task } from '../machine/task.ts'
 import type { Rpc } from '../membership/rpc.ts'
-import { ownsInEitherRing, partitionOfKey, type Routing } from '../partition/routing.ts'
+import { ownersOf, ownsInEitherRing, partitionOfKey, type Routing } from '../partition/routing.ts'
 import { ownersOwed } from '../partition/co-owners.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { ValueReader } from '../replica/value-reader.ts'
@@ -61,6 +61,7 @@ export interface HintedHandoffDependencies {
   readonly firstSync: Pick<FirstSync, 'told'>
   readonly reserves: Reserves
   readonly admission: AdmissionControl
+  readonly absence: { missedBy(peer: PeerId): void }
   readonly transfer: { isMoving(key: Uint8Array): boolean }
 }
 
@@ -80,22 +81,53 @@ export class HintedHandoff extends HintIndex<HintedHandoffDependencies> {
    * others may pass them.
    */
   readonly #refused = new WeakSet<Hint>()
-  readonly #delivering = new Set<PeerId>();
+  readonly #delivering = new Set<PeerId>()
 
   /** Adds hints for a copy that is stored already. False when they could not be written. */
-  *keep(targets: readonly PeerId[], key: Uint8Array, held?: Hint['held']): Task<boolean> {
+  keep(targets: readonly PeerId[], key: Uint8Array, held?: Hint['held']): Task<boolean> {
+    return this.#keep(targets, key, held, fresh => fresh)
+  }
+
+  *#keep(
+    targets: readonly PeerId[],
+    key: Uint8Array,
+    held: Hint['held'],
+    choose: (fresh: readonly PeerId[], record: StoredRecord) => readonly PeerId[]
+  ): Task<boolean> {
     const others = targets.filter(target => target !== this.dependencies.routing.self)
     if (others.length === 0) return true
     return yield* this.dependencies.replica.update(key, row => {
       // A hint stands for the copy as it is at delivery, so one for each target is enough.
       const fresh = others.filter(target => this.find(target, key) === undefined)
-      return row === undefined
-        ? { row }
-        : {
-            row,
-            operations: this.store(fresh, key, row.record, held),
-            then: hintsStored(fresh, key)
-          }
+      if (row === undefined) return { row }
+      const chosen = choose(fresh, row.record)
+      return {
+        row,
+        operations: this.store(chosen, key, row.record, held),
+        then: hintsStored(chosen, key)
+      }
+    })
+  }
+
+  /** Like {@link keep}, for the owners that a write has not reached; see {@link toHint}. */
+  keepMissed(owners: readonly PeerId[], key: Uint8Array): Task<boolean> {
+    return this.#keep(owners, key, undefined, (fresh, record) => this.toHint(fresh, key, record))
+  }
+
+  /**
+   * Of the owners that miss a write, those that get a hint. A server keeps a copy that it owns in
+   * any case, so past the limit it leaves the key to anti-entropy. Any other peer needs each hint:
+   * to keep its copy, or to tell its user what is unsent.
+   */
+  toHint(owners: readonly PeerId[], key: Uint8Array, record: StoredRecord): readonly PeerId[] {
+    const { routing, absence } = this.dependencies
+    const { self } = routing
+    if (owners.length === 0 || !routing.isDurable(self) || routing.isClosed()) return owners
+    if (!ownersOf(routing, key).includes(self)) return owners
+    return owners.filter(owner => {
+      const fits = this.hasRoom(owner, this.growth(owner, key, record).more)
+      if (!fits) absence.missedBy(owner)
+      return fits
     })
   }
 

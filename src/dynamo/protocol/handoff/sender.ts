@@ -40,7 +40,7 @@ const senderMs = {
   delayJoining: 100,
   /**
    * A target that gives no useful reply for this long gets a hint for every copy, so that nothing
-   * else has to wait for it.
+   * else has to wait for it. At a server that goes only as far as the limit of hints.
    */
   giveUp: 300_000,
   /**
@@ -76,6 +76,7 @@ export interface SenderDependencies extends DeliveryDependencies {
     /** `target` has confirmed the partition as it was when it had this Merkle hash. */
     confirmed(target: PeerId, partition: number, sum: MerkleHash): void
     progressed(): void
+    stalled(): void
   }
 }
 
@@ -213,10 +214,22 @@ class Handover extends Machine<SenderDependencies> {
       const backlog = this.dependencies.hints.count(this.#target)
       if (backlog < this.#backlog) this.#deliveredAtMs = this.#heardAtMs = this.nowMs
       this.#backlog = backlog
+      if (this.#isAwayAndFull) {
+        this.dependencies.transfer.stalled()
+        yield* this.io.sleep(senderMs.unreachable)
+        continue
+      }
       if (backlog <= transferHintsMax || this.nowMs - this.#deliveredAtMs >= senderMs.stalled)
         return yield* this.dependencies.admission.acquire()
       yield* this.io.sleep(senderMs.backlog)
     }
+  }
+
+  /** Hints are in memory, so the rest of a large store waits until the target is back or evicted. */
+  get #isAwayAndFull(): boolean {
+    const { routing, hints } = this.dependencies
+    const target = this.#target
+    return routing.isDurable(routing.self) && !routing.isReachable(target) && !hints.hasRoom(target)
   }
 
   /**

@@ -216,6 +216,11 @@ export class Transfer extends Machine<TransferDependencies> {
     this.dependencies.completion.answerQueries()
   }
 
+  /** An absent owner keeps the pass from ending. Only the next one drops what the others have. */
+  stalled(): void {
+    if (this.pass.isOutdated) this.restart()
+  }
+
   #newPass(isRunning: boolean): Pass {
     this.dependencies.sender.stop()
     this.isRunning = isRunning

@@ -10,7 +10,8 @@
 import { equalBytes, toHex } from '../../core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../core/errors.ts'
 import type { PeerId, ReplicaId } from '../../core/identifiers.ts'
-import { arrivalsMax, checksMax } from '../../core/limits.ts'
+import { arrivalsMax, checksMax, memberAddressesMax } from '../../core/limits.ts'
+import type { Placement } from '../../core/members/former-placement.ts'
 import {
   checkMember,
   encodeMember,
@@ -65,6 +66,7 @@ export interface OwnMember {
   readonly weight: number
   readonly durable: boolean
   readonly zone: string | undefined
+  readonly former?: Placement | undefined
   readonly replica: ReplicaId
 }
 
@@ -230,6 +232,12 @@ export class Membership extends Machine<MembershipDependencies> {
       status: 'joining',
       weight
     }
+    this.#publish()
+  }
+
+  /** See `handoff/placement-change.ts`. */
+  setPlacement({ weight, zone }: Placement, former: Placement | undefined): void {
+    this.#own = { ...this.#own, weight, zone, former }
     this.#publish()
   }
 
@@ -477,7 +485,10 @@ export class Membership extends Machine<MembershipDependencies> {
   /** Signs and stores a new own record. It is sent once the write has ended, durable or not. */
   #publish(done?: () => void): void {
     const { signer, configuration } = this.#options
-    const { incarnation, status, weight, durable, zone, replica } = this.#own
+    // Only the serving ring has former placements, and this peer is no longer in it.
+    if (this.status === 'joining' || this.status === 'left')
+      this.#own = { ...this.#own, former: undefined }
+    const { incarnation, status, weight, durable, zone, former, replica } = this.#own
     const record = signMember(
       {
         peerId: signer.peerId,
@@ -489,6 +500,7 @@ export class Membership extends Machine<MembershipDependencies> {
         zone,
         replica,
         addresses: this.#addresses,
+        ...(former && { former, addresses: this.#addresses.slice(0, memberAddressesMax - 1) }),
         ending: isGone(status) ? nextDepartureNumber(this.#view.lastDepartureNumber) : 0
       },
       configuration.cluster,

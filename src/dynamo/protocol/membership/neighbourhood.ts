@@ -8,7 +8,7 @@ import { isGone } from '../../core/members/member-status.ts'
 import type { MembershipView } from '../../core/members/membership-view.ts'
 import { createRing, type Ring, type RingMember, type RingOptions } from '../../core/ring/ring.ts'
 import { Machine, type Io } from '../machine/io.ts'
-import { ringsOf, type Rings } from './rings.ts'
+import { ringsOf, type ViewRings } from './rings.ts'
 import type { FailureDetector } from './failure-detector.ts'
 import { neighboursOf } from './wanted-peers.ts'
 
@@ -42,7 +42,7 @@ export class Neighbourhood extends Machine<{ readonly detector: FailureDetector 
   readonly #neighboursMax: number
   readonly #ringOf: RingFunction
   #view: MembershipView
-  #rings: Rings
+  #rings: ViewRings
   #neighbours: ReadonlySet<PeerId>
   /** The neighbours of a client while it has gateways. */
   #gateways: readonly PeerId[] = []
@@ -63,7 +63,7 @@ export class Neighbourhood extends Machine<{ readonly detector: FailureDetector 
     this.#neighbours = neighboursOf(this.#view, this.#ring, this.#self, this.#neighboursMax)
   }
 
-  get rings(): Rings {
+  get rings(): ViewRings {
     return this.#rings
   }
 

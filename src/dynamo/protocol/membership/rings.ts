@@ -1,7 +1,8 @@
 /**
  * Joint quorums during a membership change. The two rings of a view. The *serving* ring has the
  * members that are up or leaving, the *next* ring those that are up or joining. They are the same
- * while no member joins or leaves. A *pending owner* owns a partition only in the next ring.
+ * while no member joins or leaves. A *pending owner* owns a partition only in the next ring. A
+ * member that changes its weight or zone has the former ones in the serving ring.
  *
  * Copies move to the pending owners. Until the change has ended, the serving owners keep their
  * copies, and requests need a quorum in both rings. So quorums overlap whether or not a coordinator
@@ -16,29 +17,40 @@ export interface Rings {
   readonly next: Ring
 }
 
+export interface ViewRings extends Rings {
+  /** The serving ring without former weights and zones, as releases up to 0.7.0 compute it. */
+  readonly announced: Ring
+}
+
 /** Reuses an earlier ring with the same members, because computing a ring is slow. */
 export function ringsOf(
   view: MembershipView,
   ringOf: (members: readonly RingMember[]) => Ring,
-  earlier?: Rings
-): Rings {
-  const known = earlier === undefined ? [] : [earlier.next, earlier.serving]
+  earlier?: ViewRings
+): ViewRings {
+  const known = earlier === undefined ? [] : [earlier.next, earlier.serving, earlier.announced]
   const ringWith = (members: readonly RingMember[]): Ring =>
     known.find(ring => isRingOf(ring, members)) ?? ringOf(members)
   const next = ringWith(ringMembers(view))
   known.unshift(next)
-  const serving = view
-    .all()
-    .filter(({ status, weight }) => weight > 0 && (status === 'up' || status === 'leaving'))
-  return { serving: serving.length === 0 ? next : ringWith(serving), next }
+  const servingRingOf = (members: readonly RingMember[]): Ring => {
+    const storing = members.filter(({ weight }) => weight > 0)
+    return storing.length === 0 ? next : ringWith(storing)
+  }
+  const records = view.all().filter(({ status }) => status === 'up' || status === 'leaving')
+  const announced = servingRingOf(records)
+  const serving = records.some(({ former }) => former !== undefined)
+    ? servingRingOf(records.map(record => ({ ...record, ...record.former })))
+    : announced
+  return { serving, next, announced }
 }
 
 /**
  * The next ring's digest is not enough: it stays the same when an owner joins again, for example
- * after losing its disk.
+ * after losing its disk. Peers of all releases must compute the same digest from the same view.
  */
-export function digestOfBoth({ serving, next }: Rings): string {
-  return serving.digest + next.digest
+export function digestOfBoth({ announced, next }: ViewRings): string {
+  return announced.digest + next.digest
 }
 
 /** Owners of a partition in the next ring, then those that are owners in the serving ring alone. */

@@ -7,6 +7,7 @@
  * Until the device first owns a partition, its incarnation number is 0, also after a reload. Other
  * peers therefore leave it out of their membership views (`isTransientClient`).
  */
+import { storesData } from '../../core/members/member-record.ts'
 import { Machine, Timer, type Io } from '../machine/io.ts'
 import type { FailureDetector } from './failure-detector.ts'
 import type { Membership } from './membership.ts'
@@ -45,7 +46,10 @@ export class Settling extends Machine<SettlingDependencies> {
   get isUnderWay(): boolean {
     const { record, status } = this.dependencies.membership
     return (
-      this.#options.weight > 0 && record?.weight === 0 && (status === 'joining' || status === 'up')
+      this.#options.weight > 0 &&
+      record !== undefined &&
+      !storesData(record) &&
+      (status === 'joining' || status === 'up')
     )
   }
 

@@ -3,7 +3,7 @@
  * new device begins with weight 0, so that a short visit moves no data. Its incarnation 0 keeps it
  * out of the other peers' views meanwhile (`settling.ts`).
  */
-import { nextRun, type MemberRecord } from '../../core/members/member-record.ts'
+import { nextRun, storesData, type MemberRecord } from '../../core/members/member-record.ts'
 import { isGone } from '../../core/members/member-status.ts'
 import type { OwnMember } from './membership.ts'
 import type { SettlingOptions } from './settling.ts'
@@ -15,7 +15,7 @@ export function startOfRun(
   hasOthers: boolean
 ): Pick<OwnMember, 'incarnation' | 'sequence' | 'weight'> {
   const { incarnation, sequence } = nextRun(last)
-  const wasOwner = last !== undefined && last.weight > 0 && !isGone(last.status)
+  const wasOwner = last !== undefined && storesData(last) && !isGone(last.status)
   const initialWeight = settleMs > 0 && hasOthers && !wasOwner ? 0 : weight
   const isUnlisted =
     initialWeight === 0 && !durable && (last === undefined ? settleMs > 0 : incarnation === 0)

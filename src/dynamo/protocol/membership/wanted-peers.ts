@@ -14,6 +14,7 @@
  */
 import type { PeerId } from '../../core/identifiers.ts'
 import { relayReservationsMax } from '../../core/limits.ts'
+import { storesData } from '../../core/members/member-record.ts'
 import type { MembershipView } from '../../core/members/membership-view.ts'
 import type { Ring } from '../../core/ring/ring.ts'
 import { mix } from '../../core/ring/token.ts'
@@ -40,7 +41,10 @@ export function neighboursOf(
 
 /** Other peers that store something, those that are about to leave included. */
 export function storingMembers(view: MembershipView, self: PeerId): readonly PeerId[] {
-  return view.present.filter(peer => peer !== self && (view.get(peer)?.weight ?? 0) > 0)
+  return view.present.filter(peer => {
+    const record = view.get(peer)
+    return peer !== self && record !== undefined && storesData(record)
+  })
 }
 
 /** The co-owners of `peer`, ordered by the number of shared partitions, highest first. */

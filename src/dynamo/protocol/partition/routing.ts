@@ -9,7 +9,7 @@ import { crc32 } from '../../core/bytes/crc32.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { partitionOf, position, type Position } from '../../core/ring/position.ts'
 import type { Ring } from '../../core/ring/ring.ts'
-import { ownersInBoth, type Rings } from '../membership/rings.ts'
+import { ownersInBoth, type ViewRings } from '../membership/rings.ts'
 import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 
 /** What requests need to know about the cluster. */
@@ -17,7 +17,7 @@ export interface Routing {
   readonly self: PeerId
   /** The next ring: copies move to its owners. */
   ring(): Ring
-  rings(): Rings
+  rings(): ViewRings
   /** True for this peer itself and for peers that answer. */
   isReachable(peer: PeerId): boolean
   /** True for a member that is expected to keep its disk and come back. */

@@ -530,7 +530,7 @@ export interface MintListener extends WriteListener {
   readonly admits: Admits
   refused(why: Limit | 'rejected'): void
   /** The dot is decided. Returns the effects that wait until it is durable. */
-  minted(write: MintedWrite): readonly Effect[]
+  minted(write: MintedWrite, record: StoredRecord): readonly Effect[]
 }
 
 export interface MergeListener extends WriteListener {
@@ -548,13 +548,14 @@ function storing(
   listener: MintListener
 ): RowChange {
   const { record } = row
-  const then = listener.minted({
+  const write = {
     dot,
     delta,
     wallTime,
     stamp: stampOf(record.context, dot.actor),
     siblings: maximalSiblings(record).length
-  })
+  }
+  const then = listener.minted(write, record)
   return { row, operations: listener.hints(record), then }
 }
 

@@ -6,7 +6,7 @@
  *
  * An owner that cannot take the write is replaced by the next reachable peer of the preference
  * list, which keeps a hint. If no peer is left, the coordinator keeps the hint itself. So an
- * acknowledged write is on its way to every owner.
+ * acknowledged write is on its way to every owner. Past the limit of hints, anti-entropy takes over.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import { assert } from '../../core/errors.ts'
@@ -237,7 +237,7 @@ class Coordination extends QuorumRequest<PutCoordinatorDependencies> {
     const { routing, hints, coordinator, unshared } = this.dependencies
     const { key, request } = this.#put
     let companionRows: readonly RowWrite[] = none
-    const { ownHints } = this.#plan
+    let { ownHints } = this.#plan
     this.tally = ask(this.tally, routing.self)
     this.reviewBy(this.waitUntilMs)
     return {
@@ -251,8 +251,9 @@ class Coordination extends QuorumRequest<PutCoordinatorDependencies> {
         if (companionRows === none && marks === none) return own
         return [...own, ...marks, ...companionRows.flatMap(({ batch }) => batch)]
       },
-      minted: write => {
+      minted: (write, record) => {
         this.#write = write
+        ownHints = hints.toHint(ownHints, key, record)
         this.dependencies.inspector?.wrote(key, write.siblings)
         for (const companion of companions())
           companionRows = companionRows.concat(
@@ -481,7 +482,7 @@ class Coordination extends QuorumRequest<PutCoordinatorDependencies> {
    * do the rest.
    */
   #keepHints(owners: readonly PeerId[]): void {
-    if (this.#write !== undefined) spawn(this.dependencies.hints.keep(owners, this.#put.key))
+    if (this.#write !== undefined) spawn(this.dependencies.hints.keepMissed(owners, this.#put.key))
   }
 
   #refuse(status: PutStatus): void {

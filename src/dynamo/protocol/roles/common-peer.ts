@@ -34,7 +34,7 @@ import {
 } from '../membership/membership.ts'
 import { Neighbourhood, type NeighbourhoodOptions } from '../membership/neighbourhood.ts'
 import { Recognition } from '../membership/recognition.ts'
-import type { Rings } from '../membership/rings.ts'
+import type { ViewRings } from '../membership/rings.ts'
 import { Rpc } from '../membership/rpc.ts'
 import { ServerClocks } from '../membership/server-clocks.ts'
 import { ViewPolling } from '../membership/view-polling.ts'
@@ -56,6 +56,7 @@ import {
   type PutCall,
   type Reply
 } from '../wire/messages.ts'
+import type { Placement } from '../../core/members/former-placement.ts'
 import { WireVersions } from '../wire/versions.ts'
 import { Orphans } from '../serverless/orphans.ts'
 import type { FirstSyncRows } from '../serverless/first-sync.ts'
@@ -68,6 +69,8 @@ export interface RingPeerOptions
     CutoffsOptions,
     Pick<NeighbourhoodOptions, 'ringOf' | 'neighboursMax'> {
   readonly configuration: ClusterConfiguration
+  /** The weight and zone to move to from those in `own`. @default they stay */
+  readonly placement?: Placement | undefined
   /** First epoch that was never leased. */
   readonly epochLease: number
   /** Digest of the settled ring, or empty. */
@@ -126,6 +129,7 @@ export type OwnerMessage = MessageOf<
   | 'compare-graves'
   | 'fetch-graves'
   | 'flush-backup'
+  | 'gaps-query'
   | 'reap'
   | 'transfer-done'
   | 'transfer-query'
@@ -397,7 +401,7 @@ export abstract class CommonPeer implements Routing {
     return this.membership.status
   }
 
-  /** True while a member joins or leaves. */
+  /** True while a member joins, leaves, or changes its weight or zone. */
   get isMoving(): boolean {
     const { serving, next } = this.rings()
     return serving !== next
@@ -407,7 +411,7 @@ export abstract class CommonPeer implements Routing {
     return this.neighbourhood.rings.next
   }
 
-  rings(): Rings {
+  rings(): ViewRings {
     return this.neighbourhood.rings
   }
 

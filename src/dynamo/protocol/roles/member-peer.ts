@@ -21,6 +21,7 @@ import { Completion } from '../handoff/completion.ts'
 import { Gaps } from '../handoff/gaps.ts'
 import { HintedHandoff } from '../handoff/hinted-handoff.ts'
 import { MoveTally } from '../handoff/move-tally.ts'
+import { PlacementChange } from '../handoff/placement-change.ts'
 import { receiveHandoff } from '../handoff/receiver.ts'
 import { Sender } from '../handoff/sender.ts'
 import { Transfer } from '../handoff/transfer.ts'
@@ -80,6 +81,7 @@ export class MemberPeer extends CommonPeer {
   readonly admission: AdmissionControl = new AdmissionControl(this)
   readonly catchUp: CatchUp = new CatchUp(this)
   readonly backupFlushes: BackupFlushes = new BackupFlushes(this)
+  readonly placementChange: PlacementChange = new PlacementChange(this)
   readonly unshared: UnsharedWrites
   readonly firstSync: FirstSync
   readonly lineage: Lineage
@@ -115,6 +117,7 @@ export class MemberPeer extends CommonPeer {
   /** Set by platforms that serve operators. */
   inspector: Inspector | undefined
   readonly #viewNotifier: ViewNotifier = new ViewNotifier(this)
+  readonly #placement: RingPeerOptions['placement']
   readonly #server: ReplicaServer
   readonly #rangeServer: RangeServer
   readonly #watchServer: WatchServer
@@ -124,6 +127,7 @@ export class MemberPeer extends CommonPeer {
   constructor(options: RingPeerOptions) {
     super(options)
     const { own } = options
+    this.#placement = options.placement
     this.gossip = new Gossip(this, options)
     this.evictions = new Evictions(this, options)
     this.settling = new Settling(this, options.settling)
@@ -186,6 +190,7 @@ export class MemberPeer extends CommonPeer {
     ])
       spawn(task)
     this.damaged.found(this.damagedAtStart)
+    if (this.#placement !== undefined) spawn(this.placementChange.run(this.#placement))
   }
 
   leave(heirs: readonly PeerId[]): void {
@@ -218,6 +223,8 @@ export class MemberPeer extends CommonPeer {
         return spawn(this.graveExchange.give(from, message))
       case 'flush-backup':
         return this.backupFlushes.answer(from, message)
+      case 'gaps-query':
+        return this.placementChange.answer(from, message)
       case 'reap':
         return spawn(this.reaper.answer(from, message))
       default:
@@ -392,7 +399,12 @@ export class MemberPeer extends CommonPeer {
 
   /** Also true while copies still move to or from this peer. */
   override get isMoving(): boolean {
-    return super.isMoving || this.transfer.isRunning || this.gaps.isFilling
+    return (
+      super.isMoving ||
+      this.placementChange.isUnderWay ||
+      this.transfer.isRunning ||
+      this.gaps.isFilling
+    )
   }
 
   get isSteady(): boolean {

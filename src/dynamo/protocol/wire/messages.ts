@@ -583,6 +583,13 @@ export const messages = {
     /** Changes with each long absence, after which the sender may have dropped copies. */
     refill: uint(2)
   }),
+  /** From version 6 on. A member that changes its weight or zone asks a pending owner. */
+  'gaps-query': message(160, 'member', { id: id(), rings: bothRings(2) }),
+  'gaps-state': message(161, 'asked', {
+    id: id(),
+    /** The sender has those rings, and all its copies that reachable peers can give. */
+    isFilled: bool(2)
+  }),
   /** The sender has handed over everything for these rings. This may come long after the query. */
   'transfer-done': message(14, 'member', {
     rings: bothRings(1),

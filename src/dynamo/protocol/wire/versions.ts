@@ -40,6 +40,9 @@ export const islandsSince = 5
 /** The version from which a full replica tells how far its first download is. */
 export const syncSourcesSince = 6
 
+/** The version from which a former weight and zone serve until the copies have moved. */
+export const formerPlacementsSince = 6
+
 /** The negotiated version of each connected peer. */
 export class WireVersions extends Map<PeerId, number> {
   /**

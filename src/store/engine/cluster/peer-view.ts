@@ -33,10 +33,13 @@ export function memberInfo(
 }
 
 /** The state of a running peer. */
-export function peerState({ status }: RingPeer, connectivity: Connectivity): PeerStatus['state'] {
+export function peerState(
+  { status, member }: RingPeer,
+  connectivity: Connectivity
+): PeerStatus['state'] {
   if (status === 'leaving' || status === 'left') return status
   if (connectivity.isIsolated) return 'isolated'
-  return status === 'joining' ? 'joining' : 'up'
+  return status === 'joining' || member?.placementChange.isUnderWay === true ? 'joining' : 'up'
 }
 
 /** The member that a reachability or status event describes. */

@@ -8,6 +8,7 @@ import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { contextSeal } from '../../../dynamo/core/versions/context-token.ts'
 import type { ContextSeal } from '../../../dynamo/core/versions/context-seal.ts'
 import type { PeerId, ReplicaId } from '../../../dynamo/core/identifiers.ts'
+import { storesData } from '../../../dynamo/core/members/member-record.ts'
 import { isGone } from '../../../dynamo/core/members/member-status.ts'
 import { prng } from '../../../dynamo/core/prng.ts'
 import {
@@ -55,12 +56,15 @@ export function createRingPeer(
   const ticket = tickets?.held?.ticket ?? ownTicket(configuration.cluster, identity.peerId, issuers)
   const { weight, keysMax, evictAfterMs, tombstoneGraceMs } = options
   const own = state.view.get(identity.peerId)
+  const start = ownMemberOf(identity.peerId, options, state, isClient)
   const ringPeer = new Role({
     configuration,
     signer: { ...identity, ...(ticket === undefined ? {} : { ticket }) },
     verifier: platform.verifier,
     random: prng(toHex(platform.random.bytes(16))),
-    own: ownMemberOf(identity.peerId, options, state, isClient),
+    ...(isFullyReplicated(options)
+      ? { own: start }
+      : withLastPlacement(start, identity.peerId, state)),
     mintingId: mintingIdOf(
       mayReuseMintingId(options) ? state.mintingId : undefined,
       own,
@@ -126,7 +130,7 @@ function ownMemberOf(
   // A peer that is new, or was not up when it stopped, lacks its keys. Known members or `join`
   // peers may have them.
   const mustJoin =
-    (state.isNew || own?.status !== 'up' || (own.weight === 0 && start.weight > 0)) && hasOthers
+    (state.isNew || own?.status !== 'up' || (!storesData(own) && start.weight > 0)) && hasOthers
   return {
     ...start,
     status: mustJoin && !isFullReplica ? 'joining' : 'up',
@@ -134,6 +138,22 @@ function ownMemberOf(
     zone,
     replica: state.replica
   }
+}
+
+/**
+ * A server that shares the ring with others begins with the weight and zone of its last run, and
+ * moves to the configured ones from there (`handoff/placement-change.ts`).
+ */
+function withLastPlacement(
+  own: RingPeerOptions['own'],
+  self: PeerId,
+  state: StorageState
+): Pick<RingPeerOptions, 'own' | 'placement'> {
+  const last = state.view.get(self)
+  const isServing = own.status === 'up' && last?.status === 'up' && storesData(last)
+  if (!isServing || !own.durable || !knowsOwners(state, self)) return { own }
+  const { weight, zone, former } = last
+  return { own: { ...own, weight, zone, former }, placement: own }
 }
 
 function attachObservers({ inspector, inspection }: Platform, ringPeer: RingPeer): void {
@@ -144,7 +164,7 @@ function attachObservers({ inspector, inspection }: Platform, ringPeer: RingPeer
 function knowsOwners({ view }: StorageState, self: PeerId): boolean {
   return view
     .all()
-    .some(({ peerId, status, weight }) => peerId !== self && weight > 0 && !isGone(status))
+    .some(record => record.peerId !== self && storesData(record) && !isGone(record.status))
 }
 
 export function createNetwork(

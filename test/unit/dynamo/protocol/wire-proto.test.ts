@@ -199,6 +199,8 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
   },
   'view-records': { type: 'view-records', records: [member], wanted: [ada, ben] },
   'transfer-query': { type: 'transfer-query', rings: ring + ring, refill: 1025 },
+  'gaps-query': { type: 'gaps-query', id: 5, rings: ring + ring },
+  'gaps-state': { type: 'gaps-state', id: 5, isFilled: true },
   'transfer-done': {
     type: 'transfer-done',
     rings: ring + ring,

@@ -1,0 +1,107 @@
+/**
+ * Moves a server to a new weight or zone as a join would. Its record names both placements, so the
+ * serving ring stays as it was while the owners of the next ring fill their gaps (`gaps.ts`).
+ *
+ * A new zone also moves partitions between other servers. So the server polls all pending owners,
+ * and gives up its former placement when none of them is still receiving. To give it up too early
+ * is safe, but slow: reads then wait for the owners that have gaps.
+ */
+import type { PeerId } from '../../core/identifiers.ts'
+import type { Placement } from '../../core/members/former-placement.ts'
+import { Machine } from '../machine/io.ts'
+import { all, type Task } from '../machine/task.ts'
+import { digestOfBoth } from '../membership/rings.ts'
+import { storingMembers } from '../membership/wanted-peers.ts'
+import { waits } from '../partition/routing.ts'
+import type { MessageOf } from '../wire/messages.ts'
+import { formerPlacementsSince, type WireVersions } from '../wire/versions.ts'
+import type { CompletionDependencies } from './completion.ts'
+
+/** Time between two polls, and the longest wait for the gaps of a restart to close. */
+const placementMs = { poll: 500, restart: 10_000 } as const
+
+interface PlacementDependencies extends CompletionDependencies {
+  readonly wireVersions: WireVersions
+}
+
+export class PlacementChange extends Machine<PlacementDependencies> {
+  /** True until this server has its configured placement, and no other. */
+  isUnderWay = false;
+
+  /** Also resumes, redirects or takes back a change that the last run has begun. */
+  *run(wanted: Placement): Task {
+    const { membership, gaps } = this.dependencies
+    const { record } = membership
+    if (record === undefined) return
+    this.isUnderWay = true
+    if (!isSame(record, wanted)) {
+      // A source closes all gaps at once, so those of a restart would last as long as the move.
+      const untilMs = this.nowMs + (record.former === undefined ? placementMs.restart : 0)
+      while (!gaps.isEmpty && this.nowMs < untilMs) yield* this.io.sleep(placementMs.poll)
+      const former = record.former ?? { weight: record.weight, zone: record.zone }
+      if (membership.status === 'up' || membership.status === 'joining')
+        membership.setPlacement(wanted, isSame(former, wanted) ? undefined : former)
+    }
+    const hasTwo = (): boolean =>
+      membership.status === 'up' && membership.record?.former !== undefined
+    while (hasTwo()) {
+      yield* this.io.sleep(placementMs.poll)
+      if ((yield* this.#mayEnd()) && hasTwo()) membership.setPlacement(wanted, undefined)
+    }
+    this.isUnderWay = false
+  }
+
+  answer(from: PeerId, { id, rings }: MessageOf<'gaps-query'>): void {
+    this.io.send(from, { type: 'gaps-state', id, isFilled: this.#isFilledHere(rings) })
+  }
+
+  *#mayEnd(): Task<boolean> {
+    const { routing, membership, wireVersions } = this.dependencies
+    const others = storingMembers(membership.view, routing.self)
+    // An owner of an earlier release knows only the next ring, and drops the copies that it loses.
+    if (others.some(peer => (wireVersions.get(peer) ?? Infinity) < formerPlacementsSince))
+      return true
+    const rings = digestOfBoth(routing.rings())
+    const pending = this.#pendingOwners()
+    if (pending.length === 0) return true
+    const areFilled = yield* all(pending, owner => this.#isFilledAt(owner, rings))
+    const isCutOff = others.length > 0 && !others.some(peer => routing.isReachable(peer))
+    return !isCutOff && areFilled.every(Boolean) && this.#isFilledHere(rings)
+  }
+
+  #pendingOwners(): readonly PeerId[] {
+    const { serving, next } = this.dependencies.routing.rings()
+    return next.members
+      .map(({ peerId }) => peerId)
+      .filter(peer => next.partitionsOf(peer).some(partition => !serving.isOwner(peer, partition)))
+  }
+
+  /** A dead owner is not waited for, as in a join. */
+  *#isFilledAt(owner: PeerId, rings: string): Task<boolean> {
+    const { routing, detector, rpc, wireVersions } = this.dependencies
+    if (owner === routing.self || !routing.isReachable(owner)) return true
+    if (!wireVersions.has(owner)) {
+      // A distant owner is dialled first, because it may be too old for the query.
+      detector.ping(owner)
+      return false
+    }
+    const sentAtMs = this.nowMs
+    const query = (id: number): MessageOf<'gaps-query'> => ({ type: 'gaps-query', id, rings })
+    const reply = yield* rpc.call(owner, query, 'gaps-state', waits.replyMs)
+    if (reply === 'silent') detector.missed(owner, sentAtMs)
+    return typeof reply === 'object' && reply.isFilled
+  }
+
+  #isFilledHere(rings: string): boolean {
+    const { routing, gaps, detector, membership } = this.dependencies
+    // Just after a start, a peer that is not reachable may be about to connect.
+    const isMeeting = storingMembers(membership.view, routing.self).some(peer =>
+      detector.isAwaited(peer)
+    )
+    return rings === digestOfBoth(routing.rings()) && !isMeeting && !gaps.isFilling
+  }
+}
+
+function isSame(a: Placement, b: Placement): boolean {
+  return a.weight === b.weight && a.zone === b.zone
+}
