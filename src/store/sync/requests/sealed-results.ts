@@ -21,14 +21,8 @@ import { textOf } from '../../support/text.ts'
 import type { RangeReading } from './ranges.ts'
 import type { Reading } from './reads.ts'
 import { getError, putError, putResult } from './results.ts'
-import {
-  contents,
-  getResult,
-  smallTextOf,
-  withContext,
-  withLargeTexts,
-  type Shown
-} from './read-results.ts'
+import { contents, getResult, withContext, type Shown } from './read-results.ts'
+import { smallTextOf, withLargeTexts } from './large-texts.ts'
 import { emptyContext, withDots } from '../../../dynamo/core/versions/causal-context.ts'
 
 type Sealer = Pick<Run, 'protocol' | 'seal' | 'clock'>

@@ -1,0 +1,41 @@
+/** Lazy decoding of the texts in a read's result. */
+import type { GetResult, SiblingInfo } from '../../api/requests.ts'
+import { textOf } from '../../support/text.ts'
+
+/**
+ * A larger value becomes text only when the text is asked for. Texts fill the heap, and bytes do
+ * not: a write of 1 MiB that wakes 1,000 feeds at once would otherwise take 1 GiB of the heap.
+ */
+const smallBytesMax = 4096
+
+/** Leaves the text of a large value to {@link withLargeTexts}. */
+export function smallTextOf(value: Uint8Array): string | undefined {
+  return value.length > smallBytesMax ? undefined : textOf(value)
+}
+
+/** Completes a result that was made with {@link smallTextOf}. */
+export function withLargeTexts<Result extends Pick<GetResult, 'siblings' | 'texts'>>(
+  result: Result
+): Result {
+  for (const sibling of result.siblings) {
+    if ((sibling.value?.length ?? 0) <= smallBytesMax) continue
+    Object.defineProperty(sibling, 'text', textProperty)
+    Object.defineProperty(result, 'texts', textsProperty)
+  }
+  return result
+}
+
+const madeTexts = new WeakMap<SiblingInfo, string | undefined>()
+
+const textProperty = {
+  get(this: SiblingInfo): string | undefined {
+    if (!madeTexts.has(this)) madeTexts.set(this, textOf(this.value as Uint8Array))
+    return madeTexts.get(this)
+  }
+}
+
+const textsProperty = {
+  get(this: Pick<GetResult, 'siblings'>): GetResult['texts'] {
+    return this.siblings.filter(({ value }) => value !== undefined).map(({ text }) => text)
+  }
+}
