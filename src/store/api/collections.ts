@@ -258,7 +258,8 @@ export interface Collection<Value> extends CollectionReads<Value> {
   /**
    * Calls `change` and writes its result. If a live value of this tab shows the entry, `change` gets
    * that value within the call. Otherwise, and with the option `r` or `requestId`, it is called when
-   * the entry has been read. It runs a second time only if the device was connecting, and somebody has
+   * the entry has been read, so `{ r: 1 }` gives it the server's value while the device is connecting.
+   * Without those options it runs a second time only if the device was connecting, and somebody has
    * since deleted what it edits, or changed a value that is stored in one piece, as a codec's is. Fails with
    * `ERR_NOT_KNOWN_YET` offline if the entry was never read, and with `ERR_VALUE_MALFORMED` if it
    * cannot be read. If the result is the value that the owners have of a data type, nothing is

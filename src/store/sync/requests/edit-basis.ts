@@ -27,6 +27,7 @@ import type { Reading, Reads } from './reads.ts'
  * When an edit waits for the owners.
  * - `always`: also for a connection that is on its way.
  * - `drafted`: the same, for an edit that is made already, and is stored as a draft meanwhile.
+ *   A key that the device does not know counts as absent, which a move's destination needs too.
  * - `if-known`: for such a connection only if the device knows a write of the key.
  * - `if-online`: never for such a connection.
  * - `never`: the edit is made already.
@@ -312,11 +313,24 @@ export class EditBasis {
     }
     this.#view.onCurrent.add(endIfCurrent)
     try {
-      return await Promise.race([this.#reads.read(key, request), readIsNeedless.promise])
+      return await Promise.race([this.#readOwners(key, request), readIsNeedless.promise])
     } finally {
       unsubscribe()
       this.#view.onCurrent.delete(endIfCurrent)
     }
+  }
+
+  /**
+   * A browser that owns the key would meet `r: 1` by itself, with yesterday's replica. So it tries
+   * the peer's usual quorum first.
+   */
+  #readOwners(key: Uint8Array, request: CheckedRequestOptions): Promise<Reading> {
+    const { protocol, options } = this.#run
+    const asAsked = (): Promise<Reading> => this.#reads.read(key, request)
+    if (request.r >= options.r || !protocol.owners(key).includes(protocol.peerId)) return asAsked()
+    return this.#reads
+      .read(key, { ...request, r: options.r, named: request.named.filter(name => name !== 'r') })
+      .then(reading => (reading.status === 'ok' ? reading : asAsked()))
   }
 
   /** What the view has, without the network. */
