@@ -45,14 +45,16 @@ export async function teamsLosing(memberships: Memberships, user: string): Promi
 export async function prepareToLeave(memberships: Memberships, user: string): Promise<void> {
   const asked: string[] = []
   try {
-    for (const { id, name } of await teamsLosing(memberships, user)) {
+    for (const { id, name, isDeleted } of await teamsLosing(memberships, user)) {
       asked.push(id)
       const change = { type: 'prepare-erase', user } as const
       const { refusal } = await memberships.agree(id, change, undefined, randomDigits())
       if (refusal === 'last admin')
         throw new StoreError(
           'ERR_CONFLICT',
-          `The team ${JSON.stringify(name)} needs an admin. Make another member an admin first, or delete the team.`,
+          isDeleted
+            ? `The team ${JSON.stringify(name)} would be deleted with its only member, and no user can found another. Delete the team first, or erase with { force: true }.`
+            : `The team ${JSON.stringify(name)} needs an admin. Make another member an admin first, or delete the team.`,
           { details: { refusal, team: id } }
         )
     }
