@@ -26,6 +26,7 @@ export type {
   BatchPutOptions,
   BatchResult
 } from '../store/api/batch.ts'
+export type { MoveOptions, MoveResult } from '../store/api/move.ts'
 export type { ChangesOptions, CollectionChanges, ListChanges } from '../store/api/changes.ts'
 export type { ClearCollectionOptions, ClearOptions, ClearResult } from '../store/api/clearing.ts'
 export type { Context, ContextInput, KeyInput, KeyPart, ValueInput } from '../store/api/keys.ts'
@@ -141,6 +142,7 @@ export { encrypted, type EncryptionKey } from '../store/peer/collections/encrypt
 export { asContext } from '../store/api/keys.ts'
 export type { Json } from '../store/api/json.ts'
 export type { Live } from '../store/support/live.ts'
+export { moveEntry, moveInBatch } from '../store/peer/collections/move.ts'
 export { json } from '../store/peer/collections/json-codec.ts'
 export { memoryStorage } from '../adapters/memory/memory-storage.ts'
 export type { MisconductReport } from '../store/api/status.ts'

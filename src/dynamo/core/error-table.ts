@@ -155,9 +155,11 @@ export interface ErrorTable {
   /**
    * On the command line, the key has several concurrent values, so nothing was written. In a
    * program, an update was made on top of an earlier edit that failed at the same moment. Or
-   * others went on changing the key of `agree`, or a row of `derive`.
+   * others went on changing the key of `agree`, or a row of `derive`. Or another entry is at the
+   * destination of a move, and `details.refusal` is `'entry exists'`.
    * @remedy Look at the values with `dynamesh get`, and then repeat the command with `--resolve`.
-   * In a program, repeat the call. Let only one version of `rows` write a derived list.
+   * In a program, repeat the call. Let only one version of `rows` write a derived list. Give a move
+   * another `newId`.
    */
   ERR_CONFLICT: 'QuorumError'
   /**

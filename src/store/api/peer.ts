@@ -114,7 +114,7 @@ export interface Peer
    * acknowledged. At the servers a batch is not atomic. Fails like {@link put}, and with
    * `ERR_BATCH_TOO_LARGE`.
    *
-   * @example await peer.batch(batch => { batch.put(items.in('later'), 'milk', { title: 'Milk', done: false }); batch.delete(items, 'milk') })
+   * @example await peer.batch(batch => { batch.put(items, 'tea', { title: 'Tea', done: false }); batch.delete(items, 'milk') })
    */
   batch(fill: (batch: Batch) => void, options?: BatchOptions): Promise<BatchResult>
   /**

@@ -1,6 +1,6 @@
 /**
- * Keeps the hidden CRDT state of a value that an app moves, as when a user drags a card to another
- * list. The API has no call for that. A *move* is a put and a delete of the same value under the
+ * Keeps the hidden CRDT state of a value that an app moves without `moveEntry` (`moved-store.ts`),
+ * or puts back. Here a *move* is a put and a delete of the same value under the
  * same id or map key, by one page, in either order. The put has only the plain value, so the page
  * adds the per-actor counts of its counters (`known-counts.ts`), and the fields of other schema
  * versions (`unknown-fields.ts`).
@@ -73,7 +73,7 @@ export function below(place: NodeAddress, name: string, node: DotNode): NodeAddr
     : { ...place, path, names, field: name, home: place.home + step }
 }
 
-export function collectionOf({ list }: NodeAddress): string | undefined {
+export function collectionOf({ list }: Pick<NodeAddress, 'list'>): string | undefined {
   return list.split(':')[0]
 }
 

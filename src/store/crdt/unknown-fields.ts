@@ -8,6 +8,7 @@ import { unknownFieldsBytesMax } from '../../dynamo/core/limits.ts'
 import type { DataType, DotNode, Dotted, Edit } from '../api/data-types.ts'
 import { moved } from './carried-counts.ts'
 import { CreatedParts, pathsPerIdMax } from './created-parts.ts'
+import type { DroppedFields } from './dropped-fields.ts'
 import { editedKey } from './edited-key.ts'
 import {
   childOf,
@@ -36,7 +37,8 @@ type Type = DataType<unknown>
 
 /** The cache of unknown fields, as the format of one entry uses it. */
 export interface EntryFields {
-  track(store: DotStore, how: 'read' | 'delete'): void
+  /** A read also gives the `value` that the application gets. */
+  track(store: DotStore, how: 'read' | 'delete', value?: unknown): void
   /** False if nothing is known that a new entry under this id could take. */
   mayCarry(): boolean
   /** The store `after` an edit, in which what was moved or put back has all its fields. */
@@ -72,14 +74,21 @@ export class UnknownFields {
   #bytes = 0
   /** The parts that this page has created without a source. */
   readonly #created = new CreatedParts<NewPart>()
+  readonly #dropped: DroppedFields | undefined
+
+  constructor(dropped?: DroppedFields) {
+    this.#dropped = dropped
+  }
 
   of(site: EntryContext, type: Type, ownVersion: number): EntryFields {
     const top = (): Part => ({ type, place: topOf(site) })
     return {
-      track: ({ root, version }, how) => {
+      track: ({ root, version }, how, value) => {
         const newer = version > ownVersion ? version : undefined
-        if (how === 'delete') this.#trackRemoved(top(), root, site.nowMs(), newer)
-        else if (newer !== undefined || this.#sources.has(site.id) || hasUnknown(type, root))
+        if (how === 'delete') return this.#trackRemoved(top(), root, site.nowMs(), newer)
+        const isPartlyRead = hasUnknown(type, root)
+        if (isPartlyRead) this.#dropped?.noteRead(topOf(site), value)
+        if (newer !== undefined || this.#sources.has(site.id) || isPartlyRead)
           this.#remember(top(), root, newer, undefined)
       },
       mayCarry: () => this.#sources.has(site.id),
@@ -121,6 +130,7 @@ export class UnknownFields {
   #trackRemoved(part: Part, node: DotNode, nowMs: number, version?: number): void {
     const source = this.#remember(part, node, version, nowMs)
     if (source === undefined) return
+    this.#dropped?.noteHalf(part.place, 'delete')
     const targets = this.#created
       .under(part.place.key)
       .filter(

@@ -32,13 +32,15 @@ const jsonCodec = json<unknown>()
 
 type Siblings = readonly SiblingInfo[]
 
-/** One call of `put`, `update` or `delete`. */
-interface Step {
-  readonly format?: Format<unknown>
+/** One call of `put`, `update` or `delete`, or one half of a move (`move.ts`). */
+export interface Step {
+  readonly isMove?: true
+  /** A move sets this and `expiresAtMs` in `valueAfter`, because they depend on its source. */
+  format?: Format<unknown>
   /** The new value. `undefined` deletes, and `'unchanged'` leaves the key as it is. */
   valueAfter(siblings: Siblings, isKept?: boolean): Uint8Array | undefined | 'unchanged'
   /** 0 for never. `undefined` keeps the expiry that was read. */
-  readonly expiresAtMs?: number | undefined
+  expiresAtMs?: number | undefined
   /** Only for the delete of an entry. */
   readonly noteDelete?: Format<unknown>['noteDelete']
 }
@@ -57,6 +59,9 @@ export interface BatchDependencies {
   readonly clearings: Clearings
   readonly notices: Notices
 }
+
+/** The batches whose functions are running. */
+export const openBatches: WeakMap<Batch, CollectedBatch> = new WeakMap()
 
 export async function writeBatch(
   dependencies: BatchDependencies,
@@ -103,7 +108,7 @@ export async function writeBatch(
 }
 
 class CollectedBatch {
-  readonly #dependencies: BatchDependencies
+  readonly dependencies: BatchDependencies
   readonly #edits: Edit[] = []
   readonly #byName = new Map<string, Edit>()
   readonly #writers: Writer[] = []
@@ -113,7 +118,7 @@ class CollectedBatch {
   #copiedBytes = 0
 
   constructor(dependencies: BatchDependencies) {
-    this.#dependencies = dependencies
+    this.dependencies = dependencies
   }
 
   get keys(): readonly BatchKey[] {
@@ -127,14 +132,12 @@ class CollectedBatch {
         'ERR_OPTIONS',
         `batch needs a function that makes its writes, got ${kindOf(fill)}.`
       )
-    let isOpen = true
     const call =
       (kind: keyof Batch) =>
       (target: unknown, ...input: readonly unknown[]): void => {
-        if (!isOpen) throw notSynchronous()
-        this.#steps++
+        if (!openBatches.has(batch)) throw notSynchronous()
         this.#checkLimits()
-        const writing = this.#dependencies.collections.writingOf(target)
+        const writing = this.dependencies.collections.writingOf(target)
         const key =
           writing === undefined ? keyOf(target) : keyBytes(entryKey(writing.list, input[0]))
         withKeyInErrors(key, () =>
@@ -144,8 +147,9 @@ class CollectedBatch {
         )
         this.#checkLimits()
       }
+    const batch: Batch = { put: call('put'), update: call('update'), delete: call('delete') }
+    openBatches.set(batch, this)
     try {
-      const batch: Batch = { put: call('put'), update: call('update'), delete: call('delete') }
       const result = (fill as (batch: Batch) => unknown)(batch)
       // The function may have caught the error, and a part of a batch must not be written.
       if (!(result instanceof Promise)) return this.#checkLimits()
@@ -153,7 +157,7 @@ class CollectedBatch {
       result.catch(() => undefined)
       throw notSynchronous()
     } finally {
-      isOpen = false
+      openBatches.delete(batch)
     }
   }
 
@@ -171,8 +175,10 @@ class CollectedBatch {
       if (value === 'unchanged') continue
       const expiresAtMs = step.expiresAtMs ?? keptExpiryMs(current)
       write = { ...plan, value, expiresAtMs, isStep: steps.some(({ format }) => format?.isStep) }
+      // A rebase keeps only this device's own edits, and a moved entry must arrive whole.
+      if (step.isMove) write = { ...write, base: undefined }
       if (step === steps.at(-1)) break
-      const own = value && this.#dependencies.editor.sibling(value, current)
+      const own = value && this.dependencies.editor.sibling(value, current)
       current = own === undefined ? [] : [{ ...own, expiresAt: expiresAtMs || undefined }]
     }
     const bytes = write?.value?.length ?? 0
@@ -200,14 +206,14 @@ class CollectedBatch {
     const entry = entryKey(list, id)
     const format = formats(id as string, (options as BatchEntryOptions | undefined)?.expiresAt)
     const bytesOf = (siblings: Siblings, value: unknown, isKept?: boolean): Uint8Array => {
-      const writer = this.#dependencies.editor.writer(entry, kind === 'put')
+      const writer = this.dependencies.editor.writer(entry, kind === 'put')
       this.#writers.push(writer)
       return format.write(siblings, value, writer, isKept)
     }
     // The user has acted on what a screen shows, so such a write does not wait for the owners.
     // But an update of yesterday's copy would undo what others have done since.
     const waitPolicy = (): WaitPolicy => {
-      const shown = this.#dependencies.edits.shown(key)
+      const shown = this.dependencies.edits.shown(key)
       const isUsable = shown !== undefined && (shown.isEditable || kind === 'delete')
       return isUsable && hasValue(shown.siblings) ? 'never' : 'always'
     }
@@ -215,6 +221,7 @@ class CollectedBatch {
       case 'put': {
         const expiresAtMs = this.#expiryOf(options, encode && 'batch put') ?? 0
         const { context } = (options ?? {}) as BatchEntryOptions
+        this.dependencies.collections.dropped.notePut(list, id, given)
         // The caller may change its value before the key has been read.
         const bytes = encode === undefined ? jsonCodec.encode(given) : encode(given)
         const stored = encode && (format.sealed?.(bytes) ?? valueBytes(bytes))
@@ -225,16 +232,16 @@ class CollectedBatch {
         this.#copiedBytes += stored?.length ?? bytes.length / 2
         const asked: BatchKey =
           context === undefined
-            ? { key, waitPolicy: this.#dependencies.edits.isShown(key) ? 'never' : 'if-known' }
+            ? { key, waitPolicy: this.dependencies.edits.isShown(key) ? 'never' : 'if-known' }
             : { key, context: contextInput(context) }
-        return this.#add(asked, { valueAfter, expiresAtMs, format })
+        return this.add(asked, { valueAfter, expiresAtMs, format })
       }
       case 'update': {
         mustBeChange(given)
         const expiresAtMs = this.#expiryOf(options)
         const valueAfter: Step['valueAfter'] = (siblings, isKept) => {
           const value = changedValue(format, given as (value: unknown) => unknown, siblings, () =>
-            this.#dependencies.notices.changeNotReturned(list)
+            this.dependencies.notices.changeNotReturned(list)
           )
           if (value === undefined) return 'unchanged'
           const bytes = bytesOf(siblings, value, isKept)
@@ -245,7 +252,7 @@ class CollectedBatch {
             siblings.every(isAtOwners)
           return isStored && expiresAtMs === undefined ? 'unchanged' : bytes
         }
-        return this.#add({ key, waitPolicy: waitPolicy() }, { valueAfter, expiresAtMs, format })
+        return this.add({ key, waitPolicy: waitPolicy() }, { valueAfter, expiresAtMs, format })
       }
       case 'delete': {
         const valueAfter: Step['valueAfter'] = siblings => {
@@ -254,7 +261,7 @@ class CollectedBatch {
           format.check?.(siblings)
           return undefined
         }
-        return this.#add(
+        return this.add(
           { key, waitPolicy: waitPolicy() },
           { valueAfter, noteDelete: format.noteDelete, format }
         )
@@ -269,7 +276,7 @@ class CollectedBatch {
         const value = valueBytes(input[1])
         const expiresAtMs = this.#expiryOf(input[2]) ?? 0
         this.#copiedBytes += value.length
-        return this.#add({ key, context }, { valueAfter: constant(value), expiresAtMs })
+        return this.add({ key, context }, { valueAfter: constant(value), expiresAtMs })
       }
       case 'update': {
         mustBeChange(input[0])
@@ -279,7 +286,7 @@ class CollectedBatch {
           return value === undefined ? undefined : valueBytes(value)
         }
         const expiresAtMs = this.#expiryOf(input[1])
-        return this.#add({ key, waitPolicy: 'always' }, { valueAfter, expiresAtMs })
+        return this.add({ key, waitPolicy: 'always' }, { valueAfter, expiresAtMs })
       }
       case 'delete': {
         const reader = new OptionReader('batch.delete options', input[1], ['force'])
@@ -288,23 +295,29 @@ class CollectedBatch {
         reader.finish()
         if (context === undefined && !isForced) throw contextRequired()
         const asked: BatchKey = isForced ? { key, waitPolicy: 'always' } : { key, context }
-        return this.#add(asked, { valueAfter: () => undefined })
+        return this.add(asked, { valueAfter: () => undefined })
       }
     }
   }
 
-  #add(asked: BatchKey, step: Step): void {
+  add(asked: BatchKey, step: Step): void {
+    this.#steps++
     const name = toMapKey(asked.key)
     const known = this.#byName.get(name)
     if (known === undefined) {
       const edit = { asked, steps: [step] }
       this.#edits.push(edit)
       this.#byName.set(name, edit)
-    } else if ('context' in asked || 'context' in known.asked)
+    } else if (
+      'context' in asked ||
+      'context' in known.asked ||
+      step.isMove ||
+      known.steps[0]?.isMove
+    )
       throw new StoreError(
         'ERR_OPTIONS',
-        'A write with a context must be the only write of its key in a batch. Use update for ' +
-          'writes that build on each other.'
+        'A write with a context, or a move, must be the only write of its key in a batch. Use ' +
+          'update for writes that build on each other.'
       )
     else known.steps.push(step)
   }
@@ -313,7 +326,7 @@ class CollectedBatch {
     options: unknown,
     kind: 'batch write' | 'batch put' = 'batch write'
   ): number | undefined {
-    return checkRequestOptions(this.#dependencies.link.options, kind, options).expiresAtMs
+    return checkRequestOptions(this.dependencies.link.options, kind, options).expiresAtMs
   }
 }
 

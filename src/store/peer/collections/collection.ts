@@ -24,6 +24,7 @@ import type {
   UpdateOptions,
   WriteOptions
 } from '../../api/requests.ts'
+import { DroppedFields } from '../../crdt/dropped-fields.ts'
 import { KnownCounts } from '../../crdt/known-counts.ts'
 import { amended, type Amendment, type EntryContext } from '../../crdt/moves.ts'
 import { DeletedEntries } from '../../crdt/deleted-entries.ts'
@@ -74,6 +75,8 @@ interface CollectionDependencies extends ReadDependencies {
 /** What a batch needs to write the entries of a collection. */
 export interface EntryWriting {
   readonly list: string
+  /** The collection's checked options. */
+  readonly options: object
   readonly formats: Formats<unknown>
   /** Only with a codec: checks a value, and gives its bytes before any encryption. */
   readonly encode?: (value: unknown) => Uint8Array
@@ -88,8 +91,11 @@ export class Collections {
   /** By the `update` of each collection, which a copy of its object has too. */
   readonly #writings = new WeakMap<object, EntryWriting>()
   readonly #counts = new KnownCounts()
-  readonly #fields = new UnknownFields()
   readonly #deleted = new DeletedEntries()
+  readonly dropped: DroppedFields = new DroppedFields(list =>
+    this.#dependencies.notices.fieldsDropped(list)
+  )
+  readonly #fields = new UnknownFields(this.dropped)
   readonly amending = new Amending()
 
   constructor(dependencies: CollectionDependencies) {
@@ -108,7 +114,8 @@ export class Collections {
     return this.#writings.get(Reflect.get(Object(collection), 'update') as object)
   }
 
-  #formats<Value>(
+  /** Adds the collection's encryption and its check to the `inner` formats. */
+  formats<Value>(
     list: string,
     { of, codec = of, check }: { of?: unknown; codec?: unknown; check?: EntryCheck | undefined },
     inner: Formats<Value>
@@ -151,7 +158,7 @@ export class Collections {
     const type = plain(given.of)
     const onNewerVersion = (newer: number): void =>
       this.#dependencies.notices.newerVersion(list, newer)
-    const formats = this.#formats(list, given, id => {
+    const formats = this.formats(list, given, id => {
       const site: EntryContext = {
         list,
         id,
@@ -184,13 +191,14 @@ export class Collections {
       put: async (id, value, options) => {
         const key = this.#keyToWrite(list, id)
         const copy = editor.preparing(key, () => jsonCopy(value))
+        this.dropped.notePut(list, id, value)
         const change = { isPut: true, valueAfter: () => copy }
         const expiresAt = options?.expiresAt ?? Infinity
         return this.amending.after(() =>
           editor.write(key, formats(id, options?.expiresAt), change, { ...options, expiresAt })
         )
       },
-      update: this.#updateOf(list, formats),
+      update: this.#updateOf(list, given, formats),
       delete: async (id, options) => {
         const key = this.#keyToWrite(list, id)
         const entryFormat = formats(id)
@@ -237,7 +245,7 @@ export class Collections {
       }
     }
     const options = { of: given.of, check: given.check && check }
-    const format = this.#formats<unknown>(list, options, () => ({ ...inner, write }))(id)
+    const format = this.formats<unknown>(list, options, () => ({ ...inner, write }))(id)
     const change = { isPut: false, isUrgent: true, valueAfter: () => undefined }
     await this.#dependencies.editor
       .write(entryKey(list, id), format, change, {})
@@ -249,7 +257,7 @@ export class Collections {
   #ofCodec<Value>(list: string, given: CodecCollectionOptions<Value>): CodecCollection<Value> {
     const { peer, random, editor } = this.#dependencies
     const format = codecFormat(given)
-    const formats = this.#formats(list, given, () => format)
+    const formats = this.formats(list, given, () => format)
     const encode = (value: unknown): Uint8Array =>
       plain(given.codec).encode(validated(given.schema, value as Value, 'ERR_VALUE_TYPE'))
     return {
@@ -262,6 +270,7 @@ export class Collections {
         const entryFormat = formats(id, options?.expiresAt)
         const { sealed } = entryFormat
         const bytes = editor.preparing(key, () => encode(value))
+        this.dropped.notePut(list, id, value)
         const put = (stored: Uint8Array, named: typeof options): Promise<PutResult> => {
           this.#check(key, entryFormat, stored)
           return editor.showing(
@@ -277,7 +286,7 @@ export class Collections {
           retryIdOf((peer.replicaId + toHex(random.bytes(4))) as RequestId)) as RequestId
         return put(sealedFor(requestId, bytes, sealed), { ...options, requestId })
       },
-      update: this.#updateOf(list, formats, encode),
+      update: this.#updateOf(list, given, formats, encode),
       delete: async (id, context, options) => {
         const key = this.#keyToWrite(list, id)
         const entryFormat = formats(id)
@@ -330,6 +339,7 @@ export class Collections {
 
   #updateOf<Value>(
     list: string,
+    given: object,
     formats: Formats<Value>,
     encode?: EntryWriting['encode']
   ): Collection<Value>['update'] {
@@ -345,7 +355,7 @@ export class Collections {
         change,
         options
       )
-    this.#writings.set(update, { list, formats, ...(encode && { encode }) })
+    this.#writings.set(update, { list, options: given, formats, ...(encode && { encode }) })
     // It answers `undefined` only if the change does.
     return update as Collection<Value>['update']
   }

@@ -132,6 +132,7 @@ function encryptedFormat<Value>(
         ? same
         : sealed(bytes)
     },
+    store: siblings => format.store?.(siblings.map(decrypted)),
     noteDelete:
       format.noteDelete && (siblings => format.noteDelete?.(decryptEach(siblings).readable)),
     overwrites: (base, own, theirs) =>

@@ -64,6 +64,8 @@ export interface Format<Value> {
   ): Uint8Array
   /** The bytes that replace the siblings with their merge. Throws if one cannot be read. */
   merge(siblings: readonly SiblingInfo[]): Uint8Array | undefined
+  /** Only for a data type: the siblings' merged and upgraded state. Throws like `merge`. */
+  readonly store?: (siblings: Siblings) => DotStore | undefined
   /**
    * True if the siblings say that they contain the request with this name. Only a data type can
    * tell. Throws if one cannot be read.
@@ -169,6 +171,7 @@ export function dataTypeFormat<Value>(
   }
   return {
     statesChanges: true,
+    store: siblings => upgraded(merged(siblings)),
     noteDelete:
       (counts ?? fields ?? undo) &&
       (siblings => {
@@ -198,7 +201,7 @@ export function dataTypeFormat<Value>(
             store.root,
             siblings.every(isAtOwners) ? latestTimeOf(siblings) : Infinity
           )
-        fields?.track(store, 'read')
+        fields?.track(store, 'read', value)
         const values = stores.length === 1 ? [value] : stores.map(valueOfSibling)
         return { value, values, ...(isNewer && { newerVersion: store.version }) }
       }),

@@ -1,10 +1,11 @@
-/** Diagnostics about the application's own code: an outdated schema, or a forgotten `return`. */
+/** Diagnostics about the application's own code: an outdated schema, lost fields, or a forgotten `return`. */
 import type { Link } from '../service/link.ts'
 
 export class Notices {
   readonly #link: Pick<Link, 'events' | 'options'>
   /** For each collection, the highest version that a listener has been told. */
   readonly #reportedVersions = new Map<string, number>()
+  #hasReportedDrop = false
 
   constructor(link: Pick<Link, 'events' | 'options'>) {
     this.#link = link
@@ -21,6 +22,18 @@ export class Notices {
       return
     this.#reportedVersions.set(collection, newerVersion)
     void Promise.resolve().then(() => events.emit('collection:newer', { collection, newerVersion }))
+  }
+
+  /** This is no `error` event, because the calls succeed, and a program may mean to drop the fields. */
+  fieldsDropped(list: string): void {
+    if (this.#hasReportedDrop) return
+    this.#hasReportedDrop = true
+    const message =
+      `A put and a delete of an entry of ${JSON.stringify(list)} drop fields that this program ` +
+      'does not know. Use moveEntry to keep them.'
+    this.#link.options.logger.warn(message, { list })
+    // oxlint-disable-next-line no-console -- most programs have no logger
+    console.warn(`dynamesh: ${message}`)
   }
 
   /**

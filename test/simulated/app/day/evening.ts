@@ -7,6 +7,7 @@ import {
   counter,
   json,
   map,
+  moveEntry,
   record,
   register,
   set,
@@ -63,6 +64,12 @@ async function counts({ scene, server, desks }: Evening): Promise<void> {
   const ways = {
     put: (peer: Peer) => week(peer, 2).put('milk', milk),
     update: (peer: Peer) => week(peer, 2).update('milk', () => milk),
+    move: (peer: Peer) => moveEntry(week(peer, 1), 'milk', { to: week(peer, 2) }),
+    'move with a change': (peer: Peer) =>
+      moveEntry(week(peer, 1), 'milk', {
+        to: week(peer, 2),
+        change: old => ({ ...old, title: 'Oat milk' })
+      }),
     'move in a batch': (peer: Peer) =>
       peer.batch(batch => {
         batch.put(week(peer, 2), 'milk', milk)
@@ -136,7 +143,7 @@ async function versions({ scene, server, desks: [, bob] }: Evening): Promise<voi
     ...second,
     upgrade: old => ({ ...old, due: 'some day' })
   })
-  const way = scene.pick(['put and delete', 'delete and put', 'batch', 'undo'] as const)
+  const way = scene.pick(['put and delete', 'delete and put', 'batch', 'undo', 'move'] as const)
   const target = way === 'undo' ? 'backlog' : 'doing'
   await scene.until(hers.in('backlog').put('taxes', card))
   const his = (peer: Peer) => peer.collection('drafts', first)
@@ -145,6 +152,7 @@ async function versions({ scene, server, desks: [, bob] }: Evening): Promise<voi
   if (scene.oneIn(2)) bob.device.setLink('offline')
   await bob.do(async peer => {
     const [from, to] = [his(peer).in('backlog'), his(peer).in(target)]
+    if (way === 'move') return void (await moveEntry(from, 'taxes', { to }))
     if (way === 'batch')
       return void (await peer.batch(batch => {
         batch.put(to, 'taxes', value)

@@ -1,0 +1,130 @@
+/**
+ * The CRDT state of an entry that `moveEntry` takes to another key. The state keeps its dots, so the
+ * moved entry is one more replica of the same value. If two users make the same move, their writes
+ * merge like any two replicas, and each count is there once (`README.md`, "Moves").
+ */
+import type { DataType, DotNode, Dotted } from '../api/data-types.ts'
+import { originOf, type EditWriter } from './actors.ts'
+import {
+  childOf,
+  emptyNode,
+  isSameJson,
+  leafOf,
+  sumOf,
+  withChildren,
+  withEachChild,
+  type DotStore
+} from './dot-store.ts'
+import { edited } from './edit.ts'
+import { isFieldOrKey } from './moves.ts'
+import { withoutSnapshots } from './snapshots.ts'
+import { hashOf, upgradersOf } from './upgrades.ts'
+
+type Type = DataType<unknown>
+
+/** The names of the two keys of a move. */
+export interface Route {
+  readonly from: string
+  readonly to: string
+}
+
+/** No actor of a device or of an upgrade begins like this. */
+const movePrefix = '>'
+
+function actorFor(...parts: readonly unknown[]): string {
+  return movePrefix + hashOf(JSON.stringify(parts)).slice(0, 12)
+}
+
+/**
+ * The store with the `value` that the move's change has made. Its version vector names the key that
+ * it comes from, with the counter 0, which covers no edit.
+ */
+export function movedStore(
+  type: Type,
+  store: DotStore,
+  { value, route, writer }: { value: unknown; route: Route; writer: EditWriter }
+): DotStore {
+  const changed = isSameJson(type.read(store.root), value)
+    ? store
+    : edited(type, store, store.version, value, writer, after => ({
+        ...after,
+        root: countedByRoute(store.root, after.root, route)
+      }))
+  const seen = new Map([...changed.seen].filter(([actor]) => !actor.startsWith(movePrefix)))
+  return { ...changed, seen: seen.set(actorFor(route.from), 0) }
+}
+
+/**
+ * Ada and Ben both close a job, and closing adds an hour. Under their own actors, that would be two
+ * hours. So the difference counts under an actor that both derive from the route and the amount. Its
+ * counter says how often the entry has made that move.
+ */
+function countedByRoute(before: DotNode, after: DotNode, route: Route): DotNode {
+  return withEachChild(after, (child, name) => {
+    const old = childOf(before, name)
+    if (child === old) return child
+    if (name !== '#') return isFieldOrKey(name) ? countedByRoute(old, child, route) : child
+    const difference = sumOf(child.values) - sumOf(old.values)
+    const actor = actorFor(route.from, route.to, difference)
+    const times = (old.values.find(([each]) => each === actor)?.[1] ?? 0) + 1
+    const others = old.values.filter(([each]) => each !== actor)
+    return leafOf(...others, [actor, times, 0, JSON.stringify(times * difference)])
+  })
+}
+
+/**
+ * True if the two keys of a move hold replicas of one entry, as after a move that has met an edit.
+ * One must have come from the other's key. They must also share a write, because the key "table 7"
+ * has one guest after another.
+ */
+export function areReplicas(source: DotStore, occupant: DotStore, { from, to }: Route): boolean {
+  if (!occupant.seen.has(actorFor(from)) && !source.seen.has(actorFor(to))) return false
+  const isSharedEditor = ([actor, counter]: readonly [string, number]): boolean =>
+    counter > 0 && originOf(actor) !== undefined && (occupant.seen.get(actor) ?? 0) > 0
+  return [...source.seen].some(isSharedEditor) || sharesRegister(source.root, occupant.root)
+}
+
+/** A record of registers has no dots, so a write is known by its time and its value. */
+function sharesRegister(one: DotNode, other: DotNode): boolean {
+  // A default has the time 0, and what an upgrade has written has an actor.
+  const isShared = ([actor, , timeMs, json]: Dotted): boolean =>
+    actor === '' &&
+    timeMs > 0 &&
+    childOf(other, '=').values.some(value => value[2] === timeMs && value[3] === json)
+  return [...one.children].some(([name, child]) =>
+    name === '='
+      ? child.values.some(isShared)
+      : name.startsWith('.') && sharesRegister(child, childOf(other, name))
+  )
+}
+
+/**
+ * The store for another collection, which has the type `to` and this `version`. The annotations on
+ * the original and on requests stay behind, because they can quote a field that is left out.
+ */
+export function converted(store: DotStore, from: Type, to: Type, version: number): DotStore {
+  const isRenumbered = version !== store.version
+  const annotations = ['<', '@', '~', ...(isRenumbered ? ['^'] : [])]
+  const root = withChildren(
+    withoutLeftOut(store.root, from, to),
+    annotations.map(name => [name, emptyNode])
+  )
+  const seen = new Map(store.seen)
+  // Under other version numbers, past upgrades become plain edits. With the counter 1, their actors
+  // would be taken for upgrades by release 0.1.0 (`withUpgradesRecognised`).
+  if (isRenumbered) for (const actor of upgradersOf(store).keys()) seen.set(actor, 2)
+  return { version, seen, root }
+}
+
+/** Drops what `from` reads and `to` does not. What `from` does not know stays. */
+function withoutLeftOut(node: DotNode, from: Type, to: Type | undefined): DotNode {
+  if (to === undefined || !from.typeAt !== !to.typeAt) return emptyNode
+  if (from.typeAt === undefined)
+    return from.needsDots === to.needsDots && isSameJson(from.read(node), to.read(node))
+      ? node
+      : emptyNode
+  return withEachChild(withoutSnapshots(node), (child, name) => {
+    const inner = from.typeAt?.(name)
+    return inner === undefined ? child : withoutLeftOut(child, inner, to.typeAt?.(name))
+  })
+}

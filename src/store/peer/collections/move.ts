@@ -1,0 +1,164 @@
+/**
+ * `moveEntry` and `moveInBatch`. A move is two writes of a batch, and a batch sends its deletes only
+ * when the owners have its other writes. So a destination that refuses the entry leaves it where it
+ * was. These are functions and not methods, so that a page which moves nothing does not load them.
+ */
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { keptExpiryMs } from '../../../dynamo/core/versions/overdue.ts'
+import type { Batch, BatchCollection, BatchOptions } from '../../api/batch.ts'
+import type { MoveOptions, MoveResult } from '../../api/move.ts'
+import type { Peer } from '../../api/peer.ts'
+import { checkRequestOptions, requestOptions } from '../../engine/input/options.ts'
+import { keyBytes } from '../../support/key-input.ts'
+import { OptionReader } from '../../support/option-reader.ts'
+import { hasValue } from '../mirror/edits.ts'
+import { openBatches, type BatchDependencies, type Step } from './batch.ts'
+import { entryKey } from './collection-reads.ts'
+import { changedValue } from './collection.ts'
+import { arrivalFormat, type Departure, type Place } from './moved-value.ts'
+
+const moveOptions = ['to', 'newId', 'change', 'expiresAt'] as const
+
+/**
+ * Moves an entry to another id, group or collection, also offline. The entry keeps its expiry and the
+ * fields that this program does not know. If two users make the same move, it counts once. If the
+ * destination refuses the entry, it stays where it was.
+ *
+ * Fails with `ERR_CONFLICT` if another entry is at the destination, with `ERR_NOT_KNOWN_YET` offline
+ * if the entry was never read, and otherwise like `peer.batch`.
+ *
+ * @example await moveEntry(items, 'milk', { to: items.in('bought'), change: item => ({ ...item, done: true }) })
+ */
+export async function moveEntry<Value, Moved = Value>(
+  from: BatchCollection<Value>,
+  id: string,
+  options: MoveOptions<Value, Moved> & BatchOptions
+): Promise<MoveResult> {
+  new OptionReader('move options', options, [...moveOptions, ...requestOptions.batch]).finish()
+  const { until, timeoutMs, signal, ...move } = { ...options }
+  const peer = Object(Reflect.get(Object(from), 'peer')) as Partial<Pick<Peer, 'batch'>>
+  if (peer.batch === undefined) throw noCollection()
+  let isMoved = (): boolean => false
+  const { durable } = await peer.batch(
+    batch => {
+      isMoved = addMove(batch, from, id, move)
+    },
+    { until, timeoutMs, signal }
+  )
+  return { isMoved: isMoved(), durable }
+}
+
+/**
+ * Makes the move of {@link moveEntry} as a part of a batch. It counts as two writes, and must be the
+ * batch's only write of its source and of its destination.
+ *
+ * @example await peer.batch(batch => moveInBatch(batch, items, 'milk', { to: items.in('later') }))
+ */
+export function moveInBatch<Value, Moved = Value>(
+  batch: Batch,
+  from: BatchCollection<Value>,
+  id: string,
+  options: MoveOptions<Value, Moved>
+): void {
+  addMove(batch, from, id, options)
+}
+
+/** Once the batch has been written, the returned function says whether an entry has moved. */
+function addMove(batch: Batch, collection: unknown, id: string, options: unknown): () => boolean {
+  const collected = openBatches.get(batch)
+  if (collected === undefined)
+    throw new StoreError(
+      'ERR_OPTIONS',
+      'moveInBatch needs the batch that peer.batch has given to your function, before that ' +
+        'function returns. For a move by itself, call moveEntry.'
+    )
+  const { dependencies } = collected
+  const { editor, edits, notices } = dependencies
+  const { from, to, change, expiresAtMs } = checkMove(dependencies, collection, id, options)
+  let departure: Departure | undefined
+  let hasDestination = false
+
+  const source = from.formats(from.id)
+  const leave: Step['valueAfter'] = siblings => {
+    // The application may have caught the error of the destination, and gone on with its batch.
+    if (!hasDestination) return 'unchanged'
+    const value = changedValue(
+      source,
+      old => (old === undefined ? undefined : change(old)),
+      siblings,
+      () => notices.changeNotReturned(from.list)
+    )
+    if (value === undefined) return 'unchanged'
+    source.check?.(siblings)
+    departure = { from, siblings, value, store: source.store?.(siblings) }
+    return undefined
+  }
+  const arrival: Step = {
+    isMove: true,
+    valueAfter: siblings => {
+      if (departure === undefined) return 'unchanged'
+      arrival.expiresAtMs = expiresAtMs ?? keptExpiryMs([...departure.siblings, ...siblings])
+      arrival.format = arrivalFormat(dependencies.collections, departure, to, arrival.expiresAtMs)
+      const writer = editor.writer(entryKey(to.list, to.id), false)
+      return arrival.format.write(siblings, departure.value, writer)
+    }
+  }
+
+  // A batch makes its writes in this order. Both wait for a connection that is on its way, unless
+  // the screen is up to date. Offline, a destination that was never read counts as free.
+  const shown = edits.shown(from.key)
+  const isFresh = shown?.isEditable === true && hasValue(shown.siblings)
+  collected.add(
+    { key: from.key, waitPolicy: isFresh ? 'never' : 'always' },
+    { isMove: true, format: source, valueAfter: leave }
+  )
+  collected.add({ key: to.key, waitPolicy: 'drafted' }, arrival)
+  hasDestination = true
+  return () => departure !== undefined
+}
+
+interface CheckedMove {
+  readonly from: Place
+  readonly to: Place
+  readonly change: (value: unknown) => unknown
+  /** 0 for never, and `undefined` if the caller did not say. */
+  readonly expiresAtMs: number | undefined
+}
+
+function checkMove(
+  { collections, link }: BatchDependencies,
+  source: unknown,
+  sourceId: string,
+  options: unknown
+): CheckedMove {
+  const placeOf = (collection: unknown, id: unknown): Place => {
+    const writing = collections.writingOf(collection)
+    if (writing === undefined) throw noCollection()
+    return { ...writing, key: keyBytes(entryKey(writing.list, id)), id: id as string }
+  }
+  const reader = new OptionReader('move options', options, moveOptions)
+  const from = placeOf(source, sourceId)
+  const to = placeOf(reader.get('to') ?? source, reader.get('newId') ?? sourceId)
+  const change = reader.get('change') ?? ((value: unknown): unknown => value)
+  if (typeof change !== 'function') reader.problem('ERR_OPTIONS', 'change must be a function')
+  if (from.list === to.list && from.id === to.id)
+    reader.problem('ERR_OPTIONS', 'give another list as to, or another id as newId')
+  if ('of' in from.options !== 'of' in to.options)
+    reader.problem(
+      'ERR_OPTIONS',
+      'both collections must have a data type, or both a codec. Between the two kinds, put and ' +
+        'delete in a batch'
+    )
+  reader.finish()
+  const { expiresAtMs } = checkRequestOptions(link.options, 'batch write', {
+    expiresAt: reader.get('expiresAt')
+  })
+  return { from, to, change: change as CheckedMove['change'], expiresAtMs }
+}
+
+function noCollection(): StoreError {
+  return new StoreError(
+    'ERR_OPTIONS',
+    'A move needs collections of one peer, as collection() or in() has returned them.'
+  )
+}

@@ -1,0 +1,102 @@
+/** Computes the bytes that a move writes at its destination, or refuses the move (`move.ts`). */
+import { equalBytes } from '../../../dynamo/core/bytes/bytes.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import type { CodecCollectionOptions, DataTypeCollectionOptions } from '../../api/collections.ts'
+import type { SiblingInfo } from '../../api/requests.ts'
+import { encodeStore, type DotStore } from '../../crdt/dot-store.ts'
+import { areReplicas, converted, movedStore } from '../../crdt/moved-store.ts'
+import { collectionOf } from '../../crdt/moves.ts'
+import { mergeWithOriginals } from '../../crdt/originals.ts'
+import { encodeRetired } from '../../crdt/retirement.ts'
+import { validated } from '../../crdt/schema.ts'
+import type { Collections, EntryWriting } from './collection.ts'
+import { codecFormat, dataTypeFormat, isAtOwners, jsonCopy, plain, type Format } from './formats.ts'
+
+type TypeOptions = DataTypeCollectionOptions<unknown>
+
+/** The source or the destination of a move. */
+export interface Place extends EntryWriting {
+  readonly id: string
+  readonly key: Uint8Array
+}
+
+/** What a move has read at its source. */
+export interface Departure {
+  readonly from: Place
+  readonly siblings: readonly SiblingInfo[]
+  /** The result of the move's change. */
+  readonly value: unknown
+  /** The CRDT state before that change. A codec has none. */
+  readonly store: DotStore | undefined
+}
+
+/** The destination's format, with its encryption and its check, whose `write` stores the entry. */
+export function arrivalFormat(
+  collections: Collections,
+  departure: Departure,
+  to: Place,
+  expiresAtMs: number
+): Format<unknown> {
+  const { store } = departure
+  const inner = store === undefined ? ofCodec(to) : ofDataType(store, departure, to)
+  return collections.formats(to.list, to.options, () => inner)(to.id, expiresAtMs || Infinity)
+}
+
+/** A codec's value has no history. It may take the place of the same bytes, which loses nothing. */
+function ofCodec({ options }: Place): Format<unknown> {
+  const format = codecFormat(options as CodecCollectionOptions<unknown>)
+  const write: Format<unknown>['write'] = (occupants, value, writer) => {
+    const bytes = format.write([], value, writer)
+    const occupant = format.merge(occupants)
+    if (occupant !== undefined && !equalBytes(occupant, bytes)) throw occupied()
+    return bytes
+  }
+  return { ...format, write }
+}
+
+function ofDataType(source: DotStore, { from, siblings }: Departure, to: Place): Format<unknown> {
+  const options = to.options as TypeOptions
+  const format = dataTypeFormat(options)
+  const route = { from: JSON.stringify([from.list, from.id]), to: JSON.stringify([to.list, to.id]) }
+  const write: Format<unknown>['write'] = (occupants, given, writer) => {
+    const occupant = format.store?.(occupants)
+    if (occupant !== undefined && !areReplicas(source, occupant, route)) throw occupied()
+    const value = jsonCopy(validated(options.schema, given, 'ERR_VALUE_TYPE'))
+    const base =
+      collectionOf(from) === collectionOf(to)
+        ? source
+        : forOtherCollection(source, from.options as TypeOptions, options)
+    const store = movedStore(plain(options.of), base, { value, route, writer })
+    if (occupant !== undefined) return encodeStore(mergeWithOriginals([occupant, store]))
+    return siblings.every(isAtOwners) ? encodeRetired(store, writer) : encodeStore(store)
+  }
+  return { ...format, write }
+}
+
+/**
+ * Each collection numbers its own versions, so the entry gets that of its destination. An entry that
+ * is newer than this program must keep its number, or a newer program would upgrade it again.
+ */
+function forOtherCollection(
+  store: DotStore,
+  { of: fromType, version: fromVersion = 1 }: TypeOptions,
+  { of: toType, version: toVersion = 1 }: TypeOptions
+): DotStore {
+  const isNewer = store.version > fromVersion
+  if (isNewer && toVersion !== fromVersion && toVersion !== store.version)
+    throw new StoreError(
+      'ERR_VALUE_TYPE',
+      `The entry has version ${store.version}, and this program moves entries from version ` +
+        `${fromVersion} to a collection of version ${toVersion}. Nothing was moved; update the program.`
+    )
+  return converted(store, plain(fromType), plain(toType), isNewer ? store.version : toVersion)
+}
+
+function occupied(): StoreError {
+  return new StoreError(
+    'ERR_CONFLICT',
+    'Another entry is at the destination of this move, so nothing was moved. Give another id as ' +
+      'newId, or delete that entry first.',
+    { details: { refusal: 'entry exists' } }
+  )
+}
