@@ -79,23 +79,25 @@ function countedByRoute(before: DotNode, after: DotNode, route: Route): DotNode 
  */
 export function areReplicas(source: DotStore, occupant: DotStore, { from, to }: Route): boolean {
   if (!occupant.seen.has(actorFor(from)) && !source.seen.has(actorFor(to))) return false
-  const isSharedEditor = ([actor, counter]: readonly [string, number]): boolean =>
-    counter > 0 && originOf(actor) !== undefined && (occupant.seen.get(actor) ?? 0) > 0
-  return [...source.seen].some(isSharedEditor) || sharesRegister(source.root, occupant.root)
+  const editors = [...source.seen].filter(
+    ([actor, counter]) => counter > 0 && originOf(actor) !== undefined
+  )
+  if (editors.length > 0) return editors.some(([actor]) => (occupant.seen.get(actor) ?? 0) > 0)
+  // A record of registers has no dots, so a write is known by its time and all its values.
+  const pairs = simultaneousValues(source.root, occupant.root)
+  return pairs.length > 0 && pairs.every(([one, other]) => one[3] === other[3])
 }
 
-/** A record of registers has no dots, so a write is known by its time and its value. */
-function sharesRegister(one: DotNode, other: DotNode): boolean {
-  // A default has the time 0, and what an upgrade has written has an actor.
-  const isShared = ([actor, , timeMs, json]: Dotted): boolean =>
-    actor === '' &&
-    timeMs > 0 &&
-    childOf(other, '=').values.some(value => value[2] === timeMs && value[3] === json)
-  return [...one.children].some(([name, child]) =>
-    name === '='
-      ? child.values.some(isShared)
-      : name.startsWith('.') && sharesRegister(child, childOf(other, name))
-  )
+/** The values that users have written at the same time into the same register of two records. */
+function simultaneousValues(one: DotNode, other: DotNode): (readonly [Dotted, Dotted])[] {
+  return [...one.children].flatMap(([name, child]) => {
+    if (name.startsWith('.')) return simultaneousValues(child, childOf(other, name))
+    // What an upgrade has written has an actor, and a default has the time 0.
+    const [own, theirs] = [child, childOf(other, name)].map(({ values }) =>
+      values.find(([actor, , timeMs]) => name === '=' && actor === '' && timeMs > 0)
+    )
+    return own !== undefined && own[2] === theirs?.[2] ? [[own, theirs] as const] : []
+  })
 }
 
 /**

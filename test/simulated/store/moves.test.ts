@@ -118,6 +118,27 @@ describe('an offline move', () => {
     }
   )
 
+  test('of a record without dots is joined with its edit, and not with the next guest', async () => {
+    const { cluster, ben, onceOnline } = await withBenOffline()
+    const tables = (peer: Peer, group: string) =>
+      peer.collection('u', { of: record({ guest: text(), drink: text() }) }).in(group)
+    const pay = (peer: Peer) => moveEntry(tables(peer, 'bar'), '7', { to: tables(peer, 'paid') })
+    await cluster.ask(ben, peer => tables(peer, 'bar').put('7', { guest: 'Cara', drink: 'Tea' }))
+    await onceOnline()
+    await cutOff(cluster, ben)
+    await cluster.ask(ben, pay)
+    await cluster.ask(ada, peer =>
+      tables(peer, 'bar').update('7', old => old && { ...old, drink: 'Chai' })
+    )
+    await onceOnline()
+    await cluster.ask(ada, async peer => {
+      await pay(peer)
+      await tables(peer, 'bar').put('7', { guest: 'Dan', drink: 'Chai' })
+      await expect(pay(peer)).rejects.toMatchObject(occupied)
+      expect((await tables(peer, 'paid').get('7')).value).toEqual({ guest: 'Cara', drink: 'Chai' })
+    })
+  })
+
   test('of an upgraded entry, through a trash of another version, merges with an edit', async () => {
     const { cluster, ben, onceOnline } = await withBenOffline()
     const inMinutes = (peer: Peer) =>
