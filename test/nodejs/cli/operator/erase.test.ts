@@ -141,6 +141,7 @@ test('without force, the call opens no closed list, and deletes no team that nob
   const team = await teams.found(user, 'Firm')
   const refusal = { code: 'ERR_CONFLICT', details: { refusal: 'last admin', team } }
   await expect(mesh.users.erase(user)).rejects.toMatchObject(refusal)
+  await expect(mesh.users.erase(user)).rejects.toThrow(/only member.*force: true/)
   await teams.add(team, 'rita', 'viewer')
   await expect(mesh.users.erase(user)).rejects.toMatchObject(refusal)
   expect([await mesh.users.isErased(user), await teams.roleOf(team, 'rita')]).toEqual([

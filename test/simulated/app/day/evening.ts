@@ -64,12 +64,6 @@ async function counts({ scene, server, desks }: Evening): Promise<void> {
   const ways = {
     put: (peer: Peer) => week(peer, 2).put('milk', milk),
     update: (peer: Peer) => week(peer, 2).update('milk', () => milk),
-    move: (peer: Peer) => moveEntry(week(peer, 1), 'milk', { to: week(peer, 2) }),
-    'move with a change': (peer: Peer) =>
-      moveEntry(week(peer, 1), 'milk', {
-        to: week(peer, 2),
-        change: old => ({ ...old, title: 'Oat milk' })
-      }),
     'move in a batch': (peer: Peer) =>
       peer.batch(batch => {
         batch.put(week(peer, 2), 'milk', milk)
@@ -143,7 +137,7 @@ async function versions({ scene, server, desks: [, bob] }: Evening): Promise<voi
     ...second,
     upgrade: old => ({ ...old, due: 'some day' })
   })
-  const way = scene.pick(['put and delete', 'delete and put', 'batch', 'undo', 'move'] as const)
+  const way = scene.pick(['put and delete', 'delete and put', 'batch', 'undo'] as const)
   const target = way === 'undo' ? 'backlog' : 'doing'
   await scene.until(hers.in('backlog').put('taxes', card))
   const his = (peer: Peer) => peer.collection('drafts', first)
@@ -152,7 +146,6 @@ async function versions({ scene, server, desks: [, bob] }: Evening): Promise<voi
   if (scene.oneIn(2)) bob.device.setLink('offline')
   await bob.do(async peer => {
     const [from, to] = [his(peer).in('backlog'), his(peer).in(target)]
-    if (way === 'move') return void (await moveEntry(from, 'taxes', { to }))
     if (way === 'batch')
       return void (await peer.batch(batch => {
         batch.put(to, 'taxes', value)
@@ -167,11 +160,45 @@ async function versions({ scene, server, desks: [, bob] }: Evening): Promise<voi
   expectEnd(scene, 'DROPPED', `an old page's ${way}`, moved.value, card)
 }
 
+/** Ann and Bob both close a job, which adds an hour. Their pages do not know its invoice. */
+async function moves({ scene, server, desks }: Evening): Promise<void> {
+  const known = { status: text(), hours: counter() }
+  const whole = server.collection('drafts', { of: record({ ...known, invoice: text() }) })
+  const jobs = (peer: Peer, group: string) =>
+    peer.collection('drafts', { of: record(known) }).in(group)
+  const newId = scene.pick(['boiler', 'job 1'])
+  await scene.until(whole.in('open').put('boiler', { status: 'open', hours: 8, invoice: 'R-1' }))
+  for (const desk of desks) {
+    await desk.do(peer => jobs(peer, 'open').entries())
+    if (!scene.oneIn(3)) desk.device.setLink('offline')
+  }
+  for (const desk of desks) {
+    const isRestoredFirst = scene.oneIn(2)
+    await desk.do(async peer => {
+      const [open, trash] = [jobs(peer, 'open'), jobs(peer, 'trash')]
+      if (isRestoredFirst && (await moveEntry(open, 'boiler', { to: trash })).isMoved)
+        await moveEntry(trash, 'boiler', { to: open })
+      await moveEntry(open, 'boiler', {
+        to: jobs(peer, 'closed'),
+        newId,
+        change: ({ hours }) => ({ status: 'closed', hours: hours + 1 })
+      })
+    })
+  }
+  for (const desk of desks) await desk.catchUp()
+  const { value } = await scene.until(whole.in('closed').get(newId))
+  const left = await scene.until(
+    Promise.all(['open', 'trash'].map(group => whole.in(group).keys()))
+  )
+  expectEnd(scene, 'MISCOUNTED', 'a move by both', [value?.hours, left.flat()], [9, []])
+  expectEnd(scene, 'DROPPED', 'a move by both', value?.invoice, 'R-1')
+}
+
 export async function spendEvening(world: World, server: Peer): Promise<void> {
   if (world.scene.hasHooks) return
   const { scene, devices } = world
   scene.note('', 'the evening begins')
   for (const page of devices.flatMap(({ pages }) => pages)) page.close('close')
   const desks = [new Desk(world, 'ann'), new Desk(world, 'bob')] as const
-  for (const story of [counts, start, versions]) await story({ scene, server, desks })
+  for (const story of [counts, start, versions, moves]) await story({ scene, server, desks })
 }
