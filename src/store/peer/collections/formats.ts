@@ -35,7 +35,7 @@ import {
 import { overwrites } from '../../crdt/overwriting.ts'
 import { encodeRetired } from '../../crdt/retirement.ts'
 import type { EntryFields } from '../../crdt/unknown-fields.ts'
-import { isProvisional } from '../../sync/outbox/provisional.ts'
+import { isProvisional } from '../../sync/outbox/provisional-actor.ts'
 import { validated } from '../../crdt/schema.ts'
 import type { Writer } from '../../crdt/actors.ts'
 import { json } from './json-codec.ts'

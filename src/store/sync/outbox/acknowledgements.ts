@@ -16,7 +16,7 @@ import { holdersOf } from '../local/unsent.ts'
 import type { OutboxEntry } from './entry.ts'
 import { Delivered, Held, Receipt } from './entry-state.ts'
 import type { OutboxSteps } from './outbox-steps.ts'
-import { isProvisional } from './provisional.ts'
+import { isProvisional } from './provisional-actor.ts'
 import { stampReceipt } from './retention.ts'
 import type { SenderDependencies } from './sender.ts'
 

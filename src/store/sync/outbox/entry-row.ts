@@ -33,7 +33,8 @@ import {
   Waiting,
   type EntryState
 } from './entry-state.ts'
-import { hasProvisionalDots, isProvisional } from './provisional.ts'
+import { hasProvisionalDots } from './provisional.ts'
+import { isProvisional } from './provisional-actor.ts'
 
 const numberBytes = 6
 

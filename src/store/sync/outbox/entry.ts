@@ -35,7 +35,8 @@ import { nextInSeries, seriesOf } from '../../../dynamo/core/versions/series.ts'
 import type { SiblingInfo } from '../../api/requests.ts'
 import type { OwnChange } from '../../crdt/own-change.ts'
 import { asNew, type EntryState, type Receipt, type Stage, type Version } from './entry-state.ts'
-import { isProvisional, provisionalDot } from './provisional.ts'
+import { provisionalDot } from './provisional.ts'
+import { isProvisional } from './provisional-actor.ts'
 import type { CallRecord } from './taken-calls.ts'
 
 /** What the outbox needs of a write that the servers validate (`README.md`, "Under a model"). */

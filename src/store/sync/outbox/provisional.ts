@@ -9,26 +9,16 @@
  */
 import { fromHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { crc32 } from '../../../dynamo/core/bytes/crc32.ts'
-import {
-  actorOf,
-  type Actor,
-  type ReplicaId,
-  type RequestId
-} from '../../../dynamo/core/identifiers.ts'
+import { actorOf, type RequestId } from '../../../dynamo/core/identifiers.ts'
 import type { CausalContext } from '../../../dynamo/core/versions/causal-context.ts'
 import type { Dot } from '../../../dynamo/core/versions/dot.ts'
 import { isBeginning } from '../../../dynamo/core/versions/overdue.ts'
 import type { Seen, SupersededWrite } from '../../../dynamo/core/versions/record.ts'
-
-const replicaOfNoPeer = '0'.repeat(16) as ReplicaId
+import { isProvisional, replicaOfNoPeer } from './provisional-actor.ts'
 
 export function provisionalDot(request: RequestId): Dot {
   const actor = actorOf(replicaOfNoPeer, crc32(fromHex(request) ?? new Uint8Array(0)))
   return { actor, counter: 1 }
-}
-
-export function isProvisional({ actor }: { readonly actor: Actor }): boolean {
-  return actor.startsWith(replicaOfNoPeer)
 }
 
 export function hasProvisionalDots({ vector }: CausalContext): boolean {

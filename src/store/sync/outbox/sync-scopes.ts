@@ -5,7 +5,6 @@
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { documentOf } from '../../../dynamo/core/document-log.ts'
 import { listPrefix, partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
-import { none } from '../../../dynamo/core/containers/short-list.ts'
 import type { SyncState } from '../../api/sync.ts'
 import type { CheckedScope } from '../../engine/input/call-input.ts'
 
@@ -34,7 +33,7 @@ export function scopesOf({ key, list }: CheckedScope): readonly [own: string, ..
  */
 export function sharedScopesOf(key: Uint8Array): readonly string[] {
   const list = partsOf(key)?.[0]
-  if (list === undefined) return none
+  if (list === undefined) return []
   const document = documentOf(key)
   return document === undefined
     ? [listScope(list)]

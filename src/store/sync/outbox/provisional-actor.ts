@@ -1,0 +1,8 @@
+/** Recognises a provisional dot (`provisional.ts`). A page needs only this before its first draw. */
+import type { Actor, ReplicaId } from '../../../dynamo/core/identifiers.ts'
+
+export const replicaOfNoPeer = '0'.repeat(16) as ReplicaId
+
+export function isProvisional({ actor }: { readonly actor: Actor }): boolean {
+  return actor.startsWith(replicaOfNoPeer)
+}
