@@ -309,6 +309,6 @@ test.each([
       )
       if (!how.endsWith('delete')) await from.delete(id)
     }
-    expect(warn.mock.calls).toEqual(Array(times).fill([expect.stringContaining('moveEntry')]))
+    expect(warn.mock.calls).toEqual(times === 0 ? [] : [[expect.stringContaining('moveEntry')]])
   })
 })
