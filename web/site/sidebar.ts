@@ -51,6 +51,7 @@ export const building: Section = {
       ['Queries on the device', 'docs/guides/queries.md'],
       ['Photos and other files', 'docs/guides/attachments.md'],
       ['Batches', 'docs/guides/batches.md'],
+      ['Moving entries', 'docs/guides/moving.md'],
       ['Ordering by drag and drop', 'docs/guides/order.md'],
       ['Shared text with Yjs', 'docs/guides/shared-text.md'],
       ['End-to-end encryption', 'docs/guides/encryption.md']
