@@ -63,6 +63,9 @@ async function forgedEpochs(scene: LieScene): Promise<void> {
   }
   liar.send(first, {
     type: 'forward-put',
+    patienceMs: 0,
+    isHedge: false,
+    timeToExceed: 0,
     id: liar.nextId(),
     ...put,
     w: 2,

@@ -34,6 +34,9 @@ function put(id: number, key: Uint8Array, bytes = 1): Message {
   }
   return {
     type: 'forward-put',
+    patienceMs: 0,
+    isHedge: false,
+    timeToExceed: 0,
     id,
     key,
     seen: nothingSeen,

@@ -20,8 +20,8 @@
  * So each sibling lists the latest requests that it superseded ({@link Sibling.superseded}), and
  * the coordinator of a retry looks there ({@link writeOf}). Two coordinators that cannot reach each
  * other still write it twice. It is then shown once, or not at all if a value superseded it
- * ({@link maximalSiblings}). Merging ignores this: the second dot stays stored until the next put
- * drops both. A writer also lists the requests that it has seen ({@link Seen}), because the
+ * ({@link maximalSiblings}). Merging ignores this, but the next put drops both dots, and a replica
+ * drops a hidden one (`duplicates.ts`). A writer also lists the requests that it has seen ({@link Seen}), because the
  * coordinator may hold neither dot, or only the other one.
  */
 import { compareBytes } from '../bytes/bytes.ts'
@@ -158,7 +158,7 @@ export function mergeWithin<Value extends ValueSize>(
 }
 
 /**
- * The siblings that callers see: one per request (the lowest dot), and none that another sibling's
+ * The siblings that callers see: one per request (the earliest), and none that another sibling's
  * writer had seen.
  */
 export function maximalSiblings<Value extends ValueSize>(
@@ -176,9 +176,14 @@ export function maximalSiblings<Value extends ValueSize>(
   // A request retried with a newer context can both precede and follow another. So hide only the
   // predecessors of siblings that are shown.
   const seen = requestsUpTo(latest, held)
-  return [...held].flatMap(([request, [first]]) =>
-    first === undefined || (named.has(request) && seen.has(request)) ? [] : [first]
+  return [...held].flatMap(([request, dots]) =>
+    named.has(request) && seen.has(request) ? [] : [earliestOf(dots)]
   )
+}
+
+/** A slow coordinator may date its dot of a request after the caller's next write. */
+function earliestOf<Value extends ValueSize>(dots: readonly Sibling<Value>[]): Sibling<Value> {
+  return dots.reduce((earliest, other) => (other.wallTime < earliest.wallTime ? other : earliest))
 }
 
 /** True when something was written and everything that is current is a delete. */

@@ -40,6 +40,13 @@ interface Health {
   probeAfterMs: number
   /** Ends the check of the peer, or sends the next probe to a suspect. */
   readonly timer: Timer
+  measurement?: Measurement | undefined
+}
+
+interface Measurement {
+  readonly id: number
+  readonly sentAtMs: number
+  readonly done: (tookMs: number) => void
 }
 
 export interface FailureDetectorDependencies {
@@ -176,6 +183,23 @@ export class FailureDetector extends Machine<FailureDetectorDependencies> {
   /** `missed` are members that the peer is asked about. */
   ping(peer: PeerId, missed: readonly PeerId[] = []): void {
     this.io.send(peer, { type: 'ping', id: this.io.nextId(), timeMs: 0, missed })
+  }
+
+  /** Pings a connected peer, and gives `done` the round trip. A later call replaces this one. */
+  measure(peer: PeerId, done: (tookMs: number) => void): void {
+    const health = this.#peers.get(peer)
+    if (health === undefined) return
+    const id = this.io.nextId()
+    health.measurement = { id, sentAtMs: this.nowMs, done }
+    this.io.send(peer, { type: 'ping', id, timeMs: 0, missed: [] })
+  }
+
+  ponged(peer: PeerId, id: number): void {
+    const health = this.#peers.get(peer)
+    if (health?.measurement?.id !== id) return
+    const { sentAtMs, done } = health.measurement
+    health.measurement = undefined
+    done(this.nowMs - sentAtMs)
   }
 
   #meet(peer: PeerId, connected: boolean): Health {

@@ -171,6 +171,13 @@ export function nextCoordinator(
   return list.find(isDurable) ?? here ?? list.find(isCandidate)
 }
 
+/** The owners that are equally fit to coordinate: durable, reachable, and with all their copies. */
+export function fitCoordinators(routing: Routing, owners: readonly PeerId[]): readonly PeerId[] {
+  return owners.filter(
+    owner => routing.isDurable(owner) && routing.isReachable(owner) && !routing.isJoining(owner)
+  )
+}
+
 /** Waits that are part of the protocol, in milliseconds. */
 export const waits = {
   /** Silence after which a replica is given up and a fallback is asked. */

@@ -15,7 +15,7 @@ import {
   type CausalContext
 } from '../../core/versions/causal-context.ts'
 import { unknownDot, type Dot } from '../../core/versions/dot.ts'
-import { hybridTime } from '../../core/versions/hybrid-clock.ts'
+import { hybridTime, wallTimeMs } from '../../core/versions/hybrid-clock.ts'
 import {
   actorOf,
   epochOf,
@@ -52,6 +52,7 @@ import { deltaOf } from '../../core/versions/puts.ts'
 import { withDot, mayFollow, withStampsUpTo } from '../../core/versions/coordinated-puts.ts'
 import { isLong, lengthened } from '../../core/versions/long-contexts.ts'
 import { isFullyReplicated } from '../../core/ring/full-replication.ts'
+import { withoutDuplicates } from '../../core/versions/duplicates.ts'
 import { mergeHeld } from '../../core/versions/held-records.ts'
 import { isWhole, siblingsAlone } from '../../core/versions/record-values.ts'
 import { afterSeries, withSeries } from '../../core/versions/series-in-records.ts'
@@ -95,6 +96,9 @@ export interface ReplicaOperationsDependencies {
   /** Makes further replica ids. */
   readonly random: Prng
 }
+
+/** A caller can date its put no further ahead (`requests/write-order.ts`). */
+const clockSkewMsMax = 10_000
 
 interface KeyLimits {
   readonly keysMax?: number
@@ -468,11 +472,15 @@ export class ReplicaOperations extends Machine<ReplicaOperationsDependencies> {
     const { hints, lacks, then = [] } = listener
     const copy = row?.record ?? this.dependencies.reaped.contextOf(key) ?? emptyRecord
     this.dependencies.equivocations.check(source, key, copy, theirs)
-    const record = mergeHeld(copy, this.#lengthened(theirs, copy))
-    if (record === undefined) {
+    const merged = mergeHeld(copy, this.#lengthened(theirs, copy))
+    if (merged === undefined) {
       lacks?.(copy)
       return { row }
     }
+    const record = withoutDuplicates(copy, merged, ({ request }) => {
+      const met = this.#superseded.get(nameOf(key, request))
+      return met?.request === request && covers(copy.context, met.dot)
+    })
     const limit =
       record.siblings.length === 0
         ? undefined
@@ -605,16 +613,18 @@ function outdated(row: LocalRow, listener: MintListener): RowChange {
  * still follows its writer's own.
  */
 function timeOf(
-  { madeAtMs, request }: PutCall,
+  { madeAtMs, request, timeToExceed = 0 }: PutCall,
   beside: StoredRecord['siblings'],
   nowMs: number
 ): number {
   const earlier =
     madeAtMs === 0 ? beside : filtered(beside, held => writerOf(held.request) === writerOf(request))
-  return hybridTime(
+  const time = hybridTime(
     madeAtMs === 0 ? nowMs : Math.min(madeAtMs, nowMs),
     mapped(earlier, held => held.wallTime)
   )
+  const isCredible = wallTimeMs(timeToExceed) <= nowMs + clockSkewMsMax
+  return isCredible ? Math.max(time, timeToExceed + 1) : time
 }
 
 /** Callers may use one request id for several keys: each of these writes counts. */

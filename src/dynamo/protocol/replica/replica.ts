@@ -25,6 +25,7 @@ import { Machine, type Io } from '../machine/io.ts'
 import { wait, type Task } from '../machine/task.ts'
 import type { IndexChange, KeyIndex } from '../partition/key-index.ts'
 import { decodeRow, rowKey, type LocalRow } from '../machine/storage-layout.ts'
+import { DiskWait } from './disk-wait.ts'
 import { encodeRow, withValueRows } from './value-row-writes.ts'
 import { positionOf } from '../partition/routing.ts'
 import { tombstoneOperations } from './tombstone-index.ts'
@@ -132,6 +133,7 @@ export class Replica extends Machine<ReplicaDependencies> {
   readonly #work = new FairShare<PeerId>()
   readonly #stalled = new Set<Slot>()
   readonly #emit = (write: RowWrite): void => this.io.emit(write)
+  readonly #diskWait = new DiskWait()
   #cachedBytes = 0
   #reads = 0
   #unwanted = 0
@@ -144,6 +146,11 @@ export class Replica extends Machine<ReplicaDependencies> {
   /** Rows kept in memory. */
   get cached(): number {
     return this.#slots.size
+  }
+
+  /** How long a write that begins now is likely to wait for the disk. */
+  get diskWaitMs(): number {
+    return this.#diskWait.expectedMs(this.nowMs)
   }
 
   /** Keys with changes that are not durable yet. */
@@ -423,8 +430,16 @@ export class Replica extends Machine<ReplicaDependencies> {
     const writing = { row, operations: applied, change, logged: logRow?.number }
     slot.writing = writing
     batch.push(...this.alsoWritten)
-    const done = (): void => this.#written(slot, writing)
-    emit({ kind: 'write', batch, then, done, fail: failure => this.#failed(slot, failure) })
+    const number = this.#diskWait.began(this.nowMs)
+    const done = (): void => {
+      this.#diskWait.ended(this.nowMs, number)
+      this.#written(slot, writing)
+    }
+    const fail = (failure: StorageFailure): void => {
+      this.#diskWait.ended(this.nowMs, number)
+      this.#failed(slot, failure)
+    }
+    emit({ kind: 'write', batch, then, done, fail })
   }
 
   /**

@@ -86,6 +86,12 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
     } else this.dependencies.coordinator.start(client, put, reply)
   }
 
+  /** True if the application validates this put, or records it for a history or a hook. */
+  concernsApplication(grants: readonly Grant[] | undefined, key: Uint8Array): boolean {
+    const { validator, capture } = this.dependencies.writeCheck
+    return (grants !== undefined && validator !== undefined) || capture?.covers(key) === true
+  }
+
   #coordinate(call: ClientPut, read: Read): void {
     const { client, grants, put, validator, capture, reply } = call
     const { routing, coordinator } = this.dependencies

@@ -1,31 +1,32 @@
 /**
- * Routes a put from its caller's peer to a coordinator, with failover. A durable owner coordinates
- * it itself. Any other peer forwards it to the first reachable durable peer of the preference list,
- * but a tab's stream of puts goes to one durable owner (`affinity.ts`).
+ * Routes a put from its caller's peer to a coordinator (`coordinator-choice.ts`). The put is hedged
+ * if that coordinator is late (`hedging.ts`), and fails over if it refuses or stays silent.
  *
  * A silent coordinator may or may not have written. The next one gets the same request id, so the
  * write counts and is shown once.
  */
+import { toMapKey } from '../../core/bytes/bytes.ts'
+import { timeoutMsMax } from '../../core/limits.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import type { InFlightMap } from '../../core/containers/in-flight-map.ts'
 import { none } from '../../core/containers/short-list.ts'
-import type { Affinity } from './affinity.ts'
 import type { PutOutcome } from '../machine/effect.ts'
 import { Machine, Timer } from '../machine/io.ts'
-import {
-  isFullReplica,
-  nextCoordinator,
-  ownersOf,
-  partitionOfKey,
-  waits
-} from '../partition/routing.ts'
+import { isFullReplica, fitCoordinators, ownersOf, waits } from '../partition/routing.ts'
 import { type PutCall, nothingWritten } from '../wire/messages.ts'
-import { orderedPutsSince, type WireVersions } from '../wire/versions.ts'
+import { hedgesSince, orderedPutsSince, type WireVersions } from '../wire/versions.ts'
 import type { CheckedPuts } from './checked-puts.ts'
 import type { PutAnswer, PutCoordinator } from './put-coordinator.ts'
-import type { RequestDependencies } from './quorum-request.ts'
+import { chooseCoordinator, type ChoiceDependencies } from './coordinator-choice.ts'
+import { firstPatienceMs } from './coordinator-health.ts'
+import { hedgedBytesMax, HedgeTimer, type HedgeBudget } from './hedging.ts'
+import type { WriteOrder } from './write-order.ts'
 
-export interface PutRequestDependencies extends RequestDependencies {
+/** Large values and backlogs keep a healthy disk busy too, and cost more to send again. */
+const untimedPatienceMsMin = 250
+
+export interface PutRequestDependencies extends ChoiceDependencies {
+  readonly self: PeerId
   readonly member:
     | {
         readonly coordinator: PutCoordinator
@@ -34,11 +35,12 @@ export interface PutRequestDependencies extends RequestDependencies {
       }
     | undefined
   readonly wireVersions: WireVersions
-  readonly neighbourhood: { isBehindGateway(peer: PeerId): boolean }
   /** The open puts of this peer's callers, by the number of the call. */
   readonly puts: InFlightMap<number, PutRequest>
-  /** Only at a peer that is not durable. */
-  readonly affinity: Affinity | undefined
+  readonly hedges: HedgeBudget
+  readonly writeOrder: WriteOrder<PutRequest>
+  readonly arePutsHeld: boolean
+  readonly putTook: ((ms: number) => void) | undefined
 }
 
 interface Forward {
@@ -50,7 +52,12 @@ interface Forward {
 export class PutRequest extends Machine<PutRequestDependencies> {
   readonly put: PutCall
   readonly #call: number
+  readonly #mapKey: string
+  /** The owners when the put began, whose times are compared. */
+  readonly #owners: readonly PeerId[]
   readonly #startedMs = this.nowMs
+  /** With nobody to ask, the put waits for a second from then. */
+  #searchingSinceMs = this.nowMs
   readonly #deadlineMs: number
   readonly #tried = new Set<PeerId>()
   /** Forwards without an answer. */
@@ -65,19 +72,68 @@ export class PutRequest extends Machine<PutRequestDependencies> {
    * cannot block it.
    */
   #unconfirmedRefusal: { readonly from: PeerId; readonly answer: PutAnswer } | undefined
-  #state: 'waiting' | 'coordinating' | 'ended' = 'waiting'
+  /** `queued`: nobody has been asked yet. `coordinating`: this peer has the put itself. */
+  #state: 'queued' | 'waiting' | 'coordinating' | 'ended' = 'queued'
+  #hedgeTimer: HedgeTimer | undefined
+  #declines = 0
+  /** The caller's open puts of the same key, just before and just after this one. */
+  #earlier: PutRequest | undefined
+  #later: PutRequest | undefined
 
   constructor(dependencies: PutRequestDependencies, call: number, put: PutCall) {
     super(dependencies)
     this.#call = call
     this.put = put
+    this.#mapKey = toMapKey(put.key)
+    this.#owners = ownersOf(dependencies.routing, put.key)
     this.#deadlineMs = this.nowMs + put.timeoutMs
   }
 
   /** The outcome comes as a `settle` effect with the number of the call. */
   start(): void {
-    this.dependencies.puts.set(this.#call, this)
+    const { puts, hedges, writeOrder } = this.dependencies
+    puts.set(this.#call, this)
+    hedges.earn(this.nowMs)
+    this.#earlier = writeOrder.began(this.#mapKey, this)
+    if (this.#earlier !== undefined) this.#earlier.#later = this
+    this.resume()
+  }
+
+  /** True while a coordinator may have the put. */
+  get isUnderWay(): boolean {
+    return this.#state === 'waiting' || this.#state === 'coordinating'
+  }
+
+  /** Sends a queued put, unless it must still wait. The second half of its time is always its own. */
+  resume(): void {
+    if (this.#state !== 'queued') return
+    const halfTimeMs = (this.#startedMs + this.#deadlineMs) / 2
+    if (this.nowMs < halfTimeMs && (this.dependencies.arePutsHeld || this.#wouldOvertake))
+      return this.#timer.at(halfTimeMs)
+    this.#timer.stop()
+    this.#state = 'waiting'
     this.#next()
+    this.#wakeLater()
+  }
+
+  /**
+   * True while an earlier put of the key is stuck at an avoided coordinator. This put would go to
+   * another one, and could get an earlier time there.
+   */
+  get #wouldOvertake(): boolean {
+    const earlier = this.#earlier
+    if (earlier === undefined) return false
+    if (earlier.#state === 'queued') return true
+    const { health, self } = this.dependencies
+    const at = earlier.#forwards.at(-1)?.to ?? self
+    if (!health.isAvoided(at, this.#owners)) return false
+    return this.#alternatives().some(owner => !health.isAvoided(owner, this.#owners))
+  }
+
+  /** In a step of its own, or a long queue would be sent within one call. */
+  #wakeLater(): void {
+    const later = this.#later
+    if (later !== undefined && later.#state === 'queued') later.#timer.at(this.nowMs)
   }
 
   reachable(): void {
@@ -90,6 +146,9 @@ export class PutRequest extends Machine<PutRequestDependencies> {
       if (!this.dependencies.detector.isConnected(peer)) {
         this.#mayHaveWritten = true
         this.#close(forward)
+        // A client that has another gateway reaches the owners again in a moment.
+        if (this.dependencies.neighbourhood.isBehindGateway(peer))
+          this.#searchingSinceMs = this.nowMs
       }
       this.#next()
     }
@@ -99,25 +158,33 @@ export class PutRequest extends Machine<PutRequestDependencies> {
   end(): void {
     this.#state = 'ended'
     this.#timer.stop()
+    this.#hedgeTimer?.stop()
     this.dependencies.puts.delete(this.#call)
+    this.dependencies.writeOrder.ended(this.#mapKey, this)
+    this.#wakeLater()
+    if (this.#later !== undefined) this.#later.#earlier = this.#earlier
+    if (this.#earlier !== undefined) this.#earlier.#later = this.#later
     for (const forward of this.#forwards) this.#close(forward)
   }
 
   #wake(): void {
-    if (this.nowMs < this.#deadlineMs) this.#next()
+    if (this.#state === 'queued') this.resume()
+    else if (this.nowMs < this.#deadlineMs) this.#next()
     else if (this.#state === 'waiting') this.#fail()
   }
 
   /** Hands the put to the next coordinator. */
   #next(): void {
     if (this.#state !== 'waiting') return
-    const { routing, member } = this.dependencies
+    const { routing, member, writeOrder } = this.dependencies
     const { order } = this.put
     if (order !== undefined && order.after.length > 0) return this.#forwardInOrder(order.via)
     // A full replica reads only its own copies, so its writes must be there first.
-    const chosen = isFullReplica(routing) ? this.#selfIfUntried : this.#chooseCoordinator()
+    const isLocal = isFullReplica(routing)
+    const chosen = isLocal ? this.#selfIfUntried : this.#chooseCoordinator()
     if (chosen === undefined) return this.#exhausted()
     this.#tried.add(chosen)
+    if (!isLocal && routing.isDurable(chosen)) this.#watch(chosen)
     if (chosen !== routing.self) return this.#forward(chosen)
     if (member === undefined) return this.#next()
     this.#state = 'coordinating'
@@ -126,10 +193,15 @@ export class PutRequest extends Machine<PutRequestDependencies> {
       this.#state = 'waiting'
       this.#answered(chosen, answer)
     }
+    const timeToExceed = writeOrder.timeToExceed(this.#mapKey, this.put.seen, chosen)
     member.checked.start(
       chosen,
       undefined,
-      { ...this.put, timeoutMs: Math.max(Math.round(this.#deadlineMs - this.nowMs), 1) },
+      {
+        ...this.put,
+        timeToExceed,
+        timeoutMs: Math.max(Math.round(this.#deadlineMs - this.nowMs), 1)
+      },
       answered
     )
   }
@@ -144,51 +216,72 @@ export class PutRequest extends Machine<PutRequestDependencies> {
     this.#forward(via)
   }
 
-  /**
-   * A peer whose copies may be stale after a long absence prefers any other coordinator. A peer
-   * whose disk hangs prefers any other that is as durable.
-   */
   #chooseCoordinator(): PeerId | undefined {
-    const { routing, member, affinity, puts } = this.dependencies
-    const partition = partitionOfKey(routing.ring(), this.put.key)
-    if (this.put.notHere === 'ever' || (this.put.notHere !== undefined && this.#isUncertain))
-      this.#tried.add(routing.self)
-    const isUnfit = routing.isClosed() || member?.coordinator.isStalled === true
-    const other = isUnfit
-      ? nextCoordinator(
-          routing,
-          partition,
-          !this.put.sloppy,
-          new Set([...this.#tried, routing.self])
-        )
-      : undefined
-    if (
-      other !== undefined &&
-      (routing.isClosed() || routing.isDurable(other) || !routing.isDurable(routing.self))
-    )
-      return other
-    // A settling device is in no preference list, and must still take writes while it is offline.
-    const isLastResort =
-      member?.settling.isUnderWay === true && this.put.sloppy && !this.#tried.has(routing.self)
-    const preferred =
-      this.put.order?.via ??
-      affinity?.preferred(this.nowMs, this.put.key, puts.size > 1) ??
-      this.#gatewayAmong(routing.ring().owners(partition))
-    return (
-      nextCoordinator(routing, partition, !this.put.sloppy, this.#tried, preferred) ??
-      (isLastResort ? routing.self : undefined)
+    const { notHere } = this.put
+    if (notHere === 'ever' || (notHere !== undefined && this.#isUncertain))
+      this.#tried.add(this.dependencies.self)
+    return chooseCoordinator(this.dependencies, this.put, this.#tried)
+  }
+
+  /** The other owners that could take the put in the place of a slow one. */
+  #alternatives(): readonly PeerId[] {
+    const { routing, self } = this.dependencies
+    return fitCoordinators(routing, this.#owners).filter(
+      owner => owner !== self && !this.#tried.has(owner)
     )
   }
 
-  /** A client saves a hop if its gateway is an owner. */
-  #gatewayAmong(owners: readonly PeerId[]): PeerId | undefined {
-    const { gate, neighbourhood } = this.dependencies
-    return gate.isClient ? owners.find(owner => !neighbourhood.isBehindGateway(owner)) : undefined
+  /**
+   * True if the put's time says how well its coordinator is. That of a large put depends on the link,
+   * and others wait for earlier puts, or for every owner.
+   */
+  get #isTimed(): boolean {
+    const { value, order, w } = this.put
+    return (
+      (value?.length ?? 0) <= hedgedBytesMax &&
+      (order?.after.length ?? 0) === 0 &&
+      w < this.#owners.length
+    )
+  }
+
+  #watch(coordinator: PeerId): void {
+    this.#hedgeTimer?.stop()
+    if (!this.#isTimed) return
+    this.#hedgeTimer = new HedgeTimer(this.dependencies, coordinator, this.#owners, () =>
+      this.#hedge()
+    )
+  }
+
+  #hedge(): 'done' | 'not yet' {
+    const { health, hedges, detector, wireVersions } = this.dependencies
+    const to = health.bestOf(this.#alternatives(), this.#owners)
+    if (to === undefined || this.#unconfirmedRefusal !== undefined) return 'done'
+    if (this.#wouldOvertake) return 'not yet'
+    // Only the hello of a connection says whether that owner knows a hedge from a first attempt.
+    if (!detector.isConnected(to)) {
+      detector.ping(to)
+      return 'not yet'
+    }
+    if (wireVersions.with(to) < hedgesSince || !hedges.take()) return 'done'
+    this.io.count('put.hedged')
+    this.#tried.add(to)
+    this.#forward(to, true)
+    return 'done'
+  }
+
+  /** 0 if the coordinator may not decline, because no owner is likely to be quicker. */
+  #patienceMs(): number {
+    const { health } = this.dependencies
+    const owners = this.#owners
+    if (this.put.w >= owners.length || this.#declines >= owners.length) return 0
+    if (this.#alternatives().every(owner => health.isAvoided(owner, owners))) return 0
+    const patienceMs = Math.min(health.patienceMs(owners) ?? firstPatienceMs, timeoutMsMax)
+    return this.#isTimed ? patienceMs : Math.max(patienceMs, untimedPatienceMsMin)
   }
 
   #exhausted(): void {
     if (this.#forwards.length > 0) return this.#timer.at(this.#deadlineMs)
-    const waitUntilMs = Math.min(this.#deadlineMs, this.#startedMs + waits.replyMs)
+    const waitUntilMs = Math.min(this.#deadlineMs, this.#searchingSinceMs + waits.replyMs)
     if (
       this.nowMs >= waitUntilMs ||
       this.#refusal.status !== 'quorum' ||
@@ -203,13 +296,14 @@ export class PutRequest extends Machine<PutRequestDependencies> {
    * A silent coordinator is checked by the failure detector. Even if it is alive, the next one is
    * asked after half of the time.
    */
-  #forward(to: PeerId): void {
-    const { rpc, detector, affinity } = this.dependencies
+  #forward(to: PeerId, isHedge = false): void {
+    const { rpc, detector, affinity, health, writeOrder } = this.dependencies
     const sentAtMs = this.nowMs
     const halfTimeMs = (this.nowMs + this.#deadlineMs) / 2
     const ended = (answer?: PutAnswer): void => {
       this.#close(forward)
-      if (answer?.status === 'ok') affinity?.acknowledged(this.nowMs, this.put.key, to, sentAtMs)
+      if (answer?.status === 'ok') this.#acknowledged(to, sentAtMs, answer)
+      else if (isHedge) return this.#hedgeFailed(to, answer)
       if (answer === undefined) this.#next()
       else this.#answered(to, answer)
     }
@@ -228,6 +322,7 @@ export class PutRequest extends Machine<PutRequestDependencies> {
     const forward = { id, to, timer }
     this.#forwards.push(forward)
     affinity?.forwarded(sentAtMs, this.put.key, to)
+    if (this.#isTimed) health.asked(to)
     this.#timer.at(this.#deadlineMs)
     timer.at(Math.min(sentAtMs + waits.replyMs, halfTimeMs))
     const timeoutMs = Math.max(Math.floor(this.#deadlineMs - sentAtMs - waits.replyMarginMs), 1)
@@ -239,8 +334,28 @@ export class PutRequest extends Machine<PutRequestDependencies> {
       id,
       timeoutMs,
       turn,
-      after
+      after,
+      isHedge,
+      patienceMs: this.#patienceMs(),
+      timeToExceed: writeOrder.timeToExceed(this.#mapKey, this.put.seen, to)
     })
+  }
+
+  #acknowledged(by: PeerId, sentAtMs: number, answer: PutAnswer): void {
+    const { affinity, writeOrder, health, putTook } = this.dependencies
+    affinity?.acknowledged(this.nowMs, this.put.key, by, sentAtMs)
+    writeOrder.acknowledged(this.#mapKey, answer)
+    if (!this.#isTimed) return
+    // A coordinator that only repeats a write may not have waited for a disk.
+    if (answer.wallTime > 0) health.acknowledged(by, this.nowMs - sentAtMs, this.#owners)
+    putTook?.(this.nowMs - sentAtMs)
+  }
+
+  /** The first coordinator decides, and this owner can still be asked if that one fails. */
+  #hedgeFailed(to: PeerId, answer: PutAnswer | undefined): void {
+    this.#mayHaveWritten ||= answer?.status === 'quorum' || answer?.dot !== undefined
+    this.#tried.delete(to)
+    if (this.#forwards.length === 0) this.#next()
   }
 
   #close(forward: Forward): void {
@@ -252,6 +367,8 @@ export class PutRequest extends Machine<PutRequestDependencies> {
   #answered(from: PeerId, answer: PutAnswer): void {
     const { status, reason } = answer
     if (status === 'ok') return this.#settle(from, answer, true)
+    this.#hedgeTimer?.stop()
+    if (status === 'declined') return this.#declined(from)
     this.#mayHaveWritten ||= status === 'quorum' || answer.dot !== undefined
     // Another owner may not have the list's latest items yet, and would take one too many.
     // A coordinator that rejects a write has asked the other owners itself.
@@ -264,6 +381,17 @@ export class PutRequest extends Machine<PutRequestDependencies> {
     // Asking every peer of an overloaded cluster would keep it overloaded.
     if (isOverloadedAgain && this.#state === 'waiting') this.#exhausted()
     else this.#next()
+  }
+
+  /** A slow owner has written nothing. It is asked again, without a choice, if no other takes the put. */
+  #declined(by: PeerId): void {
+    this.dependencies.health.late(by)
+    // A put in a pipeline has no other coordinator. Its device sends it again, by another way.
+    const isPipelined = (this.put.order?.after.length ?? 0) > 0
+    if (isPipelined || ++this.#declines > this.#owners.length)
+      this.#refusal = { status: 'declined', reason: undefined }
+    else this.#tried.delete(by)
+    if (this.#forwards.length === 0) this.#next()
   }
 
   #confirmRefusal(from: PeerId, answer: PutAnswer): void {

@@ -148,6 +148,11 @@ export class ReplicaServer extends Machine<ReplicaServerDependencies> {
       return reply({ ...nothingWritten, status: 'not-owner' })
     if (!replica.takesNew(from)) return reply({ ...nothingWritten, status: 'overloaded' })
     const itemsMax = put.value === undefined ? undefined : rights.itemsMax(from, put.key)
+    const isTooSlow = put.patienceMs > 0 && replica.diskWaitMs > put.patienceMs
+    // Each of two coordinators would reach a verdict of its own, and write its own history record.
+    const couldCountTwice =
+      put.isHedge && (itemsMax !== undefined || checked.concernsApplication(grants, put.key))
+    if (isTooSlow || couldCountTwice) return reply({ ...nothingWritten, status: 'declined' })
     if (itemsMax === undefined) return checked.start(from, grants, put, reply)
     spawn(listSizes.reserve(put.key, itemsMax), reservation => {
       if (typeof reservation === 'string') return reply({ ...nothingWritten, status: reservation })

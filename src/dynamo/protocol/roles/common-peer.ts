@@ -45,6 +45,12 @@ import { Rooms } from '../presence/rooms.ts'
 import { Equivocations } from '../replica/equivocations.ts'
 import { forgeryIn } from '../replica/forged-messages.ts'
 import { Affinity } from '../requests/affinity.ts'
+import {
+  CoordinatorHealth,
+  type CoordinatorHealthDependencies
+} from '../requests/coordinator-health.ts'
+import { HedgeBudget } from '../requests/hedging.ts'
+import { WriteOrder } from '../requests/write-order.ts'
 import { OpenReads } from '../requests/open-reads.ts'
 import { PutRequest, type PutRequestDependencies } from '../requests/put-request.ts'
 import type { ReadDependencies } from '../requests/quorum-read.ts'
@@ -137,6 +143,7 @@ export type OwnerMessage = MessageOf<
 
 /** The machines that run in both roles. Each names what it uses of a member. */
 type CommonDependencies = AbsenceDependencies &
+  CoordinatorHealthDependencies &
   DamagedRowsDependencies &
   VisitedDependencies &
   MembershipDependencies &
@@ -175,6 +182,12 @@ export abstract class CommonPeer implements Routing {
   readonly recognition: Recognition
   readonly puts: InFlightMap<number, PutRequest> = new InFlightMap()
   readonly affinity: Affinity | undefined
+  readonly health: CoordinatorHealth
+  readonly hedges: HedgeBudget = new HedgeBudget()
+  readonly writeOrder: WriteOrder<PutRequest> = new WriteOrder()
+  arePutsHeld = false
+  /** A client's network sets it, to notice a slow gateway. */
+  putTook: ((ms: number) => void) | undefined
   readonly reads: OpenReads
   readonly watches: WatchRequests
   readonly followers: Followers
@@ -210,6 +223,7 @@ export abstract class CommonPeer implements Routing {
     this.viewPolling = new ViewPolling(this)
     this.recognition = new Recognition(this)
     this.affinity = own.durable ? undefined : new Affinity()
+    this.health = new CoordinatorHealth(this)
     this.reads = new OpenReads(this)
     this.watches = new WatchRequests(this)
     this.followers = new Followers(this)
@@ -226,6 +240,12 @@ export abstract class CommonPeer implements Routing {
 
   put(call: number, put: PutCall): void {
     new PutRequest(this, call, put).start()
+  }
+
+  /** While a client compares gateways, its new puts wait. */
+  holdPuts(areHeld: boolean): void {
+    this.arePutsHeld = areHeld
+    for (const put of [...this.puts.values()]) put.resume()
   }
 
   /** The caller has stopped waiting, and gets no `settle` effect. */
@@ -261,6 +281,7 @@ export abstract class CommonPeer implements Routing {
         return this.absence.pinged(from, message)
       case 'pong':
         this.member?.evictions.seen(message.seen)
+        this.detector.ponged(from, message.id)
         return this.absence.ponged(from, message)
       case 'view-summary':
       case 'view-records':

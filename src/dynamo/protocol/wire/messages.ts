@@ -80,7 +80,13 @@ import {
   type ValuesOf
 } from './fields.ts'
 import { digestBytes, entryBytes, packPrefixes, prefixBytes, unpackPrefixes } from './trie-lists.ts'
-import { orphansSince, orderedPutsSince, syncSourcesSince, verdictsSince } from './versions.ts'
+import {
+  orphansSince,
+  hedgesSince,
+  orderedPutsSince,
+  syncSourcesSince,
+  verdictsSince
+} from './versions.ts'
 import { replicasOfAll } from '../../core/ring/full-replication.ts'
 
 const replicaStatuses = [
@@ -99,7 +105,8 @@ const putStatuses = [
   'too-many-siblings',
   'list-full',
   'rejected',
-  'deferred'
+  'deferred',
+  'declined'
 ] as const
 
 const visitStatuses = [...replicaStatuses, 'read-only'] as const
@@ -348,7 +355,16 @@ export const messages = {
      * On whose behalf a member writes, for the application's change events and history. A client's
      * is ignored.
      */
-    author: { ...optionalBytes(15, authorBytesMax), since: verdictsSince }
+    author: { ...optionalBytes(15, authorBytesMax), since: verdictsSince },
+    /**
+     * The caller has another owner to ask. The put is `declined` at once if the disk here is likely
+     * to take longer than this. 0 if it must be taken however long that is.
+     */
+    patienceMs: { ...uint(16, timeoutMsMax), since: hedgesSince },
+    /** Another coordinator has this put too. It is `declined` if it could count twice. */
+    isHedge: { ...bool(17), since: hedgesSince },
+    /** The hybrid time of the caller's last put of the key, which this owner may still lack. */
+    timeToExceed: { ...uint(18), since: hedgesSince }
   }),
   'put-result': message(2, 'asked', {
     id: id(),
@@ -823,8 +839,9 @@ export type MessageOf<Type extends Message['type']> = Extract<Message, { readonl
 /** What a caller asks for when it writes. */
 export type PutCall = Omit<
   MessageOf<'forward-put'>,
-  'type' | 'id' | 'turn' | 'after' | 'author'
+  'type' | 'id' | 'turn' | 'after' | 'author' | 'patienceMs' | 'isHedge' | 'timeToExceed'
 > & {
+  readonly timeToExceed?: number
   readonly author?: Uint8Array | undefined
   /** For a put of a backlog: the coordinator that keeps its order, and what that is told. */
   readonly order?:

@@ -43,6 +43,9 @@ export const syncSourcesSince = 6
 /** The version from which a former weight and zone serve until the copies have moved. */
 export const formerPlacementsSince = 6
 
+/** The version from which a coordinator knows a hedge from a first attempt, and may decline either. */
+export const hedgesSince = 6
+
 /** The negotiated version of each connected peer. */
 export class WireVersions extends Map<PeerId, number> {
   /**

@@ -14,6 +14,7 @@ import { takeMintingId } from '../../../dynamo/protocol/membership/minting-id.ts
 import { backupFlushesSince, orderedPutsSince } from '../../../dynamo/protocol/wire/versions.ts'
 import {
   isFullReplica,
+  fitCoordinators,
   areUnproven,
   ownersOf,
   partitionOfKey,
@@ -215,10 +216,12 @@ export class Protocol {
     if (this.isFullReplica) return []
     const peer = this.#peer
     const isFar = (owner: PeerId): number => Number(peer.neighbourhood.isBehindGateway(owner))
-    return this.owners(key)
-      .filter(owner => peer.isDurable(owner) && peer.isReachable(owner) && !peer.isJoining(owner))
+    const owners = this.owners(key)
+    const able = fitCoordinators(peer, owners)
       .filter(owner => peer.wireVersions.with(owner) >= orderedPutsSince)
       .toSorted((a, b) => isFar(a) - isFar(b))
+    const quick = able.filter(owner => !peer.health.isAvoided(owner, owners))
+    return quick.length > 0 ? quick : able
   }
 
   /** W for a put that need not meet `w` exactly. */

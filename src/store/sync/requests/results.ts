@@ -150,6 +150,7 @@ export const PUT_ERRORS: {
 } = {
   quorum: ['ERR_WRITE_QUORUM', ''],
   overloaded: ['ERR_OVERLOADED', tooBusy],
+  declined: ['ERR_OVERLOADED', tooBusy],
   forbidden: [
     'ERR_FORBIDDEN',
     'The ticket that the owners know of this peer has no grant to write this key.'

@@ -83,6 +83,9 @@ const member: MemberRecord = {
 const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly type: Type }> } = {
   'forward-put': {
     type: 'forward-put',
+    patienceMs: 0,
+    isHedge: false,
+    timeToExceed: 0,
     id: 1,
     key,
     seen: { context, writes: [{ request, dot }] },

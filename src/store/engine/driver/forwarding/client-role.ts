@@ -4,6 +4,7 @@
  */
 import { ForwardedMembers } from './forwarded-members.ts'
 import { GatewayChoice } from './gateway-choice.ts'
+import { GatewayTrial } from './gateway-trial.ts'
 import type { ForwardingDependencies, ForwardingRole } from './role.ts'
 
 export function clientRole(dependencies: ForwardingDependencies): ForwardingRole {
@@ -11,6 +12,8 @@ export function clientRole(dependencies: ForwardingDependencies): ForwardingRole
   const choice = new GatewayChoice(dependencies)
   const members = new ForwardedMembers(dependencies, () => choice.reachable[0])
   ringPeer.neighbourhood.isForwardedTo = peer => members.takes(peer)
+  const trial = new GatewayTrial(dependencies, choice)
+  ringPeer.putTook = ms => trial.putTook(ms)
   return {
     handlers: {
       connected: peer => {
@@ -47,6 +50,7 @@ export function clientRole(dependencies: ForwardingDependencies): ForwardingRole
       else if (!isReachable) choice.doubt()
     },
     stop: () => {
+      trial.stop()
       choice.stop()
       members.closeAll()
     }

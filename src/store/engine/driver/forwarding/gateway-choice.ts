@@ -5,6 +5,8 @@
  * Any connected durable member is a gateway, and the client then dials no other. Without one it
  * dials the servers round-robin, two at a time, beside its `join` addresses. If it finds only
  * earlier releases, it connects to all members, as they expect.
+ *
+ * Beside a gateway that is silent or slow (`gateway-trial.ts`), it dials one other server, the *rival*.
  */
 import type { PeerId } from '../../../../dynamo/core/identifiers.ts'
 import type { WantedPeer } from '../../../../dynamo/ports/network.ts'
@@ -25,6 +27,7 @@ export class GatewayChoice {
   #tried: readonly WantedPeer[] = []
   /** Starts at random, so that the clients of a lost gateway spread over the others. */
   #roundRobin: number
+  #rival: PeerId | undefined
   #reportedGateways = ''
   #cancelNext: (() => void) | undefined
   readonly #suspects = new Map<PeerId, () => void>()
@@ -53,7 +56,16 @@ export class GatewayChoice {
     const { reachable } = this
     if (direct.size > 0) this.#stopTrying(gateways)
     else if (this.#cancelNext === undefined) this.#tryNext()
-    const chosen = gateways.slice(0, gatewaysMax).map(peer => this.#wanted(peer))
+    // Sessions stay with their gateway, so a silent one must go once another answers.
+    const silent = reachable.length > 0 ? gateways.filter(peer => !reachable.includes(peer)) : []
+    if (gateways.length > 0 && reachable.length === 0) this.#rival ??= this.#nextServer(gateways)
+    else if (gateways.length === 0 || this.#suspects.size > 0) this.#rival = undefined
+    const kept = new Set(this.#rival === undefined ? gateways : [...gateways, this.#rival])
+    for (const peer of silent) {
+      kept.delete(peer)
+      clock.schedule(0, () => network.disconnect(peer))
+    }
+    const chosen = [...kept].slice(0, gatewaysMax).map(peer => this.#wanted(peer))
     if (gateways.length > 0) network.want(chosen)
     else if (direct.size > 0 || this.#tried.length === 0) network.want(this.#wantedByProtocol)
     else network.want(this.#tried)
@@ -71,6 +83,20 @@ export class GatewayChoice {
     if (reachable.join() === this.#reportedGateways) return
     this.#reportedGateways = reachable.join()
     handlers.step(() => ringPeer.useGateways(reachable))
+  }
+
+  callRival(): PeerId | undefined {
+    const [, connected] = this.reachable
+    if (connected !== undefined) return connected
+    this.#rival = this.#nextServer(this.#gateways())
+    this.review()
+    return this.#rival
+  }
+
+  /** Stops dialling the rival. If it has connected, it stays as the second gateway. */
+  dismissRival(): void {
+    this.#rival = undefined
+    this.review()
   }
 
   /** A member behind a gateway has not answered. The gateway may be the one that is silent. */
@@ -106,10 +132,17 @@ export class GatewayChoice {
     return { peer, addresses: this.#dependencies.ringPeer.view.get(peer)?.addresses ?? [] }
   }
 
+  #nextServer(except: readonly PeerId[]): PeerId | undefined {
+    const { ringPeer } = this.#dependencies
+    const servers = ringPeer.view.present.filter(
+      peer => ringPeer.isDurable(peer) && !except.includes(peer)
+    )
+    return servers[this.#roundRobin++ % servers.length]
+  }
+
   #tryNext(): void {
-    const { ringPeer, clock } = this.#dependencies
-    const servers = ringPeer.view.present.filter(peer => ringPeer.isDurable(peer))
-    const next = servers[this.#roundRobin++ % servers.length]
+    const { clock } = this.#dependencies
+    const next = this.#nextServer([])
     if (next === undefined) return
     this.#tried = [...this.#tried.filter(({ peer }) => peer !== next), this.#wanted(next)].slice(
       -gatewaysMax

@@ -64,6 +64,9 @@ export class ChangedPage {
     const [server, id] = [scene.pick(servers), 1_000_000 + this.#requests++]
     const put = (key: Uint8Array): MessageOf<'forward-put'> => ({
       type: 'forward-put',
+      patienceMs: 0,
+      isHedge: false,
+      timeToExceed: 0,
       id,
       key,
       seen: nothingSeen,

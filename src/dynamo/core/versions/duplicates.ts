@@ -1,0 +1,37 @@
+/**
+ * Deduplication at a merge. A put that was hedged or has failed over may get a dot from each of two
+ * coordinators. A later write covers one of them, and hides the other by naming its request
+ * (`record.ts`). But a sibling names only the latest requests, so after a few dozen writes the
+ * second dot would show as a conflict.
+ *
+ * So a replica drops such a *duplicate* as soon as it recognises it. The dot stays in the context,
+ * which is how any superseded write is stored. Every other replica then drops it in an ordinary
+ * merge, also one of an earlier release.
+ */
+import { covers } from './causal-context.ts'
+import { writeOf } from './order.ts'
+import { maximalSiblings, type Sibling, type StoredRecord } from './record.ts'
+
+/**
+ * `merged` is the result of a merge into `copy`. `wasSuperseded` is true if `copy` has superseded
+ * another dot of a sibling's request, though it may no longer name that request.
+ */
+export function withoutDuplicates(
+  copy: StoredRecord,
+  merged: StoredRecord,
+  wasSuperseded: (sibling: Sibling) => boolean
+): StoredRecord {
+  if (merged === copy || merged.siblings.length < 2) return merged
+  const shown = new Set(maximalSiblings(merged).map(({ request }) => request))
+  const isStraggler = (sibling: Sibling): boolean =>
+    !covers(copy.context, sibling.dot) &&
+    wasSuperseded(sibling) &&
+    !copy.siblings.some(held => writeOf({ ...merged, siblings: [sibling] }, held.request))
+  const siblings = merged.siblings.filter(each => shown.has(each.request) && !isStraggler(each))
+  if (siblings.length === merged.siblings.length) return merged
+  // A caller may retry a request with a newer context. That second dot has replaced values, and
+  // nothing would be left of them without it. So each value of the copy needs a successor.
+  const rest = { context: merged.context, siblings }
+  const isSafe = siblings.length > 0 && copy.siblings.every(({ request }) => writeOf(rest, request))
+  return isSafe ? rest : merged
+}

@@ -1,0 +1,77 @@
+/**
+ * Chooses the coordinator of a put. A durable owner coordinates its callers' puts itself. Any other
+ * peer takes the first reachable durable peer of the preference list, but a tab's stream of puts
+ * goes to one durable owner (`affinity.ts`). A slow owner gives way to another durable owner
+ * (`coordinator-health.ts`), and never to a fallback or a tab.
+ */
+import type { PeerId } from '../../core/identifiers.ts'
+import { fitCoordinators, nextCoordinator, partitionOfKey } from '../partition/routing.ts'
+import type { PutCall } from '../wire/messages.ts'
+import type { Affinity } from './affinity.ts'
+import type { CoordinatorHealth } from './coordinator-health.ts'
+import type { RequestDependencies } from './quorum-request.ts'
+
+export interface ChoiceDependencies extends RequestDependencies {
+  readonly member:
+    | {
+        readonly coordinator: { readonly isStalled: boolean }
+        readonly settling: { readonly isUnderWay: boolean }
+      }
+    | undefined
+  readonly neighbourhood: { isBehindGateway(peer: PeerId): boolean }
+  readonly puts: { readonly size: number }
+  /** Only at a peer that is not durable. */
+  readonly affinity: Affinity | undefined
+  readonly health: CoordinatorHealth
+}
+
+export function chooseCoordinator(
+  dependencies: ChoiceDependencies,
+  put: PutCall,
+  tried: ReadonlySet<PeerId>
+): PeerId | undefined {
+  const { routing, health } = dependencies
+  const partition = partitionOfKey(routing.ring(), put.key)
+  const owners = routing.ring().owners(partition)
+  const usual = usualCoordinator(dependencies, put, partition, tried)
+  if (usual === undefined || !health.isAvoided(usual, owners)) return usual
+  // This peer is the usual choice whenever it is fit.
+  const others = fitCoordinators(routing, owners).filter(
+    owner => owner !== routing.self && !tried.has(owner)
+  )
+  return health.bestOf([usual, ...others], owners)
+}
+
+/**
+ * A peer whose copies may be stale after a long absence prefers any other coordinator. A peer
+ * whose disk hangs prefers any other that is as durable.
+ */
+function usualCoordinator(
+  { io, routing, member, affinity, puts, gate, neighbourhood }: ChoiceDependencies,
+  { key, sloppy, order }: PutCall,
+  partition: number,
+  tried: ReadonlySet<PeerId>
+): PeerId | undefined {
+  const isUnfit = routing.isClosed() || member?.coordinator.isStalled === true
+  const other = isUnfit
+    ? nextCoordinator(routing, partition, !sloppy, new Set([...tried, routing.self]))
+    : undefined
+  if (
+    other !== undefined &&
+    (routing.isClosed() || routing.isDurable(other) || !routing.isDurable(routing.self))
+  )
+    return other
+  // A settling device is in no preference list, and must still take writes while it is offline.
+  const isLastResort = member?.settling.isUnderWay === true && sloppy && !tried.has(routing.self)
+  // A client saves a hop if its gateway is an owner.
+  const isGateway = (owner: PeerId): boolean =>
+    gate.isClient && !neighbourhood.isBehindGateway(owner)
+  const preferred =
+    order?.via ??
+    affinity?.preferred(io.now.ms, key, puts.size > 1) ??
+    routing.ring().owners(partition).find(isGateway)
+  return (
+    nextCoordinator(routing, partition, !sloppy, tried, preferred) ??
+    (isLastResort ? routing.self : undefined)
+  )
+}

@@ -1,0 +1,127 @@
+/**
+ * Latency-aware routing: a caller's circuit breaker for each coordinator. The failure detector does
+ * not see a server with a slow disk or a long queue, because that server still answers pings.
+ *
+ * The caller keeps a moving average of each coordinator's time. Its *patience* for a put is three
+ * times the best average among the key's owners, so nobody counts as slow when all are. A
+ * coordinator that exceeds the patience is *avoided* for a while. After that it gets one put as a
+ * probe, and only a timely answer ends the avoidance.
+ *
+ * This only orders the durable owners. An avoided owner still gets its copy of each write, and
+ * coordinates when no other owner can.
+ */
+import { backoffMs } from '../../core/backoff.ts'
+import { RecentMap } from '../../core/containers/recent-map.ts'
+import type { PeerId } from '../../core/identifiers.ts'
+import { membersMax } from '../../core/limits.ts'
+import { Machine } from '../machine/io.ts'
+import type { FailureDetector } from '../membership/failure-detector.ts'
+import { waits } from '../partition/routing.ts'
+
+/** Garbage collections and deferred copies delay a healthy coordinator by less. */
+export const patienceMsMin = 30
+/** A disk counts as slow from this wait on, while the caller has no times to compare it with. */
+export const firstPatienceMs = 100
+const patienceInAverages = 3
+/** Assumed for an owner that has only been asked for copies so far. */
+const commitMs = 10
+const avoidance = { firstMs: 5000, longestMs: 60_000 } as const
+
+interface Health {
+  /** `Infinity` from a late put until the next answer, because the old average no longer holds. */
+  averageMs: number
+  breaker: 'closed' | 'open' | 'probing'
+  /** When the next probe is due, unless the breaker is closed. */
+  probeAtMs: number
+  /** How often the breaker has opened lately. A lossy link passes most probes, and fails again. */
+  openings: number
+}
+
+export interface CoordinatorHealthDependencies {
+  readonly self: PeerId
+  readonly detector: Pick<FailureDetector, 'times'>
+  readonly member: { readonly replica: { readonly diskWaitMs: number } } | undefined
+}
+
+export class CoordinatorHealth extends Machine<CoordinatorHealthDependencies> {
+  #peers = new RecentMap<PeerId, Health>(membersMax)
+
+  /** `undefined` while nothing is known of these owners. */
+  patienceMs(owners: readonly PeerId[]): number | undefined {
+    let bestMs = Number.POSITIVE_INFINITY
+    for (const owner of owners) bestMs = Math.min(bestMs, this.#expectedMs(owner))
+    if (bestMs === Number.POSITIVE_INFINITY) return undefined
+    return Math.max(Math.ceil(patienceInAverages * bestMs), patienceMsMin)
+  }
+
+  /** This peer needs no breaker for itself, since it sees its own disk. */
+  isAvoided(peer: PeerId, owners: readonly PeerId[]): boolean {
+    const { self, member } = this.dependencies
+    if (peer !== self) return this.nowMs < this.#probeAtMs(peer)
+    const waitMs = member?.replica.diskWaitMs ?? 0
+    return waitMs > patienceMsMin && waitMs > (this.patienceMs(owners) ?? firstPatienceMs)
+  }
+
+  /** The first candidate that is not avoided, or else the one whose probe is due first. */
+  bestOf(candidates: readonly PeerId[], owners: readonly PeerId[]): PeerId | undefined {
+    return (
+      candidates.find(peer => !this.isAvoided(peer, owners)) ??
+      candidates.toSorted((a, b) => this.#probeAtMs(a) - this.#probeAtMs(b))[0]
+    )
+  }
+
+  /** If this put is a probe, the puts after it go elsewhere until it is answered. */
+  asked(peer: PeerId): void {
+    const health = this.#peers.get(peer)
+    if (health === undefined || health.breaker === 'closed' || this.nowMs < health.probeAtMs) return
+    health.breaker = 'probing'
+    health.probeAtMs = this.nowMs + waits.replyMs
+  }
+
+  acknowledged(peer: PeerId, tookMs: number, owners: readonly PeerId[]): void {
+    const health = this.#healthOf(peer)
+    if (health.breaker === 'probing' && tookMs <= (this.patienceMs(owners) ?? waits.replyMs))
+      health.breaker = 'closed'
+    if (health.averageMs === Number.POSITIVE_INFINITY) health.averageMs = tookMs
+    else health.averageMs += (tookMs - health.averageMs) / 8
+  }
+
+  /** The coordinator has exceeded a put's patience, or has declined because it would. */
+  late(peer: PeerId): void {
+    const health = this.#healthOf(peer)
+    if (health.breaker === 'open' && this.nowMs < health.probeAtMs) return
+    const wasLongHealthy = this.nowMs > health.probeAtMs + avoidance.longestMs
+    health.openings = wasLongHealthy ? 1 : health.openings + 1
+    health.breaker = 'open'
+    health.probeAtMs = this.nowMs + backoffMs(health.openings, avoidance)
+    health.averageMs = Number.POSITIVE_INFINITY
+    this.io.count('coordinator.avoided')
+  }
+
+  /** The times so far were those of another route. */
+  forget(): void {
+    this.#peers = new RecentMap(membersMax)
+  }
+
+  #probeAtMs(peer: PeerId): number {
+    const health = this.#peers.get(peer)
+    return health === undefined || health.breaker === 'closed' ? 0 : health.probeAtMs
+  }
+
+  /** A put takes two round trips and a commit, so other replies give a first estimate. */
+  #expectedMs(peer: PeerId): number {
+    const measuredMs = this.#peers.get(peer)?.averageMs
+    if (measuredMs !== undefined) return measuredMs
+    const replyMs = this.dependencies.detector.times.usualMs(peer)
+    return replyMs > 0 ? 2 * replyMs + commitMs : Number.POSITIVE_INFINITY
+  }
+
+  #healthOf(peer: PeerId): Health {
+    const known = this.#peers.get(peer)
+    if (known !== undefined) return known
+    const averageMs = Number.POSITIVE_INFINITY
+    const health: Health = { averageMs, breaker: 'closed', probeAtMs: 0, openings: 0 }
+    this.#peers.set(peer, health)
+    return health
+  }
+}

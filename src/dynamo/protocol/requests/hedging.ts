@@ -1,0 +1,101 @@
+/**
+ * Hedged puts (Dean and Barroso, "The Tail at Scale", 2013). When a coordinator exceeds its caller's
+ * patience (`coordinator-health.ts`), the caller sends the same request to a second owner, and takes
+ * the first acknowledgement. Each of the two collects a whole quorum by itself.
+ *
+ * This file decides when. `README.md` says why a hedged write counts once.
+ */
+import type { PeerId } from '../../core/identifiers.ts'
+import { callsAtOnceMax } from '../../core/limits.ts'
+import { Machine, Timer, type Io } from '../machine/io.ts'
+import { waits } from '../partition/routing.ts'
+import { patienceMsMin, type CoordinatorHealth } from './coordinator-health.ts'
+
+/** A larger value takes its time on the link, and a second copy would only compete with it. */
+export const hedgedBytesMax = 8192
+
+const budget = { first: 8, most: callsAtOnceMax / 4, perPut: 0.01, perMs: 1 / 20_000 } as const
+/** A timer that fires later than this shows that the caller itself was busy. */
+const ownDelayMs = 10
+
+/**
+ * A token bucket that earns a hedge for a hundred puts, and a few each minute for a caller that
+ * writes seldom. In an overloaded ring every put is late, and hedging all would double the load.
+ */
+export class HedgeBudget {
+  #tokens: number = budget.first
+  #earnedAtMs: number | undefined
+
+  /** To be called for each put. */
+  earn(nowMs: number): void {
+    const byTime = (nowMs - (this.#earnedAtMs ?? nowMs)) * budget.perMs
+    this.#earnedAtMs = nowMs
+    if (this.#tokens < budget.first) this.#tokens = Math.min(this.#tokens + byTime, budget.first)
+    this.#tokens = Math.min(this.#tokens + budget.perPut, budget.most)
+  }
+
+  take(): boolean {
+    if (this.#tokens < 1) return false
+    this.#tokens -= 1
+    return true
+  }
+}
+
+export interface HedgeTimerDependencies {
+  readonly io: Io
+  readonly self: PeerId
+  readonly health: CoordinatorHealth
+}
+
+/** Watches one attempt of a put, and calls `hedge` once that attempt is late. */
+export class HedgeTimer extends Machine<HedgeTimerDependencies> {
+  readonly #coordinator: PeerId
+  readonly #owners: readonly PeerId[]
+  readonly #hedge: () => 'done' | 'not yet'
+  readonly #sinceMs = this.nowMs
+  readonly #timer = new Timer(this.io, () => this.#check())
+  #checkAtMs = 0
+  #state: 'timely' | 'reading replies' | 'late' = 'timely'
+
+  constructor(
+    dependencies: HedgeTimerDependencies,
+    coordinator: PeerId,
+    owners: readonly PeerId[],
+    hedge: () => 'done' | 'not yet'
+  ) {
+    super(dependencies)
+    this.#coordinator = coordinator
+    this.#owners = owners
+    this.#hedge = hedge
+    this.#checkAfter(dependencies.health.patienceMs(owners) ?? patienceMsMin)
+  }
+
+  stop(): void {
+    this.#timer.stop()
+  }
+
+  #check(): void {
+    const { self, health } = this.dependencies
+    const waitedMs = this.nowMs - this.#sinceMs
+    if (this.#state !== 'late') {
+      // Other answers change the patience, and give a new caller its first one.
+      const leftMs = (health.patienceMs(this.#owners) ?? waits.replyMs) - waitedMs
+      if (leftMs >= 1) return this.#checkAfter(Math.min(leftMs, waitedMs))
+      // The answer may be waiting in the socket, behind this timer.
+      if (this.#state === 'timely' && this.nowMs - this.#checkAtMs > ownDelayMs) {
+        this.#state = 'reading replies'
+        return this.#checkAfter(ownDelayMs)
+      }
+      this.#state = 'late'
+      if (this.#coordinator !== self) health.late(this.#coordinator)
+    }
+    // If this peer coordinates and its disk is well, it waits for replicas. So would any other.
+    if (!health.isAvoided(this.#coordinator, this.#owners) || this.#hedge() === 'not yet')
+      this.#checkAfter(waitedMs / 4)
+  }
+
+  #checkAfter(ms: number): void {
+    this.#checkAtMs = this.nowMs + Math.ceil(ms)
+    this.#timer.at(this.#checkAtMs)
+  }
+}

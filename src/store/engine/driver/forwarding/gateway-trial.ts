@@ -1,0 +1,133 @@
+/**
+ * Moves a client away from a gateway that answers, but slowly. All its puts are slow then, whichever
+ * owner coordinates them. But so they are on a slow phone, or in a ring that spans continents. Only
+ * a comparison tells these apart, so the client pings a second server beside its gateway.
+ *
+ * A change of gateway ends the sessions with the members behind it, and an open put would fail over
+ * to a second coordinator. So new puts wait during the comparison, and the open ones end first.
+ */
+import { backoffMs } from '../../../../dynamo/core/backoff.ts'
+import type { PeerId } from '../../../../dynamo/core/identifiers.ts'
+import type { ForwardingDependencies } from './role.ts'
+
+/** So many puts of this time or more begin a trial. */
+const slowPuts = { count: 3, ms: 250 } as const
+/** A smaller difference between two round trips is noise. */
+const noiseMs = 50
+const trialMsMax = 3000
+const pollMs = 10
+/** Each comparison costs a server a handshake, and the ring may be slow because it is overloaded. */
+const pause = { firstMs: 30_000, longestMs: 600_000 } as const
+
+export interface Gateways {
+  readonly reachable: readonly PeerId[]
+  /** A server beside the first gateway, which is dialled if need be. */
+  callRival(): PeerId | undefined
+  dismissRival(): void
+}
+
+export class GatewayTrial {
+  readonly #dependencies: ForwardingDependencies
+  readonly #gateways: Gateways
+  #slowPuts = 0
+  #comparisons = 0
+  #nextAtMs = 0
+  /** The timers of the trial that is under way. */
+  #cancels: (() => void)[] | undefined
+
+  constructor(dependencies: ForwardingDependencies, gateways: Gateways) {
+    this.#dependencies = dependencies
+    this.#gateways = gateways
+  }
+
+  /** Is called within a step of the protocol. */
+  putTook(putMs: number): void {
+    if (putMs < slowPuts.ms || ++this.#slowPuts < slowPuts.count) return
+    const nowMs = this.#dependencies.clock.monotonicMs()
+    const [gateway] = this.#gateways.reachable
+    if (gateway === undefined || nowMs < this.#nextAtMs) return
+    if (nowMs > this.#nextAtMs + pause.longestMs) this.#comparisons = 0
+    this.#slowPuts = 0
+    this.#nextAtMs = nowMs + 2 * trialMsMax
+    this.#cancels = []
+    this.#after(trialMsMax, () => this.#end())
+    this.#after(0, () => this.#examine(gateway, putMs))
+  }
+
+  stop(): void {
+    for (const cancel of this.#cancels ?? []) cancel()
+    this.#cancels = undefined
+  }
+
+  /**
+   * A put crosses the client's link as often as a ping does, and the gateway's link twice as often.
+   * So a ping that takes nearly as long blames the client's link, and a quick one blames the ring.
+   */
+  #examine(gateway: PeerId, putMs: number): void {
+    const { handlers, ringPeer } = this.#dependencies
+    this.#ping(gateway, pingMs => {
+      const hasRival = ringPeer.view.present.some(
+        peer => peer !== gateway && ringPeer.isDurable(peer)
+      )
+      if (!hasRival || pingMs < Math.max(noiseMs, putMs / 5) || pingMs > putMs * 0.7)
+        return this.#end()
+      this.#nextAtMs += backoffMs(++this.#comparisons, pause)
+      const open = [...ringPeer.puts.values()]
+      handlers.step(() => ringPeer.holdPuts(true))
+      this.#when(
+        () => open.every(put => !put.isUnderWay),
+        () => this.#compare(gateway)
+      )
+    })
+  }
+
+  #compare(gateway: PeerId): void {
+    const { network, handlers, ringPeer } = this.#dependencies
+    const rival = this.#gateways.callRival()
+    if (rival === undefined) return this.#end()
+    const move = (): void => {
+      handlers.step(() => {
+        ringPeer.io.count('gateway.moved')
+        ringPeer.health.forget()
+      })
+      network.disconnect(gateway)
+      this.#when(
+        () => !this.#gateways.reachable.includes(gateway),
+        () => this.#end()
+      )
+    }
+    this.#when(
+      () => this.#gateways.reachable.includes(rival),
+      () => {
+        this.#ping(gateway, () => this.#end())
+        this.#ping(rival, rivalMs => this.#after(rivalMs + noiseMs, move))
+      }
+    )
+  }
+
+  #end(): void {
+    const { handlers, ringPeer } = this.#dependencies
+    this.stop()
+    this.#gateways.dismissRival()
+    handlers.step(() => ringPeer.holdPuts(false))
+  }
+
+  #ping(peer: PeerId, then: (tookMs: number) => void): void {
+    const { handlers, ringPeer } = this.#dependencies
+    const trial = this.#cancels
+    handlers.step(() =>
+      ringPeer.detector.measure(peer, tookMs => {
+        if (this.#cancels === trial) this.#after(0, () => then(tookMs))
+      })
+    )
+  }
+
+  #when(isMet: () => boolean, then: () => void): void {
+    if (isMet()) then()
+    else this.#after(pollMs, () => this.#when(isMet, then))
+  }
+
+  #after(ms: number, then: () => void): void {
+    this.#cancels?.push(this.#dependencies.clock.schedule(ms, then))
+  }
+}
