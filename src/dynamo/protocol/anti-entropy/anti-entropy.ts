@@ -23,7 +23,7 @@ import { spawn, type Task } from '../machine/task.ts'
 import { byPartitionsShared } from '../membership/wanted-peers.ts'
 import type { Compared, Difference } from '../partition/comparison.ts'
 import { sharedPartitions } from '../partition/co-owners.ts'
-import { isFullReplica } from '../partition/routing.ts'
+import { expectedAmong, isFullReplica } from '../partition/routing.ts'
 import { SharedTrie } from '../partition/shared-trie.ts'
 import type { UnsharedWrites } from '../serverless/unshared-writes.ts'
 
@@ -67,9 +67,7 @@ export class AntiEntropy extends Machine<AntiEntropyDependencies> {
     const ring = routing.ring()
     if (this.#known?.ring !== ring)
       this.#known = { ring, coOwners: byPartitionsShared(ring, routing.self) }
-    const candidates = isFullReplica(routing)
-      ? this.#known.coOwners.filter(each => routing.isReachable(each))
-      : this.#known.coOwners
+    const candidates = expectedAmong(routing, this.#known.coOwners)
     const coOwners = this.#withoutQuiet(candidates)
     // The pace must not drop as co-owners become quiet, or the last one would wait several rounds.
     const comparisonsPerRound = coOwners.length > 1 ? candidates.length : 1

@@ -13,7 +13,7 @@ import type { FailureDetector } from '../membership/failure-detector.ts'
 import { ownersInBoth } from '../membership/rings.ts'
 import type { Rpc } from '../membership/rpc.ts'
 import {
-  isFullReplica,
+  reliedOnAmong,
   mayMissWrites,
   partitionOfList,
   waits,
@@ -194,8 +194,8 @@ export class FeedOwners extends Machine<FeedOwnersDependencies> {
 
   #reachable(): PeerId[] {
     const { routing } = this.dependencies
-    if (isFullReplica(routing)) return [routing.self]
-    return ownersInBoth(routing.rings(), this.partition).filter(peer => routing.isReachable(peer))
+    const owners = reliedOnAmong(routing, ownersInBoth(routing.rings(), this.partition))
+    return owners.filter(peer => routing.isReachable(peer))
   }
 
   #isConnected(peer: PeerId): boolean {

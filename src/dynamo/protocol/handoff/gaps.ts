@@ -16,7 +16,7 @@ import type { Membership } from '../membership/membership.ts'
 import type { Neighbourhood } from '../membership/neighbourhood.ts'
 import { digestOfBoth, ownersInBoth, type Rings } from '../membership/rings.ts'
 import type { KeyIndex } from '../partition/key-index.ts'
-import { isFullReplica, type Routing } from '../partition/routing.ts'
+import { reliedOnAmong, type Routing } from '../partition/routing.ts'
 import type { MessageOf } from '../wire/messages.ts'
 
 const askAgainMs = 1000
@@ -318,9 +318,7 @@ export class Gaps extends Machine<GapsDependencies> {
   }
 
   #lackOwners(partition: number, owners: readonly PeerId[]): void {
-    // A full replica answers with what it has, because the other owners may be away for weeks.
-    if (isFullReplica(this.dependencies.routing)) return
-    for (const peer of owners)
+    for (const peer of reliedOnAmong(this.dependencies.routing, owners))
       if (peer !== this.dependencies.routing.self && this.#mayGive(peer))
         this.#add(partition, peer, true)
   }

@@ -76,14 +76,30 @@ export function isFullReplica(routing: Routing): boolean {
 }
 
 /**
+ * Those of `peers` that this peer waits for, and keeps hints for. With full replication, dozens of
+ * members may be away for weeks, and each catches up by a Merkle comparison when it is back. So
+ * only the reachable ones are expected.
+ */
+export function expectedAmong(routing: Routing, peers: readonly PeerId[]): readonly PeerId[] {
+  return isFullReplica(routing) ? peers.filter(peer => routing.isReachable(peer)) : peers
+}
+
+/** The owners whose copies this peer relies on. A full replica relies on its own alone. */
+export function reliedOnAmong(routing: Routing, owners: readonly PeerId[]): readonly PeerId[] {
+  return isFullReplica(routing) ? [routing.self] : owners
+}
+
+/**
  * True for a browser, or any peer that is not durable, while another peer serves the partition. It
  * is often away and cannot tell what it has missed, so its replica alone proves nothing.
  */
 export function mayMissWrites(routing: Routing, partition: number): boolean {
-  if (isFullReplica(routing)) return false
   const { self } = routing
   const isOther = (owner: PeerId): boolean => owner !== self
-  return !routing.isDurable(self) && routing.rings().serving.owners(partition).some(isOther)
+  return (
+    !routing.isDurable(self) &&
+    reliedOnAmong(routing, routing.rings().serving.owners(partition)).some(isOther)
+  )
 }
 
 /**

@@ -12,7 +12,13 @@ import type { InFlightMap } from '../../core/containers/in-flight-map.ts'
 import { none } from '../../core/containers/short-list.ts'
 import type { PutOutcome } from '../machine/effect.ts'
 import { Machine, Timer } from '../machine/io.ts'
-import { isFullReplica, fitCoordinators, ownersOf, waits } from '../partition/routing.ts'
+import {
+  isFullReplica,
+  fitCoordinators,
+  ownersOf,
+  reliedOnAmong,
+  waits
+} from '../partition/routing.ts'
 import { type PutCall, nothingWritten } from '../wire/messages.ts'
 import { hedgesSince, orderedPutsSince, type WireVersions } from '../wire/versions.ts'
 import type { CheckedPuts } from './checked-puts.ts'
@@ -85,7 +91,7 @@ export class PutRequest extends Machine<PutRequestDependencies> {
     this.#call = call
     this.put = put
     this.#mapKey = toMapKey(put.key)
-    this.#owners = ownersOf(dependencies.routing, put.key)
+    this.#owners = reliedOnAmong(dependencies.routing, ownersOf(dependencies.routing, put.key))
     this.#deadlineMs = this.nowMs + put.timeoutMs
   }
 
@@ -180,11 +186,10 @@ export class PutRequest extends Machine<PutRequestDependencies> {
     const { order } = this.put
     if (order !== undefined && order.after.length > 0) return this.#forwardInOrder(order.via)
     // A full replica reads only its own copies, so its writes must be there first.
-    const isLocal = isFullReplica(routing)
-    const chosen = isLocal ? this.#selfIfUntried : this.#chooseCoordinator()
+    const chosen = isFullReplica(routing) ? this.#selfIfUntried : this.#chooseCoordinator()
     if (chosen === undefined) return this.#exhausted()
     this.#tried.add(chosen)
-    if (!isLocal && routing.isDurable(chosen)) this.#watch(chosen)
+    if (routing.isDurable(chosen)) this.#watch(chosen)
     if (chosen !== routing.self) return this.#forward(chosen)
     if (member === undefined) return this.#next()
     this.#state = 'coordinating'

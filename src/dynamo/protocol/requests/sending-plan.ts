@@ -6,7 +6,7 @@ import { assert } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { none, without } from '../../core/containers/short-list.ts'
 import { ownersInBoth } from '../membership/rings.ts'
-import { firstReachable, isFullReplica, type Routing } from '../partition/routing.ts'
+import { firstReachable, expectedAmong, type Routing } from '../partition/routing.ts'
 
 export interface SendingPlan {
   /** The owners that each other peer gets the write for. An owner gets it for itself. */
@@ -17,7 +17,7 @@ export interface SendingPlan {
 
 /** Fallbacks are used only if `sloppy`. */
 export function sendingPlan(routing: Routing, partition: number, sloppy: boolean): SendingPlan {
-  const owners = ownersToServe(routing, partition)
+  const owners = expectedAmong(routing, routing.ring().owners(partition))
   const others = without(owners, routing.self)
   const isFallback = others.length === owners.length
   const recipients = new Map<PeerId, readonly PeerId[]>()
@@ -49,15 +49,6 @@ export function sendingPlan(routing: Routing, partition: number, sloppy: boolean
   for (const owner of others)
     assert(reaches(plan, owner), 'an owner gets neither a write nor a hint')
   return plan
-}
-
-/**
- * With full replication, dozens of members may be away for weeks. They get no hints, because each
- * catches up by a Merkle comparison when it is back.
- */
-function ownersToServe(routing: Routing, partition: number): readonly PeerId[] {
-  const owners = routing.ring().owners(partition)
-  return isFullReplica(routing) ? owners.filter(owner => routing.isReachable(owner)) : owners
 }
 
 function reaches({ recipients, ownHints }: SendingPlan, owner: PeerId): boolean {

@@ -14,14 +14,14 @@
  */
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import {
-  isFullReplica,
+  expectedAmong,
   partitionOfKey,
   type Routing
 } from '../../../dynamo/protocol/partition/routing.ts'
 
-/** Filters `peers` to those that count for a default quorum. */
-export function countedOf(routing: Routing, peers: readonly PeerId[]): readonly PeerId[] {
-  if (isFullReplica(routing)) return peers.filter(peer => routing.isReachable(peer))
+/** Filters `all` to those that count for a default quorum. */
+export function countedOf(routing: Routing, all: readonly PeerId[]): readonly PeerId[] {
+  const peers = expectedAmong(routing, all)
   if (peers.every(peer => routing.isDurable(peer))) return peers
   const isThere = (peer: PeerId): boolean => routing.isReachable(peer)
   if (!peers.some(peer => routing.isDurable(peer) && isThere(peer))) return peers

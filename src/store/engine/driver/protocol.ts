@@ -15,6 +15,7 @@ import { backupFlushesSince, orderedPutsSince } from '../../../dynamo/protocol/w
 import {
   isFullReplica,
   fitCoordinators,
+  reliedOnAmong,
   areUnproven,
   ownersOf,
   partitionOfKey,
@@ -211,12 +212,15 @@ export class Protocol {
     )
   }
 
+  ownersReliedOn(key: Uint8Array): readonly PeerId[] {
+    return reliedOnAmong(this.#peer, this.owners(key))
+  }
+
   /** The servers that can be asked to keep the order of puts of this key, the nearest first. */
   orderingCoordinators(key: Uint8Array): readonly PeerId[] {
-    if (this.isFullReplica) return []
     const peer = this.#peer
     const isFar = (owner: PeerId): number => Number(peer.neighbourhood.isBehindGateway(owner))
-    const owners = this.owners(key)
+    const owners = this.ownersReliedOn(key)
     const able = fitCoordinators(peer, owners)
       .filter(owner => peer.wireVersions.with(owner) >= orderedPutsSince)
       .toSorted((a, b) => isFar(a) - isFar(b))

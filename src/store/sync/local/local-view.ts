@@ -323,8 +323,7 @@ export class LocalView {
 
   #mayMissWrites(key: Uint8Array): boolean {
     const { options, protocol } = this.#dependencies
-    if (protocol.isFullReplica) return false
-    return !options.durable && protocol.owners(key).some(owner => owner !== protocol.peerId)
+    return !options.durable && protocol.ownersReliedOn(key).some(owner => owner !== protocol.peerId)
   }
 
   #inMemory(key: Uint8Array): WholeRecord | undefined {
