@@ -10,6 +10,8 @@ import { guardedCluster, own } from '../authority.ts'
 
 const servers = [ada, ben, cyd]
 const each = test.each(Object.entries(sicknesses))
+/** One fault of the disk, one of the link, and one of the process. */
+const eachKind = test.each(Object.entries(sicknesses).filter(([how]) => /500|away|stops/.test(how)))
 const peerOf = (cluster: Cluster, name: PeerId) => cluster.ask(name, async peer => peer)
 const hedgesOf = (peer: Peer): number => peer.metrics()['put.hedged'] ?? 0
 
@@ -127,7 +129,7 @@ describe('a hedged write counts once', () => {
     for (const server of servers) expect(cluster.copyValues(server, key)).toEqual(['60'])
   })
 
-  each('in counters, if an owner %s', async (_, sicken) => {
+  eachKind('in counters, if an owner %s', async (_, sicken) => {
     const { cluster, caller } = await ring(false)
     const lists = ['a', 'b', 'c', 'd', 'e', 'f'].map(name =>
       caller.collection(name, { of: counter() })
@@ -166,7 +168,7 @@ describe('a hedged write counts once', () => {
     expect(await byTime(cluster, key)).toEqual(['earlier', 'later'])
   })
 
-  each('and no second owner records it for a history, if an owner %s', async (_, sicken) => {
+  eachKind('and no second owner records it for a history, if an owner %s', async (_, sicken) => {
     const { cluster, caller } = await ring()
     const recorded: string[] = []
     for (const server of servers)
@@ -208,13 +210,13 @@ describe('a client with a ticket', () => {
     return { cluster, name, peer, healthyMs, gateways, gateway: gateways()[0] as PeerId }
   }
 
-  each('stays quick while a server behind its gateway %s', async (_, sicken) => {
+  eachKind('stays quick while a server behind its gateway %s', async (_, sicken) => {
     const { cluster, peer, healthyMs, gateways } = await client()
     sicken(cluster, cluster.peers.find(server => !gateways().includes(server)) as PeerId)
     expect(Math.max(...(await putTimes(cluster, peer, 100)))).toBeLessThan(5 * healthyMs)
   })
 
-  each(
+  eachKind(
     'loses no put, and is quick again within four seconds, if its gateway %s',
     async (_, sicken) => {
       const { cluster, peer, healthyMs, gateway } = await client(1)

@@ -558,6 +558,38 @@ export const plantedBugs: readonly PlantedBug[] = [
     replace: 'return this.#forwards.length > 0'
   },
   {
+    name: 'late-dot-stays',
+    breaks: 'the second dot of a hedged put comes back as a sibling',
+    file: 'dynamo/protocol/replica/replica-operation.ts',
+    find: 'met?.request === request && covers',
+    replace: 'met?.request === request && this.nowMs < 0 && covers',
+    foundBy: 'simulated/dynamo/slow-server.test.ts'
+  },
+  {
+    name: 'late-dot-is-shown',
+    breaks: 'a hedged put wins last-write-wins over the puts after it',
+    file: 'dynamo/core/versions/record.ts',
+    find: 'other.wallTime < earliest.wallTime',
+    replace: 'other.wallTime > earliest.wallTime',
+    foundBy: 'simulated/dynamo/slow-server.test.ts'
+  },
+  {
+    name: 'hedge-is-recorded',
+    breaks: 'a hedged put gets a second history record',
+    file: 'dynamo/protocol/requests/replica-server.ts',
+    find: 'isTooSlow || couldCountTwice',
+    replace: 'isTooSlow',
+    foundBy: 'simulated/dynamo/slow-server.test.ts'
+  },
+  {
+    name: 'hedges-without-budget',
+    breaks: 'every put of a slow ring is sent twice',
+    file: 'dynamo/protocol/requests/hedging.ts',
+    find: 'this.#tokens -= 1',
+    replace: 'this.#tokens -= 0',
+    foundBy: 'simulated/dynamo/slow-server.test.ts'
+  },
+  {
     name: 'forward-taken-twice',
     breaks: 'a duplicate of a forwarded put is coordinated again',
     file: 'dynamo/protocol/requests/replica-server.ts',
