@@ -74,7 +74,7 @@ async function fullLoad({ put, hedges }: Round): Promise<void> {
 const results: { fault: string; name: string; times: number[]; hedged: string }[] = []
 for (const [name, start] of Object.entries(contenders)) {
   if (!name.includes(options.only)) continue
-  const folder = await newFolder('tail')
+  const folder = newFolder('tail')
   const contender = await start(folder)
   try {
     await fullLoad(await contender.nextRound())

@@ -96,6 +96,13 @@ test('a slow owner that has declined takes the put if the others cannot', async 
   })
 })
 
+test('a coordinator that stops with more puts than the budget has tokens holds none for long', async () => {
+  const { cluster, caller } = await ring()
+  sicknesses['stops for 5 s'](cluster, ada)
+  expect(Math.max(...(await putTimes(cluster, caller, 100, 0)))).toBeLessThan(500)
+  expect(hedgesOf(caller)).toBeGreaterThan(10)
+})
+
 test('when all servers turn slow, every put succeeds and few are hedged', async () => {
   const { cluster, caller } = await ring()
   for (const server of servers) sicknesses['is 200 ms away'](cluster, server)

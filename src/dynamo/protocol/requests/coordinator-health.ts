@@ -30,6 +30,7 @@ const avoidance = { firstMs: 5000, longestMs: 60_000 } as const
 interface Health {
   /** `Infinity` from a late put until the next answer, because the old average no longer holds. */
   averageMs: number
+  acknowledgedAtMs: number
   breaker: 'closed' | 'open' | 'probing'
   /** When the next probe is due, unless the breaker is closed. */
   probeAtMs: number
@@ -70,6 +71,13 @@ export class CoordinatorHealth extends Machine<CoordinatorHealthDependencies> {
     )
   }
 
+  /** True if this owner has answered since then, and takes a tenth of the time that has passed. */
+  hasOutrun(peer: PeerId, sinceMs: number): boolean {
+    const health = this.#peers.get(peer)
+    if (health === undefined || health.acknowledgedAtMs <= sinceMs) return false
+    return this.nowMs - sinceMs > Math.max(10 * health.averageMs, firstPatienceMs)
+  }
+
   /** If this put is a probe, the puts after it go elsewhere until it is answered. */
   asked(peer: PeerId): void {
     const health = this.#peers.get(peer)
@@ -80,6 +88,7 @@ export class CoordinatorHealth extends Machine<CoordinatorHealthDependencies> {
 
   acknowledged(peer: PeerId, tookMs: number, owners: readonly PeerId[]): void {
     const health = this.#healthOf(peer)
+    health.acknowledgedAtMs = this.nowMs
     if (health.breaker === 'probing' && tookMs <= (this.patienceMs(owners) ?? waits.replyMs))
       health.breaker = 'closed'
     if (health.averageMs === Number.POSITIVE_INFINITY) health.averageMs = tookMs
@@ -120,7 +129,13 @@ export class CoordinatorHealth extends Machine<CoordinatorHealthDependencies> {
     const known = this.#peers.get(peer)
     if (known !== undefined) return known
     const averageMs = Number.POSITIVE_INFINITY
-    const health: Health = { averageMs, breaker: 'closed', probeAtMs: 0, openings: 0 }
+    const health: Health = {
+      averageMs,
+      acknowledgedAtMs: 0,
+      breaker: 'closed',
+      probeAtMs: 0,
+      openings: 0
+    }
     this.#peers.set(peer, health)
     return health
   }

@@ -34,8 +34,12 @@ export class HedgeBudget {
     this.#tokens = Math.min(this.#tokens + budget.perPut, budget.most)
   }
 
-  take(): boolean {
-    if (this.#tokens < 1) return false
+  /**
+   * A coordinator may hang with more puts than there are tokens. While another owner is known to
+   * be quick, the ring is not overloaded, so those puts may borrow from the puts to come.
+   */
+  take(mayBorrow: boolean): boolean {
+    if (this.#tokens < (mayBorrow ? 1 - budget.most : 1)) return false
     this.#tokens -= 1
     return true
   }

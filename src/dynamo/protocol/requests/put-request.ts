@@ -267,7 +267,8 @@ export class PutRequest extends Machine<PutRequestDependencies> {
       detector.ping(to)
       return 'not yet'
     }
-    if (wireVersions.with(to) < hedgesSince || !hedges.take()) return 'done'
+    if (wireVersions.with(to) < hedgesSince) return 'done'
+    if (!hedges.take(health.hasOutrun(to, this.#startedMs))) return 'not yet'
     this.io.count('put.hedged')
     this.#tried.add(to)
     this.#forward(to, true)

@@ -56,16 +56,7 @@ export class GatewayChoice {
     const { reachable } = this
     if (direct.size > 0) this.#stopTrying(gateways)
     else if (this.#cancelNext === undefined) this.#tryNext()
-    // Sessions stay with their gateway, so a silent one must go once another answers.
-    const silent = reachable.length > 0 ? gateways.filter(peer => !reachable.includes(peer)) : []
-    if (gateways.length > 0 && reachable.length === 0) this.#rival ??= this.#nextServer(gateways)
-    else if (gateways.length === 0 || this.#suspects.size > 0) this.#rival = undefined
-    const kept = new Set(this.#rival === undefined ? gateways : [...gateways, this.#rival])
-    for (const peer of silent) {
-      kept.delete(peer)
-      clock.schedule(0, () => network.disconnect(peer))
-    }
-    const chosen = [...kept].slice(0, gatewaysMax).map(peer => this.#wanted(peer))
+    const chosen = this.#choose(gateways, reachable).map(peer => this.#wanted(peer))
     if (gateways.length > 0) network.want(chosen)
     else if (direct.size > 0 || this.#tried.length === 0) network.want(this.#wantedByProtocol)
     else network.want(this.#tried)
@@ -121,6 +112,20 @@ export class GatewayChoice {
     this.#isStopped = true
     this.#cancelNext?.()
     for (const cancel of this.#suspects.values()) cancel()
+  }
+
+  /** The servers to stay connected to, or to dial. */
+  #choose(gateways: readonly PeerId[], reachable: readonly PeerId[]): readonly PeerId[] {
+    const { clock, network } = this.#dependencies
+    const wereAllSilent = this.#suspects.size > 0
+    if (gateways.length > 0 && reachable.length === 0) this.#rival ??= this.#nextServer(gateways)
+    else if (gateways.length === 0 || wereAllSilent) this.#rival = undefined
+    // Sessions stay with their gateway, so a silent one must go once another answers.
+    const kept = new Set(reachable.length > 0 ? reachable : gateways)
+    for (const peer of gateways)
+      if (!kept.has(peer)) clock.schedule(0, () => network.disconnect(peer))
+    if (this.#rival !== undefined) kept.add(this.#rival)
+    return [...kept].slice(0, gatewaysMax)
   }
 
   #gateways(): readonly PeerId[] {
