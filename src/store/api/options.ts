@@ -150,8 +150,8 @@ export interface PeerOptions {
   readonly evictAfterMs?: number | undefined
   /**
    * Milliseconds for which a new peer must stay connected before it owns partitions, so that short
-   * visits move no data. It reads and writes meanwhile. Where no server stores data, and with
-   * `replicas: 'all'`, it owns at once.
+   * visits move no data. It reads and writes meanwhile. With `replicas: 'all'` it owns at once.
+   * So it does where no server stores data, unless this is above 60,000 and an owner is online.
    * @default 60,000 in a browser, 0 under Node.js
    */
   readonly settleMs?: number | undefined

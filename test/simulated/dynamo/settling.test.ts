@@ -116,6 +116,24 @@ test('two new devices that each see no owner both own at once, and have both wri
   expect(tabs.map(tab => cluster.copyValues(tab, 'note'))).toEqual([tabs, tabs])
 })
 
+test.each([
+  [60_000, true],
+  [3_600_000, false]
+])(
+  'without a storing server, a visitor with a settleMs of %d owns at once: %s',
+  async (settleMs, ownsAtOnce) => {
+    const cluster = await clusterOf(1, { profile: () => ({ weight: 0 }) })
+    const host = cluster.add({ ...device, settleMs })
+    await cluster.run(8000)
+    const visitor = cluster.add({ ...device, settleMs })
+    await cluster.run(20_000)
+    expect([owns(cluster, host), owns(cluster, visitor)]).toEqual([true, ownsAtOnce])
+    await cluster.stop(host)
+    await cluster.run(10_000)
+    expect(owns(cluster, visitor)).toBe(true)
+  }
+)
+
 test('the last owner that leaves hands its data to the devices that were settling', async () => {
   const cluster = await filled(1)
   const tabs = [cluster.add(device), cluster.add(device)]

@@ -2,18 +2,22 @@
  * A probation period against churn, called *settling*. A new device owns no partition at first, so
  * a short visit moves no data. It has weight 0 until it has been connected for `settleMs`, and then
  * joins the ring like any other peer. So does a device that returns after its eviction. Where no
- * server stores data, a device joins at once.
+ * server stores data, a device joins at once, unless its program has asked for a longer probation
+ * than a browser's default.
  *
  * Until the device first owns a partition, its incarnation number is 0, also after a reload. Other
  * peers therefore leave it out of their membership views (`isTransientClient`).
  */
-import { storesData } from '../../core/members/member-record.ts'
+import { settleMsBrowser } from '../../core/limits.ts'
+import { storesData, type MemberRecord } from '../../core/members/member-record.ts'
 import { Machine, Timer, type Io } from '../machine/io.ts'
 import type { FailureDetector } from './failure-detector.ts'
 import type { Membership } from './membership.ts'
 import { hasStoringServer } from './rings.ts'
 
 const checkEveryMs = 500
+/** After so long in contact with the cluster, a tab that cannot be reached counts as closed. */
+const meetMs = 5000
 
 export interface SettlingOptions {
   /** The weight of the settled peer. */
@@ -61,7 +65,17 @@ export class Settling extends Machine<SettlingDependencies> {
   /** True if no server keeps the data. The other owners are tabs, which may close at any moment. */
   get #mustJoinAtOnce(): boolean {
     const { membership } = this.dependencies
-    return membership.knowsMembers && !hasStoringServer(membership.view)
+    if (!membership.knowsMembers || hasStoringServer(membership.view)) return false
+    // A long probation keeps the data at the host's tab, for as long as that tab is open.
+    return (
+      this.#options.settleMs <= settleMsBrowser ||
+      !membership.view.all().some(member => this.#isOpenOwner(member))
+    )
+  }
+
+  #isOpenOwner({ peerId, weight, status }: MemberRecord): boolean {
+    const mayBeOpen = this.#connectedMs < meetMs || this.dependencies.detector.isReachable(peerId)
+    return mayBeOpen && weight > 0 && (status === 'joining' || status === 'up')
   }
 
   #tick(): void {
