@@ -185,11 +185,14 @@ export class ActionRun implements Attempt {
     if (decision.isDone === true) return { changed: [] }
     // A mail must not name an invoice that a restored back end would decide anew.
     await inBackup
+    const steps = this.#stepsOf(decision)
     try {
-      retryState.applied = { decision, changed: await this.#apply(decision) }
+      retryState.applied = { decision, changed: await this.#apply(decision, steps) }
     } catch (error) {
       // The attempts before that give a write time to arrive which makes this one valid.
-      if (this.makesStuck && isRejection(error)) return this.#endRejected(error)
+      // An action that has charged a card stays stuck, because a deploy can still complete it.
+      if (this.makesStuck && isRejection(error) && !steps.isPartlyDone)
+        return this.#endRejected(error)
       throw error
     }
     return this.#finish(retryState.applied)
@@ -241,15 +244,9 @@ export class ActionRun implements Attempt {
     return { ...decision, runner: this.#runner, ...end }
   }
 
-  async #apply(decision: Accepted): Promise<StoredAnswer['changed']> {
-    const { definitions, stuck, group } = this.dependencies
+  #stepsOf(decision: Accepted): Steps {
     const { retryState, attempts } = this
-    assert(decision.runner?.id === group.id, 'only the agreed runner applies an action')
-    assert(retryState.applied === undefined, 'an apply that has ended does not run again')
-    // An `apply` that ends its process reports nothing.
-    if (attempts > stuckAfterAttempts && !stuck.has(this.name))
-      await stuck.report(this, 'apply', suspectedCrashError())
-    const steps = new Steps(this.dependencies, {
+    return new Steps(this.dependencies, {
       action: this.name + (decision.salted?.salt ?? ''),
       isRepeated: attempts > 1,
       expiresAt: this.expiresAt,
@@ -258,6 +255,16 @@ export class ActionRun implements Attempt {
       largeRecords: retryState.largeRecords,
       report: error => this.dependencies.failed({ stage: 'apply', action: this.subject, error })
     })
+  }
+
+  async #apply(decision: Accepted, steps: Steps): Promise<StoredAnswer['changed']> {
+    const { definitions, stuck, group } = this.dependencies
+    const { retryState, attempts } = this
+    assert(decision.runner?.id === group.id, 'only the agreed runner applies an action')
+    assert(retryState.applied === undefined, 'an apply that has ended does not run again')
+    // An `apply` that ends its process reports nothing.
+    if (attempts > stuckAfterAttempts && !stuck.has(this.name))
+      await stuck.report(this, 'apply', suspectedCrashError())
     const { tasks, once, update, step, startJob } = steps
     this.stage = 'apply'
     const definition = definitions.get(nameOf(decision))

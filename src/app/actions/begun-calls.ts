@@ -7,6 +7,12 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 export class TaskGroup {
   readonly #calls: Promise<unknown>[] = []
   #failed: Promise<never> | undefined
+  readonly #outcomes = { completed: 0, failed: 0 }
+
+  /** How many of the calls have ended in each way. */
+  get outcomes(): Readonly<Record<'completed' | 'failed', number>> {
+    return this.#outcomes
+  }
 
   /**
    * After a failure, all later calls fail with it. A failed `update` may have been stored, and an
@@ -15,7 +21,13 @@ export class TaskGroup {
   add<Result>(begin: () => Promise<Result>): Promise<Result> {
     if (this.#failed !== undefined) return this.#failed
     const call = begin()
-    call.catch(() => void (this.#failed ??= call as Promise<never>))
+    call.then(
+      () => (this.#outcomes.completed += 1),
+      () => {
+        this.#outcomes.failed += 1
+        this.#failed ??= call as Promise<never>
+      }
+    )
     this.#calls.push(call)
     return call
   }

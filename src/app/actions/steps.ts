@@ -46,6 +46,7 @@ export class Steps {
   readonly #updates = new Map<string, number>()
   readonly #names = new Set<string>()
   readonly #starts = new Counts<string>()
+  #onceCalls = 0
 
   constructor(dependencies: ProposerDependencies, options: StepsOptions) {
     this.#dependencies = dependencies
@@ -59,7 +60,19 @@ export class Steps {
       .map(entry => JSON.parse(entry) as [string, string])
   }
 
-  readonly once: Applying['once'] = name => this.#optionsOf(name)
+  /**
+   * For a run that has failed: true if it has had an effect before that. The app makes the calls of
+   * `once` itself, so they count as done, except for the one that may have failed the run.
+   */
+  get isPartlyDone(): boolean {
+    const { completed, failed } = this.tasks.outcomes
+    return completed > 0 || this.#onceCalls > (failed > 0 ? 0 : 1)
+  }
+
+  readonly once: Applying['once'] = name => {
+    this.#onceCalls += 1
+    return this.#optionsOf(name)
+  }
 
   /**
    * An entry deduplicates updates by their request ids, so a first run usually needs no step
@@ -94,7 +107,7 @@ export class Steps {
         )
       this.#names.add(name)
       // It has the key of `once`, so an app can move to steps while actions are half done.
-      const { requestId } = this.once(name)
+      const { requestId } = this.#optionsOf(name)
       return (await this.#runOrReplay(name, requestId, () => work({ requestId }))) as never
     })
 

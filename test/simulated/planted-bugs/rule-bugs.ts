@@ -229,8 +229,9 @@ export const ruleBugs: readonly PlantedBug[] = [
     name: 'action-mail-key-changes',
     breaks: 'a repeated step sends its email again',
     file: 'app/actions/steps.ts',
-    find: 'name => this.#optionsOf(name)',
-    replace: 'name => this.#optionsOf(name, this.#dependencies.environment.monotonicMs())',
+    find: '[this.#options.action, ...step]',
+    replace:
+      '[this.#options.action, ...step, ...(step.length > 1 ? [] : [this.#dependencies.environment.monotonicMs()])]',
     foundBy
   },
   {

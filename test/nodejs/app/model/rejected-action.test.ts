@@ -1,7 +1,7 @@
 /** An action whose `apply` writes what the model rejects. */
 import { expect, onTestFinished, test } from 'vitest'
 import { z } from 'zod'
-import { defineAction } from '../../../../src/entry/actions.ts'
+import { defineAction, operateActions } from '../../../../src/entry/actions.ts'
 import { counter, type Peer } from '../../../../src/entry/nodejs.ts'
 import { collectionsOf, defineModel } from '../../../../src/entry/teams.ts'
 import { testApp } from '../../../../src/entry/testing.ts'
@@ -17,6 +17,18 @@ const actions = (peer: Peer) => ({
     input: z.number(),
     decide: count => count,
     apply: (count, { update }) => update(stockOf(peer), 'valve', (old = 0) => old - count)
+  }),
+  buy: defineAction({
+    input: z.enum(['step', 'once']),
+    decide: how => how,
+    apply: async (how, { step, once, update }) => {
+      const charge = (options: { requestId: string }) =>
+        stockOf(peer).update('charges', (old = 0) => old + 1, options)
+      await (how === 'step'
+        ? step('charge', async options => void (await charge(options)))
+        : charge(once('charge')))
+      await update(stockOf(peer), 'valve', (old = 0) => old - 1)
+    }
   })
 })
 
@@ -33,4 +45,16 @@ test("it ends with the model's reason, and the next action runs", async () => {
   expect(live.snapshot().refused).toMatchObject([
     { input: 5, code: 'abandoned', reason: expect.stringContaining('Too few are left.') }
   ])
+})
+
+test('after a charge it stays for the operator, and is completed later', async () => {
+  const app = await testApp({ model, actions, onError() {} })
+  onTestFinished(app.stop)
+  const operator = operateActions(app.peer)
+  await (await app.logIn('ada')).actions.send('buy', 'step')
+  await (await app.logIn('ben')).actions.send('buy', 'once')
+  await until(async () => (await operator.stuck()).length === 2)
+  await stockOf(app.peer).put('valve', 2)
+  await until(async () => (await stockOf(app.peer).get('valve')).value === 0)
+  expect((await stockOf(app.peer).get('charges')).value).toBe(2)
 })
