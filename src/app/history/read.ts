@@ -1,5 +1,6 @@
 /** Reads the history of an entry, in a page or a back end. */
 import { StoreError } from '../../dynamo/core/errors.ts'
+import { rangeLimitMax } from '../../dynamo/core/limits.ts'
 import type { CollectionReads, Entry } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { Live } from '../../store/support/live.ts'
@@ -44,10 +45,14 @@ export function historyOf<Value>(
   if (!('peer' in Object(collection)) || typeof id !== 'string')
     throw new StoreError('ERR_OPTIONS', 'A history needs a collection, and the id of an entry.')
   const reader = new OptionReader('history options', options, ['limit'])
-  const limit = reader.integer('limit', 100, 1, 10_000)
+  const limit = reader.integer('limit', 100, 1, rangeLimitMax)
   reader.finish()
   const stored = historyRecordsOf(collection.peer as Peer, collection.list)
-  const range = { ...boundsOf(collection.list, id), reverse: true, limit: limit + nearbyRecords }
+  const range = {
+    ...boundsOf(collection.list, id),
+    reverse: true,
+    limit: Math.min(limit + nearbyRecords, rangeLimitMax)
+  }
   const linesIn = (records: readonly Entry<HistoryRecord>[]): readonly HistoryLine<Value>[] =>
     withoutDuplicates(records)
       .slice(0, limit)

@@ -30,6 +30,11 @@ export interface BackgroundDependencies {
   readonly onError: ((error: unknown) => void) | undefined
   readonly environment?: Environment
   readonly nowMs?: () => number
+  /**
+   * Is given for a process that may be a maintenance script, and resolves once it proves to be the
+   * app. Until then the app's schedules do not count as removed.
+   */
+  readonly provenApp?: Promise<void> | undefined
 }
 
 export interface Background {
@@ -55,11 +60,9 @@ export function startBackground(given: BackgroundDependencies, declared: Declare
     model && isCapturing ? new ChangeCapture(peer, model, hooked, dependencies.counts) : undefined
   captureWrites(peer, capture)
   if (model !== undefined) void publishHooked(basics, [...hooked])
-  const published = publishSchedules(
-    basics,
-    [...declared.schedules.values()],
-    Math.floor(dependencies.nowMs())
-  )
+  const publish = (): Promise<boolean> =>
+    publishSchedules(basics, [...declared.schedules.values()], Math.floor(dependencies.nowMs()))
+  const published = given.provenApp?.then(publish) ?? publish()
   const worker =
     isCapturing || declared.jobs.size > 0 ? new Worker({ ...dependencies, published }) : undefined
   if (worker !== undefined) trackAuthors()

@@ -28,7 +28,7 @@ import type { Counts } from '../quota/counts.ts'
 import { holderOf } from '../validation/labels.ts'
 import { encodeEvent, furtherKeysOf, type EventHeader, type Siblings } from './change-event.ts'
 import { digestOf, isChange, keyOf, laneNamed, sortKeyAt, queuePrefix, timeOf } from './stored.ts'
-import { exceedsModel } from './unknown-fields.ts'
+import { exceedsModel, hasUnknownValue } from './unknown-fields.ts'
 
 /** Its values are not decoded yet. */
 type CapturedChange = RecordedChange & Siblings & Pick<EventHeader, 'depth'>
@@ -166,7 +166,11 @@ export class ChangeCapture implements WriteCapture {
     try {
       // A page's write has passed this model's validation, and this process has no other model.
       const isOfOtherBackEnd = write.grants === undefined && write.client !== this.#peer.peerId
-      if (isOfOtherBackEnd && exceedsModel(collection, change)) return 'queue'
+      if (
+        isOfOtherBackEnd &&
+        (exceedsModel(collection, change) || hasUnknownValue(collection, change))
+      )
+        return 'queue'
       const before = mergedValue(options, change.before)
       const after = mergedValue(options, change.after)
       return this.recorder.record(collection, { ...change, before, after }, write)

@@ -16,11 +16,12 @@ import type { CheckedModel } from '../model/checked-model.ts'
 import type { Counts } from '../quota/counts.ts'
 import { teamOfName } from '../model/ids.ts'
 import { callApp, stuckNameOf, type CallDependencies } from './calls.ts'
+import { deployedRevision } from './deployed-revision.ts'
 import { hookedNames } from './hooked.ts'
 import { decodeEvent, furtherKeysOf, type EventHeader } from './change-event.ts'
 import { nameOf, sortKeyOf } from './stored.ts'
 import type { ChangedEntry } from './types.ts'
-import { exceedsModel } from './unknown-fields.ts'
+import { exceedsModel, hasUnknownValue } from './unknown-fields.ts'
 
 export interface ChangeDependencies extends CallDependencies {
   readonly model: CheckedModel | undefined
@@ -106,12 +107,19 @@ export class Changes {
     }
     if (mayWait && event.isUndeclared !== true && exceedsModel(collection, event))
       throw missingError(`a field or a version of ${collection.name} that a change has`)
+    if (mayWait && hasUnknownValue(collection, event) && (await this.#isOutdated()))
+      throw missingError(`a value of a field of ${collection.name} that a change has`)
     const { options, scope } = collection
     const before = mergedValue(options, event.before)
     const after = mergedValue(options, event.after)
     if (isSameValue(before, after)) return undefined
     if (await this.#erased.has({ ...event, scope }, environment.monotonicMs())) return undefined
     return { ...event, before, after, team: scope === 'team' ? teamOfName(event.list) : undefined }
+  }
+
+  async #isOutdated(): Promise<boolean> {
+    const { model } = this.#dependencies
+    return model !== undefined && model.revision < (await deployedRevision(this.#dependencies))
   }
 }
 

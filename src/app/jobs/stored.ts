@@ -16,6 +16,7 @@ export const queueLists: readonly string[] = Array.from({ length: 8 }, (_, at) =
 export const runKey = (id: string): string => `${reservedKeys.jobs}:1:run:${id}`
 export const scheduleKey = (name: string): string => `${reservedKeys.jobs}:1:schedule:${name}`
 export const scheduleNamesKey = `${reservedKeys.jobs}:1:schedules`
+export const revisionKey = `${reservedKeys.jobs}:1:revision`
 
 export interface StoredJob {
   readonly id: string

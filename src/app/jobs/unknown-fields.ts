@@ -5,7 +5,7 @@
  */
 import { formatDot } from '../../dynamo/core/versions/dot.ts'
 import { emptyRecord, type WholeRecord } from '../../dynamo/core/versions/record.ts'
-import { changeOf, effectOf } from '../../store/peer/collections/write-effect.ts'
+import { changeOf, effectOf, isMisread } from '../../store/peer/collections/write-effect.ts'
 import type { CheckedCollection } from '../model/checked-model.ts'
 import { unknownSchemaOf } from '../model/validate.ts'
 import type { Siblings } from './change-event.ts'
@@ -27,6 +27,14 @@ export function exceedsModel(collection: CheckedCollection, { before, after }: S
     // A deploy does not repair a malformed value, and a coordinator's step must not throw.
     return false
   }
+}
+
+/** True if the entry has a value that this model cannot read, such as a new status of an order. */
+export function hasUnknownValue(
+  { options }: CheckedCollection,
+  { before, after }: Siblings
+): boolean {
+  return options !== undefined && (isMisread(options, after) || isMisread(options, before))
 }
 
 function recordOf(siblings: Siblings['before']): WholeRecord {

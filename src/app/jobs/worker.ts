@@ -26,6 +26,7 @@ import { majorityOf } from '../agree/paxos.ts'
 import { FailedCall, stuckNameOf } from './calls.ts'
 import { Changes, type ChangeDependencies } from './changes.ts'
 import type { Declared } from './declarations.ts'
+import { publishRevision } from './deployed-revision.ts'
 import { runJob, type JobDependencies } from './job-run.ts'
 import { decodeEvent, furtherKeysOf } from './change-event.ts'
 import { Overflow } from './overflow.ts'
@@ -120,6 +121,7 @@ export class Worker {
       }
     }
     this.#changes = new Changes(this.#dependencies)
+    if (given.model !== undefined) void publishRevision(basics, given.model.revision)
     const removeStopHook = addBeforeStopHook(peer, ({ timeoutMs }) => {
       void this.stop()
       return pause(environment, timeoutMs, signal)

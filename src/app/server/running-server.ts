@@ -60,12 +60,14 @@ export class RunningServer {
   #stopping: Promise<void> | undefined
   #isStopped = false
   #readinessAskedAtMs = -Infinity
+  /** Resolves at the first `attach` or `handle`, which a maintenance script never calls. */
+  readonly #serving = Promise.withResolvers<void>()
 
   constructor(host: ServicesHost, store: Store, settings: Settings, options: AnyServerOptions) {
     const { peer, authority, keyMadeAtMs, takesAllDevices, backup } = store
     this.#host = host
     this.#store = store
-    this.#services = startServices(host, store, options)
+    this.#services = startServices(host, store, options, this.#serving.promise)
     const services = (): Services => this.#services
     const { handle, isOwnPath, peerList } = new Routes({
       settings,
@@ -117,11 +119,15 @@ export class RunningServer {
         metrics: () => services().background.jobs.metrics()
       },
       handle: async (request, extra) => {
+        this.#serving.resolve()
         const response = await handle(request, extra)
         this.#servers.findServerOf(request)
         return response
       },
-      attach: server => this.#servers.attach(checkedServer(server)),
+      attach: server => {
+        this.#serving.resolve()
+        return this.#servers.attach(checkedServer(server))
+      },
       fromOtherMachines: request => fromOtherMachines(settings.machines, request),
       login: (request, extra) => services().sessions.login(request, extra),
       renew: user => services().sessions.renew(user),
@@ -141,7 +147,7 @@ export class RunningServer {
   replaceRules(options: AnyServerOptions): void {
     const { actions, background, teams, users } = this.#services
     try {
-      this.#services = startServices(this.#host, this.#store, options)
+      this.#services = startServices(this.#host, this.#store, options, this.#serving.promise)
     } finally {
       checkWrites(this.#store.peer, this.#services.teams?.enforcement.validator)
     }

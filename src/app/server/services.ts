@@ -53,7 +53,8 @@ export function startServices(
     readonly uploads: string
     readonly backup?: { readonly uploads: UploadsBackup | undefined } | undefined
   },
-  options: AnyServerOptions
+  options: AnyServerOptions,
+  serving: Promise<void>
 ): Services {
   const { origins, onError, onErase, model, teams: declared = model } = options
   const work = declaredIn(options, declared)
@@ -101,7 +102,11 @@ export function startServices(
     const own = options.actions?.(peer, teams as never)
     const definitions = teams === undefined ? own : { ...own, ...teams.actions }
     const actions = definitions && serveActions(peer, definitions, { onError })
-    const background = startBackground({ peer, teams, namesUnder: host.namesUnder, onError }, work)
+    const provenApp = options.jobs === undefined ? serving : undefined
+    const background = startBackground(
+      { peer, teams, namesUnder: host.namesUnder, onError, provenApp },
+      work
+    )
     return { sessions, files, teams, users, actions, background, paths, origins: origins ?? [] }
   } catch (error) {
     teams?.stop()

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { z } from 'zod'
 import { startBackground } from '../../../../src/app/jobs/background.ts'
 import { declaredIn } from '../../../../src/app/jobs/declarations.ts'
-import { queueLists } from '../../../../src/app/jobs/stored.ts'
+import { queueLists, scheduleNamesKey } from '../../../../src/app/jobs/stored.ts'
 import { defineAction, operateActions } from '../../../../src/entry/actions.ts'
 import { testApp, type TestAppOptions } from '../../../../src/entry/testing.ts'
 import type { ActionDefinitions } from '../../../../src/entry/actions.ts'
@@ -172,6 +172,18 @@ test('a run is made up after an outage, but not for a schedule that was taken ou
   await deployOn('2088-07-30', 'invoices')
   await deployOn('2088-08-20', 'invoices', 'mailing')
   expect(runs).toEqual(['invoices'])
+})
+
+test('a script without the option jobs takes no schedule out, but an app that serves does', async () => {
+  const app = await backEnd({ jobs: { invoices: { schedule: '0 3 1 * *', run() {} } } })
+  const namesAt = async ({ mesh }: typeof app) => (await mesh.peer.get(scheduleNamesKey)).texts[0]
+  await until(() => namesAt(app))
+  await app.mesh.stop()
+  const next = await backEnd({ data: app.data })
+  for (const vat of ['19', '20']) await next.mesh.peer.update('vat', () => vat)
+  expect(await namesAt(next)).toBe('["invoices"]')
+  await next.mesh.handle(new Request('http://localhost/mesh/health'), undefined)
+  await until(async () => (await namesAt(next)) === '[]')
 })
 
 test('a start for later under a taken id is reported, and a mere repetition is not', async () => {

@@ -1,5 +1,6 @@
 /** History records in their writes' commits, with several machines, crashes and a rolling deploy. */
 import { expect, test } from 'vitest'
+import { z } from 'zod'
 import { historyRecordsOf } from '../../../../src/app/history/stored.ts'
 import { declaredIn } from '../../../../src/app/jobs/declarations.ts'
 import { ChangeCapture } from '../../../../src/app/jobs/change-capture.ts'
@@ -7,7 +8,7 @@ import { Worker } from '../../../../src/app/jobs/worker.ts'
 import { checkedRules } from '../../../../src/app/model/rules.ts'
 import { captureWrites } from '../../../../src/app/runtime/write-check.ts'
 import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
-import { record, text, type Peer } from '../../../../src/entry/server.ts'
+import { record, register, text, type Peer } from '../../../../src/entry/server.ts'
 import { collectionsOf, defineModel, historyOf } from '../../../../src/entry/teams.ts'
 import { hooksOf } from '../../../../src/store/extension/hooks.ts'
 import { trackAuthors, writingAs } from '../../../../src/store/extension/write-author.ts'
@@ -25,13 +26,13 @@ const newer = defineModel({
 const groups = ['a', 'b', 'c', 'd', 'e', 'f']
 const ordersOf = (peer: Peer, group: string) => collectionsOf(peer, newer).everyone.orders.in(group)
 
-async function machinesOf(count: number, onChange = {}, first: object = newer) {
+async function machinesOf(count: number, onChange = {}, first: object = newer, next = newer) {
   trackAuthors()
   const stage = new Stage({ seed: 'history', partitions: 8 })
   const { cluster } = stage
   const deployed = new Set<PeerId>()
   function serve(process: Process): Worker {
-    const declared = deployed.has(process.name) ? newer : (first as typeof newer)
+    const declared = deployed.has(process.name) ? next : (first as typeof newer)
     const model = checkedRules(declared).model ?? expect.unreachable()
     const work = declaredIn({ onChange }, declared)
     captureWrites(process.peer, new ChangeCapture(process.peer, model, new Set(work.hooks.keys())))
@@ -156,4 +157,48 @@ test('a back end that writes a field outside its own model waits for no deploy',
   await edit(0, { notes: 'Gas', due: 'May' })
   await cluster.run(10_000)
   expect(calls).toBe(groups.length)
+})
+
+function modelWithMonths(revision: number, ...months: string[]) {
+  const of = record({ notes: text(), due: register<string>('', z.enum(['', ...months])) })
+  return defineModel({ revision, collections: { orders: { of, history: true } }, ...access })
+}
+
+test('old machines leave a change to or from a new value of a field to a new machine', async () => {
+  const calls = new Set<string>()
+  type Call = { list: string } & Partial<Record<'before' | 'after', { due: string }>>
+  const orders = ({ list, before, after }: Call) =>
+    before && calls.add(`${list} ${before.due} ${after?.due}`)
+  const models = [modelWithMonths(1, 'May'), modelWithMonths(2, 'May', 'June')] as const
+  const { cluster, edit, deploy, expectEdits } = await machinesOf(5, { orders }, ...models)
+  await deploy(0)
+  for (const due of ['May', 'June', 'May']) {
+    await edit(0, { due })
+    await cluster.run(6000)
+  }
+  for (const index of [1, 2, 3, 4]) await deploy(index)
+  await expectEdits([{ due: 'June' }, { due: 'May' }])
+  expect(calls).toEqual(
+    new Set(groups.flatMap(id => [`orders:${id} May June`, `orders:${id} June May`]))
+  )
+})
+
+test('a value that the latest model has dropped waits for no deploy', async () => {
+  let calls = 0
+  const models = [modelWithMonths(1, 'May', 'June'), modelWithMonths(2, 'May')] as const
+  const { cluster, edit, deploy } = await machinesOf(1, { orders: () => (calls += 1) }, ...models)
+  await edit(0, { due: 'June' })
+  await cluster.run(10_000)
+  await deploy(0)
+  await edit(0, { due: 'May' })
+  await cluster.run(10_000)
+  expect(calls).toBe(2 * groups.length)
+})
+
+test.each([1, 10_000])('a history is read with a limit of %i', async limit => {
+  const { cluster, machine, edit } = await machinesOf(1)
+  for (const due of ['', 'May']) await edit(0, { due })
+  await cluster.run(10_000)
+  const read = (peer: Peer) => historyOf(ordersOf(peer, 'a'), 'boiler', { limit }).lines()
+  expect(await cluster.ask(machine(0), read)).toHaveLength(Math.min(limit, 2))
 })

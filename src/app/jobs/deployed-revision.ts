@@ -1,0 +1,33 @@
+/**
+ * Stores the model's revision at each start of a back end. An entry may have a value that this back
+ * end's model lacks. The revision tells whether a deploy is adding that value, or has dropped it.
+ */
+import { pause } from '../../store/support/pause.ts'
+import { majorityOf, type ProposerDependencies } from '../agree/paxos.ts'
+import { revisionKey } from './stored.ts'
+
+const retryMs = 2000
+
+/** The revision of the back end that has started last, so that a rollback counts too. */
+export async function deployedRevision({ peer, signal }: ProposerDependencies): Promise<number> {
+  const { texts } = await peer.get(revisionKey, { ...majorityOf(peer).read, signal })
+  return Math.max(1, ...texts.map(Number))
+}
+
+/** Tries until it is stored or the signal aborts, and never rejects. */
+export async function publishRevision(
+  dependencies: ProposerDependencies,
+  revision: number
+): Promise<void> {
+  const { peer, environment, signal } = dependencies
+  while (!signal.aborted)
+    try {
+      const { read, write } = majorityOf(peer)
+      if ((await deployedRevision(dependencies)) !== revision)
+        await peer.update(revisionKey, () => String(revision), { ...read, ...write, signal })
+      return
+    } catch {
+      // An outage and a full server are reported elsewhere.
+      await pause(environment, retryMs, signal)
+    }
+}
