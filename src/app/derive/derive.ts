@@ -3,6 +3,7 @@ import type { Peer } from '../../store/api/peer.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
 import { realEnvironment } from '../../store/support/environment.ts'
 import { Deriver } from './deriver.ts'
+import type { Side } from './rival-sources.ts'
 import { takeOver } from './takeover.ts'
 import type { Derivation, DeriveOptions } from './types.ts'
 import { isVersion, viewOf } from './view.ts'
@@ -12,7 +13,7 @@ import { isVersion, viewOf } from './view.ts'
  * stopped or the peer is. Several back ends may run the same derivation. A start resumes from a
  * checkpoint, and memory does not grow with the sources. A further call with the same peer, `into` and
  * `intoGroups` takes those lists over, as when a module is reloaded. If you stop it, the earlier
- * derivation goes on.
+ * derivation goes on. A list has one source, so a call with a second source logs a warning.
  *
  * @example const derivation = derive(peer, { from: items, into: likes, rows: item => (item.done ? [] : [{ value: item.title.length }]) })
  */
@@ -44,11 +45,18 @@ export function derive<Source, Value, Group = undefined>(
   const own = { ...options }
   const start = (): Derivation =>
     new Deriver(realEnvironment, peer, viewOf(own), onError as typeof printDeriveError)
-  const { from, fromGroups, into, intoGroups = [''], rows } = own
-  const groups: unknown =
-    'changes' in intoGroups ? Reflect.get(intoGroups, 'list') : intoGroups.toSorted()
-  if (groups === undefined) return start()
-  return takeOver(peer, JSON.stringify([into.list, groups]), [rows, from.list, fromGroups], start)
+  const { from, fromGroups, into, intoGroups, rows } = own
+  const flow = { from: sideOf(from.list, fromGroups), into: sideOf(into.list, intoGroups) }
+  if (flow.into.groups === undefined) return start()
+  return takeOver(peer, flow, [rows, from.list, fromGroups], start)
+}
+
+function sideOf(
+  list: string,
+  groups: readonly string[] | { readonly changes: unknown; readonly list?: string } | undefined
+): Side {
+  const given = groups ?? ['']
+  return { list, groups: 'changes' in given ? given.list : given.toSorted() }
 }
 
 export function printDeriveError(error: unknown): void {

@@ -5,11 +5,14 @@
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Peer } from '../../store/api/peer.ts'
+import { warnOfRivals, type Flow } from './rival-sources.ts'
 import type { Derivation } from './types.ts'
 
 interface Contender {
   /** Derivations with identical inputs give the same rows, and can run side by side. */
   readonly inputs: readonly unknown[]
+  /** An earlier release in the same process does not set it. */
+  readonly flow?: Flow
   readonly start: () => Derivation
   current: Derivation
   isPaused: boolean
@@ -21,15 +24,18 @@ type Registry = WeakMap<Peer, Map<string, Set<Contender>>>
 
 export function takeOver(
   peer: Peer,
-  lists: string,
+  flow: Flow,
   inputs: readonly unknown[],
   start: () => Derivation
 ): Derivation {
   const registry: Registry = ((globalThis as { [registryKey]?: Registry })[registryKey] ??=
     new WeakMap())
   const ofPeer = registry.get(peer) ?? new Map<string, Set<Contender>>()
+  const running = [...ofPeer.values()].flatMap(each => [...each].at(-1)?.flow ?? [])
+  warnOfRivals(flow, running)
+  const lists = JSON.stringify([flow.into.list, flow.into.groups])
   const contenders = ofPeer.get(lists) ?? new Set<Contender>()
-  const own: Contender = { inputs, start, current: start(), isPaused: false }
+  const own: Contender = { inputs, flow, start, current: start(), isPaused: false }
   registry.set(peer, ofPeer.set(lists, contenders.add(own)))
   followLatest(contenders)
   return {

@@ -1,5 +1,5 @@
 /** Derived lists on one server. `test/simulated/app/rules/` has several back ends and faults. */
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { z } from 'zod'
 import { derive } from '../../../src/entry/derive.ts'
 import { flag, json, record, register, set, text } from '../../../src/entry/public.ts'
@@ -229,6 +229,21 @@ test.each(['the same', 'other'])(
     await first.settled()
   }
 )
+
+test.each([
+  ['repairs', ['ben'], 0],
+  ['inspections', ['ada'], 0],
+  ['inspections', ['ben'], 1],
+  ['inspections', ['ada', 'ben'], 1]
+])("after Ben's repairs, deriving %s for %j warns %i times", (name, intoGroups, times) => {
+  const warn = vi.spyOn(console, 'warn').mockImplementation(() => {})
+  onTestFinished(() => warn.mockRestore())
+  const listOf = (list: string) => testing.server.collection(list, { of: text() })
+  const into = listOf('mine')
+  derive(testing.server, { from: listOf('repairs'), into, intoGroups: ['ben'], rows: () => [] })
+  derive(testing.server, { from: listOf(name), into, intoGroups, rows: () => [] })
+  expect(warn).toHaveBeenCalledTimes(times)
+})
 
 test('wrong options fail the call', () => {
   const words = testing.server.collection('words', { of: text() })

@@ -1,0 +1,37 @@
+/**
+ * Warns if two derivations of one peer fill a list from different sources. A derivation deletes each
+ * row that its own source does not give, so such a list never has the rows of both.
+ */
+
+/** The lists of one collection that a derivation reads or writes. */
+export interface Side {
+  readonly list: string
+  /** The sorted names of the groups, or the list that has those names. */
+  readonly groups: readonly string[] | string | undefined
+}
+
+export interface Flow {
+  readonly from: Side
+  readonly into: Side
+}
+
+export function warnOfRivals(own: Flow, running: readonly Flow[]): void {
+  const rival = running.find(
+    ({ from, into }) => overlap(into, own.into) && JSON.stringify(from) !== JSON.stringify(own.from)
+  )
+  if (rival !== undefined)
+    // oxlint-disable-next-line no-console -- A peer has no logger by default, and the rows would be missing unseen.
+    console.warn(
+      'dynamesh: derive: Two calls fill one list from different sources, and each deletes the rows of the ' +
+        'other. Derive each source into a collection of its own, and show both.',
+      { into: own.into.list, from: own.from.list, earlierFrom: rival.from.list }
+    )
+}
+
+function overlap(one: Side, other: Side): boolean {
+  if (one.list !== other.list) return false
+  if (typeof one.groups !== 'object' || typeof other.groups !== 'object')
+    return one.groups === other.groups
+  const groups = new Set(one.groups)
+  return other.groups.some(group => groups.has(group))
+}
