@@ -51,6 +51,8 @@ export interface StateStore {
   read(): Promise<Reading>
   write(state: State, context: Reading['context']): Promise<unknown>
   newTieBreaker(): string
+  /** Is awaited after a lost round and its backoff. */
+  beforeRetry?(): Promise<void>
 }
 
 export interface ProposerDependencies {
@@ -108,8 +110,10 @@ export class Paxos<Value> {
   ): Promise<Next> {
     const { environment, signal } = this.#dependencies
     for (let round = 1; round <= agreeRoundsMax; round++) {
-      if (round > 1)
+      if (round > 1) {
         await pause(environment, jitteredBackoffMs(environment, round - 1, backoff), signal)
+        await this.#store.beforeRetry?.()
+      }
       const prepared = await (this.#prepared ?? this.#prepare())
       this.#prepared = undefined
       if (prepared === undefined) continue

@@ -16,6 +16,8 @@ interface CallDependencies {
   readonly beforeWrite: (table: string) => void
   /** Resolves when what has been written would survive the loss of this machine. */
   readonly awaitBackup: () => Promise<void> | undefined
+  /** Ends the matching session as soon as a majority is reached. */
+  readonly signOutLater: (where: Where) => Promise<void>
 }
 
 interface Call {
@@ -31,7 +33,8 @@ export function callsOf({
   queries,
   reader,
   beforeWrite,
-  awaitBackup
+  awaitBackup,
+  signOutLater
 }: CallDependencies): AdapterFactoryCustomizeAdapterCreator {
   return ({ schema, getDefaultModelName, getFieldName }) => {
     const tableOf = ({ model, modelKey }: Call): string => modelKey ?? getDefaultModelName(model)
@@ -107,7 +110,13 @@ export function callsOf({
           await write(call, writeOne, row => ({ ...incremented(row, call.increment), ...call.set }))
         ),
       delete: async call => {
-        if (call.where.length > 0) await write(call, writeAll)
+        try {
+          if (call.where.length > 0) await write(call, writeAll)
+        } catch (error) {
+          if (tableOf(call) === 'session' && !queries.isTransaction)
+            await signOutLater(whereOf(call)).catch(() => undefined)
+          throw error
+        }
       },
       deleteMany: call => write(call, writeAll),
       consumeOne: async call => toResult(call, await write(call, writeOne))

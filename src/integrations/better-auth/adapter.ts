@@ -11,9 +11,11 @@ import { callsOf } from './adapter-calls.ts'
 import { schemaOf } from './declared-schema.ts'
 import { abandonedAfterMs } from './intents.ts'
 import { Queries } from './queries.ts'
+import { SignOuts } from './sign-outs.ts'
 import { checkedName, defaultName, listOf } from './store.ts'
 import { Tables } from './tables.ts'
 import { mustBeSupported, runningVersion } from './version.ts'
+import type { Where } from './where.ts'
 
 /** What the adapter needs of a back end. The result of `startServer` has both. */
 export interface AccountsServer {
@@ -66,6 +68,13 @@ export function dynameshAdapter(
       table === 'session' ? renew?.(String(row[userField])) : undefined
     )
     const local = new Queries(new Tables({ ...store, isLocal: true }, schema), schema, false)
+    const signOuts = new SignOuts(store, id => tables.remove('session', id, []))
+    // The machine may have restarted during an outage.
+    void signOuts.drain()
+    const signOutLater = async (where: Where): Promise<void> => {
+      const session = await local.first('session', where)
+      if (session !== undefined) await signOuts.add(session.id)
+    }
     let nextRecoveryMs = 0
     const beforeWrite = (table: string): void => {
       // Better Auth may not have published its version yet when the adapter was opened.
@@ -82,7 +91,7 @@ export function dynameshAdapter(
         queries.isTransaction ? undefined : backedUp(peer)
       const reader = (): Queries =>
         islandModeOf(peer).state === 'island' && !queries.isTransaction ? local : queries
-      const adapter = callsOf({ tables, queries, reader, beforeWrite, awaitBackup })
+      const adapter = callsOf({ tables, queries, reader, beforeWrite, awaitBackup, signOutLater })
       return createAdapterFactory({ config: { ...config, transaction }, adapter })(authOptions)
     }
     const transaction: DBAdapter['transaction'] = async work => {

@@ -88,28 +88,44 @@ export class Register {
     if (state.isAgreed === true && !hasStaleRow) return rowIn(state.value)
     // The link may have failed while Ada's login was being extended. No round can settle that now.
     if (this.#store.isLocal === true) return rowIn(state.value)
-    return this.#withMutex(() => this.fence())
+    return this.#withMutex(() => this.#fenceAs(this.#store.peer))
   }
 
   /**
    * Reads the row with a higher ballot. A change in flight either takes effect now, or must retry.
    */
-  async fence(): Promise<Stored | undefined> {
-    const { state, hasStaleRow } = await this.#read()
-    if (isSettled(state) && !hasStaleRow) return rowIn(state.value)
+  fence(): Promise<Stored | undefined> {
     // This bypasses the mutex, because two changes may fence each other and would deadlock. So it
     // proposes as an author of its own.
-    return (await this.#propose({}, old => old)).after
+    return this.#fenceAs({})
+  }
+
+  /** A lineage holds few authors, so a flood of reads must not bring one each. */
+  async #fenceAs(author: object): Promise<Stored | undefined> {
+    const { state, hasStaleRow } = await this.#read()
+    if (isSettled(state) && !hasStaleRow) return rowIn(state.value)
+    return (await this.#propose(author, old => old)).after
   }
 
   /** Gives a change that is under way about two seconds to end. Its proposer may have crashed. */
-  async awaitPendingChange(): Promise<void> {
+  awaitPendingChange(): Promise<void> {
+    return this.#pollUntil(isSettled)
+  }
+
+  /**
+   * Lets the proposer who has outbid this one finish. A busy back end begins each change with the
+   * shortest backoff, so it would win every duel, and starve the others.
+   */
+  #yieldTo(rival: Ballot): Promise<void> {
+    return this.#pollUntil(({ accepted, isAgreed }) => {
+      const order = compare(accepted, rival)
+      return order > 0 || (order === 0 && isAgreed === true)
+    })
+  }
+
+  async #pollUntil(holds: (state: RowState) => boolean): Promise<void> {
     const { environment } = this.#store
-    for (
-      let attempt = 1;
-      attempt <= polling.most && !isSettled((await this.#read()).state);
-      attempt++
-    )
+    for (let attempt = 1; attempt <= polling.most && !holds((await this.#read()).state); attempt++)
       await pause(environment, jitteredBackoffMs(environment, attempt, polling))
   }
 
@@ -127,6 +143,7 @@ export class Register {
       {
         read: async () => (last = await this.#read()),
         write: (state, context) => this.#write(state as RowState, context),
+        beforeRetry: () => this.#yieldTo(last.state.promised),
         newTieBreaker: () => authorOf(author, environment) + toHex(environment.randomBytes(2))
       }
     )

@@ -98,6 +98,22 @@ const beforeDeletion = createAuthMiddleware(async request => {
     throw APIError.from('BAD_REQUEST', BASE_ERROR_CODES.INVALID_PASSWORD)
 })
 
+/**
+ * If Better Auth cannot read the session, it still clears the cookie and reports success. The login
+ * would stay valid, and without its cookie the page could not try again.
+ */
+const beforeSignOut = createAuthMiddleware(async request => {
+  const { authCookies, secret, internalAdapter } = request.context
+  const token = await request.getSignedCookie(authCookies.sessionToken.name, secret)
+  try {
+    if (typeof token === 'string') await internalAdapter.findSession(token)
+  } catch {
+    throw new APIError('SERVICE_UNAVAILABLE', {
+      message: 'The accounts cannot be reached, so you are still signed in. Try again.'
+    })
+  }
+})
+
 const at =
   (...paths: readonly string[]) =>
   ({ path = '' }: { readonly path?: string | undefined }): boolean =>
@@ -107,7 +123,8 @@ const at =
  * A plugin for Better Auth. A reset of a password, by a link, a code or an admin, then ends the user's
  * other links and codes and all her logins, also one that is under way. A reset by mail confirms the
  * address. Ending the other logins ends them all,
- * however many. A user who has a password must give it to delete her account.
+ * however many. A user who has a password must give it to delete her account. A sign-out fails
+ * while its session cannot be read.
  *
  * @example const plugins = [strictPasswords()]
  */
@@ -117,6 +134,7 @@ export function strictPasswords(): BetterAuthPlugin {
     hooks: {
       before: [
         { matcher: at('/reset-password'), handler: beforeReset },
+        { matcher: at('/sign-out'), handler: beforeSignOut },
         { matcher: at('/delete-user'), handler: beforeDeletion }
       ],
       after: [

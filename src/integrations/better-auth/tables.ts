@@ -17,6 +17,7 @@ import {
 } from './intents.ts'
 import { Register, type Changed, type Stored } from './register.ts'
 import { userTable, type Index, type Reference, type Row, type Schema } from './schema.ts'
+import { isSignedOut } from './sign-outs.ts'
 import { itemsOf, listOf, type Key, type Store } from './store.ts'
 import { withMutex } from './peer-mutex.ts'
 import { matches, type Where } from './where.ts'
@@ -65,6 +66,8 @@ export class Tables {
     for await (const stored of this.#candidates(table, where)) {
       if (stored === undefined || !matches(stored.row, where)) continue
       const { row, needsUser } = stored
+      const mayBeQueued = table === 'session' && this.#store.isLocal === true
+      if (mayBeQueued && (await isSignedOut(this.#store, row.id))) continue
       if (needsUser === undefined || (await this.#register(userTable, needsUser).read())) yield row
     }
   }

@@ -4,7 +4,9 @@ import { createServer as createHttpServer } from 'node:http'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { once } from 'node:events'
+import { betterAuth } from 'better-auth'
 import { expect, onTestFinished, test } from 'vitest'
+import { dynameshAdapter, strictPasswords } from '../../../../src/entry/better-auth.ts'
 import { folderStorage } from '../../../../src/entry/files-server.ts'
 import {
   authorityOf,
@@ -13,6 +15,7 @@ import {
   type startServer
 } from '../../../../src/entry/server.ts'
 import { collectionsOf, historyOf } from '../../../../src/entry/teams.ts'
+import { quickOptions } from '../../../setup/accounts.ts'
 import { errorOf, temporaryFolder } from '../../../setup/peers.ts'
 import { readText } from '../../../setup/project.ts'
 import { hireStaff, startMachine, type MachineOptions } from '../../../setup/restaurant/machine.ts'
@@ -126,9 +129,12 @@ test(
     await until(() => banner.textContent.startsWith('No internet'))
     await cloud.mesh.teams.remove(team, 'ben')
     await cloud.orders.put('delivery', newOrder('pizza'))
+    const ofAda = { headers: new Headers({ cookie: cookies.get('ada') ?? '' }) }
+    await box.auth.api.signOut(ofAda)
     await box.kill()
-    const { mesh } = await machine(site, ofBox, startBox)
+    const { mesh, auth } = await machine(site, ofBox, startBox)
     expect(mesh.island?.snapshot()).toBe('island')
+    expect(await auth.api.getSession(ofAda)).toBeNull()
     const ben = await tabletAt(site.url, 'ben', cookies.get('ben'), true)
     await ben.orders.put('1', newOrder('soup'))
     await until(() => kitchen.snapshot().entries.length === 1)
@@ -141,6 +147,7 @@ test(
 
     uplink.set(true)
     await until(() => ben.peer.status().refusal)
+    await eventually(async () => expect(await cloud.auth.api.getSession(ofAda)).toBeNull())
     await until(() => banner.textContent === '' && kitchen.snapshot().entries.length === 2)
     await until(() => mesh.backup?.status().state === 'ok')
     await until(() => hooked.has('1 by ben') && hooked.has('1 by cyd'))
@@ -169,7 +176,7 @@ test('without islandMs, a first login in an outage gets 503, and nobody is blame
   expect([status, errors, mesh.island]).toEqual([503, [], undefined])
 })
 
-test('without islandMs, so does a login whose account is in the store', async () => {
+test('without islandMs, so does a login whose account is in the store, and its sign-out', async () => {
   const files = { storage: folderStorage(await temporaryFolder()) }
   async function machine(own: Partial<MachineOptions>) {
     const options = { key, files, peer: quiet, onError() {}, data: await temporaryFolder(), ...own }
@@ -185,6 +192,12 @@ test('without islandMs, so does a login whose account is in the store', async ()
   expect(
     (await mesh.handle(new Request('http://localhost/mesh/session', { headers }))).status
   ).toBe(503)
+  const auth = betterAuth({
+    ...quickOptions,
+    database: dynameshAdapter(mesh),
+    plugins: [strictPasswords()]
+  })
+  await expect(auth.api.signOut({ headers })).rejects.toMatchObject({ statusCode: 503 })
 })
 
 test.each([

@@ -1,0 +1,69 @@
+/**
+ * A durable queue of the sign-outs that have found no majority. Better Auth ignores that failure,
+ * clears the cookie and reports success, so nobody would try again. The machine therefore stores the
+ * session's id on its own disk, and removes the session when it reaches a majority.
+ */
+import { isStoreError } from '../../dynamo/core/errors.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { pause } from '../../store/support/pause.ts'
+import { majorityOf } from '../../app/agree/paxos.ts'
+import { abortOnStop } from '../../app/runtime/stopping.ts'
+import { itemsOf, listOf, readQuorumOf, type Store } from './store.ts'
+
+const retryMs = 1000
+const queueOf = (store: Store): string => listOf(store, '@sign-outs')
+
+export async function isSignedOut(store: Store, session: string): Promise<boolean> {
+  return (await store.peer.get([queueOf(store), session], readQuorumOf(store))).values.length > 0
+}
+
+export class SignOuts {
+  readonly #store: Store & { readonly peer: Peer }
+  readonly #remove: (session: string) => Promise<unknown>
+  #mayHaveWork = false
+  #isDraining = false
+
+  constructor(
+    store: Store & { readonly peer: Peer },
+    remove: (session: string) => Promise<unknown>
+  ) {
+    this.#store = store
+    this.#remove = remove
+  }
+
+  async add(session: string): Promise<void> {
+    await this.#store.peer.put([queueOf(this.#store), session], null, '', { w: 1 })
+    void this.drain()
+  }
+
+  /** Tries until the queue is empty or the peer has stopped, and never rejects. */
+  async drain(): Promise<void> {
+    this.#mayHaveWork = true
+    if (this.#isDraining) return
+    this.#isDraining = true
+    const lifetime = abortOnStop(this.#store.peer)
+    while (this.#mayHaveWork && !lifetime.signal.aborted)
+      try {
+        this.#mayHaveWork = false
+        await this.#removeAll()
+      } catch (error) {
+        // After any other failure the queue stays for the next start.
+        if (!isStoreError(error) || !error.retryable) break
+        this.#mayHaveWork = true
+        await pause(this.#store.environment, retryMs, lifetime.signal)
+      }
+    lifetime.abort()
+    this.#isDraining = false
+  }
+
+  async #removeAll(): Promise<void> {
+    const { peer } = this.#store
+    const queue = queueOf(this.#store)
+    // Only this machine may have an item, and a majority need not include it.
+    for (const isLocal of [true, false])
+      for await (const { itemText = '', context } of itemsOf({ ...this.#store, isLocal }, queue)) {
+        await this.#remove(itemText)
+        await peer.delete([queue, itemText], context, majorityOf(peer).write)
+      }
+  }
+}
