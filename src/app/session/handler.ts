@@ -100,11 +100,12 @@ export function sessionHandlerOn<Extra>(
     askLogin(request, extra).catch(unavailable)
 
   async function askLogin(request: Request, extra: Extra): Promise<HttpLogin | undefined> {
-    if (islandModeOf(peer).state === 'expired')
+    const mode = islandModeOf(peer)
+    if (mode.state === 'expired')
       throw new HttpError(
         503,
         'ERR_READ_QUORUM',
-        'This server has been cut off for too long to know who has access. Your work stays on this device.'
+        `${expiryReasons[mode.cause]} Your work stays on this device.`
       )
     const who = await options.login(request, extra)
     const shown = request.headers.get(userHeader)
@@ -186,3 +187,10 @@ export function sessionHandlerOn<Extra>(
 }
 
 const encoded = (user: string): string => encodeURIComponent(user.toWellFormed())
+
+const expiryReasons = {
+  age: 'This server has been cut off for too long to know who has access.',
+  clock:
+    'This server is cut off, and its clock has gone back. It admits nobody until its clock is set.',
+  disk: 'This server is cut off, and admits nobody while its disk takes no write.'
+} as const

@@ -5,11 +5,13 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { lockedError } from '../../../src/adapters/rows/lifecycle.ts'
 import { failureJson, failureText } from '../../../src/cli/shell/outcome/failure.ts'
 import { isStoreError, StoreError } from '../../../src/dynamo/core/errors.ts'
 import type { PeerId, RequestId } from '../../../src/dynamo/core/identifiers.ts'
 import type { GetOutcome, PutOutcome } from '../../../src/dynamo/protocol/machine/effect.ts'
 import type { GetResult } from '../../../src/store/api/requests.ts'
+import { foreignError } from '../../../src/store/backup/refusals.ts'
 import { aborted } from '../../../src/store/engine/driver/calls.ts'
 import { getError, putError, rangeError } from '../../../src/store/sync/requests/results.ts'
 import { createPeer, type Peer } from '../../../src/entry/nodejs.ts'
@@ -149,4 +151,10 @@ test('an unfinished repair advises no flag that the command lacks', () => {
     false
   )
   expect(text).toBe('dynamesh repair: Unfinished. [ERR_READ_QUORUM]')
+})
+
+test('only a folder that is in use advises stopping its peer, and a refused backup does not', () => {
+  const textOf = (error: StoreError) => failureText('dynamesh start', error, false)
+  expect(textOf(lockedError('data', 'it is open'))).toContain('stop the peer that runs')
+  expect(textOf(foreignError('s3://shop'))).not.toContain('stop the peer that runs')
 })

@@ -53,6 +53,7 @@ test('the lease ends for all clients on time, across a restart and a clock that 
   clock.wallSkewMs = -hourMs
   expect(await stateAfter(1000)).toBe('island')
   expect(await stateAfter(19_000)).toBe('expired')
+  expect(cluster.inside(box).islands.mode).toMatchObject({ cause: 'age' })
   expect(cluster.inside(box).gate.clients.size).toBe(0)
   setUplink('unblock')
   clock.wallSkewMs = 0
@@ -62,11 +63,12 @@ test('the lease ends for all clients on time, across a restart and a clock that 
 })
 
 test('a box that starts with a clock that is behind waits until the clock is set', async () => {
-  const { clock, stateAfter, restart } = await outage()
+  const { clock, mode, stateAfter, restart } = await outage()
   clock.wallSkewMs = -hourMs
   for (const _ of [1, 2]) {
     await restart()
     expect(await stateAfter(5000)).toBe('expired')
+    expect(mode()).toMatchObject({ cause: 'clock' })
   }
   clock.wallSkewMs = 0
   expect(await stateAfter(1000)).toBe('island')

@@ -1,6 +1,6 @@
 /** The user's teams, of which one is shown. */
 import { isStoreError } from 'dynamesh'
-import { useEntry, useSyncState } from 'dynamesh/react'
+import { useEntry, useGroup, useSyncState } from 'dynamesh/react'
 import { useTeams } from 'dynamesh/teams/react'
 import { useEffect, useState } from 'react'
 import { model, shownTeam, type FirstRows } from '../model.ts'
@@ -49,9 +49,7 @@ export function App({ session, rows }: Props) {
           <output data-state={sync}>{sync ?? 'opening'}</output>
         </div>
         <a href='/login'>{ownName || 'Account'}</a>
-        <button disabled={!session} onClick={() => session && signOut(session)}>
-          Sign out
-        </button>
+        <SignOut session={session} />
       </header>
       <div className='notices' aria-live='polite'>
         <Problems session={session} />
@@ -89,6 +87,21 @@ export function App({ session, rows }: Props) {
         </p>
       )}
     </fieldset>
+  )
+}
+
+function SignOut({ session }: Pick<Props, 'session'>) {
+  const { isOnIsland } = useGroup(session?.peer)
+
+  async function onClick() {
+    const question = 'Nobody can sign in until the internet is back. Sign out anyway?'
+    if (session && (!isOnIsland || (await ask(question, 'Sign out')))) await signOut(session)
+  }
+
+  return (
+    <button disabled={!session} onClick={onClick}>
+      Sign out
+    </button>
   )
 }
 

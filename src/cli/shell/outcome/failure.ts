@@ -40,14 +40,21 @@ export function failureText(command: string, error: StoreError, isVerbose: boole
       `  request  ${printable(requestId)}: repeat the command with --request-id ${printable(requestId)}, so that it cannot count twice`
     )
   }
-  // A repair asks all owners, so it has no flags for a quorum. Its message says what to do.
-  const advice = 'unfinished' in error.details ? undefined : ADVICE[error.code]
+  const advice = adviceFor(error)
   if (advice !== undefined) lines.push(`  to do    ${advice}`)
   if (isVerbose) lines.push(...stackLines(error))
   return lines.join('\n')
 }
 
-/** The same as one JSON object. */
+function adviceFor({ code, details }: StoreError): string | undefined {
+  // A repair asks all owners, so it has no flags for a quorum. Its message says what to do.
+  if ('unfinished' in details) return undefined
+  // The lease of a backup has this code too, and no peer runs on the folder then.
+  if (code === 'ERR_STORE_LOCKED' && !('location' in details)) return undefined
+  return ADVICE[code]
+}
+
+/** The result of `failureText` as one JSON object. */
 export function failureJson(command: string, error: StoreError): object {
   const { code, message, outcome, retryable } = error
   const details = plainDetails(error)

@@ -5,9 +5,13 @@
  */
 import { presencePrefix } from '../room-key.ts'
 
+/** The replica is too old, the clock is behind that of the last run, or the age cannot be stored. */
+export type ExpiryCause = 'age' | 'clock' | 'disk'
+
 /** `expired` is a server that is still cut off, and whose replica is too old to decide on access. */
 export type IslandMode =
-  | { readonly state: 'connected' | 'expired'; readonly id?: undefined }
+  | { readonly state: 'connected'; readonly id?: undefined }
+  | { readonly state: 'expired'; readonly id?: undefined; readonly cause: ExpiryCause }
   | { readonly state: 'island'; readonly id: string }
 
 /**

@@ -8,7 +8,7 @@
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
-import type { IslandMode } from '../../../dynamo/core/members/island.ts'
+import type { ExpiryCause, IslandMode } from '../../../dynamo/core/members/island.ts'
 import { otherMembers } from '../../../dynamo/protocol/partition/routing.ts'
 import type { Peer } from '../../api/peer.ts'
 import { firstIntact } from '../../engine/disk/intact-rows.ts'
@@ -21,11 +21,12 @@ export type IslandState = IslandMode['state']
 
 const waitsMs = { check: 250, renewal: 60_000, firstLease: 10_000 } as const
 
+const refusing = 'This machine reaches no majority, and refuses all devices:'
 const warnings = {
   island: 'This machine reaches no majority, and serves its devices from its own replica.',
-  expired:
-    'This machine reaches no majority, and refuses all devices: its replica is older than ' +
-    'islandMs, its clock is behind that of its last run, or its disk takes no write.',
+  age: `${refusing} its replica is older than islandMs.`,
+  clock: `${refusing} its clock is behind that of its last run. Set the clock.`,
+  disk: `${refusing} its disk takes no write.`,
   connected: 'This machine reaches a majority again.',
   partial:
     'islandMs has no effect: the cluster has more machines than replicas, so this machine lacks ' +
@@ -39,7 +40,8 @@ const warnings = {
 export async function refuseClientsIfExpired(peer: Peer, leaseMs: number): Promise<void> {
   const { storage, clock, driver, ringPeer } = runOf(peer)
   const age = new ReplicaAge(clock, await firstIntact(storage, [replicaAgeKey]), 0)
-  if (age.ms() >= leaseMs) driver.step(() => ringPeer.islands.enter({ state: 'expired' }))
+  const cause = age.isClockBehind ? 'clock' : 'age'
+  if (age.ms() >= leaseMs) driver.step(() => ringPeer.islands.enter({ state: 'expired', cause }))
 }
 
 /** Lasts until the peer stops. A server without a lease gets a moment to take its first one. */
@@ -79,6 +81,11 @@ class IslandLease {
 
   get isValid(): boolean {
     return this.#isStored && this.#age.ms() + waitsMs.check < this.#leaseMs
+  }
+
+  get #expiryCause(): ExpiryCause {
+    if (this.#age.isClockBehind) return 'clock'
+    return this.#isStored ? 'age' : 'disk'
   }
 
   /** A server that is alone, or lacks some partitions, would wait for a lease in vain. */
@@ -140,13 +147,18 @@ class IslandLease {
   }
 
   #enter(state: IslandState): void {
-    const { ringPeer, driver, random, options, clock } = runOf(this.#peer)
-    if (state !== ringPeer.islands.mode.state) {
-      const mode = state === 'island' ? { state, id: toHex(random.bytes(8)) } : { state }
-      driver.step(() => ringPeer.islands.enter(mode))
-    }
+    const { ringPeer, driver, options, clock } = runOf(this.#peer)
+    const { mode } = ringPeer.islands
+    const news = state === 'expired' ? this.#expiryCause : state
+    if (news !== (mode.state === 'expired' ? mode.cause : mode.state))
+      driver.step(() => ringPeer.islands.enter(this.#newMode(state)))
     if (state === this.state.snapshot()) return
-    options.logger.warn(warnings[state], { at: new Date(clock.wallMs()).toISOString() })
+    options.logger.warn(warnings[news], { at: new Date(clock.wallMs()).toISOString() })
     this.state.set(state)
+  }
+
+  #newMode(state: IslandState): IslandMode {
+    if (state === 'island') return { state, id: toHex(runOf(this.#peer).random.bytes(8)) }
+    return state === 'expired' ? { state, cause: this.#expiryCause } : { state }
   }
 }

@@ -39,6 +39,12 @@ export class ReplicaAge {
     return this.#isDowntimeKnown ? this.#ageMs : Infinity
   }
 
+  /** True until the clock has reached the time of the last run. */
+  get isClockBehind(): boolean {
+    this.#advance()
+    return !this.#isDowntimeKnown
+  }
+
   /** The replica has all writes from before this monotonic time. */
   caughtUp(sinceMs: number): void {
     this.#monotonicMs = this.#clock.monotonicMs()
