@@ -569,8 +569,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'late-dot-is-shown',
     breaks: 'a hedged put wins last-write-wins over the puts after it',
     file: 'dynamo/core/versions/record.ts',
-    find: 'other.wallTime < earliest.wallTime',
-    replace: 'other.wallTime > earliest.wallTime',
+    find: 'wallTime < shown.wallTime',
+    replace: 'wallTime > shown.wallTime',
     foundBy: 'simulated/dynamo/slow-server.test.ts'
   },
   {

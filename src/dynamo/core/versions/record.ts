@@ -158,7 +158,7 @@ export function mergeWithin<Value extends ValueSize>(
 }
 
 /**
- * The siblings that callers see: one per request (the earliest), and none that another sibling's
+ * The siblings that callers see: one per request (the lowest dot), and none that another sibling's
  * writer had seen.
  */
 export function maximalSiblings<Value extends ValueSize>(
@@ -177,13 +177,17 @@ export function maximalSiblings<Value extends ValueSize>(
   // predecessors of siblings that are shown.
   const seen = requestsUpTo(latest, held)
   return [...held].flatMap(([request, dots]) =>
-    named.has(request) && seen.has(request) ? [] : [earliestOf(dots)]
+    named.has(request) && seen.has(request) ? [] : [withEarliestTime(dots)]
   )
 }
 
 /** A slow coordinator may date its dot of a request after the caller's next write. */
-function earliestOf<Value extends ValueSize>(dots: readonly Sibling<Value>[]): Sibling<Value> {
-  return dots.reduce((earliest, other) => (other.wallTime < earliest.wallTime ? other : earliest))
+function withEarliestTime<Value extends ValueSize>(
+  dots: readonly Sibling<Value>[]
+): Sibling<Value> {
+  return dots.reduce((shown, { wallTime }) =>
+    wallTime < shown.wallTime ? { ...shown, wallTime } : shown
+  )
 }
 
 /** True when something was written and everything that is current is a delete. */
