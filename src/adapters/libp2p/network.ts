@@ -193,6 +193,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
         fraction: () => this.#jitter.fraction(),
         gossiped: (from, bytes) => this.#gossiped(from, bytes),
         announced: (peer, addresses, isNewcomer) => this.#announced(peer, addresses, isNewcomer),
+        moved: (peer, relay) => this.#table.moved(peer, relay),
         duplicated: () => handlers.duplicated?.(),
         reserved: () => this.#updateAddresses()
       })

@@ -174,6 +174,8 @@ export interface MeshOptions {
   readonly reserved: () => void
   /** Another process has registered at one of `relays` with this peer's key. */
   readonly duplicated: () => void
+  /** A slow transfer to or from a peer has made progress at one of `relays`. */
+  readonly moved: (peer: PeerId, relay: PeerId) => void
   /** A peer has come to one of `relays`, or has left it. A newcomer has come after this peer. */
   readonly announced: (peer: PeerId, addresses: readonly string[], isNewcomer: boolean) => void
 }

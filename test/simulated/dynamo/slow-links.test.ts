@@ -193,3 +193,15 @@ test('a small write of a client is acknowledged while its large ones wait for a 
   })
   expect(durable).toBe(true)
 })
+
+test('a write that outlasts its put on 64 kbit/s is not sent again as a hint', async () => {
+  const cluster = await clusterWith(3, lineOf(0.064))
+  const photo = 'p'.repeat(200_000)
+  let sentBytes = 0
+  cluster.observer.framed = (from, _message, bytes) => void (sentBytes += from === ada ? bytes : 0)
+  await cluster.put(ada, 'photo', photo, { quorum: 1 })
+  await cluster.run(120_000)
+  expect(cluster.copyValues(cyd, 'photo')).toEqual([photo])
+  expect(hintsLeft(cluster)).toBe(0)
+  expect(sentBytes).toBeLessThan(2.2 * photo.length)
+})

@@ -1,47 +1,78 @@
-/** A stream of bytes to another peer through a relay. libp2p runs Noise and yamux on it, as on TCP. */
+/**
+ * A stream of bytes to another peer through a relay. libp2p runs Noise and yamux on it, as on TCP.
+ *
+ * Noise delivers only whole messages. With ten circuits on 64 kbit/s, one of 16 KiB takes 20 s, in
+ * which the layers above would take the peer for dead. So the circuit itself reports a slow
+ * transfer at both ends: the receiver sees chunks arrive, and tells the sender by early credit.
+ */
 import {
   AbstractMultiaddrConnection,
   type AbstractMultiaddrConnectionInit,
   type SendResult
 } from '@libp2p/utils'
-import { Uint8ArrayList } from 'uint8arraylist'
-import { chunkBytesMax, headerBytes, windowBytes, type RelayMessage } from './wire.ts'
+import type { Uint8ArrayList } from 'uint8arraylist'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+import type { FairQueue, Send } from './fair-queue.ts'
+import { cutBytes, windowBytes } from './wire.ts'
 
-type Send = (message: RelayMessage | Uint8Array<ArrayBuffer>) => void
+export interface CircuitOptions {
+  readonly clock: Clock
+  readonly queue: FairQueue
+  /** Sends ahead of the queue. */
+  readonly send: Send
+  /** Called again and again while a slow transfer makes progress, in either direction. */
+  moved(): void
+}
+
+/** Credit for less than this is early: see above. */
+const creditStepBytes = windowBytes / 4
+/** A transfer that lasts this long is slow, and is reported at this interval. */
+const reportEveryMs = 400
+/** How long a transfer counts as moving after its last progress: the other circuits have turns too. */
+const turnMsMax = 4000
 
 export class Circuit extends AbstractMultiaddrConnection {
   readonly #number: number
-  readonly #send: Send
-  /** The writes of one step share a message, because a page pays for each message, and not for its bytes. */
-  readonly #unsent = new Uint8ArrayList()
+  readonly #options: CircuitOptions
   #creditBytes = windowBytes
   /** Bytes that have arrived, and for which the other end has got no new credit yet. */
   #owedBytes = 0
+  /** Until when bytes count as moving: to this end, to the relay, and on from the relay. */
+  readonly #movingUntilMs = { incoming: 0, queued: 0, forwarded: 0 }
+  #cancelReport: (() => void) | undefined
 
-  constructor(number: number, send: Send, init: AbstractMultiaddrConnectionInit) {
-    super({ ...init, maxMessageSize: chunkBytesMax })
+  constructor(number: number, options: CircuitOptions, init: AbstractMultiaddrConnectionInit) {
+    super(init)
     this.#number = number
-    this.#send = send
+    this.#options = options
+    this.addEventListener('close', () => this.#cancelReport?.())
   }
 
   received(bytes: Uint8Array): void {
     this.#owedBytes += bytes.length
+    this.#setMoving('incoming', bytes.length > 0 && bytes.length % cutBytes === 0)
     this.onData(bytes)
-    this.#giveCredit()
+    this.#giveCredit(creditStepBytes)
   }
 
   credited(bytes: number): void {
     this.#creditBytes += bytes
-    if (this.writableNeedsDrain) this.safeDispatchEvent('drain')
+    const isEarly = bytes >= cutBytes && bytes < creditStepBytes
+    this.#setMoving('forwarded', isEarly && this.#creditBytes < windowBytes)
+    this.#drain()
+  }
+
+  /** The socket's queue has advanced, by bytes of this circuit or of another. */
+  queueAdvanced(): void {
+    this.#setMoving('queued', this.#options.queue.bytesOf(this.#number) > 0)
+    this.#drain()
   }
 
   sendData(data: Uint8ArrayList): SendResult {
     const sentBytes = Math.min(data.byteLength, this.#creditBytes)
-    if (this.#unsent.byteLength + sentBytes > chunkBytesMax) this.#flush()
-    if (this.#unsent.byteLength === 0) queueMicrotask(() => this.#flush())
-    this.#unsent.append(data.sublist(0, sentBytes))
+    for (const piece of data.sublist(0, sentBytes)) this.#options.queue.push(this.#number, piece)
     this.#creditBytes -= sentBytes
-    return { sentBytes, canSendMore: this.#creditBytes > 0 }
+    return { sentBytes, canSendMore: this.#hasRoom }
   }
 
   async sendClose(): Promise<void> {
@@ -49,8 +80,7 @@ export class Circuit extends AbstractMultiaddrConnection {
   }
 
   sendReset(): void {
-    this.#flush()
-    this.#send({ type: 'close', circuit: this.#number })
+    this.#options.queue.close(this.#number)
   }
 
   sendPause(): void {
@@ -58,22 +88,39 @@ export class Circuit extends AbstractMultiaddrConnection {
   }
 
   sendResume(): void {
-    this.#giveCredit()
+    this.#giveCredit(creditStepBytes)
   }
 
-  #flush(): void {
-    const { byteLength } = this.#unsent
-    if (byteLength === 0) return
-    const frame = new Uint8Array(headerBytes + byteLength)
-    new DataView(frame.buffer).setUint32(0, this.#number)
-    frame.set(this.#unsent.subarray(), headerBytes)
-    this.#unsent.consume(byteLength)
-    this.#send(frame)
+  /** More is better kept in the lanes, where a small message can still overtake it. */
+  get #hasRoom(): boolean {
+    const { queue } = this.#options
+    return this.#creditBytes > 0 && queue.bytesOf(this.#number) < queue.window.bytes
   }
 
-  #giveCredit(): void {
-    if (this.#owedBytes < windowBytes / 4 || this.readStatus !== 'readable') return
-    this.#send({ type: 'credit', circuit: this.#number, bytes: this.#owedBytes })
+  #drain(): void {
+    if (this.writableNeedsDrain && this.#hasRoom) this.safeDispatchEvent('drain')
+  }
+
+  #setMoving(leg: 'incoming' | 'queued' | 'forwarded', isMoving: boolean): void {
+    this.#movingUntilMs[leg] = isMoving ? this.#options.clock.monotonicMs() + turnMsMax : 0
+    if (isMoving) this.#reportLater()
+  }
+
+  #reportLater(): void {
+    const { clock } = this.#options
+    this.#cancelReport ??= clock.schedule(reportEveryMs, () => {
+      this.#cancelReport = undefined
+      const nowMs = clock.monotonicMs()
+      if (nowMs >= Math.max(...Object.values(this.#movingUntilMs))) return
+      if (nowMs < this.#movingUntilMs.incoming) this.#giveCredit(cutBytes)
+      this.#reportLater()
+      this.#options.moved()
+    })
+  }
+
+  #giveCredit(bytesMin: number): void {
+    if (this.#owedBytes < bytesMin || this.readStatus !== 'readable') return
+    this.#options.send({ type: 'credit', circuit: this.#number, bytes: this.#owedBytes })
     this.#owedBytes = 0
   }
 }

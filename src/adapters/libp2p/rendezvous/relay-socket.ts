@@ -8,8 +8,9 @@ import { longDialTimeoutMs } from '../dialling/dial-plan.ts'
 import { refusal } from '../dialling/obstacles.ts'
 import type { EarlyDial } from '../early-dial.ts'
 import { Heartbeat } from '../sessions/heartbeat.ts'
-import { Circuit } from './circuit.ts'
+import { Circuit, type CircuitOptions } from './circuit.ts'
 import type { Credentials } from './credentials.ts'
+import { FairQueue } from './fair-queue.ts'
 import {
   headerBytes,
   parseMessage,
@@ -28,6 +29,8 @@ export interface RelaySocketOptions {
   /** A peer has come or gone. A newcomer is one that has come after this peer. */
   changed(peer: PeerId, isNewcomer: boolean): void
   accepted(circuit: Circuit, peer: PeerId): void
+  /** A slow transfer on a circuit to that peer has made progress. */
+  moved(peer: PeerId): void
   duplicated(): void
 }
 
@@ -44,6 +47,7 @@ export class RelaySocket {
   readonly #options: RelaySocketOptions
   readonly #socket: WebSocket
   readonly #circuits = new Map<number, Circuit>()
+  readonly #queue: FairQueue
   readonly #end = Promise.withResolvers<Obstacle | undefined>()
   readonly #cancelTimeout: () => void
   #state: 'opening' | 'registering' | 'registered' | 'closed' = 'opening'
@@ -53,6 +57,11 @@ export class RelaySocket {
   constructor(url: string, options: RelaySocketOptions) {
     this.#url = url
     this.#options = options
+    this.#queue = new FairQueue({
+      clock: options.clock,
+      send: message => this.#send(message),
+      dequeued: circuit => this.#circuits.get(circuit)?.queueAdvanced()
+    })
     const socketUrl = url.replace(/^http/, 'ws')
     const early = options.early?.takeSocket(socketUrl)
     this.#socket = early ?? new WebSocket(socketUrl)
@@ -91,6 +100,8 @@ export class RelaySocket {
     this.#state = 'closed'
     this.#cancelTimeout()
     this.#heartbeat?.stop()
+    // The goodbyes of a peer that stops may still be queued.
+    this.#queue.flush()
     this.#socket.close()
     for (const peer of this.peers.keys()) this.#left(peer)
     for (const circuit of this.#circuits.values()) circuit.onTransportClosed()
@@ -130,14 +141,20 @@ export class RelaySocket {
       case 'credit':
         return this.#circuits.get(message.circuit)?.credited(message.bytes)
       case 'close':
-        return this.#circuits.get(message.circuit)?.onTransportClosed()
+        this.#circuits.get(message.circuit)?.onTransportClosed()
+        return this.#queue.drop(message.circuit)
       case 'ping':
         return this.#send({ type: 'pong' })
       case 'pong':
-        return
+        return this.#ponged()
       case 'register':
         return this.close(foreign)
     }
+  }
+
+  #ponged(): void {
+    this.#queue.ponged()
+    for (const circuit of this.#circuits.values()) circuit.queueAdvanced()
   }
 
   #register(version: number, nonce: string): void {
@@ -154,7 +171,7 @@ export class RelaySocket {
       clock: this.#options.clock,
       isDialler: true,
       afterTurn: run => run(),
-      ping: () => this.#send({ type: 'ping' }),
+      ping: () => this.#queue.ping(),
       silent: () => this.close()
     })
     for (const peer of this.peers.keys()) this.#options.changed(peer, false)
@@ -179,7 +196,13 @@ export class RelaySocket {
 
   #addCircuit(number: number, peer: PeerId, direction: Circuit['direction']): Circuit {
     const init = { ...this.#options.describeCircuit(peer), direction }
-    const circuit = new Circuit(number, message => this.#send(message), init)
+    const options: CircuitOptions = {
+      clock: this.#options.clock,
+      queue: this.#queue,
+      send: message => this.#send(message),
+      moved: () => this.#options.moved(peer)
+    }
+    const circuit = new Circuit(number, options, init)
     circuit.addEventListener('close', () => this.#circuits.delete(number))
     this.#circuits.set(number, circuit)
     return circuit

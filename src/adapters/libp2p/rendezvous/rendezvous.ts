@@ -129,6 +129,7 @@ export class RelayRendezvous implements Rendezvous {
       }),
       changed: (peer, isNewcomer) =>
         meshOptions.announced(peer, this.addressesOf(peer), isNewcomer),
+      moved: peer => meshOptions.moved(peer, client.id),
       accepted: (circuit, peer) => void this.#accept(circuit, peer)
     })
     return client

@@ -15,6 +15,11 @@ export const replacedMessage =
 export const headerBytes = 4
 export const chunkBytesMax: number = 32 * 1024
 /**
+ * A sender cuts a circuit's bytes at multiples of this. So a chunk of such a length says that more
+ * is on its way, and any other chunk ends a transfer, like a short packet of USB.
+ */
+export const cutBytes = 1024
+/**
  * Bytes that one end of a circuit may send before the other end gives it credit. So a slow receiver
  * neither fills the relay's memory, nor blocks the other circuits of the sender.
  */

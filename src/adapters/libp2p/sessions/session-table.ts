@@ -69,6 +69,12 @@ export class SessionTable {
     return session?.send(lane, encode) ?? false
   }
 
+  /** A slow transfer on a circuit through that relay has made progress. */
+  moved(peer: PeerId, relay: PeerId): void {
+    for (const session of this.#open.get(peer) ?? [])
+      if (session.info.relayed && session.info.address.includes(relay)) session.moved()
+  }
+
   /**
    * Checks the run in a hello. A run older than the connected one is a copied identity, or a
    * delayed connection from a dead process.

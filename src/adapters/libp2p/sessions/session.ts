@@ -185,6 +185,12 @@ export class Session {
     return this.#lanes[lane]?.send(encode) ?? false
   }
 
+  /** The transport carries a slow transfer, behind which replies and heartbeats may be waiting. */
+  moved(): void {
+    this.#heartbeat?.heard()
+    this.#options.events.partMoved(this)
+  }
+
   /** Marks the connection as suspect: fast heartbeats then test whether it is alive. */
   doubt(): void {
     this.#heartbeat?.doubt()

@@ -22,7 +22,6 @@ import { workOf } from '../machine/admission-control.ts'
 import { Machine, storageRetryMs } from '../machine/io.ts'
 import { decodeRow, rowKey } from '../machine/storage-layout.ts'
 import { all, spawn, wait, type Task } from '../machine/task.ts'
-import type { FailureDetector } from '../membership/failure-detector.ts'
 import type { KeyCopy } from '../wire/messages.ts'
 import type { HintedHandoff, HintedHandoffDependencies } from './hinted-handoff.ts'
 import type { MoveTally } from './move-tally.ts'
@@ -38,7 +37,6 @@ const joiningTargetMs = 250
 export interface DeliveryDependencies extends HintedHandoffDependencies {
   readonly hints: HintedHandoff
   readonly moves: MoveTally
-  readonly detector: Pick<FailureDetector, 'times'>
 }
 
 /** A key whose copy the target lacks, or holds in another version. */

@@ -24,8 +24,9 @@ import {
 } from '../../core/versions/record.ts'
 import { recordHash } from '../../core/versions/record-hash.ts'
 import { workOf, type AdmissionControl } from '../machine/admission-control.ts'
-import type { Io } from '../machine/io.ts'
+import { Timer, type Io } from '../machine/io.ts'
 import { all, spawn, type Task } from '../machine/task.ts'
+import type { FailureDetector } from '../membership/failure-detector.ts'
 import type { Rpc } from '../membership/rpc.ts'
 import { ownersOf, ownsInEitherRing, partitionOfKey, type Routing } from '../partition/routing.ts'
 import { ownersOwed } from '../partition/co-owners.ts'
@@ -51,10 +52,16 @@ const pauseMs = {
 } as const
 /** Refusals in a row after which they are reported. That takes about six seconds. */
 const refusalsBeforeReport = 8
+/**
+ * For a write that may still be on a slow link: the size from which a second copy matters, how
+ * often its hint is looked at, and how long a link that is never quiet may hold that back.
+ */
+const inFlight = { bytesMin: 2048, checkMs: 500, waitMsMax: 600_000 } as const
 
 export interface HintedHandoffDependencies {
   readonly io: Io
   readonly rpc: Rpc
+  readonly detector: Pick<FailureDetector, 'times'>
   readonly routing: Routing
   readonly replica: Replica
   readonly values: ValueReader
@@ -71,6 +78,7 @@ interface OutgoingCopy extends KeyCopy {
 }
 
 export class HintedHandoff extends HintIndex<HintedHandoffDependencies> {
+  readonly #laterPump = new Timer(this.io, () => this.pump())
   /**
    * Hints that were delivered and are being dropped. The next batch does not wait for that, unless
    * they are too many.
@@ -238,6 +246,10 @@ export class HintedHandoff extends HintIndex<HintedHandoffDependencies> {
     for (const hint of this.targets.get(target)?.hints.values() ?? []) {
       if (this.#dropping.has(hint) || (isRefusing && owed.length > 0 && this.#refused.has(hint)))
         continue
+      if (this.#awaitsTransfer(target, hint)) {
+        this.#laterPump.by(this.nowMs + inFlight.checkMs)
+        continue
+      }
       bytes += Math.min(hint.bytes, replica.partBytesMax)
       if (
         owed.length >= hintBatchMax ||
@@ -253,6 +265,25 @@ export class HintedHandoff extends HintIndex<HintedHandoffDependencies> {
       else break
     }
     return { owed, strays }
+  }
+
+  /**
+   * A put keeps a hint when a reply is overdue. During a slow transfer, the write itself is probably
+   * still on its way. Its hint then waits for the end of the transfer, and is offered without values.
+   */
+  #mayArriveByItself(target: PeerId, { held, bytes, sinceMs }: Hint): boolean {
+    const { times } = this.dependencies.detector
+    return (
+      held === undefined && bytes >= inFlight.bytesMin && times.wasTransferring(target, sinceMs)
+    )
+  }
+
+  #awaitsTransfer(target: PeerId, hint: Hint): boolean {
+    return (
+      this.#mayArriveByItself(target, hint) &&
+      this.dependencies.detector.times.isTransferring(this.io.now, target) &&
+      this.nowMs - hint.sinceMs < inFlight.waitMsMax
+    )
   }
 
   /** Sends one batch, and drops the hints that it settles. */
@@ -305,7 +336,9 @@ export class HintedHandoff extends HintIndex<HintedHandoffDependencies> {
     this.pump()
   }
 
-  *#load(target: PeerId, { key, held }: Hint): Task<OutgoingCopy | 'absent' | 'failed'> {
+  *#load(target: PeerId, hint: Hint): Task<OutgoingCopy | 'absent' | 'failed'> {
+    if (this.#mayArriveByItself(target, hint)) hint.held = 'some-version'
+    const { key, held } = hint
     const { replica, values } = this.dependencies
     const row = yield* replica.load(key)
     if (row === 'failed') return row

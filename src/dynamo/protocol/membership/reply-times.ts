@@ -23,6 +23,8 @@ const usualWorkMs = 1000
  * measured.
  */
 const roundTripMsMax = 15_000
+/** A transfer has ended after this long without a part. One part takes 2 s at 64 kbit/s. */
+const transferPauseMsMax = 3000
 
 interface ReplyTime {
   /** `NaN` until the first reply. */
@@ -30,6 +32,8 @@ interface ReplyTime {
   variationMs: number
   /** When a part of a large message moved last. */
   movedMs: number
+  /** Since when parts had been moving then, without a pause. */
+  movingSinceMs: number
 }
 
 export class ReplyTimes {
@@ -83,13 +87,33 @@ export class ReplyTimes {
 
   /** Part of a large message moved to or from the peer. */
   partMoved(now: Instant, peer: PeerId): void {
-    this.#timeOf(peer).movedMs = now.ms
+    const time = this.#timeOf(peer)
+    if (!this.isTransferring(now, peer)) time.movingSinceMs = now.ms
+    time.movedMs = now.ms
+  }
+
+  /** True while a slow transfer to or from the peer goes on. */
+  isTransferring(now: Instant, peer: PeerId): boolean {
+    return now.ms < (this.#peers.get(peer)?.movedMs ?? -Infinity) + transferPauseMsMax
+  }
+
+  /** True if `atMs` lies within the latest slow transfer to or from the peer. */
+  wasTransferring(peer: PeerId, atMs: number): boolean {
+    const time = this.#peers.get(peer)
+    return (
+      time !== undefined && atMs >= time.movingSinceMs && atMs < time.movedMs + transferPauseMsMax
+    )
   }
 
   #timeOf(peer: PeerId): ReplyTime {
     const known = this.#peers.get(peer)
     if (known !== undefined) return known
-    const time = { smoothedMs: Number.NaN, variationMs: 0, movedMs: Number.NEGATIVE_INFINITY }
+    const time = {
+      smoothedMs: Number.NaN,
+      variationMs: 0,
+      movedMs: -Infinity,
+      movingSinceMs: Infinity
+    }
     this.#peers.set(peer, time)
     return time
   }

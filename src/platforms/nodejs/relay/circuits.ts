@@ -2,6 +2,7 @@
  * Circuit switching with credit-based flow control. Each circuit of one connection at a relay is
  * joined to a circuit of another connection.
  */
+import type { FairQueue } from '../../../adapters/libp2p/rendezvous/fair-queue.ts'
 import {
   headerBytes,
   windowBytes,
@@ -18,14 +19,22 @@ interface Route {
   creditBytes: number
 }
 
+/** The sending side of a connection. */
+export interface CircuitOutput {
+  /** Sends ahead of the circuits' bytes. */
+  send(message: RelayMessage): void
+  enqueue(circuit: number, bytes: Uint8Array): void
+  readonly queue: Pick<FairQueue, 'close' | 'drop'>
+}
+
 /** A method returns false if the peer has broken the protocol. A circuit may just have closed. */
 export class Circuits {
-  readonly #send: (message: RelayMessage | Uint8Array) => void
+  readonly #output: CircuitOutput
   readonly #routes = new Map<number, Route>()
   #lastCircuit = 0
 
-  constructor(send: (message: RelayMessage | Uint8Array) => void) {
-    this.#send = send
+  constructor(output: CircuitOutput) {
+    this.#output = output
   }
 
   get size(): number {
@@ -35,12 +44,12 @@ export class Circuits {
   open(circuit: number, from: PeerId, to: Circuits | undefined): boolean {
     // A peer opens odd numbers, and the relay even ones.
     if (circuit % 2 === 0 || this.#routes.has(circuit)) return false
-    if (to === undefined || !this.#isWithinLimits(to)) this.#send({ type: 'close', circuit })
+    if (to === undefined || !this.#isWithinLimits(to)) this.#output.send({ type: 'close', circuit })
     else {
       to.#lastCircuit = (to.#lastCircuit + 2) >>> 0
       this.#routes.set(circuit, { to, circuit: to.#lastCircuit, creditBytes: windowBytes })
       to.#routes.set(to.#lastCircuit, { to: this, circuit, creditBytes: windowBytes })
-      to.#send({ type: 'open', circuit: to.#lastCircuit, peer: from })
+      to.#output.send({ type: 'open', circuit: to.#lastCircuit, peer: from })
     }
     return true
   }
@@ -52,9 +61,7 @@ export class Circuits {
     route.creditBytes -= frame.length - headerBytes
     if (route.creditBytes < 0) return false
     // While it waits to be sent, the frame itself would keep all of the socket's read buffer alive.
-    const copy = Buffer.alloc(frame.length, frame)
-    copy.writeUInt32BE(route.circuit, 0)
-    route.to.#send(copy)
+    route.to.#output.enqueue(route.circuit, new Uint8Array(frame.subarray(headerBytes)))
     return true
   }
 
@@ -64,16 +71,17 @@ export class Circuits {
     if (route === undefined || back === undefined) return true
     back.creditBytes += bytes
     if (back.creditBytes > windowBytes) return false
-    route.to.#send({ type: 'credit', circuit: route.circuit, bytes })
+    route.to.#output.send({ type: 'credit', circuit: route.circuit, bytes })
     return true
   }
 
   close(circuit: number): void {
+    this.#output.queue.drop(circuit)
     const route = this.#routes.get(circuit)
     if (route === undefined) return
     this.#routes.delete(circuit)
     route.to.#routes.delete(route.circuit)
-    route.to.#send({ type: 'close', circuit: route.circuit })
+    route.to.#output.queue.close(route.circuit)
   }
 
   closeAll(): void {

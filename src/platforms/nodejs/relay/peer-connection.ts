@@ -1,6 +1,7 @@
 /** The WebSocket of one peer at a relay, with its timeouts and its send queue. */
 import { randomBytes } from 'node:crypto'
 import type { WebSocket } from 'ws'
+import { FairQueue } from '../../../adapters/libp2p/rendezvous/fair-queue.ts'
 import type { RelayMessage } from '../../../adapters/libp2p/rendezvous/wire.ts'
 import { Heartbeat } from '../../../adapters/libp2p/sessions/heartbeat.ts'
 import type { Clock } from '../../../dynamo/ports/clock.ts'
@@ -19,7 +20,8 @@ export class PeerConnection {
   /** The address that the connection counts for. */
   readonly address: string
   readonly nonce: string = randomBytes(16).toString('hex')
-  readonly circuits: Circuits = new Circuits(message => this.send(message))
+  readonly circuits: Circuits = new Circuits(this)
+  readonly queue: FairQueue
   readonly #socket: WebSocket
   readonly #clock: Clock
   readonly #queueChanged: (bytes: number) => void
@@ -36,8 +38,17 @@ export class PeerConnection {
     this.#socket = socket
     this.#clock = clock
     this.#queueChanged = queueChanged
+    this.queue = new FairQueue({
+      clock,
+      send: message => this.send(message),
+      dequeued: (_, bytes, pieces) => this.#release(bytes + pieces * queueEntryBytes)
+    })
     this.#cancelTimeout = clock.schedule(registrationTimeoutMs, () => this.terminate())
-    socket.on('error', () => this.terminate()).once('close', () => this.#cancelTimeout())
+    socket.on('error', () => this.terminate())
+    socket.once('close', () => {
+      this.#cancelTimeout()
+      this.queue.dropAll()
+    })
   }
 
   get queuedBytes(): number {
@@ -49,7 +60,13 @@ export class PeerConnection {
     const data = message instanceof Uint8Array ? message : JSON.stringify(message)
     const bytes = data.length + queueEntryBytes
     this.#count(bytes)
-    this.#socket.send(data, () => this.#count(-Math.min(bytes, this.#queuedBytes)))
+    this.#socket.send(data, () => this.#release(bytes))
+  }
+
+  enqueue(circuit: number, bytes: Uint8Array): void {
+    if (this.#socket.readyState !== this.#socket.OPEN) return
+    this.#count(bytes.length + queueEntryBytes)
+    this.queue.push(circuit, bytes)
   }
 
   confirmRegistration(): void {
@@ -57,7 +74,7 @@ export class PeerConnection {
       clock: this.#clock,
       isDialler: false,
       afterTurn: run => run(),
-      ping: () => this.send({ type: 'ping' }),
+      ping: () => this.queue.ping(),
       silent: () => this.terminate()
     })
     this.#cancelTimeout()
@@ -76,6 +93,11 @@ export class PeerConnection {
   terminate(): void {
     this.#socket.terminate()
     this.#count(-this.#queuedBytes)
+  }
+
+  /** `terminate` may have released these bytes already. */
+  #release(bytes: number): void {
+    this.#count(-Math.min(bytes, this.#queuedBytes))
   }
 
   #count(bytes: number): void {

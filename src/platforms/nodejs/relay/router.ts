@@ -137,7 +137,8 @@ export class Router {
     if (message.type === 'credit') return circuits.credit(message.circuit, message.bytes)
     if (message.type === 'close') circuits.close(message.circuit)
     else if (message.type === 'ping') sender.connection.send({ type: 'pong' })
-    else return message.type === 'pong'
+    else if (message.type === 'pong') sender.connection.queue.ponged()
+    else return false
     return true
   }
 

@@ -1,0 +1,155 @@
+/**
+ * Fair queuing of the circuits that share one WebSocket. A peer has one for its uplink, and the
+ * relay has one for that peer's downlink.
+ *
+ * Circuits take turns, a chunk at a time, within one window (`socket-window.ts`). As in FQ-CoDel,
+ * a circuit that had nothing queued need not wait for a whole round, so a handshake passes ten
+ * photos. Control messages, such as heartbeats and credit, do not go through this queue.
+ */
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+import { SocketWindow } from './socket-window.ts'
+import { headerBytes, type RelayMessage } from './wire.ts'
+
+export type Send = (message: RelayMessage | Uint8Array<ArrayBuffer>) => void
+
+interface Backlog {
+  readonly circuit: number
+  readonly pieces: Uint8Array[]
+  bytes: number
+  isClosing: boolean
+}
+
+export interface FairQueueOptions {
+  readonly clock: Clock
+  readonly send: Send
+  /** Bytes of a circuit have left the queue, and so many of the pushed pieces are gone. */
+  dequeued(circuit: number, bytes: number, pieces: number): void
+}
+
+export class FairQueue {
+  readonly window: SocketWindow = new SocketWindow()
+  readonly #options: FairQueueOptions
+  readonly #backlogs = new Map<number, Backlog>()
+  /** The backlogs that have not had a turn yet, and the others. The two sets alternate. */
+  readonly #turns = { fresh: new Set<Backlog>(), served: new Set<Backlog>() }
+  #wasFresh = false
+  #isScheduled = false
+
+  constructor(options: FairQueueOptions) {
+    this.#options = options
+  }
+
+  bytesOf(circuit: number): number {
+    return this.#backlogs.get(circuit)?.bytes ?? 0
+  }
+
+  /** The pieces of one step share a message, because a page pays for each message. */
+  push(circuit: number, piece: Uint8Array): void {
+    const backlog = this.#backlogs.get(circuit) ?? this.#addBacklog(circuit)
+    backlog.pieces.push(piece)
+    backlog.bytes += piece.length
+    if (this.#isScheduled) return
+    this.#isScheduled = true
+    queueMicrotask(() => {
+      this.#isScheduled = false
+      this.#sendWithinWindow()
+    })
+  }
+
+  /** Sends `close` after the last byte of the circuit. */
+  close(circuit: number): void {
+    const backlog = this.#backlogs.get(circuit)
+    if (backlog === undefined) this.#options.send({ type: 'close', circuit })
+    else backlog.isClosing = true
+  }
+
+  /** The other end has closed the circuit, and would discard its bytes. */
+  drop(circuit: number): void {
+    const backlog = this.#backlogs.get(circuit)
+    if (backlog === undefined) return
+    this.#backlogs.delete(circuit)
+    this.#turns.fresh.delete(backlog)
+    this.#turns.served.delete(backlog)
+    this.#options.dequeued(circuit, backlog.bytes, backlog.pieces.length)
+  }
+
+  dropAll(): void {
+    for (const circuit of this.#backlogs.keys()) this.drop(circuit)
+  }
+
+  /** Ignores the window, for a socket that is about to close. */
+  flush(): void {
+    while (this.#backlogs.size > 0) this.#sendChunk(this.#takeTurn())
+  }
+
+  /** Pongs are matched by their order, so every ping on the socket must be sent here. */
+  ping(): void {
+    this.window.pinged(this.#options.clock.monotonicMs())
+    this.#options.send({ type: 'ping' })
+  }
+
+  ponged(): void {
+    this.window.ponged(this.#options.clock.monotonicMs())
+    this.#sendWithinWindow()
+  }
+
+  #addBacklog(circuit: number): Backlog {
+    const backlog = { circuit, pieces: [], bytes: 0, isClosing: false }
+    this.#backlogs.set(circuit, backlog)
+    this.#turns.fresh.add(backlog)
+    return backlog
+  }
+
+  #sendWithinWindow(): void {
+    const { window } = this
+    while (this.#backlogs.size > 0 && window.admit(this.#options.clock.monotonicMs())) {
+      const backlog = this.#takeTurn()
+      // A ping ahead of a burst measures the base round trip.
+      if (window.isIdle && backlog.bytes > window.stepBytes) this.ping()
+      this.#sendChunk(backlog)
+      if (window.isPingDue) this.ping()
+    }
+  }
+
+  #takeTurn(): Backlog {
+    const { fresh, served } = this.#turns
+    this.#wasFresh = fresh.size > 0 && (served.size === 0 || !this.#wasFresh)
+    const turns = this.#wasFresh ? fresh : served
+    const backlog = turns.values().next().value as Backlog
+    turns.delete(backlog)
+    return backlog
+  }
+
+  #sendChunk(backlog: Backlog): void {
+    const { circuit } = backlog
+    const bytes = Math.min(backlog.bytes, this.window.stepBytes)
+    const frame = new Uint8Array(headerBytes + bytes)
+    new DataView(frame.buffer).setUint32(0, circuit)
+    const pieces = moveBytes(backlog.pieces, frame.subarray(headerBytes))
+    backlog.bytes -= bytes
+    if (backlog.bytes > 0) this.#turns.served.add(backlog)
+    else this.#backlogs.delete(circuit)
+    this.window.wrote(bytes)
+    this.#options.send(frame)
+    if (backlog.isClosing) this.close(circuit)
+    this.#options.dequeued(circuit, bytes, pieces)
+  }
+}
+
+/** Fills `target` from the front of `pieces`. Returns how many pieces that has used up. */
+function moveBytes(pieces: Uint8Array[], target: Uint8Array): number {
+  let offset = 0
+  let usedUp = 0
+  for (const piece of pieces) {
+    const roomBytes = target.length - offset
+    target.set(piece.subarray(0, roomBytes), offset)
+    if (piece.length > roomBytes) {
+      pieces[usedUp] = piece.subarray(roomBytes)
+      break
+    }
+    offset += piece.length
+    usedUp++
+  }
+  pieces.splice(0, usedUp)
+  return usedUp
+}

@@ -1,0 +1,112 @@
+/**
+ * The congestion window of one WebSocket between a peer and a relay.
+ *
+ * What is written to a socket waits in FIFO buffers, where nothing can overtake it. So only as much
+ * is written as the link carries in a moment. The acknowledgements are pongs: the other end answers
+ * pings in order, so a pong proves that all bytes before its ping have arrived.
+ *
+ * As in BBR, the window is the measured delivery rate times a multiple of the base round trip.
+ */
+import { chunkBytesMax, cutBytes } from './wire.ts'
+
+/** The first window is about that of TCP, so a fast link starts no slower for it. */
+const windowBytes = { min: 4 * cutBytes, first: 16 * cutBytes, max: 4096 * cutBytes } as const
+/** The queueing delay that the window allows beside two round trips. */
+const queueMs = 250
+/** After a pause this long the link may be another, so a large window starts anew. */
+const restartMs = 2000
+/** How long a base round trip is trusted while it keeps the window at its smallest. */
+const baseLastsMs = 10_000
+/** Far more than a full window has. Only an end that never answers gets here. */
+const pingsMax = 4096
+
+interface Ping {
+  readonly atMs: number
+  readonly writtenBytes: number
+  readonly acknowledgedBytes: number
+  /** No other ping was in flight, so this one has met no queue. */
+  readonly isAlone: boolean
+}
+
+export class SocketWindow {
+  readonly #pings: Ping[] = []
+  #bytes: number = windowBytes.first
+  #writtenBytes = 0
+  #acknowledgedBytes = 0
+  #limitedMs = Number.NEGATIVE_INFINITY
+  #base = { tookMs: 0, atMs: 0 }
+
+  get bytes(): number {
+    return this.#bytes
+  }
+
+  /** The round trip without queueing; 0 until the first pong. */
+  get roundTripMs(): number {
+    return this.#base.tookMs
+  }
+
+  /** The size of a chunk, and the distance between two pings: about a quarter of the window. */
+  get stepBytes(): number {
+    return Math.min(Math.floor(this.#bytes / 4 / cutBytes) * cutBytes, chunkBytesMax)
+  }
+
+  /** What has to cross the link before the next pong can come. */
+  get awaitedBytes(): number {
+    return (this.#pings[0]?.writtenBytes ?? this.#writtenBytes) - this.#acknowledgedBytes
+  }
+
+  get isIdle(): boolean {
+    return this.#pings.length === 0
+  }
+
+  get isPingDue(): boolean {
+    const pingedBytes = this.#pings.at(-1)?.writtenBytes ?? this.#acknowledgedBytes
+    return this.#writtenBytes - pingedBytes >= this.stepBytes
+  }
+
+  /** Bytes are waiting. False if they must wait for a pong. */
+  admit(nowMs: number): boolean {
+    if (this.isIdle) {
+      if (nowMs - this.#limitedMs > restartMs + this.roundTripMs)
+        this.#bytes = Math.min(this.#bytes, windowBytes.first)
+      return true
+    }
+    // A route that has become longer looks like a queue. Only an empty link tells them apart.
+    const mustDrain = this.#bytes === windowBytes.min && nowMs - this.#base.atMs > baseLastsMs
+    if (!mustDrain && this.#writtenBytes - this.#acknowledgedBytes < this.#bytes) return true
+    this.#limitedMs = nowMs
+    return false
+  }
+
+  wrote(bytes: number): void {
+    this.#writtenBytes += bytes
+  }
+
+  pinged(nowMs: number): void {
+    if (this.#pings.length >= pingsMax) return
+    this.#pings.push({
+      atMs: nowMs,
+      writtenBytes: this.#writtenBytes,
+      acknowledgedBytes: this.#acknowledgedBytes,
+      isAlone: this.isIdle
+    })
+  }
+
+  ponged(nowMs: number): void {
+    const ping = this.#pings.shift()
+    if (ping === undefined) return
+    const tookMs = Math.max(nowMs - ping.atMs, 1)
+    const newBytes = ping.writtenBytes - this.#acknowledgedBytes
+    this.#acknowledgedBytes = ping.writtenBytes
+    if (ping.isAlone || tookMs < this.#base.tookMs) this.#base = { tookMs, atMs: nowMs }
+    // A sender that had little to say has not measured the link.
+    if (this.#limitedMs < ping.atMs) return
+    const targetMs = 2 * this.#base.tookMs + queueMs
+    const fittingBytes = ((ping.writtenBytes - ping.acknowledgedBytes) / tookMs) * targetMs
+    const bytes =
+      tookMs > targetMs
+        ? Math.min(fittingBytes, this.#bytes)
+        : this.#bytes + newBytes * Math.min(targetMs / tookMs - 1, 2)
+    this.#bytes = Math.min(Math.max(bytes, windowBytes.min), windowBytes.max)
+  }
+}
