@@ -194,6 +194,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
         gossiped: (from, bytes) => this.#gossiped(from, bytes),
         announced: (peer, addresses, isNewcomer) => this.#announced(peer, addresses, isNewcomer),
         moved: (peer, relay) => this.#table.moved(peer, relay),
+        pathChanged: () => this.#pathChanged(),
         duplicated: () => handlers.duplicated?.(),
         reserved: () => this.#updateAddresses()
       })
@@ -461,6 +462,7 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
         clock,
         afterTurn: run => transports.afterTurn(run),
         events: this.#sessionEvents(connection),
+        watch: ping => this.#rendezvous?.watchDirect(ping),
         isClient: () => this.#handlers?.clients?.has(peer) === true
       }
     )
@@ -603,6 +605,12 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
     for (const session of this.#table.all()) session.doubt()
     this.#supervisor.skipBackoff()
     this.#rendezvous?.recheck()
+  }
+
+  /** This device is on another network, so a connection that has stalled will not recover. */
+  #pathChanged(): void {
+    for (const session of this.#table.all()) if (session.isStalled) session.abort(undefined)
+    this.#resumed()
   }
 
   #reviewLater(): void {

@@ -16,6 +16,7 @@ import type { IceServer, LanCluster, Obstacle, RelayStatus } from '../../dynamo/
 import type { HttpRequest } from './admission/local-requests.ts'
 import type { PendingConnection, PendingConnections } from './admission/pending-connections.ts'
 import type { NoiseSettings } from './patches/encrypter.ts'
+import type { StallWatch } from './sessions/stall-watch.ts'
 
 /** Makes a transport from the parts of a libp2p host. */
 export type TransportFactory = NonNullable<Libp2pOptions['transports']>[number]
@@ -174,6 +175,8 @@ export interface MeshOptions {
   readonly reserved: () => void
   /** Another process has registered at one of `relays` with this peer's key. */
   readonly duplicated: () => void
+  /** The socket to one of `relays` has died unnoticed, and a new one works. */
+  readonly pathChanged: () => void
   /** A slow transfer to or from a peer has made progress at one of `relays`. */
   readonly moved: (peer: PeerId, relay: PeerId) => void
   /** A peer has come to one of `relays`, or has left it. A newcomer has come after this peer. */
@@ -187,6 +190,8 @@ export interface Rendezvous {
   stop(): void
   /** The network has changed: tests the connections to the relays, and skips their backoff. */
   recheck(): void
+  /** For a direct connection. If it stalls, the relays tell whether this device's network has changed. */
+  watchDirect(ping: () => void): StallWatch
   /** True for the id by which an address names one of these relays. */
   isRelay(id: PeerId | undefined): boolean
   /** The addresses of a peer at the relays where it is now. */

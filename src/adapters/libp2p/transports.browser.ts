@@ -90,12 +90,21 @@ function barrier(address: ParsedAddress, isLocal: boolean): Obstacle | undefined
   }
 }
 
-/** Back online, or back from the cache in which a browser keeps pages that were left. */
+/** Back online, on another kind of network, or back from the cache of pages that were left. */
 function onResume(run: () => void): () => void {
   const names = ['online', 'pageshow', 'resume']
   // Captured, because `resume` is fired at the document.
   for (const name of names) globalThis.addEventListener(name, run, true)
+  // Only some browsers have it. It also fires for each new estimate of the bandwidth.
+  const { connection } = navigator as { connection?: EventTarget & { readonly type?: string } }
+  let type = connection?.type
+  const changed = (): void => {
+    if (connection?.type !== type) run()
+    type = connection?.type
+  }
+  connection?.addEventListener('change', changed)
   return () => {
+    connection?.removeEventListener('change', changed)
     for (const name of names) globalThis.removeEventListener(name, run, true)
   }
 }

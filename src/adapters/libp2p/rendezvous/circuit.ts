@@ -13,7 +13,7 @@ import {
 import type { Uint8ArrayList } from 'uint8arraylist'
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import type { FairQueue, Send } from './fair-queue.ts'
-import { cutBytes, windowBytes } from './wire.ts'
+import { cutBytes, isCut, windowBytes } from './wire.ts'
 
 export interface CircuitOptions {
   readonly clock: Clock
@@ -50,7 +50,7 @@ export class Circuit extends AbstractMultiaddrConnection {
 
   received(bytes: Uint8Array): void {
     this.#owedBytes += bytes.length
-    this.#setMoving('incoming', bytes.length > 0 && bytes.length % cutBytes === 0)
+    this.#setMoving('incoming', isCut(bytes))
     this.onData(bytes)
     this.#giveCredit(creditStepBytes)
   }

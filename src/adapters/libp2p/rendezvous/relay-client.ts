@@ -14,6 +14,8 @@ import { RelaySocket, type RelaySocketOptions } from './relay-socket.ts'
 export interface RelayClientOptions extends RelaySocketOptions {
   readonly logger: Logger | undefined
   fraction(): number
+  /** The socket has died unnoticed, and a new one works. */
+  pathChanged(): void
   /** Why this platform may not open a WebSocket to an address. */
   barrier(address: string): Obstacle | undefined
   /** What this platform has to do with a request to that address that has failed. */
@@ -95,7 +97,7 @@ export class RelayClient {
   async #stayConnected(stopped: AbortSignal): Promise<void> {
     while (!stopped.aborted) {
       const obstacle =
-        (await this.#connect()) ??
+        (await this.#connect(stopped)) ??
         (await diagnose(this.#url, this.#options.clock, stopped, error =>
           this.#options.diagnoseDial(this.#address, error)
         ))
@@ -104,7 +106,7 @@ export class RelayClient {
   }
 
   /** Resolves when the connection has ended, as {@link RelaySocket.ended} does. */
-  async #connect(): Promise<Obstacle | undefined> {
+  async #connect(stopped: AbortSignal): Promise<Obstacle | undefined> {
     const { clock } = this.#options
     const startMs = clock.monotonicMs()
     try {
@@ -113,7 +115,17 @@ export class RelayClient {
       // Some browsers throw where a CSP forbids the WebSocket.
       return undefined
     }
-    const obstacle = await this.#socket.ended
+    let socket = this.#socket
+    let obstacle = await socket.ended
+    while (socket.successor !== undefined) {
+      socket = this.#socket = new RelaySocket(this.#url, {
+        ...this.#options,
+        early: socket.successor
+      })
+      if (stopped.aborted) socket.close()
+      else this.#options.pathChanged()
+      obstacle = await socket.ended
+    }
     if (obstacle !== undefined && clock.monotonicMs() - startMs >= steadyMs) {
       this.#failures = 0
       this.#warnedOf = undefined

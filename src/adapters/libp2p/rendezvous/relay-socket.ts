@@ -6,17 +6,21 @@ import type { Clock } from '../../../dynamo/ports/clock.ts'
 import type { Obstacle } from '../../../dynamo/ports/network.ts'
 import { longDialTimeoutMs } from '../dialling/dial-plan.ts'
 import { refusal } from '../dialling/obstacles.ts'
-import type { EarlyDial } from '../early-dial.ts'
 import { Heartbeat } from '../sessions/heartbeat.ts'
+import { StallWatch } from '../sessions/stall-watch.ts'
 import { Circuit, type CircuitOptions } from './circuit.ts'
 import type { Credentials } from './credentials.ts'
 import { FairQueue } from './fair-queue.ts'
+import { SpareSocket, type OpenedSocket } from './spare-socket.ts'
 import {
+  chunkBytesMax,
   headerBytes,
+  isCut,
   parseMessage,
   relayVersion,
   replacedMessage,
   type Arrival,
+  type Challenge,
   type RelayMessage
 } from './wire.ts'
 
@@ -24,7 +28,7 @@ export interface RelaySocketOptions {
   readonly clock: Clock
   readonly credentials: Credentials
   readonly offersWebRtc: boolean
-  readonly early?: EarlyDial | undefined
+  readonly early?: OpenedSocket | undefined
   describeCircuit(peer: PeerId): Pick<AbstractMultiaddrConnectionInit, 'remoteAddr' | 'log'>
   /** A peer has come or gone. A newcomer is one that has come after this peer. */
   changed(peer: PeerId, isNewcomer: boolean): void
@@ -40,7 +44,12 @@ const foreign: Obstacle = {
   message: 'What answers there is no dynamesh relay of a version that this peer knows.'
 }
 
+/** A pong is overdue after this time, two round trips, and what is ahead of it at 64 kbit/s. */
+const pong = { waitMs: 1000, bytesPerMs: 8 } as const
+
 export class RelaySocket {
+  /** The socket that has reached the relay while this one was silent, and has so ended it. */
+  successor: SpareSocket | undefined
   /** The other peers of this peer's topics that are at the relay now. */
   readonly peers: Map<PeerId, Arrival> = new Map()
   readonly #url: string
@@ -52,6 +61,11 @@ export class RelaySocket {
   readonly #cancelTimeout: () => void
   #state: 'opening' | 'registering' | 'registered' | 'closed' = 'opening'
   #heartbeat: Heartbeat | undefined
+  #stallWatch: StallWatch | undefined
+  #spare: SpareSocket | undefined
+  #isRelayPaced = false
+  /** The size of the last chunk that has arrived, if another is to follow. */
+  #nextChunkBytes = 0
   #lastCircuit = -1
 
   constructor(url: string, options: RelaySocketOptions) {
@@ -92,6 +106,12 @@ export class RelaySocket {
   /** The socket may have died unnoticed, so it is pinged fast until the relay answers. */
   doubt(): void {
     this.#heartbeat?.doubt()
+    this.testPath()
+  }
+
+  /** Replaces the socket if it does not answer while a new one does. */
+  testPath(): void {
+    this.#stallWatch?.test()
   }
 
   close(obstacle?: Obstacle): void {
@@ -100,6 +120,8 @@ export class RelaySocket {
     this.#state = 'closed'
     this.#cancelTimeout()
     this.#heartbeat?.stop()
+    this.#stallWatch?.stop()
+    this.#closeSpare()
     // The goodbyes of a peer that stops may still be queued.
     this.#queue.flush()
     this.#socket.close()
@@ -108,6 +130,7 @@ export class RelaySocket {
   }
 
   #send(message: RelayMessage | Uint8Array<ArrayBuffer>): void {
+    this.#stallWatch?.sending()
     if (this.#socket.readyState === WebSocket.OPEN)
       this.#socket.send(message instanceof Uint8Array ? message : JSON.stringify(message))
   }
@@ -115,16 +138,26 @@ export class RelaySocket {
   #read(data: string | ArrayBuffer): void {
     if (this.#state === 'closed') return
     this.#heartbeat?.heard()
-    if (typeof data === 'string') return this.#handle(parseMessage(data))
+    this.#stallWatch?.heard()
+    this.#closeSpare()
+    if (typeof data === 'string') this.#handle(parseMessage(data))
+    else this.#readChunk(data)
+    // Behind a full window nothing more is sent, so no send would start the watch.
+    if (!this.#queue.window.isIdle) this.#stallWatch?.expectAnswer()
+  }
+
+  #readChunk(data: ArrayBuffer): void {
     if (data.byteLength < headerBytes) return this.close(foreign)
-    this.#circuits.get(new DataView(data).getUint32(0))?.received(new Uint8Array(data, headerBytes))
+    const chunk = new Uint8Array(data, headerBytes)
+    this.#nextChunkBytes = isCut(chunk) ? chunk.length : 0
+    this.#circuits.get(new DataView(data).getUint32(0))?.received(chunk)
   }
 
   #handle(message: RelayMessage | undefined): void {
     if (message === undefined) return this.close(foreign)
     switch (message.type) {
       case 'challenge':
-        return this.#register(message.version, message.nonce)
+        return this.#register(message)
       case 'registered':
         return this.#registered()
       case 'refused':
@@ -157,9 +190,10 @@ export class RelaySocket {
     for (const circuit of this.#circuits.values()) circuit.queueAdvanced()
   }
 
-  #register(version: number, nonce: string): void {
+  #register({ version, nonce, isPaced }: Challenge): void {
     if (this.#state !== 'opening' || version !== relayVersion) return this.close(foreign)
     this.#state = 'registering'
+    this.#isRelayPaced = isPaced === true
     this.#send(this.#options.credentials.registration(nonce, this.#url, this.#options.offersWebRtc))
   }
 
@@ -174,7 +208,34 @@ export class RelaySocket {
       ping: () => this.#queue.ping(),
       silent: () => this.close()
     })
+    this.#stallWatch = new StallWatch({
+      clock: this.#options.clock,
+      ping: () => this.#queue.ping(),
+      patienceMs: () => this.#pongTimeoutMs,
+      stalled: () => this.#openSpare()
+    })
     for (const peer of this.peers.keys()) this.#options.changed(peer, false)
+  }
+
+  get #pongTimeoutMs(): number {
+    const { roundTripMs, awaitedBytes } = this.#queue.window
+    const aheadBytes = awaitedBytes + (this.#isRelayPaced ? this.#nextChunkBytes : chunkBytesMax)
+    return pong.waitMs + 2 * roundTripMs + aheadBytes / pong.bytesPerMs
+  }
+
+  #openSpare(): void {
+    if (this.#spare?.hasEnded === false) return
+    this.#closeSpare()
+    this.#spare = new SpareSocket(this.#socket.url, this.#options.clock, () => {
+      this.successor = this.#spare
+      this.#spare = undefined
+      this.close()
+    })
+  }
+
+  #closeSpare(): void {
+    this.#spare?.close()
+    this.#spare = undefined
   }
 
   #arrived(arrival: Arrival): void {

@@ -16,9 +16,11 @@ import { peerIdFromString } from '@libp2p/peer-id'
 import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
 import { assert, StoreError } from '../../../dynamo/core/errors.ts'
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
 import type { Obstacle, RelayStatus } from '../../../dynamo/ports/network.ts'
 import { parseAddress } from '../addresses.ts'
 import { handshakeMs } from '../admission/pending-connections.ts'
+import { StallWatch } from '../sessions/stall-watch.ts'
 import type { MeshOptions, Rendezvous, TransportFactory } from '../transport-set.ts'
 import type { Circuit } from './circuit.ts'
 import { Credentials } from './credentials.ts'
@@ -29,11 +31,16 @@ interface Components {
   readonly logger: ComponentLogger
 }
 
+/** Short, because a false alarm costs only one ping at each relay. */
+const directPongMs = { first: 500, again: 5000 } as const
+
 export class RelayRendezvous implements Rendezvous {
   readonly #clients: readonly RelayClient[]
+  readonly #clock: Clock
   #components: Components | undefined
 
   constructor(meshOptions: MeshOptions) {
+    this.#clock = meshOptions.clock
     const credentials = new Credentials(meshOptions.seed, meshOptions.clusterKeys ?? [])
     const clients = (meshOptions.relays ?? []).map(url =>
       this.#createClient(url, credentials, meshOptions)
@@ -70,6 +77,15 @@ export class RelayRendezvous implements Rendezvous {
 
   recheck(): void {
     for (const client of this.#clients) client.recheck()
+  }
+
+  watchDirect(ping: () => void): StallWatch {
+    const stalled = (): void => {
+      for (const client of this.#clients) client.socket?.testPath()
+    }
+    const patienceMs = (isStalled: boolean): number =>
+      isStalled ? directPongMs.again : directPongMs.first
+    return new StallWatch({ clock: this.#clock, ping, patienceMs, stalled })
   }
 
   isRelay(id: PeerId | undefined): boolean {
@@ -112,6 +128,7 @@ export class RelayRendezvous implements Rendezvous {
       logger: meshOptions.logger,
       fraction: meshOptions.fraction,
       duplicated: meshOptions.duplicated,
+      pathChanged: meshOptions.pathChanged,
       credentials,
       early: meshOptions.transports.early,
       offersWebRtc: meshOptions.listen.includes('/webrtc'),

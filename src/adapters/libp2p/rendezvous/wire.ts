@@ -19,6 +19,7 @@ export const chunkBytesMax: number = 32 * 1024
  * is on its way, and any other chunk ends a transfer, like a short packet of USB.
  */
 export const cutBytes = 1024
+export const isCut = ({ length }: Uint8Array): boolean => length > 0 && length % cutBytes === 0
 /**
  * Bytes that one end of a circuit may send before the other end gives it credit. So a slow receiver
  * neither fills the relay's memory, nor blocks the other circuits of the sender.
@@ -50,8 +51,16 @@ export interface Arrival extends Pick<Registration, 'peer' | 'offersWebRtc'> {
   readonly voucher: string
 }
 
+export interface Challenge {
+  readonly type: 'challenge'
+  readonly version: number
+  readonly nonce: string
+  /** True if the relay cuts its chunks to the speed of the link. One of 0.7.0 does not. */
+  readonly isPaced?: unknown
+}
+
 export type RelayMessage =
-  | { readonly type: 'challenge'; readonly version: number; readonly nonce: string }
+  | Challenge
   | Registration
   | Arrival
   /** It follows the arrivals of the peers that were there before. */

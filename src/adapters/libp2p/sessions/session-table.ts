@@ -62,10 +62,14 @@ export class SessionTable {
 
   /**
    * A new session gets its bulk lane a round trip late. A transfer goes on over the replaced session
-   * meanwhile, as when WebRTC takes over from a relay.
+   * meanwhile, as when WebRTC takes over from a relay. And a peer that has changed its network is
+   * answered on its new circuit, while its direct connection has yet to time out.
    */
   send(peer: PeerId, lane: Lane, encode: (out: Writer) => void): boolean {
-    const session = this.#open.get(peer)?.find(each => each.hasLane(lane))
+    const sessions = this.#open.get(peer)
+    const session =
+      sessions?.find(each => each.hasLane(lane) && !each.isDoubted) ??
+      sessions?.find(each => each.hasLane(lane))
     return session?.send(lane, encode) ?? false
   }
 

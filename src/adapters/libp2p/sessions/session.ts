@@ -35,6 +35,7 @@ import {
   type Reason
 } from './hello.ts'
 import { Lane, type LaneOptions, type LaneStream } from './lane.ts'
+import type { StallWatch } from './stall-watch.ts'
 
 /** Longest time from the connection to the end of the hello exchange. */
 const helloTimeoutMs = 10_000
@@ -87,6 +88,8 @@ export interface SessionOptions {
    * @default false
    */
   readonly isClient?: () => boolean
+  /** Asked when a session opens that is not relayed. @default it is not watched */
+  readonly watch?: (ping: () => void) => StallWatch | undefined
 }
 
 interface Settle {
@@ -118,6 +121,7 @@ export class Session {
   #saidHello = false
   /** Runs while the session is open. */
   #heartbeat: Heartbeat | undefined
+  #stallWatch: StallWatch | undefined
   #refusal: Refusal | undefined
   /** Set once this end has refused the other's hello. */
   #ownRefusal: StoreError | undefined
@@ -145,6 +149,16 @@ export class Session {
 
   get isOpen(): boolean {
     return this.#state === 'open'
+  }
+
+  /** True while a ping is overdue. The connection may still recover. */
+  get isStalled(): boolean {
+    return this.#stallWatch?.isStalled === true
+  }
+
+  /** True while a watched connection has not answered a ping. */
+  get isDoubted(): boolean {
+    return this.#stallWatch?.isPinged === true
   }
 
   /** Peers connected only through a relay still need hints and repairs. */
@@ -181,7 +195,10 @@ export class Session {
 
   send(lane: LaneName, encode: (out: Writer) => void): boolean {
     if (this.#state !== 'open') return false
-    if (this.#options.isClient?.() !== true) this.#heartbeat?.sending()
+    if (this.#options.isClient?.() !== true) {
+      this.#heartbeat?.sending()
+      this.#stallWatch?.sending()
+    }
     return this.#lanes[lane]?.send(encode) ?? false
   }
 
@@ -194,6 +211,7 @@ export class Session {
   /** Marks the connection as suspect: fast heartbeats then test whether it is alive. */
   doubt(): void {
     this.#heartbeat?.doubt()
+    this.#stallWatch?.test()
   }
 
   /** Says goodbye with what can be sent synchronously. */
@@ -217,6 +235,7 @@ export class Session {
     if (this.#state === 'closed') return
     this.#state = 'closed'
     this.#heartbeat?.stop()
+    this.#stallWatch?.stop()
     this.#cancelTimeout()
     const reason = error ?? new StoreError('ERR_CLOSED', 'The connection was closed.')
     // When both ends refuse, the other may close first. The dialler must still hear of the refusal,
@@ -287,7 +306,10 @@ export class Session {
       creditBytes: name === 'request' ? requestCreditBytes : bulkCreditBytes,
       afterTurn: this.#options.afterTurn,
       nowMs: () => this.#options.clock.monotonicMs(),
-      heard: () => this.#heartbeat?.heard(),
+      heard: () => {
+        this.#heartbeat?.heard()
+        this.#stallWatch?.heard()
+      },
       partMoved: () => (this.#state === 'open' ? this.#options.events.partMoved(this) : undefined),
       frame: (kind, body) => this.#receive(name, kind, body),
       closed: error => this.#laneClosed(name, error)
@@ -338,11 +360,13 @@ export class Session {
     this.#state = 'open'
     this.#lanes.request?.limitFrames(frameBytesMax)
     this.#cancelTimeout()
+    const ping = (): void => this.#lanes.request?.ping()
+    if (!this.info.relayed) this.#stallWatch = this.#options.watch?.(ping)
     this.#heartbeat = new Heartbeat({
       clock: this.#options.clock,
       isDialler: this.isOpener,
       afterTurn: this.#options.afterTurn,
-      ping: () => this.#lanes.request?.ping(),
+      ping,
       silent: () => this.abort(new StoreError('ERR_WIRE_IDLE', 'The other end is silent.'))
     })
     const early = this.#earlyBulk

@@ -84,7 +84,12 @@ export class Router {
     socket.on('ping', data => {
       if (this.#charge(connection, data) && socket.bufferedAmount === 0) socket.pong(data)
     })
-    connection.send({ type: 'challenge', version: relayVersion, nonce: connection.nonce })
+    connection.send({
+      type: 'challenge',
+      version: relayVersion,
+      nonce: connection.nonce,
+      isPaced: true
+    })
   }
 
   stop(): void {

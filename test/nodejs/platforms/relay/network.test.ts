@@ -1,13 +1,14 @@
 /** The network of a peer that knows only relays. */
 import { once } from 'node:events'
 import { createServer, type RequestListener } from 'node:http'
-import type { AddressInfo } from 'node:net'
+import type { AddressInfo, Socket } from 'node:net'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { WebSocket, WebSocketServer } from 'ws'
 import { Credentials } from '../../../../src/adapters/libp2p/rendezvous/credentials.ts'
 import { EarlyDial } from '../../../../src/adapters/libp2p/early-dial.ts'
 import { nodejsTransports } from '../../../../src/adapters/libp2p/transports.nodejs.ts'
 import { testClock, testRandom } from '../../../setup/network-peers.ts'
+import { pipeBothWays, tcpProxy } from '../../../setup/tcp-proxy.ts'
 import { until } from '../../../setup/until.ts'
 import {
   barePeer,
@@ -122,6 +123,50 @@ test('peers move to their second relay when the one in use stops', async () => {
   await used.stop()
   await until(() => isInUse(portOf(spare)))
   expect(ada.relays().filter(({ connected }) => connected)).toMatchObject([{ url: spare.url }])
+})
+
+describe('a socket that falls silent', () => {
+  async function behindProxy() {
+    const relay = await testRelay()
+    const links: [Socket, Socket][] = []
+    const path = { isOpen: true }
+    const proxy = await tcpProxy(portOf(relay), (...ends) => {
+      links.push(ends)
+      if (path.isOpen) pipeBothWays(...ends)
+    })
+    onTestFinished(proxy.close)
+    const handlers = { frame: vi.fn(), disconnected: vi.fn(), duplicated: vi.fn() }
+    const ada = await networkAt(relay, {}, handlers)
+    await until(() => ada.relays()[0]?.connected)
+    const ben = await networkAt({ url: `http://127.0.0.1:${proxy.port}` }, {}, handlers)
+    await meshed(ada, ben)
+    const send = (): boolean => ben.send(ada.peerId, 'request', out => out.varint(1))
+    return { links, path, proxy, handlers, send }
+  }
+
+  test('is replaced as soon as a new one reaches the relay', async () => {
+    const { links, path, proxy, handlers, send } = await behindProxy()
+    const count = links.length
+    path.isOpen = false
+    proxy.silence()
+    await until(() => send() && links.length > count)
+    expect(handlers.disconnected).not.toHaveBeenCalled()
+    for (const ends of links.slice(count)) pipeBothWays(...ends)
+    path.isOpen = true
+    await until(() => send() && handlers.frame.mock.calls.length > 0)
+    expect(handlers.duplicated).not.toHaveBeenCalled()
+  })
+
+  test('keeps its circuits while a new one is just as slow', async () => {
+    const { links, path, handlers, send } = await behindProxy()
+    const before = [...links]
+    path.isOpen = false
+    for (const end of before.flat()) end.unpipe()
+    await until(() => send() && links.length > before.length)
+    for (const ends of before) pipeBothWays(...ends)
+    await until(() => handlers.frame.mock.calls.length > 0)
+    expect(handlers.disconnected).not.toHaveBeenCalled()
+  })
 })
 
 test('a cut network leaves the relay, and comes back', async () => {

@@ -1,0 +1,48 @@
+/**
+ * Make before break: a second WebSocket to a relay whose first one has stalled.
+ *
+ * Silence alone cannot tell a dead path from a slow one. But a slow link or a busy relay delays the
+ * new socket too. So the first socket is given up only if it stays silent for twice as long as the
+ * spare has needed to connect. Until then the spare does not register, and disturbs nothing.
+ */
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+import type { EarlyDial } from '../early-dial.ts'
+import { parseMessage } from './wire.ts'
+
+/** A WebSocket that is open before its `RelaySocket` is made. */
+export type OpenedSocket = Pick<EarlyDial, 'takeSocket' | 'firstMessage'>
+
+/** The longest stays well within the time that a relay allows for a registration. */
+const graceMs = { min: 250, max: 5000 } as const
+
+export class SpareSocket implements OpenedSocket {
+  firstMessage: unknown
+  readonly #socket: WebSocket
+  #cancelGrace: () => void = () => {}
+
+  /** `won` is called unless the spare is closed before. */
+  constructor(url: string, clock: Clock, won: () => void) {
+    const startMs = clock.monotonicMs()
+    const challenged = ({ data }: MessageEvent): void => {
+      if (this.hasEnded || parseMessage(String(data))?.type !== 'challenge') return
+      this.firstMessage = data
+      const tookMs = clock.monotonicMs() - startMs
+      this.#cancelGrace = clock.schedule(Math.min(Math.max(tookMs, graceMs.min), graceMs.max), won)
+    }
+    this.#socket = new WebSocket(url)
+    this.#socket.addEventListener('message', challenged, { once: true })
+  }
+
+  get hasEnded(): boolean {
+    return this.#socket.readyState > WebSocket.OPEN
+  }
+
+  takeSocket(): WebSocket | undefined {
+    return this.hasEnded ? undefined : this.#socket
+  }
+
+  close(): void {
+    this.#cancelGrace()
+    this.#socket.close()
+  }
+}

@@ -1,0 +1,78 @@
+/**
+ * Notices within a second or two that what this end sends gets no answer, as after a change from
+ * Wi-Fi to a mobile network. That is too soon to give the connection up (`heartbeat.ts` does that),
+ * but soon enough to look for another path.
+ */
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+
+/** What is sent this soon after something arrived is a reply, which expects no answer. */
+const replyMs = 50
+/** Most answers come within this time, and then no ping is needed. */
+const pingAfterMs = 750
+
+export interface StallWatchOptions {
+  readonly clock: Clock
+  ping(): void
+  /** How long the answer to that ping may take, and then the time between the calls of `stalled`. */
+  patienceMs(isStalled: boolean): number
+  /** Called after that time, and again until something arrives. */
+  stalled(): void
+}
+
+export class StallWatch {
+  readonly #options: StallWatchOptions
+  #state: 'answered' | 'sent' | 'pinged' | 'stalled' | 'stopped' = 'answered'
+  #heardMs = Number.NEGATIVE_INFINITY
+  #cancel: (() => void) | undefined
+
+  constructor(options: StallWatchOptions) {
+    this.#options = options
+  }
+
+  get isStalled(): boolean {
+    return this.#state === 'stalled'
+  }
+
+  get isPinged(): boolean {
+    return this.#state === 'pinged' || this.isStalled
+  }
+
+  heard(): void {
+    this.#heardMs = this.#options.clock.monotonicMs()
+    if (this.#state === 'answered' || this.#state === 'stopped') return
+    this.#state = 'answered'
+    this.#cancel?.()
+  }
+
+  sending(): void {
+    if (this.#options.clock.monotonicMs() - this.#heardMs >= replyMs) this.expectAnswer()
+  }
+
+  expectAnswer(): void {
+    if (this.#state !== 'answered') return
+    this.#state = 'sent'
+    this.#cancel = this.#options.clock.schedule(pingAfterMs, () => this.test())
+  }
+
+  /** Pings now, unless a ping is already unanswered. */
+  test(): void {
+    if (this.#state !== 'answered' && this.#state !== 'sent') return
+    this.#state = 'pinged'
+    this.#cancel?.()
+    this.#options.ping()
+    this.#awaitAnswer()
+  }
+
+  stop(): void {
+    this.#state = 'stopped'
+    this.#cancel?.()
+  }
+
+  #awaitAnswer(): void {
+    this.#cancel = this.#options.clock.schedule(this.#options.patienceMs(this.isStalled), () => {
+      this.#state = 'stalled'
+      this.#awaitAnswer()
+      this.#options.stalled()
+    })
+  }
+}
