@@ -7,6 +7,12 @@ import { startBrowser } from '../setup/launch.ts'
 import { serveTabPage } from '../setup/tab-page.ts'
 import { eventually } from '../setup/until.ts'
 
+/** Notes a page's WebRTC connections, without keeping them alive. */
+const noteConnections = `window.made = []
+  window.RTCPeerConnection = class extends RTCPeerConnection {
+    constructor(options) { super(options); made.push(new WeakRef(this)) }
+  }`
+
 const waysOf = (page: Page): Promise<string[]> =>
   page.evaluate(() =>
     relayPage
@@ -46,7 +52,11 @@ test('pages upgrade to WebRTC, which outlives the relay, and one without it is f
     await page.evaluate(given => relayPage.start(given), options)
     return page
   }
-  const [ada, , cleo] = await Promise.all([open(), open(), open('delete window.RTCPeerConnection')])
+  const [ada, ben, cleo] = await Promise.all([
+    open(noteConnections),
+    open(),
+    open('delete window.RTCPeerConnection')
+  ])
   await hasWays(ada, 'direct', 'relayed')
 
   await relay.stop()
@@ -56,5 +66,12 @@ test('pages upgrade to WebRTC, which outlives the relay, and one without it is f
   relay = await startRelay({ port: Number(new URL(relay.url).port) })
   await hasWays(cleo, 'relayed', 'relayed')
   expect(await valuesAfterPut(cleo, 'through the relay', 3)).toBe(1)
+
+  await ben.evaluate(() => relayPage.peer().stop())
+  await ben.evaluate(given => relayPage.start(given), options)
+  await eventually(async () => {
+    await ada.requestGC()
+    expect(await ada.evaluate('made[0].deref() === undefined')).toBe(true)
+  })
   expect(errors).toEqual([])
 })

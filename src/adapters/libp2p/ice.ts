@@ -23,6 +23,9 @@ export async function iceObstacle(
   servers: readonly IceServer[],
   signal: AbortSignal
 ): Promise<Obstacle> {
+  // Without servers, a probe would cost a connection and tell nothing.
+  if (servers.length === 0 && typeof RTCPeerConnection === 'function')
+    return diagnoseCandidates(servers, new Set())
   try {
     return diagnoseCandidates(servers, await candidateTypes(servers, signal))
   } catch {

@@ -2,6 +2,7 @@
 import { webRTC, webRTCDirect } from '@libp2p/webrtc'
 import { rtcOptions } from './ice.ts'
 import { relayTransport } from './mesh.ts'
+import { patchedWebRtc } from './patches/web-rtc.ts'
 import type { TransportFactory, TransportOptions } from './transport-set.ts'
 
 export { usesTurn } from './dialling/turn-use.ts'
@@ -13,5 +14,5 @@ export function memberTransports(
 ): readonly TransportFactory[] {
   return typeof RTCPeerConnection === 'undefined'
     ? [relayTransport()]
-    : [relayTransport(), webRTC(rtcOptions(iceServers)), webRTCDirect()]
+    : [relayTransport(), patchedWebRtc(webRTC(rtcOptions(iceServers))), webRTCDirect()]
 }

@@ -639,6 +639,8 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
       reach: peer => this.#reach(peer),
       dialsEveryJoin: () => this.#handlers?.isClient === true,
       isDialable: () => this.#addresses.length > 0,
+      isWebRtcFollower: peer =>
+        this.#options.listen.includes('/webrtc') && this.#table.current(peer)?.isOpener === false,
       isFull: () => this.#isFull(),
       isDistant: peer => this.#handlers?.distant(peer) !== undefined && !this.#isMeshed(peer),
       dial: (peer, addresses, present, signal, failures) =>

@@ -14,6 +14,7 @@ import { guardedTcp, guardedWebRtc, guardedWebSockets } from './admission/guards
 import { rtcConfiguration, rtcOptions } from './ice.ts'
 import { avoidCopies, nodejsNoiseCrypto } from './patches/noise-crypto.nodejs.ts'
 import { createMesh, relayTransport } from './mesh.ts'
+import { patchedWebRtc } from './patches/web-rtc.ts'
 import { needsMemberTransport, transportOnDemand } from './transport-on-demand.ts'
 import type {
   Entrance,
@@ -88,7 +89,7 @@ async function loadWebRtc(
       rtcConfiguration: rtcConfiguration([]),
       certificate: certificateOf(seed)
     })
-    return [webRTC(rtcOptions(iceServers)), guardedWebRtc(direct, entrance)]
+    return [patchedWebRtc(webRTC(rtcOptions(iceServers))), guardedWebRtc(direct, entrance)]
   } catch (error) {
     logger?.warn('WebRTC is not available here; TCP, WebSockets and relays are', {
       reason: String(error)

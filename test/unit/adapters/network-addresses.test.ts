@@ -93,7 +93,7 @@ describe('a join address', () => {
 describe('the plan of a dial', () => {
   const context = { self, mayDial: () => true, isConnected: () => false }
 
-  test('tries direct addresses first, WebRTC several times and briefly, and plain relaying after the first of them', () => {
+  test('tries direct addresses first, WebRTC once and briefly, and then plain relaying', () => {
     const addresses = [
       `${viaRelay}/p2p/${tab}`,
       `${viaRelay}/webrtc/p2p/${tab}`,
@@ -105,10 +105,7 @@ describe('the plan of a dial', () => {
       'tcp',
       'websocket',
       'webrtc',
-      'websocket',
-      'webrtc',
-      'webrtc',
-      'webrtc'
+      'websocket'
     ])
     expect(
       plan

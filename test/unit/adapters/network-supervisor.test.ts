@@ -30,6 +30,7 @@ class World {
   running = 0
   mostRunning = 0
   isFull = false
+  isFollower = false
   readonly distant = new Set<PeerId>()
   outcome: (peer: PeerId | undefined) => Promise<PeerId> | PeerId = () =>
     Promise.reject(new Error('unreachable'))
@@ -39,6 +40,7 @@ class World {
     fraction: () => 0.5,
     reach: peer => this.reach.get(peer) ?? 'not',
     isDialable: () => true,
+    isWebRtcFollower: () => this.isFollower,
     isFull: () => this.isFull,
     isDistant: peer => this.distant.has(peer),
     isPersistentError: error => error instanceof StoreError,
@@ -221,11 +223,27 @@ describe('the connection supervisor', () => {
 
   test('tries WebRTC rarely where it always fails, and at once on another network', async () => {
     const world = await relayedForHours()
-    expect(world.waits().slice(0, 5)).toEqual([2000, 4000, 8000, 16_000, 32_000])
+    expect(world.waits().slice(0, 5)).toEqual([15_000, 60_000, 75_000, 150_000, 300_000])
     expect(world.waits().at(-1)).toBe(900_000)
     const count = world.dials.length
     world.supervisor.skipBackoff()
     expect(world.dials).toHaveLength(count + 1)
+  })
+
+  test('both ends try WebRTC three times in all in the first minute, whatever is announced', async () => {
+    const triesMs: number[] = []
+    for (const isFollower of [false, true]) {
+      const world = Object.assign(started(), { isFollower })
+      const startMs = world.clock.monotonicMs()
+      world.connect(other, 'relayed')
+      for (let port = 1; port <= 60; port++) {
+        const address = `/ip4/127.0.0.1/tcp/${port}/p2p/${neighbour}/p2p-circuit/webrtc/p2p/${other}`
+        world.supervisor.want([{ peer: other, addresses: [address] }])
+        await world.clock.advance(1000)
+      }
+      triesMs.push(...world.dials.map(({ atMs }) => atMs - startMs))
+    }
+    expect(triesMs).toEqual([0, 15_000, 14_000])
   })
 
   test('redials at once if a relayed connection ends between two rare tries', async () => {

@@ -19,13 +19,17 @@ export const peerListBackoff: Backoff = { firstMs: 400, mostMs: 4_000 }
 /** Between attempts to replace a relayed connection by a direct one. */
 export const upgradeBackoff: Backoff = { firstMs: 2_000, mostMs: 60_000 }
 /**
- * The same where only WebRTC could replace it. Between two NATs every attempt fails, and each is
- * expensive. So the longest wait grows with the age of the connection, up to a quarter of an hour.
+ * When a relayed connection tries WebRTC. Between two NATs every try fails, and costs both ends
+ * battery and data. So the ends take turns, three times in all in the first minute: the *leader* at
+ * once and `again` after that has failed, and the `follower` in between. From then on each waits
+ * for as long as the connection has lasted, within `least` and `most`.
  */
-export function webRtcUpgradeBackoff(connectedForMs: number): Backoff {
-  const { firstMs, mostMs } = upgradeBackoff
-  return { firstMs, mostMs: Math.min(Math.max(connectedForMs, mostMs), 900_000) }
-}
+export const webRtcWaitMs = {
+  follower: 14_000,
+  again: 15_000,
+  least: 60_000,
+  most: 900_000
+} as const
 /**
  * Between attempts to reach a peer that refused this one, was refused by it, or broke the rules.
  */

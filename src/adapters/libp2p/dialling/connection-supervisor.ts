@@ -24,7 +24,7 @@ import {
   redialBackoff,
   refusedBackoff,
   upgradeBackoff,
-  webRtcUpgradeBackoff,
+  webRtcWaitMs,
   type Backoff
 } from './backoff.ts'
 import { isUrl } from '../join-url.ts'
@@ -43,6 +43,8 @@ export interface SupervisorOptions {
   dialsEveryJoin?(): boolean
   /** True when others can dial this peer. */
   isDialable(): boolean
+  /** True if the other end of a new connection tries WebRTC first. @default false */
+  isWebRtcFollower?(peer: PeerId): boolean
   /** True when no further connection may be opened. */
   isFull(): boolean
   /**
@@ -77,6 +79,14 @@ interface Target {
   attempt: AbortController | undefined
 }
 
+/** A peer that is connected. */
+interface Link {
+  readonly sinceMs: number
+  /** No try of WebRTC before this time: see {@link webRtcWaitMs}. */
+  webRtcDueMs: number
+  hasEarlyRetry: boolean
+}
+
 /**
  * A peer with the larger id waits this long for the other's first dial, to avoid a duplicate
  * connection.
@@ -97,7 +107,7 @@ const quickDropsMax = 3
 export class ConnectionSupervisor {
   readonly #options: SupervisorOptions
   readonly #targets = new Map<string, Target>()
-  readonly #connectedAtMs = new Map<PeerId, number>()
+  readonly #links = new Map<PeerId, Link>()
   #dials = 0
   /** How often in a row the last connection has ended before it was steady. */
   #quickDrops = 0
@@ -168,8 +178,11 @@ export class ConnectionSupervisor {
   /** Aborts dials that could not improve on the peer's new connection. */
   connected(peer: PeerId): void {
     this.#pausedUntilMs = 0
-    if (!this.#connectedAtMs.has(peer))
-      this.#connectedAtMs.set(peer, this.#options.clock.monotonicMs())
+    const sinceMs = this.#options.clock.monotonicMs()
+    const isFollower = this.#options.isWebRtcFollower?.(peer) === true
+    const webRtcDueMs = sinceMs + (isFollower ? webRtcWaitMs.follower : 0)
+    if (!this.#links.has(peer))
+      this.#links.set(peer, { sinceMs, webRtcDueMs, hasEarlyRetry: !isFollower })
     for (const target of this.#targets.values()) {
       if (target.peer === peer && !this.#canImprove(target)) target.attempt?.abort(superseded)
     }
@@ -179,8 +192,8 @@ export class ConnectionSupervisor {
   /** A peer is not connected any more. */
   disconnected(peer: PeerId): void {
     const now = this.#options.clock.monotonicMs()
-    const wasSteady = now - (this.#connectedAtMs.get(peer) ?? now) >= steadyMs
-    const wasLast = this.#connectedAtMs.delete(peer) && this.#connectedAtMs.size === 0
+    const wasSteady = now - (this.#links.get(peer)?.sinceMs ?? now) >= steadyMs
+    const wasLast = this.#links.delete(peer) && this.#links.size === 0
     if (wasSteady) this.#quickDrops = 0
     else if (wasLast && ++this.#quickDrops > quickDropsMax)
       this.#pausedUntilMs =
@@ -217,6 +230,7 @@ export class ConnectionSupervisor {
   skipBackoff(): void {
     const now = this.#options.clock.monotonicMs()
     this.#pausedUntilMs = 0
+    for (const link of this.#links.values()) link.webRtcDueMs = now
     for (const target of this.#targets.values()) {
       target.failures = 0
       target.dueMs = Math.max(now, target.penalisedUntilMs)
@@ -300,7 +314,7 @@ export class ConnectionSupervisor {
       return
     }
     for (const target of this.#waiting()) {
-      if (target.dueMs > now || this.#dials >= dialsMax) break
+      if (this.#dueMs(target) > now || this.#dials >= dialsMax) break
       if (this.#options.isFull() && this.#reach(target) === 'not')
         this.#backOff(target, redialBackoff)
       else if (this.#hasSlot(target)) void this.#attempt(target)
@@ -308,7 +322,7 @@ export class ConnectionSupervisor {
     const next =
       this.#dials < dialsMax ? this.#waiting().find(target => this.#hasSlot(target)) : undefined
     if (next !== undefined)
-      this.#cancelTimer = this.#options.clock.schedule(Math.max(0, next.dueMs - now), () =>
+      this.#cancelTimer = this.#options.clock.schedule(Math.max(0, this.#dueMs(next) - now), () =>
         this.#run()
       )
   }
@@ -324,7 +338,7 @@ export class ConnectionSupervisor {
   #waiting(): readonly Target[] {
     return [...this.#targets.values()]
       .filter(target => this.#needsDial(target))
-      .toSorted((a, b) => a.dueMs - b.dueMs)
+      .toSorted((a, b) => this.#dueMs(a) - this.#dueMs(b))
   }
 
   #needsDial(target: Target): boolean {
@@ -345,7 +359,7 @@ export class ConnectionSupervisor {
       !isWanted &&
       (wasConnected || this.#options.dialsEveryJoin?.() !== true) &&
       peer !== undefined &&
-      this.#connectedAtMs.size > 0 &&
+      this.#links.size > 0 &&
       this.#options.isDistant(peer)
     )
   }
@@ -360,11 +374,29 @@ export class ConnectionSupervisor {
     return target.addresses.some(isDirect)
   }
 
-  #upgradeBackoff({ peer, addresses, announced }: Target): Backoff {
-    const connectedAtMs = peer === undefined ? undefined : this.#connectedAtMs.get(peer)
-    return connectedAtMs === undefined || [...addresses, ...announced].some(isDirect)
-      ? upgradeBackoff
-      : webRtcUpgradeBackoff(this.#options.clock.monotonicMs() - connectedAtMs)
+  /** The target's link, if its next attempt would try WebRTC. */
+  #webRtcLink(target: Target): Link | undefined {
+    if (target.peer === undefined || this.#reach(target) !== 'relayed') return undefined
+    const addresses = [...target.announced, ...target.addresses]
+    return addresses.some(address => address.includes('/webrtc'))
+      ? this.#links.get(target.peer)
+      : undefined
+  }
+
+  #dueMs(target: Target): number {
+    return Math.max(target.dueMs, this.#webRtcLink(target)?.webRtcDueMs ?? 0)
+  }
+
+  #postponeWebRtc(target: Target): void {
+    const link = this.#webRtcLink(target)
+    if (link === undefined) return
+    const now = this.#options.clock.monotonicMs()
+    const { again, least, most } = webRtcWaitMs
+    // A direct address is tried in the same attempt, and must not wait that long.
+    const mostMs = [...target.announced, ...target.addresses].some(isDirect) ? least : most
+    const laterMs = Math.min(now - link.sinceMs, mostMs) * (0.5 + this.#options.fraction())
+    link.webRtcDueMs = now + (link.hasEarlyRetry ? again : Math.max(laterMs, least))
+    link.hasEarlyRetry = false
   }
 
   #reach(target: Target): Reach {
@@ -390,12 +422,14 @@ export class ConnectionSupervisor {
     } catch (error) {
       const isAway = error instanceof PeerListError && error.reason === 'no-answer'
       const unconnected = isAway ? peerListBackoff : redialBackoff
-      const backoff = isBetter(present, 'not') ? this.#upgradeBackoff(target) : unconnected
+      const backoff = isBetter(present, 'not') ? upgradeBackoff : unconnected
       if (attempt.signal.reason === moved) this.#backOff(target, redialBackoff)
       else if (!attempt.signal.aborted || attempt.signal.reason === superseded)
         this.#backOff(target, this.#options.isPersistentError(error) ? refusedBackoff : backoff)
       else if (this.#isRunning) this.#retryNow(target)
     } finally {
+      // The first dial of an announced peer ends with its circuit, before WebRTC is tried.
+      if (present !== 'not' || target.announced.length === 0) this.#postponeWebRtc(target)
       this.#dials--
       target.attempt = undefined
       this.#run()

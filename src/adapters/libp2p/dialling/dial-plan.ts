@@ -1,9 +1,7 @@
 /**
- * In which order, how often and how long to try a peer's addresses in one attempt to reach it.
+ * In which order and how long to try a peer's addresses in one attempt to reach it.
  *
- * A WebRTC dial between tabs hangs about one time in four, so it gets several short tries instead
- * of one long one; after the first of them a relay is used where there is one, so that a peer is
- * not out of reach for a minute, and WebRTC is tried on in the background. Addresses through relays
+ * WebRTC is expensive, so an attempt tries it once, through the best relay. Addresses through relays
  * that are connected come before addresses through relays that would have to be dialled first.
  */
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
@@ -26,8 +24,8 @@ export interface DialContext {
   isAnnounced?(address: ParsedAddress): boolean
 }
 
-const webRtcTries = 4
-const webRtcTimeoutMs = 4_000
+/** Short while the peer is out of reach, because its circuit is tried next. */
+const webRtcTimeoutMs = { unconnected: 4_000, upgrade: 10_000 } as const
 const dialTimeoutMs = 6_000
 /**
  * Timeout of one extra try after all others timed out: a secure WebSocket takes five round trips.
@@ -50,7 +48,9 @@ export function dialPlan(
     address => isUsable(address, peer, context) && isBetter(reachOf(address), present)
   )
   const ordered = inDialOrder(usable).toSorted((a, b) => rank(a, context) - rank(b, context))
-  return withoutDelay(withoutDuplicates(ordered).flatMap(triesOf)).slice(0, triesMax)
+  const tries = withoutDuplicates(ordered).map(address => tryOf(address, present))
+  const webRtc = tries.find(isWebRtc)
+  return tries.filter(each => each === webRtc || !isWebRtc(each)).slice(0, triesMax)
 }
 
 function isUsable(address: ParsedAddress, peer: PeerId | undefined, context: DialContext): boolean {
@@ -82,19 +82,11 @@ function withoutDuplicates(addresses: readonly ParsedAddress[]): readonly Parsed
   })
 }
 
-/** Moves all WebRTC tries except the first to the end. */
-function withoutDelay(tries: readonly DialTry[]): readonly DialTry[] {
-  const first = tries.find(isWebRtc)
-  const late = tries.filter(attempt => isWebRtc(attempt) && attempt !== first)
-  return [...tries.filter(attempt => !late.includes(attempt)), ...late]
-}
-
-export function isWebRtc({ address }: DialTry): boolean {
+export function isWebRtc({ address }: Pick<DialTry, 'address'>): boolean {
   return address.transport === 'webrtc' && !address.relayed
 }
 
-function triesOf(address: ParsedAddress): readonly DialTry[] {
-  if (address.transport !== 'webrtc' || address.relayed)
-    return [{ address, timeoutMs: dialTimeoutMs }]
-  return Array.from({ length: webRtcTries }, () => ({ address, timeoutMs: webRtcTimeoutMs }))
+function tryOf(address: ParsedAddress, present: Reach): DialTry {
+  if (!isWebRtc({ address })) return { address, timeoutMs: dialTimeoutMs }
+  return { address, timeoutMs: webRtcTimeoutMs[present === 'not' ? 'unconnected' : 'upgrade'] }
 }

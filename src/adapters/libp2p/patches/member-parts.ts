@@ -86,6 +86,18 @@ export const optionalMemberParts = {
     members: ['peerConnection'],
     purpose: 'to tell that a TURN server is in use'
   },
+  webRtcTransport: {
+    package: '@libp2p/webrtc',
+    file: 'dist/src/private-to-private/transport.js',
+    members: ['_closeOnShutdown'],
+    purpose: 'to free closed connections'
+  },
+  webRtcMuxer: {
+    package: '@libp2p/webrtc',
+    file: 'dist/src/muxer.js',
+    members: ['onDataChannel'],
+    purpose: 'to keep a dial from hanging'
+  },
   decrypter: {
     package: '@libp2p/noise',
     file: 'dist/src/utils.js',

@@ -1,0 +1,53 @@
+/**
+ * libp2p's WebRTC transport with two fixes.
+ *
+ * It keeps each connection for its shutdown, until an event `close` that `RTCPeerConnection` does
+ * not have. Chromium allows a page 500 connections, closed or not. Here none is kept: the host
+ * closes the open ones when it stops.
+ *
+ * Both ends close the channel `init`, which only serves the handshake. If the dialled end is first,
+ * the dialler waits for it to open until its timeout. Here the dialled end leaves it to the dialler.
+ */
+import type { StreamMuxerFactory, Upgrader } from '@libp2p/interface'
+import type { TransportFactory } from '../transport-set.ts'
+import { optionalMemberParts } from './member-parts.ts'
+import { optionalPart } from './private-parts.ts'
+
+interface ConnectionKeeper {
+  _closeOnShutdown: () => void
+}
+
+interface ChannelTaker {
+  onDataChannel: (channel: RTCDataChannel, earlyMessages?: unknown) => void
+}
+
+export function patchedWebRtc(create: TransportFactory): TransportFactory {
+  return components => {
+    const upgrader: Pick<Upgrader, 'createInboundAbortSignal' | 'upgradeInbound'> = {
+      createInboundAbortSignal: signal => components.upgrader.createInboundAbortSignal(signal),
+      upgradeInbound: (connection, options) => {
+        if (options?.muxerFactory !== undefined) ignoreInitChannel(options.muxerFactory)
+        return components.upgrader.upgradeInbound(connection, options)
+      }
+    }
+    const own = Object.create(components, { upgrader: { value: upgrader } }) as typeof components
+    const transport = create(own)
+    const keeper = optionalPart<ConnectionKeeper>(optionalMemberParts.webRtcTransport, transport)
+    if (keeper !== undefined) keeper._closeOnShutdown = () => {}
+    return transport
+  }
+}
+
+function ignoreInitChannel(factory: StreamMuxerFactory): void {
+  const create = factory.createStreamMuxer.bind(factory)
+  factory.createStreamMuxer = connection => {
+    const muxer = create(connection)
+    const taker = optionalPart<ChannelTaker>(optionalMemberParts.webRtcMuxer, muxer)
+    if (taker === undefined) return muxer
+    const take = taker.onDataChannel.bind(taker)
+    taker.onDataChannel = (channel, earlyMessages) => {
+      if (channel.label !== 'init') take(channel, earlyMessages)
+    }
+    return muxer
+  }
+}
