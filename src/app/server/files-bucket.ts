@@ -113,7 +113,7 @@ async function upload(
       const { url, headers } = await target.sign({ path, bytes, hash: '' })
       return fetchOnce(url, { method: 'PUT', headers, body }, attempt)
     },
-    { sentBytes: bytes }
+    { sentBytes: bytes, isRemote: true }
   )
   await answer.body?.cancel()
   if (!(await bucket.has(path))) throw new Error(`It answers with status ${answer.status}.`)

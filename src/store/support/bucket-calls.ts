@@ -9,12 +9,14 @@ export interface Attempt {
   /** Aborts at the deadline. */
   readonly signal: AbortSignal
   readonly isLast: boolean
-  /** Restarts the deadline, because a part of the answer has arrived. */
+  /** Restarts the deadline, because a part of the request has left, or one of the answer has arrived. */
   readonly progressed: () => void
 }
 
 export interface CallSize {
   readonly sentBytes?: number
+  /** True if those bytes cross a network. @default false */
+  readonly isRemote?: boolean
   /** Is added to each deadline, for work that the bucket does in silence. */
   readonly extraMs?: number
 }
@@ -30,6 +32,11 @@ const factorMax = Math.max(...deadlineFactors)
 export const silenceMsMax: number = firstDeadlineMs * factorMax
 /** With this rate, the last attempt succeeds on a link of 20 kB/s. */
 const bytesPerMs = 300
+/**
+ * No progress shows while an upload drains from the buffers of its socket. So an upload that is
+ * overdue also gets the time that this many bytes take on its share of 64 kbit/s.
+ */
+const draining = { bytesMax: 256 * 1024, bytesPerMs: 8, msMax: 120_000 } as const
 const requestsAtOnce = 32
 /** The pauses of a throttled call add up to over a second, since R2 takes one write a second to a key. */
 const backoffs = {
@@ -53,6 +60,8 @@ export class BucketCalls {
   readonly #semaphore: Semaphore
   readonly #environment: Environment
   readonly #attempts = new Set<AbortController>()
+  /** By running attempt: how many of its bytes may be in those buffers. */
+  readonly #buffered = new Map<AbortController, number>()
   #isClosed = false
   #answers = 0
   /** Follows the latest response times, so that a slow bucket does not get each request twice. */
@@ -92,7 +101,7 @@ export class BucketCalls {
 
   async #attempt<Result>(
     call: (attempt: Attempt) => Promise<Result>,
-    { sentBytes = 0, extraMs = 0 }: CallSize,
+    { sentBytes = 0, extraMs = 0, isRemote = false }: CallSize,
     number: number
   ): Promise<Result> {
     const environment = this.#environment
@@ -106,11 +115,14 @@ export class BucketCalls {
     const progressed = (): void => {
       const answers = this.#answers
       cancelDeadline?.()
-      if (signal.aborted) return
+      if (signal.aborted || !this.#attempts.has(controller)) return
       cancelDeadline = environment.schedule(deadlineMs, () => {
         // A queue that moves is no outage.
-        if (isQueued && answers !== this.#answers) progressed()
-        else controller.abort(silenceError(deadlineMs))
+        if (isQueued && answers !== this.#answers) return progressed()
+        const drainMs = this.#drainMs(controller)
+        const expire = (): void => controller.abort(silenceError(deadlineMs + drainMs))
+        if (drainMs === 0) expire()
+        else cancelDeadline = environment.schedule(drainMs, expire)
       })
     }
     const aborted = Promise.withResolvers<never>()
@@ -121,6 +133,7 @@ export class BucketCalls {
     const answered = this.#semaphore.run(async () => {
       const startMs = environment.monotonicMs()
       isQueued = false
+      if (isRemote) this.#buffered.set(controller, Math.min(sentBytes, draining.bytesMax))
       progressed()
       const result = await call({ signal, progressed, isLast: number === deadlineFactors.length })
       const needed = (2 * (environment.monotonicMs() - startMs - extraMs)) / usualMs
@@ -133,7 +146,18 @@ export class BucketCalls {
     } finally {
       cancelDeadline?.()
       this.#attempts.delete(controller)
+      this.#buffered.delete(controller)
     }
+  }
+
+  /** On a shared link, each other upload sends about as much meanwhile, unless it ends sooner. */
+  #drainMs(attempt: AbortController): number {
+    const ownBytes = this.#buffered.get(attempt) ?? 0
+    const bytes = [...this.#buffered.values()].reduce(
+      (sum, each) => sum + Math.min(each, ownBytes),
+      0
+    )
+    return Math.min(Math.floor(bytes / draining.bytesPerMs), draining.msMax)
   }
 }
 

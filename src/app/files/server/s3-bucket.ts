@@ -333,7 +333,7 @@ export class S3Bucket {
           attempt
         )
       },
-      { sentBytes: body?.length ?? 0, extraMs }
+      { sentBytes: body?.length ?? 0, extraMs, isRemote: true }
     )
   }
 

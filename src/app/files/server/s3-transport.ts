@@ -3,6 +3,8 @@ import { silenceError, silenceMsMax, transientError } from '../../../store/suppo
 import type { Attempt } from '../../../store/support/bucket-calls.ts'
 import { s3CodeOf, shortText } from '../responses.ts'
 
+const uploadChunkBytes = 64 * 1024
+
 export function unreachable(cause: unknown): never {
   throw transientError('S3 cannot be reached. Check bucketUrl.', 'broken', cause)
 }
@@ -14,10 +16,14 @@ export function unreachable(cause: unknown): never {
 export async function fetchOnce(
   url: string,
   init: RequestInit,
-  { signal, isLast }: Attempt
+  { signal, isLast, progressed }: Attempt
 ): Promise<Response> {
   // The signal goes to `fetch` itself. That of a `Request` is lost when the garbage is collected.
-  const response = await fetch(url, { ...init, signal, redirect: 'manual' }).catch(unreachable)
+  const response = await fetch(url, {
+    ...withProgress(init, progressed),
+    signal,
+    redirect: 'manual'
+  }).catch(unreachable)
   const { status, headers } = response
   if (status < 400 || status > 599) return response
   const text = await shortText(response).catch(unreachable)
@@ -27,6 +33,31 @@ export async function fetchOnce(
     (status >= 500 && status !== 501) || status === 408 || s3CodeOf(text) === 'RequestTimeout'
   if (isLast || !(isThrottled || isBroken)) return new Response(text, { status, headers })
   throw transientError(`S3 answered with ${status}.`, isThrottled ? 'throttled' : 'broken')
+}
+
+/** `fetch` reports no progress of an upload, but it reads a stream only as fast as it can send. */
+function withProgress(init: RequestInit, progressed: () => void): RequestInit {
+  const { body } = init
+  if (!(body instanceof Uint8Array || body instanceof Blob)) return init
+  const bytes = body instanceof Blob ? body.size : body.length
+  if (bytes <= uploadChunkBytes) return init
+  let offset = 0
+  const stream = new ReadableStream<Uint8Array>({
+    pull: async controller => {
+      progressed()
+      if (offset >= bytes) return controller.close()
+      const range = [offset, offset + uploadChunkBytes] as const
+      offset += uploadChunkBytes
+      controller.enqueue(
+        body instanceof Blob ? await body.slice(...range).bytes() : body.subarray(...range)
+      )
+    }
+  })
+  // S3 refuses chunked encoding.
+  const headers = new Headers(init.headers)
+  headers.set('content-length', String(bytes))
+  const streamed = { ...init, headers, body: stream, duplex: 'half' }
+  return streamed
 }
 
 /** Amazon sends the status 200 before a long call has ended, and may then send an error as the body. */

@@ -3,6 +3,7 @@ import { createServer, type RequestListener } from 'node:http'
 import { expect, test, vi } from 'vitest'
 import { S3Bucket } from '../../../../src/app/files/server/s3-bucket.ts'
 import { S3Keys } from '../../../../src/app/files/server/s3-keys.ts'
+import { fetchOnce } from '../../../../src/app/files/server/s3-transport.ts'
 import { BucketCalls, type Attempt } from '../../../../src/store/support/bucket-calls.ts'
 import { pause } from '../../../../src/store/support/pause.ts'
 import { Semaphore } from '../../../../src/store/support/semaphore.ts'
@@ -46,6 +47,32 @@ test('a slow bucket gets only its first request twice', async () => {
   for (let count = 0; count < 10; count++)
     await Promise.all([calls.run(call), clock.advance(10_000)])
   expect(call).toHaveBeenCalledTimes(11)
+})
+
+test('uploads that fit into the buffers of their sockets may share 64 kbit/s', async () => {
+  const { clock, calls } = callsWith(8)
+  const upload = vi.fn<() => Promise<void>>(() => pause(clock, 50_000))
+  const size = { sentBytes: 50_000, isRemote: true }
+  await Promise.all([
+    ...Array.from({ length: 8 }, () => calls.run(upload, size)),
+    clock.advance(400_000)
+  ])
+  expect(upload).toHaveBeenCalledTimes(8)
+})
+
+test('a large upload reports its progress while the bucket reads it', async () => {
+  const [body, progressed] = [new Uint8Array(32e6), vi.fn<() => void>()]
+  const reports = new Set<number>()
+  const { url } = await listening(
+    createServer((request, answer) => {
+      request.on('data', () => reports.add(progressed.mock.calls.length))
+      request.on('end', () => answer.end(request.headers['content-length']))
+    })
+  )
+  const attempt = { signal: new AbortController().signal, isLast: true, progressed }
+  const response = await fetchOnce(url, { method: 'PUT', body }, attempt)
+  expect(await response.text()).toBe(String(body.length))
+  expect(reports.size).toBeGreaterThan(1)
 })
 
 test('a close ends a call, and leaves no timer', async () => {
