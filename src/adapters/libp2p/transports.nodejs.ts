@@ -5,6 +5,7 @@
 import process from 'node:process'
 import { tcp } from '@libp2p/tcp'
 import { connectionsMaxNodejs } from '../../dynamo/core/limits.ts'
+import type { IceServer } from '../../dynamo/ports/network.ts'
 import { lessBookkeeping } from './patches/bookkeeping.ts'
 import { allowUnrefOfChannels } from './patches/broadcast-channel.nodejs.ts'
 import { PeerEntrance } from './admission/entrance.ts'
@@ -34,7 +35,8 @@ export const nodejsTransports: TransportSet = {
   afterTurn: run => void setImmediate(run),
   iceObstacle: async () => ({
     reason: 'no-path',
-    message: 'WebRTC found no path. Give this peer an address that the other can dial.'
+    message:
+      'WebRTC found no path. Check iceServers (--ice-servers-file), or give this peer an address that the other can dial.'
   }),
   usesTurn,
   loadMesh: async options => createMesh(options),
@@ -89,12 +91,23 @@ async function loadWebRtc(
       rtcConfiguration: rtcConfiguration([]),
       certificate: certificateOf(seed)
     })
-    return [patchedWebRtc(webRTC(rtcOptions(iceServers))), guardedWebRtc(direct, entrance)]
+    const escaped = async (): Promise<IceServer[]> => (await iceServers()).map(withEscapedLogin)
+    return [patchedWebRtc(webRTC(rtcOptions(escaped))), guardedWebRtc(direct, entrance)]
   } catch (error) {
     logger?.warn('WebRTC is not available here; TCP, WebSockets and relays are', {
       reason: String(error)
     })
     return []
+  }
+}
+
+/** node-datachannel pastes both into a URL, where the usual name `TIME:USER` would end at the colon. */
+function withEscapedLogin({ urls, username, credential }: IceServer): IceServer {
+  if (username === undefined || credential === undefined) return { urls }
+  return {
+    urls,
+    username: encodeURIComponent(username),
+    credential: encodeURIComponent(credential)
   }
 }
 

@@ -17,6 +17,7 @@ import { controlServer } from '../../platforms/nodejs/control/server.ts'
 import type { BackedUpPeer } from '../../platforms/nodejs/backup/server-backup.ts'
 import { exitCode } from '../shell/outcome/exit-code.ts'
 import type { HttpPort, OpenHttpPort } from '../start/http-port.ts'
+import { iceServersFrom } from '../start/ice-servers-file.ts'
 import {
   checkPort,
   defaultPorts,
@@ -93,6 +94,11 @@ const configFlags: Flags = {
     kind: 'list',
     value: 'IP',
     help: 'Address or network of a reverse proxy whose X-Forwarded-For is trusted; may be repeated.'
+  },
+  'ice-servers-file': {
+    kind: 'text',
+    value: 'FILE',
+    help: 'JSON file with the STUN and TURN servers for WebRTC, like [{"urls": "stun:edge.example"}]. It is read again when they are needed, so credentials may expire. Default: none.'
   },
   'metrics-port': {
     ...portFlag,
@@ -367,6 +373,7 @@ async function peerOptions(
     lan: invocation.switch('lan'),
     announce: invocation.list('announce'),
     proxies: invocation.list('proxy'),
+    iceServers: await iceServersFrom(terminal, invocation.text('ice-servers-file')),
     logger: startLogger(terminal, invocation.switch('verbose'), invocation.switch('json')),
     ...numbers(invocation, ['r', 'w', 'weight']),
     // The flag has been checked for stray characters already.

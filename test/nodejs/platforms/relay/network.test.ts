@@ -1,4 +1,5 @@
 /** The network of a peer that knows only relays. */
+import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
@@ -68,6 +69,27 @@ test('the bulk lane stays usable at the moment when WebRTC takes over', async ()
   // The new connection opens its own bulk lane within a few turns of the event loop.
   while (ada.connections()[0]?.transport !== 'webrtc') await new Promise(setImmediate)
   expect(send()).toBe(true)
+})
+
+test('a TURN server gets a user name that has a colon whole', async () => {
+  const username = '1800000000:ada@home'
+  // The attributes ERROR-CODE 401, REALM "test" and NONCE "once" (RFC 8489, section 14).
+  const challenge = Buffer.from('0009000400000401' + '0014000474657374' + '001500046f6e6365', 'hex')
+  const requests: Buffer[] = []
+  const turn = createSocket('udp4', (request, { port, address }) => {
+    requests.push(request)
+    const allocateError = Buffer.of(0x01, 0x13, 0, challenge.length)
+    turn.send([allocateError, request.subarray(4, 20), challenge], port, address)
+  })
+  await once(turn.bind(0, '127.0.0.1'), 'listening')
+  onTestFinished(() => void turn.close())
+  const urls = `turn:127.0.0.1:${turn.address().port}`
+  const iceServers = async () => [{ urls, username, credential: 'a/b+c=' }]
+  const relay = await testRelay()
+  await networkAt(relay, { listen: ['/webrtc'], iceServers })
+  await networkAt(relay, { iceServers })
+  const login = await until(() => requests.find(request => request.includes('once')))
+  expect(login.toString('latin1')).toContain(username)
 })
 
 test('a peer registers on the socket that its page has opened early', async () => {
