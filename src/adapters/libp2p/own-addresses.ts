@@ -29,7 +29,30 @@ export function ownAddresses(self: PeerId, texts: readonly string[]): readonly s
     kinds.add(kind)
     return isNew
   })
-  return chosen.slice(0, memberAddressesMax).map(address => address.text)
+  const kept = new Set(inOrderOfNeed(chosen).slice(0, memberAddressesMax))
+  return chosen.filter(address => kept.has(address)).map(address => address.text)
+}
+
+/**
+ * A box with containers has more addresses than a record holds. The transports take turns, since a
+ * page cannot dial TCP. Within each, 172.16.0.0/12 follows the other private ranges: Docker takes
+ * its networks from there.
+ */
+function inOrderOfNeed(addresses: readonly ParsedAddress[]): readonly ParsedAddress[] {
+  const rank = (address: ParsedAddress): number =>
+    2 * distance(address) +
+    Number(isPrivateAddress(address) && address.text.startsWith('/ip4/172.'))
+  const turns = new Map<string, number>()
+  return addresses
+    .toSorted((a, b) => rank(a) - rank(b))
+    .map(address => {
+      const kind = `${address.transport} ${address.relayed}`
+      const turn = turns.get(kind) ?? 0
+      turns.set(kind, turn + 1)
+      return { address, turn }
+    })
+    .toSorted((a, b) => a.turn - b.turn)
+    .map(({ address }) => address)
 }
 
 /**

@@ -145,7 +145,7 @@ export interface LanDiscoveryOptions {
 
 /** Finds peers by mDNS: see `lan/discovery.nodejs.ts`. */
 export interface LanDiscovery {
-  /** Queries at once, and then periodically. */
+  /** Queries at once, and then less and less often. */
   start(): void
   stop(): void
   addressesOf(peer: PeerId): readonly string[]

@@ -3,7 +3,9 @@ import { once } from 'node:events'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { clusterKey } from '../../../src/adapters/identity/cluster-key.ts'
 import { parseAddress } from '../../../src/adapters/libp2p/addresses.ts'
+import { certificateOf } from '../../../src/adapters/libp2p/certificate.nodejs.ts'
 import { diagnose } from '../../../src/adapters/libp2p/lan/local-network-access.ts'
+import { QuerySchedule } from '../../../src/adapters/libp2p/lan/query-schedule.ts'
 import { serviceTags } from '../../../src/adapters/libp2p/lan/service-tags.nodejs.ts'
 import { freePorts } from '../../../src/cli/start/listen.ts'
 import {
@@ -52,6 +54,22 @@ test('peers share a service name only if they share the cluster and a key', asyn
   ].flatMap(cluster => serviceTags({ ...open, ...cluster }))
   expect(new Set(tags).size).toBe(5)
   expect(serviceTags({ ...open, clusterKeys: [newer, older] })).toEqual(tags.slice(0, 2))
+})
+
+test('mDNS asks once a minute while nothing changes, and at once after a change', () => {
+  const schedule = new QuerySchedule()
+  const seconds = Array.from({ length: 720 }, (_, review) => 5 * review)
+  const asked = seconds.filter(second => schedule.take(second * 1000))
+  expect(asked.slice(0, 5)).toEqual([0, 5, 10, 15, 20])
+  expect(asked.filter(second => second >= 3000)).toHaveLength(10)
+  schedule.changed(3_595_001)
+  expect(schedule.take(3_595_001)).toBe(true)
+})
+
+test('the certificate of a seed has the hash that 0.7.0 printed, which pages have in their code', () => {
+  expect(certificateOf(new Uint8Array(32).fill(7)).certhash).toBe(
+    'uEiDW6OIrK-6cd3enLFyh9m0EfkZ2VKl3fTpsgxLKCcyw_Q'
+  )
 })
 
 test.each([

@@ -207,6 +207,14 @@ describe('the addresses that a peer publishes', () => {
     ).toContain('9.9.9.9')
   })
 
+  test('keep each transport of the LAN on a box with many networks of containers', () => {
+    const at = (host: string): string[] =>
+      ['tcp/1', 'tcp/2/ws', 'udp/1/webrtc-direct'].map(rest => `/ip4/${host}/${rest}/p2p/${tab}`)
+    const containers = Array.from({ length: 15 }, (_, index) => at(`172.${17 + index}.0.1`))
+    const lan = at('192.168.1.20')
+    expect(ownAddresses(tab, [...containers.flat(), ...lan])).toEqual(expect.arrayContaining(lan))
+  })
+
   test('have one address per relay and kind, over WebSockets where there is a choice', () => {
     const kinds = [
       `/ip4/127.0.0.1/tcp/1/p2p/${relay}/p2p-circuit`,

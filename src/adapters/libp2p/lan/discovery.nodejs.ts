@@ -9,11 +9,13 @@ import { joinAddressesMax } from '../../../dynamo/core/limits.ts'
 import { isPrivateText } from '../addresses.ts'
 import type { LanDiscovery, LanDiscoveryOptions } from '../transport-set.ts'
 import { MdnsLink } from './mdns-link.nodejs.ts'
+import { QuerySchedule } from './query-schedule.ts'
 import { serviceTags } from './service-tags.nodejs.ts'
 
-const queryEveryMs = 5000
+/** How often the interfaces are read, and the shortest pause between two queries. */
+const reviewEveryMs = 5000
 /** Wi-Fi loses much multicast, so a peer may miss several queries before it is forgotten. */
-const sightingLastsMs = 6 * queryEveryMs
+const missedQueriesMax = 6
 /** Forged answers must not fill the memory. Gossip tells of the members beyond this number. */
 const sightingsMax = 64
 /** A peer answers at most once a second, so the search has to last longer than that. */
@@ -23,7 +25,7 @@ const search = { queries: 6, everyMs: 250 } as const
 interface Sighting {
   readonly peer: PeerId
   readonly addresses: readonly string[]
-  readonly atMs: number
+  missedQueries: number
 }
 
 export class MdnsDiscovery implements LanDiscovery {
@@ -32,9 +34,10 @@ export class MdnsDiscovery implements LanDiscovery {
   /** By the CIDR of the interface. */
   readonly #links = new Map<string, MdnsLink>()
   readonly #sightings = new Map<string, Sighting>()
+  readonly #schedule = new QuerySchedule()
   #probe: Promise<void> | undefined
   #lastWarning: string | undefined
-  #cancelQuery: () => void = () => {}
+  #cancelReview: () => void = () => {}
 
   constructor(options: LanDiscoveryOptions) {
     this.#options = options
@@ -42,24 +45,31 @@ export class MdnsDiscovery implements LanDiscovery {
   }
 
   start(): void {
-    this.#cancelQuery()
-    this.#cancelQuery = this.#options.clock.schedule(queryEveryMs, () => this.start())
-    try {
-      this.#followInterfaces()
-    } catch (error) {
-      this.#warn(String(error))
-    }
-    this.#forgetSilentPeers()
-    for (const link of this.#links.values()) link.query()
+    this.#schedule.changed(this.#options.clock.monotonicMs())
+    this.#review()
   }
 
   stop(): void {
-    this.#cancelQuery()
+    this.#cancelReview()
     for (const cidr of this.#links.keys()) this.#close(cidr)
   }
 
   addressesOf(peer: PeerId): readonly string[] {
     return [...this.#sightings.values()].flatMap(each => (each.peer === peer ? each.addresses : []))
+  }
+
+  #review(): void {
+    const { clock } = this.#options
+    this.#cancelReview()
+    this.#cancelReview = clock.schedule(reviewEveryMs, () => this.#review())
+    try {
+      this.#followInterfaces()
+    } catch (error) {
+      this.#warn(String(error))
+    }
+    if (!this.#schedule.take(clock.monotonicMs())) return
+    this.#forgetSilentPeers()
+    for (const link of this.#links.values()) link.query()
   }
 
   /** After a power cut, a box is often up before the router has given it an address. */
@@ -71,6 +81,7 @@ export class MdnsDiscovery implements LanDiscovery {
   }
 
   #open(cidr: string): MdnsLink {
+    this.#schedule.changed(this.#options.clock.monotonicMs())
     return new MdnsLink({
       cidr,
       tags: this.#tags,
@@ -106,7 +117,7 @@ export class MdnsDiscovery implements LanDiscovery {
     const known = this.#sightings.get(key)
     if (peer === this.#options.peerId) return void this.#heardOwnId(addresses)
     if (known === undefined && this.#sightings.size >= sightingsMax) return
-    this.#sightings.set(key, { peer, addresses, atMs: this.#options.clock.monotonicMs() })
+    this.#sightings.set(key, { peer, addresses, missedQueries: 0 })
     if (known?.addresses.join() !== addresses.join()) this.#options.changed(peer)
   }
 
@@ -122,10 +133,10 @@ export class MdnsDiscovery implements LanDiscovery {
   }
 
   #forgetSilentPeers(): void {
-    for (const [key, { peer, atMs }] of this.#sightings) {
-      if (this.#options.clock.monotonicMs() - atMs < sightingLastsMs) continue
+    for (const [key, sighting] of this.#sightings) {
+      if (++sighting.missedQueries <= missedQueriesMax) continue
       this.#sightings.delete(key)
-      this.#options.changed(peer)
+      this.#options.changed(sighting.peer)
     }
   }
 
