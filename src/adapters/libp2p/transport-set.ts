@@ -108,6 +108,11 @@ export interface TransportSet {
   onOffline?(run: () => void): () => void
   /** @default false */
   isOffline?(): boolean
+  /**
+   * True where each failed WebSocket delays the next by up to a minute (RFC 6455, section 7.2.3).
+   * @default false
+   */
+  readonly delaysWebSockets?: boolean
   /** What was begun before the network started. @default nothing */
   readonly early?: EarlyDial | undefined
   /** How often gossipsub repairs its mesh. Messages do not wait for that. @default 1000 */
@@ -156,7 +161,10 @@ export interface MeshOptions {
   readonly seed: Uint8Array
   readonly relays?: readonly string[]
   readonly clusterKeys?: readonly Identity[]
-  readonly transports: Pick<TransportSet, 'barrier' | 'diagnose' | 'early' | 'gossipHeartbeatMs'>
+  readonly transports: Pick<
+    TransportSet,
+    'barrier' | 'diagnose' | 'delaysWebSockets' | 'early' | 'gossipHeartbeatMs'
+  >
   readonly peerId: PeerId
   readonly cluster: string
   readonly listen: readonly string[]

@@ -24,6 +24,7 @@ export function browserTransports(
     connectionsMax: connectionsMaxBrowser,
     // Each heartbeat wakes an idle tab twice.
     gossipHeartbeatMs: 5000,
+    delaysWebSockets: globalThis.navigator?.userAgent?.includes('Firefox/'),
     early,
     barrier,
     diagnose,

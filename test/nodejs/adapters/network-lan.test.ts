@@ -4,6 +4,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { clusterKey } from '../../../src/adapters/identity/cluster-key.ts'
 import { parseAddress } from '../../../src/adapters/libp2p/addresses.ts'
 import { certificateOf } from '../../../src/adapters/libp2p/certificate.nodejs.ts'
+import { dialObstacle, listedObstacle } from '../../../src/adapters/libp2p/dialling/obstacles.ts'
 import { diagnose } from '../../../src/adapters/libp2p/lan/local-network-access.ts'
 import { QuerySchedule } from '../../../src/adapters/libp2p/lan/query-schedule.ts'
 import { serviceTags } from '../../../src/adapters/libp2p/lan/service-tags.nodejs.ts'
@@ -87,6 +88,34 @@ test.each([
   const address = parseAddress('/ip4/192.168.1.20/tcp/4302/ws') ?? expect.unreachable()
   expect((await diagnose(address, new Error('failed')))?.reason).toBe(reason)
 })
+
+test.each([
+  ['denied', /was denied the permission/],
+  ['granted', /cannot tell why/]
+])(
+  'with a permission that is %s, a domain that serves only its list says %s',
+  async (state, words) => {
+    vi.stubGlobal('navigator', { permissions: { query: async () => ({ state }) } })
+    onTestFinished(() => void vi.unstubAllGlobals())
+    const text = '/dns4/shop.example/tcp/443/wss'
+    const diagnosis = await diagnose(
+      parseAddress(text) ?? expect.unreachable(),
+      new Error('failed')
+    )
+    const dialled = dialObstacle(
+      [text],
+      () => undefined,
+      () => diagnosis
+    )
+    const list = {
+      addresses: [text],
+      webSocket: { origin: 'wss://shop.example', path: '/' },
+      missesUpgrades: false
+    }
+    expect(dialled.message).toMatch(words)
+    expect(listedObstacle(list, dialled).message).toMatch(words)
+  }
+)
 
 test('in an outage, the addresses of a server are not given as the reason', async () => {
   const [port] = await freePorts('127.0.0.1', 1)

@@ -17,7 +17,7 @@ const probeLastsMs = 60_000
 
 const noAnswer: Obstacle = {
   reason: 'no-answer',
-  message: 'It does not answer: it is not running, or a firewall is in the way.'
+  message: 'It does not answer, and this peer cannot tell why.'
 }
 
 /** Why none of a peer's addresses led to a connection. */
@@ -78,18 +78,27 @@ export function listedObstacle(
 ): Obstacle {
   if (webSocket === undefined || dialled.reason !== 'no-answer') return dialled
   if (missesUpgrades) return { reason: 'no-upgrade', message: noUpgradeText }
+  if (dialled !== noAnswer) return dialled
   const url = webSocket.origin + webSocket.path
   return {
     reason: 'no-answer',
-    message: `The list of peers came, but no WebSocket opens at ${url}. The proxy must pass that path on too, and a page's CSP must allow it.`
+    message: `The list of peers came, but no WebSocket opens at ${url}. ${unknownCauseText}`
   }
 }
+
+export const unknownCauseText =
+  "This peer cannot tell why. A WebSocket needs a proxy to pass it on. In a page it also needs the CSP to allow it, and in a local network the user's permission."
 
 export const noUpgradeText =
   'The proxy drops the Upgrade header of WebSockets. It must pass on Upgrade and Connection, over HTTP/1.1.'
 
 export function refusal(message: string): Obstacle {
   return { reason: 'refused', message: `The connection was refused. ${message}` }
+}
+
+/** A listed address is dialled without its peer id, because a balancer may lead to any server. */
+function withoutPeer({ text }: ParsedAddress): string {
+  return text.replace(/\/p2p\/[^/]+$/, '')
 }
 
 export interface ObstaclesOptions {
@@ -122,12 +131,12 @@ export class Obstacles {
   /** Asks the platform about a failed dial, and remembers its answer. */
   async diagnose(address: ParsedAddress, error: unknown): Promise<Obstacle | undefined> {
     const diagnosis = await this.#options.transports.diagnose?.(address, error)
-    this.#diagnoses.set(address.text, diagnosis)
+    this.#diagnoses.set(withoutPeer(address), diagnosis)
     return diagnosis
   }
 
   diagnosisOf(address: ParsedAddress): Obstacle | undefined {
-    return this.#diagnoses.get(address.text)
+    return this.#diagnoses.get(withoutPeer(address))
   }
 
   /** Only a request without any response has a `cause`, and may have been blocked by the browser. */

@@ -14,6 +14,9 @@ export const notHttps: Obstacle = {
     'This page is https, and the peer is not. Put a proxy with a certificate in front of it, and announce that address.'
 }
 
+const deniedText =
+  "This page was denied the permission to reach the local network. Allow that in the browser's settings for this site."
+
 /** True for a plain WebSocket from an https page to another machine. */
 export function isMixedContent(address: ParsedAddress): boolean {
   // `/ws` is plain. `/tls/ws` and `/wss` are encrypted.
@@ -30,14 +33,20 @@ export async function diagnose(
   // The dialler must edit its own SDP offer, which a browser may forbid.
   if (address.transport === 'webrtc-direct' && name === 'InvalidModificationError')
     return { reason: 'not-dialable', message: 'This browser does not allow WebRTC-direct.' }
-  if (address.transport !== 'websocket' || address.relayed || !isPrivateAddress(address))
-    return undefined
+  if (address.transport !== 'websocket' || address.relayed) return undefined
   const state = await permissionState(isLoopbackAddress(address) ? 'loopback' : 'local')
+  // A page cannot see where a name leads. In a shop, DNS may lead the app's domain to its box.
+  if (!isPrivateAddress(address))
+    return state === 'denied' && address.text.startsWith('/dns')
+      ? {
+          reason: 'no-answer',
+          message: `It does not answer, and its name may lead to a local address. ${deniedText}`
+        }
+      : undefined
   if (state === 'denied')
     return {
       reason: 'not-dialable',
-      message:
-        "This page was denied the permission to reach the local network. Allow that in the browser's settings for this site."
+      message: deniedText
     }
   if (!isMixedContent(address)) return undefined
   if (state === undefined || name === 'SecurityError') return notHttps

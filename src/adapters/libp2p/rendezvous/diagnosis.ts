@@ -1,7 +1,7 @@
 /** A WebSocket does not say why it has failed to open, so the relay's health route is asked. */
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import type { Obstacle } from '../../../dynamo/ports/network.ts'
-import { unreadList } from '../dialling/obstacles.ts'
+import { unknownCauseText, unreadList } from '../dialling/obstacles.ts'
 import { boundedText, unanswered } from '../peer-list.ts'
 import { relayService } from './wire.ts'
 
@@ -22,7 +22,10 @@ export async function diagnose(
   try {
     const signal = AbortSignal.any([stopped, late.signal])
     const response = await fetch(url, { cache: 'no-store', redirect: 'manual', signal })
-    return obstacleOf(relay, response.status, await boundedText(response))
+    const obstacle = obstacleOf(relay, response.status, await boundedText(response))
+    if (obstacle.reason !== 'no-upgrade') return obstacle
+    // A browser may let a request through, and still block the WebSocket.
+    return { ...obstacle, message: (await diagnoseDial(undefined))?.message ?? obstacle.message }
   } catch (error) {
     return (await diagnoseDial(error)) ?? unreadList(unanswered(new URL(relay), error))
   } finally {
@@ -37,7 +40,10 @@ function obstacleOf(relay: string, status: number, body: string): Obstacle {
       message: `${relay} answers with status ${status}. Check that the relay runs behind its proxy.`
     }
   return isRelayHealth(body)
-    ? { reason: 'no-upgrade', message: `The relay runs, but no WebSocket opens. ${upgradeAdvice}` }
+    ? {
+        reason: 'no-upgrade',
+        message: `The relay runs, but no WebSocket opens. ${unknownCauseText}`
+      }
     : {
         reason: 'wrong-path',
         message: `A server answers at ${relay}, but no relay. Check the URL. ${upgradeAdvice}`

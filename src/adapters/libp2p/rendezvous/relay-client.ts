@@ -6,13 +6,15 @@ import type { Logger } from '../../../dynamo/ports/logger.ts'
 import type { Obstacle, RelayStatus } from '../../../dynamo/ports/network.ts'
 import { peerIdOf } from '../../identity/ed25519-identity.ts'
 import { relayUrlOf } from '../addresses.ts'
-import { backoffMs, peerListBackoff, upgradeBackoff } from '../dialling/backoff.ts'
+import { backoffMs, peerListBackoff, upgradeBackoff, type Backoff } from '../dialling/backoff.ts'
 import { webSocketAddress } from '../peer-list.ts'
 import { diagnose } from './diagnosis.ts'
 import { RelaySocket, type RelaySocketOptions } from './relay-socket.ts'
 
 export interface RelayClientOptions extends RelaySocketOptions {
   readonly logger: Logger | undefined
+  /** See `TransportSet.delaysWebSockets`. */
+  readonly delaysWebSockets: boolean
   fraction(): number
   /** The socket has died unnoticed, and a new one works. */
   pathChanged(): void
@@ -26,6 +28,12 @@ export interface RelayClientOptions extends RelaySocketOptions {
 const steadyMs = 10_000
 /** A restart of the relay takes fewer attempts than this, and is worth no warning. */
 const quietFailuresMax = 5
+/**
+ * Where each failed WebSocket delays the next, a relay that is away is polled by its health route.
+ * Not every page can read that route, so a WebSocket is still tried *blind* now and then. Firefox
+ * forgets its failures within the longest of these pauses.
+ */
+const blindBackoff: Backoff = { firstMs: 400, mostMs: 90_000 }
 
 export class RelayClient {
   /** libp2p's addresses name a relay by a peer id. This relay has no key, so its URL is hashed. */
@@ -34,6 +42,7 @@ export class RelayClient {
   readonly #url: string
   readonly #address: string
   readonly #options: RelayClientOptions
+  readonly #blind = { failures: 0, dueMs: 0 }
   #socket: RelaySocket | undefined
   #running: AbortController | undefined
   #obstacle: Obstacle | undefined
@@ -75,6 +84,7 @@ export class RelayClient {
     if (this.#running !== undefined) return
     this.#running = new AbortController()
     this.#failures = 0
+    this.#blind.dueMs = 0
     this.#obstacle = this.#options.barrier(this.#address)
     if (this.#obstacle === undefined) void this.#stayConnected(this.#running.signal)
     else this.#warn(this.#obstacle)
@@ -90,19 +100,39 @@ export class RelayClient {
   /** The network has changed: tests the connection, or skips the backoff. */
   recheck(): void {
     this.#failures = 0
+    this.#blind.dueMs = 0
     this.#socket?.doubt()
     this.#endBackoff()
   }
 
   async #stayConnected(stopped: AbortSignal): Promise<void> {
     while (!stopped.aborted) {
-      const obstacle =
-        (await this.#connect(stopped)) ??
-        (await diagnose(this.#url, this.#options.clock, stopped, error =>
-          this.#options.diagnoseDial(this.#address, error)
-        ))
+      let obstacle = await this.#attempt(stopped)
+      // The relay may have come back between the WebSocket and the request for its health.
+      if (
+        obstacle.reason === 'no-upgrade' &&
+        this.#obstacle?.reason !== obstacle.reason &&
+        !stopped.aborted
+      )
+        obstacle = await this.#attempt(stopped)
       if (!stopped.aborted) await this.#backOff(obstacle)
     }
+  }
+
+  async #attempt(stopped: AbortSignal): Promise<Obstacle> {
+    const { clock } = this.#options
+    if (clock.monotonicMs() >= this.#blind.dueMs) {
+      const ended = await this.#connect(stopped)
+      this.#blind.failures = ended === undefined ? this.#blind.failures + 1 : 0
+      if (ended !== undefined) return ended
+      if (this.#options.delaysWebSockets)
+        this.#blind.dueMs = clock.monotonicMs() + backoffMs(blindBackoff, this.#blind.failures, 0.5)
+    }
+    const obstacle = await diagnose(this.#url, clock, stopped, error =>
+      this.#options.diagnoseDial(this.#address, error)
+    )
+    if (obstacle.reason !== 'no-answer') this.#blind.dueMs = 0
+    return obstacle
   }
 
   /** Resolves when the connection has ended, as {@link RelaySocket.ended} does. */

@@ -131,6 +131,7 @@ export class RelayRendezvous implements Rendezvous {
       pathChanged: meshOptions.pathChanged,
       credentials,
       early: meshOptions.transports.early,
+      delaysWebSockets: meshOptions.transports.delaysWebSockets === true,
       offersWebRtc: meshOptions.listen.includes('/webrtc'),
       barrier: text => {
         const address = parseAddress(text)

@@ -258,6 +258,26 @@ describe('the obstacle of a relay', () => {
   })
 })
 
+test('where failed WebSockets delay the next, a relay that is away is polled by fetch', async () => {
+  const away = await serve((_, response) => response.writeHead(502).end())
+  const counts = { request: 0, upgrade: 0 }
+  away.server.on('request', () => counts.request++)
+  away.server.on('upgrade', (_, socket) => {
+    counts.upgrade++
+    socket.destroy()
+  })
+  // Time stands still, so no blind try becomes due.
+  const clock = { ...testClock, monotonicMs: () => 0 }
+  const transports = { ...nodejsTransports, delaysWebSockets: true }
+  const ada = await networkAt(away, { clock, transports })
+  await until(() => counts.request >= 2)
+  expect(counts.upgrade).toBe(1)
+  away.server.close().closeAllConnections()
+  await testRelay({ port: Number(new URL(away.url).port) })
+  await until(() => ada.relays()[0]?.obstacle?.reason !== 'no-answer')
+  expect(ada.relays()).toMatchObject([{ connected: true }])
+})
+
 describe('a dishonest relay', () => {
   test('cannot make a peer dial somebody who lacks a voucher', async () => {
     const relay = await testRelay()
