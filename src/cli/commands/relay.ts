@@ -16,6 +16,8 @@ import type { Command, Flag, Invocation } from '../shell/invocation/command.ts'
 import { commonFlags } from '../shell/invocation/shared-flags.ts'
 import { exitCode } from '../shell/outcome/exit-code.ts'
 import type { Terminal } from '../shell/terminal/terminal.ts'
+import type { MetricsPort } from '../start/metrics-port.ts'
+import { checkMetricsPort, metricsHost } from '../start/operate.ts'
 
 const limitHelp: Readonly<Record<keyof RelayLimits, string>> = {
   connectionsMax: 'Connected peers in all.',
@@ -64,6 +66,29 @@ function mailboxesOf(invocation: Invocation, terminal: Terminal): RelayMailboxOp
   throw usageError(`--${flagName(limit)} needs --mailboxes.`)
 }
 
+/** A host such as Render names a port in `PORT`, and its proxy is on another machine. */
+function hostingWarning(invocation: Invocation, { environment }: Terminal): string | undefined {
+  if (!environment['PORT']) return undefined
+  const missing = [
+    ...(invocation.has('host') ? [] : ['--host 0.0.0.0']),
+    ...(invocation.has('port') ? [] : ['--port $PORT'])
+  ]
+  if (missing.length === 0) return undefined
+  return `The variable PORT is set, but the relay listens only where its flags say. If a host's proxy must reach it, add ${missing.join(' ')}.`
+}
+
+async function serveMetrics(
+  invocation: Invocation,
+  metrics: () => string
+): Promise<MetricsPort | undefined> {
+  const port = invocation.number('metrics-port')
+  if (port === undefined) return undefined
+  const { openMetricsPort, prometheusType } = await import('../start/metrics-port.ts')
+  return openMetricsPort(metricsHost(invocation), port, async path =>
+    path === '/metrics' ? [200, metrics(), prometheusType] : [404, 'There is only /metrics.\n']
+  )
+}
+
 export const relayCommand: Command = {
   name: 'relay',
   summary: 'Run a relay, at which browsers find each other.',
@@ -92,6 +117,18 @@ export const relayCommand: Command = {
       value: 'NETWORK',
       help: 'Address or network of a proxy whose X-Forwarded-For is trusted; may be repeated. Default: this machine.'
     },
+    'metrics-port': {
+      kind: 'integer',
+      value: 'PORT',
+      min: 1,
+      max: 65_535,
+      help: 'Serve /metrics on this port, and not on the public one. Default: none.'
+    },
+    'metrics-host': {
+      kind: 'text',
+      value: 'IP',
+      help: 'Address of that port, which has no login. Default: 127.0.0.1, whatever --host is.'
+    },
     ...limitFlags(limitHelp, relayLimitDefaults),
     mailboxes: {
       kind: 'text',
@@ -107,6 +144,8 @@ export const relayCommand: Command = {
     ['dynamesh relay --mailboxes ./mailboxes', 'edits wait for members who are offline']
   ],
   run: async (invocation, terminal) => {
+    await checkMetricsPort(invocation)
+    const warn = (message: string): void => terminal.note(`warning: ${message}`)
     const { startRelay } = await import('../../entry/relay.ts')
     const relay = await startRelay({
       port: invocation.number('port'),
@@ -114,9 +153,15 @@ export const relayCommand: Command = {
       origins: invocation.has('origin') ? invocation.list('origin') : undefined,
       proxies: invocation.has('proxy') ? invocation.list('proxy') : undefined,
       limits: givenLimits(invocation, limitHelp),
-      mailboxes: mailboxesOf(invocation, terminal)
+      mailboxes: mailboxesOf(invocation, terminal),
+      metrics: !invocation.has('metrics-port'),
+      onWarning: warn
     })
+    let metricsPort: MetricsPort | undefined
     try {
+      metricsPort = await serveMetrics(invocation, relay.metrics)
+      const warning = hostingWarning(invocation, terminal)
+      if (warning !== undefined) warn(warning)
       const { url } = relay
       await terminal.print(
         invocation.switch('json')
@@ -126,6 +171,7 @@ export const relayCommand: Command = {
       if (!terminal.interrupted.aborted) await once(terminal.interrupted, 'abort')
       return exitCode.ok
     } finally {
+      metricsPort?.close()
       await relay.stop()
     }
   }

@@ -2,9 +2,6 @@
  * `--metrics-port`: `/metrics` for Prometheus, and the checks `/health` and `/ready`. It only
  * reads, and has no login.
  */
-import { once } from 'node:events'
-import { createServer, type IncomingMessage } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import process from 'node:process'
 import { diskSpace } from '../../adapters/filesystem/disk-space.ts'
 import { backupHealth } from '../../app/server/backup/health.ts'
@@ -12,20 +9,12 @@ import type { BackedUpPeer } from '../../platforms/nodejs/backup/server-backup.t
 import { metric } from '../../store/support/prometheus-text.ts'
 import { Monitor } from '../../store/peer/operations/monitor.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { listenError } from './listen.ts'
+import { openMetricsPort, prometheusType, type Answer, type MetricsPort } from './metrics-port.ts'
 
-const connectionsMax = 64
-const requestTimeoutMs = 10_000
-const LOOPBACK = /^(localhost|127\.[\d.]+|\[::1\])(:\d+)?$/
-
-export interface MetricsServer {
-  readonly url: string
+export interface MetricsServer extends MetricsPort {
   /** Replacements for the peer's requests that also measure them. */
   readonly calls: Pick<Peer, 'get' | 'put' | 'delete'>
-  close(): void
 }
-
-type Answer = readonly [status: number, body: string, type?: string]
 
 /** Throws `ERR_LISTEN`. */
 export async function metricsServer(
@@ -35,18 +24,12 @@ export async function metricsServer(
   port: number
 ): Promise<MetricsServer> {
   const monitor = new Monitor(peer)
-  const name = host.includes(':') ? `[${host}]` : host
-  const answer = async ({ method, url = '', headers }: IncomingMessage): Promise<Answer> => {
-    const [path] = url.split('?')
-    // A web page could reach a loopback port under a name of its own (DNS rebinding).
-    if (LOOPBACK.test(name) && !LOOPBACK.test(headers.host ?? name))
-      return [403, 'Ask for localhost, or start with --metrics-host.\n']
-    if (method !== 'GET' && method !== 'HEAD') return [405, 'Only GET is served.\n']
+  const route = async (path: string): Promise<Answer> => {
     if (path === '/metrics')
       return [
         200,
         monitor.text() + (peer.backup?.metrics() ?? '') + (await machineMetrics(data)),
-        'text/plain; version=0.0.4; charset=utf-8'
+        prometheusType
       ]
     if (path === '/health/backup') {
       const [status, health] = backupHealth(peer.backup?.status())
@@ -61,25 +44,7 @@ export async function metricsServer(
       'application/json'
     ]
   }
-  const server = createServer(
-    { requestTimeout: requestTimeoutMs, connectionsCheckingInterval: requestTimeoutMs },
-    (request, response) => {
-      answer(request).then(
-        ([status, body, type = 'text/plain']) =>
-          response.writeHead(status, { 'content-type': type, connection: 'close' }).end(body),
-        () => response.writeHead(500).end()
-      )
-    }
-  )
-  server.maxConnections = connectionsMax
-  // Pipelined requests would each cost a scrape.
-  server.maxRequestsPerSocket = 1
-  server.timeout = requestTimeoutMs
-  await once(server.listen(port, host), 'listening').catch((error: unknown) => {
-    throw listenError(host, port, '--metrics-port', error)
-  })
-  // A failed accept must not crash the peer.
-  server.on('error', () => {})
+  const opened = await openMetricsPort(host, port, route)
   const { requests } = monitor
   const plain = {
     get: peer.get.bind(peer),
@@ -87,13 +52,12 @@ export async function metricsServer(
     delete: peer.delete.bind(peer)
   }
   return {
-    url: `http://${name}:${(server.address() as AddressInfo).port}/metrics`,
+    ...opened,
     calls: {
       get: (...call) => requests.timed('get', () => plain.get(...call)),
       put: (...call) => requests.timed('put', () => plain.put(...call)),
       delete: (...call) => requests.timed('put', () => plain.delete(...call))
-    },
-    close: () => server.close().closeAllConnections()
+    }
   }
 }
 

@@ -43,6 +43,6 @@ export async function operate(
   return Object.assign(peer, ringTools(peer), metrics?.calls)
 }
 
-function metricsHost(invocation: Invocation): string {
+export function metricsHost(invocation: Invocation): string {
   return hostAddress(invocation.text('metrics-host') ?? '127.0.0.1', '--metrics-host')
 }

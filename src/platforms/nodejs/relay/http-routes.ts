@@ -6,7 +6,7 @@ import { routeOf } from './mailboxes/route.ts'
 
 /** A proxy may pass on the path that the relay stands behind, so only the end of a path counts. */
 export function portListener(
-  metrics: () => string,
+  metrics: (() => string) | undefined,
   mailboxes: MailboxService | undefined
 ): RequestListener {
   return (request, response) => {
@@ -16,10 +16,11 @@ export function portListener(
       return mailboxes.serve(route, request, response)
     const [path = ''] = url.split('?', 1)
     if (method !== 'GET' && method !== 'HEAD') return send(response, 405, 'Only GET is served.\n')
-    if (path === '/metrics')
+    if (path === '/metrics' && metrics !== undefined)
       return send(response, 200, metrics(), 'text/plain; version=0.0.4; charset=utf-8')
     if (path.endsWith('/health')) return sendHealth(response, mailboxes)
-    send(response, 404, 'This is a dynamesh relay. It has WebSockets, /health and /metrics.\n')
+    const routes = metrics === undefined ? ' and /health' : ', /health and /metrics'
+    send(response, 404, `This is a dynamesh relay. It has WebSockets${routes}.\n`)
   }
 }
 

@@ -57,6 +57,14 @@ export interface RelayOptions {
    * @default none: the relay stores nothing
    */
   readonly mailboxes?: string | RelayMailboxOptions | undefined
+  /** False takes `/metrics` off the relay's port. `relay.metrics()` still has them. @default true */
+  readonly metrics?: boolean | undefined
+  /**
+   * Is told, once for each cause, when requests show a wrong setup: an untrusted proxy, dropped
+   * WebSockets, public metrics, or a limit that refuses peers.
+   * @default nobody is told
+   */
+  readonly onWarning?: ((message: string) => void) | undefined
 }
 
 export interface RelaySettings {
@@ -69,6 +77,8 @@ export interface RelaySettings {
   readonly proxies: readonly string[]
   readonly limits: RelayLimits
   readonly mailboxes: MailboxSettings | undefined
+  readonly metrics: boolean
+  readonly onWarning: RelayOptions['onWarning']
 }
 
 export const relayPortDefault = 4310
@@ -82,7 +92,18 @@ export const relayLimitDefaults: RelayLimits = {
   addressHourlyBytesMax: 4 * 2 ** 30
 }
 
-const optionNames = ['port', 'host', 'server', 'path', 'origins', 'proxies', 'limits', 'mailboxes']
+const optionNames = [
+  'port',
+  'host',
+  'server',
+  'path',
+  'origins',
+  'proxies',
+  'limits',
+  'mailboxes',
+  'metrics',
+  'onWarning'
+]
 
 /** Throws `ERR_OPTIONS`. */
 export function relaySettings(options: RelayOptions): RelaySettings {
@@ -94,8 +115,12 @@ export function relaySettings(options: RelayOptions): RelaySettings {
     server: reader.parts<Server>('server', ['on', 'off', 'address']),
     path: reader.text('path', '/relay', addressBytesMax).replace(/\/$/, ''),
     origins: isGiven('origins') ? originsOption(reader) : undefined,
-    proxies: isGiven('proxies') ? proxiesOption(reader) : ['127.0.0.1', '::1']
+    proxies: isGiven('proxies') ? proxiesOption(reader) : ['127.0.0.1', '::1'],
+    metrics: reader.boolean('metrics', true),
+    onWarning: reader.get('onWarning') as RelayOptions['onWarning']
   }
+  if (isGiven('onWarning') && typeof settings.onWarning !== 'function')
+    reader.problem('ERR_OPTIONS', 'onWarning must be a function')
   if (isGiven('server') ? isGiven('port') || isGiven('host') : isGiven('path'))
     reader.problem('ERR_OPTIONS', 'give either port and host, or server and path')
   if (!/^(\/[\w.~-]+)*$/.test(settings.path))

@@ -32,6 +32,7 @@ export interface RelayCounts {
 export class Router {
   readonly #settings: RelaySettings
   readonly #clock: Clock
+  readonly #refused: (reason: RefusalReason) => void
   readonly #topics: Topics
   readonly #quota: ByteQuota
   readonly #connections = new Map<PeerConnection, Registrant | undefined>()
@@ -42,7 +43,8 @@ export class Router {
   #queuedBytes = 0
   #receivedBytes = 0
 
-  constructor(settings: RelaySettings, clock: Clock) {
+  constructor(settings: RelaySettings, clock: Clock, refused: (reason: RefusalReason) => void) {
+    this.#refused = refused
     this.#settings = settings
     this.#clock = clock
     this.#topics = new Topics(settings.limits)
@@ -173,6 +175,7 @@ export class Router {
     this.#refusals.set(reason, (this.#refusals.get(reason) ?? 0) + 1)
     connection.refuse(refusalText(reason, this.#settings.limits))
     this.#remove(connection)
+    this.#refused(reason)
   }
 
   #remove(connection: PeerConnection): void {

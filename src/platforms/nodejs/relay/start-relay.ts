@@ -14,6 +14,7 @@ import type { MailboxService } from './mailboxes/service.ts'
 import { metricsText } from './metrics.ts'
 import { relaySettings, type RelayOptions, type RelaySettings } from './options.ts'
 import { Router } from './router.ts'
+import { SetupWarnings } from './setup-warnings.ts'
 
 /** A running relay. */
 export interface Relay {
@@ -35,13 +36,17 @@ export interface Relay {
  */
 export async function startRelay(options: RelayOptions = {}): Promise<Relay> {
   const settings = relaySettings(options)
-  const router = new Router(settings, systemClock())
+  const warnings = new SetupWarnings(settings)
+  const router = new Router(settings, systemClock(), reason => warnings.refused(reason))
   const mailboxes = await mailboxesOf(settings, router)
   const metrics = (): string => metricsText(router.counts) + (mailboxes?.metrics() ?? '')
-  const server = settings.server ?? (await openPort(settings, portListener(metrics, mailboxes)))
+  const listener = portListener(settings.metrics ? metrics : undefined, mailboxes)
+  const server =
+    settings.server ??
+    (await openPort(settings, listener)).on('request', request => warnings.request(request))
   const stopIntercepting =
     settings.server && mailboxes && interceptRequests(server, settings.path, mailboxes)
-  const upgrade = upgradeListener(settings, router)
+  const upgrade = upgradeListener(settings, router, warnings)
   server.on('upgrade', upgrade)
   const stop = async (): Promise<void> => {
     server.off('upgrade', upgrade)
@@ -75,7 +80,8 @@ async function mailboxesOf(
 
 function upgradeListener(
   { server, path, proxies }: RelaySettings,
-  router: Router
+  router: Router,
+  warnings: SetupWarnings
 ): (request: IncomingMessage, socket: Duplex, head: Buffer) => void {
   const addressOf = addressesBehind(proxies)
   const webSockets = new WebSocketServer({
@@ -91,6 +97,7 @@ function upgradeListener(
       if (server.listenerCount('upgrade') === 1) socket.destroy()
       return
     }
+    warnings.upgrade(request)
     const address = addressOf(request)
     webSockets.handleUpgrade(request, socket, head, opened =>
       router.accept(opened, address, request.headers.origin)

@@ -4,6 +4,7 @@ import { createServer } from 'node:http'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { WebSocket, WebSocketServer } from 'ws'
 import { chunkBytesMax, windowBytes } from '../../../../src/adapters/libp2p/rendezvous/wire.ts'
+import { freePorts } from '../../../../src/cli/start/listen.ts'
 import { relayCircuitsOfPairMax, relayQueuedBytesMax } from '../../../../src/dynamo/core/limits.ts'
 import { startRelay, type RelayOptions } from '../../../../src/entry/relay.ts'
 import { ByteQuota } from '../../../../src/platforms/nodejs/relay/byte-quota.ts'
@@ -193,6 +194,36 @@ describe('limits', () => {
   })
 })
 
+describe('a wrong setup', () => {
+  const via = (hops: string) => (home: string) => ({ 'x-forwarded-for': home + hops })
+  test.each<[string[], RelayOptions, (home: string) => Record<string, string>]>([
+    [[], {}, via('')],
+    [['names 203.0.113.9 after'], {}, via(', 203.0.113.9')],
+    [[], { proxies: ['127.0.0.1', '203.0.113.9'] }, via(', 203.0.113.9')],
+    [['127.0.0.1 is not trusted'], { proxies: ['10.0.0.1'] }, via('')],
+    [['no X-Forwarded-For'], {}, () => ({ origin: 'https://lists.example' })],
+    [['raise topicPeersMax'], { limits: { topicPeersMax: 1 } }, via('')]
+  ])('gets the warnings %j with the options %j', async (expected, options, headersOf) => {
+    const warnings: string[] = []
+    const relay = await testRelay({ ...options, onWarning: message => warnings.push(message) })
+    for (const home of [1, 2, 3])
+      await barePeer(relay, { headers: headersOf(`198.51.100.${home}`) })
+    expect(warnings).toEqual(expected.map((words): unknown => expect.stringContaining(words)))
+  })
+
+  test('on a host, the command names the missing flag, and can keep its metrics private', async () => {
+    const [port] = await freePorts('127.0.0.1', 1)
+    const words = ['relay', '--port', '0', '--metrics-port', String(port)]
+    const program = new RunningProgram(words, undefined, { env: { PORT: '10000' } })
+    onTestFinished(async () => void (await program.stop()))
+    const url = String((await program.event(({ event }) => event === 'ready'))['url'])
+    await until(() => program.notes.some(note => note.includes('add --host 0.0.0.0.')))
+    expect((await fetch(`${url}/metrics`)).status).toBe(404)
+    expect(await (await fetch(`http://127.0.0.1:${port}/metrics`)).text()).toContain('relay_topics')
+    expect(await program.stop()).toBe(0)
+  })
+})
+
 describe('starting', () => {
   test('the command serves peers, its health and its metrics, and ends at SIGTERM', async () => {
     const program = new RunningProgram(['relay', '--port', '0', '--topic-peers-max', '2'])
@@ -234,6 +265,7 @@ describe('starting', () => {
 
   test.each([
     { port: -1 },
+    { onWarning: 'log' },
     { origins: ['lists.example'] },
     { origins: ['https://lists.example/app'] },
     { proxies: ['caddy'] },
