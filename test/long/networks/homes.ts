@@ -1,6 +1,7 @@
 /** The story of `npm run long -- homes`. `homes-run.ts` starts this file in new namespaces. */
 import assert from 'node:assert/strict'
-import { writeFileSync } from 'node:fs'
+import { X509Certificate } from 'node:crypto'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
@@ -18,11 +19,12 @@ import {
   startCoturn,
   type Router
 } from './internet.ts'
+import { addDelay, changeAddress, limitRate } from './mobile.ts'
 
 /** In the page. */
 declare const peer: Peer
 
-const people = ['ada', 'ben', 'cara', 'dan', 'copy'] as const
+const people = ['ada', 'ben', 'cara', 'dan', 'eve', 'copy'] as const
 type Person = (typeof people)[number]
 
 interface Network {
@@ -41,9 +43,15 @@ const networks: Readonly<Record<string, Network>> = {
 }
 
 const { values } = parseArgs({
-  options: { minutes: { type: 'string', default: '1' }, only: { type: 'string' } }
+  options: {
+    minutes: { type: 'string', default: '1' },
+    only: { type: 'string' },
+    kbits: { type: 'string', default: '256' },
+    'round-trip-ms': { type: 'string', default: '0' }
+  }
 })
 const minutes = Number(values.minutes)
+const roundTripMs = Number(values['round-trip-ms'])
 const chosen = Object.entries(networks).filter(([name]) => name === (values.only ?? name))
 assert.ok(minutes >= 0 && chosen.length > 0, 'Usage: homes [--minutes N] [--only udp|no-udp|mixed]')
 
@@ -79,6 +87,21 @@ async function startCaddy(pageHost: string): Promise<void> {
   await poll('Caddy', () => caddy.hasPrinted('serving initial configuration'))
 }
 
+/** Playwright cannot drive Debian's Firefox, so only the other pages tell what it does. */
+function startFirefox(profile: string, link: string): Shell {
+  const { fingerprint256 } = new X509Certificate(readFileSync('/run/site.pem'))
+  const exception = (port: number): string =>
+    `${serverIp}:${port}:\tOID.2.16.840.1.101.3.4.2.1\t${fingerprint256}\t\n`
+  mkdirSync(profile)
+  writeFileSync(join(profile, 'cert_override.txt'), [443, 8443].map(exception).join(''))
+  writeFileSync(join(profile, 'user.js'), 'user_pref("network.proxy.type", 0);')
+  const firefox = `firefox-esr --headless --no-remote --profile . "$LINK"`
+  return new Shell(profile, `exec ip netns exec home${homeOf('eve')} ${firefox}`, {
+    HOME: profile,
+    LINK: link
+  })
+}
+
 /** Returns a function that lists the links which these pages have lost since. */
 async function watchDrops(visits: readonly Visit[]): Promise<() => Promise<readonly string[]>> {
   const logs = await Promise.all(
@@ -102,7 +125,7 @@ async function watchDrops(visits: readonly Visit[]): Promise<() => Promise<reado
           before = now
         }, 1000)
         return log
-      }, visits.length)
+      }, visits.length + 1)
     )
   )
   return async () => (await Promise.all(logs.map(log => log.jsonValue()))).flat()
@@ -201,16 +224,38 @@ async function tellStory(name: string, { routerOf, ways }: Network): Promise<voi
   }
   passed(`all four are connected, and Ben's links to browsers are ${ways.join(' and ')}`)
 
+  const known = await cara.page.evaluate(() => peer.status().links.map(each => each.peer))
+  const firefox = startFirefox(`/run/${name}-eve`, link)
+  await cara.page.waitForFunction(
+    ({ others, way }) =>
+      peer.status().links.some(each => !others.includes(each.peer) && each.way === way),
+    { others: known, way: ways[0] },
+    { polling: 200 }
+  )
+  for (const each of online) await each.says('Others online: 4.')
+  passed(`Firefox joins, and its link to Chromium is ${ways[0]}`)
+
   const dropsSoFar = await watchDrops(online)
+  await ben.page.evaluate(async () => {
+    await peer.put('photo', null, new Uint8Array(200_000), { w: 5, timeoutMs: 300_000 })
+  })
+  passed(`all four have Ben's photo of 200 kB, over ${values.kbits} kbit/s`)
   // Nobody edits meanwhile, because NATs and proxies cut the links that are idle.
   await pause(minutes * 60_000)
   const drops = await dropsSoFar()
   await dan.add('cake')
   for (const each of online) await each.lists(...titles, 'cake')
   assert.deepEqual(drops, [], `${drops.length} drops in ${minutes} min:\n${drops.join('\n')}`)
-  passed(`0 drops on 6 links in ${minutes} min`)
+  passed(`0 drops on 9 links in ${minutes} min`)
   await copy.stop()
   await poll('a real drop is counted', async () => (await dropsSoFar()).length > 0)
+  await firefox.stop()
+  passed('a real drop is counted')
+
+  changeAddress(homeOf('ben'))
+  await ben.add('ferry')
+  await Promise.all([cara, dan].map(each => each.lists(...titles, 'cake', 'ferry')))
+  passed("Ben's address changes in silence, and his next edit arrives")
 
   const complaints = [...new Set(visits.flatMap(each => each.complaints))]
   for (const complaint of complaints) console.log(`    a page said: ${complaint}`)
@@ -222,6 +267,8 @@ async function tellStory(name: string, { routerOf, ways }: Network): Promise<voi
 createInternet()
 startCoturn()
 const homes = new Map(people.map(person => [person, buildHome(homeOf(person))]))
+limitRate(homeOf('ben'), Number(values.kbits))
+if (roundTripMs > 0) await addDelay(homeOf('ben'), roundTripMs)
 const site = await serveFriendsPage('/run/site', `https://${serverIp}:8443`, {
   // A mailbox would hide a failure of the connections between the homes.
   mailbox: false,

@@ -21,7 +21,7 @@ const silentPort = 4310
 
 export type Router = 'plain' | 'symmetric' | 'no-udp'
 
-function shell(script: string, input = ''): void {
+export function shell(script: string, input = ''): void {
   execFileSync('sh', ['-ec', script], { input, stdio: 'pipe' })
 }
 
