@@ -153,6 +153,7 @@ const exceptions: readonly Exception[] = [
     reason: 'Commands check secrets, links, disks and backup files before there is a peer.',
     from: ['cli'],
     to: [
+      'store/engine/input/ice-servers.ts',
       'store/engine/input/secret.ts',
       'store/engine/input/secret-warning.ts',
       'store/engine/invite/invite.ts',

@@ -1,6 +1,6 @@
 /** `dynamesh start --ice-servers-file`. It is a file, because any user can read a process's arguments. */
 import { StoreError } from '../../dynamo/core/errors.ts'
-import type { IceServer } from '../../dynamo/ports/network.ts'
+import type { IceServer } from '../../entry/public.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
 import { iceServersIn, iceServersRule } from '../../store/engine/input/ice-servers.ts'
 import type { Terminal } from '../shell/terminal/terminal.ts'

@@ -7,7 +7,11 @@ import { FairQueue, type Send } from '../../../src/adapters/libp2p/rendezvous/fa
 import { headerBytes } from '../../../src/adapters/libp2p/rendezvous/wire.ts'
 import { virtualClock } from '../../setup/virtual-clock.ts'
 
-const init = { remoteAddr: multiaddr('/p2p-circuit'), log: silentLogger.forComponent('test') }
+const init = {
+  remoteAddr: multiaddr('/p2p-circuit'),
+  log: silentLogger.forComponent('test'),
+  direction: 'outbound'
+} as const
 
 /** One end of the socket. What it sends waits in a FIFO buffer of any size. */
 class End {

@@ -74,7 +74,10 @@ test('the bulk lane stays usable at the moment when WebRTC takes over', async ()
 test('a TURN server gets a user name that has a colon whole', async () => {
   const username = '1800000000:ada@home'
   // The attributes ERROR-CODE 401, REALM "test" and NONCE "once" (RFC 8489, section 14).
-  const challenge = Buffer.from('0009000400000401' + '0014000474657374' + '001500046f6e6365', 'hex')
+  const challenge = Buffer.from(
+    ['0009000400000401', '0014000474657374', '001500046f6e6365'].join(''),
+    'hex'
+  )
   const requests: Buffer[] = []
   const turn = createSocket('udp4', (request, { port, address }) => {
     requests.push(request)
