@@ -33,6 +33,8 @@ const wholeFrameBytesMax = 32 * 1024
  * one message of Noise.
  */
 const partBytesMax = 63 * 1024
+/** The parts of a fine-grained lane while its window is the smallest. */
+const finePartBytes = 4 * 1024
 /** Bytes that the receiver consumes before it returns credit. */
 const creditStepBytes = windowBytesMin / 4
 /**
@@ -59,11 +61,19 @@ export interface LaneStream {
 export interface LaneOptions {
   /** Bytes of messages that may be under way in each direction; the same at both ends. */
   readonly creditBytes: number
+  /**
+   * For a link that a phone may share among many peers: parts are smaller, and each part of a slow
+   * message is credited, so that both ends see it move.
+   * @default false
+   */
+  readonly isFineGrained?: boolean
   nowMs(): number
   /** Reports progress of a slow large message: a part arrived or was acknowledged. */
   readonly partMoved: () => void
   /** Called on any received data. */
   readonly heard: () => void
+  /** Called once that data has been handled. */
+  readonly read?: () => void
   /** Runs a function once, after the events of this turn of the event loop. */
   readonly afterTurn: (run: () => void) => void
   /**
@@ -79,6 +89,8 @@ export interface LaneOptions {
 }
 
 export class Lane {
+  /** Counts the parts and the credits that have arrived. */
+  progress = 0
   readonly #stream: LaneStream
   readonly #options: LaneOptions
   readonly #decoder: FrameDecoder
@@ -99,6 +111,8 @@ export class Lane {
   #parts: Writer | undefined
   /** Bytes received for which no credit has been returned yet. */
   #consumedBytes = 0
+  /** Whether credit for less than a step is to be sent, and whether more such credit is expected. */
+  readonly #earlyCredit = { isDue: false, isExpected: false }
   #pings = 0
   #pongs = 0
   #flushing = false
@@ -130,6 +144,15 @@ export class Lane {
     return this.#sealedBytes + this.#batch.length
   }
 
+  /** True while a large message, or many small ones, are on their way in either direction. */
+  get isTransferring(): boolean {
+    return (
+      this.#parts !== undefined ||
+      this.#earlyCredit.isExpected ||
+      this.queuedBytes + this.#window.underWayBytes >= creditStepBytes
+    )
+  }
+
   /**
    * Queues a message; false when the queue is full or the lane has ended. A message that is too
    * large throws `ERR_WIRE_FRAME_TOO_LARGE`.
@@ -148,7 +171,10 @@ export class Lane {
   }
 
   #queueInParts(body: Uint8Array): void {
-    const partBytes = Math.min(Math.max(this.#window.bytes, windowBytesMin) >> 2, partBytesMax)
+    const isFine = this.#options.isFineGrained === true && this.#window.bytes <= windowBytesMin
+    const partBytes = isFine
+      ? finePartBytes
+      : Math.min(Math.max(this.#window.bytes, windowBytesMin) >> 2, partBytesMax)
     for (let from = 0; from < body.length; from += partBytes) {
       const part = body.subarray(from, from + partBytes)
       const out = new Writer(part.length + frameHeaderBytes)
@@ -274,7 +300,10 @@ export class Lane {
   }
 
   get #isCreditDue(): boolean {
-    return this.#consumedBytes >= Math.min(creditStepBytes, this.#options.creditBytes / 4)
+    return (
+      this.#earlyCredit.isDue ||
+      this.#consumedBytes >= Math.min(creditStepBytes, this.#options.creditBytes / 4)
+    )
   }
 
   #writeControls(out: Writer): void {
@@ -282,6 +311,7 @@ export class Lane {
     if (this.#isCreditDue) {
       writeFrame(out, FrameKind.credit, body => writeCredit(body, consumed))
       this.#consumedBytes = 0
+      this.#earlyCredit.isDue = false
     }
     if (this.#pings > 0) writeFrame(out, FrameKind.ping, nothing)
     if (this.#pongs > 0) writeFrame(out, FrameKind.pong, nothing)
@@ -297,6 +327,7 @@ export class Lane {
     } catch (error) {
       this.abort(asFault(error))
     }
+    this.#options.read?.()
     if (this.#isCreditDue) this.#flushSoon()
   }
 
@@ -332,7 +363,13 @@ export class Lane {
         `A message in parts has more than ${this.#decoder.bodyBytesMax} bytes.`
       )
     parts.raw(part)
+    this.progress++
     this.#moved('in')
+    if (
+      this.#options.isFineGrained === true &&
+      this.#options.nowMs() - this.#busySinceMs.in >= slowMs
+    )
+      this.#earlyCredit.isDue = true
     return parts
   }
 
@@ -358,7 +395,10 @@ export class Lane {
         'ERR_WIRE_UNEXPECTED',
         'A peer gave credit for bytes that it was not sent.'
       )
+    this.progress++
     this.#window.onAcknowledged(this.#options.nowMs(), bytes)
+    this.#earlyCredit.isExpected =
+      bytes < creditStepBytes && this.#window.underWayBytes >= smallestBatchBytes
     if (this.queuedBytes > 0) this.#flushSoon()
     if (this.#busySinceMs.out === Number.POSITIVE_INFINITY) return
     if (this.queuedBytes + this.#window.underWayBytes < creditStepBytes)

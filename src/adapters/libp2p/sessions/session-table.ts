@@ -136,7 +136,12 @@ export class SessionTable {
     if (this.#self > peer) return
     this.#graces.get(peer)?.()
     const cancel = this.#clock.schedule(surplusGraceMs, () => {
-      for (const session of this.#open.get(peer)?.slice(1) ?? []) void session.close()
+      const quietSinceMs = this.#clock.monotonicMs() - surplusGraceMs
+      for (const session of this.#open.get(peer)?.slice(1) ?? []) {
+        // On a slow link, what was sent before the replacement may still be on its way.
+        if (session.movedMs > quietSinceMs) this.#closeSurplus(peer)
+        else void session.close()
+      }
     })
     this.#graces.set(peer, cancel)
   }

@@ -36,6 +36,7 @@ import {
 } from './hello.ts'
 import { Lane, type LaneOptions, type LaneStream } from './lane.ts'
 import type { StallWatch } from './stall-watch.ts'
+import { TransferWatch } from './transfer-watch.ts'
 
 /** Longest time from the connection to the end of the hello exchange. */
 const helloTimeoutMs = 10_000
@@ -108,6 +109,8 @@ export class Session {
   readonly isOpener: boolean
   /** Settles when the session opened; rejects with why it did not. */
   readonly ready: Promise<void>
+  /** When a slow transfer last made progress. */
+  movedMs: number = Number.NEGATIVE_INFINITY
   readonly #connection: SessionConnection
   readonly #options: SessionOptions
   #cancelTimeout: () => void
@@ -122,6 +125,7 @@ export class Session {
   /** Runs while the session is open. */
   #heartbeat: Heartbeat | undefined
   #stallWatch: StallWatch | undefined
+  #transferWatch: TransferWatch | undefined
   #refusal: Refusal | undefined
   /** Set once this end has refused the other's hello. */
   #ownRefusal: StoreError | undefined
@@ -159,6 +163,10 @@ export class Session {
   /** True while a watched connection has not answered a ping. */
   get isDoubted(): boolean {
     return this.#stallWatch?.isPinged === true
+  }
+
+  get #isWebRtc(): boolean {
+    return this.info.transport === 'webrtc'
   }
 
   /** Peers connected only through a relay still need hints and repairs. */
@@ -199,12 +207,16 @@ export class Session {
       this.#heartbeat?.sending()
       this.#stallWatch?.sending()
     }
-    return this.#lanes[lane]?.send(encode) ?? false
+    const isQueued = this.#lanes[lane]?.send(encode) ?? false
+    this.#transferWatch?.wake()
+    return isQueued
   }
 
   /** The transport carries a slow transfer, behind which replies and heartbeats may be waiting. */
   moved(): void {
+    this.movedMs = this.#options.clock.monotonicMs()
     this.#heartbeat?.heard()
+    this.#stallWatch?.heard()
     this.#options.events.partMoved(this)
   }
 
@@ -236,6 +248,7 @@ export class Session {
     this.#state = 'closed'
     this.#heartbeat?.stop()
     this.#stallWatch?.stop()
+    this.#transferWatch?.stop()
     this.#cancelTimeout()
     const reason = error ?? new StoreError('ERR_CLOSED', 'The connection was closed.')
     // When both ends refuse, the other may close first. The dialler must still hear of the refusal,
@@ -305,12 +318,14 @@ export class Session {
     const lane = new Lane(stream, {
       creditBytes: name === 'request' ? requestCreditBytes : bulkCreditBytes,
       afterTurn: this.#options.afterTurn,
+      isFineGrained: this.#isWebRtc,
       nowMs: () => this.#options.clock.monotonicMs(),
       heard: () => {
         this.#heartbeat?.heard()
         this.#stallWatch?.heard()
       },
-      partMoved: () => (this.#state === 'open' ? this.#options.events.partMoved(this) : undefined),
+      read: () => this.#transferWatch?.wake(),
+      partMoved: () => (this.#state === 'open' ? this.moved() : undefined),
       frame: (kind, body) => this.#receive(name, kind, body),
       closed: error => this.#laneClosed(name, error)
     })
@@ -362,6 +377,7 @@ export class Session {
     this.#cancelTimeout()
     const ping = (): void => this.#lanes.request?.ping()
     if (!this.info.relayed) this.#stallWatch = this.#options.watch?.(ping)
+    if (this.#isWebRtc) this.#transferWatch = this.#watchTransfers()
     this.#heartbeat = new Heartbeat({
       clock: this.#options.clock,
       isDialler: this.isOpener,
@@ -375,6 +391,16 @@ export class Session {
     if (this.isOpener && this.#allowsBulk) void this.#openBulkLane()
     this.#options.events.opened(this)
     this.#settle.resolve()
+  }
+
+  #watchTransfers(): TransferWatch {
+    const lanes = (): readonly Lane[] => Object.values(this.#lanes)
+    return new TransferWatch({
+      clock: this.#options.clock,
+      isTransferring: () => this.isOpen && lanes().some(lane => lane.isTransferring),
+      progress: () => lanes().reduce((sum, lane) => sum + lane.progress, 0),
+      moved: () => this.moved()
+    })
   }
 
   #refusedBy(reason: Reason): void {

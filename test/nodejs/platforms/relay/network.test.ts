@@ -9,6 +9,7 @@ import { Credentials } from '../../../../src/adapters/libp2p/rendezvous/credenti
 import { EarlyDial } from '../../../../src/adapters/libp2p/early-dial.ts'
 import { nodejsTransports } from '../../../../src/adapters/libp2p/transports.nodejs.ts'
 import { testClock, testRandom } from '../../../setup/network-peers.ts'
+import { slowLink } from '../../../setup/slow-link.ts'
 import { pipeBothWays, tcpProxy } from '../../../setup/tcp-proxy.ts'
 import { until } from '../../../setup/until.ts'
 import {
@@ -69,6 +70,19 @@ test('the bulk lane stays usable at the moment when WebRTC takes over', async ()
   // The new connection opens its own bulk lane within a few turns of the event loop.
   while (ada.connections()[0]?.transport !== 'webrtc') await new Promise(setImmediate)
   expect(send()).toBe(true)
+})
+
+test('a circuit that WebRTC has replaced stays until its slow transfer has ended', async () => {
+  const relay = await testRelay()
+  const line = await slowLink(portOf(relay), 128_000)
+  onTestFinished(line.close)
+  const frame = vi.fn()
+  const ada = await networkAt(relay, { listen: ['/webrtc'] }, { frame })
+  const connected = (): void =>
+    void ben.send(ada.peerId, 'request', out => out.raw(new Uint8Array(200_000)))
+  const ben = await networkAt({ url: `http://127.0.0.1:${line.port}` }, {}, { connected })
+  await until(() => frame.mock.calls.length > 0)
+  expect(frame).toHaveBeenCalledOnce()
 })
 
 test('a TURN server gets a user name that has a colon whole', async () => {

@@ -2,7 +2,7 @@
 import { Transform } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { callbackify } from 'node:util'
-import { tcpProxy, type TcpProxy } from '../../setup/tcp-proxy.ts'
+import { tcpProxy, type TcpProxy } from './tcp-proxy.ts'
 
 const packetBytes = 1400
 
