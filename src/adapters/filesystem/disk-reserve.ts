@@ -4,9 +4,12 @@
  * Uploads and logs on the same disk respect no reserve. So once the disk runs low, half of the
  * reserve is held in a ballast file. When they have taken the rest, that file is cut by as much as
  * the storage needs. Given up at once, its space would go to a log that keeps growing.
+ *
+ * Only a compaction frees the space of deleted rows, and it needs space itself. So new values are
+ * also refused when they would leave too little for that.
  */
 import { randomBytes } from 'node:crypto'
-import { rm, stat, truncate, writeFile } from 'node:fs/promises'
+import { appendFile, rm, stat, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { diskReserveBytesDefault } from '../../dynamo/core/limits.ts'
@@ -22,6 +25,8 @@ const CHECK_AFTER = { bytes: 1024 * 1024, ms: 10_000 } as const
 const OVERHEAD_BYTES = 64 * 1024
 /** When LevelDB opens, it writes up to two logs of 4 MiB into tables. */
 const OPENING_BYTES = 10 * 1024 * 1024
+/** The ballast that is taken back after an opening, so that there can be another. */
+const REOPENING_BYTES = 5 * 1024 * 1024
 
 export class DiskReserve {
   readonly #bytes: number
@@ -29,6 +34,7 @@ export class DiskReserve {
   #folder = ''
   #freeBytes = 0
   #ballastBytes = 0
+  #compactionBytes = 0
   #bytesUntilCheck = 0
   #checkAtMs = 0
 
@@ -37,9 +43,19 @@ export class DiskReserve {
     this.#fileBytes = Math.floor(Math.min(bytes, diskReserveBytesDefault) / 2)
   }
 
-  /** True if the last check has found less than two reserves free. */
+  /** True if the last check has found the disk within about one reserve of being full. */
   get isNear(): boolean {
-    return this.#checkAtMs > 0 && this.#freeBytes < 2 * Math.max(this.#bytes, OPENING_BYTES)
+    const bytes = Math.max(this.#bytes, OPENING_BYTES)
+    return this.#checkAtMs > 0 && this.#freeBytes < bytes + Math.max(bytes, this.#compactionBytes)
+  }
+
+  /** False where a compaction would only fail, and use up the ballast. */
+  async mayCompact(): Promise<boolean> {
+    return (await diskSpace(this.#folder)).freeBytes >= OPENING_BYTES
+  }
+
+  get #fullAtBytes(): number {
+    return Math.max(this.#bytes, this.#fileBytes + this.#compactionBytes)
   }
 
   get #file(): string {
@@ -55,17 +71,28 @@ export class DiskReserve {
     await this.#shrinkBallast(OPENING_BYTES)
   }
 
-  async beforeCommit(): Promise<void> {
+  /** Opening has deleted the output of a failed compaction, whose retry may fill the disk again. */
+  async afterOpening(): Promise<void> {
+    const bytes = Math.min(REOPENING_BYTES, this.#fileBytes) - this.#ballastBytes
+    if (bytes <= 0 || (await unlessMissing(stat(this.#file))) === undefined) return
+    // If the disk fills meanwhile, the part that fitted stays.
+    await appendFile(this.#file, randomBytes(bytes)).catch(() => undefined)
+    this.#ballastBytes = (await stat(this.#file)).size
+  }
+
+  async beforeCommit(engine: { compactionBytes(): number }): Promise<void> {
     const isDue = this.#bytesUntilCheck <= 0 || performance.now() >= this.#checkAtMs
     if (!isDue && this.#freeBytes >= Math.max(LOW_BYTES, this.#bytes)) return
     await this.#checkFreeSpace()
+    this.#compactionBytes =
+      this.#bytes > 0 && this.#freeBytes < LOW_BYTES ? engine.compactionBytes() : 0
     const isLow = this.#freeBytes < LOW_BYTES && this.#freeBytes >= this.#bytes
     if (isLow && this.#ballastBytes < this.#fileBytes) await this.#createBallast()
   }
 
   /** Why the storage may not grow, or `undefined` when it may. */
   refuse(growth: number, reserveShare: number): StoreError | undefined {
-    const neededBytes = (1 - reserveShare) * this.#bytes
+    const neededBytes = reserveShare > 0 ? (1 - reserveShare) * this.#bytes : this.#fullAtBytes
     return this.#freeBytes + this.#ballastBytes >= neededBytes
       ? undefined
       : this.#noSpaceError(growth)
@@ -111,7 +138,7 @@ export class DiskReserve {
   #noSpaceError(growth: number): StoreError {
     const folder = this.#folder
     const reserveBytes = this.#bytes
-    const message = `The disk of the storage ${folder} has less than ${Math.max(reserveBytes, growth)} bytes left. Free some space on it, or delete something.`
+    const message = `The disk of the storage ${folder} has less than ${Math.max(this.#fullAtBytes, growth)} bytes left. Free some space on it, or delete something.`
     return new StoreError('ERR_QUOTA', message, { details: { folder, reserveBytes, growth } })
   }
 }

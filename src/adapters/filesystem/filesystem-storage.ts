@@ -47,6 +47,7 @@ import { filesystemError } from './filesystem-error.ts'
 import { GroupCommit, type Batch } from '../rows/group-commit.ts'
 import { scanBounds } from '../rows/scan-bounds.ts'
 import { diskOf, FolderWatch } from './folder-watch.ts'
+import { GarbageCompactor, type CompactedStorage } from './garbage-compactor.ts'
 import { LevelEngine, rowsFolder, type StoredRow } from './level-engine.ts'
 import { findLevelFiles } from './salvage/level-files.ts'
 import { repairRows } from './salvage/level-repair.ts'
@@ -59,6 +60,9 @@ import { afterWaitingConnections } from './waiting-connections.ts'
 /** Reads of more keys than this wait for a thread instead of holding up the event loop. */
 const SYNCHRONOUS_KEYS_MAX = 64
 const FIRST_PAGE_ROWS = 64
+const RETRIES_MAX = 3
+/** No row of a peer has this key. */
+const noRow = Uint8Array.of(0, 0)
 
 /** Options of {@link filesystemStorage}. */
 export interface FilesystemStorageOptions {
@@ -69,7 +73,7 @@ export interface FilesystemStorageOptions {
   readonly bytesMax?: number
   /**
    * Bytes to leave free on the disk; below it only deletes, a peer's own metadata and writes that
-   * do not grow the storage pass.
+   * do not grow the storage pass. Unless it is 0, room for a compaction is left free too.
    * @default 32 MiB
    */
   readonly reserveBytes?: number
@@ -109,6 +113,7 @@ class FilesystemStorage implements Storage {
   readonly #absent = new AbsentRows(this)
   readonly #reads = new Set<Promise<unknown>>()
   #claim: FolderClaim | undefined
+  #compactor: GarbageCompactor | undefined
   #watch: FolderWatch | undefined
   /** The disk that the storage was on when it was opened first. */
   #disk: bigint | undefined
@@ -149,6 +154,7 @@ class FilesystemStorage implements Storage {
 
   async close(): Promise<void> {
     await this.#lifecycle.close(async () => {
+      this.#compactor?.stop()
       await this.#commits.drained()
       await this.#closeEngine()
       this.#unclaim()
@@ -209,6 +215,32 @@ class FilesystemStorage implements Storage {
       // A compaction starts a new log. The watch must see it now to notice its loss later.
       this.#watch?.assertIntact()
       return next
+    })
+  }
+
+  reclaimInBackground(reclaimed: () => void): void {
+    this.#compactor?.stop()
+    const withEngine: CompactedStorage['withEngine'] = work => {
+      this.#lifecycle.assertOpen()
+      return this.#reading(work)
+    }
+    this.#compactor = new GarbageCompactor({
+      withEngine,
+      status: () => this.status(),
+      reclaim: (after, rowsMax) => this.reclaim(after, rowsMax),
+      compactRange: async (first, last) => {
+        const compacted = await withEngine(async engine => {
+          await engine.compactRange(first, last)
+          this.#watch?.assertIntact()
+          return engine
+        })
+        // LevelDB reports a failed compaction only to the next write, which then reopens it.
+        await this.write([{ type: 'delete', key: noRow }])
+        if (this.#engine !== compacted)
+          throw new StoreError('ERR_IO', `A compaction of the storage ${this.#location} failed.`)
+      },
+      hasRoom: () => this.#reserve.mayCompact(),
+      reclaimed
     })
   }
 
@@ -294,7 +326,7 @@ class FilesystemStorage implements Storage {
   async #commit(batches: readonly Batch[]): Promise<readonly (StoreError | undefined)[]> {
     try {
       const engine = await this.#healthyEngine()
-      await this.#reserve.beforeCommit().catch((error: unknown) => {
+      await this.#reserve.beforeCommit(engine).catch((error: unknown) => {
         // A folder that is gone has no disk to look at.
         this.#watch?.assertIntact()
         throw error
@@ -310,14 +342,39 @@ class FilesystemStorage implements Storage {
         refuse: (bytes, growth, reserveShare) =>
           this.#reserve.refuse(growth, reserveShare) ??
           this.#limit.refuse(bytes, growth, reserveShare),
-        rowBytes: (key, text) => this.#absent.changing(key, text, lookUp)
+        rowBytes: (key, text) => this.#absent.changing(key, text, lookUp),
+        freed: (key, bytes) => this.#compactor?.freed(key, bytes)
       })
       const refusals = batches.map(batch => plan.admit(batch))
-      if (plan.operations.length > 0) await this.#apply(engine, plan)
+      if (plan.operations.length > 0)
+        await this.#apply(engine, plan).catch((error: unknown) => this.#applyAgain(plan, error))
+      this.#compactor?.check()
       return refusals
     } catch (error) {
       throw filesystemError(error, 'write', this.#location, 'indeterminate')
     }
+  }
+
+  /**
+   * A compaction that fills the disk fails the next commit, be it a delete. Reopening frees that
+   * space, and a plan may be applied twice. Throws `failure` if that does not help.
+   */
+  async #applyAgain(plan: CommitPlan, failure: unknown): Promise<void> {
+    const isNoSpace = (error: unknown): boolean =>
+      filesystemError(error, 'write', this.#location).details['errno'] === 'ENOSPC'
+    const recovered = this.#recovered
+    for (let tries = 0, last = failure; tries < RETRIES_MAX && isNoSpace(last); tries++) {
+      try {
+        const engine = await this.#healthyEngine()
+        // The plan's total does not hold if rows were lost.
+        if (this.#recovered > recovered) break
+        await this.#reserve.beforeCommit(engine)
+        return await this.#apply(engine, plan)
+      } catch (error) {
+        last = error
+      }
+    }
+    throw failure
   }
 
   async #apply(engine: LevelEngine, plan: CommitPlan): Promise<void> {
@@ -361,6 +418,7 @@ class FilesystemStorage implements Storage {
     const repaired = hasRows ? await repairRows(this.#path, this.#watch === undefined) : undefined
     const engine = await LevelEngine.open(this.#path, !hasRows)
     try {
+      await this.#reserve.afterOpening()
       this.#bytes = engine.total()
       this.#watch = new FolderWatch(this.#location)
     } catch (error) {

@@ -230,6 +230,31 @@ export class LevelEngine {
     return last === undefined ? undefined : plain(last).slice(1)
   }
 
+  /** Compacts the tables that have rows from `first` to `last`. LevelDB reports no failure of it. */
+  async compactRange(first: Uint8Array, last: Uint8Array): Promise<void> {
+    await this.#level.compactRange(inSpace(Space.row, first), inSpace(Space.row, last))
+  }
+
+  /** About how many bytes the tables have before the row `before`, or in all. Garbage counts too. */
+  tableBytes(before?: Uint8Array): Promise<number> {
+    const end = before === undefined ? Uint8Array.of(Space.row + 1) : inSpace(Space.row, before)
+    return this.#level.approximateSize(Uint8Array.of(Space.row), end)
+  }
+
+  /**
+   * The free space that the next compaction may need, which deletes its input only at its end. That
+   * input is all of the levels 0 and 1, or at most 25 tables of 2 MiB. Two logs may be flushed too.
+   */
+  compactionBytes(): number {
+    const levels = this.#level.getProperty('leveldb.stats').matchAll(/^ +(\d) +\d+ +(\d+) /gm)
+    const mebibytes = { upper: 0, all: 0 }
+    for (const [, level, size] of levels) {
+      mebibytes.all += Number(size)
+      if (Number(level) <= 1) mebibytes.upper += Number(size)
+    }
+    return (Math.max(mebibytes.upper, Math.min(mebibytes.all, 50)) + 8) * 1024 * 1024
+  }
+
   /** Waits for calls under way and closes the database. */
   async close(): Promise<void> {
     await this.#level.close()

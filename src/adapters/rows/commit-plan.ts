@@ -19,6 +19,8 @@ export interface CommitPlanStart {
   readonly refuse: (bytes: number, growth: number, reserveShare: number) => StoreError | undefined
   /** Accounted bytes of a stored row, 0 when absent. */
   readonly rowBytes: (key: Uint8Array, text: string) => number
+  /** Is told of each row that an admitted batch makes smaller, or deletes. */
+  readonly freed?: (key: Uint8Array, bytes: number) => void
 }
 
 /** Admits batches one after the other, each whole or not at all. */
@@ -60,7 +62,7 @@ export class CommitPlan {
       const text = (texts[index] = toMapKey(operation.key))
       const before = (sizes[index] =
         this.changed.get(text) ?? this.#start.rowBytes(operation.key, text))
-      const after = operation.type === 'put' ? operation.key.length + operation.value.length : 0
+      const after = bytesAfter(operation)
       this.changed.set(text, after)
       growth += after - before
       if (operation.type === 'put') reserveShare = operation.reserveShare ?? reserveShare
@@ -71,10 +73,19 @@ export class CommitPlan {
         this.changed.set(texts[index] as string, sizes[index] as number)
       return refusal
     }
-    for (const operation of batch) this.operations.push(operation)
+    for (let index = 0; index < batch.length; index++) {
+      const operation = batch[index] as StorageOperation
+      this.operations.push(operation)
+      const freedBytes = (sizes[index] as number) - bytesAfter(operation)
+      if (freedBytes > 0) this.#start.freed?.(operation.key, freedBytes)
+    }
     this.#bytes += growth
     return undefined
   }
+}
+
+function bytesAfter(operation: StorageOperation): number {
+  return operation.type === 'put' ? operation.key.length + operation.value.length : 0
 }
 
 /** Refuses growth past `bytesMax` with `ERR_QUOTA`. The reserve lies beyond it. */

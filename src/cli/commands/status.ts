@@ -114,10 +114,11 @@ async function withDisk(
   invocation: Invocation,
   terminal: Terminal
 ): Promise<ServerStatus> {
-  const { persistent, location } = status.storage
+  const { persistent, location, isDiskLow = false } = status.storage
   if (!persistent || isOverNetwork(invocation, terminal)) return status
   const { freeBytes } = await diskSpace(location).catch(() => ({ freeBytes: Infinity }))
-  if (freeBytes >= diskReserveBytesDefault) return status
+  // A large storage is full earlier, because it leaves room for a compaction.
+  if (freeBytes >= diskReserveBytesDefault * (isDiskLow ? 3 : 1)) return status
   const warning = `the disk is full, with ${bytesText(freeBytes)} left, so writes are refused or soon will be: free some space`
   return withWarning(status, 'WARN_DISK_FULL', warning)
 }

@@ -111,6 +111,11 @@ export interface Storage {
    */
   reclaim?(after: Uint8Array | undefined, rowsMax: number): Promise<Uint8Array | undefined>
   /**
+   * From now until `close`, frees the space of deleted rows by itself, and calls `reclaimed` after
+   * each time. If it is omitted, a peer calls `reclaim` for all rows after it has dropped many keys.
+   */
+  reclaimInBackground?(reclaimed: () => void): void
+  /**
    * Runs `work` while writes may exceed `bytesMax`, as those of a migration must. Omit it where
    * there is no limit, or no earlier data.
    */

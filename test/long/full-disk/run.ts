@@ -6,6 +6,7 @@ import { execFileSync } from 'node:child_process'
 import { appendFileSync, mkdirSync, rmSync, statfsSync } from 'node:fs'
 import { join } from 'node:path'
 import { newFolder } from '../../setup/folders.ts'
+import { playDeleting } from './deleting.ts'
 import { playFullServer } from './story.ts'
 
 const run = (program: string, ...words: string[]): unknown => execFileSync(program, words)
@@ -42,4 +43,12 @@ for (const [kind, mount] of Object.entries(mounts)) {
   } finally {
     rmSync(folder, { recursive: true })
   }
+}
+
+const ownDisk = newFolder('full')
+try {
+  run('mount', '-t', 'tmpfs', '-o', 'size=160m', 'tmpfs', ownDisk)
+  await playDeleting(ownDisk).finally(() => run('umount', '--lazy', ownDisk))
+} finally {
+  rmSync(ownDisk, { recursive: true })
 }

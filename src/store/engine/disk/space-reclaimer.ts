@@ -2,6 +2,8 @@
  * Gives the space of dropped copies back to the disk: a log-structured engine keeps deleted rows
  * until it compacts them, which it may never do in parts of the storage that nobody writes to.
  *
+ * The storage of a folder knows where its garbage lies, and does that by itself. For any other:
+ *
  * Compaction starts after many rows were dropped and a quiet period has passed. It runs one key
  * range at a time, and pauses three times as long as the last range took, so requests have the disk
  * most of the time. An interrupted pass is made up after the next drop.
@@ -16,7 +18,7 @@ const quietMs = 5000
 const pauseFactor = 3
 
 export class SpaceReclaimer {
-  readonly #storage: Pick<Storage, 'reclaim'>
+  readonly #storage: Pick<Storage, 'reclaim' | 'reclaimInBackground'>
   readonly #clock: Clock
   /** Called when compaction is complete. */
   readonly #done: () => void
@@ -24,15 +26,21 @@ export class SpaceReclaimer {
   #isRunning = false
   #cancel: () => void = () => undefined
 
-  constructor(storage: Pick<Storage, 'reclaim'>, clock: Clock, done: () => void) {
+  constructor(
+    storage: Pick<Storage, 'reclaim' | 'reclaimInBackground'>,
+    clock: Clock,
+    done: () => void
+  ) {
     this.#storage = storage
     this.#clock = clock
     this.#done = done
+    storage.reclaimInBackground?.(done)
   }
 
   /** A row was deleted that will not be written again soon. */
   dropped(): void {
-    if (this.#storage.reclaim === undefined) return
+    if (this.#storage.reclaim === undefined || this.#storage.reclaimInBackground !== undefined)
+      return
     this.#dropped += 1
     if (this.#dropped < reclaimAfterRows || this.#isRunning || this.#dropped % reclaimAfterRows > 0)
       return

@@ -1,0 +1,197 @@
+/**
+ * Gives the space of deleted rows back to the disk. LevelDB compacts when its levels grow, and a
+ * delete adds next to nothing to them. So this compacts the key ranges that are worth it: those in
+ * which a fixed share of the bytes is garbage. The work is then in proportion to what was deleted,
+ * whatever the size of the storage.
+ */
+import { setTimeout as pause } from 'node:timers/promises'
+import { reclaimStretchRows } from '../../dynamo/core/limits.ts'
+import { GarbageSamples, type Sample } from './garbage-samples.ts'
+import type { LevelEngine } from './level-engine.ts'
+
+const mebibyte = 1024 * 1024
+/** What a compaction of any range may rewrite of the upper levels. */
+const overheadBytes = 32 * mebibyte
+/** Size of one compacted range. Closing the storage waits for it. */
+const rangeBytesMax = 128 * mebibyte
+/** A review of the samples needs so many newly freed bytes. */
+const reviewAfterBytes = mebibyte / 2
+const lookupsMax = 128
+const retryMs = { first: 500, max: 60_000 } as const
+
+const policies = {
+  /** A burst of deletes may end first, and requests have the disk most of the time. */
+  usual: { rewrittenPerFreed: 12, quietMs: 2000, delayMsMax: 60_000, pauseFactor: 3 },
+  lowDisk: { rewrittenPerFreed: 64, quietMs: 200, delayMsMax: 1000, pauseFactor: 0 }
+} as const
+
+export interface CompactedStorage {
+  /** Runs `work` while the engine stays open. */
+  withEngine<Result>(work: (engine: LevelEngine) => Promise<Result>): Promise<Result>
+  status(): { readonly bytes: number; readonly isDiskLow?: boolean | undefined }
+  reclaim(after: Uint8Array | undefined, rowsMax: number): Promise<Uint8Array | undefined>
+  /** Rejects if the compaction may have failed. */
+  compactRange(first: Uint8Array, last: Uint8Array): Promise<void>
+  hasRoom(): Promise<boolean>
+  reclaimed(): void
+}
+
+interface Located extends Sample {
+  /** Bytes of the tables before its key. */
+  readonly offsetBytes: number
+}
+
+export class GarbageCompactor {
+  readonly #storage: CompactedStorage
+  readonly #samples = new GarbageSamples()
+  readonly #stopped = new AbortController()
+  /** What the files had beyond the rows at the start. No sample tells where that lies. */
+  #inheritedBytes: number | undefined
+  #unreviewedBytes = 0
+  /** The policy of the last review that succeeded. */
+  #reviewedBy: object | undefined
+  #isRunning = false
+  #failures = 0
+
+  constructor(storage: CompactedStorage) {
+    this.#storage = storage
+    this.check()
+  }
+
+  /** A commit has made this row smaller, or has deleted it. */
+  freed(key: Uint8Array, bytes: number): void {
+    this.#samples.add(key, bytes)
+    this.#unreviewedBytes += bytes
+  }
+
+  /** Call after each commit, also a refused one: less garbage is worth it on a full disk. */
+  check(): void {
+    const isDue = this.#unreviewedBytes >= reviewAfterBytes || this.#reviewedBy !== this.#policy
+    if (isDue && !this.#isRunning && !this.#stopped.signal.aborted) void this.#run()
+  }
+
+  stop(): void {
+    this.#stopped.abort()
+  }
+
+  get #policy(): (typeof policies)[keyof typeof policies] {
+    return this.#storage.status().isDiskLow === true ? policies.lowDisk : policies.usual
+  }
+
+  async #run(): Promise<void> {
+    this.#isRunning = true
+    try {
+      const { bytes } = this.#storage.status()
+      this.#inheritedBytes ??= (await this.#tableBytes()) - bytes
+      do await this.#awaitQuiet()
+      while (!(await this.#storage.hasRoom()))
+      this.#unreviewedBytes = 0
+      this.#reviewedBy = this.#policy
+      await this.#compactSampled()
+      await this.#compactInherited(this.#inheritedBytes)
+      this.#failures = 0
+    } catch {
+      // The storage has closed, or its writes report the same failure.
+      this.#reviewedBy = undefined
+      const pauseMs = Math.min(retryMs.first * 2 ** this.#failures++, retryMs.max)
+      await this.#pause(pauseMs).catch(() => undefined)
+    }
+    this.#isRunning = false
+    this.check()
+  }
+
+  async #awaitQuiet(): Promise<void> {
+    for (let waitedMs = 0; waitedMs < this.#policy.delayMsMax; waitedMs += this.#policy.quietMs) {
+      const beforeBytes = this.#unreviewedBytes
+      await this.#pause(this.#policy.quietMs)
+      if (this.#unreviewedBytes - beforeBytes < this.#samples.stepBytes) return
+    }
+  }
+
+  async #compactSampled(): Promise<void> {
+    const { stepBytes } = this.#samples
+    const left = new Set(this.#samples.take())
+    const samples = [...left]
+    try {
+      const located = await this.#locate(samples)
+      const { rewrittenPerFreed } = this.#policy
+      // A few samples prove little, so the estimate must exceed the cost by their weight.
+      const marginBytes = 4 * stepBytes * rewrittenPerFreed
+      const fixedBytes = Math.min(overheadBytes, await this.#tableBytes()) + marginBytes
+      for (const [from, to] of worthwhileRanges(located, rewrittenPerFreed, fixedBytes)) {
+        const [first, last] = [samples[from] as Sample, samples[to] as Sample]
+        await this.#paced(() => this.#storage.compactRange(first.key, last.key))
+        for (const sample of samples.slice(from, to + 1)) left.delete(sample)
+      }
+    } finally {
+      this.#samples.putBack([...left])
+    }
+    if (left.size < samples.length) this.#storage.reclaimed()
+  }
+
+  /** Many at a time, because each answer waits for a turn of an event loop that may be busy. */
+  async #locate(samples: readonly Sample[]): Promise<readonly Located[]> {
+    const located: Located[] = []
+    while (located.length < samples.length) {
+      const lookups = samples
+        .slice(located.length, located.length + lookupsMax)
+        .map(async sample => ({ ...sample, offsetBytes: await this.#tableBytes(sample.key) }))
+      located.push(...(await Promise.all(lookups)))
+    }
+    return located
+  }
+
+  /** Small rows take up to a third more in a table, so only more than that is surely garbage. */
+  async #compactInherited(inheritedBytes: number): Promise<void> {
+    const { bytes, isDiskLow = false } = this.#storage.status()
+    const excessBytes = Math.min(inheritedBytes, (await this.#tableBytes()) - bytes)
+    if (excessBytes < 4 * mebibyte + bytes / (isDiskLow ? 16 : 2)) return
+    let after: Uint8Array | undefined
+    const next = (): Promise<typeof after> => this.#storage.reclaim(after, reclaimStretchRows)
+    do after = await this.#paced(next)
+    while (after !== undefined)
+    this.#inheritedBytes = 0
+    this.#storage.reclaimed()
+  }
+
+  async #paced<Result>(work: () => Promise<Result>): Promise<Result> {
+    const sinceMs = performance.now()
+    const result = await work()
+    await this.#pause((performance.now() - sinceMs) * this.#policy.pauseFactor)
+    return result
+  }
+
+  #tableBytes(before?: Uint8Array): Promise<number> {
+    return this.#storage.withEngine(engine => engine.tableBytes(before))
+  }
+
+  #pause(ms: number): Promise<void> {
+    return pause(ms, undefined, { signal: this.#stopped.signal, ref: false })
+  }
+}
+
+/** The first and last samples of the ranges whose garbage pays for rewriting them. */
+function* worthwhileRanges(
+  samples: readonly Located[],
+  rewrittenPerFreed: number,
+  fixedBytes: number
+): Generator<readonly [from: number, to: number]> {
+  const spanBytesMax = Math.max(rangeBytesMax, 4 * fixedBytes)
+  for (let from = 0; from < samples.length; from++) {
+    const startBytes = (samples[from] as Located).offsetBytes
+    let best = { to: from, gainBytes: 0 }
+    let earnedBytes = 0
+    for (let to = from; to < samples.length; to++) {
+      const { offsetBytes, bytes } = samples[to] as Located
+      const spanBytes = offsetBytes - startBytes
+      // A stray sample must not draw the live rows behind it into a range.
+      if (spanBytes > Math.min(spanBytesMax, earnedBytes + fixedBytes / 4)) break
+      earnedBytes += bytes * rewrittenPerFreed
+      const gainBytes = earnedBytes - spanBytes
+      if (gainBytes > best.gainBytes) best = { to, gainBytes }
+    }
+    if (best.gainBytes < fixedBytes) continue
+    yield [from, best.to]
+    from = best.to
+  }
+}

@@ -1,0 +1,48 @@
+/**
+ * Where the bytes of deleted rows lie. Of the rows that shrink, one key is sampled for every so many
+ * freed bytes. The samples of a key range then estimate its garbage, in bounded memory.
+ */
+import { compareBytes } from '../../dynamo/core/bytes/bytes.ts'
+
+const samplesMax = 8192
+const stepBytesMin = 32 * 1024
+
+export interface Sample {
+  readonly key: Uint8Array
+  /** The freed bytes that it stands for. */
+  readonly bytes: number
+}
+
+export class GarbageSamples {
+  /** Freed bytes between two samples. It grows when there are too many. */
+  stepBytes: number = stepBytesMin
+  #samples: Sample[] = []
+  #unsampledBytes = 0
+
+  add(key: Uint8Array, freedBytes: number): void {
+    this.#unsampledBytes += freedBytes
+    if (this.#unsampledBytes < this.stepBytes) return
+    const bytes = this.#unsampledBytes - (this.#unsampledBytes % this.stepBytes)
+    this.#unsampledBytes -= bytes
+    this.#samples.push({ key: new Uint8Array(key), bytes })
+    if (this.#samples.length > samplesMax) this.#thinOut()
+  }
+
+  /** Removes all samples, and returns them in the order of their keys. */
+  take(): readonly Sample[] {
+    return this.#samples.splice(0).sort((a, b) => compareBytes(a.key, b.key))
+  }
+
+  /** Returns the taken samples whose garbage is still there. */
+  putBack(samples: readonly Sample[]): void {
+    this.#samples = this.#samples.concat(samples)
+    if (this.#samples.length > samplesMax) this.#thinOut()
+    else if (this.#samples.length < samplesMax / 4)
+      this.stepBytes = Math.max(this.stepBytes / 2, stepBytesMin)
+  }
+
+  #thinOut(): void {
+    this.stepBytes *= 2
+    for (const { key, bytes } of this.take()) this.add(key, bytes)
+  }
+}
