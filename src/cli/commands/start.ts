@@ -141,6 +141,13 @@ const configFlags: Flags = {
     value: 'NAME',
     help: 'Failure zone; the owners of a key are in different zones while there are enough.'
   },
+  'keys-max': {
+    kind: 'integer',
+    value: 'COUNT',
+    min: 1,
+    max: Number.MAX_SAFE_INTEGER,
+    help: 'Keys that this peer may store. It warns from 80 % of them on. Default: 10000000.'
+  },
   r: {
     kind: 'integer',
     value: 'R',
@@ -376,6 +383,7 @@ async function peerOptions(
     iceServers: await iceServersFrom(terminal, invocation.text('ice-servers-file')),
     logger: startLogger(terminal, invocation.switch('verbose'), invocation.switch('json')),
     ...numbers(invocation, ['r', 'w', 'weight']),
+    keysMax: invocation.number('keys-max'),
     // The flag has been checked for stray characters already.
     ...(zone === undefined ? {} : { zone: exactMark + zone })
   }

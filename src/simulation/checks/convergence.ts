@@ -19,6 +19,9 @@ export function divergences(cluster: Cluster, keys: Iterable<string>): readonly 
     const damaged = storage.damagedKeys(new Uint8Array(0)).length
     if (damaged > 0) found.push(`${peer} still has ${damaged} damaged rows`)
   }
+  for (const { peer, ringPeer } of cluster.running())
+    if (ringPeer?.member?.placementChange.isUnderWay === true)
+      found.push(`${peer} is still changing its weight or zone`)
   for (const key of keys) found.push(...keyDivergences(cluster, key))
   return found
 }
@@ -56,8 +59,6 @@ function viewDivergences(cluster: Cluster): readonly string[] {
         found.push(`${self} knows ${stranger}, which should have been refused`)
   for (const peer of peers) {
     if (peer.status !== 'up') found.push(`${peer.self} is ${peer.status}`)
-    if (peer.member?.placementChange.isUnderWay === true)
-      found.push(`${peer.self} is still changing its weight or zone`)
     const known = peer.view.get(peer.self)?.status
     if (known !== peer.status)
       found.push(

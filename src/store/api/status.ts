@@ -122,12 +122,12 @@ export interface PeerStatus {
   readonly ringDigest: string
   /**
    * What the ring cannot do with its members, in plain sentences: too few members, durable ones or
-   * zones.
+   * zones. It also warns from 80 % of `keysMax` on.
    */
   readonly warnings: readonly string[]
   /**
-   * A stable code for each of the `warnings`, in their order: `WARN_FEW_MEMBERS`, `WARN_FEW_DURABLE`
-   * or `WARN_ZONES`. `dynamesh status` adds `WARN_TWO_SERVERS` and `WARN_DISK_FULL`.
+   * A stable code for each of the `warnings`, in their order: `WARN_FEW_MEMBERS`, `WARN_FEW_DURABLE`,
+   * `WARN_ZONES` or `WARN_MANY_KEYS`. `dynamesh status` adds `WARN_TWO_SERVERS` and `WARN_DISK_FULL`.
    */
   readonly warningCodes?: readonly string[] | undefined
   /** How many members this peer knows, itself included. */

@@ -113,3 +113,18 @@ test('a server of 0.7.0 accepts the record of a change, which then takes effect 
   expect(old.ringPeer?.isMoving).toBe(false)
   await expectPromptReads(cluster, 3)
 }, 60_000)
+
+test("N is changed by restoring each server's backup into a new cluster", async () => {
+  const { cluster: old } = await filledCluster(1)
+  const fresh = await clusterOf(3, { partitions: 64, replicas: 3 })
+  for (const server of old.peers) {
+    const chunks: Uint8Array[] = []
+    await old.ask(server, async peer => {
+      for await (const chunk of peer.export()) chunks.push(chunk)
+    })
+    await fresh.ask(ada, peer => peer.import(chunks))
+  }
+  expect(await fresh.settle()).toBe(true)
+  for (const server of fresh.peers)
+    for (const key of keys) expect(fresh.copyValues(server, key)).toEqual([key])
+})

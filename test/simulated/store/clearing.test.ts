@@ -193,3 +193,11 @@ test('a full cluster gives no advice that does not help at once, and has room ag
   await cluster.run(300_000)
   expect(await addOne()).toBe('ok')
 })
+
+test('a server warns before it has as many keys as it may', async () => {
+  const cluster = await clusterOf(1, { profile: () => ({ keysMax: 10 }) })
+  const codesAfter = (list: string, items: number) =>
+    cluster.ask(ada, peer => fill(peer, list, items).then(() => peer.status().warningCodes))
+  expect(await codesAfter('chat', 7)).not.toContain('WARN_MANY_KEYS')
+  expect(await codesAfter('more', 1)).toContain('WARN_MANY_KEYS')
+})

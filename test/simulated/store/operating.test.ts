@@ -55,6 +55,18 @@ describe('top', () => {
     })
   })
 
+  test('finds a list that is appended to, and does not repeat a hot item as its list', async () => {
+    const cluster = await clusterOf(3)
+    await cluster.ask(ada, async peer => {
+      for (const item of keysOf(20)) await peer.put(['log', item], null, 'line')
+      for (const value of keysOf(5)) await peer.put(['cart', '42'], null, value)
+    })
+    expect((await top(cluster)).hottest).toMatchObject([
+      { key: '["log",""]', writesPerMinute: 20 },
+      { key: '["cart","42"]', writesPerMinute: 5 }
+    ])
+  })
+
   test('reads every page of keys, or says that the time was too short', async () => {
     const cluster = await clusterOf(1)
     await cluster.ask(ada, peer =>

@@ -45,7 +45,7 @@ const PHRASES: readonly (readonly [ofPrograms: RegExp, ofCommands: string])[] = 
     'Try again when the owners of the key can be reached.'
   ],
   [/\. If storageBytesMax is set, raise it\b/g, ', or start more peers'],
-  [/, or raise keysMax\b/g, ''],
+  [/\braise keysMax( \(--keys-max\))?/g, 'raise --keys-max of "dynamesh start"'],
   [/Create a new one to go on\./g, '"dynamesh start" starts it again.'],
   [/Use another folder or database name\./g, 'Use another folder with --data.'],
   [/See the list of members\./g, '"dynamesh members" lists them.'],

@@ -311,8 +311,6 @@ export function readMember(reader: Reader): MemberRecord {
     throw malformed('a member record lacks its status or its replica')
   if (read.issuer === read.peerId)
     throw malformed('a member record names its own peer as its issuer')
-  const former = formerOfAddress(addresses.at(-1))
-  if (former !== undefined) addresses.pop()
   return {
     peerId: asPeerId(read.peerId),
     incarnation: read.incarnation,
@@ -321,9 +319,8 @@ export function readMember(reader: Reader): MemberRecord {
     weight: read.weight,
     durable: read.durable,
     zone: read.zone === '' ? undefined : read.zone,
-    ...(former && { former }),
     replica: read.replica as ReplicaId,
-    addresses,
+    ...decodedAddresses(addresses),
     ending: read.ending,
     issuer: (read.issuer === '' ? read.peerId : read.issuer) as PeerId,
     signature,
@@ -340,6 +337,13 @@ export function memberContentHash(record: MemberRecord): Uint8Array {
 
 function encodedAddresses({ addresses, former }: UnsignedMember): readonly string[] {
   return former === undefined ? addresses : [...addresses, addressOfFormer(former)]
+}
+
+function decodedAddresses(
+  addresses: readonly string[]
+): Pick<UnsignedMember, 'addresses' | 'former'> {
+  const former = formerOfAddress(addresses.at(-1))
+  return former === undefined ? { addresses } : { addresses: addresses.slice(0, -1), former }
 }
 
 /** An issuer is named only where it is another peer. */

@@ -2,10 +2,14 @@
  * The most requested keys of the last one to two minutes, in bounded memory (Misra and Gries 1982).
  *
  * A request costs one map lookup, amortized. A count is never too high, and too low by at most one
- * in `hotKeysMax` of all requests.
+ * in `hotKeysMax` of all counts.
+ *
+ * A list lies in one partition, so it can be hot although none of its items is. A request for an
+ * item therefore counts for its list too.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import { hotKeysMax } from '../../core/limits.ts'
+import { listNameOf, prefixName } from '../../core/ring/two-part-key.ts'
 import type { KeyStats } from '../wire/messages.ts'
 
 const minuteMs = 60_000
@@ -20,6 +24,12 @@ export class HotKeys {
   count(nowMs: number, key: Uint8Array, kind: 'reads' | 'writes', isConflict = false): void {
     this.#advance(nowMs)
     const name = toMapKey(key)
+    this.#add(name, kind, isConflict)
+    const list = listNameOf(name)
+    if (list !== undefined) this.#add(prefixName(list), kind, false)
+  }
+
+  #add(name: string, kind: 'reads' | 'writes', isConflict: boolean): void {
     let tally = this.#current.get(name)
     if (tally === undefined) {
       if (this.#current.size >= hotKeysMax) return this.#decrementAll()
@@ -35,11 +45,10 @@ export class HotKeys {
   rates(nowMs: number): readonly KeyStats[] {
     this.#advance(nowMs)
     const minutes = this.#before.size === 0 ? 1 : 1 + (nowMs - this.#beganMs) / minuteMs
+    const total = (name: string, kind: keyof Tally): number =>
+      (this.#before.get(name)?.[kind] ?? 0) + (this.#current.get(name)?.[kind] ?? 0)
     return [...new Set([...this.#before.keys(), ...this.#current.keys()])].map(name => {
-      const rate = (kind: keyof Tally): number =>
-        Math.ceil(
-          ((this.#before.get(name)?.[kind] ?? 0) + (this.#current.get(name)?.[kind] ?? 0)) / minutes
-        )
+      const rate = (kind: keyof Tally): number => Math.ceil(total(name, kind) / minutes)
       const key = Uint8Array.from(name, character => character.charCodeAt(0))
       return {
         key,

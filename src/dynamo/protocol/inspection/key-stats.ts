@@ -1,6 +1,7 @@
 /** Ranks keys by their requests, size and conflicts. */
 import { compareBytes, toMapKey } from '../../core/bytes/bytes.ts'
 import { topKeysMax } from '../../core/limits.ts'
+import { listNameOf, prefixName } from '../../core/ring/two-part-key.ts'
 import type { KeyStats } from '../wire/messages.ts'
 
 export type Rankings = Record<'hottest' | 'largest' | 'conflicting', readonly KeyStats[]>
@@ -30,6 +31,16 @@ export function leaders(all: readonly KeyStats[], limit: number = topKeysMax): r
     byKey.set(name, known === undefined ? stats : merged(known, stats))
   }
   return [...new Set(Object.values(ranked([...byKey.values()], limit)).flat())]
+}
+
+/** Leaves out each list whose requests are all for one item, which says more. */
+export function withoutRepeatedLists(all: readonly KeyStats[]): readonly KeyStats[] {
+  const ofItems = new Set<string>()
+  for (const { key, reads, writes } of all) {
+    const list = listNameOf(toMapKey(key))
+    if (list !== undefined) ofItems.add([reads, writes, prefixName(list)].join())
+  }
+  return all.filter(({ key, reads, writes }) => !ofItems.has([reads, writes, toMapKey(key)].join()))
 }
 
 function merged(a: KeyStats, b: KeyStats): KeyStats {

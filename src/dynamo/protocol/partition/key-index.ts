@@ -33,6 +33,12 @@ import { positionOf } from './routing.ts'
 const trimStepMax = 8
 /** Pause between two partitions that are loaded in the background. */
 const verifyEveryMs = 200
+/**
+ * A long list makes one partition very large, and while it is appended to, each comparison descends
+ * into it. To release it would mean to read it all again seconds later. So a few such partitions
+ * stay for a while after a comparison, beside the trie's limit.
+ */
+const largePartitions = { entriesMin: trieEntriesMax / 2, countMax: 4, keptMs: 60_000 } as const
 
 /** The index's part in the write of a record. */
 export interface IndexChange {
@@ -62,6 +68,8 @@ export class KeyIndex extends Machine {
   readonly #pins = new Counts<number>()
   /** Deletions on their way to the disk, by partition. */
   readonly #deleting = new Counts<number>()
+  /** See {@link largePartitions}. */
+  readonly #keptUntilMs = new Map<number, number>()
   #trimmed = 0
 
   constructor(io: Io, partitions: number, stored: StoredHashes) {
@@ -211,7 +219,7 @@ export class KeyIndex extends Machine {
       for (const partition of pinned) if (this.trie.isHeld(partition)) missing.delete(partition)
       return use(missing)
     } finally {
-      for (const partition of pinned) this.#pins.add(partition, -1)
+      for (const partition of pinned) this.#unpin(partition)
       this.#trim(this.trie.partitions)
     }
   }
@@ -266,13 +274,28 @@ export class KeyIndex extends Machine {
     return true
   }
 
+  #unpin(partition: number): void {
+    this.#pins.add(partition, -1)
+    const kept = this.#keptUntilMs
+    const { entriesMin, countMax, keptMs } = largePartitions
+    if (this.sizeOf(partition) >= entriesMin && (kept.has(partition) || kept.size < countMax))
+      kept.set(partition, this.nowMs + keptMs)
+  }
+
   /**
    * Releases partitions round-robin while the trie is too large. One with an open write stays: a
    * reload could count that write twice.
    */
   #trim(stepsMax: number): void {
-    for (let step = 0; step < stepsMax && this.trie.entriesHeld > trieEntriesMax; step++) {
+    if (this.trie.entriesHeld <= trieEntriesMax) return
+    let entriesMax = trieEntriesMax
+    for (const [partition, untilMs] of this.#keptUntilMs) {
+      if (untilMs > this.nowMs) entriesMax += this.sizeOf(partition)
+      else this.#keptUntilMs.delete(partition)
+    }
+    for (let step = 0; step < stepsMax && this.trie.entriesHeld > entriesMax; step++) {
       this.#trimmed = (this.#trimmed + 1) % this.trie.partitions
+      if (this.#keptUntilMs.has(this.#trimmed)) continue
       if (!this.#pins.has(this.#trimmed) && this.hashes.isAtRest(this.#trimmed))
         this.trie.release(this.#trimmed)
     }

@@ -17,6 +17,7 @@ import type { Describer } from '../driver/reporter.ts'
 import type { Run } from '../driver/run.ts'
 import { textOf } from '../../support/text.ts'
 import type { PlanDependencies } from './change-plan.ts'
+import { keyWarning } from '../driver/key-warning.ts'
 import { joinFailures, links } from './links.ts'
 import { memberInfo, memberOf, misconductOf, peerState } from './peer-view.ts'
 import { ringInfo } from './ring-view.ts'
@@ -64,8 +65,7 @@ export function statusOf(
     keys: protocol.keys + unsent.newKeys,
     hints: hintsOf(run, unsent),
     ringDigest: ringPeer.ring().digest,
-    warnings: ringPeer.ring().warnings,
-    warningCodes: ringPeer.ring().warningCodes,
+    ...warningsOf(run),
     moves: ringPeer.member?.moves.progress ?? noMoves,
     backgroundRecordsPerSecond: backgroundRate(ringPeer),
     members: ringPeer.view.all().filter(({ status }) => !isGone(status)).length,
@@ -74,6 +74,17 @@ export function statusOf(
     startedEmpty,
     networkCut
   }
+}
+
+function warningsOf({
+  ringPeer,
+  protocol,
+  options
+}: Run): Pick<PeerStatus, 'warnings' | 'warningCodes'> {
+  const { warnings, warningCodes = [] } = ringPeer.ring()
+  const ofKeys = keyWarning(protocol.keys, options.keysMax)
+  if (ofKeys === undefined) return { warnings, warningCodes }
+  return { warnings: [...warnings, ofKeys], warningCodes: [...warningCodes, 'WARN_MANY_KEYS'] }
 }
 
 /** An unsent write is owed to each owner of its key, as a hinted copy is owed to one. */

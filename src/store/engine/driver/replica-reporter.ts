@@ -1,6 +1,7 @@
 /** The part of `reporter.ts` that only a member has: the events of its copies, hints and moves. */
 import type { MoveProgress } from '../../../dynamo/protocol/machine/move-progress.ts'
 import { watchNamesOf } from '../../../dynamo/protocol/requests/watched.ts'
+import { keyWarning } from './key-warning.ts'
 import type { Expiry } from './expiry.ts'
 import type { SpaceReclaimer } from '../disk/space-reclaimer.ts'
 import type { Metrics } from '../../../dynamo/ports/metrics.ts'
@@ -20,18 +21,26 @@ const hintsRefused =
   'Its disk may be full, or it may have reached keysMax.'
 
 export function replicaReporter(
-  { events, metrics, options }: Pick<Run, 'events' | 'metrics' | 'options'>,
+  { events, metrics, options, protocol }: Pick<Run, 'events' | 'metrics' | 'options' | 'protocol'>,
   { watchers, reclaimer, expiry, copies }: Audience
 ): (event: ReplicaEvent) => void {
   const keyChanged = (key: Uint8Array): void => {
     if (watchers.size > 0) for (const name of watchNamesOf(key)) notifyWatchers(watchers, name)
     if (events.hears('key:changed')) events.emit('key:changed', { key: key.slice() })
   }
+  let hasWarnedOfKeys = false
+  const checkKeys = (): void => {
+    const warning = hasWarnedOfKeys ? undefined : keyWarning(protocol.keys, options.keysMax)
+    if (warning === undefined) return
+    hasWarnedOfKeys = true
+    options.logger.warn(warning)
+  }
   return event => {
     switch (event.type) {
       case 'key-changed':
         copies.replicaStored(event)
         expiry.stored(event.record)
+        checkKeys()
         return keyChanged(event.key)
       case 'key-dropped':
         reclaimer.dropped()

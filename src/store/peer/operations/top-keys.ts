@@ -5,7 +5,12 @@
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import { hotKeysMax } from '../../../dynamo/core/limits.ts'
 import { heaviest } from '../../../dynamo/protocol/inspection/client-stats.ts'
-import { leaders, ranked, type Rankings } from '../../../dynamo/protocol/inspection/key-stats.ts'
+import {
+  leaders,
+  ranked,
+  withoutRepeatedLists,
+  type Rankings
+} from '../../../dynamo/protocol/inspection/key-stats.ts'
 import type { ClientStats, KeyStats } from '../../../dynamo/protocol/wire/messages.ts'
 import type { Peer } from '../../api/peer.ts'
 import { inspect } from './inspect.ts'
@@ -68,7 +73,7 @@ export async function topKeys(
     })
   )
   return {
-    ...ranked(keys, limit),
+    ...ranked(withoutRepeatedLists(keys), limit),
     clients: heaviest(clients, limit),
     copies,
     partitions: serving.partitions,

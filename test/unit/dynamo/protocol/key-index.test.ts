@@ -303,6 +303,21 @@ describe('what is kept in memory', () => {
     expect(index.trie.size).toBe(size + 1)
   })
 
+  test('includes a list that exceeds the bound by itself, for as long as it is compared', () => {
+    const index = new KeyIndex(io, partitions, { ...nothingStored, isComplete: true })
+    const hash = new Uint8Array(8).fill(7)
+    for (let entry = 0; entry <= trieEntriesMax; entry++)
+      index.trie.set(Uint8Array.of(0, entry >> 16, entry >> 8, entry, 0, 0, 1, 2), hash)
+    const scansAt = (ms: number, compared: readonly number[]): number => {
+      const effects = io.begin({ ms, wallMs: 0 })
+      spawn(index.withEntries(compared, () => undefined))
+      return effects.filter(({ kind }) => kind === 'scan').length
+    }
+    expect([scansAt(0, [0]), scansAt(10_000, [1]), scansAt(20_000, [0])]).toEqual([0, 0, 0])
+    scansAt(200_000, [])
+    expect(index.trie.entriesHeld).toBe(0)
+  })
+
   test('has room for a bounded number of entries that comparisons look at, and always for one partition', () => {
     const index = new KeyIndex(io, partitions, { ...nothingStored, isComplete: true })
     for (let partition = 0; partition < 4; partition++)
