@@ -5,7 +5,7 @@
  */
 import { formatDot } from '../../dynamo/core/versions/dot.ts'
 import { emptyRecord, type WholeRecord } from '../../dynamo/core/versions/record.ts'
-import { changeOf, effectOf, isMisread } from '../../store/peer/collections/write-effect.ts'
+import { changeOf, effectOf } from '../../store/peer/collections/write-effect.ts'
 import type { CheckedCollection } from '../model/checked-model.ts'
 import { unknownSchemaOf } from '../model/validate.ts'
 import type { Siblings } from './change-event.ts'
@@ -34,7 +34,18 @@ export function hasUnknownValue(
   { options }: CheckedCollection,
   { before, after }: Siblings
 ): boolean {
-  return options !== undefined && (isMisread(options, after) || isMisread(options, before))
+  if (options === undefined) return false
+  // Each sibling is judged as the first write of its entry, so that old values count too.
+  const isMisread = (siblings: Siblings['before']): boolean =>
+    siblings.some(written => {
+      if (written.value === undefined) return false
+      const effect = effectOf(
+        options,
+        changeOf({ before: recordOf([]), after: recordOf(siblings), written })
+      )
+      return !effect.isReadable() || effect.misfits().some(({ isUnknown }) => !isUnknown)
+    })
+  return isMisread(after) || isMisread(before)
 }
 
 function recordOf(siblings: Siblings['before']): WholeRecord {

@@ -163,22 +163,6 @@ export function mergedValue(
   return formatOf(options).read(siblings.map(infoOf)).value
 }
 
-/** True if a reader misses a part of these siblings: it gets a field's fallback, or no value at all. */
-export function isMisread(
-  options: CollectionOptions<unknown>,
-  siblings: readonly CheckedWrite['written'][]
-): boolean {
-  try {
-    const merged = formatOf(options).merge(siblings.map(infoOf))
-    if (merged === undefined || options.of === undefined) return false
-    return typeErrorsIn(plain(options.of), decodeStore(merged).root).some(
-      ({ isUnknown }) => !isUnknown
-    )
-  } catch {
-    return true
-  }
-}
-
 function formatOf(options: CollectionOptions<unknown>): Format<unknown> {
   return options.of
     ? dataTypeFormat(options as DataTypeCollectionOptions<unknown>)
