@@ -16,6 +16,8 @@ const overheadBytes = 32 * mebibyte
 const rangeBytesMax = 128 * mebibyte
 /** A review of the samples needs so many newly freed bytes. */
 const reviewAfterBytes = mebibyte / 2
+/** Between two ranges. One may take minutes, if it waits for LevelDB's own compactions. */
+const pauseMsMax = 10_000
 const lookupsMax = 128
 const retryMs = { first: 500, max: 60_000 } as const
 
@@ -157,7 +159,8 @@ export class GarbageCompactor {
   async #paced<Result>(work: () => Promise<Result>): Promise<Result> {
     const sinceMs = performance.now()
     const result = await work()
-    await this.#pause((performance.now() - sinceMs) * this.#policy.pauseFactor)
+    const pauseMs = (performance.now() - sinceMs) * this.#policy.pauseFactor
+    await this.#pause(Math.min(pauseMs, pauseMsMax))
     return result
   }
 
