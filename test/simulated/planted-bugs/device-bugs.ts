@@ -141,8 +141,8 @@ const ofTabs: readonly PlantedBug[] = [
     name: 'own-replica-is-current',
     breaks: 'a browser that comes back calls its stale replica current',
     file: 'dynamo/protocol/partition/routing.ts',
-    find: '!routing.isDurable(self) && routing',
-    replace: 'routing.isDurable(self) && routing',
+    find: '!routing.isDurable(self) &&',
+    replace: 'routing.isDurable(self) &&',
     foundBy: 'simulated/dynamo/stale-replicas.test.ts'
   },
   {
