@@ -205,3 +205,16 @@ test('a write that outlasts its put on 64 kbit/s is not sent again as a hint', a
   expect(hintsLeft(cluster)).toBe(0)
   expect(sentBytes).toBeLessThan(2.2 * photo.length)
 })
+
+test('a member on 64 kbit/s gets a photo from its writer, and not from each friend too', async () => {
+  const cluster = await clusterOf(5, { replicas: 'all' })
+  cluster.network.lines.set(ada, lineOf(0.064))
+  const photo = 'p'.repeat(200_000)
+  let copies = 0
+  cluster.observer.framed = (_from, _message, bytes) =>
+    void (copies += Number(bytes > photo.length))
+  await cluster.put(ben, 'photo', photo)
+  await cluster.run(120_000)
+  expect(cluster.copyValues(ada, 'photo')).toEqual([photo])
+  expect(copies).toBe(4)
+})

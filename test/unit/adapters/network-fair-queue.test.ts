@@ -118,6 +118,13 @@ test('a message that arrives in one round trip is no slow transfer, and precedes
   expect([ben.at(1).bytes, ben.at(1).circuit.status]).toEqual([110_000, 'closed'])
 })
 
+test('a burst that has left the queue counts as moving before its first credit', async () => {
+  const { clock, ada } = Object.assign(new Link(), { delayMs: 1000 })
+  ada.at(1).circuit.send(new Uint8Array(16 * 1024))
+  await clock.advance(900)
+  expect(ada.at(1).movedMs).not.toEqual([])
+})
+
 test('the window fills a fast link, also after its round trip has grown to 600 ms', async () => {
   const link = Object.assign(new Link(), { bytesPerMs: 500, delayMs: 5 })
   link.sendToAll(3e6)

@@ -24,12 +24,16 @@ export interface CircuitOptions {
   moved(): void
 }
 
+type Leg = 'incoming' | 'queued' | 'forwarded' | 'burst'
+
 /** Credit for less than this is early: see above. */
 const creditStepBytes = windowBytes / 4
 /** A transfer that lasts this long is slow, and is reported at this interval. */
 const reportEveryMs = 400
 /** How long a transfer counts as moving after its last progress: the other circuits have turns too. */
 const turnMsMax = 4000
+/** A burst of this size counts as moving at once: over a slow downlink, its first credit is late. */
+const burst = { bytes: 16 * 1024, lastsMs: 1500 } as const
 
 export class Circuit extends AbstractMultiaddrConnection {
   readonly #number: number
@@ -37,8 +41,10 @@ export class Circuit extends AbstractMultiaddrConnection {
   #creditBytes = windowBytes
   /** Bytes that have arrived, and for which the other end has got no new credit yet. */
   #owedBytes = 0
-  /** Until when bytes count as moving: to this end, to the relay, and on from the relay. */
-  readonly #movingUntilMs = { incoming: 0, queued: 0, forwarded: 0 }
+  /** Bytes that were sent since the other end last sent any. */
+  #unansweredBytes = 0
+  /** Until when bytes count as moving: to this end, to the relay, on from the relay, or as a burst. */
+  readonly #movingUntilMs: Record<Leg, number> = { incoming: 0, queued: 0, forwarded: 0, burst: 0 }
   #cancelReport: (() => void) | undefined
 
   constructor(number: number, options: CircuitOptions, init: AbstractMultiaddrConnectionInit) {
@@ -51,6 +57,7 @@ export class Circuit extends AbstractMultiaddrConnection {
   received(bytes: Uint8Array): void {
     this.#owedBytes += bytes.length
     this.#setMoving('incoming', isCut(bytes))
+    this.#unansweredBytes = 0
     this.onData(bytes)
     this.#giveCredit(creditStepBytes)
   }
@@ -58,6 +65,7 @@ export class Circuit extends AbstractMultiaddrConnection {
   credited(bytes: number): void {
     this.#creditBytes += bytes
     const isEarly = bytes >= cutBytes && bytes < creditStepBytes
+    this.#setMoving('burst', false)
     this.#setMoving('forwarded', isEarly && this.#creditBytes < windowBytes)
     this.#drain()
   }
@@ -72,6 +80,10 @@ export class Circuit extends AbstractMultiaddrConnection {
     const sentBytes = Math.min(data.byteLength, this.#creditBytes)
     for (const piece of data.sublist(0, sentBytes)) this.#options.queue.push(this.#number, piece)
     this.#creditBytes -= sentBytes
+    if (this.#unansweredBytes < burst.bytes) {
+      this.#unansweredBytes += sentBytes
+      if (this.#unansweredBytes >= burst.bytes) this.#setMoving('burst', true, burst.lastsMs)
+    }
     return { sentBytes, canSendMore: this.#hasRoom }
   }
 
@@ -101,8 +113,8 @@ export class Circuit extends AbstractMultiaddrConnection {
     if (this.writableNeedsDrain && this.#hasRoom) this.safeDispatchEvent('drain')
   }
 
-  #setMoving(leg: 'incoming' | 'queued' | 'forwarded', isMoving: boolean): void {
-    this.#movingUntilMs[leg] = isMoving ? this.#options.clock.monotonicMs() + turnMsMax : 0
+  #setMoving(leg: Leg, isMoving: boolean, forMs = turnMsMax): void {
+    this.#movingUntilMs[leg] = isMoving ? this.#options.clock.monotonicMs() + forMs : 0
     if (isMoving) this.#reportLater()
   }
 

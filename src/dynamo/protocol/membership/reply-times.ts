@@ -38,6 +38,7 @@ interface ReplyTime {
 
 export class ReplyTimes {
   readonly #peers = new RecentMap<PeerId, ReplyTime>(membersMax)
+  #lastMoved: PeerId | undefined
   /** When requests that were given up had been sent, by id. */
   readonly #givenUp = new RecentMap<number, number>(lateRepliesMax)
 
@@ -90,6 +91,12 @@ export class ReplyTimes {
     const time = this.#timeOf(peer)
     if (!this.isTransferring(now, peer)) time.movingSinceMs = now.ms
     time.movedMs = now.ms
+    this.#lastMoved = peer
+  }
+
+  /** True while a slow transfer to or from any peer goes on. */
+  hasTransfer(now: Instant): boolean {
+    return this.#lastMoved !== undefined && this.isTransferring(now, this.#lastMoved)
   }
 
   /** True while a slow transfer to or from the peer goes on. */

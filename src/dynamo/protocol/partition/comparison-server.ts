@@ -22,7 +22,7 @@ import type { Task } from '../machine/task.ts'
 import { refusalOf } from '../wire/refusals.ts'
 import type { KeyIndex } from './key-index.ts'
 import type { FailureDetector } from '../membership/failure-detector.ts'
-import type { Routing } from './routing.ts'
+import { isFullReplica, type Routing } from './routing.ts'
 import { sharedPartitions } from './co-owners.ts'
 import type { MessageOf, SyncSource, TrieNode } from '../wire/messages.ts'
 import type { SummedPrefix } from '../wire/trie-lists.ts'
@@ -34,6 +34,8 @@ import { RecentMap } from '../../core/containers/recent-map.ts'
 const leaseMs = 4000
 /** Longest wait for a donor that is not silent. It may only claim to have more. */
 const waitMsMax = 60_000
+/** Longest wait of anti-entropy for a slow transfer: about 1 MiB at 32 kbit/s. */
+const transferWaitMsMax = 300_000
 /** A node with up to this many entries lists them instead of its children. */
 const listedMax = 16
 const noBytes: Uint8Array = new Uint8Array(0)
@@ -75,6 +77,8 @@ export class ComparisonServer extends Machine<ComparisonServerDependencies> {
   readonly #donors = new Map<number, DonorLease>()
   /** Since when a peer has waited for the donor of a partition. */
   readonly #waitingSinceMs = new RecentMap<string, number>(membersMax)
+  /** Since when anti-entropy has waited for slow transfers. */
+  #transferSinceMs: number | undefined
   /** Requests that wait for storage. */
   #open = 0
 
@@ -113,6 +117,8 @@ export class ComparisonServer extends Machine<ComparisonServerDependencies> {
         : ring === routing.ring().digest)
     if (!prefixes.every(isMine)) return refuse()
     firstSync.offered(from, question)
+    if (!this.dependencies.detector.times.hasTransfer(this.io.now))
+      this.#transferSinceMs = undefined
     const later: number[] = []
     const nodes: TrieNode[] = []
     const closer: NumberedPrefix[] = []
@@ -198,11 +204,23 @@ export class ComparisonServer extends Machine<ComparisonServerDependencies> {
         this.#isComplete(partition)
       return 'same'
     }
+    if (asked.depth === 0 && this.#awaitsTransfer()) return 'later'
     if (asked.depth < partitionBits || partition === undefined) return sum
     if (asked.sum.count > sum.count && !this.#mayDonate(lease, partition)) return 'later'
     if (this.dependencies.gaps.isIn(partition))
       this.dependencies.moves.planned('take', partition, asked.sum.count)
     return sum.count === 0 ? sum : 'closer'
+  }
+
+  /**
+   * While a photo creeps down a slow link, every other member finds it missing here, and would send
+   * it too. So anti-entropy waits. Writes, hints and the transfers of partitions go on.
+   */
+  #awaitsTransfer(): boolean {
+    const { detector, routing } = this.dependencies
+    if (!isFullReplica(routing) || !detector.times.hasTransfer(this.io.now)) return false
+    this.#transferSinceMs ??= this.nowMs
+    return this.nowMs - this.#transferSinceMs < transferWaitMsMax
   }
 
   /** A joining peer skips admission control, because it is not in the serving ring yet. */
