@@ -639,8 +639,10 @@ class Libp2pPeerNetwork implements Libp2pNetwork {
       reach: peer => this.#reach(peer),
       dialsEveryJoin: () => this.#handlers?.isClient === true,
       isDialable: () => this.#addresses.length > 0,
-      isWebRtcFollower: peer =>
-        this.#options.listen.includes('/webrtc') && this.#table.current(peer)?.isOpener === false,
+      webRtcRole: peer => {
+        if (!this.#options.listen.includes('/webrtc')) return 'alone'
+        return this.#table.current(peer)?.isOpener === true ? 'leader' : 'follower'
+      },
       isFull: () => this.#isFull(),
       isDistant: peer => this.#handlers?.distant(peer) !== undefined && !this.#isMeshed(peer),
       dial: (peer, addresses, present, signal, failures) =>

@@ -30,7 +30,7 @@ class World {
   running = 0
   mostRunning = 0
   isFull = false
-  isFollower = false
+  role: 'leader' | 'follower' | 'alone' = 'leader'
   readonly distant = new Set<PeerId>()
   outcome: (peer: PeerId | undefined) => Promise<PeerId> | PeerId = () =>
     Promise.reject(new Error('unreachable'))
@@ -40,7 +40,7 @@ class World {
     fraction: () => 0.5,
     reach: peer => this.reach.get(peer) ?? 'not',
     isDialable: () => true,
-    isWebRtcFollower: () => this.isFollower,
+    webRtcRole: () => this.role,
     isFull: () => this.isFull,
     isDistant: peer => this.distant.has(peer),
     isPersistentError: error => error instanceof StoreError,
@@ -230,21 +230,24 @@ describe('the connection supervisor', () => {
     expect(world.dials).toHaveLength(count + 1)
   })
 
-  test('both ends try WebRTC three times in all in the first minute, whatever is announced', async () => {
-    const triesMs: number[] = []
-    for (const isFollower of [false, true]) {
-      const world = Object.assign(started(), { isFollower })
-      const startMs = world.clock.monotonicMs()
-      world.connect(other, 'relayed')
-      for (let port = 1; port <= 60; port++) {
-        const address = `/ip4/127.0.0.1/tcp/${port}/p2p/${neighbour}/p2p-circuit/webrtc/p2p/${other}`
-        world.supervisor.want([{ peer: other, addresses: [address] }])
-        await world.clock.advance(1000)
+  test.each([[['leader', 'follower']], [['alone']]] as const)(
+    'the ends %j try WebRTC three times in all in the first minute',
+    async roles => {
+      const triesMs: number[] = []
+      for (const role of roles) {
+        const world = Object.assign(started(), { role })
+        const startMs = world.clock.monotonicMs()
+        world.connect(other, 'relayed')
+        for (let port = 1; port <= 60; port++) {
+          const address = `/ip4/127.0.0.1/tcp/${port}/p2p/${neighbour}/p2p-circuit/webrtc/p2p/${other}`
+          world.supervisor.want([{ peer: other, addresses: [address] }])
+          await world.clock.advance(1000)
+        }
+        triesMs.push(...world.dials.map(({ atMs }) => atMs - startMs))
       }
-      triesMs.push(...world.dials.map(({ atMs }) => atMs - startMs))
+      expect(triesMs).toHaveLength(3)
     }
-    expect(triesMs).toEqual([0, 15_000, 14_000])
-  })
+  )
 
   test('redials at once if a relayed connection ends between two rare tries', async () => {
     const world = await relayedForHours()

@@ -20,16 +20,16 @@ export const peerListBackoff: Backoff = { firstMs: 400, mostMs: 4_000 }
 export const upgradeBackoff: Backoff = { firstMs: 2_000, mostMs: 60_000 }
 /**
  * When a relayed connection tries WebRTC. Between two NATs every try fails, and costs both ends
- * battery and data. So the ends take turns, three times in all in the first minute: the *leader* at
- * once and `again` after that has failed, and the `follower` in between. From then on each waits
- * for as long as the connection has lasted, within `least` and `most`.
+ * battery and data. So a pair has three tries in its first minute. These are the waits before each,
+ * by the role of this end: the two take turns, unless this one cannot be dialled and is `alone`.
  */
-export const webRtcWaitMs = {
-  follower: 14_000,
-  again: 15_000,
-  least: 60_000,
-  most: 900_000
+export const earlyWebRtcWaitsMs = {
+  leader: [0, 15_000],
+  follower: [14_000],
+  alone: [0, 2000, 4000]
 } as const
+/** From then on, an end waits for as long as the connection has lasted, within these bounds. */
+export const laterWebRtcWaitMs = { least: 60_000, most: 900_000 } as const
 /**
  * Between attempts to reach a peer that refused this one, was refused by it, or broke the rules.
  */

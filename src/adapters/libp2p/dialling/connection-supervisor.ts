@@ -20,11 +20,12 @@ import type { WantedPeer } from '../../../dynamo/ports/network.ts'
 import { parseAddress } from '../addresses.ts'
 import {
   backoffMs,
+  earlyWebRtcWaitsMs,
+  laterWebRtcWaitMs,
   peerListBackoff,
   redialBackoff,
   refusedBackoff,
   upgradeBackoff,
-  webRtcWaitMs,
   type Backoff
 } from './backoff.ts'
 import { isUrl } from '../join-url.ts'
@@ -43,8 +44,8 @@ export interface SupervisorOptions {
   dialsEveryJoin?(): boolean
   /** True when others can dial this peer. */
   isDialable(): boolean
-  /** True if the other end of a new connection tries WebRTC first. @default false */
-  isWebRtcFollower?(peer: PeerId): boolean
+  /** Asked for each new connection. @default 'leader' */
+  webRtcRole?(peer: PeerId): keyof typeof earlyWebRtcWaitsMs
   /** True when no further connection may be opened. */
   isFull(): boolean
   /**
@@ -82,9 +83,10 @@ interface Target {
 /** A peer that is connected. */
 interface Link {
   readonly sinceMs: number
-  /** No try of WebRTC before this time: see {@link webRtcWaitMs}. */
+  /** No try of WebRTC before this time: see {@link earlyWebRtcWaitsMs}. */
   webRtcDueMs: number
-  hasEarlyRetry: boolean
+  /** The waits before the early tries that are left. */
+  readonly earlyWaitsMs: number[]
 }
 
 /**
@@ -179,10 +181,10 @@ export class ConnectionSupervisor {
   connected(peer: PeerId): void {
     this.#pausedUntilMs = 0
     const sinceMs = this.#options.clock.monotonicMs()
-    const isFollower = this.#options.isWebRtcFollower?.(peer) === true
-    const webRtcDueMs = sinceMs + (isFollower ? webRtcWaitMs.follower : 0)
+    const [firstMs, ...earlyWaitsMs] =
+      earlyWebRtcWaitsMs[this.#options.webRtcRole?.(peer) ?? 'leader']
     if (!this.#links.has(peer))
-      this.#links.set(peer, { sinceMs, webRtcDueMs, hasEarlyRetry: !isFollower })
+      this.#links.set(peer, { sinceMs, webRtcDueMs: sinceMs + firstMs, earlyWaitsMs })
     for (const target of this.#targets.values()) {
       if (target.peer === peer && !this.#canImprove(target)) target.attempt?.abort(superseded)
     }
@@ -391,12 +393,11 @@ export class ConnectionSupervisor {
     const link = this.#webRtcLink(target)
     if (link === undefined) return
     const now = this.#options.clock.monotonicMs()
-    const { again, least, most } = webRtcWaitMs
+    const { least, most } = laterWebRtcWaitMs
     // A direct address is tried in the same attempt, and must not wait that long.
     const mostMs = [...target.announced, ...target.addresses].some(isDirect) ? least : most
     const laterMs = Math.min(now - link.sinceMs, mostMs) * (0.5 + this.#options.fraction())
-    link.webRtcDueMs = now + (link.hasEarlyRetry ? again : Math.max(laterMs, least))
-    link.hasEarlyRetry = false
+    link.webRtcDueMs = now + (link.earlyWaitsMs.shift() ?? Math.max(laterMs, least))
   }
 
   #reach(target: Target): Reach {
