@@ -17,6 +17,8 @@ const hedgesOf = (peer: Peer): number => peer.metrics()['put.hedged'] ?? 0
 
 const linksInOrder = { delayMinMs: 2, delayMaxMs: 2 }
 
+const tooLargeToHedge = 'x'.repeat(9000)
+
 let keys = 0
 const putNew = (peer: Peer) => peer.put(`new${keys++}`, null, 'v', { w: 2 })
 const putTimes = (cluster: Cluster, peer: Peer, count: number, everyMs = 50) =>
@@ -94,6 +96,18 @@ test('a slow owner that has declined takes the put if the others cannot', async 
     status: 'ok',
     coordinator: ada
   })
+})
+
+test('a put that fails over to an owner that declines it goes on to the third', async () => {
+  const { cluster, caller, key } = await ring()
+  const [, second, third] = cluster.owners(key) as [PeerId, PeerId, PeerId]
+  sicknesses['has a disk of 500 ms'](cluster, second)
+  await putTimes(cluster, await peerOf(cluster, third), 30)
+  sicknesses['has a disk that hangs'](cluster, ada)
+  const [ms] = await timesOf(cluster, { count: 1, everyMs: 0 }, () =>
+    caller.put(key, null, tooLargeToHedge, { w: 2, timeoutMs: 5000 })
+  )
+  expect(ms).toBeLessThan(4000)
 })
 
 test('a coordinator that stops with more puts than the budget has tokens holds none for long', async () => {
@@ -199,6 +213,47 @@ describe('a hedged write counts once', () => {
   })
 })
 
+describe('a put overtakes no open put of its key', () => {
+  test.each([
+    ['is large', tooLargeToHedge, 2],
+    ['needs every owner', 'later', 3]
+  ])('that a slow disk declines, though it %s', async (_, later, w) => {
+    const { cluster, caller, key } = await ring(true, linksInOrder)
+    cluster.peer(ada).storage.answerDelayMs = 100
+    await putTimes(cluster, await peerOf(cluster, ben), 8)
+    await cluster.ask(dee, () =>
+      Promise.all([caller.put(key, null, 'earlier'), caller.put(key, null, later, { w })])
+    )
+    expect((await byTime(cluster, key)).indexOf('earlier')).toBe(0)
+  })
+
+  test('when it probes an owner that has recovered, and has a slow clock', async () => {
+    const { cluster, caller, key } = await ring(true, linksInOrder)
+    cluster.peer(ada).clock.wallSkewMs -= 300
+    cluster.peer(ada).pause(100)
+    await cluster.put(dee, key, 'hedged')
+    // The avoidance ends amid the next puts.
+    await cluster.run(4980)
+    const values = Array.from({ length: 20 }, (_, number) => `${number}`)
+    await timesOf(cluster, { count: 20, everyMs: 1 }, at => caller.put(key, null, `${at}`))
+    expect(await byTime(cluster, key)).toEqual(['hedged', ...values])
+  })
+
+  test('after the put between them was aborted', async () => {
+    const { cluster, caller, key } = await ring(true, linksInOrder)
+    cluster.peer(ada).pause(800)
+    const earlier = caller.put(key, null, tooLargeToHedge)
+    await putTimes(cluster, caller, 10, 10)
+    const between = new AbortController()
+    const aborted = caller.put(key, null, 'between', { signal: between.signal })
+    await cluster.run(5)
+    between.abort()
+    await cluster.ask(dee, () => expect(aborted).rejects.toThrow(/abort/i))
+    await cluster.ask(dee, () => Promise.all([earlier, caller.put(key, null, 'later')]))
+    expect((await byTime(cluster, key)).indexOf('later')).toBe(1)
+  })
+})
+
 async function byTime(cluster: Cluster, key: string) {
   const { siblings } = await cluster.ask(ben, peer => peer.get(key, { r: 3 }))
   return siblings.toSorted((a, b) => a.hybridTime - b.hybridTime).map(({ text }) => text)
@@ -233,6 +288,24 @@ describe('a client with a ticket', () => {
       expect(Math.max(...times.slice(80))).toBeLessThan(5 * healthyMs)
     }
   )
+
+  test.each([0, 1, 2, 3])('leaves a slow gateway while other server %i is dead', async dead => {
+    const { cluster, name, peer, gateway, gateways } = await client(1)
+    cluster.crash(cluster.peers.filter(other => ![gateway, name].includes(other))[dead] as PeerId)
+    await putTimes(cluster, peer, 20, 500)
+    sicknesses['is 200 ms away'](cluster, gateway)
+    expect(Math.max(...(await putTimes(cluster, peer, 25, 200)))).toBeLessThan(2500)
+    expect(gateways()).not.toContain(gateway)
+  })
+
+  test('fails no open put if its gateway is cut off from the ring', async () => {
+    const { cluster, name, peer, gateway } = await client(1)
+    for (const other of cluster.peers.filter(server => ![gateway, name].includes(server))) {
+      cluster.network.block(gateway, other)
+      cluster.network.block(other, gateway)
+    }
+    expect(await putTimes(cluster, peer, 30, 0)).not.toContain(Infinity)
+  })
 
   test('keeps its gateway, and dials no other, if its own link is slow', async () => {
     const { cluster, name, peer, gateways } = await client(1)

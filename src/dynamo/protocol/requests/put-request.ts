@@ -53,6 +53,7 @@ interface Forward {
   readonly id: number
   readonly to: PeerId
   readonly timer: Timer
+  readonly patienceMs: number
 }
 
 export class PutRequest extends Machine<PutRequestDependencies> {
@@ -66,6 +67,8 @@ export class PutRequest extends Machine<PutRequestDependencies> {
   #searchingSinceMs = this.nowMs
   readonly #deadlineMs: number
   readonly #tried = new Set<PeerId>()
+  /** Those of them whose connection ended before they answered. */
+  #lost: readonly PeerId[] = none
   /** Forwards without an answer. */
   #forwards: Forward[] = []
   readonly #timer = new Timer(this.io, () => this.#wake())
@@ -82,6 +85,7 @@ export class PutRequest extends Machine<PutRequestDependencies> {
   #state: 'queued' | 'waiting' | 'coordinating' | 'ended' = 'queued'
   #hedgeTimer: HedgeTimer | undefined
   #declines = 0
+  #askedLast: PeerId | undefined
   /** The caller's open puts of the same key, just before and just after this one. */
   #earlier: PutRequest | undefined
   #later: PutRequest | undefined
@@ -123,8 +127,8 @@ export class PutRequest extends Machine<PutRequestDependencies> {
   }
 
   /**
-   * True while an earlier put of the key is stuck at an avoided coordinator. This put would go to
-   * another one, and could get an earlier time there.
+   * True while an earlier put of the key is stuck at an avoided coordinator, or is at the stand-in
+   * for one that has recovered. This put would go to another one, and could get an earlier time there.
    */
   get #wouldOvertake(): boolean {
     const earlier = this.#earlier
@@ -132,7 +136,10 @@ export class PutRequest extends Machine<PutRequestDependencies> {
     if (earlier.#state === 'queued') return true
     const { health, self } = this.dependencies
     const at = earlier.#forwards.at(-1)?.to ?? self
-    if (!health.isAvoided(at, this.#owners)) return false
+    if (!health.isAvoided(at, this.#owners)) {
+      const mayChoose = this.#state === 'queued' && this.put.order === undefined
+      return mayChoose && at !== self && (this.#chooseCoordinator() ?? at) !== at
+    }
     return this.#alternatives().some(owner => !health.isAvoided(owner, this.#owners))
   }
 
@@ -151,6 +158,7 @@ export class PutRequest extends Machine<PutRequestDependencies> {
     for (const forward of this.#forwards.filter(({ to }) => to === peer)) {
       if (!this.dependencies.detector.isConnected(peer)) {
         this.#mayHaveWritten = true
+        this.#lost = [...this.#lost, peer]
         this.#close(forward)
         // A client that has another gateway reaches the owners again in a moment.
         if (this.dependencies.neighbourhood.isBehindGateway(peer))
@@ -166,7 +174,7 @@ export class PutRequest extends Machine<PutRequestDependencies> {
     this.#timer.stop()
     this.#hedgeTimer?.stop()
     this.dependencies.puts.delete(this.#call)
-    this.dependencies.writeOrder.ended(this.#mapKey, this)
+    this.dependencies.writeOrder.ended(this.#mapKey, this, this.#earlier)
     this.#wakeLater()
     if (this.#later !== undefined) this.#later.#earlier = this.#earlier
     if (this.#earlier !== undefined) this.#earlier.#later = this.#later
@@ -241,12 +249,13 @@ export class PutRequest extends Machine<PutRequestDependencies> {
    * and others wait for earlier puts, or for every owner.
    */
   get #isTimed(): boolean {
-    const { value, order, w } = this.put
-    return (
-      (value?.length ?? 0) <= hedgedBytesMax &&
-      (order?.after.length ?? 0) === 0 &&
-      w < this.#owners.length
-    )
+    const { value, w } = this.put
+    return (value?.length ?? 0) <= hedgedBytesMax && !this.#isPipelined && w < this.#owners.length
+  }
+
+  /** True if the coordinator itself keeps this put behind earlier ones. */
+  get #isPipelined(): boolean {
+    return (this.put.order?.after.length ?? 0) > 0
   }
 
   #watch(coordinator: PeerId): void {
@@ -275,11 +284,19 @@ export class PutRequest extends Machine<PutRequestDependencies> {
     return 'done'
   }
 
+  /** A coordinator that declines the earlier put of the key must not take this one before it. */
+  #patienceMs(coordinator: PeerId): number {
+    if (this.#declines >= this.#owners.length) return 0
+    const ahead = this.#earlier === undefined ? undefined : this.#earlier.#forwards.at(-1)
+    const mayBeDeclined = ahead?.to === coordinator && ahead.patienceMs > 0
+    return mayBeDeclined && !this.#isPipelined ? ahead.patienceMs : this.#ownPatienceMs()
+  }
+
   /** 0 if the coordinator may not decline, because no owner is likely to be quicker. */
-  #patienceMs(): number {
+  #ownPatienceMs(): number {
     const { health } = this.dependencies
     const owners = this.#owners
-    if (this.put.w >= owners.length || this.#declines >= owners.length) return 0
+    if (this.put.w >= owners.length) return 0
     if (this.#alternatives().every(owner => health.isAvoided(owner, owners))) return 0
     const patienceMs = Math.min(health.patienceMs(owners) ?? firstPatienceMs, timeoutMsMax)
     return this.#isTimed ? patienceMs : Math.max(patienceMs, untimedPatienceMsMin)
@@ -325,8 +342,9 @@ export class PutRequest extends Machine<PutRequestDependencies> {
       if (dueMs <= this.nowMs) detector.missed(to, sentAtMs)
       if (this.nowMs >= halfTimeMs) this.#next()
     })
-    const forward = { id, to, timer }
+    const forward = { id, to, timer, patienceMs: this.#patienceMs(to) }
     this.#forwards.push(forward)
+    this.#askedLast = to
     affinity?.forwarded(sentAtMs, this.put.key, to)
     if (this.#isTimed) health.asked(to)
     this.#timer.at(this.#deadlineMs)
@@ -342,7 +360,7 @@ export class PutRequest extends Machine<PutRequestDependencies> {
       turn,
       after,
       isHedge,
-      patienceMs: this.#patienceMs(),
+      patienceMs: forward.patienceMs,
       timeToExceed: writeOrder.timeToExceed(this.#mapKey, this.put.seen, to)
     })
   }
@@ -393,11 +411,11 @@ export class PutRequest extends Machine<PutRequestDependencies> {
   #declined(by: PeerId): void {
     this.dependencies.health.late(by)
     // A put in a pipeline has no other coordinator. Its device sends it again, by another way.
-    const isPipelined = (this.put.order?.after.length ?? 0) > 0
-    if (isPipelined || ++this.#declines > this.#owners.length)
+    if (this.#isPipelined || ++this.#declines > this.#owners.length)
       this.#refusal = { status: 'declined', reason: undefined }
     else this.#tried.delete(by)
-    if (this.#forwards.length === 0) this.#next()
+    // Those that were asked before this owner are overdue, so the put does not wait for them.
+    if (this.#forwards.length === 0 || by === this.#askedLast) this.#next()
   }
 
   #confirmRefusal(from: PeerId, answer: PutAnswer): void {
@@ -405,6 +423,8 @@ export class PutRequest extends Machine<PutRequestDependencies> {
     this.#unconfirmedRefusal = { from, answer }
     if (from === routing.self) return this.#fail()
     if (this.#forwards.length > 0) return
+    // The refusal may be that of a gateway that is cut off. Its client has dialled the owners by now.
+    for (const peer of this.#lost) if (peer !== from) this.#tried.delete(peer)
     const next = this.#state === 'waiting' ? this.#chooseCoordinator() : undefined
     if (next !== undefined && ownersOf(routing, this.put.key).includes(next)) this.#next()
     else this.#fail()

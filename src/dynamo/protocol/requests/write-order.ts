@@ -28,8 +28,11 @@ export class WriteOrder<Put extends object> {
     return earlier
   }
 
-  ended(key: string, put: Put): void {
-    if (this.#latestOpen.get(key) === put) this.#latestOpen.delete(key)
+  /** `earlier` is still open, as when a put is aborted while it waits for that one. */
+  ended(key: string, put: Put, earlier: Put | undefined): void {
+    if (this.#latestOpen.get(key) !== put) return
+    if (earlier === undefined) this.#latestOpen.delete(key)
+    else this.#latestOpen.set(key, earlier)
   }
 
   acknowledged(key: string, answer: Acknowledgement): void {

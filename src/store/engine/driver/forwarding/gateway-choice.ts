@@ -79,7 +79,10 @@ export class GatewayChoice {
   callRival(): PeerId | undefined {
     const [, connected] = this.reachable
     if (connected !== undefined) return connected
-    this.#rival = this.#nextServer(this.#gateways())
+    // Puts wait while the rival is dialled, so it must not be a server that is known to be down.
+    const { ringPeer } = this.#dependencies
+    const down = ringPeer.view.present.filter(peer => !ringPeer.isReachable(peer))
+    this.#rival = this.#nextServer([...this.#gateways(), ...down])
     this.review()
     return this.#rival
   }
