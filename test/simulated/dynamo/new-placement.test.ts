@@ -1,6 +1,7 @@
 /** A server restarts with another weight or zone. */
 import { expect, test } from 'vitest'
 import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { prefixes } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import type { PeerProfile } from '../../../src/simulation/cluster/peer-dependencies.ts'
@@ -60,6 +61,17 @@ test.each<[PeerProfile, number]>([
   await expectMoved(cluster)
   expect(cluster.peer(ada).ringPeer?.view.get(ben)).toMatchObject(change)
   await expectPromptReads(cluster, replicas)
+})
+
+test('a server keeps no cached copy of what it has handed over', async () => {
+  const { cluster, release } = await filledCluster(3)
+  const before = cluster.keys(ben).length
+  release()
+  await restartWith(cluster, ben, { weight: 1 })
+  await expectMoved(cluster)
+  await cluster.run(5000)
+  expect(cluster.keys(ben).length).toBeLessThan(before)
+  expect(cluster.peer(ben).storage.rows(prefixes.kept)).toHaveLength(0)
 })
 
 test('a change outlasts a restart, and can be changed again or taken back', async () => {

@@ -27,7 +27,7 @@ export class ReplicaUpkeep {
     const { storage, clock, metrics } = run
     this.#run = run
     this.#view = view
-    this.dropped = new DroppedCopies(view)
+    this.dropped = new DroppedCopies(view, run.options.durable)
     this.#expiry = new Expiry(run)
     this.#reclaimer = new SpaceReclaimer(storage, clock, () => metrics.count('storage.reclaimed'))
     this.report = replicaReporter(run, {

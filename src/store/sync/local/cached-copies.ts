@@ -339,9 +339,13 @@ export class CachedCopies {
 
   /** True if `bytes` fit without evicting a copy. For an offline list, room is made. */
   hasRoom(key: Uint8Array, bytes: number): boolean {
-    const [list] = partsOf(key) ?? []
-    if (list !== undefined && this.#index.needs.offlineLists.has(toMapKey(list))) return true
+    if (this.isInOfflineList(key)) return true
     return this.#index.bytes + bytes + cachedRowExtraBytes <= this.#bytesMax
+  }
+
+  isInOfflineList(key: Uint8Array): boolean {
+    const [list] = partsOf(key) ?? []
+    return list !== undefined && this.#index.needs.offlineLists.has(toMapKey(list))
   }
 
   /** Removes a copy, because the replica now holds the key or its state is unknown. */

@@ -3,8 +3,11 @@
  * list until a server joins and takes it over. The device must still show that list when it is
  * offline later. The replica waits until the cached copy is on the disk, so a crash between the two
  * loses nothing.
+ *
+ * A server stores for others, and hands data over to free its disk. It would never hear of later
+ * deletes either. So it keeps only what its own program has cached, or wants offline.
  */
-import { valueBytes, type StoredRecord } from '../../../dynamo/core/versions/record.ts'
+import { isDeleted, valueBytes, type StoredRecord } from '../../../dynamo/core/versions/record.ts'
 import { isWhole } from '../../../dynamo/core/versions/record-values.ts'
 import type { Drop } from '../../../dynamo/protocol/machine/effect.ts'
 import { Mutex } from '../../support/mutex.ts'
@@ -12,10 +15,12 @@ import type { LocalView } from './local-view.ts'
 
 export class DroppedCopies {
   readonly #view: Pick<LocalView, 'cache' | 'stored'>
+  readonly #isServer: boolean
   /** Large copies are read one at a time, so that only one of them is in memory. */
   readonly #large = new Mutex()
 
-  constructor(view: Pick<LocalView, 'cache' | 'stored'>) {
+  constructor(view: Pick<LocalView, 'cache' | 'stored'>, isServer: boolean) {
+    this.#isServer = isServer
     this.#view = view
   }
 
@@ -27,7 +32,9 @@ export class DroppedCopies {
     const { cache } = this.#view
     if (cause === 'deleted') return
     await cache.load()
-    if (cause === 'maybe-deleted') cache.invalidateListOf(key)
+    const isUnwanted = this.#isServer && !cache.has(key) && !cache.isInOfflineList(key)
+    if (isUnwanted && cause === 'spare' && isDeleted(record)) return
+    if (isUnwanted || cause === 'maybe-deleted') cache.invalidateListOf(key)
     else if (isWhole(record)) await cache.keepDropped(key, record)
     else await this.#large.run(() => this.#keepLarge(key, record))
     await cache.committed(key)
