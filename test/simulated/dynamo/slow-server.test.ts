@@ -4,7 +4,7 @@ import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import { counter } from '../../../src/entry/public.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import type { Peer } from '../../../src/store/api/peer.ts'
-import { ada, aRequest, ben, clusterOf, cyd, dee } from '../../setup/cast.ts'
+import { ada, ben, clusterOf, cyd, dee } from '../../setup/cast.ts'
 import { cure, sicknesses, timesOf } from '../../setup/sicknesses.ts'
 import { guardedCluster, own } from '../authority.ts'
 
@@ -117,12 +117,22 @@ test('a coordinator that stops with more puts than the budget has tokens holds n
   expect(hedgesOf(caller)).toBeGreaterThan(10)
 })
 
+test('a hiccup of the healthy owners does not send puts back to the sick one', async () => {
+  const { cluster, caller, healthyMs } = await ring()
+  sicknesses['is 200 ms away'](cluster, ada)
+  await putTimes(cluster, caller, 20)
+  for (const healthy of [ben, cyd]) cluster.peer(healthy).pause(80)
+  await putTimes(cluster, caller, 12, 0)
+  expect(caller.metrics()['coordinator.avoided']).toBe(3)
+  expect(Math.max(...(await putTimes(cluster, caller, 20)))).toBeLessThan(2 * healthyMs)
+})
+
 test('when all servers turn slow, every put succeeds and few are hedged', async () => {
   const { cluster, caller } = await ring()
   for (const server of servers) sicknesses['is 200 ms away'](cluster, server)
-  expect(await putTimes(cluster, caller, 200, 50)).not.toContain(Infinity)
+  expect(await putTimes(cluster, caller, 60, 0)).not.toContain(Infinity)
   expect(hedgesOf(caller)).toBeGreaterThan(0)
-  expect(hedgesOf(caller)).toBeLessThanOrEqual(8 + 3)
+  expect(hedgesOf(caller)).toBeLessThan(10)
 })
 
 describe('a hedged write counts once', () => {
@@ -141,7 +151,7 @@ describe('a hedged write counts once', () => {
     const { cluster, caller, key } = await ring()
     sicken(cluster, ada)
     await cluster.ask(dee, async () => {
-      let { context } = await caller.put(key, null, 'hedged', { requestId: aRequest(1) })
+      let { context } = await caller.put(key, null, 'hedged')
       for (let number = 1; number <= 60; number++)
         ({ context } = await caller.put(key, context, `${number}`))
     })

@@ -569,8 +569,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'late-dot-is-shown',
     breaks: 'a hedged put wins last-write-wins over the puts after it',
     file: 'dynamo/core/versions/record.ts',
-    find: 'wallTime < shown.wallTime',
-    replace: 'wallTime > shown.wallTime',
+    find: 'wallTime < shown.wallTime ? { ...shown, wallTime } : shown',
+    replace: 'dots.find(each => each.wallTime > wallTime) ?? shown',
     foundBy: 'simulated/dynamo/slow-server.test.ts'
   },
   {

@@ -185,9 +185,9 @@ export function maximalSiblings<Value extends ValueSize>(
 function withEarliestTime<Value extends ValueSize>(
   dots: readonly Sibling<Value>[]
 ): Sibling<Value> {
-  return dots.reduce((shown, { wallTime }) =>
-    wallTime < shown.wallTime ? { ...shown, wallTime } : shown
-  )
+  const shown = dots[0] as Sibling<Value>
+  const wallTime = Math.min(...dots.map(each => each.wallTime))
+  return wallTime < shown.wallTime ? { ...shown, wallTime } : shown
 }
 
 /** True when something was written and everything that is current is a delete. */

@@ -30,7 +30,8 @@ const avoidance = { firstMs: 5000, longestMs: 60_000 } as const
 interface Health {
   /** `Infinity` from a late put until the next answer, because the old average no longer holds. */
   averageMs: number
-  acknowledgedAtMs: number
+  /** When it last was among the peers whose acknowledgements made a put's quorum. */
+  inQuorumAtMs: number
   breaker: 'closed' | 'open' | 'probing'
   /** When the next probe is due, unless the breaker is closed. */
   probeAtMs: number
@@ -63,18 +64,23 @@ export class CoordinatorHealth extends Machine<CoordinatorHealthDependencies> {
     return waitMs > patienceMsMin && waitMs > (this.patienceMs(owners) ?? firstPatienceMs)
   }
 
-  /** The first candidate that is not avoided, or else the one whose probe is due first. */
+  /**
+   * The first candidate that is not avoided. One hiccup can open the breakers of all owners, and the
+   * sick one must not get the puts back then. It is the one that no recent quorum has had in it.
+   */
   bestOf(candidates: readonly PeerId[], owners: readonly PeerId[]): PeerId | undefined {
+    const lastInQuorumMs = (peer: PeerId): number =>
+      this.#peers.get(peer)?.inQuorumAtMs ?? this.nowMs
     return (
       candidates.find(peer => !this.isAvoided(peer, owners)) ??
-      candidates.toSorted((a, b) => this.#probeAtMs(a) - this.#probeAtMs(b))[0]
+      candidates.toSorted((a, b) => lastInQuorumMs(b) - lastInQuorumMs(a))[0]
     )
   }
 
   /** True if this owner has answered since then, and takes a tenth of the time that has passed. */
   hasOutrun(peer: PeerId, sinceMs: number): boolean {
     const health = this.#peers.get(peer)
-    if (health === undefined || health.acknowledgedAtMs <= sinceMs) return false
+    if (health === undefined || health.inQuorumAtMs < sinceMs) return false
     return this.nowMs - sinceMs > Math.max(10 * health.averageMs, firstPatienceMs)
   }
 
@@ -88,11 +94,18 @@ export class CoordinatorHealth extends Machine<CoordinatorHealthDependencies> {
 
   acknowledged(peer: PeerId, tookMs: number, owners: readonly PeerId[]): void {
     const health = this.#healthOf(peer)
-    health.acknowledgedAtMs = this.nowMs
     if (health.breaker === 'probing' && tookMs <= (this.patienceMs(owners) ?? waits.replyMs))
       health.breaker = 'closed'
     if (health.averageMs === Number.POSITIVE_INFINITY) health.averageMs = tookMs
     else health.averageMs += (tookMs - health.averageMs) / 8
+  }
+
+  /** A late answer counts from the start of its put, or a slow coordinator would seem the latest. */
+  madeQuorum(peers: readonly PeerId[], sentAtMs: number): void {
+    for (const peer of peers) {
+      const health = this.#peers.get(peer)
+      if (health !== undefined) health.inQuorumAtMs = Math.max(health.inQuorumAtMs, sentAtMs)
+    }
   }
 
   /** The coordinator has exceeded a put's patience, or has declined because it would. */
@@ -131,7 +144,7 @@ export class CoordinatorHealth extends Machine<CoordinatorHealthDependencies> {
     const averageMs = Number.POSITIVE_INFINITY
     const health: Health = {
       averageMs,
-      acknowledgedAtMs: 0,
+      inQuorumAtMs: 0,
       breaker: 'closed',
       probeAtMs: 0,
       openings: 0

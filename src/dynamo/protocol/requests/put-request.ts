@@ -372,6 +372,7 @@ export class PutRequest extends Machine<PutRequestDependencies> {
     if (!this.#isTimed) return
     // A coordinator that only repeats a write may not have waited for a disk.
     if (answer.wallTime > 0) health.acknowledged(by, this.nowMs - sentAtMs, this.#owners)
+    health.madeQuorum(answer.acknowledged, sentAtMs)
     putTook?.(this.nowMs - sentAtMs)
   }
 
