@@ -77,7 +77,7 @@ describe('links', () => {
   test('every link leads to a file that is published too, and to a heading that it has', () => {
     const published = [
       ...pages,
-      ...projectFiles('docs/**/*.png', 'docs/llms.txt', 'src/cli/deploy/**')
+      ...projectFiles('docs/**/*.{png,svg}', 'docs/llms.txt', 'src/cli/deploy/**')
     ]
     const links = pages.flatMap(page => linksOf(page).map(link => ({ page, ...link })))
     expect(links.length).toBeGreaterThan(100)

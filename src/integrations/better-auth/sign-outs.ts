@@ -22,6 +22,7 @@ export class SignOuts {
   readonly #remove: (session: string) => Promise<unknown>
   #mayHaveWork = false
   #isDraining = false
+  #hasMetOutage = false
 
   constructor(
     store: Store & { readonly peer: Peer },
@@ -33,6 +34,7 @@ export class SignOuts {
 
   async add(session: string): Promise<void> {
     await this.#store.peer.put([queueOf(this.#store), session], null, '', { w: 1 })
+    this.#hasMetOutage = true
     void this.drain()
   }
 
@@ -49,6 +51,7 @@ export class SignOuts {
       } catch (error) {
         // After any other failure the queue stays for the next start.
         if (!isStoreError(error) || !error.retryable) break
+        this.#hasMetOutage = true
         this.#mayHaveWork = true
         await pause(this.#store.environment, retryMs, lifetime.signal)
       }
@@ -59,8 +62,9 @@ export class SignOuts {
   async #removeAll(): Promise<void> {
     const { peer } = this.#store
     const queue = queueOf(this.#store)
-    // Only this machine may have an item, and a majority need not include it.
-    for (const isLocal of [true, false])
+    // After an outage only this machine may have an item, and a majority need not include it. A
+    // local read at each start would make every app log a warning of its weak quorum.
+    for (const isLocal of this.#hasMetOutage ? [true, false] : [false])
       for await (const { itemText = '', context } of itemsOf({ ...this.#store, isLocal }, queue)) {
         await this.#remove(itemText)
         await peer.delete([queue, itemText], context, majorityOf(peer).write)
