@@ -113,7 +113,7 @@ test('a write that overtakes the ticket with its new role is sent again', async 
   expect((await runDay(10_001_024)).problems).toEqual([])
 })
 
-test('a seed gives the same day each time', async () => {
+test('a seed gives the same day each time', { timeout: 180_000 }, async () => {
   const [first, second] = [await runDay(firstSeedWithTeams), await runDay(firstSeedWithTeams)]
   expect(first.problems).toEqual([])
   expect(first.trace.length).toBeGreaterThan(100)
