@@ -95,8 +95,8 @@ function changedRegister(was: DotNode, is: DotNode): readonly Dotted[] | undefin
 
 /**
  * True if `theirs` reads as the value to which this change was made. The leaves of the change cannot
- * be compared, since their old content is gone. But a later value in a changed register counts as a
- * difference, because it would hide the change.
+ * be compared, since their old content is gone. Nor do times tell, because an undo of 0.7.0 gives
+ * every register a later one.
  */
 export function readsAsBaseOf(change: OwnChange, written: DotStore, theirs: DotStore): boolean {
   const isSame = (own: DotNode, other: DotNode, parent: string): boolean =>
@@ -111,7 +111,7 @@ export function readsAsBaseOf(change: OwnChange, written: DotStore, theirs: DotS
       const otherMs = latest(otherChild.values)?.[2]
       // A page of another version has more fields, or fewer.
       if (ownMs === undefined || otherMs === undefined) return true
-      return change.leaves.has(path) && ownMs > otherMs
+      return change.leaves.has(path)
     })
   return isSame(written.root, theirs.root, '')
 }

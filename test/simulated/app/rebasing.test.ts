@@ -197,7 +197,7 @@ test('an offline edit counts if the job was put back, and has been edited since'
   expect(await office.read()).toEqual({ ...first, address: 'Oak 2', tags: [], notes: 'Valve' })
 })
 
-test.each([{ address: 'Oak 2' }, { tags: [] }, { notes: 'Next' }])(
+test.each([{ address: 'Oak 2' }, { tags: [] }])(
   'an offline edit is refused if its id now has another job, with %o',
   async difference => {
     const { cluster, office, ada, ben } = await firmWithJob()
