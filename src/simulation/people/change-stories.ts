@@ -1,9 +1,11 @@
 /** The stories in which owners change roles and remove people, of a run with roles (`roles-run.ts`). */
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import { editCalls } from '../../store/people/edit-calls.ts'
+import { movedTo } from '../../store/people/membership.ts'
+import { dayMs } from '../visits/visit-profile.ts'
 import type { PersonDevice } from './person-device.ts'
-import { after, canWrite, type Change, type Person, type Roles } from './roles-model.ts'
-import { isRemoved, type RolesStage } from './roles-stage.ts'
+import { after, canWrite, type Change, type Item, type Person, type Roles } from './roles-model.ts'
+import { idOf, isRemoved, type RolesStage } from './roles-stage.ts'
 import { visitAndEdit } from './visit-stories.ts'
 
 const results = ['owner', 'owner', 'member', 'viewer', undefined] as const
@@ -79,10 +81,12 @@ export async function stopWriter(stage: RolesStage): Promise<void> {
 
 /** Somebody hands her unsent edits to an owner, who accepts them, again after a crash. */
 export async function handInEdits(stage: RolesStage): Promise<void> {
+  const waiting = stage.model.items.filter(({ fate }) => fate === 'is only listed')
+  if (waiting.length > 0) await handIn(stage, stage.pick(waiting))
+}
+
+async function handIn(stage: RolesStage, { author, device }: Item): Promise<void> {
   const { model, world } = stage
-  const waiting = model.items.filter(({ fate }) => fate === 'is only listed')
-  if (waiting.length === 0) return
-  const { author, device } = stage.pick(waiting)
   await stage.arrive(author, device)
   const { edits, file } = await world.settled(
     editCalls(device.app.host).unsentEdits(device.group.id)
@@ -98,6 +102,38 @@ export async function handInEdits(stage: RolesStage): Promise<void> {
       Object.assign(item, { fate: 'arrives', isInMailbox: true, isAccepted: true })
   await stage.arrive(owner, ownerDevice)
   stage.note('accepted unsent edits', owner)
+}
+
+/**
+ * An owner accepts a removed person's edit, which is then deleted. She returns by the group's own
+ * link, and so brings along the storage that still has the edit.
+ */
+export async function returnByLink(stage: RolesStage): Promise<void> {
+  const { model, world } = stage
+  const owner = stage.pick(model.owners)
+  const isRemoval = ({ target, role }: Change): boolean =>
+    role === undefined && model.roles.get(target) === 'member' && target.devices.length === 1
+  const change = drawChange(stage, owner, isRemoval)
+  if (change === undefined) return
+  const { target } = change
+  const device = stage.pick(target.devices)
+  await stage.visit(target, device)
+  const item = await stage.editOffline(target, device)
+  const ownerDevice = await makeChange(stage, change)
+  if (item === undefined || model.roles.has(target)) return
+  await world.closeAll(1000)
+  await handIn(stage, item)
+  const peer = await stage.arrive(owner, ownerDevice)
+  await world.settled(peer.update(['items', item.text], () => undefined))
+  item.fate = 'is deleted'
+  await stage.visit(owner, ownerDevice)
+  await world.closeAll(stage.pick([1000, 40 * dayMs]))
+  device.records.groups = [movedTo(device.group, ownerDevice.group.invite)]
+  await world.visit(device)
+  target.ids = [idOf(device)]
+  model.admit(target, 'member')
+  await stage.visit(owner, ownerDevice)
+  stage.note("came back by the group's link", target)
 }
 
 /** Resolves to two different owners. If the group has one owner, she first makes another. */

@@ -27,7 +27,13 @@ export interface Change {
  * What must become of an item. An item is *listed* if `unsentEdits` has it on the device that made
  * it. The last two fates are those of a stolen phone's items that no mailbox has had.
  */
-export type Fate = 'arrives' | 'arrives or is listed' | 'is only listed' | 'may be lost' | 'is lost'
+export type Fate =
+  | 'arrives'
+  | 'is deleted'
+  | 'arrives or is listed'
+  | 'is only listed'
+  | 'may be lost'
+  | 'is lost'
 
 export interface Item {
   readonly text: string
@@ -149,6 +155,8 @@ export class RolesModel {
       const item = this.items.find(each => each.text === text)
       if (item === undefined || (isKeptOut(item) && item.device !== device))
         this.problems.push(`UNWANTED: ${name} has "${text}" of somebody who must not write`)
+      else if (item.fate === 'is deleted')
+        this.problems.push(`RESURRECTED: ${name} has "${text}", which was deleted`)
     }
     if (new Set(texts).size < texts.length)
       this.problems.push(`INVENTED: ${name} has an item twice`)
@@ -174,7 +182,7 @@ export class RolesModel {
       const hasArrived = texts.includes(text)
       if (hasArrived && !isAccepted && people.personOf(peerId)?.name !== author.name)
         this.problems.push(`OUTDATED: ${name} does not know that ${author.name} wrote "${text}"`)
-      if (hasArrived || fate === 'may be lost' || fate === 'is lost') continue
+      if (hasArrived || ['is deleted', 'may be lost', 'is lost'].includes(fate)) continue
       if (fate === 'arrives') this.problems.push(`VANISHED: ${name} lacks "${text}"`)
       else if (!listed.includes(text))
         this.problems.push(`VANISHED: ${author.name} is not told that "${text}" never arrived`)

@@ -21,6 +21,7 @@ import {
   changeRole,
   forkRoster,
   handInEdits,
+  returnByLink,
   stopWriter
 } from './change-stories.ts'
 import {
@@ -49,6 +50,7 @@ const stories: readonly Story[] = [
   changeRole,
   stopWriter,
   stopWriter,
+  returnByLink,
   actAtOnce,
   actAtOnce,
   changeAndRestore,

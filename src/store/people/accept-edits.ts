@@ -4,6 +4,9 @@
  * owner, which replaces only the values that the edit names by their request ids. Any other value
  * stays as a sibling, and data types merge their siblings as always.
  *
+ * The new write also supersedes the original write. Suppose that Cy returns by the group's link after
+ * Ben has deleted her accepted entry. Her storage still has the original, which would come back.
+ *
  * A *receipt* is an item in the list `dynamesh.accepted`. It says for good that an edit was accepted.
  */
 import { toBase64Url, toHex } from '../../dynamo/core/bytes/bytes.ts'
@@ -11,7 +14,7 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 import { position } from '../../dynamo/core/ring/position.ts'
 import { covers, emptyContext, withDots } from '../../dynamo/core/versions/causal-context.ts'
 import { sealContext } from '../../dynamo/core/versions/context-seal.ts'
-import { parseDot } from '../../dynamo/core/versions/dot.ts'
+import { parseDot, type Dot } from '../../dynamo/core/versions/dot.ts'
 import {
   emptyRecord,
   maximalSiblings,
@@ -132,10 +135,17 @@ function versionVectorOf(value: Uint8Array | undefined): ReadonlyMap<string, num
   }
 }
 
-/** Writes an edit, and then its receipt. After a crash between the two, the request id repeats. */
-export async function accept(peer: Peer, { id, edit, replaced }: MissingEdit): Promise<void> {
+/** Writes an edit, and then its receipt. The request id keeps a repeated write from doubling. */
+export async function accept(
+  peer: Peer,
+  { id, edit, replaced }: MissingEdit,
+  isMemberDot: (dot: Dot) => boolean
+): Promise<void> {
   const [key, value] = [bytesOf(edit.key) as Uint8Array, bytesOf(edit.value)]
   const dots = replaced.map(({ dot }) => dot)
+  const original = parseDot(edit.dot)
+  // A forged dot would hide a member's write that has not arrived yet.
+  if (!isMemberDot(original)) dots.push(original)
   const seen = { context: withDots(emptyContext, dots), writes: [] }
   // Every peer with a mailbox accepts a context under this seal.
   const context = sealContext(

@@ -9,6 +9,7 @@ import { OptionReader } from '../support/option-reader.ts'
 import { accept, withMissingEdits, type MissingEdit } from './accept-edits.ts'
 import { encodeEdits, shownEdit } from './edits-file.ts'
 import type { PeopleHost } from './host.ts'
+import { memberDotTest } from './member-dots.ts'
 import { groupWithId } from './membership.ts'
 import { listOf, optional, textUpTo } from './shapes.ts'
 import { discardEdits, unsentEditsOf } from './unsent-edits.ts'
@@ -61,7 +62,8 @@ export function editCalls(host: PeopleHost, attachments?: Attachments): EditCall
         const chosen = missing.filter(edit => only?.has(edit.id) ?? true)
         // The files go first, so that no crash leaves an accepted entry without its photo.
         await attachments?.add(peer, file, chosen.map(previewOf))
-        for (const edit of chosen) await accept(peer, edit)
+        const isMemberDot = await memberDotTest(peer, await groupWithId(host, id))
+        for (const edit of chosen) await accept(peer, edit, isMemberDot)
         await hasUploaded(host, peer)
       })
     }

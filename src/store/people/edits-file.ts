@@ -56,7 +56,7 @@ const isEditsFile = objectOf<EditsFile>({
       place: isId,
       key: optional(isBytes),
       value: optional(isBytes),
-      dot: matching(/^[\da-f]{24}:\d{1,16}$/),
+      dot: matching(/^[\da-f]{24}:[1-9]\d{0,14}$/),
       request: isId,
       superseded: listOf(isId, supersededWritesMax),
       wallTimeMs: isCount,

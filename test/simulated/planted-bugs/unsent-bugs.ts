@@ -27,5 +27,21 @@ export const unsentBugs: readonly PlantedBug[] = [
     find: 'entries.has(receiptPlaceOf(id)) || hasWrite(current, edit)',
     replace: 'hasWrite(current, edit)',
     foundBy
+  },
+  {
+    name: 'original-outlasts-accepted-edit',
+    breaks: "a deleted entry comes back when its writer returns by the group's link",
+    file: 'store/people/accept-edits.ts',
+    find: 'if (!isMemberDot(original)) dots.push(original)',
+    replace: 'void [isMemberDot, original]',
+    foundBy
+  },
+  {
+    name: 'forged-dot-is-superseded',
+    breaks: "a forged file hides a member's unsent write",
+    file: 'store/people/accept-edits.ts',
+    find: 'if (!isMemberDot(original)) dots.push(original)',
+    replace: 'dots.push(original)\n  void isMemberDot',
+    foundBy
   }
 ]

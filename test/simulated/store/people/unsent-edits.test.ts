@@ -18,6 +18,7 @@ import {
   shownEdit,
   type StoredEdit
 } from '../../../../src/store/people/edits-file.ts'
+import { movedTo } from '../../../../src/store/people/membership.ts'
 import { listingAt, Register } from '../../../../src/store/people/register.ts'
 import { movedAside } from '../../../../src/store/people/set-aside.ts'
 import { hasSetAsideEdits } from '../../../../src/store/people/unsent-edits.ts'
@@ -179,6 +180,11 @@ test('accepted edits replace what she had seen, conflict with the rest, and coun
   const file = await inMemory((await unsent()).file)
   const replacing = (await read(file)).filter(({ replaces }) => replaces.length > 0)
   expect(itemsIn(replacing)).toEqual(['calm', 'deleted'])
+  // With Cy invited again, only the receipts tell that her edits were accepted.
+  const wish = { name: 'Cy', page: 'https://app.example' }
+  const { link } = await world.settled(ada.person.invite(ada.group.id, wish))
+  await world.settled(cy.person.acceptInvitation(link))
+  await world.visit(cy)
   await accept(file)
   const texts = []
   for (const name of names) texts.push(await textsOf(name))
@@ -193,6 +199,49 @@ test('accepted edits replace what she had seen, conflict with the rest, and coun
   await accept(file)
   expect(await textsOf('calm')).toEqual(['39'])
   expect(await at(ada, peer => beersOf(peer).get('fridge'))).toMatchObject({ value: 111 })
+})
+
+test("accepted edits do not arrive again when she returns by the group's link", async () => {
+  const { world, ada, ben, cy, remove, at, offline, unsent, accept, textsOf } = await story()
+  const names = ['deleted', 'edited', 'kept']
+  await offline(async peer => {
+    for (const text of ['draft', 'Cy']) for (const name of names) await write(name, text)(peer)
+  })
+  await remove(cy)
+  await world.visit(cy)
+  await accept(await inMemory((await unsent()).file))
+  await at(ben, async peer => {
+    await peer.update(['items', 'deleted'], () => undefined, savedHere)
+    await write('edited', 'Ben')(peer)
+  })
+  // The delete's tombstone is garbage-collected meanwhile.
+  await world.closeAll(40 * 24 * hourMs)
+  await world.visit(ada)
+  cy.records.groups = [movedTo(cy.group, ada.group.invite)]
+  expect(await world.visit(cy, 'back')).toEqual(['back', 'Ben', 'Cy'])
+  const texts = []
+  for (const name of names) texts.push(await textsOf(name))
+  expect(texts).toEqual([[], ['Ben'], ['Cy']])
+})
+
+test("a file that names the dot of a member's unsent write does not hide that write", async () => {
+  const { world, ada, ben, cy, remove, offline, unsent, accept, textsOf } = await story()
+  await offline(write('milk', 'Cy'))
+  // A forger can guess the dots of a run of which she has seen one write.
+  const peer = await world.arrive(ben)
+  await world.add(peer, 'tea')
+  await world.cluster.run(visitMs)
+  for (const relay of world.relays.values()) relay.isAway = true
+  await world.settled(write('milk', 'Ben')(peer))
+  const { siblings } = await world.settled(peer.get(['items', 'milk']))
+  await world.closeAll(1000)
+  await remove(cy)
+  await world.visit(cy)
+  const edits = await decodeEdits(cy.group.invite, (await unsent()).file)
+  const forged = edits.map(edit => ({ ...edit, dot: siblings[0]?.dot ?? '' }))
+  await accept(await inMemory(encodeEdits(ada.group.invite, forged)))
+  await world.visit(ben)
+  expect(await textsOf('milk')).toEqual(['Ben', 'Cy'])
 })
 
 test('a file with a card, a forged version vector or the edits of another group is refused', async () => {
