@@ -73,7 +73,7 @@ export function ownCards(
   farewells: readonly Farewell[]
 ): readonly Card[] {
   const self = ownIdIn(group)
-  const { keys, link } = membershipOf(group)
+  const { keys } = membershipOf(group)
   const main = keys.find(({ id }) => id === self)
   return keys.map(key => ({
     format: 1,
@@ -82,7 +82,8 @@ export function ownCards(
     ...(main !== undefined &&
       key !== main && {
         sameAs: main.id,
-        ...(link.rosterTwo && { signatures: sameAsSignatures(key, main) })
+        // Only a roster of format 2 needs the signatures, but a card may be written before it is read.
+        signatures: sameAsSignatures(key, main)
       }),
     ...(key === main && farewells.length > 0 && { farewells })
   }))
