@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { savedItemsMin } from '../../../src/dynamo/protocol/feed/saved-tallies.ts'
 import { prefixes, rowKey } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import { indexOperation } from '../../../src/dynamo/protocol/partition/index-rows.ts'
-import { quietMs } from '../../../src/dynamo/protocol/partition/partition-sums.ts'
+import { quietMs, visitQuietMs } from '../../../src/dynamo/protocol/partition/partition-sums.ts'
 import { savedTalliesOf, wrongHashes } from '../../../src/simulation/checks/stored-sums.ts'
 import { distrustIndex } from '../../../src/store/engine/disk/stored-index.ts'
 import { ada, clusterOf } from '../../setup/cast.ts'
@@ -12,8 +12,8 @@ import { FeedReader, keyOf, list, manyItems, write } from './feed-reader.ts'
 const items = savedItemsMin + 10
 
 /** Ada has stopped. Her list was quiet already when its first reader came. */
-async function stoppedWithTally() {
-  const cluster = await clusterOf(1)
+async function stoppedWithTally(replicas: number | 'all' = 3) {
+  const cluster = await clusterOf(1, { replicas })
   await write(cluster, ada, manyItems(items), 2 * quietMs)
   const reader = await new FeedReader(cluster).start(ada)
   reader.stop()
@@ -49,25 +49,40 @@ test('a reader resumes without a scan of the list, also after a run that had no 
   expect([reader.named, reader.resets, scans]).toEqual([['item0'], 0, 0])
 })
 
-test('a crash at any moment of a write or of a save leaves no stale tally', async () => {
-  const { cluster, reader, storage, start, expectRightTally } = await stoppedWithTally()
+test('a full replica that is closed soon after an edit has saved its tally', async () => {
+  const { cluster, storage, start } = await stoppedWithTally('all')
   await start()
-  const saved = new Set<number>()
-  for (const waitMs of [0, 1, 2, 4, 8, 16, 1000].flatMap(ms => [ms, quietMs + ms])) {
-    void cluster
-      .peer(ada)
-      .call(peer => peer.update([list, 'item0'], () => `after ${waitMs}`))
-      .catch(() => undefined)
-    await cluster.run(waitMs)
-    cluster.crash(ada)
-    saved.add(savedTalliesOf(storage).length)
-    expect(wrongHashes(cluster)).toEqual([])
-    await start()
-    await expectRightTally(items)
-    expect(reader.resets).toBe(0)
-  }
-  expect(saved).toEqual(new Set([0, 1]))
+  await write(cluster, ada, { item0: undefined }, 2 * visitQuietMs)
+  cluster.crash(ada)
+  expect(savedTalliesOf(storage)).toMatchObject([{ itemsWithValue: items - 1 }])
+  expect(wrongHashes(cluster)).toEqual([])
 })
+
+test.each([
+  [3, quietMs],
+  ['all', visitQuietMs]
+] as const)(
+  'a crash in a write or a save leaves no stale tally, with N = %s',
+  async (n, saveMs) => {
+    const { cluster, reader, storage, start, expectRightTally } = await stoppedWithTally(n)
+    await start()
+    const saved = new Set<number>()
+    for (const waitMs of [0, 1, 2, 4, 8, 16, 1000].flatMap(ms => [ms, saveMs + ms])) {
+      void cluster
+        .peer(ada)
+        .call(peer => peer.update([list, 'item0'], () => `after ${waitMs}`))
+        .catch(() => undefined)
+      await cluster.run(waitMs)
+      cluster.crash(ada)
+      saved.add(savedTalliesOf(storage).length)
+      expect(wrongHashes(cluster)).toEqual([])
+      await start()
+      await expectRightTally(items)
+      expect(reader.resets).toBe(0)
+    }
+    expect(saved).toEqual(new Set([0, 1]))
+  }
+)
 
 test('a write before the logs are loaded outdates the tally', async () => {
   const { cluster, storage, start, expectRightTally } = await stoppedWithTally()

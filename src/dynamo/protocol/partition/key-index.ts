@@ -77,13 +77,19 @@ export class KeyIndex extends Machine {
   /** The partition that `#trim` has looked at last. */
   #trimCursor = 0
 
-  constructor(io: Io, partitions: number, stored: StoredHashes) {
+  constructor(
+    io: Io,
+    partitions: number,
+    stored: StoredHashes,
+    hasShortVisits = (): boolean => false
+  ) {
     super({ io })
     this.trie = new MerkleTrie(partitions)
     this.hashes = new PartitionHashes({
       io,
       trie: this.trie,
-      recount: partition => this.load(partition)
+      recount: partition => this.load(partition),
+      hasShortVisits
     })
     this.#unknownPartitions = this.hashes.restore(stored)
   }

@@ -13,7 +13,7 @@
  * Batches may fail, but must become durable in the order in which they were issued.
  */
 import { concatBytes } from '../../core/bytes/bytes.ts'
-import { sumRowsMax } from '../../core/limits.ts'
+import { scanPageRows, sumRowsMax } from '../../core/limits.ts'
 import type { MerkleTrie } from '../../core/merkle/merkle-trie.ts'
 import { emptyHash, type MerkleHash } from '../../core/merkle/trie-sum.ts'
 import type { BatchOperation, ScannedRow } from '../machine/effect.ts'
@@ -24,6 +24,12 @@ import { spawn, type Task } from '../machine/task.ts'
 
 /** How long a partition is without writes before its hash is written. */
 export const quietMs = 15_000
+
+/**
+ * The same for a long partition of a peer that lives in short visits. Ada logs a feed and closes the
+ * page. Without a saved hash, her next visit would scan the whole list.
+ */
+export const visitQuietMs = 1000
 
 /** Partitions become quiet one by one; their hashes share a flush. */
 const tickEveryMs = 1000
@@ -70,6 +76,7 @@ interface DirtyPartition {
 export class PartitionHashes extends Machine<{
   readonly trie: MerkleTrie
   recount(partition: number): Task<boolean>
+  hasShortVisits(): boolean
 }> {
   trailers: Trailers | undefined
   readonly #trie = this.dependencies.trie
@@ -123,7 +130,7 @@ export class PartitionHashes extends Machine<{
     if (!isDurable) dirty.isSure = false
     else if (hasMark) dirty.isMarked = true
     // Each write puts a save off. It does not put off the recount of a hash that is in doubt.
-    const quietAtMs = this.nowMs + quietMs
+    const quietAtMs = this.#quietAtMs(partition)
     this.#scheduleTick(dirty, dirty.isSure ? quietAtMs : Math.min(dirty.quietAtMs, quietAtMs))
   }
 
@@ -165,7 +172,7 @@ export class PartitionHashes extends Machine<{
   trailerChanged(partition: number): void {
     const dirty = this.#dirtyStateOf(partition)
     dirty.lastWrite = ++this.#writeCounter
-    this.#scheduleTick(dirty, Math.min(dirty.quietAtMs, this.nowMs + quietMs))
+    this.#scheduleTick(dirty, Math.min(dirty.quietAtMs, this.#quietAtMs(partition)))
   }
 
   /** Schedules the rewrite of a damaged hash row. False when the key names no partition. */
@@ -183,6 +190,12 @@ export class PartitionHashes extends Machine<{
     return this.#isComplete
       ? { type: 'put', key: summedKey, value: Uint8Array.of(1) }
       : { type: 'delete', key: summedKey }
+  }
+
+  #quietAtMs(partition: number): number {
+    const isUrgent =
+      this.dependencies.hasShortVisits() && this.#hashOf(partition).count >= scanPageRows
+    return this.nowMs + (isUrgent ? visitQuietMs : quietMs)
   }
 
   /** Saves the hashes of the partitions that have become quiet, and recounts those in doubt. */

@@ -152,7 +152,9 @@ export class MemberPeer extends CommonPeer {
     this.gossip = new Gossip(this, options)
     this.evictions = new Evictions(this, options)
     this.settling = new Settling(this, options.settling)
-    this.index = new KeyIndex(this.io, options.configuration.partitions, options.hashes)
+    this.index = new KeyIndex(this.io, options.configuration.partitions, options.hashes, () =>
+      isFullReplica(this.routing)
+    )
     this.comparisons = new Comparisons(this)
     this.comparisonServer = new ComparisonServer(this)
     this.replica = new Replica(this, this.partBytesMax)
