@@ -22,7 +22,7 @@ export const unsentBugs: readonly PlantedBug[] = [
   },
   {
     name: 'accepted-edit-returns',
-    breaks: 'a file that is accepted twice brings an old value back',
+    breaks: 'an accepted edit is offered again, and can bring an old value back',
     file: 'store/people/accept-edits.ts',
     find: 'entries.has(receiptPlaceOf(id)) || hasWrite(current, edit)',
     replace: 'hasWrite(current, edit)',

@@ -180,11 +180,6 @@ test('accepted edits replace what she had seen, conflict with the rest, and coun
   const file = await inMemory((await unsent()).file)
   const replacing = (await read(file)).filter(({ replaces }) => replaces.length > 0)
   expect(itemsIn(replacing)).toEqual(['calm', 'deleted'])
-  // With Cy invited again, only the receipts tell that her edits were accepted.
-  const wish = { name: 'Cy', page: 'https://app.example' }
-  const { link } = await world.settled(ada.person.invite(ada.group.id, wish))
-  await world.settled(cy.person.acceptInvitation(link))
-  await world.visit(cy)
   await accept(file)
   const texts = []
   for (const name of names) texts.push(await textsOf(name))
@@ -242,6 +237,27 @@ test("a file that names the dot of a member's unsent write does not hide that wr
   await accept(await inMemory(encodeEdits(ada.group.invite, forged)))
   await world.visit(ben)
   expect(await textsOf('milk')).toEqual(['Ben', 'Cy'])
+})
+
+test('the edit of a person who was invited again is offered once', async () => {
+  const { world, ada, cy, remove, unsent, read, accept, textsOf } = await story()
+  // The group knows this run as Cy's. So the accepted write does not name the original's dot.
+  const peer = await world.arrive(cy)
+  await world.add(peer, 'tea')
+  await world.cluster.run(visitMs)
+  for (const relay of world.relays.values()) relay.isAway = true
+  await world.settled(write('milk', 'Cy')(peer))
+  await world.closeAll(1000)
+  await remove(cy)
+  const wish = { name: 'Cy', page: 'https://app.example' }
+  const { link } = await world.settled(ada.person.invite(ada.group.id, wish))
+  await world.visit(cy)
+  await world.settled(cy.person.acceptInvitation(link))
+  await world.visit(cy)
+  const file = await inMemory((await unsent()).file)
+  await accept(file)
+  expect(await textsOf('milk')).toEqual(['Cy'])
+  expect(await read(file)).toEqual([])
 })
 
 test('a file with a card, a forged version vector or the edits of another group is refused', async () => {
