@@ -7,6 +7,7 @@ export { indexOf } from '../indexes/index-of.ts'
 export type {
   CountQuery,
   Index,
+  IndexableCollection,
   IndexDefinition,
   IndexedEntry,
   IndexEntries,

@@ -12,7 +12,14 @@ import { withOptimisticEntries } from './optimistic-entries.ts'
 import { findEntries, findRows } from './queries.ts'
 import { checkDefinition, checkQuery } from './query-input.ts'
 import { RunningIndex } from './running-index.ts'
-import type { Index, IndexDefinition, IndexEntries, IndexKey, IndexProgress } from './types.ts'
+import type {
+  Index,
+  IndexableCollection,
+  IndexDefinition,
+  IndexEntries,
+  IndexKey,
+  IndexProgress
+} from './types.ts'
 
 /** Each index that is in use follows a feed until its peer stops. */
 const indexesMax = 1024
@@ -29,10 +36,7 @@ const indexesOfPeers = new WeakMap<object, Map<string, unknown>>()
  * @example const byTime = indexOf(log, { name: 'time', keys: ({ kind, at }) => [[kind, at]] })
  */
 export function indexOf<Value, const Key extends IndexKey>(
-  collection: Pick<
-    Collection<Value>,
-    'peer' | 'list' | 'decode' | 'liveEntry' | 'isEncrypted' | 'version'
-  >,
+  collection: IndexableCollection<Value>,
   definition: IndexDefinition<Value, Key>
 ): Index<Value, Key> {
   const { peer, list, version: valueVersion = 1, isEncrypted = false } = { ...collection }

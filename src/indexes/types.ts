@@ -1,8 +1,14 @@
 /** The public types of `dynamesh/indexes`. */
 import type { StoreError } from '../dynamo/core/errors.ts'
-import type { Entry, Item, Known } from '../store/api/collections.ts'
+import type { Collection, Entry, Item, Known } from '../store/api/collections.ts'
 import type { SiblingInfo } from '../store/api/requests.ts'
 import type { Live } from '../store/support/live.ts'
+
+/** What an index needs of a collection. Each result of `peer.collection` has it. */
+export type IndexableCollection<Value> = Pick<
+  Collection<Value>,
+  'peer' | 'list' | 'decode' | 'liveEntry' | 'isEncrypted' | 'version'
+>
 
 /**
  * One part of a key. Parts sort as `null`, `false`, `true`, numbers, and then texts by their UTF-16

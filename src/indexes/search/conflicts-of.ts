@@ -1,8 +1,9 @@
 /** The entries with a conflict, as an index in which only those entries have a key. */
 import type { Collection } from '../../store/api/collections.ts'
 import type { DataType, MultiValue } from '../../store/api/data-types.ts'
+import { isSameValue } from '../../store/support/same-value.ts'
 import { indexOf } from '../index-of.ts'
-import type { Index, IndexDefinition } from '../types.ts'
+import type { Index, IndexableCollection, IndexDefinition } from '../types.ts'
 
 /**
  * Returns an index of the entries that have a conflict, in the order of their ids. Those are the
@@ -12,16 +13,14 @@ import type { Index, IndexDefinition } from '../types.ts'
  * @example const { entries } = await conflictsOf(log).entries({ limit: 20 })
  */
 export function conflictsOf<Value>(
-  collection: Pick<
-    Collection<Value>,
-    'peer' | 'list' | 'decode' | 'liveEntry' | 'isEncrypted' | 'version' | 'type'
-  >,
+  collection: IndexableCollection<Value> & Pick<Collection<Value>, 'type'>,
   { version }: Pick<IndexDefinition<Value, readonly []>, 'version'> = {}
 ): Index<Value, readonly []> {
   return indexOf<Value, readonly []>(collection, {
     name: 'conflicts:',
     version,
     keys: (value, { values }) => {
+      // Equal values have different bytes once they are encrypted, so the decoded values are compared.
       const hasConflict = collection.type
         ? hasConflictingField(collection.type, value)
         : values.slice(1).some(other => !isSameValue(other, values[0]))
@@ -41,22 +40,3 @@ function hasConflictingField(type: DataType<unknown> | undefined, value: unknown
 }
 
 const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null
-
-/** Compares decoded values, because equal values have different bytes once they are encrypted. */
-function isSameValue(one: unknown, other: unknown): boolean {
-  if (!isObject(one) || !isObject(other)) return Object.is(one, other)
-  if (Object.getPrototypeOf(one) !== Object.getPrototypeOf(other)) return false
-  const [ones, others] = [partsOf(one), partsOf(other)]
-  return (
-    ones.size === others.size &&
-    [...ones].every(([name, part]) => others.has(name) && isSameValue(part, others.get(name)))
-  )
-}
-
-/** What an object holds, by name or by position. A codec can decode to more than JSON has. */
-function partsOf(value: object): ReadonlyMap<unknown, unknown> {
-  if (value instanceof Date) return new Map([[0, value.getTime()]])
-  if (value instanceof ArrayBuffer) return partsOf(new Uint8Array(value))
-  if (Symbol.iterator in value) return new Map([...(value as Iterable<unknown>)].entries())
-  return new Map(Object.entries(value))
-}

@@ -1,10 +1,10 @@
 /** The files that a collection refers to, as an index with one key for each reference. */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { FileReference } from '../../files/reference.ts'
-import type { Collection } from '../../store/api/collections.ts'
 import { readLogs } from '../../store/support/read-log.ts'
 import { utf8 } from '../../store/support/text.ts'
 import { indexOf } from '../index-of.ts'
+import type { IndexableCollection } from '../types.ts'
 import type { SearchOptions } from './types.ts'
 
 /** The files of an entry: none, one or several. */
@@ -21,10 +21,7 @@ export type EntryFiles =
  * @example const files = groupFiles({ needed: peer => neededFilesOf(logOf(peer), entry => entry.photo) })
  */
 export async function neededFilesOf<Value>(
-  collection: Pick<
-    Collection<Value>,
-    'peer' | 'list' | 'decode' | 'liveEntry' | 'isEncrypted' | 'version'
-  >,
+  collection: IndexableCollection<Value>,
   filesOf: (value: Value) => EntryFiles,
   { name = '', version }: Pick<SearchOptions<Value>, 'name' | 'version'> = {}
 ): Promise<readonly FileReference[]> {

@@ -3,10 +3,9 @@
  * and with `orderBy` also one key `['order', part]`.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
-import type { Collection } from '../../store/api/collections.ts'
 import { kindOf } from '../../store/support/text.ts'
 import { indexOf } from '../index-of.ts'
-import type { CountQuery, IndexKey } from '../types.ts'
+import type { CountQuery, IndexableCollection, IndexKey } from '../types.ts'
 import type { Search, SearchOptions, SearchTexts } from './types.ts'
 import { keysOfText, prefixesOfQuery, tokenizerVersion } from './words.ts'
 
@@ -22,10 +21,7 @@ const wordsMax = 256
  * @example const notes = searchOf(log, entry => [entry.title, entry.note])
  */
 export function searchOf<Value>(
-  collection: Pick<
-    Collection<Value>,
-    'peer' | 'list' | 'decode' | 'liveEntry' | 'isEncrypted' | 'version'
-  >,
+  collection: IndexableCollection<Value>,
   textsOf: (value: Value) => SearchTexts,
   { name = '', version = 1, orderBy }: SearchOptions<Value> = {}
 ): Search<Value> {

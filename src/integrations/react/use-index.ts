@@ -8,6 +8,7 @@ import { conflictsOf } from '../../indexes/search/conflicts-of.ts'
 import { searchOf } from '../../indexes/search/search-of.ts'
 import type { SearchOptions, SearchQuery, SearchTexts } from '../../indexes/search/types.ts'
 import type {
+  IndexableCollection,
   CountQuery,
   Index,
   IndexDefinition,
@@ -42,9 +43,7 @@ const unknownCount = { ...unknown, count: 0 }
  * @example const { entries } = useIndex(log, { name: 'time', keys: ({ at }) => [[at]] }, { reverse: true, limit: 40 })
  */
 export function useIndex<Value, const Key extends IndexKey>(
-  collection:
-    | Pick<Collection<Value>, 'peer' | 'list' | 'decode' | 'liveEntry' | 'isEncrypted' | 'version'>
-    | undefined,
+  collection: IndexableCollection<Value> | undefined,
   definition: IndexDefinition<Value, Key>,
   query?: IndexQuery<NoInfer<Key>>
 ): ShownEntries<Value, Key> {
@@ -58,9 +57,7 @@ export function useIndex<Value, const Key extends IndexKey>(
  * @example const { count } = useIndexCount(log, { name: 'kind', keys: ({ kind }) => [[kind]] }, { prefix: ['dose'] })
  */
 export function useIndexCount<Value, const Key extends IndexKey>(
-  collection:
-    | Pick<Collection<Value>, 'peer' | 'list' | 'decode' | 'liveEntry' | 'isEncrypted' | 'version'>
-    | undefined,
+  collection: IndexableCollection<Value> | undefined,
   definition: IndexDefinition<Value, Key>,
   query?: CountQuery<NoInfer<Key>>
 ): LiveIndexCount {
@@ -75,9 +72,7 @@ export function useIndexCount<Value, const Key extends IndexKey>(
  * @example const { entries, count } = useSearch(log, entry => entry.note, typed, { limit: 20 })
  */
 export function useSearch<Value>(
-  collection:
-    | Pick<Collection<Value>, 'peer' | 'list' | 'decode' | 'liveEntry' | 'isEncrypted' | 'version'>
-    | undefined,
+  collection: IndexableCollection<Value> | undefined,
   textsOf: (value: Value) => SearchTexts,
   text: string,
   { limit, reverse, ...options }: SearchOptions<Value> & SearchQuery = {}

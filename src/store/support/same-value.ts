@@ -7,6 +7,8 @@ export function isSameValue(a: unknown, b: unknown): boolean {
   if (a === b || Object.is(a, b)) return true
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return false
   if (a instanceof Date && b instanceof Date) return a.getTime() === b.getTime()
+  if (a instanceof ArrayBuffer && b instanceof ArrayBuffer)
+    return isSameValue(new Uint8Array(a), new Uint8Array(b))
   if (Symbol.iterator in a || Symbol.iterator in b) {
     if (!(Symbol.iterator in a && Symbol.iterator in b)) return false
     const left = [...(a as Iterable<unknown>)]
