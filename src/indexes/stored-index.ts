@@ -42,13 +42,13 @@ export class StoredIndex extends SortedRows<FeedState> {
     let { lastListing } = before
     for (const entry of entries) {
       const start = listingOf(entry.id)
+      const outdated = start > lastListing ? undefined : await this.#listedRows(start)
       if (start > lastListing) lastListing = start
-      else
-        for (const listing of await this.#all({ from: start, to: `${start}\uffff` }))
-          for (const row of [listing, ...unpacked(listing, start.length)]) this.set(row, false)
       const rows = needsReading(entry) ? [rereadMark + entry.id] : entry.rows
-      for (const row of rows) this.set(row, true)
-      if (rows.length > 0) this.set(start + packed(rows), true)
+      // A row that stays is not touched, so an edit of another field loads and writes no page.
+      for (const row of rows.length > 0 ? new Set([...rows, start + packed(rows)]) : [])
+        if (outdated?.delete(row) !== true) this.set(row, true)
+      for (const row of outdated ?? []) this.set(row, false)
       const paused = breathe()
       if (paused !== undefined) await paused
     }
@@ -64,6 +64,12 @@ export class StoredIndex extends SortedRows<FeedState> {
   async idsToReread(): Promise<readonly string[]> {
     const rows = await this.#all({ from: rereadMark, to: listingMark })
     return rows.map(row => row.slice(rereadMark.length))
+  }
+
+  /** The stored rows of the entry whose listing begins with `start`, and that listing. */
+  async #listedRows(start: string): Promise<Set<string>> {
+    const listings = await this.#all({ from: start, to: `${start}\uffff` })
+    return new Set(listings.flatMap(listing => [listing, ...unpacked(listing, start.length)]))
   }
 
   async #all(span: Span): Promise<readonly string[]> {
