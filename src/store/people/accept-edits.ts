@@ -11,6 +11,7 @@
  */
 import { toBase64Url, toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
+import { writerOf } from '../../dynamo/core/identifiers.ts'
 import { position } from '../../dynamo/core/ring/position.ts'
 import { covers, emptyContext, withDots } from '../../dynamo/core/versions/causal-context.ts'
 import { sealContext } from '../../dynamo/core/versions/context-seal.ts'
@@ -81,9 +82,14 @@ export function isIdleDelete({ edit, current }: MissingEdit): boolean {
 
 const isDelete = ({ value }: Sibling): boolean => value === undefined
 
-function hasWrite({ context, siblings }: WholeRecord, { dot, request }: StoredEdit): boolean {
+function hasWrite({ context, siblings }: WholeRecord, edit: StoredEdit): boolean {
   const writes = siblings.flatMap(sibling => [sibling, ...sibling.superseded])
-  return covers(context, parseDot(dot)) || writes.some(write => write.request === request)
+  // An owner's write covers the dot too. If a crash has taken its receipt, `accept` must run again.
+  const id = editIdOf(edit)
+  if (writes.some(({ request }) => id.startsWith(writerOf(request)))) return false
+  return (
+    covers(context, parseDot(edit.dot)) || writes.some(({ request }) => request === edit.request)
+  )
 }
 
 /** Checks a file, and runs `use` with those of its edits that would change the group. */

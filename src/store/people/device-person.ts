@@ -453,7 +453,7 @@ export class DevicePerson {
     const cards = ownCards(group, shared, farewellsIn(group, person))
     // A storage that was emptied has a new replica id, and may have lost unsent cards.
     const announced = { name, replicaId: peer.replicaId, cards: JSON.stringify(cards) }
-    // `announced` has no signatures, or tabs with and without them would rewrite the cards in turns.
+    // `announced` lacks each card's `signature`, or tabs with and without it would rewrite the cards.
     await host.signedCards?.keep(peer, group, invite, cards)
     if (!isSameJson(announced, membershipOf(group).link.announced)) {
       if (!host.signedCards) await Promise.all(cards.map(card => writeCard(peer, card)))

@@ -1,6 +1,7 @@
 /**
  * Deep equality that ignores the order of fields, since a data type reads them in its own order.
  */
+import { equalBytes } from '../../dynamo/core/bytes/bytes.ts'
 
 /** A field whose value is `undefined` counts as absent, as in JSON. */
 export function isSameValue(a: unknown, b: unknown): boolean {
@@ -8,7 +9,7 @@ export function isSameValue(a: unknown, b: unknown): boolean {
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return false
   if (a instanceof Date && b instanceof Date) return a.getTime() === b.getTime()
   if (a instanceof ArrayBuffer && b instanceof ArrayBuffer)
-    return isSameValue(new Uint8Array(a), new Uint8Array(b))
+    return equalBytes(new Uint8Array(a), new Uint8Array(b))
   if (Symbol.iterator in a || Symbol.iterator in b) {
     if (!(Symbol.iterator in a && Symbol.iterator in b)) return false
     const left = [...(a as Iterable<unknown>)]

@@ -371,15 +371,27 @@ test('a file of format 1 is read as when it was written', async () => {
   ])
 })
 
-test("edits that an owner has accepted do not pass for a later removed person's own", async () => {
-  const { world, ada, ben, cy, remove, offline, unsent, accept } = await story()
-  await offline(write('milk', 'milk'))
-  await remove(cy)
-  await world.visit(cy)
-  await accept(await inMemory((await unsent()).file))
-  await world.visit(ada)
-  expect(await world.visit(ben)).toEqual(['milk'])
-  await remove(ben)
-  await world.visit(ben)
-  expect(itemsIn((await unsent(ben)).edits)).toEqual([])
-})
+test.for([false, true])(
+  "edits that an owner has accepted do not pass for a later removed person's own (crash: %s)",
+  async crashesBeforeReceipt => {
+    const { world, ada, ben, cy, remove, offline, unsent, accept } = await story()
+    await offline(write('milk', 'milk'))
+    await remove(cy)
+    await world.visit(cy)
+    const file = await inMemory((await unsent()).file)
+    if (crashesBeforeReceipt) {
+      const peer = await world.arrive(ada)
+      const put = peer.put.bind(peer)
+      let puts = 0
+      peer.put = (...call) => (++puts === 2 ? Promise.reject(new Error('closed')) : put(...call))
+      await expect(accept(file)).rejects.toThrow('closed')
+      ada.crash()
+    }
+    await accept(file)
+    await world.visit(ada)
+    expect(await world.visit(ben)).toEqual(['milk'])
+    await remove(ben)
+    await world.visit(ben)
+    expect(itemsIn((await unsent(ben)).edits)).toEqual([])
+  }
+)
