@@ -5,7 +5,7 @@ import { licencesOfModules } from '../../src/build-licences.mts'
 import { newFolder } from '../setup/folders.ts'
 import { readText } from '../setup/project.ts'
 
-const manual = readText('docs/design/dependencies.md')
+const manual = readText('docs/reference/dependencies.md')
 const apacheTerms = 'TERMS AND CONDITIONS FOR USE, REPRODUCTION, AND DISTRIBUTION'
 
 test.each([

@@ -7,11 +7,14 @@ import { projectFiles, readText } from './project.ts'
 /** A file in capitals, such as a code of conduct, is for the repository's host and is no page. */
 const forTheHost = /^docs\/[A-Z_]+\.md$/
 
+/** An example that is only a README. Tests run its code as they run that of a guide. */
+const recipes = 'web/examples/{custom-back-end,edge-box,firm,next-js,server-rendering}/README.md'
+
 /** Every page that is published with the package, README.md first. */
 export const pages: readonly string[] = [
   'README.md',
   'CHANGELOG.md',
-  ...projectFiles('docs/**/*.md', 'src/**/*.md').filter(page => !forTheHost.test(page))
+  ...projectFiles('docs/**/*.md', 'src/**/*.md', recipes).filter(page => !forTheHost.test(page))
 ]
 
 /**

@@ -19,7 +19,13 @@ export default defineConfig({
   description: 'A peer-to-peer store for browsers and edge servers',
   srcDir: root,
   // Files such as a code of conduct are for the repository's host, and are no pages of the manual.
-  srcExclude: ['!(docs|src)/**/*.md', '!(README|CHANGELOG).md', 'docs/+([A-Z_]).md'],
+  srcExclude: [
+    '!(docs|src|web)/**/*.md',
+    'web/!(examples)/**/*.md',
+    'web/examples/team-board/**',
+    '!(README|CHANGELOG).md',
+    'docs/+([A-Z_]).md'
+  ],
   outDir: join(root, '.cache/site'),
   cacheDir: join(root, '.cache/vitepress'),
   rewrites: { 'README.md': 'index.md' },
@@ -63,7 +69,13 @@ export default defineConfig({
     ]
   },
   buildEnd: ({ outDir }) => {
-    const sources = ['*.md', 'docs/**/*.md', 'docs/llms.txt', 'src/**/*.md']
+    const sources = [
+      '*.md',
+      'docs/**/*.md',
+      'docs/llms.txt',
+      'src/**/*.md',
+      'web/examples/*/README.md'
+    ]
     for (const path of globSync(sources, { cwd: root }))
       cpSync(join(root, path), join(outDir, path))
     const linked = read('README.md').match(linkedSources) ?? []
