@@ -128,6 +128,21 @@ describe('the site', () => {
   })
 })
 
+describe('the manual beside its reference', () => {
+  const guides = pages.filter(page => /^docs\/(?!reference\/)/.test(page))
+
+  test('has at most 30 pages and 45,000 words', () => {
+    const words = guides.map(readText).join(' ').trim().split(/\s+/)
+    expect(guides.length).toBeLessThanOrEqual(30)
+    expect(words.length, 'web/site/README.md names other homes').toBeLessThanOrEqual(45_000)
+  })
+
+  test('names a release only in Upgrading', () => {
+    const release = /(?<![\w./:-])0\.\d+\.0(?!\.?\d)/
+    expect(guides.filter(page => release.test(proseOf(page)))).toEqual(['docs/upgrading.md'])
+  })
+})
+
 describe('names', () => {
   test('every source file and test folder that a page names exists', () => {
     const fileNames = new Set(sourceFiles('src').map(file => basename(file)))
