@@ -1,12 +1,12 @@
 /**
- * Each claim of the threat model, and each promise of a mailbox, is shown by a test. The page names
+ * Each claim of the threat model, and each promise of a mailbox, is shown by a test. Its page names
  * that test in a comment after the claim: `<!-- test/FILE: part of its title -->`.
  */
 import { expect, test } from 'vitest'
 import { projectFiles, readText } from '../setup/project.ts'
 
-const page = readText('docs/design/threat-model.md')
-const guarantees = readText('docs/design/guarantees.md')
+const page = readText('test/threat-claims.md')
+const groupPromises = readText('test/group-promises.md')
 const reference = /<!-- (test\/\S+): (.+?) -->/g
 
 test('each claim about an attacker names a test', () => {
@@ -24,19 +24,22 @@ test.for(['Roles and invitations', 'A lost phone'])('each claim of "%s" names a 
 })
 
 test('each promise of a mailbox names a test', () => {
-  const section = guarantees.split('\n## ').find(text => text.startsWith('What a mailbox'))
+  const section = groupPromises.split('\n## ').find(text => text.startsWith('What a mailbox'))
   const promises = section?.match(/^\| \*\*.*/gm) ?? []
   expect(promises).not.toEqual([])
   expect(promises.filter(promise => promise.match(reference) === null)).toEqual([])
 })
 
 test('each test that the pages name exists once', () => {
-  for (const [, file = '', part = ''] of (page + guarantees).matchAll(reference)) {
-    expect(projectFiles(file), `correct the path ${file} in docs/design/`).toEqual([file])
+  for (const [, file = '', part = ''] of (page + groupPromises).matchAll(reference)) {
+    expect(
+      projectFiles(file),
+      `correct the path ${file} in test/threat-claims.md or test/group-promises.md`
+    ).toEqual([file])
     const titles = [...readText(file).matchAll(/(?:\btest|\))\(\s*(['"])(.*?)\1,/g)]
     expect(
       titles.filter(([, , title]) => title?.includes(part)),
-      `the threat model or the guarantees in docs/design/ quote "${part}" from one title in ${file}: correct that comment`
+      `test/threat-claims.md or test/group-promises.md quotes "${part}" from one title in ${file}: correct that comment`
     ).toHaveLength(1)
   }
 })

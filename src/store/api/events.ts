@@ -135,11 +135,14 @@ export interface PeerEvents {
    * exists. Offer a reload. It comes once for each collection and version.
    */
   'collection:newer': { readonly collection: string; readonly newerVersion: number }
-  /** A stored row was found damaged. It counts as lost, and the other owners refill it. */
+  /**
+   * A stored row was found damaged, by a read or by a slow scrub that reads a million keys in a week.
+   * It counts as lost, and the other owners refill it.
+   */
   'storage:corrupt': { readonly message: string }
   /**
    * The storage was deleted, unmounted or closed from under the peer, or site data was cleared.
-   * Nothing is served until `storage:reopened`.
+   * A peer notices that within about ten seconds. Nothing is served until `storage:reopened`.
    */
   'storage:lost': { readonly code: ErrorCode; readonly message: string }
   /**
