@@ -74,9 +74,7 @@ beforeAll(async () => {
     write,
     `console.log('begun'); ${stopping}; ${write}; console.log('ended')`
   )
-  const upgrade = stepsOf('docs/earlier-releases/upgrading.md').filter(({ file }) =>
-    file.startsWith('page/')
-  )
+  const upgrade = stepsOf('CHANGELOG.md').filter(({ file }) => file.startsWith('page/'))
   followCode(app, upgrade)
   await starter.build()
   await start()

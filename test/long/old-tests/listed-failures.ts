@@ -442,7 +442,7 @@ export const listedFailures: Readonly<Record<string, readonly ListedFailure[]>> 
       file: 'test/e2e/tutorial.test.ts',
       titles: ['signing out does not ask about a refused action, and leaves no task and no login'],
       kind: 'corrected',
-      reason: 'Since 0.4.0 `forget` stops for a refused action, as Upgrading says.'
+      reason: 'Since 0.4.0 `forget` stops for a refused action, as the changelog says.'
     },
     {
       file: 'test/e2e/tutorial.test.ts',

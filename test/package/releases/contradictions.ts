@@ -17,7 +17,7 @@ type Check =
 export interface Contradiction {
   /** What the later release does. */
   readonly change: string
-  /** Matches the place where Upgrading, or its page of older releases, says what to do. */
+  /** Matches the place where Upgrading, or a changelog section "Programs of", says what to do. */
   readonly advice: RegExp
   /**
    * What a check finds because of it. Most cases change a meaning that no fixture depends on, and

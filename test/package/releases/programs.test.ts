@@ -138,9 +138,12 @@ describe.each(triedReleases)('release $name', release => {
 })
 
 test('the pages on upgrading explain every contradiction between the releases', () => {
+  const programs = readText('CHANGELOG.md')
+    .split(/^#{2,3} /m)
+    .filter(section => section.startsWith('Programs of '))
   // Each paragraph, item and row is put on one line.
-  const page = ['docs/upgrading.md', 'docs/earlier-releases/upgrading.md']
-    .map(path => readText(path).replace(/\n +|(?<=.)\n(?=[^\n|-])/g, ' '))
+  const page = [readText('docs/upgrading.md'), ...programs]
+    .map(text => text.replace(/\n +|(?<=.)\n(?=[^\n|-])/g, ' '))
     .join('\n')
   const unexplained = Object.values(contradictions).flatMap(cases =>
     cases.filter(({ advice }) => !advice.test(page))

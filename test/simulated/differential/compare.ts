@@ -12,7 +12,7 @@ export interface Comparison {
 }
 
 export interface Verdict {
-  /** The lines of Upgrading that explain differences of this program. */
+  /** The lines of the changelog that explain differences of this program. */
   readonly explained: readonly string[]
   /** A difference that none explains, with a shrunk program that shows it. */
   readonly problem: string | undefined
@@ -20,7 +20,7 @@ export interface Verdict {
 
 export async function compare(comparison: Comparison, drawn: Program): Promise<Verdict> {
   const lineOf = (difference: Difference): string | undefined =>
-    comparison.intended.find(({ explains }) => explains(difference))?.upgrading
+    comparison.intended.find(({ explains }) => explains(difference))?.changelog
   const isUnexplained = (difference: Difference): boolean => lineOf(difference) === undefined
   const steps = drawn.steps.filter(step => offers(comparison.before, step))
   if (steps.length === 0) return { explained: [], problem: undefined }

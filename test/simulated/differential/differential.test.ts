@@ -42,7 +42,7 @@ test('a build whose counters do not add up is reported, with a shrunk program', 
   expect(problem).not.toContain('tick')
 })
 
-test('each intended difference has its line in Upgrading', () => {
-  const page = readFileSync(join(projectFolder, 'docs/upgrading.md'), 'utf8')
-  expect(intended.filter(({ upgrading }) => !page.includes(upgrading))).toEqual([])
+test('each intended difference has its line in the changelog', () => {
+  const page = readFileSync(join(projectFolder, 'CHANGELOG.md'), 'utf8').replace(/\n +/g, ' ')
+  expect(intended.filter(({ changelog }) => !page.includes(changelog))).toEqual([])
 })

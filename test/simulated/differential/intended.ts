@@ -13,14 +13,14 @@ export interface Difference extends Omit<Observation, 'result'>, Pick<Program, '
 }
 
 export interface Intended {
-  /** Quotes `docs/upgrading.md`, which a test checks. */
-  readonly upgrading: string
+  /** Quotes `CHANGELOG.md`, which a test checks. */
+  readonly changelog: string
   readonly explains: (difference: Difference) => boolean
 }
 
 const since090: readonly Intended[] = [
   {
-    upgrading: 'Keeps what an expired value had superseded',
+    changelog: 'no longer lets a value come back that an expired value had replaced',
     explains: ({ of, id, history, after }) =>
       (of === 'read' || of === 'holdings') &&
       id !== 'firstSync' &&
@@ -28,7 +28,7 @@ const since090: readonly Intended[] = [
       isAbsent(after)
   },
   {
-    upgrading: 'Warns of the expired values that it leaves out',
+    changelog: 'It warns of the expired values that it leaves out',
     explains: ({ id, history, before, after }) =>
       id === 'export' &&
       hasExpiry(history) &&
@@ -36,7 +36,7 @@ const since090: readonly Intended[] = [
       after === '{"hasWarned":true}'
   },
   {
-    upgrading: 'a backup of a device that had not finished its first sync',
+    changelog: 'A backup of a member that has not finished its first sync',
     explains: ({ id, history, before, after }) =>
       id === 'firstSync' &&
       before === '"complete"' &&
@@ -48,17 +48,17 @@ const since090: readonly Intended[] = [
 
 const since080: readonly Intended[] = [
   {
-    upgrading: '`deleteDoc` of a note that its author still has open',
+    changelog: 'A deleted note stays deleted while its author has it open',
     explains: ({ of, history, before, after }) =>
       of === 'read' && isDeletedWhileOpen(history) && !hasExtraWord(after, before)
   },
   {
-    upgrading: '`keys()` and `export()` on a device',
+    changelog: "A device's `keys()` and backups leave out expired values",
     explains: ({ of, history, after }) =>
       of === 'holdings' && hasExpiry(history) && !after.includes('true')
   },
   {
-    upgrading: 'after an `import` that skips nothing',
+    changelog: 'after an `import` that skips nothing',
     explains: ({ id, history, after }) =>
       id === 'firstSync' &&
       after === '"complete"' &&
@@ -66,7 +66,7 @@ const since080: readonly Intended[] = [
       !hasNewcomersExport(history)
   },
   {
-    upgrading: 'a `delete` and a `put` of one entry in one batch',
+    changelog: 'A `delete` and a `put` of one entry in one batch',
     explains: ({ of, history, before, after }) =>
       of === 'read' &&
       has(history, 'reset') &&
@@ -74,7 +74,7 @@ const since080: readonly Intended[] = [
       onlyCounts(before) === onlyCounts(after)
   },
   {
-    upgrading: 'a read at a cut-off server, of a key that it has written and handed over',
+    changelog: 'reads its own writes offline after other members have taken them over',
     explains: ({ topology, isOffline, history, user, before, after }) =>
       topology === 'servers' &&
       isOffline &&
@@ -83,7 +83,7 @@ const since080: readonly Intended[] = [
       (before.startsWith('ERR_') || (hasExtraWord(after, before) && !hasExtraWord(before, after)))
   },
   {
-    upgrading: 'A `put` there builds on that copy',
+    changelog: 'A `put` there builds on that copy',
     explains: ({ topology, of, history }) =>
       topology === 'servers' &&
       of === 'read' &&
