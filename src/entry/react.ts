@@ -35,10 +35,12 @@ const createPeer: CreatePeer = async options =>
  *
  * The options of the first call count, but tickets are fetched with the `ticket` function of the
  * latest render. A peer that no component uses any more fetches no ticket, and stops once it has
- * sent its writes.
+ * sent its writes. It waits ten seconds at most, and the rest is sent when that storage is next
+ * opened.
  *
  * When the peer stops, the component renders again with the stopped peer. After `forget`, no new
- * peer starts until all components that use this one have gone.
+ * peer starts until all components that use this one have gone, so that opening a dialog does not
+ * fetch the data again. Unmount them, or pass `undefined`, until the next login.
  *
  * @example const peer = usePeer({ cluster: 'family', storage: 'lists', join, secret })
  */

@@ -1,4 +1,4 @@
-/** The three files of the page on installing, run by its commands, in Chromium. */
+/** The three files of the page "Start", run by its commands, in Chromium. */
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
@@ -15,7 +15,7 @@ test('the app in three files shares a list between two browsers, and takes edits
   const [port] = await freePorts('127.0.0.1', 1)
   const url = `http://localhost:${port}`
   linkPackages(folder)
-  const steps = stepsOf('docs/guides/installing.md').filter(
+  const steps = stepsOf('docs/start.md').filter(
     ({ heading }) => heading === 'An app in three files'
   )
   for (const { file, text } of steps)

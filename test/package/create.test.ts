@@ -1,4 +1,4 @@
-/** `dynamesh create` from a tarball and from git, by the commands of the page on installing. */
+/** `dynamesh create` from a tarball and from git, by the commands of the page "Start". */
 import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
@@ -8,9 +8,9 @@ import { projectFolder } from '../setup/project.ts'
 import { requireHistory } from '../setup/release-sources.ts'
 import { long } from '../setup/sample.ts'
 
-const commands = stepsOf('docs/guides/installing.md')
-  .filter(({ heading }) => heading === 'A new app')
+const commands = stepsOf('docs/start.md')
   .flatMap(({ text }) => text.split('\n'))
+  .filter(line => line.includes('dynamesh create'))
 
 test.each([
   ['a tarball', /\/path\/to\/dynamesh-\S+/, './dynamesh-*.tgz'],

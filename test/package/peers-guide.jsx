@@ -60,3 +60,14 @@ test('a user who has lost the right to write is told', async () => {
   await ada.page.findByText('Not saved: ERR_FORBIDDEN')
   await expect.poll(() => ada.page.queryByText('Buy tea')).toBeNull()
 })
+
+test('an app with a peer of its own in memory lists a note that is added', async () => {
+  const page = within(
+    render(<App options={{ cluster: crypto.randomUUID(), storage: 'memory' }} />).container
+  )
+  // The first peer loads libp2p.
+  const field = await page.findByLabelText('Note', {}, { timeout: 20_000 })
+  fireEvent.change(field, { target: { value: 'Buy tea' } })
+  fireEvent.click(page.getByText('Add'))
+  expect((await page.findByRole('listitem')).textContent).toBe('Buy tea')
+}, 30_000)

@@ -41,7 +41,7 @@ export function readmeBlocks(): readonly Block[] {
   // The code of these belongs to a whole app, and each has a test that follows it there.
   const followed = [
     'docs/guides/next-js.md',
-    'docs/guides/edge.md',
+    'web/examples/edge-box/README.md',
     'docs/tutorial.md',
     'docs/going-to-production.md',
     'docs/operating/scaling-out.md',

@@ -37,6 +37,9 @@ const admissionTimeoutMs = 120_000
  * Returns a function from `Request` to `Response` that serves the peer's keys, collections and
  * feeds. `login` says who sent a request and names their grants. Throws `ERR_OPTIONS`.
  *
+ * Stored bytes are never served as a page. A value comes as a download or inside JSON, and no
+ * content type that a writer named is kept.
+ *
  * @example const handle = httpHandler(peer, { path: '/data', login: () => ({ user: 'guest', grants: [{ prefix: 'news', read: true }] }) })
  */
 export function httpHandler<Extra = void, Values = Readonly<Record<string, unknown>>>(

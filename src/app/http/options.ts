@@ -16,7 +16,12 @@ export type HttpHandler<Extra = void> = (request: Request, extra: Extra) => Prom
 export interface HttpLogin {
   /** Names the user or the program. The limits count for all requests that have the same name. */
   readonly user: string
-  /** The keys that it may read and write, exactly as in a ticket. */
+  /**
+   * The keys that it may read and write, exactly as in a ticket. The peer itself must be allowed
+   * all that it serves. `write` alone allows a `PUT` of a key, or of a codec's entry with a
+   * context, and every other write also needs `read`. With `itemsMax`, the server reads the list
+   * before each new item, so keep that for lists of a few thousand items.
+   */
   readonly grants: readonly TicketGrant[]
   /** As in a ticket. `watches` counts open streams. @default a ticket's rates, and 64 streams */
   readonly limits?: TicketLimits | undefined
@@ -48,14 +53,18 @@ export interface HttpOptions<Extra = void, Values = Readonly<Record<string, unkn
     | { readonly [Name in keyof Values]: CollectionOptions<Values[Name]> }
     | undefined
   /**
-   * The result of `defineModel`, whose collections count like those above. Its roles hold if the peer
-   * is that of `startServer` or `serveTeams`, and the grants are theirs.
+   * The result of `defineModel`, whose collections count like those above. Its roles hold if the
+   * peer is that of `startServer` or `serveTeams`, and the grants are theirs: pass `mesh.peer` and
+   * `login: mesh.login`. A write that the model refuses gets 403 with `ERR_REJECTED`. Each write is
+   * validated against the entry as it was just read, so two requests in the same moment are like
+   * writes at two servers.
    * @default none
    */
   readonly model?: AppRules | undefined
   /**
    * Other sites whose pages may send requests, with their visitors' cookies, such as
-   * `'https://app.example'`.
+   * `'https://app.example'`. They get the headers of CORS. Every other request that a browser marks
+   * as coming from another origin gets 403, also from a subdomain.
    * @default none
    */
   readonly origins?: readonly string[] | undefined
@@ -63,7 +72,8 @@ export interface HttpOptions<Extra = void, Values = Readonly<Record<string, unkn
   readonly streamsMax?: number | undefined
   /**
    * How often an open stream calls `login` again. A quiet stream then also sends a comment, for
-   * proxies.
+   * proxies. A stream ends when its grant is gone. It also ends after an hour, so that the client
+   * comes back through all of your middleware.
    * @default 15,000
    */
   readonly loginCheckMs?: number | undefined

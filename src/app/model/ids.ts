@@ -30,6 +30,10 @@ let lastMs = 0
  * Returns the id of a new entry whose author is `user`. These ids sort by the time of their making.
  * With a `name`, the id is the same at each call, as for a user's one vote or profile.
  *
+ * Such an id is any text, a `~`, and the user's name. The name is escaped as by
+ * `encodeURIComponent`, with `%7E` for a `~`. A name of over 200 bytes is `=` and its base64url
+ * instead.
+ *
  * @example await items.put(ownId('ada'), { title: 'Tea', done: false })
  */
 export function ownId(user: string, name?: string): string {

@@ -200,7 +200,8 @@ export interface AppServer<Extra = void, Rules extends AppRules | undefined = un
   login(this: void, request: Request, extra: Extra): Promise<HttpLogin | undefined>
   /**
    * Ends the tickets of all devices of a user, which then fetch new ones. Call it after you have
-   * changed the user's grants, or ended the user's login. If it rejects, call it again.
+   * changed the user's grants, or ended the user's login. If it rejects, call it again. A connected
+   * device has its new ticket within a second, and is locked out if it shows none within three.
    *
    * @example await mesh.renew('ada')
    */

@@ -123,7 +123,7 @@ const configFlags: Flags = {
   'http-token-file': {
     kind: 'text',
     value: 'FILE',
-    help: 'File with the token for that port, which `dynamesh secret` makes. The token may read and write every key.'
+    help: 'File with the token for that port, which `dynamesh secret` makes. The token may read and write every key. To replace it, add the new token on a further line, restart, move your programs over, and take the old one out.'
   },
   'http-host': {
     kind: 'text',

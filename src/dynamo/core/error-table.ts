@@ -200,7 +200,8 @@ export interface ErrorTable {
    */
   ERR_IO: 'StorageError'
   /**
-   * No tab of this site runs the shared peer at the moment.
+   * No tab of this site runs the shared peer at the moment. A service worker never runs it, and so
+   * gets this error while no tab is open.
    * @remedy Open or reload the site, and try again.
    */
   ERR_NO_TAB: 'StorageError'
@@ -217,7 +218,8 @@ export interface ErrorTable {
   ERR_STORE_VERSION: 'StorageError'
   /**
    * The storage or the backup belongs to another cluster, or another tab uses the storage with
-   * other options.
+   * other options. Tabs must agree on `cluster`, `open`, `partitions`, `replicas`, `r`, `w` and
+   * `durable`, and have a secret or an authority in common.
    * @remedy Use the options that it was made with, or choose another storage.
    */
   ERR_STORE_CLUSTER: 'StorageError'

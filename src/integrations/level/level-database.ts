@@ -38,8 +38,22 @@ const manifest = {
 
 /**
  * A Level database whose entries are the items of one list. All peers that open the same list share
- * it. Closing it does not stop the peer. Calls reject with the peer's `StoreError`s.
- * `docs/guides/leveldb.md` says how it differs from LevelDB.
+ * it. Closing it does not stop the peer. Calls reject with the peer's `StoreError`s. Each owner of
+ * the list stores the whole database, and a write costs a read and a put.
+ *
+ * It has sublevels, encodings, hooks and iterators, and passes the test suite of `abstract-level`.
+ * That suite has one writer and no failures, and these things differ from LevelDB:
+ *
+ * - A batch is not atomic. If its error has `outcome: 'indeterminate'`, repeat it. A batch with a
+ *   bad key or value writes nothing.
+ * - The last write wins, by the clocks of the peers. Until the key's next write,
+ *   `peer.get([list, '/' + key])` still shows all concurrent values.
+ * - Offline, a read sees what the device knows, or fails with `ERR_NOT_KNOWN_YET`. With
+ *   `sloppy: false`, calls fail unless a quorum of owners answers.
+ * - Events and hooks see only the writes of this object. `peer.watchRange(list)` follows all peers.
+ * - A key and the list's name have at most 1,020 bytes together, and a value has 1 MiB.
+ * - There are no snapshots, `getSync`, `createIfMissing` or `errorIfExists`, as `db.supports`
+ *   declares.
  *
  * @example
  * const db = new DynameshLevel<string, number>(peer, 'stock', { valueEncoding: 'json' })

@@ -75,6 +75,9 @@ const everything: readonly TicketGrant[] = [{ prefix: [], read: true, write: tru
  * Starts a cluster inside this process, for one test. It works under Node.js, in jsdom and in a
  * browser.
  *
+ * It has one `server`, and `device()` starts the peer of a user, which `PeerProvider` gives to an
+ * unchanged app. `device({ grants })` limits what that user may do, and `setGrants` changes it.
+ *
  * @example const { server } = await testCluster()
  */
 export async function testCluster(): Promise<TestCluster> {

@@ -69,7 +69,10 @@ interface Comparison {
   readonly sentKeys: Map<string, boolean>
 }
 
-/** Make it the cluster's `observer`, or call its three methods from your own. */
+/**
+ * Records the `latest` Merkle exchange. Make it the cluster's `observer`, or call its three methods
+ * from your own.
+ */
 export class MerkleRecorder implements ClusterObserver {
   readonly #cluster: Cluster
   /** The last comparison of each sender with each receiver. */

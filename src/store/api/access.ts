@@ -16,14 +16,20 @@ export interface TicketGrant {
    * Covers this key or list, and all that continue it with `/` or `:`. A two-part key counts as
    * `list/item`. So `'user:4'` covers `'user:4/cart'`, `['user:4', 'cart']` and
    * `collection('user').in('4')`, and nothing of `'user:42'`. `['cart', '4']` covers that item, and
-   * also `['cart', '4:x']`. `[]` covers every key but the accounts of
-   * `dynamesh/better-auth`. It covers rooms of such names too, and
-   * `':presence:hall'` covers only the room `'hall'`. Ids that users choose must contain neither
-   * `/` nor `:`.
+   * also `['cart', '4:x']`. `[]` covers every key but the accounts of `dynamesh/better-auth`. It
+   * covers rooms of such names too, and `':presence:hall'` covers only the room `'hall'`.
+   * `'user:4/'` covers the entries of that list, and no list below it.
+   *
+   * Names are compared as they are, so pass those that users choose through `encodeURIComponent`:
+   * here, in `.in(name)`, and in the names for `derive` and `files.add`. Only the `user` of
+   * `actionGrants`, `actionsOf` and files stays unencoded.
    */
   readonly prefix: string | readonly string[]
   /**
-   * Covers only the key or item that `prefix` names, and no list.
+   * Covers only the key or item that `prefix` names, and no list, and so no Yjs document. Without
+   * it, `['cart', '4']` lets its holder add any number of entries and lists, such as `'cart/4:a'`.
+   * An exact grant for a plain key also opens the room of that name, and one for an entry opens no
+   * room.
    * @default false
    */
   readonly exact?: boolean | undefined
@@ -34,13 +40,16 @@ export interface TicketGrant {
   /**
    * Limits `write` to the *own entries* of this user, whose ids come from `ownId(user)`, with their
    * shared text. The holder may also be seen in rooms, add files, and delete her own files. `read`
-   * still covers all entries. Servers of 0.4.0 refuse a ticket with this field.
+   * still covers all entries. The id proves its author while no user has a wider grant to write.
+   * Servers of 0.4.0 refuse a ticket with this field.
    * @default none: all entries may be written
    */
   readonly author?: string
   /**
    * Items that each list under the prefix may have. A write that adds one more fails with
-   * `ERR_LIST_FULL`.
+   * `ERR_LIST_FULL`. It counts all items, whoever wrote them, and the grant with the longest prefix
+   * decides. Users who add items at the same moment may pass it together. While no owner of the
+   * list can be reached, its writes wait on the device.
    * @default only the servers' `keysMax`
    */
   readonly itemsMax?: number | undefined
@@ -58,15 +67,21 @@ export interface TicketGrant {
  */
 export interface TicketLimits {
   /**
-   * Reads, writes, and the messages of watches and rooms. Past it, a device keeps its writes and
-   * sends them more slowly.
+   * Reads, writes, and the messages of watches and rooms. An update counts twice, and each rate
+   * allows a burst of two seconds' worth. Past it, a read gives the device's copy, or fails with
+   * `ERR_OVERLOADED`. A write waits in the outbox, unless it needs a read or names a `w` above 1.
    * @default 20,000
    */
   readonly requestsPerSecond?: number | undefined
-  /** Bytes of the keys and values that it writes. @default 32 MiB */
+  /**
+   * Bytes of the keys and values that it writes. Past it, writes slow down in the same way, and
+   * reads go on.
+   * @default 32 MiB
+   */
   readonly writtenBytesPerSecond?: number | undefined
   /**
-   * Keys and lists that it watches at a time.
+   * Keys and lists that it watches at a time. A further one has the error `ERR_OVERLOADED`, until
+   * another watch has ended.
    * @default 8,192, and further ones poll instead of failing
    */
   readonly watches?: number | undefined
@@ -84,7 +99,12 @@ export interface TicketOptions {
    * @default 'client'
    */
   readonly role?: Role | undefined
-  /** Up to 1,024, for a client only. @default none: it may touch no key */
+  /**
+   * Up to 1,024, for a client only. A request costs the same however many there are. A user can
+   * fill a new list offline only if a grant covers it already, as `'board:ada'` covers
+   * `'board:ada:trip'`. She can then never be removed from that list.
+   * @default none: it may touch no key
+   */
   readonly grants?: readonly TicketGrant[] | undefined
   /** For a client only. */
   readonly limits?: TicketLimits | undefined
@@ -138,7 +158,7 @@ export interface RevokeResult {
 export interface ExpireTicketsOptions {
   /**
    * The longest `lifetimeMs` of the tickets that this client was issued. The servers remember the
-   * call for so long.
+   * call for so long. A backup does not have it.
    * @default 30 days
    */
   readonly lifetimeMs?: number | undefined

@@ -88,6 +88,9 @@ export interface DeviceCalls {
    * its key pair and its files. It ends the peer in all tabs that share it, and does the same for
    * the databases of closed tabs. With nothing unsent it works offline, too.
    *
+   * End the login afterwards, because the delivery needs it. Actions and files count as work if any
+   * tab has opened them, with `actionsOf` or with the option `peer` of `openFiles`.
+   *
    * @throws StoreError `ERR_UNSENT_WRITES`: nothing is deleted, and the peer keeps running.
    * `details.total` counts the work, and so does `details.keys`. `details.refused` counts what of it
    * was refused. `details.writes`, `actions`, `files` and `documents` count each kind that has any

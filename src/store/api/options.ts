@@ -9,9 +9,9 @@ export interface PeerOptions {
   /** Name of the cluster, 1..64 UTF-8 bytes. Peers of another name refuse each other. */
   readonly cluster: string
   /**
-   * The shared secret that admits peers to the cluster. `npx dynamesh secret` makes one. In a list,
-   * the first is the new secret and the others are still accepted; `docs/operating/servers.md` says
-   * how to change it.
+   * The shared secret that admits peers to the cluster. `npx dynamesh secret` makes one, and one
+   * that is easy to guess is refused. In a list, the first is the new secret and the others are
+   * still accepted; `docs/operating/servers.md` says how to change it.
    * @default none: the cluster stays on this machine
    */
   readonly secret?: string | readonly string[] | undefined
@@ -86,7 +86,12 @@ export interface PeerOptions {
   readonly storage: string | Storage
   /**
    * In a browser, with a named storage: all tabs of the origin share one peer, or `'each'` has a
-   * peer and a database of its own.
+   * peer and a database of its own. A shared peer uses the `join` addresses and `ticket` functions
+   * of all tabs, and the other options of the leading tab. In the other tabs, `status()`,
+   * `members()`, `ring()` and `metrics()` may be a second old.
+   *
+   * With `'each'`, the offline writes of a closed tab are still sent after you change to
+   * `'shared'`. If one is refused, `refused()` lists it in the tab that reuses the database.
    * @default 'shared'
    */
   readonly tabs?: 'shared' | 'each' | undefined
@@ -126,7 +131,7 @@ export interface PeerOptions {
   readonly retryOnOverload?: boolean | undefined
   /**
    * Share of the ring relative to other peers; a peer with 0 holds no replicas and counts for no
-   * quorum.
+   * quorum. It cannot write while it is alone, unless it is a client with a ticket.
    * @default 4 under Node.js, 1 in a browser and with storage 'memory'
    */
   readonly weight?: number | undefined

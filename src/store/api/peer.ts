@@ -123,6 +123,9 @@ export interface Peer
    * can call it again for the rest: `details.deleted` says how many are gone. Fails like
    * {@link range} and {@link delete}.
    *
+   * If its tab or the leading tab is frozen or closed meanwhile, it fails with `ERR_ABORTED`. It is
+   * not taken up again, because it would delete what others have added since.
+   *
    * @example const { deleted } = await peer.deleteList('chat:42')
    */
   deleteList(list: KeyPart, options?: ClearOptions): Promise<ClearResult>
@@ -243,7 +246,8 @@ export interface Peer
    */
   metrics(): Readonly<Record<string, number>>
   /**
-   * Adds addresses to join by, in the same forms as the option `join`.
+   * Adds addresses to join by, in the same forms as the option `join`. In a tab that does not run
+   * the shared peer, a bad address is reported by the event `error`.
    *
    * @example peer.join(other.status().addresses)
    */
@@ -289,6 +293,10 @@ export interface Peer
    * authority this needs the role `operator` (`ERR_FORBIDDEN`). With a secret, replace the secret
    * as well. For an id that a visitor told you, pass `onlyClient`.
    *
+   * What a client wrote before stays. What it writes afterwards stays on its device, whose
+   * `status().refusal.code` is `ERR_REVOKED`. A revoked server counts as a lost disk, so let an
+   * honest server `leave` instead.
+   *
    * @example await peer.revoke(lost.peerId)
    */
   revoke(peer: string, options?: RevokeOptions): Promise<RevokeResult>
@@ -297,6 +305,10 @@ export interface Peer
    * grants: the device is told, calls its `ticket` function, and goes on with what that gives. A
    * device that does not is locked out within seconds, until it has a new ticket. This needs the
    * role `operator` (`ERR_FORBIDDEN`), and has no effect on a member.
+   *
+   * It compares this peer's clock with the clock of your ticket route, so keep both right. A route
+   * that read the old grants just before your change may sign its ticket just after this call.
+   * Where that matters, repeat the call a few seconds later.
    *
    * @example await peer.expireTickets(lost.peerId)
    */

@@ -14,7 +14,10 @@ import { projectFolder } from '../../setup/project.ts'
 
 export const routerIp = '192.168.1.1'
 export const cloudIp = '203.0.113.1'
-const steps = stepsOf('docs/guides/edge.md')
+const steps = [
+  ...stepsOf('docs/guides/peers.md').filter(({ heading }) => heading === 'At the edge'),
+  ...stepsOf('web/examples/edge-box/README.md')
+]
 const programs: Shell[] = []
 
 export const shell = (script: string): string =>

@@ -6,13 +6,15 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { createSecret } from '../../../src/platforms/secret.ts'
 import { newFolder } from '../../setup/folders.ts'
 import { resultOf, RunningPeer } from '../../setup/program-process.ts'
+import { readText } from '../../setup/project.ts'
 import { readmeBlocks } from '../../setup/readme-blocks.ts'
 import { runCommand } from '../../setup/test-terminal.ts'
 
 const folder = newFolder('http')
 const [token, olderToken] = [createSecret(), createSecret()]
+/** A block of the manual, or else the file of that name beside this test. */
 const blockOf = (file: string): string =>
-  readmeBlocks().find(block => block.file === file)?.text ?? ''
+  readmeBlocks().find(block => block.file === file)?.text ?? readText(`test/nodejs/cli/${file}`)
 const has = (program: string): boolean => spawnSync(program, ['--version']).status === 0
 let peer: RunningPeer
 let url: string
@@ -63,7 +65,12 @@ test.runIf(has('curl'))('the curl example of the guide prints what it says', () 
   runsAsWritten('sh', 'http-curl.sh')
 )
 
-test.runIf(has('python3'))('the Python example of the guide prints what it says', () =>
+test.runIf(has('curl'))(
+  'curl replaces a value by its context, and makes siblings without one',
+  () => runsAsWritten('sh', 'http-keys.sh')
+)
+
+test.runIf(has('python3'))('a Python client merges siblings, reads pages and follows a feed', () =>
   runsAsWritten('python3', 'http-client.py')
 )
 

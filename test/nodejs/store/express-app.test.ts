@@ -21,6 +21,7 @@ import {
   type PeerOptions
 } from '../../../src/entry/nodejs.ts'
 import { parseTicketText } from '../../../src/store/engine/access/ticket-text.ts'
+import { readText } from '../../setup/project.ts'
 import { readmeBlocks } from '../../setup/readme-blocks.ts'
 import {
   addressOf,
@@ -31,9 +32,11 @@ import {
   until
 } from '../../setup/peers.ts'
 
+/** Imports a block of the manual, or else the file of that name beside this test. */
 async function documented<Exports>(file: string): Promise<Exports> {
   const path = join(await temporaryFolder(), 'block.mjs')
-  const code = readmeBlocks().find(block => block.file === file)?.text ?? ''
+  const code =
+    readmeBlocks().find(block => block.file === file)?.text ?? readText(`test/nodejs/store/${file}`)
   const [library, framework] = ['../../../src/entry/nodejs.ts', 'express'].map(
     name => `'${import.meta.resolve(name)}'`
   ) as [string, string]
@@ -182,7 +185,7 @@ test('a board is shared with a user who has a thousand others, and taken away ag
     ticket: ({ peerId }) => issueTicket(key, { cluster: 'shop', peerId, role: 'operator' })
   }))) as [Peer, Peer]
   const boards = (
-    await documented<{ boardsOf: (server: Peer, key: string) => Boards }>('boards.js')
+    await documented<{ boardsOf: (server: Peer, key: string) => Boards }>('shared-boards.js')
   ).boardsOf(server, key)
   for (let count = 0; count < 1000; count++)
     await boards.share(`${randomUUID()}-${randomUUID()}`, 'bob')

@@ -263,7 +263,12 @@ export const unreadFramesMax = 4096
 export const dialsPerMinuteMax = 12
 /** Dials of one host in a minute, whatever the port. */
 export const dialsOfHostPerMinuteMax = 120
-/** Grants that one ticket holds; `issueTicket` refuses more with `ERR_OPTIONS`. (*wire*) */
+/**
+ * Grants that one ticket holds; `issueTicket` refuses more with `ERR_OPTIONS`. Teams leave 64 of
+ * them free, and each team takes one for each collection of the largest role, and one for its
+ * members. Where strangers can share with each other, let the guest accept first, so that nobody
+ * fills her ticket. (*wire*)
+ */
 export const grantsMax = 1024
 /**
  * Requests a second of a client whose ticket names no such limit; past it they fail with
@@ -289,7 +294,11 @@ export const forwardedClientsMax = 65_536
  * one and two times this.
  */
 export const forwardedIdleMs = 300_000
-/** Revocations that a peer remembers. */
+/**
+ * Revocations that a peer remembers. It forgets none before every client's ticket of that time has
+ * expired. An operator's ticket can last longer, so give a `lifetimeMs` to operators that store
+ * nothing.
+ */
 export const revocationsMax = 16_384
 /**
  * Clients whose earlier tickets a peer remembers as expired; past it `expireTickets` fails with

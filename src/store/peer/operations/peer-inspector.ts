@@ -51,7 +51,18 @@ export interface PeerInspector {
 const askedMax = 32
 const replyMs = 2000
 
-/** Throws `ERR_USAGE` for a peer that tabs share: start it with `tabs: 'each'`. */
+/**
+ * Reads the replicas of a key one by one, and opens vector clocks. Coordinators and hints are known
+ * only of members that run an inspector too, as the demo's servers do. They report them in the
+ * presence room `dynamesh:inspect`, for keys of up to 192 bytes.
+ *
+ * Throws `ERR_USAGE` for a peer that tabs share: start it with `tabs: 'each'`.
+ *
+ * @example
+ * const inspector = inspectPeer(peer)
+ * const { context } = await peer.put('cart', null, 'milk')
+ * console.log(inspector.clock('cart', context).vector, await inspector.replicas('cart'))
+ */
 export function inspectPeer(peer: Peer, { saved }: InspectOptions = {}): PeerInspector {
   const room = new InspectorRoom(peer, saved ?? '')
   const replicas = async (given: KeyInput): Promise<readonly ReplicaInfo[]> => {

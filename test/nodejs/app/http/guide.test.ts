@@ -17,6 +17,7 @@ import { expect, expectTypeOf, onTestFinished, test } from 'vitest'
 import { httpHandler, nodejsListener } from '../../../../src/entry/http.ts'
 import { json, type Peer } from '../../../../src/entry/nodejs.ts'
 import { startPeer, temporaryFolder } from '../../../setup/peers.ts'
+import { readText } from '../../../setup/project.ts'
 import { readmeBlocks } from '../../../setup/readme-blocks.ts'
 import { everything } from './served.ts'
 
@@ -24,9 +25,12 @@ interface Page {
   readonly changes: readonly { readonly item: string }[]
 }
 
+/** Imports a block of the manual, or else the file of that name beside this test. */
 async function documented<Exports>(file: string): Promise<Exports> {
   const path = join(await temporaryFolder(), 'block.mjs')
-  const code = readmeBlocks().find(block => block.file === file)?.text ?? ''
+  const code =
+    readmeBlocks().find(block => block.file === file)?.text ??
+    readText(`test/nodejs/app/http/${file}`)
   await writeFile(
     path,
     code.replace('dynamesh/http', new URL('../../../../src/entry/http.ts', import.meta.url).href)
@@ -58,7 +62,7 @@ async function withExpress(peer: Peer): Promise<string> {
     response.setHeader('set-cookie', renewedCookies)
     next(void Object.assign(request, userOf(request.headers.cookie)))
   })
-  await mount('http-express.js', app, peer)
+  await mount('express-routes.js', app, peer)
   return urlOf(
     createServer(
       app.use(express.json()).post('/echo', ({ body }, response) => void response.json(body))
@@ -171,7 +175,7 @@ test('one round after the other follows eight lists, and gets each change once',
   const url = await urlOf(createServer(listener))
   const { catchUp } = await documented<{
     catchUp(urls: readonly string[], onPage: (url: string, page: Page) => void): Promise<void>
-  }>('http-many-lists.js')
+  }>('many-lists.js')
   const lists = 'abcdefgh'.split('')
   const round = async (): Promise<readonly string[]> => {
     const items: string[] = []

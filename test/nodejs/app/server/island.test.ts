@@ -29,7 +29,7 @@ const quiet = { ...smallRing, logger: { debug() {}, info() {}, warn() {} } }
 
 /** Imports a file of the guide, with the source in place of the package. */
 async function printed<Exports>(name: string): Promise<Exports> {
-  const [, rest = ''] = readText('docs/guides/edge.md').split(`\`\`\`js ${name}\n`)
+  const [, rest = ''] = readText('web/examples/edge-box/README.md').split(`\`\`\`js ${name}\n`)
   const entry = new URL('../../../../src/entry/server.ts', import.meta.url).href
   const file = join(await temporaryFolder(), 'printed.mjs')
   await writeFile(file, rest.slice(0, rest.indexOf('```')).replace('dynamesh/server', entry))
