@@ -21,7 +21,8 @@ export const leaveCommand: Command = {
   description: [
     'The peer serves until the other members have everything that it stores, then it stops, and `dynamesh start` ends with exit code 0. It does not wait for tabs that were closed. This command shows how far it has come and ends with 0 when the peer has left.',
     'Ctrl-C ends this command, but the peer keeps leaving; another `dynamesh leave` resumes waiting. Ctrl-C of `dynamesh start` only stops the peer: the data and the place in the ring stay, also when it was about to leave.',
-    'While others exist and none can be reached, the peer waits for them. Where there are none, it leaves at once, and its data is in its folder and nowhere else.'
+    'While others exist and none can be reached, the peer waits for them. Where there are none, it leaves at once, and its data is in its folder and nowhere else.',
+    'The last server may leave: the tabs then take what it had, with a warning. If all peers leave at the same time, a server goes last, and the others hand off to it first.'
   ],
   arguments: [],
   flags: { ...localFlags, ...commonFlags },

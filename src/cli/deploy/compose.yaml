@@ -1,5 +1,24 @@
 # Three servers and Caddy on one machine, behind https://tasks.example/mesh.
-# docs/operating/servers.md in the package shows how to start it.
+# They survive the crash or upgrade of a process, but not the loss of the machine.
+# It needs Linux, and is not tested in a container engine. Only Caddy can be reached from outside.
+# Caddy leads to your app server on port 3000, which joins http://172.30.43.11:4302.
+#
+# Copy this folder, and put your cluster's name into this file and your host name into Caddyfile.
+# For each user, add a line to the file `users`: her name, and what `caddy hash-password` prints.
+# Then run this in the folder as root:
+#
+#   sed -i 's/10[.]0[.]0[.]/172.30.43.1/g' Caddyfile   # the addresses of the containers
+#   umask 077
+#   echo "PACKAGE=https://files.example/dynamesh.tgz" > .env
+#   echo "AUTHORITY=$(dynamesh key ~/shop.key)" >> .env
+#   docker compose build
+#   for edge in edge1 edge2 edge3; do
+#     mkdir -p tickets/$edge
+#     id=$(docker compose run --rm -T --entrypoint dynamesh $edge id)
+#     dynamesh ticket $id --cluster shop --key-file ~/shop.key --role replica > tickets/$edge/edge.ticket
+#   done
+#   chown -R 1000 tickets   # the user of the containers
+#   docker compose up --detach
 name: shop
 
 x-edge: &edge

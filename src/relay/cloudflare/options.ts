@@ -31,17 +31,44 @@ export interface WorkerRelayOptions {
   readonly path?: string | undefined
   /** The origins whose pages may use the relay. A program sends no origin, and is always served. @default all */
   readonly origins?: readonly string[] | undefined
-  /** The limits of peers, of mailboxes and of a day that differ from their defaults. @default none */
+  /**
+   * The limits of peers, of mailboxes and of a day that differ from their defaults. An approximate
+   * limit is counted in the memory of each *isolate*, one of the instances in which Cloudflare runs
+   * the Worker. It stops a page that loops, but it restarts with its isolate, and a client who
+   * reaches several isolates gets more.
+   * @default none
+   */
   readonly limits?: { readonly [Name in keyof WorkerRelayLimits]?: number | undefined } | undefined
-  /** True, or options, sends the groups' notices as Web Push. @default false */
+  /**
+   * True, or options, sends the groups' notices as Web Push. It needs no further binding and no
+   * secret. A push is dropped if its service asks for a wait of over 30 seconds, and a deploy may
+   * lose the pushes that wait.
+   * @default false
+   */
   readonly push?: boolean | RelayPushOptions | undefined
-  /** True, or limits, also keeps the groups' encrypted files. It needs the binding `RELAY_ALBUMS`. @default false */
+  /**
+   * True, or limits, also keeps the groups' encrypted files. It needs the binding `RELAY_ALBUMS`.
+   * It needs no R2. The default quotas take what the mailboxes leave of the free plan's 5 GB, which
+   * is about 650 photos of 400 kB for a group. An album is checked weekly, so what expires goes up
+   * to two weeks later than on Node.js.
+   * @default false
+   */
   readonly files?: RelayFileOptions | undefined
   /** Is asked for each request to a mailbox, which is served only if it returns `true`. @default all are served */
   readonly admit?: ((request: Parameters<Admit>[0]) => boolean | PromiseLike<boolean>) | undefined
-  /** True serves `/metrics` below `path`, to anybody. @default false */
+  /**
+   * True serves `/metrics` below `path`, to anybody. It has only `dynamesh_relay_mailboxes` and
+   * `dynamesh_relay_mailbox_stored_bytes`, and with `files` also `dynamesh_relay_albums` and
+   * `dynamesh_relay_file_stored_bytes`.
+   * @default false
+   */
   readonly metrics?: boolean | undefined
-  /** Gets the failures of the objects, of `admit` and of push services, at most one in a minute from each isolate. @default `console.error` */
+  /**
+   * Gets the failures of the objects, of `admit` and of push services, at most one in a minute from
+   * each isolate. It also hears of a reached quota of files. A Worker has no warnings about its
+   * setup.
+   * @default `console.error`
+   */
   readonly onError?: ((error: Error) => void) | undefined
 }
 

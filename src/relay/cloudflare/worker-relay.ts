@@ -20,7 +20,11 @@ export interface WorkerRelay {
   readonly RelayMailbox: RelayObjectClass
   /** The class for the binding `RELAY_LEDGER`. One object keeps the quotas of the mailboxes, and one those of the files. */
   readonly RelayLedger: RelayObjectClass
-  /** The class for the binding `RELAY_ALBUMS`, which the option `files` needs. An object stores the files of one mailbox. */
+  /**
+   * The class for the binding `RELAY_ALBUMS`, which the option `files` needs. An object stores the
+   * files of one mailbox. If the Worker was deployed without this class, add a migration with a new
+   * tag and `"new_sqlite_classes": ["RelayAlbum"]`.
+   */
   readonly RelayAlbum: RelayObjectClass
 }
 

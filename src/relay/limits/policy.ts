@@ -7,19 +7,44 @@ import { OptionReader } from '../../store/support/option-reader.ts'
 
 /** Past a limit, a peer is refused and told why. An address is an IPv4 address, or an IPv6 /64. */
 export interface RelayLimits {
-  /** Connected peers in all. @default 4096 */
+  /**
+   * Connected peers in all. The WebSockets and the long polls of mailboxes each have the same limit
+   * again. In a Worker it counts for each topic and each mailbox, and not in all.
+   * @default 4096
+   */
   readonly connectionsMax: number
-  /** Connected peers of one address. @default 256 */
+  /**
+   * Connected peers of one address. An address may also have as many requests at once, as many
+   * WebSockets for mailboxes, and as many long polls. A roster's WebSocket counts as a long poll.
+   * Past that, viewers ask every few seconds, and members every 30. In a Worker it counts for each
+   * topic and each mailbox.
+   * @default 256
+   */
   readonly addressConnectionsMax: number
-  /** Topics in all. A cluster has one for each of its secrets. @default 4096 */
+  /**
+   * Topics in all. A cluster has one for each of its secrets. A Worker has no such limit.
+   * @default 4096
+   */
   readonly topicsMax: number
-  /** Topics that the peers of one address are in. @default 128 */
+  /**
+   * Topics that the peers of one address are in. A Worker has no such limit.
+   * @default 128
+   */
   readonly addressTopicsMax: number
   /** Connected peers of one topic. @default 128 */
   readonly topicPeersMax: number
-  /** Bytes that all peers may send in an hour. @default 64 GiB */
+  /**
+   * Bytes that all peers may send in an hour. It is a token bucket that holds one hour's bytes, and
+   * the uploads and downloads of mailboxes count too. A connection counts as 64 KiB. A message
+   * counts as 128 bytes more than it has, a request as 4 KiB more, and an append as 16 KiB more.
+   * Approximate in a Worker.
+   * @default 64 GiB
+   */
   readonly hourlyBytesMax: number
-  /** Bytes that the peers of one address may send in an hour. @default 4 GiB */
+  /**
+   * Bytes that the peers of one address may send in an hour. Approximate in a Worker.
+   * @default 4 GiB
+   */
   readonly addressHourlyBytesMax: number
 }
 

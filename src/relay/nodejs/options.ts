@@ -25,7 +25,10 @@ export interface RelayOptions {
   readonly host?: string | undefined
   /**
    * An HTTP server of your own that is listening, in place of `port` and `host`. The relay takes
-   * only its WebSockets at `path`, and with `mailboxes` their routes below it.
+   * only its WebSockets at `path`, and with `mailboxes` their routes below it. Those routes include
+   * `/health`, and no middleware sees them. Serve `relay.metrics()` yourself. Pass what
+   * `app.listen()` of Express returns, or `app.server` of Fastify. The server's `requestTimeout`
+   * still applies: the default of Node.js allows 2.4 MB at 64 kbit/s.
    * @default none
    */
   readonly server?: Server | undefined
@@ -46,6 +49,8 @@ export interface RelayOptions {
   readonly limits?: { readonly [Name in keyof RelayLimits]?: number | undefined } | undefined
   /**
    * Keeps an encrypted mailbox for each group that asks for one. A text is short for `{ storage }`.
+   * Run Node.js with `--max-semi-space-size=8` then, as `dynamesh relay` does, or the process takes
+   * about 100 MB more.
    * @default none: the relay stores nothing
    */
   readonly mailboxes?: string | RelayMailboxOptions | undefined

@@ -10,21 +10,32 @@ import { limitsOption } from '../limits/policy.ts'
 export interface PushLimits {
   /** Subscribed devices of one mailbox. @default 48 */
   readonly mailboxSubscriptionsMax: number
-  /** Pushes an hour for the notices of one mailbox. @default 1000 */
+  /**
+   * Pushes an hour for the notices of one mailbox. A notice takes one push for each device. Past
+   * the limit, a notice waits on its sender's device. Approximate in a Worker.
+   * @default 1000
+   */
   readonly mailboxHourlyPushesMax: number
-  /** Pushes an hour for the notices from one address. @default 2000 */
+  /**
+   * Pushes an hour for the notices from one address. Approximate in a Worker.
+   * @default 2000
+   */
   readonly addressHourlyPushesMax: number
 }
 
 /** How a relay sends Web Push. */
 export interface RelayPushOptions {
   /**
-   * The only hosts that the relay posts to, by HTTPS. `*.` stands for any subdomain.
-   * @default the push services of Google, Mozilla, Apple and Microsoft
+   * The only hosts that the relay posts to, by HTTPS. `*.` stands for any subdomain. The relay
+   * follows no redirect. To test with a service of your own, name it with its port, as in
+   * `127.0.0.1:8443`, and trust its certificate by `NODE_EXTRA_CA_CERTS`.
+   * @default `fcm.googleapis.com`, `jmt17.google.com`, `*.push.services.mozilla.com`,
+   * `*.push.apple.com` and `*.notify.windows.com`
    */
   readonly services?: readonly string[] | undefined
   /**
-   * A `mailto:` or `https:` URL, at which a push service can reach the operator.
+   * A `mailto:` or `https:` URL, at which a push service can reach the operator. Apple refuses a
+   * local site such as `localhost`, so `https://example.com` stands in for that.
    * @default the site of the page that has subscribed
    */
   readonly contact?: string | undefined

@@ -33,14 +33,19 @@ export interface PeerOptions {
   /**
    * Where to find the cluster: URLs of servers, or of sites with a `dynamesh.json`
    * (`https://shop.example`, or in a page just `/mesh`), or multiaddrs
-   * (`/ip4/127.0.0.1/tcp/4001/ws/p2p/12D3Koo…`).
+   * (`/ip4/127.0.0.1/tcp/4001/ws/p2p/12D3Koo…`). A URL is read again before every reconnect, so
+   * servers may move or get new ids, and every 2 to 6 seconds while it does not answer. An address
+   * that has never led to a peer gets one warning, and is still retried.
    * @default none; in a browser, the last ones given for this storage
    */
   readonly join?: string | readonly string[] | undefined
   /**
    * URLs of relays that run `dynamesh relay`, such as `https://relay.example`. A relay introduces
    * the peers that have the same secret, and forwards their encrypted traffic where WebRTC fails.
-   * It is no member. The secret must come from `createSecret` or `createInvite`.
+   * It is no member. The secret must come from `createSecret` or `createInvite`. A relay that is
+   * away is tried every 2 to 6 seconds. Only a new, empty peer waits at its start, up to
+   * `timeoutMs`, for the data of whoever is online. During a rotation, a peer meets the peers of
+   * each secret that it has.
    * @default none
    */
   readonly relays?: string | readonly string[] | undefined
@@ -149,19 +154,26 @@ export interface PeerOptions {
    */
   readonly zone?: string | undefined
   /**
-   * Addresses to listen on.
+   * Addresses to listen on. With `relays`, a Node.js peer needs no open port, and dials browsers by
+   * WebRTC. For WebRTC between two Node.js peers, give one of them `['/webrtc']`.
    * @default TCP and WebSocket on free ports under Node.js, of all interfaces where there is a
    * secret; relays and WebRTC in a browser
    */
   readonly listen?: readonly string[] | undefined
-  /** Addresses to publish instead of the ones observed, e.g. behind a proxy. @default [] */
+  /**
+   * Addresses to publish instead of the ones observed, e.g. behind a proxy. Leave the peer id out:
+   * if an address ends in another peer's id, the peer warns and publishes its own.
+   * @default []
+   */
   readonly announce?: readonly string[] | undefined
   /** Forward connections for others. @default true under Node.js, false in a browser */
   readonly relay?: boolean | undefined
   /**
    * STUN and TURN servers for WebRTC, e.g. `[{ urls: 'stun:edge.example' }]`. For credentials that
    * expire, give a function that fetches the list. It is called for a new WebRTC connection, at
-   * most once a minute.
+   * most once a minute. A TURN server also needs `username` and `credential`, and the URLs
+   * `turn:edge.example` and `turn:edge.example?transport=tcp`. Clients with tickets never connect
+   * to each other.
    * @default none: browsers in different networks talk through a server
    */
   readonly iceServers?:
@@ -171,27 +183,31 @@ export interface PeerOptions {
   /**
    * Addresses or networks of your reverse proxies, e.g. `['127.0.0.1', '10.0.0.0/8']`. The limits
    * for unauthenticated peers then count the client that `X-Forwarded-For` names, and not the
-   * proxy.
+   * proxy. At such a limit, the address with the most connections loses one first. A heartbeat
+   * after 20 seconds of silence keeps a proxy from closing an idle connection.
    * @default none
    */
   readonly proxies?: readonly string[] | undefined
   /**
    * Absence in milliseconds after which this peer evicts a member that is not durable (a tab that
    * was closed). A peer without any connection evicts nobody, since it may be the one that is away.
+   * A closed tab keeps its place for this long, so a reload moves no data.
    * @default 600,000
    */
   readonly evictAfterMs?: number | undefined
   /**
    * Milliseconds for which a new peer must stay connected before it owns partitions, so that short
-   * visits move no data. It reads and writes meanwhile. With `replicas: 'all'` it owns at once.
-   * So it does where no server stores data, unless this is above 60,000 and an owner is online.
+   * visits move no data. It reads and writes meanwhile. With `replicas: 'all'` it owns at once. So
+   * it does where no server stores data, unless this is above 60,000 and an owner is online. A
+   * settling peer is in no other peer's `members()`. Use 0 where a few devices must go on together
+   * without their server.
    * @default 60,000 in a browser, 0 under Node.js
    */
   readonly settleMs?: number | undefined
   /**
    * Time in milliseconds after which a deleted key is dropped, once all owners hold the delete, or
    * with `replicas: 'all'` those that are online. A small grave keeps its value from coming back.
-   * At least 60,000; best the same on all peers.
+   * At least 60,000; best the same on all peers. A tombstone takes about 200 bytes.
    * @default 86,400,000 (24 hours)
    */
   readonly tombstoneGraceMs?: number | undefined

@@ -391,8 +391,7 @@ async function compose(): Promise<void> {
     output('docker-compose', '--file', file, 'config', '--format', 'json')
   ) as ComposeModel
   const names = Object.keys(services).filter(name => name !== 'proxy')
-  const [, edit = ''] =
-    /^sed -i '(.*)' Caddyfile/m.exec(readText('docs/operating/servers.md')) ?? []
+  const [, edit = ''] = /^# +sed -i '(.*)' Caddyfile/m.exec(deployFile('compose.yaml')) ?? []
   assert.deepEqual(
     output('sed', edit, saved('Caddyfile', deployFile('Caddyfile'))).match(/[\d.]+(?=:4302)/g),
     names.map(name => services[name]?.networks?.default.ipv4_address)

@@ -1,4 +1,10 @@
 # A relay with mailboxes. docs/operating/relay.md in the package shows how to build and run it.
+# Railway cannot add arguments to an image, and mounts a volume for root. So set these variables of
+# the service, which are not tested there:
+#   PACKAGE          the address of the tarball
+#   RAILWAY_RUN_UID  0, so that the relay may write to the volume at /data
+#   RELAY_FLAGS      further flags, such as --proxy NETWORK for the addresses that the log names
+# For a scraper in the host's private network, add the flag --metrics-host 0.0.0.0.
 ARG BASE=docker.io/library/node:24-slim
 FROM $BASE
 # The address of a packed tarball. There is no default, because dynamesh has no release on npm.

@@ -15,9 +15,19 @@ export const dayMs = 86_400_000
 
 /** All groups share the daily allowance of one account. These limits keep one from using it up. */
 export interface DailyLimits {
-  /** Requests of one address in a day. Twenty messages count as one, and so does each second that an object takes to answer. @default 30000 */
+  /**
+   * Requests of one address in a day. Twenty messages count as one, and so does each second that an
+   * object takes to answer. It is approximate, and files may use half of it. The default fits about
+   * 2,000 visits, or 100 hours of pages that poll. Raise it for a school or an office behind one
+   * NAT.
+   * @default 30000
+   */
   readonly addressDailyRequestsMax: number
-  /** Appends to one mailbox in a day of UTC. @default 10000 */
+  /**
+   * Appends to one mailbox in a day of UTC. It is exact. The default lets one group write about a
+   * third of the free plan's rows. Raise it for a group that writes every second.
+   * @default 10000
+   */
   readonly mailboxDailyAppendsMax: number
 }
 

@@ -18,7 +18,9 @@ export type { FileLimits, MailboxLimits, RelayFileOptions }
 export interface RelayMailboxOptions {
   /**
    * A place that holds nothing else: the path of a folder, `s3://BUCKET/FOLDER`, or the URL of a
-   * bucket or of a folder in it.
+   * bucket or of a folder in it. A bucket needs consistent listings, and should honour
+   * `If-None-Match`. The relay tests that header at its start. If the bucket ignores it, the relay
+   * warns, and each append takes an extra GET.
    */
   readonly storage: string
   /** The region of the bucket. @default the variable `AWS_REGION`, or `'us-east-1'` */
@@ -33,11 +35,26 @@ export interface RelayMailboxOptions {
     | undefined
   /** The limits that differ from their defaults. @default none */
   readonly limits?: { readonly [Name in keyof MailboxLimits]?: number | undefined } | undefined
-  /** True, or options, sends the groups' notices as Web Push. @default false */
+  /**
+   * True, or options, sends the groups' notices as Web Push. Origins, limits of traffic and `admit`
+   * apply as for an append. With false, stored subscriptions stay as they are.
+   * @default false
+   */
   readonly push?: boolean | RelayPushOptions | undefined
-  /** True, or limits, also keeps the groups' encrypted files. @default false */
+  /**
+   * True, or limits, also keeps the groups' encrypted files. Origins and `admit` apply, with the
+   * action `read` or `append`. Files have the limits of traffic a second time, so that their
+   * transfers cannot starve the edits. With false, stored files stay as they are.
+   * @default false
+   */
   readonly files?: RelayFileOptions | undefined
-  /** Is asked for each request, which is served only if it returns `true`. @default all are served */
+  /**
+   * Is asked for each request, which is served only if it returns `true`. It is asked before the
+   * body is read. On a mailbox's WebSocket it gets the headers of the upgrade, and is also asked
+   * with `read` before the relay sends news. An idle page lists its mailbox once an hour, so it may
+   * notice a refusal only then.
+   * @default all are served
+   */
   readonly admit?: ((request: MailboxRequest) => boolean | PromiseLike<boolean>) | undefined
   /**
    * Gets the failures of the storage, of `admit` and of push services, at most one in a minute.
