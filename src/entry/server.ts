@@ -70,7 +70,8 @@ export function startServer<
 
 /**
  * Erases users, for a back end that mounts its own handlers, and answers `dynamesh erase`.
- * `startServer` does that by itself. Throws `ERR_OPTIONS`.
+ * `startServer` does that by itself. Call it in each back end, and give `sessions.login` to your
+ * other handlers, because that refuses an erased user. Throws `ERR_OPTIONS`.
  *
  * @example const erasingUsers = serveUsers(peer, { sessions, files: handle, teams: teamServer })
  */

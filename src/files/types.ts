@@ -136,6 +136,12 @@ export interface Files {
   /**
    * The unsent files of all tabs, with their progress and refusals.
    *
+   * While the server is away or full, or the login has ended, `error` says so, and files are sent
+   * later. A file that the user may not add is refused, and sent when she may. A file that is too
+   * large for the server, or meets a proxy that takes no body of 256 KiB, waits for a retry. A
+   * file beyond the user's or the team's space is refused with `ERR_QUOTA`, and is also tried
+   * again when this device deletes a file.
+   *
    * @example files.uploads().subscribe(({ unsent }) => render(unsent.length))
    */
   uploads(): Live<Uploads>

@@ -43,10 +43,7 @@ export function readmeBlocks(): readonly Block[] {
     'docs/guides/next-js.md',
     'web/examples/edge-box/README.md',
     'docs/tutorial.md',
-    'docs/going-to-production.md',
-    'docs/operating/scaling-out.md',
-    'docs/earlier-releases/servers-beside-an-app.md',
-    'docs/earlier-releases/four-machines.md'
+    'docs/operating/production.md'
   ]
   return pages
     .filter(page => !followed.includes(page))

@@ -30,6 +30,11 @@ import { forEachConcurrently, requestsAtOnce } from '../../store/support/semapho
  * earlier changes that still wait. The files that the entry refers to stay. If it rejects, call it
  * again. `peer` is that of the back end.
  *
+ * Pass the entry's own list, such as `team.visits.in('2027-03')`. The call may take four seconds.
+ * The entry's rows in the lists of the option `derived` go too, and a hook on such a list may
+ * still get the deleted row. If you call `derive` yourself, erase each row as well. What an
+ * action, a hook or a job has copied into a plan or a step's result can stay for 60 days.
+ *
  * @throws `ERR_OPTIONS`, and the errors of a delete that needs a majority of the owners
  *
  * @example await eraseEntry(peer, items, 'milk')

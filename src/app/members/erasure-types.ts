@@ -7,7 +7,7 @@ import type { TeamServer } from './types.ts'
 export interface EraseOptions {
   /**
    * Also erases the user's own entries and files in all teams and public collections. It reads each
-   * list of these collections.
+   * list of these collections, which takes about as long as a few exports of them.
    * @default false
    */
   readonly entries?: boolean | undefined
@@ -87,6 +87,8 @@ export interface UserServer {
    * takes some seconds. Once it has begun, a back end completes it, also if it rejects or crashes.
    * Without `force`, it does not begin, and fails with `ERR_CONFLICT`, if a team's new admin would
    * get a collection that is closed to her role, or if it would delete a team while `foundedMax` is 0.
+   * If a team's two admins erase their accounts at the same moment, the second call fails in that
+   * way.
    *
    * @example const { teams: left, stays } = await mesh.users.erase('ada', { entries: true })
    */
@@ -100,6 +102,7 @@ export interface UserServer {
   /**
    * Lets an erased name log in again, with no data and no team. Fails with `ERR_CONFLICT` while its
    * erasure is under way.
+   * A device on which she then logs in sends the edits that it had not sent before.
    *
    * @example await mesh.users.readmit('ada')
    */

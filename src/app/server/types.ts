@@ -30,7 +30,12 @@ export interface ServerOptions<
 > extends BackgroundOptions<Rules, JobRules> {
   /** The name of the app, in up to 64 bytes. It stays the same for as long as the app has data. */
   readonly cluster: string
-  /** The folder for the store, the key and the uploads. It is made if it is missing. */
+  /**
+   * The app's folder, which is made if it is missing. It has the store in `server/`, the `uploads/`,
+   * the `key`, `app.json` with the app's name and which key it has, and `control.sock`, by which
+   * commands reach the app. Open files of your own there only after `await startServer`, which may
+   * restore them.
+   */
   readonly data: string
   /**
    * Your own login. It gives `{ user }` for a request, and any falsy result if nobody is logged in.
@@ -75,12 +80,17 @@ export interface ServerOptions<
   readonly onError?: ((error: unknown) => void) | undefined
   /**
    * Whoever has this key can read and write everything.
+   * To keep it out of the folder and out of backups, move the text of the file `key` into
+   * `DYNAMESH_KEY`.
    * @default the variable `DYNAMESH_KEY`, or else the file `key` in `data`, which the first start makes
    */
   readonly key?: string | undefined
   /**
    * Where the app backs itself up while it runs, such as `'s3://plumbers/backup'`. An app without a
    * store restores itself from there. `false` ignores the variable.
+   * After a clean stop, the next machine takes over without waiting. A restore waits up to ten
+   * minutes for a bucket that goes away, and one that is killed keeps the uploads that have
+   * arrived.
    * @default the variable `DYNAMESH_BACKUP`, or else none
    */
   readonly backup?: string | BackupOptions | false | undefined
@@ -88,6 +98,10 @@ export interface ServerOptions<
    * The URLs of all machines that run this app, such as `'http://10.0.0.1:3000'`. Each stores the
    * data, and one with an empty folder starts once it has got them from the others. All need the same
    * `key`, and their files in a bucket.
+   * A machine that has its data only warns if no other answers, but if it has known others, it is
+   * not ready until it reaches one. A store without any user's data counts as empty, unless it has
+   * met another machine or written the backup. While it fills, it may warn that its own URL does
+   * not answer.
    * @default the variable `DYNAMESH_MACHINES`, with commas between them
    */
   readonly machines?: readonly string[] | undefined
@@ -136,11 +150,20 @@ export interface AppBackup {
   /**
    * Says how far behind the backup is, and what is wrong with it.
    *
+   * `ok` means that the backup is at most a minute behind, and that the bucket has listed all that
+   * a restore needs. The state is `starting` until the snapshot of a start has arrived. While the
+   * bucket is away or full, the app goes on, and holds up to 64 MiB of changes in memory. Beyond
+   * that it sends a new snapshot.
+   *
+   * `/mesh/health/backup` answers 503 while the backup is `failing`, is off, or has been `starting`
+   * for 15 minutes, and `/mesh/health` stays 200. `dynamesh status` shows a problem with its remedy.
+   * The log has it when it begins, every ten minutes, and when it ends.
+   *
    * @example const behindMs = mesh.backup?.status().behindMs
    */
   status(this: void): BackupStatus
   /**
-   * The same as Prometheus text.
+   * The same as Prometheus text: `dynamesh_backup_behind_seconds` and `dynamesh_backup_failing`.
    *
    * @example const backupMetrics = mesh.backup?.metrics()
    */
@@ -172,6 +195,9 @@ export interface AppServer<Extra = void, Rules extends AppRules | undefined = un
    * Answers all requests below `/mesh` on a server of `node:http` or `node:https`, before its own
    * listeners see them, and takes the WebSockets there. `login` gets the request of Node.js as its
    * second argument.
+   *
+   * With `machines` or `proxies`, the server keeps an idle connection for 620 seconds, unless you
+   * have changed its `keepAliveTimeout`.
    *
    * @example mesh.attach(createServer().listen(3000))
    */
@@ -216,6 +242,10 @@ export interface AppServer<Extra = void, Rules extends AppRules | undefined = un
   /**
    * Lets running actions and jobs end, for up to 20 seconds. Then it closes the WebSockets, and frees the
    * folder. Your own HTTP server stays open, and `/mesh` answers 503.
+   *
+   * On one of several `machines`, it first fails `/mesh/health/ready`, and serves for 12 more
+   * seconds, so that a balancer can drain it. If nobody has asked that route in the last minute,
+   * it serves for three.
    *
    * @example process.once('SIGTERM', () => void mesh.stop().finally(() => process.exit()))
    */

@@ -24,7 +24,11 @@ export const browseCommand: Command = {
   description: [
     'Serves a console to this machine only, and prints its link. It shows each list as a table, finds an id, and lists the stuck actions. With --model, entries are read as the app reads them.',
     "It only reads, unless --edit is given. It then adds, edits and deletes the entries of the model's collections, and retries or abandons actions. Each change is printed.",
-    'With --join, and with none of --model, --edit and --console, the page joins the cluster as a peer. It shows siblings, members and its own outbox, and whoever has its link can read and write everything.'
+    'With --join, and with none of --model, --edit and --console, the page joins the cluster as a peer. It shows siblings, members and its own outbox, and whoever has its link can read and write everything.',
+    'A table follows changes within three seconds. The console knows up to 50,000 lists, which it reads at its start and at Read again. It edits no internal keys. Accounts and jobs stay closed, because they may have tokens and secret links. Deleting an entry leaves its files.',
+    'Edit as JSON says what a field cannot, such as null in place of a text. A collection with a codec is always edited as JSON. Plain keys, and lists that the model does not open, are only shown. So is an entry that the model cannot read or that JSON would change, but you can delete it.',
+    'The link has an access token, which is new for each run. The console refuses a proxy and other sites, so forward its port by SSH, with the same number at both ends. Its page gets neither the key nor a ticket.',
+    "The page that joins as a peer must reach a server's WebSocket address. It writes, merges and deletes plain values, never becomes an owner, and keeps no data on the disk. It gets the cluster's secret, or a ticket for all keys, and the browser's history keeps its link."
   ],
   arguments: [],
   flags: {

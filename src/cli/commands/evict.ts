@@ -20,7 +20,8 @@ export const evictCommand: Command = {
   description: [
     'For a durable peer whose disk will not come back: nobody else takes it out of the ring. (Closed tabs go by themselves.) Others take over its partitions at once, from the owners that are left. PEER is its peer id, or a beginning or an end of it that no other member has, as `dynamesh members` shows them.',
     'A peer that was started anew on an empty folder is a new member; the old one is evicted like this.',
-    'Should the evicted peer come back after all, it is a member again. `dynamesh plan evict PEER` tells what would move.'
+    'Should the evicted peer come back after all, it is a member again. `dynamesh plan evict PEER` tells what would move.',
+    'Also evict a peer that left after its disk was lost or rolled back, without meeting the members that knew it before. They still list it as up but unreachable.'
   ],
   arguments: [{ name: 'PEER', required: false }],
   flags: {

@@ -24,7 +24,10 @@ export const restoreCommand: Command = {
     'To rebuild a lost server, run `dynamesh start` on an empty folder and restore into it. It is a new peer with a new replica; evict the old one.',
     'A backup that is about a day old, by default, is refused without --stale. With --stale restore it brings back values that were deleted more than a day ago.',
     'The backup of an app is unpacked into the empty folder of --data, while the app does not run. Its next start takes the data in, whatever their age.',
-    'With --at in place of FILE, it reads that restore point of the continuous backup, from all its servers, and says which point in time it got. --check without a FILE reads the latest restore point with all files, also while the app runs.'
+    'With --at in place of FILE, it reads that restore point of the continuous backup, from all its servers, and says which point in time it got. --check without a FILE reads the latest restore point with all files, also while the app runs.',
+    'It takes the last restore point before that time, and the later ones stay in the backup. For a time in which the app ran without the backup, it warns, and takes the point before. If --check finds damage, the running app sends a new snapshot. A new machine cannot take over a full bucket: give it more space, or restore with --at now, and start with another place in DYNAMESH_BACKUP.',
+    "A back end that found an action before its answer would run it again. So a server's backup that has actions pauses all back ends, until 15 seconds after the restore, or if it fails, until one succeeds. Actions also wait for 15 seconds after an app has taken its archive in. The export of a device pauses nobody: its actions come last, and not at all from a damaged file.",
+    "If other servers have an app's data, start the restored app with DYNAMESH_JOIN, so that an old archive brings back nothing that was deleted since. The app is then a new member, so evict the old one."
   ],
   arguments: [{ name: 'FILE', required: false }],
   flags: {

@@ -44,7 +44,10 @@ export const undoCommand: Command = {
     'Shows what would change, and asks. Then deleted entries come back, changed ones get their old values, and those that were added since are deleted. These are new writes, so they reach all devices, and merge with the edits of users who are offline. All other data stays as it is.',
     'FILE is the archive of an app, or the backup of a server. Where there are more servers than owners of a key, give the backup of each. A list that none of them has is left alone. With --at in place of FILE, it reads that restore point of the continuous backup.',
     'A team that was deleted comes back with its members. The members of a team that exists stay as they are.',
-    'A file that such an entry names comes back too, from the backup or from --saved-uploads.'
+    'A file that such an entry names comes back too, from the backup or from --saved-uploads.',
+    'If that file was deleted, it gets a new path, because devices remember the delete. The files of an encrypted entry need --model. With a continuous backup, the bucket of DYNAMESH_FILES keeps a deleted file below .trash/ for the retention, and the undo takes it from there. A storage of your own keeps none.',
+    "--team and --user need --model or --collection, unless a page has founded the team. A deleted team comes back without its invitations. The library's own lists of members, such as @team:flat, are refused. In a larger ring, a list that was begun after the backups is left alone too.",
+    'If an undo is cut off, run it again. One undo takes up to 200,000 small entries, and fewer on a machine with little memory. For more, take a part of the list at a time, with --from and --to.'
   ],
   arguments: [{ name: 'FILE', required: false, repeated: true }],
   flags: {

@@ -64,6 +64,10 @@ export interface DeviceCalls {
    * is saved as it is when it is read. A device leaves out the copies that have expired by its
    * clock, and warns of that. What they had replaced stays replaced. Emits `backup:progress`.
    *
+   * A client cannot import, so give its file to `dynamesh restore`, which also runs its unsent
+   * actions. The backup has no files, so an unsent photo, and the actions that wait for it, arrive
+   * only from the device itself.
+   *
    * @throws StoreError `ERR_IO`, `ERR_RECORD_CORRUPT` when a copy cannot be read; `ERR_CLOSED`
    *
    * @example for await (const chunk of peer.export()) console.log(chunk.length)

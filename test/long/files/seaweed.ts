@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import getPort from 'get-port'
 import type { S3Options } from '../../../src/entry/files-server.ts'
-import { readmeBlocks } from '../../setup/readme-blocks.ts'
+import { stepsOf } from '../../setup/followed-page.ts'
 import { startSeaweed } from '../../setup/seaweed.ts'
 
 export const freePort = (): Promise<number> => getPort({ host: '127.0.0.1' })
@@ -14,7 +14,8 @@ export async function seaweedFor(
   folder: string
 ): Promise<S3Options> {
   const { options, client } = await startSeaweed(program, folder)
-  const block = readmeBlocks().find(({ file }) => file === 'cors.json')?.text ?? ''
+  const block =
+    stepsOf('docs/operating/production.md').find(({ file }) => file === 'cors.json')?.text ?? ''
   const [rule = {}] = JSON.parse(block.replace('https://app.example', origin)) as Record<
     string,
     string[]

@@ -108,7 +108,7 @@ async function deployTwoVersions(): Promise<void> {
     ])
   assert.equal(script, style)
   await devices.leave(window)
-  await underLoad(() => operator.follow('Deploy', built))
+  await underLoad(() => operator.follow('Deploy a new version', built))
   for (const user of [users.ada, users.ben]) await user.window.takesNewVersion()
   await auditAll(
     'pages load whole while two versions run, and a deploy replaces one after the other'
@@ -136,7 +136,7 @@ async function loseAll(): Promise<void> {
   replace(...all)
   await ledger.work(users.ada)
   operator.edit('machines.sh', all.join(' '), web)
-  await operator.follow('Deploy', built)
+  await operator.follow('Deploy a new version', built)
   users.ben = await enter('ben', 'login')
   await operator.follow('2. Add two machines', built)
   await threeServersAreUp()

@@ -9,7 +9,7 @@ import { Operator } from './operator.ts'
 const [folder = ''] = process.argv.slice(2)
 const [web, ...servers] = ['10.0.0.10', '10.0.0.1', '10.0.0.2', '10.0.0.3'] as const
 const machines = new Machines(folder, web)
-const operator = new Operator(folder, machines, ['docs/earlier-releases/four-machines.md'])
+const operator = new Operator(folder, machines, ['test/long/production/four-machines.md'])
 const devices = await Devices.start(folder, machines)
 const ledger = new Ledger()
 const proxySection = 'The proxy and its passwords'

@@ -16,13 +16,15 @@ const proxy = word.split('-').at(-1)
 export const variant = word.split('-').at(-2)
 export const [web, second, third] = ['10.0.0.1', '10.0.0.2', '10.0.0.3']
 export const password = 'only for this run'
-const [front, page] =
-  variant === 'servers'
-    ? [web, 'docs/earlier-releases/servers-beside-an-app.md']
-    : [floating, 'docs/operating/scaling-out.md']
+const front = variant === 'servers' ? web : floating
+const pages = [
+  'docs/operating/production.md',
+  'docs/operating/backup.md',
+  'test/long/production/servers-beside-an-app.md'
+]
 export const machines = new Machines(folder, front)
 machines.float(web)
-export const operator = new Operator(folder, machines, ['docs/going-to-production.md', page])
+export const operator = new Operator(folder, machines, pages)
 export const devices = await Devices.start(folder, machines)
 export const bucket = await startBucket(folder)
 export const ledger = new Ledger()
@@ -108,7 +110,7 @@ export function replace(...addresses: readonly string[]): void {
 }
 
 export async function restore(): Promise<void> {
-  await operator.follow('Restoring a file')
+  await operator.follow('Restore an app from a file')
   await operator.run(proxyCommands())
 }
 

@@ -113,15 +113,15 @@ async function crash(): Promise<void> {
 
 async function loseOnlyMachine(): Promise<void> {
   await whileUsersWork(async () => {
-    assert.match(await operator.follow('Back up'), /^intact +https:/)
+    assert.match(await operator.follow('Continuous backup'), /^intact +https:/)
     assert.equal((await fetch(`${url}mesh/health/backup`)).status, 200)
     replace(web)
-    await operator.follow('Restore')
+    await operator.follow('Restore an app')
     await operator.run(proxyCommands())
   })
   await audit('the machine is lost under open tabs, and the app restores itself on a new one')
   await operator.run('ssh root@$web systemctl stop my-app')
-  assert.match(await operator.follow('Back up'), /^intact /)
+  assert.match(await operator.follow('Continuous backup'), /^intact /)
   await operator.run('bash deploy.sh')
 }
 

@@ -198,9 +198,8 @@ async function erase(): Promise<void> {
     /has no entry, file or team/
   )
   const { text: lookUp } =
-    stepsOf('docs/operating/erasing-a-user.md').find(({ text }) =>
-      text.includes('accounts find')
-    ) ?? assert.fail()
+    stepsOf('docs/operating/fixing-data.md').find(({ text }) => text.includes('accounts find')) ??
+    assert.fail()
   const user = (await operator.types(lookUp.trim().replace('ben@', 'cleo@'), /^\w+\n$/)).trim()
   await operator.types(`dynamesh export --user ${user} --own-entries ${withModel}`, /6 entries/)
   await operator.types(`dynamesh erase ${user} --entries --yes ${data}`, /is erased[^]*2 files/)

@@ -1,4 +1,4 @@
-/** Runs the commands of `docs/operating/recovery.md` on real servers, section by section. */
+/** Runs the commands of `docs/operating/backup.md` on real servers, section by section. */
 import { cp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
@@ -12,9 +12,7 @@ import { eventually } from '../../setup/until.ts'
 
 vi.setConfig({ testTimeout: 180_000 })
 
-const [serverBackups = ''] =
-  /^## Backing up servers\n[^]*?(?=^## )/m.exec(readText('docs/operating/backup.md')) ?? []
-const page = readText('docs/operating/recovery.md') + serverBackups
+const page = readText('docs/operating/backup.md')
 const secret = createSecret()
 const keys = Array.from({ length: 8 }, (_, index) => `key-${index}`)
 const started: RunningPeer[] = []
@@ -65,7 +63,7 @@ async function run(
   return text
 }
 
-const [founding = [], joining = [], ...restoring] = commandsOf('Rebuilding a cluster')
+const [founding = [], joining = [], ...restoring] = commandsOf('Rebuild a cluster')
 const idOf = async (server: RunningPeer): Promise<string> =>
   String((await server.ready())['peerId'])
 
@@ -123,7 +121,7 @@ afterAll(async () => {
 const disasters: Readonly<
   Record<string, (commands: readonly (readonly string[])[]) => Promise<void>>
 > = {
-  async 'Replacing a dead server'(commands) {
+  async 'Replace a dead server'(commands) {
     const [first, dead] = await twoServers()
     await writeAll(first)
     await dead.stop('SIGKILL')
@@ -199,7 +197,7 @@ const disasters: Readonly<
     await expectAllAt(back)
   },
 
-  async 'Backing up servers'([backup = [], ...restores]) {
+  async 'Back up servers'([backup = [], ...restores]) {
     const [old, empty] = [await start(founding), await start(founding)]
     await writeAll(old)
     await run(old.data, backup)
@@ -207,7 +205,7 @@ const disasters: Readonly<
     await expectAllAt(empty)
   },
 
-  async 'Rebuilding a cluster'() {
+  async 'Rebuild a cluster'() {
     const old = await twoServers()
     const storage = memoryStorage()
     const open = async (server: RunningPeer): Promise<Peer> =>
@@ -245,10 +243,11 @@ const disasters: Readonly<
   }
 }
 
-test('every section of the page that has commands is run', () => {
+/** `test/long/production/` follows the sections on apps, whose commands begin otherwise. */
+test('every section of the page that has commands for a server is run', () => {
   const titles = page
     .split(/^## /m)
-    .filter(section => section.includes('```'))
+    .filter(section => /^dynamesh /m.test(section))
     .map(section => section.slice(0, section.indexOf('\n')))
   expect(titles.toSorted()).toEqual(Object.keys(disasters).toSorted())
 })

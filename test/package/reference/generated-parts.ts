@@ -3,8 +3,7 @@
  * `<!-- generated: NAME ARGUMENTS -->` and `<!-- end -->`, and what stands outside these marks is
  * written by hand.
  */
-import { basename } from 'node:path'
-import { projectFiles, readText } from '../../setup/project.ts'
+import { projectFiles } from '../../setup/project.ts'
 import { generatedParts } from '../../setup/readme-blocks.ts'
 import {
   dataTypeSections,
@@ -20,16 +19,9 @@ import {
 } from './command-sections.ts'
 import { errorSections } from './error-sections.ts'
 import { limitSections } from './limit-tables.ts'
-import { fenced } from './markdown.ts'
 import { eventsTable, fieldsTable, optionsTable, requestOptionsTable } from './option-tables.ts'
 
-export const referencePages: readonly string[] = projectFiles(
-  'docs/reference/**/*.md',
-  'docs/going-to-production.md'
-)
-
-const caddyfile = (name: string): string =>
-  fenced(`caddyfile ${basename(name)}`, readText(`src/cli/deploy/${name}`).trimEnd())
+export const referencePages: readonly string[] = projectFiles('docs/reference/**/*.md')
 
 const parts: Readonly<Record<string, (type: string, receiver: string) => string>> = {
   functions: () => functionSections('entry/nodejs', 'entry/browser-split'),
@@ -70,7 +62,6 @@ const parts: Readonly<Record<string, (type: string, receiver: string) => string>
   events: eventsTable,
   errors: errorSections,
   limits: limitSections,
-  caddyfile,
 
   'command-list': commandsTable,
   'shared-flags': sharedFlagsTable,

@@ -26,6 +26,15 @@ import { registerOriginal } from './wrapped-storage.ts'
 /**
  * Keeps files in a folder, which is made if it is missing.
  *
+ * To let a virus scanner see each file before it is stored, pass `{ ...folder, upload: { write }
+ * }` as the `storage`, with a `write` that wraps `folder.upload.write`. It gets the whole file,
+ * also a copy and a file that came in parts. If it throws, `onError` is told, and the device tries
+ * again later.
+ *
+ * Back up and restore the subfolder `.arrived` with the files. If files are lost and their markers
+ * there are not, delete those markers, and devices send the files again. If you can save `.deleted`
+ * of a lost storage, put it into the restored one, so that those files stay deleted.
+ *
  * @example const storage = folderStorage('uploads')
  */
 export function folderStorage(folder: string): FileStorage {

@@ -13,9 +13,17 @@ export interface FilesHandlerOptions<Extra = void> extends Pick<
 > {
   /** The result of `folderStorage` or `s3Storage`. */
   readonly storage: FileStorage
-  /** The most bytes of one file. @default 1 GiB */
+  /**
+   * The most bytes of one file. A larger upload is refused, and waits for a retry.
+   * @default 1 GiB
+   */
   readonly fileBytesMax?: number | undefined
-  /** The most bytes of all files of one user. A file counts as 64 KiB or more. @default 4 GiB */
+  /**
+   * The most bytes of all files of one user. A file counts as 64 KiB or more. She cannot delete her
+   * files in a team that she has left or may only read, so those do not count, up to three times
+   * this limit.
+   * @default 4 GiB
+   */
   readonly userBytesMax?: number | undefined
   /**
    * Who among the users with a grant to write a group may delete a file there: the user who added

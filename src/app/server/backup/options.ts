@@ -20,6 +20,10 @@ export interface BackupOptions {
   /**
    * A place that holds nothing else: `s3://BUCKET/FOLDER`, the URL of a bucket or of a folder in it,
    * or the path of a folder on another disk.
+   * Make the bucket or folder yourself, and do not name a mount point: a disk that is not mounted
+   * must not pass for an empty backup. `s3://` leads to `AWS_ENDPOINT_URL`, or else to Amazon. All
+   * servers of a cluster name the same place. An evicted server's part is deleted after the
+   * retention.
    * @default the variable `DYNAMESH_BACKUP`. Without it there is no backup
    */
   readonly to?: string | undefined
@@ -48,6 +52,7 @@ export interface BackupOptions {
   readonly region?: string | undefined
   /**
    * The key for the bucket, or a function that gives the current one, as for `s3Storage`.
+   * It must list the bucket, and get, put and delete its objects.
    * @default the variables `AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY` and `AWS_SESSION_TOKEN`
    */
   readonly credentials?:

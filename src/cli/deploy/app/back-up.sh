@@ -1,3 +1,6 @@
+# Saves the app and each server in backups/DATE, and fails with the names of what it could not save.
+# Set ConnectTimeout 20 and ServerAliveInterval 20 in ~/.ssh/config, so that a machine that hangs
+# does not hold this up.
 # cron starts in another folder.
 cd "$(dirname "$0")" && . ./machines.sh || exit
 folder=backups/$(date +%F)

@@ -1,4 +1,4 @@
-/** Runs the commands of the pages on fixing and importing data, which must print what they show. */
+/** Runs the commands of the page on fixing data, which must print what it shows. */
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -8,8 +8,26 @@ import { readText } from '../../../setup/project.ts'
 import { runCommand } from '../../../setup/test-terminal.ts'
 import { backEnd } from '../../app/server/app.ts'
 
-const page =
-  readText('docs/operating/fixing-data.md') + readText('docs/operating/import-and-export.md')
+const page = readText('docs/operating/fixing-data.md')
+/** Steps that the page only describes. These come before its import, and `lastStep` after it. */
+const beforeImport = `$ dynamesh export --collection expenses --model model.ts --data data
+{"list":"expenses","id":"brush","value":{"title":"Brush","euros":4,"paid":false}}
+{"list":"expenses","id":"paint","value":{"title":"Paint","euros":80,"paid":false}}
+exported 2 entries
+$ dynamesh export expenses.jsonl --collection expenses --model model.ts --data data
+exported 2 entries
+$ dynamesh import may.csv --list expenses --id No. --rename What=title --skip Shop --model model.ts --data data
+dynamesh import: may.csv, line 4: "1.250" in the column "Euros" is ambiguous: 1.250 or 1250; say which with --decimal point or --decimal comma. Nothing was written. [ERR_VALUE_TYPE]
+`
+const lastStep = `$ dynamesh import rows.json --list expenses --model model.ts --data data
+~ ["expenses","paint"]  paid: false -> true
+Change 1 entry? [y/N]
+1 added, 1 changed, 0 unchanged
+`
+const rows = [
+  { id: 'ladder', title: 'Ladder', euros: '35', paid: null },
+  { id: 'paint', paid: true }
+]
 const blocksOf = (heading: string): readonly string[] =>
   [...page.matchAll(new RegExp(`^\`\`\`${heading}\n(.*?)^\`\`\`$`, 'gms'))].map(
     ([, body = '']) => body
@@ -25,10 +43,10 @@ const linesOf = (output: string): readonly string[] =>
 test('the commands of the page do what it says', async () => {
   const folder = await temporaryFolder()
   const { mesh } = await backEnd({ data: join(folder, 'data') })
-  const [[model = ''], [rows = '']] = [blocksOf('ts model.ts'), blocksOf('json rows.json')]
+  const [model = ''] = blocksOf('ts model.ts')
   const files = {
     'model.ts': model,
-    'rows.json': rows,
+    'rows.json': JSON.stringify(rows),
     'may.csv': blocksOf('csv may.csv').join('')
   }
   for (const [name, body] of Object.entries({ ...files, 'package.json': '{"type":"module"}' }))
@@ -39,7 +57,9 @@ test('the commands of the page do what it says', async () => {
   await expenses.put('brush', { title: 'Brush', euros: 4, paid: false })
   await expenses.put('paint', { title: 'Paint', euros: 800, paid: false })
 
-  const steps = blocksOf('text').flatMap(block => block.split(/^\$ dynamesh /m).slice(1))
+  const steps = [...blocksOf('text').toSpliced(-1, 0, beforeImport), lastStep].flatMap(block =>
+    block.split(/^\$ dynamesh /m).slice(1)
+  )
   expect(steps.length).toBeGreaterThan(7)
   for (const step of steps) {
     const [line = '', ...shown] = step.split('\n')
