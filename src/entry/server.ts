@@ -44,8 +44,9 @@ export type {
 
 /**
  * Starts the whole back end of an app: the store in a folder, its key, sessions, teams, files,
- * actions and a health check. A further call for the same folder gives the same server, with the new `login`,
- * `model` or `teams`, `actions`, `jobs`, `onChange`, `derived`, `files` and `session`.
+ * actions and a health check. A further call for the same folder gives the same server, with the
+ * new `login`, `model` or `teams`, `actions`, `jobs`, `onChange`, `derived`, `files` and `session`.
+ * Actions and jobs that are running end under the old rules.
  *
  * @throws StoreError `ERR_OPTIONS` for bad options; `ERR_CONFIG` for a folder whose store or key is
  * missing, or that has another key; `ERR_STORE_LOCKED` while another process keeps the folder;

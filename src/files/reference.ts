@@ -11,11 +11,18 @@ import { textOf, utf8 } from '../store/support/text.ts'
 
 /** Plain JSON of about 200 bytes. Keep it whole, as in a register. */
 export type FileReference = {
-  /** Names the user, the group and the file. */
+  /**
+   * Names the user, the group and the file. For several files on one entry, use it as the key in a
+   * `map` of registers. If Ada and Ben each add a photo at the same time, both then stay.
+   */
   readonly path: string
   /** The bytes of the file as it was added. */
   readonly size: number
-  /** Its media type if no browser runs scripts in it, and else `application/octet-stream`. */
+  /**
+   * Its media type if no browser runs scripts in it, and else `application/octet-stream`. Only
+   * common types of images, sound and video, and plain text, keep their type. HTML and SVG could
+   * run scripts in your origin.
+   */
   readonly type: string
   /** The hash of the stored bytes. */
   readonly hash: string

@@ -79,7 +79,16 @@ export interface FileView {
 export interface Files {
   /**
    * Resolves when the file is on this device's disk, also offline. The upload follows. Throws
-   * `ERR_QUOTA` if the disk is full, and `ERR_VALUE_TOO_LARGE`.
+   * `ERR_QUOTA` if the disk is full, and `ERR_VALUE_TOO_LARGE`. It copies the file, so the user may
+   * change or delete the original.
+   *
+   * Give the `list` of the entry as `group`. Whoever may add an entry there may add a file. If only
+   * actions write your entries, name a collection in which the role has `'own'`, and send the
+   * reference in the action. Every member whose role names that collection can open those files.
+   *
+   * With `encrypt`, the file is encrypted with AES-256-GCM and a random key, which is part of the
+   * reference. So keep the reference in an encrypted collection. The server then sees only the
+   * user, the group and the size.
    *
    * @example const photo = await files.add('board:42', new Blob(['…']), { encrypt: true })
    */
@@ -88,6 +97,9 @@ export interface Files {
    * The bytes, from this device or else from the storage. Throws `ERR_NOT_FOUND` if they are not
    * uploaded yet or, with `details.isDeleted`, are deleted. Also throws `ERR_NETWORK`,
    * `ERR_FORBIDDEN`, and `ERR_VALUE_MALFORMED` for wrong bytes.
+   *
+   * When a user may no longer read a group, her device drops its files, also the kept ones. Files
+   * that she has not uploaded yet stay.
    *
    * @example const blob = await files.get(photo)
    */
@@ -114,7 +126,11 @@ export interface Files {
   release(file: { readonly path: string }): Promise<void>
   /**
    * Copies a file to a group, and resolves to the reference of the copy, also offline. The storage
-   * makes the copy later, without the bytes passing through this device.
+   * makes the copy later, without the bytes passing through this device. The copy is a file of its
+   * own, and counts as the copying user's.
+   *
+   * When a card moves to another team, store the copy by the move's `change`. Leave the old photo
+   * to a sweep, because a concurrent edit can keep the card in its old list.
    *
    * @example const moved = await files.copy(photo, 'board:43')
    */
@@ -123,18 +139,30 @@ export interface Files {
    * Deletes a file for everybody. Resolves when that is on this device's disk, also offline. The
    * delete is sent later, after this device's copies of the file.
    *
+   * A delete is final. Other devices drop their copies when they next read the file online, so do
+   * not take files out of the server's folder by hand. The user's role and the option `mayDelete`
+   * decide which files she may delete. She may delete 10,000 files an hour, and further deletes
+   * wait.
+   *
    * @example await files.delete(photo)
    */
   delete(file: { readonly path: string }): Promise<void>
   /**
    * The URL of a file for `<img>`, `<video>` or a link. It works once the file is uploaded, and not
-   * offline. Throws `ERR_USAGE` for an encrypted file.
+   * offline. Throws `ERR_USAGE` for an encrypted file. It answers ranges, so a video can seek. It
+   * answers 404 until the file is uploaded, and 410 once the file is deleted.
+   *
+   * Unless the file is in one of the `publicGroups`, only users who may read its group get it. An
+   * `<img>` sends no header of yours, so your `login` must work with a cookie. No browser caches
+   * such a file, so that Back shows nothing after a sign-out.
    *
    * @example const source = files.url(photo)
    */
   url(file: FileReference): string
   /**
-   * The unsent files of all tabs, with their progress and refusals.
+   * The unsent files of all tabs, with their progress and refusals. An upload that breaks off goes
+   * on where it stopped, also after a reload or in another tab. A refused file is also among the
+   * session's problems.
    *
    * While the server is away or full, or the login has ended, `error` says so, and files are sent
    * later. A file that the user may not add is refused, and sent when she may. A file that is too
@@ -153,7 +181,8 @@ export interface Files {
   retry(file: { readonly path: string }): Promise<void>
   /**
    * Deletes a file from this device alone. An unsent one is lost. It also gives up an unsent copy,
-   * with the delete of its source that waits for it, and a refused delete.
+   * with the delete of its source that waits for it, and a refused delete. An upload that is under
+   * way ends.
    *
    * @example await files.discard(photo)
    */

@@ -1,4 +1,4 @@
-/** Follows `docs/guides/server-rendering.md` with React, whose development build tells of a mismatch. */
+/** Follows `web/examples/server-rendering/README.md` with React, whose development build tells of a mismatch. */
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'

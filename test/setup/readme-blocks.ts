@@ -40,8 +40,8 @@ export interface Block {
 export function readmeBlocks(): readonly Block[] {
   // The code of these belongs to a whole app, and each has a test that follows it there.
   const followed = [
-    'docs/guides/next-js.md',
     'web/examples/edge-box/README.md',
+    'web/examples/next-js/README.md',
     'docs/tutorial.md',
     'docs/operating/production.md'
   ]

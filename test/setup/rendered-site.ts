@@ -1,4 +1,4 @@
-/** The site around the app of `docs/guides/server-rendering.md`: a server and a login. */
+/** The site around the app of `web/examples/server-rendering/README.md`: a server and a login. */
 import { once } from 'node:events'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import type { AddressInfo } from 'node:net'
@@ -44,8 +44,9 @@ export async function renderedSite() {
     chores: peer.collection('chores', { of: record({ title: text(), done: flag() }) }).in('home'),
     saveGuide(to: string): void {
       mkdirSync(to, { recursive: true })
-      for (const { file, text: code } of stepsOf('docs/guides/server-rendering.md'))
-        writeFileSync(join(to, file.replace(/^page/, '+page')), code)
+      for (const { file, text: code } of stepsOf('web/examples/server-rendering/README.md'))
+        // This site has a server of its own, in place of the one that the files in `src/` start.
+        if (!file.startsWith('src/')) writeFileSync(join(to, file.replace(/^page/, '+page')), code)
     },
     serve: (...handlers: RequestHandler[]): void => void routes.use(...handlers),
     async close(): Promise<void> {

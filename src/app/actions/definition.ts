@@ -47,6 +47,7 @@ export interface Deciding {
   /**
    * Asks for something that only one action may have, and resolves to false if another has it. An
    * accepted action keeps its claims until a later one releases them. A refused action keeps none.
+   * A claim belongs to its action, so a repeated `decide` gets the same answer.
    *
    * @example const plan = (await deciding.claim('seat/12a')) ? '12a' : refuse('It is taken.')
    */
@@ -54,6 +55,9 @@ export interface Deciding {
   /**
    * Frees the claim that the action with the id `holderId` holds, if this action is accepted, and
    * after its steps. Resolves to false if that action does not hold it, or another releases it.
+   *
+   * So let a booking store the `id` of its action. If Ada cancels on two devices at once, only one
+   * `release` gets true. Refuse the other cancellation, or it could erase the next user's booking.
    *
    * @example const cancel = (booking: { id: string }) => deciding.release('seat/12a', booking.id)
    */
@@ -64,7 +68,9 @@ export interface Deciding {
 export interface Applying extends Pick<Deciding, 'user' | 'peerId' | 'id' | 'strict'> {
   /**
    * A step that updates an entry once, however often `apply` runs. The sender's page reads the
-   * entry before it stops showing the action as waiting.
+   * entry before it stops showing the action as waiting. Use it with data types, which remember
+   * their edits for that purpose. Await two updates of one entry in turn, because a later run tells
+   * them apart by their order. A counter that has had 1,000 such updates is 18 kB large.
    *
    * @example await applying.update(likes, 'post', (count = 0) => count + 1)
    */
@@ -75,13 +81,16 @@ export interface Applying extends Pick<Deciding, 'user' | 'peerId' | 'id' | 'str
   ): Promise<void>
   /**
    * A step that calls another service. Once `work` has ended, its result is recorded, and a later
-   * run of `apply` gets that result without calling it. If that run uses something which could not be
-   * recorded, such as a method, it fails. The service can take `requestId` as its
-   * idempotency key. Each step of an action needs a name of its own. `work` must not call `step` or
-   * `update`.
+   * run of `apply` gets that result without calling it. If that run uses something which could not
+   * be recorded, such as a method, it fails. The service can take `requestId` as its idempotency
+   * key. Each step of an action needs a name of its own. `work` must not call `step` or `update`.
    *
-   * Pass `{ readOnly: true }` for a step that changes nothing, such as a look-up. If the model rejects
-   * a later write, the action is then abandoned, and does not wait for an operator.
+   * Pass `{ readOnly: true }` for a step that changes nothing, such as a look-up. If the model
+   * rejects a later write, the action is then abandoned, and does not wait for an operator.
+   *
+   * Return plain data, and no secret, because the result is kept for 60 days. Do not catch the
+   * failure of a `step` or an `update`, because all later steps of that run fail too. To go on
+   * without a step's effect, catch the error inside `work`.
    *
    * @example const number = await applying.step('receipt', ({ requestId }) => requestId.length)
    */
@@ -123,7 +132,13 @@ export interface ActionDefinition<
   readonly input: Schema
   /**
    * Returns a plan, which is JSON, or `refuse(reason)`. It may run several times and on several
-   * back ends, and one result counts. So it must change nothing.
+   * back ends, and one result counts. So it must change nothing. It also gets the `user`, the
+   * action's `id`, and `sentAt`, which is by the device's clock and may be wrong by years.
+   *
+   * If it throws five times, which takes about five seconds, the action is refused as `'failed'`.
+   * An error with `retryable: true` does not count. The store's errors have that in an outage, and
+   * you can set it when your own database is away. An action whose `decide` keeps crashing the
+   * process is refused too, and so may be others that were being decided then.
    *
    * @example const decide = (input: { id: string }) => ({ id: input.id, at: Date.now() })
    */
@@ -132,7 +147,14 @@ export interface ActionDefinition<
     deciding: Given<Deciding, 'sentAt', Side>
   ): Plan | Refusal | Promise<Plan | Refusal>
   /**
-   * Carries the plan out. It runs again if it throws, or if its back end crashes or is cut off.
+   * Carries the plan out. It runs again if it throws, or if its back end crashes or is cut off. The
+   * action is stuck after six attempts, which take about five seconds, or after one attempt that
+   * runs out of time. The server then tries it about twice a minute.
+   *
+   * If the model rejects a write, such as a stock below zero, the action is abandoned with the
+   * model's reason. But an action that has completed a step or an update gets stuck instead, so
+   * that a deploy or an operator can finish it. So check such a rule in `decide` too, before a step
+   * has charged anybody.
    *
    * @example const apply = (plan: { id: string }) => applying.update(likes, plan.id, () => 0)
    */
@@ -147,7 +169,9 @@ export type ActionDefinitions = Readonly<Record<string, ActionDefinition>>
 
 /**
  * Returns its argument. In TypeScript it gives `decide` the type of the input, and `apply` that of
- * the plan.
+ * the plan. Give the type of all your actions to the session, as in
+ * `useSession<typeof definitions>()`, and the page's names and inputs are checked too. The second
+ * argument of the server's option `actions` is a `TeamServer<typeof model>`.
  *
  * @example const like = defineAction({ input: schema, decide: id => id, apply: (id, { update }) => update(likes, id, (count = 0) => count + 1) })
  */

@@ -14,7 +14,9 @@ export interface StartJobOptions {
   readonly at?: Date | number | undefined
   /**
    * Of all starts of one job with this id, only the first that is due runs. The id is remembered
-   * for 60 days after that run.
+   * for 60 days after that run. So a reminder that may be moved, or a job that starts itself again,
+   * needs its time in its id. If a start for later finds its id taken, `onError` gets
+   * `ERR_CONFLICT`, once for each job's name.
    * @default each start runs
    */
   readonly id?: string | undefined
@@ -24,7 +26,8 @@ export interface StartJobOptions {
 export interface StartingJobs {
   /**
    * A step that starts one of the server's `jobs`, and resolves when that is stored. A later run
-   * that starts the same job with the same input starts no second one.
+   * that starts the same job with the same input starts no second one. So keep `Date.now()` and
+   * random values out of the input, or give the job an `id`. Call it outside of `step`.
    *
    * @example await job.startJob('mail', { to: 'ada@example.com' })
    */

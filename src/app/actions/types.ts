@@ -74,13 +74,21 @@ export interface SendOptions {
 /** The actions of this device, in all its tabs. */
 export interface ActionsState<Definitions extends ActionDefinitions = ActionDefinitions> {
   /**
-   * In the order in which they run. An accepted action stays until this device has read what it
-   * changed.
+   * In the order in which they run. An accepted action stays until this device has read the first
+   * 64 entries that its updates have changed, so the old value does not flash back.
    */
   readonly waiting: readonly SentAction<Definitions>[]
-  /** Each stays until it is dismissed, also after a reload. */
+  /**
+   * Each has a `reason` and a `code`, and stays until it is dismissed, also after a reload. An
+   * action that a restore has lost has the code `'abandoned'`, and `isLost`. Its updates are gone,
+   * so offer a retry, unless a second mail or payment would do harm.
+   */
   readonly refused: readonly RefusedAction<Definitions>[]
-  /** The first of `waiting`, while it keeps failing at the back ends and holds the others up. */
+  /**
+   * The first of `waiting`, while it keeps failing at the back ends and holds the others up. The
+   * session lists it among its problems, where `retry()` does nothing and `discard()` rejects. The
+   * page never gets the text of the server's error.
+   */
   readonly stuck?: SentAction<Definitions> | undefined
   /**
    * `ERR_ACTION_STUCK` while an action is stuck, `ERR_FORBIDDEN` while the ticket lacks the `actionGrants`, `ERR_USAGE` while an action waits for
@@ -95,7 +103,12 @@ export interface Actions<Definitions extends ActionDefinitions = ActionDefinitio
   /**
    * Sends an action, also offline. It is `waiting` within the call. Resolves to its id when it is
    * stored, as a write does. It runs when the writes, the text and the files that were awaited
-   * before it are on the server, or refused. With `waitForFiles: false` it waits for no file. Fails with `ERR_OVERLOADED` while too many actions wait.
+   * before it are on the server, or refused. With `waitForFiles: false` it waits for no file. Fails
+   * with `ERR_OVERLOADED` while too many actions wait.
+   *
+   * Refused work holds no action back, so let `decide` check that what it needs is there. An action
+   * whose name the server does not know waits for five minutes, because a newer server may be
+   * starting, and is then refused. The input is not encrypted.
    *
    * @example const id = await actions.send('approve', { id: 'taxi' })
    */
@@ -210,14 +223,16 @@ export interface ActionsOperator {
   retry(id: string, user?: string): Promise<void>
   /**
    * Gives a stuck action up. Unless an attempt that is under way succeeds, a back end answers it as
-   * `'abandoned'`, and goes on with the device's later actions. Its steps and its claims stay.
+   * `'abandoned'`, and goes on with the device's later actions. Its steps and its claims stay. To
+   * free such a claim, let an action of your staff call `release` with the abandoned action's id.
    *
    * @example for (const { id } of await operator.stuck()) await operator.abandon(id)
    */
   abandon(id: string, user?: string): Promise<void>
   /**
    * Makes all back ends wait until `resume`, as around the restore of several backups. Each still
-   * ends the actions that it has taken, which are up to 32 of each device.
+   * ends the actions that it has taken, which are up to 32 of each device. A pause also holds jobs
+   * and hooks.
    *
    * @example await operator.pause()
    */

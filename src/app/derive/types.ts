@@ -66,9 +66,14 @@ export interface DerivedList<From extends string = string, Source = unknown, Val
   /** The collection of the sources. It is one of the teams, or public. */
   readonly from: From
   /**
-   * Gives the rows of one source, and must depend on its arguments alone. In a private collection
-   * each row names its `user`, and one for somebody outside the source's team is left out. Any other
-   * collection gets one row at most.
+   * Gives the rows of one source, and also gets its `{ id, team, members }`. For a private
+   * collection it returns `{ user, value }` for each user, who has the row while she is a member of
+   * the source's team. For a team or public collection it returns `[{ value }]` or `[]`. A row from
+   * a team has the id `TEAM:ID`, with the team escaped by `encodeURIComponent`.
+   *
+   * It must depend on its arguments alone. If it throws, the source has no rows, and `onError` is
+   * told. If a row cannot be written, the old row is deleted, and the error's `details.source`
+   * names the source.
    */
   readonly rows: (
     source: Source,
@@ -81,13 +86,20 @@ export interface DerivedList<From extends string = string, Source = unknown, Val
     }
   ) => readonly { readonly user?: string | undefined; readonly value: Value }[]
   /**
-   * True gives rows to the entries in subgroups of `from` too, with the id `TEAM/SUBGROUP:ID`.
+   * True gives rows to the entries in subgroups of `from` too, such as `visits.in('2027-03')`, and
+   * `rows` then gets `subgroups`. Their ids are `TEAM/SUBGROUP:ID`. For a public source the team is
+   * empty, as in `:ID` and `/2027-03:ID`. The server polls for new subgroups, so their first rows
+   * come some seconds late, and on a busy server up to a minute. False leaves them out in silence.
    * @default they are left out, and `onError` is told if there are any
    */
   readonly subgroups?: boolean | undefined
   /**
    * Your promise that `rows`, with all that it uses, gives the same rows as at the last start with
    * this version. Such a start reads no unchanged source. Your app's commit hash is a safe choice.
+   * If `rows` changes and the version does not, old rows can stay until the weekly check.
+   *
+   * During a deploy, two versions of `rows` overwrite each other's rows until the old back end
+   * stops. If users must never see that, let the new version write to a new collection.
    * @default none, so each start checks all rows in the background
    */
   readonly version?: string | number | undefined

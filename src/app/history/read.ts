@@ -35,6 +35,18 @@ export interface EntryHistory<Value = unknown> {
  * Returns the history of an entry, also of a deleted one. Its collection needs the option `history`
  * in the model. Throws `ERR_OPTIONS`.
  *
+ * A write that changes nothing has no record. If Ben types "Gas smell" into a field, that is one
+ * record, which ends when he pauses for five seconds or anything else changes in the entry. Typing
+ * is what inserts or deletes text at one place, so a replaced value always gets a record of its
+ * own.
+ *
+ * If Ada and Ben edit one entry in the same moment on two servers, both records have the same
+ * `before`.
+ *
+ * A history has a quota of its own, and is in a backup, but not in an undo or an export. If a user
+ * may read it, it counts as a further collection in the limit on her teams. Keep the option
+ * `history` for as long as there are records, or a deleted team's records stay until they expire.
+ *
  * @example const ofMilk = historyOf(items, 'milk', { limit: 20 })
  */
 export function historyOf<Value>(

@@ -31,15 +31,32 @@ export interface RunningJob<Rules = unknown> extends JobTools<Rules> {
 /** One kind of background job. */
 export interface JobDefinition<Input = never, Rules = unknown> {
   /**
-   * Does the work, within `timeoutMs`. It runs again if it throws, or if its back end crashes. An
-   * error with `retryAfterMs` delays that by up to a day. A scheduled run has no input.
+   * Does the work, within `timeoutMs`. It runs again if it throws, or if its back end crashes: soon
+   * at first, and then about twice a minute. An error with `retryAfterMs` delays the next attempt
+   * by up to a day, unless the server restarts. With a minute or more, the job is listed as stuck
+   * at once. A scheduled run has no input.
    */
   readonly run: (input: Input, job: RunningJob<Rules>) => unknown
-  /** After this time, up to a day, an attempt counts as failed, and the next begins. @default a minute */
+  /**
+   * After this time, up to a day, an attempt counts as failed, and the next begins. Nothing can
+   * stop the late function, so both attempts then run side by side.
+   * @default a minute
+   */
   readonly timeoutMs?: number | undefined
-  /** A cron expression, such as `'0 7 * * MON-FRI'`. @default it runs only when it is started */
+  /**
+   * A cron expression, as the library Croner reads it, such as `'0 7 * * MON-FRI'`. Each run
+   * happens once, however many machines the app has. Runs do not overlap, so they are missed while
+   * an earlier run is under way or keeps failing. A schedule that is new, changed or put back
+   * begins with its next time.
+   * @default it runs only when it is started
+   */
   readonly schedule?: string | undefined
-  /** The time zone of the schedule, such as `'Europe/Berlin'`. @default 'UTC' */
+  /**
+   * The time zone of the schedule, such as `'Europe/Berlin'`. When the clocks change,
+   * `0 2,14 * * *` still runs once at each of its times. A schedule with `*` or a step in its hours
+   * or minutes keeps its interval instead.
+   * @default 'UTC'
+   */
   readonly timeZone?: string | undefined
 }
 
@@ -89,7 +106,9 @@ export interface BackgroundOptions<Rules = unknown, JobRules = NoInfer<Rules>> {
   readonly jobs?: Readonly<Record<string, JobDefinition<never, JobRules>>> | undefined
   /**
    * For collections of the model, a hook that is called after each change: at least once, and in
-   * order for one entry. It has a minute, and is called again if it throws.
+   * order for one entry. It has a minute, and is called again if it throws. A write that changes
+   * nothing calls no hook. Nor does deleting a team or erasing a user, which also drops the waiting
+   * calls for the deleted entries. The waiting changes of a hook that you remove are dropped too.
    * @default none
    */
   readonly onChange?: NoInfer<Hooks<Rules>> | undefined
@@ -100,8 +119,11 @@ export interface BackgroundOptions<Rules = unknown, JobRules = NoInfer<Rules>> {
 /** The background jobs of a back end. */
 export interface Jobs {
   /**
-   * Starts a job, and resolves when that is stored. The input is JSON, and is deleted when the job
-   * is done. Fails with `ERR_NOT_FOUND` for a name that the option `jobs` lacks.
+   * Starts a job, and resolves when that is stored. Fails with `ERR_NOT_FOUND` for a name that the
+   * option `jobs` lacks.
+   *
+   * The input is JSON of up to 256 KiB. It is in no log and in no list of stuck jobs, and is
+   * deleted when the job is done, so it may have a secret link.
    *
    * @example await mesh.jobs.start('mail', { to: 'ada@example.com' }, { at: Date.now() + 60_000 })
    */

@@ -6,7 +6,11 @@ import type { Via } from '../../store/extension/write-author.ts'
 export interface HistoryOptions {
   /** The roles in a team that may read it. @default all who may read the collection */
   readonly roles?: readonly string[] | undefined
-  /** How long a record is kept, in milliseconds, or `Infinity`. @default 365 days */
+  /**
+   * How long a record is kept, in milliseconds, or `Infinity`. A new value holds for the records
+   * that are written from then on.
+   * @default 365 days
+   */
   readonly keepMs?: number | undefined
 }
 
@@ -19,14 +23,23 @@ export interface ChangeOrigin {
   readonly user: string | undefined
   /**
    * Stands in place of `user` after a restore, if this user's device has brought back a value that
-   * may have the lost edits of others too.
+   * may have the lost edits of others too. One case is not told apart: if Ben's role is limited,
+   * and he and Ada have edited the same item of a map or a set, he is the `user` of both edits.
    */
   readonly sentBy?: string | undefined
-  /** How the change has reached the server. */
+  /**
+   * How the change has reached the server: from a `'page'` or by `'http'`, from an `'action'`, a
+   * `'hook'` or a `'job'`, by the commands `'import'` and `'undo'`, from the `'console'` of
+   * `dynamesh browse`, by the `'command'` `put` or `delete`, by the entry's `'expiry'`, or from any
+   * other code of the `'server'`, such as a route.
+   */
   readonly via: Via
   /** The name of the action or the job, or the collection whose hook has written. */
   readonly name: string | undefined
-  /** When the server has taken it, by the server's clock, in milliseconds since 1970. */
+  /**
+   * When the server has taken it, by the server's clock, in milliseconds since 1970. Offline edits
+   * usually arrive as one change, with the time at which the device came online.
+   */
   readonly at: number
 }
 
@@ -42,7 +55,10 @@ export interface HistoryLine<Value = unknown> extends ChangeOrigin {
   readonly before: Partial<Value> | undefined
   /** The same after the change. A deleted entry has `undefined`. */
   readonly after: Partial<Value> | undefined
-  /** True if both are left out, because they are too large or no JSON, or there is no space. */
+  /**
+   * True if both are left out, because the record would exceed 500 KiB, they are no JSON, or the
+   * entry was deleted on a full server.
+   */
   readonly lacksValues?: true
 }
 

@@ -41,9 +41,13 @@ const rowsMax = { entries: 1000, bytes: 1_000_000 } as const
 const waitMs = 1000
 
 /**
- * Reads the first entries of a list for the page of a user, who must have a grant for it. The result
- * is plain JSON, for the option `initial`. Fails with `ERR_FORBIDDEN`, with `ERR_USAGE` for an
- * encrypted collection, and with `ERR_READ_QUORUM` if the owners do not answer.
+ * Reads the first entries of a list for the page of a user, who must have a grant for it. The
+ * result is plain JSON, for the option `initial`. Fails with `ERR_FORBIDDEN`, with `ERR_USAGE` for
+ * an encrypted collection, and with `ERR_READ_QUORUM` if the owners do not answer.
+ *
+ * It takes `from`, `to`, `reverse` and `limit`, and reads 100 entries by default, and at most 1,000
+ * or a megabyte. Give the hook the same range, or it ignores the rows. The hook's own `limit` may
+ * be larger, or missing.
  *
  * @example const initial = await renderedEntries(items, { user: 'ada', grants: [{ prefix: 'items', read: true }] }, { limit: 50 })
  */
@@ -75,7 +79,8 @@ export async function renderedEntries<Value>(
 }
 
 /**
- * Reads one entry for the page of a user, like `renderedEntries`.
+ * Reads one entry for the page of a user, like `renderedEntries`. Give the result to
+ * `useEntry(collection, id, { initial })`.
  *
  * @example const initial = await renderedEntry(items, 'milk', { user: 'ada', grants: [{ prefix: 'items', read: true }] })
  */

@@ -120,7 +120,9 @@ export interface ServerOptions<
   readonly join?: readonly string[] | undefined
   /**
    * The addresses or networks of your proxies on other machines, whose `X-Forwarded-For` is
-   * trusted. A proxy on this machine is always trusted.
+   * trusted. A proxy on this machine is always trusted. Name `172.16.0.0/12`, for example, for a
+   * proxy outside of a container. A visitor could forge that header, so behind any other proxy all
+   * visitors share the rate limit of one address.
    * @default the variable `DYNAMESH_PROXIES`, with commas between them
    */
   readonly proxies?: readonly string[] | undefined
@@ -206,6 +208,9 @@ export interface AppServer<Extra = void, Rules extends AppRules | undefined = un
    * Answers a request below `/mesh`, and never rejects. Use it in place of `attach` where a
    * framework owns the server. That server then passes on the WebSockets by itself, and closing it
    * calls `stop`. `extra` goes to `login`.
+   *
+   * It finds the Node.js server by the first request that it answers. Like `attach`, it leaves your
+   * own WebSockets alone.
    *
    * @example const response = await mesh.handle(new Request('http://localhost/mesh/health'))
    */

@@ -71,7 +71,9 @@ export interface TestApp<
    */
   advanceClock(this: void, to: number | Date): Promise<void>
   /**
-   * Starts a further device, on which this user is logged in.
+   * Starts a further device, on which this user is logged in. It has no `files`, `sync`, `problems`
+   * or `signOut`. So call `useSession` in one component at the top of your page, and pass the
+   * session down. `peer.refused()` lists the writes that the server has refused.
    *
    * @example const ada = await app.logIn('ada')
    */

@@ -13,7 +13,9 @@ export interface ShownFile extends FileView {
 }
 
 /**
- * A URL for a file. It is released when the component unmounts or shows another file.
+ * A URL for a file. It is released when the component unmounts or shows another file. Its `state`
+ * is `'loading'`, `'ready'`, `'not uploaded yet'`, `'waiting for the network'`, `'deleted'` or
+ * `'failed'`.
  *
  * @example const { url, state } = useFile(files, photo)
  */

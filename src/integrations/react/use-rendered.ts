@@ -52,6 +52,10 @@ export function useEarlyRows<Value>(
  * rendered. Without a peer, an edit is shown at once by the hooks that have the same `initial`, and
  * is written when the peer is there. The result is the same object in each render.
  *
+ * An edit that waits is written also if its component has gone by then, and also offline. Up to 500
+ * edits can wait. The function of an `update` is called a second time if the entry has changed
+ * meanwhile.
+ *
  * @example const { update } = useEdits(peer, () => items, undefined)
  */
 export function useEdits<Value>(

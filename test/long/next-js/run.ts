@@ -1,5 +1,5 @@
 /**
- * `npm run long -- next-js [FOLDER]`: follows `docs/guides/next-js.md` in Chromium, under `next dev`
+ * `npm run long -- next-js [FOLDER]`: follows `web/examples/next-js/README.md` in Chromium, under `next dev`
  * and `next start`. It installs Next.js from the npm registry, and uses loopback only. A folder keeps
  * the installed app for the next run.
  */
@@ -42,7 +42,7 @@ const heldApply = `const fs = process.getBuiltinModule('node:fs')
   await update(`
 
 const quiet = { NEXT_TELEMETRY_DISABLED: '1' }
-const steps = stepsOf('docs/guides/next-js.md')
+const steps = stepsOf('web/examples/next-js/README.md')
 const [keptFolder] = process.argv.slice(2)
 const folder = keptFolder ?? newFolder('next')
 if (keptFolder === undefined) process.on('exit', () => rmSync(folder, { recursive: true }))

@@ -1,4 +1,4 @@
-/** The lines of `docs/guides/server.md` for SvelteKit, under `vite dev` and with adapter-node. */
+/** The recipe's lines that mount the server in SvelteKit, under `vite dev` and with adapter-node. */
 import assert from 'node:assert/strict'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -38,7 +38,9 @@ const ownFiles = {
 /** `app` has SvelteKit and dynamesh installed. Its routes are replaced. */
 export async function tryMountedServer(app: string, browser: Browser): Promise<void> {
   rmSync(join(app, 'src/routes'), { recursive: true })
-  const printed = stepsOf('docs/guides/server.md').filter(({ file }) => file.startsWith('src/'))
+  const printed = stepsOf('web/examples/server-rendering/README.md').filter(({ file }) =>
+    file.startsWith('src/')
+  )
   const files = {
     ...Object.fromEntries(printed.map(({ file, text }) => [file, text])),
     ...ownFiles

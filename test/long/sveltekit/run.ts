@@ -1,5 +1,5 @@
 /**
- * `npm run long -- sveltekit`: follows `docs/guides/server-rendering.md` and `server.md` with
+ * `npm run long -- sveltekit`: follows `web/examples/server-rendering/README.md` with
  * SvelteKit, in Chromium. It installs SvelteKit from the npm registry into a temporary folder, and
  * uses loopback only.
  */

@@ -33,7 +33,8 @@ export interface FilesHandlerOptions<Extra = void> extends Pick<
   readonly mayDelete?: 'owner' | 'writers' | 'nobody' | undefined
   /**
    * Anybody may fetch the files of these groups and their subgroups by their URLs, without a login,
-   * from any site and through shared caches.
+   * from any site and through shared caches. A cache can show a deleted file for another hour. To
+   * publish a photo, copy it to one of these groups.
    * @default none
    */
   readonly publicGroups?: readonly string[] | undefined

@@ -4,9 +4,12 @@ import { symlink, writeFile } from 'node:fs/promises'
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
+import { createElement, type FunctionComponent } from 'react'
+import { renderToString } from 'react-dom/server'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { nodejsListener } from '../../../../src/entry/http.ts'
 import type { AppServer } from '../../../../src/entry/server.ts'
+import type { FileReference } from '../../../../src/files/reference.ts'
 import { temporaryFolder } from '../../../setup/peers.ts'
 import { projectFolder } from '../../../setup/project.ts'
 import { readmeBlocks } from '../../../setup/readme-blocks.ts'
@@ -88,6 +91,29 @@ test('a visitor whom the middleware of Express does not know is not logged in', 
   const { url } = await printedApp('server-express-login.js')
   const answer = await fetch(`${url}/mesh/session`, { headers: { cookie: 'login=none' } })
   expect(answer.status).toBe(401)
+})
+
+test("the guide's component adds a card with a photo, and shows the photo's state", async () => {
+  const folder = await temporaryFolder()
+  const { text = '' } = readmeBlocks().find(({ file }) => file === 'photo.jsx') ?? {}
+  const entry = new URL('../../../../src/entry/files-react.ts', import.meta.url).href
+  await writeFile(join(folder, 'photo.jsx'), text.replace('dynamesh/files/react', entry))
+  await symlink(join(projectFolder, 'node_modules'), join(folder, 'node_modules'), 'junction')
+  const { addCard, Photo } = (await import(join(folder, 'photo.jsx'))) as {
+    addCard: (session: unknown, cards: unknown, blob: Blob) => Promise<void>
+    Photo: FunctionComponent<{ session: unknown; card: unknown }>
+  }
+  const { mesh, url } = await printedApp('server-http.js')
+  const session = await (await browserAt(url))()
+  const stored: { photo: FileReference }[] = []
+  const cards = { list: 'photos', put: (_id: string, card: never) => stored.push(card) }
+
+  await addCard(session, cards, new Blob(['Boiler, 1987']))
+  await delivered(session)
+
+  const bytes = await Promise.all(stored.map(({ photo }) => mesh.files.get(photo)))
+  expect(await new Blob(bytes).text()).toBe('Boiler, 1987')
+  expect(renderToString(createElement(Photo, { session, card: stored[0] }))).toBe('<p>loading</p>')
 })
 
 test("a large file passes a framework's limit on bodies in smaller parts, without an error", async () => {
