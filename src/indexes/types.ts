@@ -47,7 +47,7 @@ export interface IndexDefinition<Value, Key extends IndexKey> {
   readonly version?: number | undefined
   /**
    * Returns the keys under which an entry is found: none, one or several. It must depend on its
-   * arguments alone. If it throws, the entry is listed as `unreadable`.
+   * arguments alone. If it throws or returns a wrong key, the entry is listed as `unreadable`.
    */
   readonly keys: (value: Value, entry: IndexedEntry<Value>) => readonly Key[]
 }

@@ -1,4 +1,4 @@
-/** The page of `docs/guides/indexes.md`, built by Vite, in a real tab. */
+/** The page of `docs/guides/search.md`, built by Vite, in a real tab. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { preview } from 'vite'
@@ -14,19 +14,33 @@ import { long } from '../setup/sample.ts'
 import { eventually } from '../setup/until.ts'
 
 const main = `
+  import { record, register } from 'dynamesh'
+  import { openGroups } from 'dynamesh/groups'
+  import { groupFiles } from 'dynamesh/groups/files'
+  import { neededFilesOf } from 'dynamesh/indexes'
   import { createRoot } from 'react-dom/client'
-  import { groups } from './log-groups.js'
-  import { Log, logOf } from './log-search.jsx'
+  import { Latest } from './log-latest.jsx'
+  import { logOf, Search } from './log-search.jsx'
 
-  const root = createRoot(document.querySelector('main'))
-  root.render(<Log />)
-  const peer = await groups.open((await groups.create()).id)
-  const files = groups.files.of(peer)
-  await logOf(peer).put('a', { at: 2, note: { value: 'Fièvre' }, photo: await files.add(new Blob(['rash'])) })
-  await logOf(peer).put('b', { at: 1, note: { value: 'Bath' }, photo: null })
-  globalThis.backupText = async () => (await files.export()).backup.text()
-  globalThis.photoName = (await logOf(peer).get('a')).value.photo.path.split('/').slice(1).reverse().join('-')
-  root.render(<Log peer={peer} />)`
+  const photosOf = peer => peer.collection('photos', { of: record({ photo: register(null) }) })
+  const needed = peer => neededFilesOf(photosOf(peer), entry => entry.photo)
+  const groups = openGroups({ relays: 'http://localhost:4310', files: groupFiles({ needed }) })
+
+  async function start() {
+    const root = createRoot(document.querySelector('main'))
+    const { id } = await groups.create()
+    const page = log => <><Search groups={groups} id={id} /><Latest log={log} /></>
+    root.render(page(undefined))
+    const peer = await groups.open(id)
+    const files = groups.files.of(peer)
+    await photosOf(peer).put('a', { photo: await files.add(new Blob(['rash'])) })
+    await logOf(peer).put('a', { at: 2, note: 'Fièvre', ml: { value: 5 } })
+    await logOf(peer).put('b', { at: 1, note: 'Bath', ml: { value: 0 } })
+    globalThis.backupText = async () => (await files.export()).backup.text()
+    globalThis.photoName = (await photosOf(peer).get('a')).value.photo.path.split('/').slice(1).reverse().join('-')
+    root.render(page(logOf(peer)))
+  }
+  start()`
 
 test("the guide's page sorts and searches a log, and its backup has the photo", long, async () => {
   const root = await temporaryFolder()
@@ -35,7 +49,7 @@ test("the guide's page sorts and searches a log, and its backup has the photo", 
   onTestFinished(() => relay.stop())
   linkPackages(root)
   for (const { file, text } of [
-    ...readmeBlocks().filter(({ page }) => page === 'docs/guides/indexes.md'),
+    ...readmeBlocks().filter(({ page }) => page === 'docs/guides/search.md'),
     { file: 'main.jsx', text: main },
     { file: 'index.html', text: '<main></main><script type="module" src="main.jsx"></script>' }
   ])
@@ -45,11 +59,11 @@ test("the guide's page sorts and searches a log, and its backup has the photo", 
   onTestFinished(() => site.close())
   await using browser = await startBrowser()
   const page = await browser.newPage()
-  const untilRows = (...rows: string[]) =>
-    eventually(async () => expect(await page.locator('li').allTextContents()).toEqual(rows))
+  const untilRows = (list: string, ...rows: string[]) =>
+    eventually(async () => expect(await page.locator(`${list} li`).allTextContents()).toEqual(rows))
   await page.goto(site.resolvedUrls?.local[0] ?? '')
-  await untilRows('Fièvre', 'Bath')
+  await untilRows('ol', 'Fièvre', 'Bath')
   await page.locator('input').fill('fiev')
-  await untilRows('Fièvre')
+  await untilRows('ul', 'Fièvre')
   expect(await page.evaluate('backupText()')).toContain(await page.evaluate('photoName'))
 })

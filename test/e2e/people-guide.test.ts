@@ -155,7 +155,7 @@ const pastMain = `
   start()`
 
 test("the guide's page says who deleted an entry, restores it, and marks a field", async () => {
-  const { url, userAt } = await siteOf('docs/guides/group-history.md', pastMain)
+  const { url, userAt } = await siteOf('docs/guides/search.md', pastMain)
   const ada = await userAt(url)
   await ada.sees('Ready')
   await ada.page.evaluate("items.put('milk', { title: 'Milk', amount: 9 })")

@@ -1,17 +1,21 @@
 /** What `frameworks-guides.test.ts` runs beside the files of the guides. */
 import { fireEvent, render, screen } from '@testing-library/react'
-import { collectionsOf } from 'dynamesh/teams'
-import { testApp } from 'dynamesh/testing'
+import { flag, record, text } from 'dynamesh'
+import { collectionsOf, defineModel, teamsOf } from 'dynamesh/teams'
+import { testApp, testCluster } from 'dynamesh/testing'
 import { mount, unmount } from 'svelte'
 import { afterAll, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { createApp } from 'vue'
-import { model as ofFamily } from './family-model.js'
 import { model } from './model.js'
 import { Tasks } from './tasks.jsx'
 import { Title } from './title.jsx'
 
+const task = { of: record({ title: text(), done: flag() }) }
+const cluster = await testCluster()
+globalThis.device = await cluster.device()
+const ofCluster = cluster.server.collection('tasks', task)
+const ofFamily = defineModel({ collections: { tasks: task }, private: { tasks: 'write' } })
 const family = await testApp({ model: ofFamily })
-globalThis.session = await family.logIn('ada')
 const backEnd = await testApp({ model })
 await backEnd.teams.found('ada', 'Our flat', { id: 'flat' })
 const session = await backEnd.logIn('ada')
@@ -20,8 +24,8 @@ const ofTeam = collectionsOf(backEnd.peer, model).team('flat').tasks
 const ofAda = collectionsOf(family.peer, ofFamily).user('ada').tasks
 const valuesOf = async list => (await list.entries()).entries.map(({ value }) => value)
 
-beforeEach(() => Promise.all([ofTeam.clear(), ofAda.clear()]))
-afterAll(() => Promise.all([backEnd.stop(), family.stop()]))
+beforeEach(() => Promise.all([ofTeam.clear(), ofCluster.clear()]))
+afterAll(() => Promise.all([backEnd.stop(), family.stop(), cluster.stop()]))
 
 function newElement() {
   const element = document.body.appendChild(document.createElement('div'))
@@ -47,17 +51,22 @@ test('the list works in React', async () => {
   await expectWorkingList(ofTeam, 'Tea')
 })
 
+test("the list works with a user's private collection", async () => {
+  render(<Tasks team={teamsOf(await family.logIn('ada'), ofFamily).mine} />)
+  await expectWorkingList(ofAda, 'Rice')
+})
+
 test('the list works in Svelte', async () => {
   const app = mount((await import('./Tasks.svelte')).default, { target: newElement() })
   onTestFinished(() => unmount(app))
-  await expectWorkingList(ofAda, 'Milk')
+  await expectWorkingList(ofCluster, 'Milk')
 })
 
 test('the list works in Vue', async () => {
   const app = createApp((await import('./Tasks.vue')).default)
   app.mount(newElement())
   onTestFinished(() => app.unmount())
-  await expectWorkingList(ofAda, 'Bread')
+  await expectWorkingList(ofCluster, 'Bread')
 })
 
 test('an entry drives a text field', async () => {

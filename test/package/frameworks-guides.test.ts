@@ -7,7 +7,7 @@ import { readText } from '../setup/project.ts'
 import { readmeBlocks } from '../setup/readme-blocks.ts'
 import { expectAppTestsPass } from './app-tests.ts'
 
-const guide = 'docs/guides/frameworks.md'
+const guide = 'docs/guides/page.md'
 
 const config = `
   import { svelte } from '@sveltejs/vite-plugin-svelte'
@@ -25,6 +25,7 @@ test('each component shows what another user writes, and passes its own edits on
         page === guide ||
         [
           'test-setup.js',
+          'tasks.jsx',
           'model.js',
           'expense-model.mjs',
           'teams-page.jsx',
@@ -34,8 +35,9 @@ test('each component shows what another user writes, and passes its own edits on
     )
     .map(({ file, text }) => ({
       file,
-      // jsdom has neither IndexedDB nor a network, so a user of a test app is the session.
-      text: text.replace('await openSession()', 'globalThis.session')
+      // jsdom has neither IndexedDB nor a network, so a device of a test cluster is the peer.
+      text:
+        file === 'family.js' ? text.replace(/await createPeer\(.*\)/, 'globalThis.device') : text
     }))
   expectAppTestsPass([
     ...blocks,

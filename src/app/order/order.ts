@@ -54,7 +54,10 @@ export interface Destination {
    * to the end.
    */
   readonly after?: string | undefined
-  /** How many other items of the column are to come before it. */
+  /**
+   * How many other items of the column are to come before it. A new item needs `column` for an
+   * index above 0.
+   */
   readonly index?: number | undefined
 }
 
@@ -72,6 +75,7 @@ const placeSchema: StandardSchemaV1<Place> = {
 /**
  * The data type of the field `place`. Of concurrent moves, the later one wins with both its column
  * and its position. An entry is in `column` if its place is missing or damaged, or names no column.
+ * A list without columns calls `place()` without an argument, and never names a column.
  *
  * @example record({ title: text(), place: place('open') })
  */
@@ -131,6 +135,11 @@ export function inColumns<Item extends Placed, Column extends string>(
  * The place for the item `id`, which may be new or among `items`. If it is there already, this is
  * the place that it has.
  *
+ * Pass all items of the list, also those that a filter hides. They may be entries, or rows of
+ * TanStack DB. If two users insert at one spot, all their items are there, in a random order, and
+ * another item can go between them. Each user's own items keep their order, but the two runs may be
+ * interleaved.
+ *
  * @throws StoreError `ERR_OPTIONS`
  * @example const atTheTop = placeFor(entries, 'tea', { column: 'open', index: 0 })
  */
@@ -186,6 +195,10 @@ export function placesFor(
  * Moves the entry `id` with one `update`. `items` is what the user sees of the collection. It
  * writes nothing, and resolves with `undefined`, if the entry is there already or is known to be
  * deleted. `options` are those of the update.
+ *
+ * For a drop, name both the column and the neighbour, because somebody may have moved or deleted
+ * the neighbour during the drag. If that happens concurrently, the entry stays where it was
+ * dropped. A move wins over a concurrent delete of its entry.
  *
  * @example await move(cards, entries, 'tea', { column: 'done', before: 'milk' })
  */

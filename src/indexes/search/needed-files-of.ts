@@ -18,6 +18,10 @@ export type EntryFiles =
  * Reads the file references of a collection from an index, for the option `needed` of `groupFiles`.
  * It waits until the index is whole and current. While an entry is unreadable, no file is deleted.
  *
+ * `filesOf` may return an array, for an entry with several files. If it throws, no file is deleted
+ * either. Raise the option `version` when you change it. For several collections, make one call for
+ * each, and join the results.
+ *
  * @example const files = groupFiles({ needed: peer => neededFilesOf(logOf(peer), entry => entry.photo) })
  */
 export async function neededFilesOf<Value>(

@@ -18,6 +18,11 @@ const wordsMax = 256
  * Returns a word search of a collection on this device. It finds the beginnings of words, and
  * ignores case and accents.
  *
+ * In Chinese, Japanese, Korean, Thai, Lao, Khmer and Burmese, it finds any part of a text. A query
+ * without words finds nothing. Only the first 40 letters of a word count, and only the 256 longest
+ * words of a query. An entry with over 10,000 different words, or letters of those languages, is
+ * listed as `unreadable`.
+ *
  * @example const notes = searchOf(log, entry => [entry.title, entry.note])
  */
 export function searchOf<Value>(

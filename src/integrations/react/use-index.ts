@@ -40,6 +40,13 @@ const unknownCount = { ...unknown, count: 0 }
 /**
  * The entries of an index that match a query, kept up to date.
  *
+ * Like the other hooks of indexes, it takes `undefined` until the peer has opened, and its
+ * arguments can be written inline. When the query changes, the last result stays until the next one
+ * is there, and has `isStale`.
+ *
+ * The first 200 entries show an edit within its call, so a row can have a text field. Beyond those,
+ * give the field `useEntry`. A new entry, a new order and a count follow when the call resolves.
+ *
  * @example const { entries } = useIndex(log, { name: 'time', keys: ({ at }) => [[at]] }, { reverse: true, limit: 40 })
  */
 export function useIndex<Value, const Key extends IndexKey>(

@@ -39,6 +39,10 @@ const tables = new WeakMap<object, SyncedTable>()
  * follow them change by change. Its `insert`, `update` and `delete` are writes of `collection`, so
  * they work offline, and an update states only what it changes.
  *
+ * Spread the result to add options of TanStack DB, such as `gcTime`. A table that is joined, or
+ * sorted with a `limit`, needs an index, which the options `autoIndex` and `defaultIndexType` make
+ * as it is needed.
+ *
  * @throws StoreError `ERR_OPTIONS`
  * @example const rows = createCollection(dynameshOptions(items, { groups: ['groceries', 'hardware'] }))
  */

@@ -18,6 +18,14 @@ import type { DocOptions, SyncedDoc } from './synced-doc.ts'
  * Keeps `doc` and the document at a key in sync, in both directions. A save costs about the size of
  * its edits, however large the document is.
  *
+ * The key may be `[list, id]`. A document exists from its first edit on, and `peer.range(list)`
+ * then lists it. `keepOffline(list)` keeps those ids, and not the text. To take a document along,
+ * keep it open until `isCaughtUp`.
+ *
+ * A `Doc` that has content is saved whole, so start with an empty one unless you import a document.
+ * Give a user who may only read an empty `Doc` each time, with no other provider, because content
+ * that it brings is refused as an edit. A subdocument needs its own call and key.
+ *
  * @example const note = syncDoc(peer, ['notes', 'today'], doc)
  */
 export function syncDoc(peer: Peer, key: KeyInput, doc: Doc, options: DocOptions = {}): SyncedDoc {
@@ -37,6 +45,13 @@ export function syncDoc(peer: Peer, key: KeyInput, doc: Doc, options: DocOptions
  * Deletes a document: the list of its edits, and then its key. Whoever still has it open and edits
  * it saves all of it again. Offline it fails with `ERR_NOT_KNOWN_YET`, and otherwise like
  * `Peer.deleteList`. After an error the document is still listed, so call it again.
+ *
+ * To delete all documents of a list, call it for each, and repeat that until `peer.range(list)` is
+ * empty.
+ *
+ * If another user has edited over 128 KiB offline, or closes the document within a moment of the
+ * delete, it is listed again. Its text is restored from her `Doc` if that is still open. Otherwise
+ * she gets `ERR_DELETED` on opening it.
  *
  * @example await deleteDoc(peer, ['notes', 'today'])
  */

@@ -12,14 +12,17 @@ export interface DocOptions {
    */
   readonly onError?: ((error: StoreError) => void) | undefined
   /**
-   * An `Awareness` of `y-protocols`, whose states are shared with all who have the document open.
-   * Editors show cursors with it.
+   * An `Awareness` of `y-protocols`, with which editors show cursors. Its states are shared with
+   * all who have the document open. They travel through a presence room, and are not stored. Each
+   * state may have about 1,000 bytes of JSON.
    */
   readonly awareness?: DocAwareness | undefined
   /**
-   * With `replicas: 'all'`, true makes `caughtUp()` and `isCaughtUp` wait until this device has once
-   * synced with another member. The founder of a group then waits for her first friend. At each
-   * start they also wait for the news in the mailbox, unless its relay is away.
+   * With `replicas: 'all'`, true makes `caughtUp()` and `isCaughtUp` wait until this device has
+   * once synced with another member. The founder of a group then waits for her first friend. At
+   * each start they also wait for the news in the mailbox, unless its relay is away. By default, a
+   * member is caught up with its own data, even if it has met nobody. Insert a founder's template
+   * where your app creates the invite.
    * @default false
    */
   readonly waitForGroup?: boolean | undefined
@@ -35,11 +38,20 @@ export interface DocStatus {
    * saves all of it again.
    */
   readonly isDeleted: boolean
-  /** Where the edits are. It is `'refused'` for as long as there is an `error`. */
+  /**
+   * Where the edits are. It is `'refused'` for as long as there is an `error`. `peer.sync()` and
+   * the state of the document's list count typed text too. With a session, the browser asks before
+   * it leaves a page that is `'saving'`.
+   */
   readonly sync: SyncState
   /**
    * Why the document cannot be saved, or not all of it be read. It passes with its cause, unless
-   * the peer has stopped.
+   * the peer has stopped. After `ERR_FORBIDDEN` or another refusal, the edits stay in
+   * `peer.refused()`, also after a reload, and those that lacked a permission are sent when the
+   * user may write again. If an edit could not be stored, it waits in the `Doc`, and a sign-out
+   * warns of it. `ERR_DELETED` is told at each opening, until you delete `details.keys`. With
+   * `ERR_VALUE_MALFORMED`, the value at `details.key` is no update in Yjs's first format. That
+   * value is never changed or deleted, and the rest of the document is shown and saved.
    */
   readonly error: StoreError | undefined
 }
@@ -62,13 +74,16 @@ export interface SyncedDoc {
   caughtUp(): Promise<void>
   /**
    * Resolves when all edits so far are stored. Fails like `Peer.put`, and while `Peer.refused`
-   * lists an edit of the document.
+   * lists an edit of the document. It waits for the device's disk, and then for the server for 2.5
+   * seconds at most.
    *
    * @example await note.saved()
    */
   saved(): Promise<void>
   /**
-   * Saves, and ends the sync. Destroying the `Doc` does the same.
+   * Saves, and ends the sync. Destroying the `Doc` does the same. A `Doc` cannot take an edit back,
+   * so if you discard a refused edit while its `Doc` is open, the whole document is saved again. To
+   * give the edit up, stop the sync first, and then open a new `Doc`.
    *
    * @example await note.stop()
    */

@@ -6,7 +6,7 @@ export interface ChangesOptions {
   /**
    * The `cursor` of the last page that you have dealt with, or `'now'` for later changes only.
    * Without one, and with one that is damaged, of another list or too old, the whole list comes
-   * first, as a reset.
+   * first, as a reset. With `'now'`, the first page is empty and has a cursor.
    */
   readonly cursor?: string | null | undefined
   /** Ends the iteration. */

@@ -176,7 +176,8 @@ export interface CollectionReads<Value> {
    */
   get(id: string, options?: GetOptions): Promise<Item<Value>>
   /**
-   * Reads all entries in order, whoever stores them.
+   * Reads all entries in order, whoever stores them. It leaves out the empty id, and an id that
+   * makes `name:id` 1,023 or 1,024 bytes long.
    *
    * @example for (const { id, value } of (await items.entries()).entries) console.log(id, value)
    */
@@ -189,7 +190,8 @@ export interface CollectionReads<Value> {
   keys(options?: EntriesOptions): Promise<readonly string[]>
   /**
    * Yields the entries now and after every change on any peer. Without a `limit` it gives all of
-   * them. An entry that has not changed stays the same object.
+   * them, and holds the whole list in memory. With a `limit`, it loads little more than that. An
+   * entry that has not changed stays the same object.
    *
    * @example for await (const { entries } of items.watch()) render(entries)
    */
@@ -309,7 +311,8 @@ export interface Collection<Value> extends CollectionReads<Value> {
   clear(options?: ClearCollectionOptions): Promise<ClearResult>
   /**
    * Yields the entries that change, in pages with a cursor to resume from, as `peer.changes` does
-   * for a list.
+   * for a list. Each list of `in` has a feed of its own. An entry that this peer cannot decode or
+   * decrypt is in the page's `unreadable`, and is never reported as deleted.
    *
    * @example for await (const { changes } of items.changes()) for (const { id, value } of changes) console.log(id, value)
    */

@@ -15,6 +15,14 @@ export interface GroupHistoryCalls {
    * `peer.batch`, moves and `clear` leave none. It needs a data type (`of`), and a peer of
    * `groups.open`. It is cheap, so a component may call it in each render. Throws `ERR_OPTIONS`.
    *
+   * A record is stored when its call resolves. Typing in one field leaves one record, after a pause
+   * of two seconds or when the page is hidden. A write that changes nothing leaves none, and
+   * neither does `acceptEdits` or a page without `keep`. Each list of `in` has a history of its
+   * own.
+   *
+   * An edit shows at once, and never fails because of its record. If the page closes before the
+   * call has resolved, or in a burst of typing, the edit can stay without a record.
+   *
    * @example const kept = groups.history.keep(items, { keepMs: 90 * 86_400_000 })
    */
   keep<Value>(
@@ -41,7 +49,7 @@ export interface SignedLine<Value = unknown> {
   readonly id: string
   /** The id of the entry. */
   readonly entry: string
-  /** What has happened to the entry. */
+  /** What has happened to the entry. An entry that comes back from the bin is `'added'`. */
   readonly type: 'added' | 'edited' | 'deleted'
   /** The id of the person who has signed the record, for `personOf`. */
   readonly user: string
@@ -53,7 +61,11 @@ export interface SignedLine<Value = unknown> {
   readonly before: Partial<Value> | undefined
   /** The same after the change. A deleted entry has `undefined`. */
   readonly after: Partial<Value> | undefined
-  /** True if both are left out, because they are too large or do not fit this page's data type. */
+  /**
+   * True if both are left out, so that the line cannot be restored. That is so if the record would
+   * have over 256 KiB, or if the values do not fit this page's data type, as with an edit from
+   * before an `upgrade`.
+   */
   readonly lacksValues?: true
 }
 
@@ -112,6 +124,9 @@ export interface SignedHistory<Value> {
    * a delete. The restore has a line of its own, and counts once if two people make it. It resolves
    * to false if all is as before already. It fails like a write, and with `ERR_CONFLICT` if the line
    * lacks its values, or if the entry of an edit is deleted.
+   *
+   * A deleted entry comes back upgraded, and without its expiry. A line whose record has expired
+   * fails with `ERR_CONFLICT` too.
    *
    * @example const { history: past } = groups.history.keep(items); for (const line of await past.bin()) await past.restore(line)
    */

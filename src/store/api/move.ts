@@ -3,13 +3,21 @@ import type { BatchCollection, BatchResult } from './batch.ts'
 
 /** Where an entry moves, and what changes on the way. It needs `to`, `newId` or both. */
 export interface MoveOptions<Value, Moved = Value> {
-  /** Another group or collection of the same peer. @default the list that has the entry */
+  /**
+   * Another group or collection of the same peer. Both collections must have a data type, or both a
+   * codec. The entry is upgraded, and then gets the destination's `version`. An entry that is newer
+   * than your program keeps its number, so raise the versions of both collections together, or its
+   * move can fail with `ERR_VALUE_TYPE`. With a model, the destination must have each stored field,
+   * or name it in `dropped`.
+   * @default the list that has the entry
+   */
   readonly to?: BatchCollection<Moved> | undefined
   /** The entry's id at its destination. @default the id that it has */
   readonly newId?: string | undefined
   /**
    * Makes the value for the destination, and is called once. A destination with other fields needs
-   * it. If it returns `undefined`, the entry stays where it is.
+   * it. If it returns `undefined`, the entry stays where it is. Add or omit fields, but do not nest
+   * or rename them: a counter under another name is a new counter.
    * @default the value stays the same
    */
   readonly change?: ((value: NoInfer<Value>) => NoInfer<Moved> | undefined) | undefined

@@ -66,6 +66,10 @@ export interface Peer
    * Reads the values of a key, and the context for the next write. Fails with `ERR_NOT_KNOWN_YET`,
    * or `ERR_READ_QUORUM` for an explicit `r`.
    *
+   * Keys and values are bytes, and a string stands for its UTF-8 bytes. You can store a context or
+   * send it somewhere, as bytes or as their base64url text. A server does not take a context that a
+   * client's call has returned.
+   *
    * @example const { texts, context } = await peer.get('cart:42')
    */
   get(key: KeyInput, options?: GetOptions): Promise<GetResult>
@@ -114,6 +118,10 @@ export interface Peer
    * acknowledged. At the servers a batch is not atomic. Fails like {@link put}, and with
    * `ERR_BATCH_TOO_LARGE`.
    *
+   * `fill` must not be async. A value that does not fit its type, or a write that the user may not
+   * make, fails the call before anything is stored. A batch of 10,000 writes can freeze a slow
+   * phone for a tenth of a second at a time. Where that matters, await batches of 3,000.
+   *
    * @example await peer.batch(batch => { batch.put(items, 'tea', { title: 'Tea', done: false }); batch.delete(items, 'milk') })
    */
   batch(fill: (batch: Batch) => void, options?: BatchOptions): Promise<BatchResult>
@@ -132,7 +140,8 @@ export interface Peer
   /**
    * Yields the key's siblings now, after every change that this peer learns of, and whenever `from`
    * changes. If the owners do not answer, it starts with this peer's local copy, or yields nothing
-   * until the key is known.
+   * until the key is known. It goes on over reconnections and restarts of servers. It ends with a
+   * `break`, by its `signal`, or when the peer stops.
    *
    * @example for await (const { texts } of peer.watch('price')) console.log(texts)
    */
@@ -152,6 +161,10 @@ export interface Peer
    * saves its `cursor` ends with what the owners have, whatever crashes meanwhile. It goes on at
    * any owner, or else says `reset`, and never leaves a gap. It waits while no owner answers, and
    * does not show writes that this device has not sent yet.
+   *
+   * A feed never fails for a reason that can pass, and ends like a `watch`. Nothing is queued for a
+   * slow reader, which gets the latest states when it asks for the next page. In a browser, a feed
+   * works in every tab, and goes on when another tab takes the lead.
    *
    * @throws `ERR_OPTIONS`, `ERR_KEY_*` for the list, `ERR_FORBIDDEN`, `ERR_CLOSED`
    *
@@ -183,6 +196,12 @@ export interface Peer
   /**
    * Returns a live value of who is in a room. A visitor is gone when it unsubscribes, or about
    * seven seconds after its tab closed.
+   *
+   * Each call makes a visitor of its own, so call `set` and `subscribe` on the same object. Without
+   * `set`, you only look. While the room refuses you, you see only yourself, and the list of
+   * visitors has an `error`: `ERR_FORBIDDEN`, or `ERR_OVERLOADED` if the room is full. The
+   * subscription goes on, and the error passes within three seconds of the device getting the
+   * permission.
    *
    * @example peer.presence('kitchen').subscribe(visitors => render(visitors))
    */

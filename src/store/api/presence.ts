@@ -4,12 +4,18 @@ import type { Live } from '../support/live.ts'
 
 /** Somebody in a room. Name and state are what the visitor says; nobody checks them. */
 export interface Visitor<State> {
-  /** Unique for each stay in the room. */
+  /** Unique for each stay in the room, and so a good `key` for React. */
   readonly id: string
-  /** The peer that the visitor is connected as. */
+  /**
+   * The peer that the visitor is connected as. It cannot be forged. Each tab is a visitor of its
+   * own, so merge visitors by `peerId` to show each browser once.
+   */
   readonly peerId: string
+  /** What the visitor says that its name is. */
   readonly name: string
+  /** Any JSON value that the visitor has set, such as its cursor. */
   readonly state: State | undefined
+  /** True for your own visitor. */
   readonly self: boolean
 }
 
@@ -28,7 +34,11 @@ export type Visitors<State> = readonly Visitor<State>[] & {
 export interface Presence<State> extends Live<Visitors<State>> {
   /**
    * Shows you to the others while you are subscribed; `undefined` hides you. Throws
-   * `ERR_VALUE_TOO_LARGE` beyond 1,024 bytes of JSON.
+   * `ERR_VALUE_TOO_LARGE` beyond 1,024 bytes of JSON. It also throws for a state that is no JSON,
+   * such as one with `NaN`, and `-0` becomes `0`.
+   *
+   * Your own list changes at once. The others get about twelve updates a second at most, each with
+   * only the visitors that have changed. A visitor that has not changed stays the same object.
    *
    * @example room.set({ name: 'Ada', state: { typing: true } })
    */

@@ -11,7 +11,10 @@ export interface RequestOptions {
   readonly timeoutMs?: number | undefined
   /**
    * True waits an overload out: the call retries with growing pauses until its `timeoutMs`. A write
-   * keeps its request id, so it counts once, and an update's function does not run again.
+   * keeps its request id, so it counts once, and an update's function does not run again. A write
+   * also waits for the refused writes of its key, and its error is `indeterminate` if any attempt
+   * may have been stored. A read falls back to its local copy only after the wait. Waiting calls
+   * count towards `requestsInFlightMax`, so a call beyond that limit still fails at once.
    * @default the peer's `retryOnOverload`
    */
   readonly retryOnOverload?: boolean | undefined
@@ -77,7 +80,8 @@ export interface WriteOptions extends RequestOptions {
   /**
    * With `'saved here'`, a device resolves the write as soon as it is on its own disk, and sends it
    * afterwards. The write is made to what the device has of the key, as it is offline, and a
-   * refusal is listed in `refused()`. A server waits for the owners either way.
+   * refusal is listed in `refused()`. A server waits for the owners either way. Only an update or a
+   * delete of an entry that the device has never read asks the server first.
    * @default the owners' acknowledgement, or the device's disk if that does not come
    */
   readonly until?: 'saved here' | undefined
@@ -86,7 +90,8 @@ export interface WriteOptions extends RequestOptions {
 export interface PutOptions extends WriteOptions {
   /**
    * When the value is deleted, in milliseconds since 1970, by the clocks of most servers.
-   * `Infinity` for never.
+   * `Infinity` for never. A `put` without this option lifts the expiry. An `update` after the time
+   * finds no value, and begins a new one without an expiry.
    * @default never for a `put`; an `update` keeps the expiry that it reads
    */
   readonly expiresAt?: number | undefined

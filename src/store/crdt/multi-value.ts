@@ -40,6 +40,10 @@ import {
  * `{ value }`. After concurrent edits it also has `conflicts`, with each value and its writer, until
  * somebody sets the field to `{ value }`. Edits of other fields keep the conflicts.
  *
+ * Writers and times are not signed. You can add this type, or `authored`, to a collection that has
+ * entries, and need no migration. A page with the earlier types still edits those entries. It
+ * leaves `lastChange` as it was, and its value can show as a conflict without a writer.
+ *
  * @example record({ title: text(), amount: multiValue(number()) })
  */
 export function multiValue<Value>(type: DataType<Value>): DataType<MultiValue<Value>> {

@@ -1,4 +1,4 @@
-/** A React app with one CodeMirror editor, as `docs/guides/shared-text.md` builds it. */
+/** A React app with one CodeMirror editor, as `docs/guides/page.md` builds it. */
 import { EditorView } from '@codemirror/view'
 import { createElement, useEffect, useRef, useState } from 'react'
 import { createRoot } from 'react-dom/client'

@@ -24,6 +24,8 @@ const subjects: Readonly<Record<string, readonly Limit[]>> = {
     'requestBytesInFlightMax',
     'timeoutMsMax',
     'rangeLimitMax',
+    'batchWritesMax',
+    'batchBytesMax',
     'outboxWritesMax',
     'outboxBytesMax',
     'retainedWritesMax',

@@ -1,4 +1,4 @@
-/** A back end that keeps a copy of a list, by the three rules of `docs/guides/changes.md`. */
+/** A back end that keeps a copy of a list, by the three rules of `docs/guides/data.md`. */
 import type { Peer } from '../../../src/entry/nodejs.ts'
 import type { FollowedList } from '../../setup/releases/fixtures.ts'
 

@@ -45,6 +45,10 @@ const KEY_ID = /^[\w.-]{1,32}$/
  * A value that does not open is reported as `ERR_DECRYPTION`. Its siblings stay readable, and
  * writes that would replace it are refused. Throws `ERR_OPTIONS` for bad keys.
  *
+ * A value that was written without encryption does not open either. A `put`, `update` or `delete`
+ * is refused because another member may be able to read the value. The cipher is XChaCha20-Poly1305
+ * from `@noble/ciphers`. Files have an option of their own.
+ *
  * @example peer.collection('notes', { of: encrypted(record({ title: text() }), [{ id: '2026', key }]) })
  */
 export function encrypted<Inner extends Codec<unknown> | DataType<unknown>>(

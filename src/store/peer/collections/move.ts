@@ -27,6 +27,14 @@ const moveOptions = ['to', 'newId', 'change', 'expiresAt'] as const
  * Fails with `ERR_CONFLICT` if another entry is at the destination, with `ERR_NOT_KNOWN_YET` offline
  * if the entry was never read, and otherwise like `peer.batch`.
  *
+ * A move is a batch of a put and a delete, and takes a batch's options too. If the entry is gone
+ * already, nothing is written, and the result has `isMoved: false`. The user needs the rights to
+ * delete at the source and to add at the destination, and the second of two equal moves is an edit
+ * there.
+ *
+ * Files, shared text and the entry's history stay where they are. Histories and hooks see a delete
+ * and a new entry. To publish only chosen fields, `put` them instead.
+ *
  * @example await moveEntry(items, 'milk', { to: items.in('bought'), change: item => ({ ...item, done: true }) })
  */
 export async function moveEntry<Value, Moved = Value>(
