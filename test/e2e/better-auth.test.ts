@@ -1,4 +1,4 @@
-/** Follows `docs/guides/sessions.md`: its app runs with Better Auth, in Chromium, in two tabs. */
+/** Follows `docs/guides/logins.md`: its app runs with Better Auth, in Chromium, in two tabs. */
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { chromium, type Browser, type Page } from 'playwright'
@@ -38,8 +38,8 @@ async function note(page: Page, text: string): Promise<void> {
 beforeAll(async () => {
   linkPackages(folder)
   let commands = ''
-  const pages = ['docs/guides/sessions.md', 'docs/guides/signing-out.md']
-  for (const { file, text } of pages.flatMap(stepsOf)) {
+  const steps = stepsOf('docs/guides/logins.md')
+  for (const { file, text } of steps.filter(({ heading }) => heading.startsWith('A whole app'))) {
     const withPort = text.replaceAll('3000', String(site))
     if (file === '') commands = withPort
     else writeFileSync(join(folder, file), withPort)

@@ -1,4 +1,4 @@
-/** The starter's back end with the change of `docs/guides/firm.md`. */
+/** The starter's back end with the change of `web/examples/firm/README.md`. */
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
@@ -31,7 +31,7 @@ test('the boss gets the firm, a guest gets no team of his own, and a stranger no
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
   followCode(
     folder,
-    stepsOf('docs/guides/firm.md').filter(({ language }) => language === 'diff')
+    stepsOf('web/examples/firm/README.md').filter(({ language }) => language === 'diff')
   )
   writeFileSync(join(folder, 'sign-ups.js'), signUps)
   const variables = { PORT: new URL(url).port, INVITE_ONLY: 'ada@firm.example' }

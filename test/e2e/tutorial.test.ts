@@ -290,7 +290,7 @@ test('on the folder of development, production has no sample user, and a strange
   writeFileSync(join(app, 'page/public/lesson.wav'), silence(400))
   followCode(
     app,
-    stepsOf('docs/guides/passwords.md').filter(({ language }) => language === 'diff')
+    stepsOf('docs/guides/logins.md').filter(({ language }) => language === 'diff')
   )
   await serve(commandsOf(7))
   expect((await getAs(ada.page, `${url}/mesh/session`)).status()).toBe(401)

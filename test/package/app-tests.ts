@@ -30,7 +30,7 @@ function appProject(blocks: AppFiles): string {
     cpSync(join(projectFolder, name), join(ours, name), { recursive: true })
   symlinkSync(modules, join(ours, 'node_modules'), 'junction')
   const frameworks = ['react', 'react-dom', 'svelte', '@sveltejs', 'vue', '@vitejs']
-  for (const name of ['vitest', 'jsdom', '@testing-library', '@tanstack', ...frameworks])
+  for (const name of ['vitest', 'jsdom', '@testing-library', '@tanstack', 'zod', ...frameworks])
     symlinkSync(join(modules, name), join(folder, 'node_modules', name), 'junction')
   writeFileSync(
     join(folder, 'package.json'),

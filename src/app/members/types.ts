@@ -115,15 +115,17 @@ export interface Team<Rules extends AppRules = TeamRules> extends TeamInfo<Rules
    */
   members(this: void): Live<MembersState<Rules>>
   /**
-   * Returns a live value of the bytes that the team takes, and of its quota. It follows a write a
-   * moment later. The rules need the option `space`.
+   * Returns a live value of the bytes that the team takes, and of its quota. It follows a large
+   * change within a second, and a small one within half a minute. The rules need the option `space`.
    *
    * @example team.space().subscribe(({ bytes, bytesMax }) => render([bytes, bytesMax]))
    */
   space(this: void): Live<SpaceState>
   /**
    * Makes an invitation, by which any number of users can join with this role. It ends early if its
-   * maker is no admin any more.
+   * maker is no admin any more. It also ends when the app is restored to an older state. Otherwise
+   * it lasts a week, or for the option `lifetimeMs`. No server ever gets its `code`, so you can
+   * show that only once.
    *
    * @example const link = `https://app.example/#${(await team.invite('member')).code}`
    */
@@ -196,10 +198,14 @@ export interface TeamsState<Rules extends AppRules = TeamRules, Each = TeamOf<Ru
 /** What a user can do without a team. */
 export interface TeamCalls<Rules extends AppRules = TeamRules> {
   /**
-   * Founds a team, also offline, with the user as its admin. Resolves to its id as soon as the device
-   * has stored that, and the page can then fill the team's lists. Fails with `ERR_LIST_FULL` if the
-   * user has or has founded too many teams, with `ERR_FORBIDDEN` if `foundedMax` is 0, and with
-   * `ERR_USAGE` if the rules have no roles.
+   * Founds a team, also offline, with the user as its admin. Resolves to its id as soon as the
+   * device has stored that, and the page can then fill the team's lists. Fails with `ERR_LIST_FULL`
+   * if the user has or has founded too many teams, with `ERR_FORBIDDEN` if `foundedMax` is 0, and
+   * with `ERR_USAGE` if the rules have no roles.
+   *
+   * Until the server knows the team, `isNew` is true. Its lists then have only what this device has
+   * put there, so show no "loading" for them. The id has a colon, which some routers, such as
+   * Next.js's, hand to you as `%3A`. Decode that parameter.
    *
    * @example const id = await teams.found('Our flat')
    */
@@ -208,6 +214,10 @@ export interface TeamCalls<Rules extends AppRules = TeamRules> {
    * Accepts an invitation, given as its code or as a link with it. Resolves to the team's id when
    * its lists are open. Fails with `ERR_NOT_FOUND` if the invitation has ended, and with
    * `ERR_LIST_FULL` past a limit.
+   *
+   * A member keeps her role, whichever role the link gives. A removed member gets the refusal
+   * `'removed'` for a link from before her removal, and needs a new one. So does a member who has
+   * left after an admin has changed her role, because the older link would undo that change.
    *
    * @example const id = await teams.join((await team.invite('member')).code)
    */

@@ -45,6 +45,10 @@ const reservedNames = new Set(
  * Checks an app's collections and roles, and returns the model that the page, the server, tests and
  * commands share. The server then refuses each write that does not fit. Throws `ERR_OPTIONS`.
  *
+ * Only a user's own change is validated. If her write is refused for something else, such as a
+ * teammate's edit that a restore has lost, her device rebases her change onto the server's value.
+ * That needs a data type, since the value of a codec is one piece.
+ *
  * @example const declared = defineModel({ collections: { notes: { of: text() } }, private: { notes: 'write' } })
  */
 export function defineModel<

@@ -28,7 +28,12 @@ let lastMs = 0
 
 /**
  * Returns the id of a new entry whose author is `user`. These ids sort by the time of their making.
- * With a `name`, the id is the same at each call, as for a user's one vote or profile.
+ * With a `name`, the id is the same at each call, as for a user's one vote or profile. For her
+ * rating of each book, use the book's id as the `name`.
+ *
+ * The last 50 messages of a chat are `useEntries(messages, { reverse: true, limit: 50 })`. The time
+ * comes from the author's device, so a modified client can choose any. It can also add further ids
+ * with its user's ending, so count a vote only if `id === ownId(authorOf(id), 'vote')`.
  *
  * Such an id is any text, a `~`, and the user's name. The name is escaped as by
  * `encodeURIComponent`, with `%7E` for a `~`. A name of over 200 bytes is `=` and its base64url
@@ -46,8 +51,9 @@ export function ownId(user: string, name?: string): string {
 }
 
 /**
- * Returns the user that an id of `ownId` names, and `undefined` for any other id. Only that user has
- * written the entry, apart from back ends and roles that may write all entries.
+ * Returns the user that an id of `ownId` names, and `undefined` for any other id. Only that user
+ * has written the entry, apart from back ends and roles that may write all entries. That holds in
+ * batches, over HTTP and for encrypted entries, because the server looks only at the id.
  *
  * @example console.log(authorOf(ownId('ada')) === 'ada')
  */

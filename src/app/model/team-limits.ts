@@ -1,4 +1,4 @@
-/** The limits of teams. `docs/guides/teams.md` states them for users. */
+/** The limits of teams. `docs/reference/calls/teams.md` states them for users. */
 const dayMs = 86_400_000
 
 export const teamLimits = {

@@ -19,8 +19,9 @@ export interface CollectionDeclaration<Value = unknown> {
   /** The data type, e.g. `record({ title: text(), done: flag() })`. */
   readonly of?: DataType<Value>
   /**
-   * A synchronous Standard Schema (zod, valibot, arktype), which each write must fit. Its message is
-   * the reason that the user gets.
+   * A synchronous Standard Schema (zod, valibot, arktype), which each write must fit. Its message
+   * is the reason that the user gets. It only checks: its defaults and transforms, such as
+   * `trim()`, change nothing that is stored.
    * @default only the data type is checked
    */
   readonly schema?: StandardSchemaV1
@@ -34,13 +35,20 @@ export interface CollectionDeclaration<Value = unknown> {
   readonly version?: number
   /**
    * The stored names of fields that the type once had, at any depth. Old tabs still write them, and
-   * an entry that is moved takes them along. The server takes no other field that the type lacks.
+   * an entry that is moved takes them along. The server takes no other field that the type lacks,
+   * so also name the fields that went before the app had a model.
    * @default none
    */
   readonly dropped?: readonly string[]
-  /** As for `peer.collection`. */
+  /**
+   * As for `peer.collection`. It must give the same result each time, so use no random id
+   * and no clock. Otherwise a role with a list of fields cannot edit an old entry.
+   */
   readonly upgrade?: (value: NoInfer<Value>, version: number) => NoInfer<Value>
-  /** In place of `of`, as for `peer.collection`. */
+  /**
+   * In place of `of`, as for `peer.collection`. The server checks the bytes, the schema, and all
+   * limits of a role but lists of fields.
+   */
   readonly codec?: Codec<Value>
   /** Goes with `codec`. */
   readonly merge?: CodecCollectionOptions<NoInfer<Value>>['merge']
@@ -50,14 +58,25 @@ export interface CollectionDeclaration<Value = unknown> {
    */
   readonly bytesMax?: number
   /**
-   * The function `encrypted` of `dynamesh`, if the pages encrypt the entries. The server then checks
-   * only their bytes, and who adds, edits and deletes.
+   * The function `encrypted` of `dynamesh`, if the pages encrypt the entries. The server then
+   * checks only their bytes, and who adds, edits and deletes. `defineModel` refuses a rule that
+   * would need their content. A page opens the collection with its keys, as in `team.codes(keys)`.
    * @default none
    */
   readonly encrypted?: (inner: never, keys: Keys) => object
-  /** Keeps who has changed each entry, when, and from what to what. @default false */
+  /**
+   * Keeps who has changed each entry, when, and from what to what. With `space`, a history has a
+   * separate quota, as large as its team's or user's. `spaceOf`, `useSpace` and `dynamesh top`
+   * leave the history out, so each delete frees space.
+   * @default false
+   */
   readonly history?: boolean | HistoryOptions
-  /** True for the documents of `dynamesh/yjs`. The server checks only their bytes. @default false */
+  /**
+   * True for the documents of `dynamesh/yjs`. The server checks only their bytes. A document's key
+   * is `[team.manuals.list, id]`. One write can hold a whole document, so a `bytesMax` must allow
+   * for that.
+   * @default false
+   */
   readonly sharedText?: true
 }
 
@@ -79,15 +98,24 @@ type Fields<Value> = true | readonly (keyof Value & string)[]
 
 /** What a role may do in a collection beside reading it. What is not named is not allowed. */
 export interface RoleLimits<Value> {
-  /** Allows new entries. With a list, they have defaults but in these fields and those of `edit`. */
+  /**
+   * Allows new entries. With a list, they have defaults but in these fields and those of `edit`. A
+   * role without `add` brings no deleted entry back: its offline edit of that entry is refused.
+   */
   readonly add?: Fields<Value> | false | undefined
   /** Allows changes of all fields, or of these. */
   readonly edit?: Fields<Value> | false | undefined
   /** Allows deletes, and `expiresAt`. */
   readonly delete?: boolean | undefined
   /**
-   * Is asked for each write that the other three allow. `true` allows it, and a text refuses it with
-   * that reason. It must answer at once, from its argument alone.
+   * Is asked for each write that the other three allow. `true` allows it, and a text refuses it
+   * with that reason. It must answer at once, from its argument alone. If it throws, the write is
+   * refused, and the server's `onError` gets the error.
+   *
+   * Offline edits that are each allowed all arrive. If Ben starts a job and then finishes it, his
+   * device sends one write from `'open'` to `'done'` where this function allows that. Otherwise it
+   * sends both steps, and up to 256 for one entry. The edits of one entry in one batch are always
+   * one write.
    */
   readonly if?: (change: Change<Value>) => boolean | string
 }
@@ -115,7 +143,10 @@ export interface ModelDeclaration<
   readonly private?: Named<Private, Values>
   /** Collections that are open to all who are logged in. @default none */
   readonly public?: Named<Public, Values>
-  /** Entries that users may put into each list. @default only the servers' `keysMax` */
+  /**
+   * Entries that users may put into each list. Past it, a write fails with `ERR_LIST_FULL`.
+   * @default only the servers' `keysMax`
+   */
   readonly itemsMax?: number
   /** Quotas on the bytes of each team and user, and on founding. @default nothing is counted */
   readonly space?: SpaceBounds | undefined
@@ -164,7 +195,7 @@ export interface Asking<Value> {
   /**
    * Says whether the page's user may do that, with this entry and this field. Without an entry,
    * `'edit'` and `'delete'` ask about every entry. Without a field, one field is enough. In a back
-   * end, it is always true.
+   * end, it is always true. The verbs are `'read'`, `'add'`, `'edit'` and `'delete'`.
    *
    * @example const mayRename = jobs.can('edit', { id: '7', value: { title: 'Boiler', status: 'open' } }, 'title')
    */

@@ -40,6 +40,9 @@ export interface ServerOptions<
   /**
    * Your own login. It gives `{ user }` for a request, and any falsy result if nobody is logged in.
    * It may add `grants` to those of `teams`, and `limits`. It must not read the request's body.
+   * `user` may be any text of up to 512 bytes, which is enough for the issuer and the subject of
+   * OpenID Connect. Names are compared exactly: `Ada` and `ada` are two users, and so are two
+   * Unicode spellings of `José`.
    */
   readonly login: (request: Request, extra: Extra) => Login | Nobody | Promise<Login | Nobody>
   /**
@@ -239,7 +242,13 @@ export interface AppServer<Extra = void, Rules extends AppRules | undefined = un
   renew(this: void, user: string): Promise<void>
   /**
    * A secret of 64 hexadecimal digits for another library, such as the one that signs cookies. It
-   * follows from the app's key and `purpose`, so all machines have the same, and it needs no backup.
+   * follows from the app's key and `purpose`, so all machines have the same, and it needs no
+   * backup.
+   *
+   * It changes with the file `key` or the variable `DYNAMESH_KEY`. Better Auth signs cookies and
+   * encrypts second factors with it, so put the old result into `BETTER_AUTH_SECRET` before you
+   * replace the key. Otherwise all users must log in again, and set up their second factors again.
+   * Passwords and passkeys do not depend on it.
    *
    * @example const cookieSecret = mesh.secretFor('accounts')
    */

@@ -25,7 +25,8 @@ export interface PageOptions {
   readonly files?: string | Pick<FilesOptions, 'url' | 'fileBytesMax' | 'cacheBytesMax'> | undefined
   /**
    * Ends your login, after `signOut` has deleted the data. It must throw if it fails. The app then
-   * stays shut, and this is called again until it succeeds, also at the next visit.
+   * stays shut, and this is called again until it succeeds, also at the next visit. Each open tab
+   * may call it. It may lead to another page, but must return.
    * @default none: the login goes on
    */
   readonly logOut?: (() => unknown) | undefined
@@ -98,6 +99,10 @@ export interface Session<Definitions extends ActionDefinitions = ActionDefinitio
   /**
    * The refused work of every kind. Each problem stays until it is retried or discarded.
    *
+   * A write or a file that lacked only a permission is sent again by itself when the user has that
+   * permission. Several offline edits of one entry are one refused write, so `discard` drops them
+   * all. A write whose call is still waiting is not listed, and its call rejects instead.
+   *
    * @example session.problems().subscribe(problems => render(problems.map(({ reason }) => reason)))
    */
   problems(): Live<readonly SessionProblem<Definitions>[]>
@@ -110,7 +115,12 @@ export interface Session<Definitions extends ActionDefinitions = ActionDefinitio
   /**
    * Delivers unsent work, deletes the user's data in all tabs, and then calls `logOut`. Like
    * `peer.forget`, it rejects with `ERR_UNSENT_WRITES` and the counts in `details` while work would
-   * be lost. Nothing has changed then. With `force` it waits for nothing, unless it gets `timeoutMs`.
+   * be lost. Nothing has changed then. With `force` it waits for nothing, unless it gets
+   * `timeoutMs`.
+   *
+   * Deleting is not wiping. No page can read the data any more, but somebody who searches the
+   * browser's folder may find what has not been overwritten yet. Chromium can keep a file that the
+   * page has shown until the site next opens a database.
    *
    * @example await session.signOut({ force: true })
    */

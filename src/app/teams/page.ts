@@ -43,7 +43,8 @@ const opened = new WeakMap<Peer, WeakMap<AppRules, Map<string, Teams>>>()
 
 /**
  * Returns the teams of a session's user. Each call with the same session and rules returns the same
- * object. Call it when the page opens, so that the device has the teams when it is offline.
+ * object. Call it when the page opens, so that the device has the teams when it is offline. With a
+ * model, each team has its collections, and the type `TeamOf<typeof model>`.
  *
  * @example const own = teamsOf(session, rules)
  */

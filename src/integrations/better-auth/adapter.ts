@@ -44,7 +44,18 @@ const config = {
 
 /**
  * Makes the option `database` of Better Auth, which then keeps its users, logins and tokens in the
- * store. Every app server has them, and so has the backup. There are no migrations to run.
+ * store. Every app server has them, and so has the backup. There are no migrations to run. It needs
+ * `better-auth` 1.7.30 or a later 1.x. An option such as `{ name: 'development' }` opens a second,
+ * separate set of accounts.
+ *
+ * A transaction that fails is rolled back, but an ended login and a used token stay so. It is not
+ * isolated: other requests see its rows meanwhile. If a crash or an outage cuts it off, or it has
+ * changed over 10,000 rows, its first rows stay. A new user with her first password or provider is
+ * atomic even then.
+ *
+ * Ids are texts and cannot change, so `generateId: 'serial'` and `generateId: false` are refused.
+ * `onDelete` may be `'cascade'` or `'set null'`. Neither `'restrict'` nor `required` is enforced. A
+ * row has at most 256 KiB.
  *
  * @throws StoreError `ERR_OPTIONS`
  * @example const database = dynameshAdapter(mesh)

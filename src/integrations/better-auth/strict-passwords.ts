@@ -127,11 +127,11 @@ const pathIs =
     paths.includes(path)
 
 /**
- * A plugin for Better Auth. A reset of a password, by a link, a code or an admin, then ends the user's
- * other links and codes and all her logins, also one that is under way. A reset by mail confirms the
- * address. Ending the other logins ends them all,
- * however many. A user who has a password must give it to delete her account. A sign-out fails
- * while its session cannot be read.
+ * A plugin for Better Auth. A reset of a password, by a link, a code or an admin, then ends the
+ * user's other links and codes and all her logins, also one that is under way. A reset by mail
+ * confirms the address. Ending the other logins ends them all, however many. A user who has a
+ * password must give it to delete her account. A sign-out fails while its session cannot be read. A
+ * reset leaves passkeys and linked providers as they are.
  *
  * @example const plugins = [strictPasswords()]
  */

@@ -42,7 +42,8 @@ export interface BackupProgress {
 
 export interface ForgetOptions {
   /**
-   * Milliseconds to wait for the delivery of unsent work.
+   * Milliseconds to wait for the delivery of unsent work. Batches that begin after the call prolong
+   * the wait by about a minute at most.
    * @default until nothing has been delivered for the peer's `timeoutMs`
    */
   readonly timeoutMs?: number | undefined
@@ -94,6 +95,9 @@ export interface DeviceCalls {
    *
    * End the login afterwards, because the delivery needs it. Actions and files count as work if any
    * tab has opened them, with `actionsOf` or with the option `peer` of `openFiles`.
+   *
+   * A tab with unsent work that has not answered for two seconds makes the call fail too, with
+   * `details.silentTabs` as 1.
    *
    * @throws StoreError `ERR_UNSENT_WRITES`: nothing is deleted, and the peer keeps running.
    * `details.total` counts the work, and so does `details.keys`. `details.refused` counts what of it

@@ -35,7 +35,10 @@ export interface OfflineState {
   readonly bytes: number
   /** The bytes that they may take: `keptBytesMax`, and at most half of `storageBytesMax`. */
   readonly bytesMax: number
-  /** The error of the first list that has one, or why the peer has stopped. */
+  /**
+   * The error of the first list that has one, or why the peer has stopped. Being offline is no
+   * error.
+   */
   readonly error: StoreError | undefined
 }
 
@@ -45,6 +48,9 @@ export interface OfflineCalls {
    * ahead, stay current while the device is online, and are never evicted. That holds for all tabs
    * and after a reload. Resolves when the request is stored, and `offline()` tells when they are
    * here.
+   *
+   * It takes a collection, one of its scopes, the name of a list, or an array of these. One tab
+   * holds each list in memory, and the list counts towards the device's limit of watches.
    *
    * @throws StoreError `ERR_OVERLOADED` for more than 1,024 lists in all; `ERR_QUOTA`, `ERR_IO`
    *
@@ -59,7 +65,9 @@ export interface OfflineCalls {
   stopKeepingOffline(lists: ListInput | readonly ListInput[]): Promise<void>
   /**
    * Returns a live value that says whether all offline lists are on this device, and how far each
-   * has got.
+   * has got. In React, give its `subscribe` and `snapshot` to `useSyncExternalStore`. For a
+   * progress bar, count the lists that are ready, because the length of a list is not known before
+   * it has arrived.
    *
    * @example peer.offline().subscribe(({ isReady, error }) => render(error?.message ?? isReady))
    */

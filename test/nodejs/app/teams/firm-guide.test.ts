@@ -1,4 +1,4 @@
-/** Runs the code of `docs/guides/firm.md`. */
+/** Runs the code of `web/examples/firm/README.md`. */
 import { createServer } from 'node:http'
 import { join } from 'node:path'
 import express from 'express'

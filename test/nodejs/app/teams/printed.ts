@@ -6,9 +6,9 @@ import { projectFolder } from '../../../setup/project.ts'
 import { readmeBlocks } from '../../../setup/readme-blocks.ts'
 
 const guides = new Set([
-  'docs/guides/teams.md',
-  'docs/guides/custom-back-end.md',
-  'docs/guides/firm.md'
+  'docs/guides/permissions.md',
+  'web/examples/custom-back-end/README.md',
+  'web/examples/firm/README.md'
 ])
 
 /** Imports a file of a guide, with the source in place of the package. */
