@@ -12,6 +12,11 @@ export type { ShowNoticesOptions }
  * Shows each pushed notice of a group that this device has subscribed to, and opens that group on a
  * tap. Call it once, at the top of the service worker. A group has one notification at a time.
  *
+ * A group makes at most one sound a minute, except on an iPhone, an iPad and in Firefox before 132,
+ * which cannot show a notification silently. A tap reloads no page. It focuses a window that shows
+ * the group, or leads a window there if only the part after `#` differs. Otherwise it opens a new
+ * window.
+ *
  * @example showNotices({ urlOf: id => `./?list=${id}` })
  */
 export function showNotices(options: ShowNoticesOptions): void {

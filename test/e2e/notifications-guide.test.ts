@@ -1,25 +1,26 @@
-/** The code of `docs/guides/notifications.md`, with the built package and `dynamesh relay --push`. */
+/** The notices of `docs/guides/photos.md`, with the built package and `dynamesh relay --push`. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { bundleSize } from '../setup/bundle-size.ts'
-import { stepsOf } from '../setup/followed-page.ts'
 import { linkPackages } from '../setup/linked-app.ts'
 import { relayProcess } from '../setup/mailbox-relay-process.ts'
 import { temporaryFolder } from '../setup/peers.ts'
 import { testPushService } from '../setup/push-suite.ts'
 import { long } from '../setup/sample.ts'
+import { followPhotosGuide, saveTripPlanner } from '../setup/trip-planner.ts'
 import { until } from '../setup/until.ts'
 import { serveApp, startDevice, startWholeChromium } from './notifications/devices.ts'
 
 const main = `
   import { inviteLink } from 'dynamesh'
   import { createRoot } from 'react-dom/client'
-  import { addItem, groups, NotifyMe } from './notices.jsx'
+  import { addStop, NotifyMe } from './notices.jsx'
+  import { groups } from './trip-data.js'
 
   const { id, invite } = await groups.join(location.href) ?? await groups.create()
   const peer = await groups.open(id)
-  Object.assign(globalThis, { groups, id, add: item => addItem(peer, item), link: inviteLink(location.href, invite) })
+  Object.assign(globalThis, { groups, id, add: item => addStop(peer, item), link: inviteLink(location.href, invite) })
   createRoot(document.body).render(<NotifyMe id={id} />)`
 
 test(
@@ -29,16 +30,14 @@ test(
     const [root, service] = [await temporaryFolder(), await testPushService()]
     writeFileSync(join(root, 'service.pem'), service.certificate)
     const relay = await relayProcess(
-      ['--mailboxes', join(root, 'relay'), '--push', '--push-service', service.host],
+      ['--mailboxes', join(root, 'relay'), '--files', '--push', '--push-service', service.host],
       { NODE_EXTRA_CA_CERTS: join(root, 'service.pem') }
     )
     onTestFinished(async () => void (await relay.program.stop()))
     linkPackages(root)
-    for (const { file, text } of [
-      ...stepsOf('docs/guides/notifications.md'),
-      { file: 'main.jsx', text: main }
-    ])
-      writeFileSync(join(root, file), text.replace('http://localhost:4310', relay.url))
+    saveTripPlanner(root, relay.url)
+    followPhotosGuide(root, 'Adding a photo', 'Notifications')
+    writeFileSync(join(root, 'main.jsx'), main)
     // Otherwise the JSX would call React's runtime for development.
     vi.stubEnv('NODE_ENV', 'production')
     onTestFinished(() => void vi.unstubAllEnvs())
@@ -59,7 +58,7 @@ test(
       if (push !== undefined) await ben.deliver(push.text)
       return (await ben.shown()).some(({ body }) => body === 'bread')
     })
-    expect(await ben.shown()).toEqual([{ title: 'Shopping', body: 'bread' }])
+    expect(await ben.shown()).toEqual([{ title: 'New stop', body: 'bread' }])
   }
 )
 

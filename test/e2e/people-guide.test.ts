@@ -1,4 +1,4 @@
-/** The code of `docs/guides/people.md`, `roles.md` and `group-history.md`, built by Vite, in real tabs. */
+/** The code of `docs/guides/groups.md`, `people.md` and `group-history.md`, built by Vite, in real tabs. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { preview } from 'vite'
@@ -11,6 +11,45 @@ import { linkPackages } from '../setup/linked-app.ts'
 import { ListUser } from '../setup/p2p-story.ts'
 import { temporaryFolder } from '../setup/peers.ts'
 import { long } from '../setup/sample.ts'
+import { saveTripPlanner } from '../setup/trip-planner.ts'
+
+const members = `
+  import { authored, record, text } from 'dynamesh'
+  import { openGroups } from 'dynamesh/groups'
+  import { people } from 'dynamesh/groups/people'
+  import { useGroupPeer, useOwnName, usePeople } from 'dynamesh/groups/react'
+  import { useEntries } from 'dynamesh/react'
+
+  export const groups = openGroups({ relays: 'http://localhost:4310', people })
+  const cost = authored(record({ title: text() }))
+
+  export function Flat({ group }) {
+    const peer = useGroupPeer(groups, group.id)
+    const flatmates = usePeople(groups, peer)
+    const { entries } = useEntries(peer?.collection('costs', { of: cost }))
+    const name = useOwnName(groups)
+    return <>
+      {group.isRemoved && <p>You are no longer in this group. This is your last copy.</p>}
+      <button onClick={() => groups.people.setName(prompt('Your name') ?? name)}>{name || 'Set your name'}</button>
+      {entries.map(({ id, value, lastChange }) => (
+        <p key={id}>{value.title}, by {flatmates?.personOf(lastChange?.writer)?.name}</p>
+      ))}
+      {flatmates?.members.map(person => (
+        <p key={person.id}>
+          {person.name}
+          {group.isOwner && !person.isSelf && (
+            <button onClick={() => groups.people.remove(group.id, person.id).catch(alert)}>Remove</button>
+          )}
+        </p>
+      ))}
+    </>
+  }`
+
+const linking = `
+  import { groups } from './members.jsx'
+
+  const ask = () => confirm('Did you make this link yourself? Its maker gets all your groups.')
+  if (await groups.people.linkDevice(location.href, { confirm: ask })) location.replace('#/')`
 
 const main = `
   import { inviteLink } from 'dynamesh'
@@ -26,18 +65,28 @@ const main = `
   const App = () => useGroups(groups)?.map(group => <Flat key={group.id} group={group} />)
   createRoot(document.querySelector('main')).render(<App />)`
 
+const saveFiles =
+  (files: Readonly<Record<string, string>>) =>
+  (root: string, relayUrl: string): void => {
+    const page = { 'index.html': '<main></main><script type="module" src="main.jsx"></script>' }
+    for (const [file, text] of Object.entries({ ...files, ...page }))
+      writeFileSync(join(root, file), text.replace('http://localhost:4310', relayUrl))
+  }
+
 /** Serves the guide's code with `script` as the page. */
-async function siteOf(guide: string, script: string) {
+function siteOf(guide: string, script: string) {
+  const blocks = stepsOf(guide).filter(({ file }) => file !== '')
+  const files = Object.fromEntries(blocks.map(({ file, text }) => [file, text]))
+  return serve(saveFiles({ ...files, 'main.jsx': script }))
+}
+
+/** Builds and serves what `save` writes. */
+async function serve(save: (root: string, relayUrl: string) => void) {
   const root = await temporaryFolder()
   const relay = await startRelay({ port: 0, host: '127.0.0.1', mailboxes: join(root, 'relay') })
   onTestFinished(() => relay.stop())
   linkPackages(root)
-  for (const { file, text } of [
-    ...stepsOf(guide),
-    { file: 'main.jsx', text: script },
-    { file: 'index.html', text: '<main></main><script type="module" src="main.jsx"></script>' }
-  ])
-    writeFileSync(join(root, file), text.replace('http://localhost:4310', relay.url))
+  save(root, relay.url)
   await new Shell(root, `${tool('vite')} build`).succeeds()
   const site = await preview({ root, configFile: false, preview: { host: '127.0.0.1', port: 0 } })
   onTestFinished(() => site.close())
@@ -55,10 +104,12 @@ async function siteOf(guide: string, script: string) {
 }
 
 test(
-  "the guide's page names its members, links a device, and removes a member from there",
+  'a page without the dialogs names its members, links a device, and removes a member from there',
   long,
   async () => {
-    const { url, userAt } = await siteOf('docs/guides/people.md', main)
+    const { url, userAt } = await serve(
+      saveFiles({ 'members.jsx': members, 'linking.js': linking, 'main.jsx': main })
+    )
     const ada = await userAt(url, 'Ada')
     const ben = await userAt(await ada.page.evaluate<string>('link'), 'Ben')
     await ada.sees('Ben')
@@ -71,12 +122,55 @@ test(
   }
 )
 
-const familyMain = `
-  import { useGroups } from 'dynamesh/groups/react'
-  import { createRoot } from 'react-dom/client'
-  import { Family, groups } from './family.jsx'
+test('the trip planner shares a trip, invites a viewer, and removes a member', long, async () => {
+  const { url, userAt } = await serve((root, relayUrl) =>
+    saveTripPlanner(root, relayUrl, {
+      imports: "import { People } from './trip-people.jsx'",
+      markup: '<People group={group} peer={peer} />',
+      before: '<fieldset'
+    })
+  )
+  const ada = await userAt(url)
+  const openShownLink = async (): Promise<ListUser> => {
+    const link = await ada.page.getByLabel('Link', { exact: true }).inputValue()
+    await ada.press('Close')
+    return userAt(link)
+  }
+  ada.page.removeAllListeners('dialog').once('dialog', dialog => void dialog.accept('Italy'))
+  await ada.press('New trip')
+  await ada.enter('New stop', 'Rome')
+  await ada.press('Share')
+  const ben = await openShownLink()
+  await ben.sees('Italy')
+  expect(ben.page.url()).toBe(`${url}#/`)
+  await ben.press('Book')
+  await ada.sees('Rome is booked')
+  await ben.press('Profile')
+  await ben.enter('Your name', 'Ben')
 
-  const App = () => useGroups(groups)?.map(group => <Family key={group.id} group={group} />)
+  await ada.press('Invite')
+  await ada.page.getByLabel('Their name').fill('Gran')
+  await ada.press('Viewer', 'Get a link')
+  const gran = await openShownLink()
+  await gran.press('Join the group')
+  await gran.sees('Rome is booked')
+  expect(await gran.page.getByLabel('New stop').isDisabled()).toBe(true)
+
+  await ada.press('Members', 'Remove Ben', 'Remove')
+  await ben.sees('Link withdrawn')
+  await ada.press('Close', 'Delete')
+  await gran.page.getByText('Rome is booked').waitFor({ state: 'hidden' })
+  await ben.sees('Rome is booked')
+})
+
+const familyMain = `
+  import { useGroupPeer, useGroups } from 'dynamesh/groups/react'
+  import { createRoot } from 'react-dom/client'
+  import { Family } from './family.jsx'
+  import { groups } from './trip-data.js'
+
+  const Trip = ({ group }) => <Family group={group} peer={useGroupPeer(groups, group.id)} />
+  const App = () => useGroups(groups)?.map(group => <Trip key={group.id} group={group} />)
   createRoot(document.querySelector('main')).render(<App />)
   groups.join(location.href).then(
     joined => joined ?? groups.people.setName('Ma').then(() => groups.create()),
@@ -87,7 +181,10 @@ test(
   "the guide's page invites a viewer, makes her an owner, and withdraws an invitation",
   long,
   async () => {
-    const { url, userAt } = await siteOf('docs/guides/roles.md', familyMain)
+    const { url, userAt } = await serve((root, relayUrl) => {
+      saveTripPlanner(root, relayUrl)
+      saveFiles({ 'main.jsx': familyMain })(root, relayUrl)
+    })
     const ma = await userAt(url)
     const invite = async (name: string): Promise<string> => {
       ma.page.removeAllListeners('dialog').once('dialog', dialog => void dialog.accept(name))
@@ -111,32 +208,66 @@ test(
   }
 )
 
+const club = `
+  import { openGroups } from 'dynamesh/groups'
+  import { DialogsProvider, englishWords, InviteDialog, LinkOpener, MembersDialog, SyncStatus } from 'dynamesh/groups/dialogs'
+  import { people } from 'dynamesh/groups/people'
+  import { useGroupPeer, useGroups, usePageLink } from 'dynamesh/groups/react'
+  import { useState } from 'react'
+
+  const groups = openGroups({ relays: 'http://localhost:4310', people })
+  const page = location.origin + location.pathname
+  const words = { ...englishWords('club', 'clubs'), getLink: 'Make a pass' }
+
+  export function Clubs() {
+    const link = usePageLink()
+    const clubs = useGroups(groups)
+    return (
+      <DialogsProvider groups={groups} page={page} words={words} onError={error => alert(error.message)}>
+        {link && <LinkOpener link={link} home='#/' onDone={() => location.replace('#/')} />}
+        {!link && clubs?.map(group => <Club key={group.id} group={group} />)}
+        <button onClick={() => groups.create({ name: 'Chess' })}>New club</button>
+      </DialogsProvider>
+    )
+  }
+
+  function Club({ group }) {
+    const peer = useGroupPeer(groups, group.id)
+    const [dialog, setDialog] = useState()
+    const close = () => setDialog(undefined)
+    return (
+      <section>
+        <SyncStatus group={group} peer={peer} />
+        {group.isOwner && <button onClick={() => setDialog('invite')}>Invite</button>}
+        <button onClick={() => setDialog('members')}>Members</button>
+        {dialog === 'invite' && <InviteDialog group={group} onClose={close} />}
+        {dialog === 'members' && <MembersDialog group={group} peer={peer} onClose={close} />}
+      </section>
+    )
+  }`
+
 const clubMain = `
   import { createRoot } from 'react-dom/client'
   import { Clubs } from './club.jsx'
 
   createRoot(document.querySelector('main')).render(<Clubs />)`
 
-test(
-  "the guide's dialogs show the app's noun, its own word, and the other defaults",
-  long,
-  async () => {
-    const { url, userAt } = await siteOf('docs/guides/roles.md', clubMain)
-    const ada = await userAt(url)
-    await ada.press('New club')
-    await ada.press('Invite')
-    await ada.sees('A member sees and edits the club.')
-    await ada.page.getByLabel('Their name').fill('Ben')
-    await ada.press('Make a pass')
-    const ben = await userAt(await ada.page.getByLabel('Link', { exact: true }).inputValue())
-    await ben.press('Join the club')
-    await ben.sees('Up to date')
-    await ben.press('Members')
-    await expect
-      .poll(() => ben.page.locator('.people strong').allTextContents())
-      .toContain('Ben (you)')
-  }
-)
+test("the dialogs show the app's noun, its own word, and the other defaults", long, async () => {
+  const { url, userAt } = await serve(saveFiles({ 'club.jsx': club, 'main.jsx': clubMain }))
+  const ada = await userAt(url)
+  await ada.press('New club')
+  await ada.press('Invite')
+  await ada.sees('A member sees and edits the club.')
+  await ada.page.getByLabel('Their name').fill('Ben')
+  await ada.press('Make a pass')
+  const ben = await userAt(await ada.page.getByLabel('Link', { exact: true }).inputValue())
+  await ben.press('Join the club')
+  await ben.sees('Up to date')
+  await ben.press('Members')
+  await expect
+    .poll(() => ben.page.locator('.people strong').allTextContents())
+    .toContain('Ben (you)')
+})
 
 const pastMain = `
   import { inviteLink } from 'dynamesh'

@@ -1,4 +1,4 @@
-/** The page of the guide "Browsers alone", built as the guide says, and a person who uses it. */
+/** The page without React of the guide "Groups", built as the guide says, and a person who uses it. */
 import assert from 'node:assert/strict'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -21,7 +21,7 @@ export async function serveFriendsPage(
   relayUrl: string,
   options: object = {}
 ): Promise<TabPage & { holdEngine(): () => void }> {
-  const steps = stepsOf('docs/guides/browsers-alone.md')
+  const steps = stepsOf('docs/guides/groups.md')
   let html = steps.find(({ file }) => file === 'friends.html')?.text ?? ''
   for (const [before, after] of [
     ['http://localhost:4310', relayUrl],

@@ -34,8 +34,9 @@ export interface Block {
 }
 
 /**
- * The code that was written by hand, without drawings and samples of files. `reference.test.ts`
- * compiles the examples in the generated parts of the reference.
+ * The code that was written by hand, without drawings, samples of files, and the diffs that a
+ * page's own test applies. `reference.test.ts` compiles the examples in the generated parts of the
+ * reference.
  */
 export function readmeBlocks(): readonly Block[] {
   // The code of these belongs to a whole app, and each has a test that follows it there.
@@ -63,5 +64,5 @@ export function readmeBlocks(): readonly Block[] {
         }
       })
     )
-    .filter(({ language }) => !['text', 'jsonc', 'nginx', 'caddyfile'].includes(language))
+    .filter(({ language }) => !['text', 'diff', 'jsonc', 'nginx', 'caddyfile'].includes(language))
 }

@@ -444,7 +444,8 @@ export interface ErrorTable {
    */
   ERR_NODE_VERSION: 'ConfigError'
   /**
-   * The browser lacks functions that dynamesh needs.
+   * The browser lacks functions that dynamesh needs. You can show the message to the user. Before
+   * Chrome 111, Firefox 119 and Safari 16.4, a page's script may fail before it gets this error.
    * @remedy Use Chrome or Edge 120, Firefox 124, Safari or iOS 17.4, or a later version.
    */
   ERR_BROWSER_TOO_OLD: 'ConfigError'

@@ -55,6 +55,8 @@ function warnUntilSaved(peer: Peer): void {
  * somebody uses the page. An idle page calls it only for a group that is still to be sent or
  * downloaded. Returns the groups that the last call could not sync. `openId` names the group on the screen.
  *
+ * It pauses while the page's address is a link, because that link may replace a group's.
+ *
  * @example const unsynced = useBackgroundSync(groups, group.id)
  */
 export function useBackgroundSync(

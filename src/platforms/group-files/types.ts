@@ -9,11 +9,19 @@ export interface GroupFilesOptions {
   /**
    * Gives the references in a group's entries. It may give `null` and `undefined` for entries that
    * have no file. The relay deletes a file 30 days after its reference has gone from all entries.
+   * Read by `entries`, `get`, `range` or `neededFilesOf`, and not from a live value or a copy in
+   * memory. A device cannot search an `encrypted` value or a Yjs document for references, so in a
+   * group with those it goes by which collections this function has read. A read that the page
+   * makes meanwhile counts too, which can leave a file in doubt.
    */
   readonly needed: (peer: Peer) => Promise<Iterable<FileReference | null | undefined>>
   /** The largest file that `add` takes and `get` downloads. @default 32 MB */
   readonly fileBytesMax?: number | undefined
-  /** Bounds a group's cached files. Unsent and kept files do not count. @default 256 MiB */
+  /**
+   * Bounds a group's cached files. On a full device, the cached files of all groups give way to an
+   * edit or a new file. Unsent and kept files stay, and do not count.
+   * @default 256 MiB
+   */
   readonly cacheBytesMax?: number | undefined
 }
 
@@ -27,7 +35,13 @@ export interface GroupBackup {
 
 /** Something that still depends on a relay. */
 export interface MissingPart {
-  /** `'keyring'` is that of this device's user. `'members'` have yet to learn of the new relay. */
+  /**
+   * `'entries'`: no other relay has them yet, or the old relay is still in `relays` and cannot be
+   * read. `'files'`: some are only at the old relay, or a relay cannot be asked. `'keyring'`: no
+   * other relay has the keyring of this device's user. `'members'`: after `moveToRelays`, some have
+   * yet to fetch the new link from the old relay. `'invitations'`: open invitations name the old
+   * relay, so withdraw them and invite again.
+   */
   readonly kind: 'entries' | 'files' | 'keyring' | 'members' | 'invitations'
   /** How many files, members or invitations, if that is known. */
   readonly count?: number
@@ -63,6 +77,10 @@ export interface GroupFiles extends Pick<
   /**
    * Carries what it can to the group's other relays, and then says whether the group can do without
    * `relay`. What cannot be checked counts as missing.
+   *
+   * It cannot see viewers, so ask them yourself. Nor can it see other people's keyrings: each
+   * follows at its person's next visit, and until then her saved device link needs the old relay.
+   * If carrying files fails, `groups.sync()` reports that, and tries again.
    *
    * @throws StoreError `ERR_READ_ONLY` for a viewer, and `ERR_OPTIONS` for a relay that is not the group's, as after it has left the option `relays`
    * @example const { isSafe, missing } = await groups.files.of(peer).checkSwitchOff('http://localhost:4310')

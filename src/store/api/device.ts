@@ -63,7 +63,8 @@ export interface DeviceCalls {
    * Streams a backup of what this peer holds: replicas, deletes, unsent writes and cached copies.
    * It has no key pair, secret or ticket, and is not encrypted. The peer keeps serving, so each key
    * is saved as it is when it is read. A device leaves out the copies that have expired by its
-   * clock, and warns of that. What they had replaced stays replaced. Emits `backup:progress`.
+   * clock, and warns of that. What they had replaced stays replaced. The other copies keep their
+   * expiry. Emits `backup:progress`.
    *
    * A client cannot import, so give its file to `dynamesh restore`, which also runs its unsent
    * actions. The backup has no files, so an unsent photo, and the actions that wait for it, arrive
@@ -98,6 +99,9 @@ export interface DeviceCalls {
    *
    * A tab with unsent work that has not answered for two seconds makes the call fail too, with
    * `details.silentTabs` as 1.
+   *
+   * Unlike `groups.forget`, it refuses whenever a member of a group is alone, because her copy may
+   * be the last. A mailbox does not count, since a relay may lose or expire it.
    *
    * @throws StoreError `ERR_UNSENT_WRITES`: nothing is deleted, and the peer keeps running.
    * `details.total` counts the work, and so does `details.keys`. `details.refused` counts what of it

@@ -11,8 +11,9 @@ export interface GroupState {
   /** The peer ids of the other members that this peer is connected to. Empty while it is alone. */
   readonly online: readonly string[]
   /**
-   * True when another member has stored every write that was made on this device. It stays true when
-   * that member goes offline. With a number as `replicas`, that member must still be an owner.
+   * True when a mailbox or another member has stored every write that was made on this device. It
+   * stays true when that member goes offline. With a number as `replicas`, that member must still be
+   * an owner.
    */
   readonly isShared: boolean
   /** True from when this peer meets a member until it has received all that the member had. */

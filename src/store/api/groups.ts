@@ -161,6 +161,10 @@ export interface Groups {
    * screen. The peer also stops when any tab forgets the group. Without the option `followLinks`,
    * it stops when the group gets a new link too.
    *
+   * To notice a new link without React, subscribe to `peer.stopped()`. Open the group again if
+   * `list` still has it, with another `invite.cluster` than `peer.cluster`. A viewer's old copy is
+   * deleted at each new link, so her error has `details.isForgotten` although the group stays.
+   *
    * @throws StoreError `ERR_NOT_FOUND` if this device has no such group, and what `createPeer` throws
    * @example const opened = await groups.open(group.id)
    */

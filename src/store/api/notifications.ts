@@ -29,7 +29,8 @@ export interface Notifications {
   /**
    * Subscribes this device to the group's notices. It asks for the permission, so call it directly
    * in the handler of a tap. It works offline, and the device renews the subscription at each
-   * visit.
+   * visit, also if the relay or the browser has lost it. Web Push on an iPhone or iPad needs iOS
+   * 16.4 or later.
    *
    * @throws StoreError `ERR_NOT_FOUND` if this device has no such group
    * @example const { status } = await groups.notifications.subscribe(group.id)
@@ -38,6 +39,10 @@ export interface Notifications {
   /**
    * Stops the group's notices on this device, also while it is offline. `groups.forget` does
    * that too.
+   *
+   * Safari ends the subscription of all groups at the third push that shows nothing. A group that
+   * is switched off offline can cause one such push, at which the service worker tells the relay.
+   * The next visit subscribes again if the permission stands, and otherwise the status is `'off'`.
    *
    * @example await groups.notifications.unsubscribe(group.id)
    */
@@ -53,6 +58,9 @@ export interface Notifications {
    * Attaches a notice to the edits made so far, and resolves when it is stored on this device. It is
    * pushed to the other people's devices once the mailbox has those edits. It replaces a notice that
    * still waits, so a burst makes one notification. The sender needs no permission.
+   *
+   * If the page closes first, the notice leaves with the next visit or `groups.sync()`. Without the
+   * option `people`, the sender's other devices get it too.
    *
    * @throws StoreError `ERR_READ_ONLY` on a device that may only read
    * @example await groups.notifications.notify(peer, { title: 'Flat', body: 'Pizza, 9.00' })

@@ -113,7 +113,11 @@ export interface InvitationLink {
 
 /** The result of `groups.people.lockOut`. */
 export interface LockoutResult {
-  /** The ids of the groups in which the lost device stays, until somebody replaces their link. */
+  /**
+   * The ids of the groups in which the lost device stays, until somebody replaces their link. Such
+   * a group has no owner, or she has only its read-only link, or a thief was quicker or has misled
+   * this device.
+   */
   readonly unlockable: readonly string[]
 }
 
@@ -200,6 +204,9 @@ export interface People {
    * Removes a person. The group gets a new link, to which all other members move by themselves. Only
    * an owner can do that, and she needs the group's relays. She can remove another owner too.
    *
+   * If the page closes during the call, the next start finishes what has begun. Call again if the
+   * person is still listed then.
+   *
    * @throws StoreError `ERR_FORBIDDEN` for anybody else, and `ERR_MAILBOX` if a relay is away. With
    * the outcome `'indeterminate'`, the removal may have begun. It is safe to call again
    * @example const remove = (personId: string) => groups.people.remove(group.id, personId)
@@ -229,12 +236,23 @@ export interface People {
    * A link to `page` that gives another device all the user's groups, also later ones. She can save it
    * against a lost phone. Only `lockOut` takes it back, so it is for herself alone. The call needs a relay.
    *
+   * Her keyring is stored at the relay where it began, and at up to four relays of her groups. A
+   * saved link names the relays of its day, so she needs a new link before all of those are
+   * switched off. An app with the option `relays` asks only those relays. There a saved link
+   * outlasts a change of the option once one of her devices has visited, or while the option also
+   * names the old relay.
+   *
    * @example const secretLink = await groups.people.deviceLink(location.href)
    */
   deviceLink(page: string | URL): Promise<string>
   /**
    * Takes the link of `deviceLink`. Both devices then have the groups of both. Resolves to false for
    * any other link, and if `confirm` declines. The call needs a relay.
+   *
+   * If both devices had joined a group, they become one member there. Later groups, their labels
+   * and her name follow when a page first opens a group, and at each `groups.sync()`. A group that
+   * one device forgets stays on the others, which may have unsent edits. Until all have forgotten
+   * it, the device link restores it.
    *
    * @throws StoreError `ERR_INVITE` if the link is cut short or damaged
    * @example await groups.people.linkDevice(location.href, { confirm: () => confirm('Did you make this link?') })
@@ -266,6 +284,10 @@ export interface PeopleWithRoles extends People {
    * online, and also after the group's link has changed. Only an owner can invite, and she needs
    * the group's relays. A group's first invitation changes the group's link.
    *
+   * The invitation waits at the group's first relay. A guest who comes just as the link changes has
+   * `isJoining` until an owner's next visit. Expiry goes by each device's clock, so an owner whose
+   * clock is weeks ahead ends the open invitations.
+   *
    * @throws StoreError `ERR_QUOTA` if 100 invitations are open, and the errors of `remove`
    * @example const { link } = await groups.people.invite(group.id, { name: 'Gran', role: 'viewer', page: location.href })
    */
@@ -282,11 +304,16 @@ export interface PeopleWithRoles extends People {
    * The edits of this device that the group never got, because the user was removed or has become a
    * viewer. They stay listed after a new invitation. It works offline.
    *
+   * Edits from her last visit before the removal have `mayHaveArrived`, because her device cannot
+   * know whether the owner had fetched them. Older edits that an owner has given up by `force` are
+   * listed only after a new invitation.
+   *
    * @example const { edits, file } = await groups.people.unsentEdits(group.id)
    */
   unsentEdits(groupId: string): Promise<UnsentEdits>
   /**
-   * Gives those edits up, so ask the user first. The copy of a removed person still shows them.
+   * Gives those edits up, so ask the user first. The copy of a removed person still shows them,
+   * and her `groups.forget` still needs `force`.
    *
    * @example await groups.people.discardUnsentEdits(group.id)
    */
@@ -311,6 +338,8 @@ export interface PeopleWithRoles extends People {
    * Locks out all other devices of the user, and all her saved device links. A group that she owns
    * gets a new link at once. Any other group has a `lockoutCode` until an owner confirms. A device
    * that she still has comes back by a new `deviceLink`, with its edits.
+   *
+   * Her id changes, and her open invitations end.
    *
    * @returns the groups that keep the device: they have no owner, she has only a read-only link, or
    * a thief has locked her out first or has led this device to a link of his own
