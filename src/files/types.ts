@@ -164,11 +164,11 @@ export interface Files {
    * on where it stopped, also after a reload or in another tab. A refused file is also among the
    * session's problems.
    *
-   * While the server is away or full, or the login has ended, `error` says so, and files are sent
-   * later. A file that the user may not add is refused, and sent when she may. A file that is too
-   * large for the server, or meets a proxy that takes no body of 256 KiB, waits for a retry. A
-   * file beyond the user's or the team's space is refused with `ERR_QUOTA`, and is also tried
-   * again when this device deletes a file.
+   * In an app with a server, `error` says when the server is away or full, or the login has ended,
+   * and the files are sent later. A file that the user may not add is refused, and sent when she
+   * may. A file that is too large for the server, or meets a proxy that takes no body of 256 KiB,
+   * waits for a retry. A file beyond the user's or the team's space is refused with `ERR_QUOTA`,
+   * and is also tried again when this device deletes a file.
    *
    * @example files.uploads().subscribe(({ unsent }) => render(unsent.length))
    */
