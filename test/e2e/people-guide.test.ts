@@ -1,4 +1,4 @@
-/** The code of `docs/guides/groups.md`, `people.md` and `group-history.md`, built by Vite, in real tabs. */
+/** The code of `docs/guides/groups.md`, `people.md` and `search.md`, built by Vite, in real tabs. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { preview } from 'vite'
