@@ -6,6 +6,7 @@ import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { createElement, type FunctionComponent } from 'react'
 import { renderToString } from 'react-dom/server'
+import ts from 'typescript'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { nodejsListener } from '../../../../src/entry/http.ts'
 import type { AppServer } from '../../../../src/entry/server.ts'
@@ -97,9 +98,13 @@ test("the guide's component adds a card with a photo, and shows the photo's stat
   const folder = await temporaryFolder()
   const { text = '' } = readmeBlocks().find(({ file }) => file === 'photo.jsx') ?? {}
   const entry = new URL('../../../../src/entry/files-react.ts', import.meta.url).href
-  await writeFile(join(folder, 'photo.jsx'), text.replace('dynamesh/files/react', entry))
+  const { outputText } = ts.transpileModule(text.replace('dynamesh/files/react', entry), {
+    fileName: 'photo.jsx',
+    compilerOptions: { jsx: ts.JsxEmit.ReactJSX, module: ts.ModuleKind.ESNext }
+  })
+  await writeFile(join(folder, 'photo.mjs'), outputText)
   await symlink(join(projectFolder, 'node_modules'), join(folder, 'node_modules'), 'junction')
-  const { addCard, Photo } = (await import(join(folder, 'photo.jsx'))) as {
+  const { addCard, Photo } = (await import(join(folder, 'photo.mjs'))) as {
     addCard: (session: unknown, cards: unknown, blob: Blob) => Promise<void>
     Photo: FunctionComponent<{ session: unknown; card: unknown }>
   }
