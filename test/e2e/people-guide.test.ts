@@ -158,6 +158,7 @@ test('the trip planner shares a trip, invites a viewer, and removes a member', l
 
   await ada.press('Members', 'Remove Ben', 'Remove')
   await ben.sees('Link withdrawn')
+  await ada.page.getByRole('dialog', { name: 'Members' }).waitFor()
   await ada.press('Close', 'Delete')
   await gran.page.getByText('Rome is booked').waitFor({ state: 'hidden' })
   await ben.sees('Rome is booked')
