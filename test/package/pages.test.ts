@@ -92,11 +92,12 @@ describe('links', () => {
     ).toEqual([])
   })
 
-  test('the manual links to every page beside the code', () => {
-    const linked = pages.filter(page => !page.startsWith('src/')).flatMap(targetsOf)
+  test('the manual or the map of the source links to every page beside the code', () => {
+    const guides = pages.filter(page => !page.startsWith('src/'))
+    const linked = [...guides, 'src/README.md'].flatMap(targetsOf)
     expect(
       pages.filter(page => page.startsWith('src/') && !linked.includes(page)),
-      'link to it from a page in docs/'
+      'link to it from a page in docs/, or from src/README.md'
     ).toEqual([])
   })
 

@@ -13,7 +13,7 @@ export const createCommand: Command = {
   description: [
     'Writes a React page, an app server with a login, a Dockerfile and a test. FOLDER must be new or empty, and its name becomes that of the cluster.',
     'The app gets its own copy of this dynamesh, in vendor/dynamesh.tgz, which npm makes. docs/tutorial.md explains the app.',
-    'With --p2p it writes a static React app with no login and no app server: lists that friends share by a link or a QR code. docs/guides/browsers-alone.md explains that one.'
+    'With --p2p it writes a static React app with no login and no app server: lists that friends share by a link or a QR code. docs/guides/groups.md explains that one.'
   ],
   arguments: [{ name: 'FOLDER', required: true }],
   flags: {

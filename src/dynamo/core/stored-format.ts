@@ -1,5 +1,5 @@
 /**
- * The number of the format in which this version stores its data. `docs/design/stored-formats.md`
+ * The number of the format in which this version stores its data. `docs/reference/stored-formats.md`
  * lists the formats, and says what to do for a new one.
  */
 import { StoreError } from './errors.ts'

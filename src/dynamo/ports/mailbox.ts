@@ -1,6 +1,6 @@
 /**
  * One group's mailbox at one relay: a list of immutable, encrypted segments. A member uses it over
- * HTTP, and the relay implements it on a bucket. `docs/design/sync.md` has the format.
+ * HTTP, and the relay implements it on a bucket. `docs/design/dynamo.md` has the format.
  *
  * Each call rejects with `ERR_MAILBOX` if the relay is away, refuses, or makes no progress. The
  * error has `details.isUnreachable` if the relay itself has not answered.

@@ -57,6 +57,7 @@ function commandSection(command: Command): readonly string[] {
   return [
     `### dynamesh ${command.name}`,
     code(usageLine(command)),
+    ...command.description,
     own.length === 0 ? '' : flagsTable(own),
     shared.length === 0 ? '' : `[Shared flags](#shared-flags): ${namesOf(shared)}.`,
     fenced(
