@@ -66,14 +66,16 @@ export interface DerivedList<From extends string = string, Source = unknown, Val
   /** The collection of the sources. It is one of the teams, or public. */
   readonly from: From
   /**
-   * Gives the rows of one source, and also gets its `{ id, team, members }`. For a private
-   * collection it returns `{ user, value }` for each user, who has the row while she is a member of
-   * the source's team. For a team or public collection it returns `[{ value }]` or `[]`. A row from
-   * a team has the id `TEAM:ID`, with the team escaped by `encodeURIComponent`.
+   * Gives the rows of one source, and also gets its `{ id, team, members }`, where each member is a
+   * `{ user, role }`. For a private collection it returns `{ user, value }` for each user, who has
+   * the row while she is a member of the source's team. For a team or public collection it returns
+   * `[{ value }]` or `[]`. A row from a team has the id `TEAM:ID`, with the team escaped by
+   * `encodeURIComponent`.
    *
    * It must depend on its arguments alone. If it throws, the source has no rows, and `onError` is
-   * told. If a row cannot be written, the old row is deleted, and the error's `details.source`
-   * names the source.
+   * told. If a row cannot be written, as when it does not fit its schema, the old row is deleted.
+   * `onError` then gets an error whose `details.source` names the source, and `settled` does not
+   * wait for that row.
    */
   readonly rows: (
     source: Source,
@@ -90,7 +92,7 @@ export interface DerivedList<From extends string = string, Source = unknown, Val
    * `rows` then gets `subgroups`. Their ids are `TEAM/SUBGROUP:ID`. For a public source the team is
    * empty, as in `:ID` and `/2027-03:ID`. The server polls for new subgroups, so their first rows
    * come some seconds late, and on a busy server up to a minute. False leaves them out in silence.
-   * @default they are left out, and `onError` is told if there are any
+   * @default they are left out, and `onError` is told once after each start if there are any
    */
   readonly subgroups?: boolean | undefined
   /**

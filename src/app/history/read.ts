@@ -33,7 +33,8 @@ export interface EntryHistory<Value = unknown> {
 
 /**
  * Returns the history of an entry, also of a deleted one. Its collection needs the option `history`
- * in the model. Throws `ERR_OPTIONS`.
+ * in the model. It gives the newest 100 records, and takes `{ limit }` for more. Throws
+ * `ERR_OPTIONS`.
  *
  * A write that changes nothing has no record. If Ben types "Gas smell" into a field, that is one
  * record, which ends when he pauses for five seconds or anything else changes in the entry. Typing

@@ -106,9 +106,10 @@ export interface BackgroundOptions<Rules = unknown, JobRules = NoInfer<Rules>> {
   readonly jobs?: Readonly<Record<string, JobDefinition<never, JobRules>>> | undefined
   /**
    * For collections of the model, a hook that is called after each change: at least once, and in
-   * order for one entry. It has a minute, and is called again if it throws. A write that changes
-   * nothing calls no hook. Nor does deleting a team or erasing a user, which also drops the waiting
-   * calls for the deleted entries. The waiting changes of a hook that you remove are dropped too.
+   * order for one entry. It has a minute, and is called again if it throws, with the same pauses
+   * and `retryAfterMs` as a job. A write that changes nothing calls no hook. Nor does deleting a
+   * team or erasing a user, which also drops the waiting calls for the deleted entries. The waiting
+   * changes of a hook that you remove are dropped too.
    * @default none
    */
   readonly onChange?: NoInfer<Hooks<Rules>> | undefined

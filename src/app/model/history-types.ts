@@ -56,8 +56,8 @@ export interface HistoryLine<Value = unknown> extends ChangeOrigin {
   /** The same after the change. A deleted entry has `undefined`. */
   readonly after: Partial<Value> | undefined
   /**
-   * True if both are left out, because the record would exceed 500 KiB, they are no JSON, or the
-   * entry was deleted on a full server.
+   * True if both are left out, because the record would exceed 500 KiB, they are no JSON, the
+   * history's quota is used up, or the entry was deleted on a full server.
    */
   readonly lacksValues?: true
 }

@@ -141,8 +141,9 @@ export interface PeerEvents {
    */
   'storage:corrupt': { readonly message: string }
   /**
-   * The storage was deleted, unmounted or closed from under the peer, or site data was cleared.
-   * A peer notices that within about ten seconds. Nothing is served until `storage:reopened`.
+   * The storage was deleted, unmounted or closed from under the peer, or site data was cleared. A
+   * peer notices that within about ten seconds. Nothing is served until `storage:reopened`. If
+   * unsent writes were lost, the sync state is `'refused'` until the next write begins.
    */
   'storage:lost': { readonly code: ErrorCode; readonly message: string }
   /**
