@@ -28,8 +28,8 @@ const devices = new WeakMap<object, DeviceIndexes>()
 const indexesOfPeers = new WeakMap<object, Map<string, unknown>>()
 
 /**
- * Returns an index of a collection on this device. It is built at its first use, and is the same
- * object for the same list, name and version.
+ * Returns an index of a collection on this device. It is built at its first use, and an unfinished
+ * build goes on in the next visit. It is the same object for the same list, name and version.
  *
  * @throws StoreError `ERR_OPTIONS`; `ERR_OVERLOADED` for more than 1,024 indexes of one peer
  *

@@ -39,7 +39,7 @@ export type Placed =
  */
 export interface Destination {
   /**
-   * The column.
+   * The column. Without `before`, `after` or `index`, the item goes to its end.
    * @default that of the item `before` or `after`, or else the one that the item is in, or else the
    * one given to `place()`
    */

@@ -45,7 +45,7 @@ export interface Synced {
 
 /**
  * All entries in order, kept up to date. The collection may be made anew in each render: it is
- * known by its peer, name and group. An entry that has not changed stays the same object. With a
+ * known by its peer and its list. An entry that has not changed stays the same object. With a
  * larger `limit`, what is shown stays while the rest is loaded. With `initial`, it shows rows that a
  * server has rendered, also without a collection.
  *

@@ -8,7 +8,7 @@ import type { Live } from '../../store/support/live.ts'
 /** Options of {@link dynameshOptions}. */
 export interface RowOptions {
   /**
-   * Makes one table of these groups of the collection. Each row then has the field `group`. Give
+   * Makes one table of these lists of the collection. Each row then has the field `group`. Give
    * their names, or a collection whose ids are their names: the table then follows that collection.
    * @default none: the rows are the entries of the collection's own list
    */

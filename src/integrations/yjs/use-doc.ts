@@ -77,7 +77,8 @@ const neverChanges = () => (): void => undefined
 /**
  * The document at a key, with the cursors of all who have it open. It is synced while the component
  * is mounted, and then saved and destroyed. Edits do not render the component again: give `doc` to
- * an editor, or observe it.
+ * an editor, or observe it. `doc` and `awareness` change only with `peer`, the key or
+ * `waitForGroup`, and are `undefined` without a peer or a key.
  *
  * @example const { doc, awareness, isLoaded, sync } = useDoc(peer, ['notes', 'today'], { user: { name: 'Ada', color: '#30bced' } })
  */

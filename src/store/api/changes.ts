@@ -16,8 +16,9 @@ export interface ChangesOptions {
 /** One page of a list's feed. */
 export interface ListChanges {
   /**
-   * The present state of items that have changed. A deleted item has no `values`. Versions in
-   * between may be left out, and one may come more than once.
+   * The present state of items that have changed, each with its `item`, `values`, `siblings` and a
+   * `context` to write with. A deleted item has no `values`. Versions in between may be left out,
+   * and one may come more than once.
    */
   readonly changes: readonly RangeEntry[]
   /**

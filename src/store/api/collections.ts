@@ -303,8 +303,8 @@ export interface Collection<Value> extends CollectionReads<Value> {
       | [context: ContextInput, options?: DeleteOptions | undefined]
   ): Promise<DeleteResult>
   /**
-   * Deletes all entries, and those of the groups that you name, like {@link Peer.deleteList}.
-   * Entries that cannot be read go too.
+   * Deletes all entries, and those of the lists that you name in `groups`, like
+   * {@link Peer.deleteList}. Entries that cannot be read go too.
    *
    * @example await items.clear({ groups: ['groceries', 'hardware'] })
    */
@@ -339,8 +339,8 @@ export interface DataTypeCollection<Value> extends Omit<
   'in' | 'put' | 'delete'
 > {
   /**
-   * Returns a separate list of the same type. Each list has its own N owners, so groups spread a
-   * large collection over the cluster.
+   * Returns a separate list of the same type. Each list has its own N owners, so many lists spread
+   * a large collection over the cluster.
    *
    * @example const groceries = items.in('groceries')
    */

@@ -32,8 +32,9 @@ export interface GroupState {
   readonly isInMailbox?: boolean
   /**
    * Is present with `progress: true`, at a member of a group with `replicas: 'all'`. `'none'`: this
-   * device has synced with nobody, so an empty list may just not have arrived. `'partial'`: its
-   * first download has begun and not ended, and no list `isWhole`. `'complete'`: it has had all that
+   * device has synced with nobody, so an empty list may just not have arrived, although it
+   * `isWhole`. A founder without the option `founder` begins there too. `'partial'`: its first
+   * download has begun and not ended, and no list `isWhole`. `'complete'`: it has had all that
    * another member had, has imported the backup of a complete device, or is the `founder`. It
    * survives a reload.
    */

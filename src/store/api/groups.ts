@@ -67,8 +67,9 @@ export interface GroupsOptions {
   readonly invited?: boolean | undefined
   /**
    * True lets the peer from `open` go on when its group gets a new link, in every tab. Its
-   * collections, live values, contexts and files stay usable, and `peer.cluster` changes. The peer of a
-   * viewer, and of a removed person who takes an invitation, stops all the same.
+   * collections, live values, contexts and files stay usable, and `peer.cluster` changes. So does
+   * the group's `invite`, so make each link from the current one. The peer of a viewer, and of a
+   * removed person who takes an invitation, stops all the same.
    * @default the peer stops, and the app opens the group again
    */
   readonly followLinks?: boolean | undefined

@@ -4,7 +4,7 @@ import type { BatchCollection, BatchResult } from './batch.ts'
 /** Where an entry moves, and what changes on the way. It needs `to`, `newId` or both. */
 export interface MoveOptions<Value, Moved = Value> {
   /**
-   * Another group or collection of the same peer. Both collections must have a data type, or both a
+   * Another list or collection of the same peer. Both collections must have a data type, or both a
    * codec. The entry is upgraded, and then gets the destination's `version`. An entry that is newer
    * than your program keeps its number, so raise the versions of both collections together, or its
    * move can fail with `ERR_VALUE_TYPE`. With a model, the destination must have each stored field,

@@ -20,9 +20,9 @@ import { arrivalFormat, type Departure, type Place } from './moved-value.ts'
 const moveOptions = ['to', 'newId', 'change', 'expiresAt'] as const
 
 /**
- * Moves an entry to another id, group or collection, also offline. The entry keeps its expiry and the
- * fields that this program does not know. If two users make the same move, it counts once. If the
- * destination refuses the entry, it stays where it was.
+ * Moves an entry to another id, list or collection, also offline. The entry keeps its expiry and
+ * the fields that this program does not know. If two users make the same move, it counts once. If
+ * the destination refuses the entry, it stays where it was.
  *
  * Fails with `ERR_CONFLICT` if another entry is at the destination, with `ERR_NOT_KNOWN_YET` offline
  * if the entry was never read, and otherwise like `peer.batch`.
