@@ -6,8 +6,9 @@ import type { TeamServer } from './types.ts'
 /** Options of `erase`. */
 export interface EraseOptions {
   /**
-   * Also erases the user's own entries and files in all teams and public collections. It reads each
-   * list of these collections, which takes about as long as a few exports of them.
+   * Also erases the user's own entries and files in all teams, past ones too, and in public
+   * collections. It reads each list of these collections, which takes about as long as a few
+   * exports of them.
    * @default false
    */
   readonly entries?: boolean | undefined
@@ -83,12 +84,13 @@ export interface ServeUsersOptions {
 /** Erases the users of an app. */
 export interface UserServer {
   /**
-   * Locks a user out, and erases her private collections, files, actions, memberships and tickets. It
-   * takes some seconds. Once it has begun, a back end completes it, also if it rejects or crashes.
-   * Without `force`, it does not begin, and fails with `ERR_CONFLICT`, if a team's new admin would
-   * get a collection that is closed to her role, or if it would delete a team while `foundedMax` is 0.
-   * If a team's two admins erase their accounts at the same moment, the second call fails in that
-   * way.
+   * Locks a user out, and erases her private collections, files, actions, memberships and tickets.
+   * It takes some seconds. Once it has begun, a back end completes it, also if it rejects or
+   * crashes. Without `force`, it does not begin, and fails with `ERR_CONFLICT`, if a team's new
+   * admin would get a collection that is closed to her role, or if it would delete a team while
+   * `foundedMax` is 0. If a team's two admins erase their accounts at the same moment, the second
+   * call fails in that way. While one of the two is being erased, the other counts as the last
+   * admin, and cannot leave.
    *
    * @example const { teams: left, stays } = await mesh.users.erase('ada', { entries: true })
    */

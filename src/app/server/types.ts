@@ -59,12 +59,16 @@ export interface ServerOptions<
   readonly actions?: ((peer: Peer, teams: TeamsOf<NoInfer<Rules>>) => ActionDefinitions) | undefined
   /**
    * Erases what only your app knows of a user, such as her account, for `users.erase` and
-   * `dynamesh erase`. It may run several times, and is repeated if it throws.
+   * `dynamesh erase`. It may run several times, and is repeated if it throws. In
+   * `onErase(user, { eraseGroup })`, a call like `await eraseGroup('cart:ada')` erases all that a
+   * grant for that prefix covers.
    * @default none
    */
   readonly onErase?: ServeUsersOptions['onErase']
   /**
    * Options of `filesHandler`, such as `mayDelete`, `fileBytesMax` or a `storage` in S3.
+   * `DYNAMESH_FILES` is `s3://BUCKET/FOLDER` or a bucket's URL, with the same `AWS_` variables as
+   * the backup. The next start moves the uploads there, so keep the variable set.
    * @default the bucket in the variable `DYNAMESH_FILES`, or else the folder `uploads` in `data`, at `/mesh/files`. With `teams`, `mayDelete` is `'writers'`
    */
   readonly files?: Partial<Omit<FilesHandlerOptions, Shared>> | undefined
@@ -90,10 +94,10 @@ export interface ServerOptions<
   readonly key?: string | undefined
   /**
    * Where the app backs itself up while it runs, such as `'s3://plumbers/backup'`. An app without a
-   * store restores itself from there. `false` ignores the variable.
-   * After a clean stop, the next machine takes over without waiting. A restore waits up to ten
-   * minutes for a bucket that goes away, and one that is killed keeps the uploads that have
-   * arrived.
+   * store restores itself from there. `false` ignores the variable. After a clean stop, the next
+   * machine takes over without waiting. A long restore logs its progress, and waits up to ten
+   * minutes for a bucket that goes away. If it is killed, the next start keeps the uploads that
+   * have arrived.
    * @default the variable `DYNAMESH_BACKUP`, or else none
    */
   readonly backup?: string | BackupOptions | false | undefined
@@ -131,7 +135,9 @@ export interface ServerOptions<
   readonly proxies?: readonly string[] | undefined
   /**
    * True says that an empty folder or a new key is meant, and is no lost volume. The server then
-   * starts, and from now on takes the devices that know other data.
+   * starts, and from now on takes the devices that know other data. The first start with a key of
+   * your own needs it too. Without this protection, an empty store would tell each device that its
+   * lists are empty, and take its unsent work.
    * @default true if the variable `DYNAMESH_START_ANEW` is 1
    */
   readonly startAnew?: boolean | undefined
@@ -156,9 +162,9 @@ export interface AppBackup {
    * Says how far behind the backup is, and what is wrong with it.
    *
    * `ok` means that the backup is at most a minute behind, and that the bucket has listed all that
-   * a restore needs. The state is `starting` until the snapshot of a start has arrived. While the
-   * bucket is away or full, the app goes on, and holds up to 64 MiB of changes in memory. Beyond
-   * that it sends a new snapshot.
+   * a restore needs. The state is `starting` until the snapshot of a start has arrived, and a
+   * restore of that time names the changes that it may lack. While the bucket is away or full, the
+   * app goes on, and holds up to 64 MiB of changes in memory. Beyond that it sends a new snapshot.
    *
    * `/mesh/health/backup` answers 503 while the backup is `failing`, is off, or has been `starting`
    * for 15 minutes, and `/mesh/health` stays 200. `dynamesh status` shows a problem with its remedy.

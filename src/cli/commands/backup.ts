@@ -20,8 +20,10 @@ export const backupCommand: Command = {
     'The peer keeps serving. The file has its copies, deletes, revocations and undelivered writes, but no key pair and no secret. It is not a snapshot of one moment. It is not encrypted, and only its owner may read it. An existing FILE is replaced only by a complete backup. With - as FILE, the backup goes to standard output.',
     'A peer holds only its share of the keys. Where there are more members than owners of a key, back up every server.',
     'On the folder of an app that runs `startServer`, FILE is a .tar.gz of the whole app: the store, the key, the uploads, and the other files there, such as accounts. An SQLite file is saved as a consistent snapshot.',
-    'That archive leaves out earlier backups, *.partial, and links that lead nowhere, and names each. It needs space for the store and the largest database in the temporary folder. It does not replace an archive that was made under another key, because the app may have lost its volume. To save an app that is stopped, copy its folder by `cp -RLp`.',
-    'If an SQLite file has no write-ahead log and is written all the time, the app is paused for one copy, and for four seconds at most. If that is too short, or another process keeps writing, the file is read under a lock, and writers need a busy_timeout. With `pragma journal_mode = wal`, nobody is paused or locked out.'
+    'The archive of an app leaves out earlier backups, *.partial, and links that lead nowhere, and the command names each. With more than three servers, the archive lacks the share of the other servers.',
+    'The command needs the running app, and space for the store and the largest database in the temporary folder. To save an app that is stopped, copy its folder by `cp -RLp`.',
+    'An archive that was made under another key is not replaced, because the app may have lost its volume.',
+    'If an SQLite file has no write-ahead log and is written all the time, the app is paused while the file is copied once, for four seconds at most. If that is too short, or another process keeps writing, the file is read under a lock, and its writers need a busy_timeout. With `pragma journal_mode = wal`, nobody is paused or locked out.'
   ],
   arguments: [{ name: 'FILE', required: true }],
   flags: { ...localFlags, ...commonFlags },

@@ -24,11 +24,12 @@ export const browseCommand: Command = {
   description: [
     'Serves a console to this machine only, and prints its link. It shows each list as a table, finds an id, and lists the stuck actions. With --model, entries are read as the app reads them.',
     "It only reads, unless --edit is given. It then adds, edits and deletes the entries of the model's collections, and retries or abandons actions. Each change is printed.",
-    'With --join, and with none of --model, --edit and --console, the page joins the cluster as a peer. It shows siblings, members and its own outbox, and whoever has its link can read and write everything.',
-    'A table follows changes within three seconds. The console knows up to 50,000 lists, which it reads at its start and at Read again. It edits no internal keys. Accounts and jobs stay closed, because they may have tokens and secret links. Deleting an entry leaves its files.',
-    'Edit as JSON says what a field cannot, such as null in place of a text. A collection with a codec is always edited as JSON. Plain keys, and lists that the model does not open, are only shown. So is an entry that the model cannot read or that JSON would change, but you can delete it.',
-    'The link has an access token, which is new for each run. The console refuses a proxy and other sites, so forward its port by SSH, with the same number at both ends. Its page gets neither the key nor a ticket.',
-    "The page that joins as a peer must reach a server's WebSocket address. It writes, merges and deletes plain values, never becomes an owner, and keeps no data on the disk. It gets the cluster's secret, or a ticket for all keys, and the browser's history keeps its link."
+    'A table follows changes within three seconds. The console knows the names of up to 50,000 lists. It reads them at its start, and when you press "Read again".',
+    'The collection\'s schema checks each edit. Use "Edit as JSON" for what a field of the form cannot say, such as null in place of a text. A collection with a codec is always edited as JSON. Deleting an entry leaves its files.',
+    'Internal keys, plain keys, and lists that the model does not open cannot be edited. Nor can an entry that the model cannot read or that JSON would change, such as one with a Date, but you can delete it. Accounts and jobs cannot be opened, because they may have tokens and secret links.',
+    "The link has an access token, which is new for each run. The console's page gets neither the cluster's key nor a ticket, and other sites cannot use the port. The console refuses a proxy, so from another machine, forward the port by SSH, with the same number at both ends.",
+    "With --join, and with none of --model, --edit and --console, the link opens another page, which joins the cluster as a peer. So the browser must reach a server's WebSocket address. The page shows siblings, members and its own outbox, and can write, merge and delete plain values. It never becomes an owner, and keeps no data on the disk.",
+    "That page gets the cluster's secret, or with --key-file a ticket for all keys. So whoever has its link can read and write everything, and the browser's history keeps the link too."
   ],
   arguments: [],
   flags: {

@@ -25,8 +25,9 @@ export const demoCommand: Command = {
   description: [
     'Starts servers as processes of their own and serves the page, in which every tab is a peer too. Runs until Ctrl-C, stops cleanly, and starts again with its data at the same addresses. A peer that dies is started again: try kill -9. To see a server hang, try kill -STOP, and wake it with kill -CONT.',
     "The page can stop and start each server but the last, through which new tabs join. A server that it has stopped stays down until you start it, or start the demo again. These controls need the demo's origin and its secret.",
-    'It listens only on loopback, unless --lan is given. There, every program on this machine can get the secret.',
-    "With --lan it listens on one TCP port of each private IPv4 address, for the page and for a relay through which a phone reaches the other peers. It prints a link for each network, and the page shows the QR code under Add a phone. Whoever has the link can read and write everything, and stop servers. The address alone gives only static files. In a network that you do not trust, compare the certificate's fingerprint with the printed one.",
+    'It listens only on loopback, unless --lan is given. Without --lan, every program on this machine can get the secret.',
+    'With --lan it listens on one TCP port of each private IPv4 address. That port serves the page, and a relay through which a phone reaches the other peers. The demo prints a link for each network, and the page shows the QR code under "Add a phone".',
+    "Whoever has such a link can read and write everything, and stop servers. The address alone gives only static files. In a network that you do not trust, compare the certificate's fingerprint with the printed one.",
     'If a phone does not load the page, allow the port in the firewall, and check that the Wi-Fi is no guest network. Only Chromium is tested. Some versions of Safari do not apply the accepted certificate to WebSockets, and show the page without joining.'
   ],
   arguments: [],

@@ -33,13 +33,15 @@ export const importCommand: Command = {
   summary: 'Add or edit entries from a file of CSV or JSON.',
   description: [
     'FILE has CSV with a header, JSON lines or a JSON array, and may be compressed with gzip; - is standard input. A record is one that `dynamesh export` has written, or a plain row like {"id":"milk","title":"Milk"} for the list that the flags name. Entries need --model.',
-    'Each value gets the type of its field. An empty cell or null gives the default, and a field that a row leaves out keeps its value. A date or a number that can be read in two ways is refused, unless its column or a flag tells which.',
-    'All of the file is checked before anything is written, and a bad record is named with its line. The command asks before it changes an entry that exists, and deletes none. After a crash, run it again: nothing counts twice.',
-    'With a flag that selects data, the records of other data are left out.',
-    'As names of a column, "Due date", due_date and dueDate are the same. An id may occur once. With --new-ids, the same file adds nothing twice, but a row that was edited or moved is a new entry. A null stays if the schema allows it, or if an export has written it. Up to ten bad rows are named.',
-    "A column has dates if the schema demands them, or with --type COLUMN=date. A text field then gets 2027-02-01 or 2027-02-01T09:30:00.000Z, and a number field gets milliseconds since 1970. A time without an offset needs --time-zone, and a day begins in that zone or else in UTC. A year of two digits and a spreadsheet's day number are refused. So is a number like 4.00638E+12, whose last digits Excel has lost, unless you pass --round.",
-    'A file may have a byte order mark, any line ends, and empty rows. The header of CSV is among its first 100 lines. A cell may have a quote inside, as in 5" pipe. A quote that is not closed, a row with too few or too many cells, and a last row called Total are refused.',
-    'The list of a team that does not exist is refused without --any-team, and in JSON only if the model comes from defineModel. An import brings no deleted file back, so use `dynamesh undo` for entries with files.'
+    'All of the file is checked before anything is written, and up to ten bad records are named with their lines. The command asks before it changes an entry that exists, and deletes none. After a crash, run it again: nothing counts twice.',
+    'With a flag that selects data, the records of other data are left out. The list of a team that does not exist is refused, unless you add --any-team. In JSON, such a list is refused only if the model comes from defineModel.',
+    'An id may occur only once in a file. With --new-ids, importing the same file again adds nothing, but a row that you have edited or moved becomes a new entry.',
+    'A column goes into the field of its name, where "Due date", due_date and dueDate are the same. A field that a row leaves out keeps its value.',
+    'Each value gets the type of its field. An empty cell or null gives the default, but a null stays if the schema allows it, or if an export has written it.',
+    'A number or a date that can be read in two ways, like 1.250 or 01/02/2027, is refused, unless another cell of its column or a flag tells which. A number like 4.00638E+12, whose last digits Excel has lost, is refused unless you pass --round. Format such a column as text when you open the file in Excel.',
+    "A column has dates if the schema demands them, or with --type COLUMN=date. A text field then gets 2027-02-01 or 2027-02-01T09:30:00.000Z, and a number field gets milliseconds since 1970. A time without an offset needs --time-zone, and a day begins in that zone or else in UTC. A year of two digits and a spreadsheet's day number are refused.",
+    'A file may have a byte order mark, any line ends, and empty rows. The header of CSV must be among its first 100 lines. A cell may have a quote inside, as in 5" pipe. A cell that begins with a quote and does not end with one is refused. So are a row with too few or too many cells, and a last row called Total.',
+    'An import brings no deleted file back, so use `dynamesh undo` for entries with files.'
   ],
   arguments: [{ name: 'FILE', required: true }],
   flags: {

@@ -13,8 +13,9 @@ export const listCommand: Command = {
   summary: 'Print the items of a list or a collection, with their values.',
   description: [
     "One line for each item, in byte order: its name, and its value. A collection's entry is shown as JSON, with its siblings merged. Other concurrent values get a line each. Characters that could act on a terminal are escaped.",
-    "An entry is read without its type. So a counter, set or map that holds nothing is left out, a field has no fallback, and no upgrade runs. A colon in a team's id has a backslash in the name of a list, as in 'expenses:7mah0\\:r4wn'.",
-    listHelp
+    'An entry is read without its type. So a counter, set or map that holds nothing is left out, a field has no fallback, and no upgrade runs.',
+    listHelp,
+    "If a team's id has a colon, write a backslash before it in LIST, as in 'expenses:7mah0\\:r4wn'."
   ],
   arguments: [{ name: 'LIST', required: true }],
   flags: {

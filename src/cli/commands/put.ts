@@ -29,7 +29,8 @@ export const putCommand: Command = {
     'The value is the bytes of FILE, of standard input (FILE is - or left out), or the text of --value. A value may be empty.',
     'Supersedes the value that the key has now. If the key has several concurrent values (siblings), nothing is written and the exit code is 2: look at them with `dynamesh get`, then write the merged value with --resolve. A value that somebody else writes at the same moment is not lost; it becomes a sibling.',
     'With --context, or --context-file, the write supersedes exactly what an earlier get had read. With --add-sibling it supersedes nothing. Both work when too few peers answer a read.',
-    "With --model, the value of a collection's entry is JSON, and the fields that it names are edited as the app would edit them. Without a model, bytes that the app could not read are refused, unless --raw says that they are meant. To fix an entry that such bytes have replaced, put its whole value with --model and --resolve.",
+    "With --model, the value of a collection's entry is JSON, and the fields that it names are edited as the app would edit them.",
+    'Without a model, the value is plain bytes, which the app could not read as an entry. So they are refused for a key that has an entry or a shared document, and for a new key in a list of entries. --raw writes them all the same. To fix an entry that such bytes have replaced, put its whole value with --model and --resolve.',
     keyHelp
   ],
   arguments: [

@@ -22,7 +22,8 @@ export const repairCommand: Command = {
   name: 'repair',
   summary: 'Compare the owners of a range now, and send what they lack.',
   description: [
-    'Each server that owns a partition compares its Merkle tree with those of the other owners. Exit code 0 means that the servers have stored all that was found; 75, that one could not be compared. It is safe to interrupt and to repeat. It reads no values again. A tab sends by itself what only it has, and a client cannot ask for a repair.',
+    'Each server that owns a partition compares its Merkle tree with those of the other owners. Exit code 0 means that the servers have stored all that was found; 75, that one could not be compared. It is safe to interrupt and to repeat.',
+    'It compares only hashes, and does not read the values again. What only a tab has, that tab sends by itself. A peer with the role client cannot ask for a repair.',
     'Peers do the same in the background (anti-entropy), so it needs no schedule. For a damaged data folder whose peer does not start, use `dynamesh salvage`.'
   ],
   arguments: [],

@@ -22,12 +22,13 @@ export const restoreCommand: Command = {
   description: [
     'The file may be compressed with gzip. All of it is checked first. Then each copy goes to its owners. Later writes and deletes stay, and a second restore changes nothing. It says how many values those have kept out, which `dynamesh undo` brings back.',
     'To rebuild a lost server, run `dynamesh start` on an empty folder and restore into it. It is a new peer with a new replica; evict the old one.',
-    'A backup that is about a day old, by default, is refused without --stale. With --stale restore it brings back values that were deleted more than a day ago.',
-    'The backup of an app is unpacked into the empty folder of --data, while the app does not run. Its next start takes the data in, whatever their age.',
-    'With --at in place of FILE, it reads that restore point of the continuous backup, from all its servers, and says which point in time it got. --check without a FILE reads the latest restore point with all files, also while the app runs.',
-    'It takes the last restore point before that time, and the later ones stay in the backup. For a time in which the app ran without the backup, it warns, and takes the point before. If --check finds damage, the running app sends a new snapshot. A new machine cannot take over a full bucket: give it more space, or restore with --at now, and start with another place in DYNAMESH_BACKUP.',
-    "A back end that found an action before its answer would run it again. So a server's backup that has actions pauses all back ends, until 15 seconds after the restore, or if it fails, until one succeeds. Actions also wait for 15 seconds after an app has taken its archive in. The export of a device pauses nobody: its actions come last, and not at all from a damaged file.",
-    "If other servers have an app's data, start the restored app with DYNAMESH_JOIN, so that an old archive brings back nothing that was deleted since. The app is then a new member, so evict the old one."
+    'A backup that is about a day old, by default, is refused without --stale. With --stale restore it brings back values that were deleted more than a day ago. For a group of browsers, choose --stale merge, which keeps the deletes that its members remember.',
+    "A back end that found an action before its answer would run the action again. So the restore of a server's backup that has actions pauses all back ends, until 15 seconds after its end. If the restore fails, they wait until one succeeds. The export of a device pauses nobody: its actions are imported last, and not at all if the file is damaged.",
+    'The backup of an app is unpacked into the empty folder of --data, while the app does not run. Its next start takes the data in, whatever their age, and actions wait for 15 seconds more.',
+    "If other servers have an app's data, start the restored app with DYNAMESH_JOIN, so that an old archive brings back nothing that was deleted since. The app is then a new member, so evict the old one.",
+    'With --at in place of FILE, it reads the last restore point before that time from the continuous backup of all servers, and says which point it got. The later restore points stay in the backup. There is none for a time in which the app ran without the backup, so the command then warns, and takes the last one before.',
+    '--check without a FILE reads the latest restore point with all files, also while the app runs. If it finds damage, the running app sends a new snapshot.',
+    'A new machine must write to the bucket to take the backup over. If the bucket is full, give it more space. Or restore with --at now, and start the app with another place in DYNAMESH_BACKUP.'
   ],
   arguments: [{ name: 'FILE', required: false }],
   flags: {

@@ -177,10 +177,11 @@ export const startCommand: Command = {
   description: [
     'Runs until Ctrl-C or SIGTERM, then stops cleanly with exit code 0; the data and the place in the ring stay. It starts also when no address of --join answers, and keeps trying.',
     'Without a secret the cluster stays on this machine: it listens on 127.0.0.1. With --secret-file, --host 0.0.0.0 lets other machines in that know the secret.',
+    'A data folder belongs to its cluster, and to one peer at a time.',
     'With an invite link it is an always-on copy for that group. It is reached through the relays, and listens only if --lan, --host, --port, --ws-port or --announce is given.',
-    'In a group with people, that copy always uses the mailbox, and its file can keep the first link. Its folder has its key in people.json, and the storage in a subfolder. It refuses --backup, because a continuous backup belongs to one link. A removed copy keeps its data, and `dynamesh status` says that it is no longer in the group.',
-    'A data folder belongs to its cluster, and to one peer at a time. Let a service manager start node_modules/.bin/dynamesh, because npx ends without waiting for the peer.',
-    'It runs Node.js with --max-semi-space-size=8, which saves about 100 MB and costs a twentieth more CPU time at full load. The flag is not added on Windows, under PM2, if your script hands on an open file, or if you give Node.js flags of your own. There, put it into NODE_OPTIONS.'
+    "In a group with people, the always-on copy always uses the mailbox, and its invite file can keep the first link when the group gets a new one. The data folder has the copy's key in people.json, and the storage in a subfolder. Such a copy refuses --backup, because a continuous backup belongs to one link. A removed copy keeps its data, and `dynamesh status` says that it is no longer in the group.",
+    'Let a service manager start node_modules/.bin/dynamesh, because npx ends without waiting for the peer.',
+    'The command runs Node.js with --max-semi-space-size=8, which saves about 100 MB and costs a twentieth more CPU time at full load. It does not add that flag on Windows, under PM2, if your script hands on an open file, or if you give Node.js flags of your own. In those cases, put the flag into NODE_OPTIONS.'
   ],
   arguments: [],
   flags: {

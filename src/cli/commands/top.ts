@@ -18,10 +18,11 @@ export const topCommand: Command = {
     'Show the hottest, largest and most conflicting keys, the heaviest clients, and the largest teams.',
   description: [
     'Asks every server. Rates are estimates over the last one to two minutes. A conflict is a write that left siblings. The requests for a list and for its items are added up as ["list",""].',
-    'Each server counts a limited number of keys a minute, so a rate can be too low by a thousandth of its requests. A peer with the role client cannot ask.',
+    "Each server counts a limited number of keys a minute, so a rate can be too low by a thousandth of that server's requests.",
     'Clients with a ticket are listed if there are any. REFUSED counts their requests past the limits of the ticket.',
     'Teams are listed if the model of the app has the option space. Their sizes are those that count against their quotas.',
-    'For sizes and siblings, each server reads its keys as background work. If that does not cover all partitions in time, the findings so far are shown, with exit code 75.'
+    'For sizes and siblings, each server reads its keys as background work. If that does not cover all partitions in time, the findings so far are shown, with exit code 75.',
+    'A peer with the role client cannot run this command.'
   ],
   arguments: [],
   flags: {

@@ -42,11 +42,13 @@ export const undoCommand: Command = {
   summary: 'Bring an entry, a list or a team back to what a backup has.',
   description: [
     'Shows what would change, and asks. Then deleted entries come back, changed ones get their old values, and those that were added since are deleted. These are new writes, so they reach all devices, and merge with the edits of users who are offline. All other data stays as it is.',
-    'FILE is the archive of an app, or the backup of a server. Where there are more servers than owners of a key, give the backup of each. A list that none of them has is left alone. With --at in place of FILE, it reads that restore point of the continuous backup.',
-    'A team that was deleted comes back with its members. The members of a team that exists stay as they are.',
-    'A file that such an entry names comes back too, from the backup or from --saved-uploads.',
-    'If that file was deleted, it gets a new path, because devices remember the delete. The files of an encrypted entry need --model. With a continuous backup, the bucket of DYNAMESH_FILES keeps a deleted file below .trash/ for the retention, and the undo takes it from there. A storage of your own keeps none.',
-    "--team and --user need --model or --collection, unless a page has founded the team. A deleted team comes back without its invitations. The library's own lists of members, such as @team:flat, are refused. In a larger ring, a list that was begun after the backups is left alone too.",
+    'FILE is the archive of an app, or the backup of a server. With --at in place of FILE, it reads that restore point of the continuous backup.',
+    'Where there are more servers than owners of a key, give the backup of each. A list that none of them has is left alone, since it may have been on another server. So is a list that was begun after the backups.',
+    '--team and --user must know which collections belong to teams, and which to users. So give --model, or name one collection with --collection. A team that a page has founded needs neither.',
+    "A team that was deleted comes back with its members and their roles, but without its invitations. The members of a team that exists stay as they are, and the command refuses to change the library's own lists of members, such as @team:flat.",
+    'A file that an old entry names comes back too. If the file was deleted, the entry names it by a new path, because devices remember the delete. The files of an encrypted entry need --model.',
+    "A server's backup has no files. Unpack your copy of them, and run the command on the machine that has the app's files, with --saved-uploads and --uploads.",
+    "With a continuous backup, the bucket of DYNAMESH_FILES keeps a deleted file below .trash/ for the backup's retention, and the undo takes it from there. A `files.storage` of your own keeps none.",
     'If an undo is cut off, run it again. One undo takes up to 200,000 small entries, and fewer on a machine with little memory. For more, take a part of the list at a time, with --from and --to.'
   ],
   arguments: [{ name: 'FILE', required: false, repeated: true }],

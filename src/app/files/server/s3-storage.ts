@@ -49,8 +49,8 @@ const keyNames = ['accessKeyId', 'secretAccessKey', 'sessionToken']
  *
  * The server must know `If-None-Match`, so that no upload can replace a file. Uploads go straight
  * to the bucket, so no virus scanner on your server sees them. Only the URL of a file passes its
- * bytes through your server. Unlike `DYNAMESH_FILES`, which must then stay set, this storage moves
- * no files out of the app's folder.
+ * bytes through your server. Unlike `DYNAMESH_FILES`, this storage moves no files out of the app's
+ * folder.
  *
  * @example const storage = s3Storage({ bucketUrl: 'https://s3.example/files', accessKeyId: 'app', secretAccessKey: secret })
  */
