@@ -1,6 +1,6 @@
 /**
  * `dynamesh/inspect`: what the calls of a peer hide. It reads each replica of a key by itself, and
- * opens contexts. The demo draws its vector clocks with it.
+ * opens contexts. The demo draws its vector clocks with it. No other entry loads this code.
  */
 export {
   inspectPeer,

@@ -27,7 +27,11 @@ export type WorkerRelayLimits = Omit<RelayLimits, 'topicsMax' | 'addressTopicsMa
 
 /** The options of `workerRelay`. */
 export interface WorkerRelayOptions {
-  /** Where the relay is. Any other path is answered with 404. @default '/relay' */
+  /**
+   * Where the relay is. Any other path is answered with 404. `/health` below it says that the Worker
+   * runs, and asks no Durable Object.
+   * @default '/relay'
+   */
   readonly path?: string | undefined
   /** The origins whose pages may use the relay. A program sends no origin, and is always served. @default all */
   readonly origins?: readonly string[] | undefined

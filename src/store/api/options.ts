@@ -155,7 +155,8 @@ export interface PeerOptions {
   readonly zone?: string | undefined
   /**
    * Addresses to listen on. With `relays`, a Node.js peer needs no open port, and dials browsers by
-   * WebRTC. For WebRTC between two Node.js peers, give one of them `['/webrtc']`.
+   * WebRTC. For WebRTC between two Node.js peers, give one of them `['/webrtc']`. An address may be
+   * public: the peer limits its handshakes with strangers, and serves its members meanwhile.
    * @default TCP and WebSocket on free ports under Node.js, of all interfaces where there is a
    * secret; relays and WebRTC in a browser
    */
