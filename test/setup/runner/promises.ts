@@ -15,7 +15,7 @@ export const testsOfPromises: Readonly<Record<string, readonly string[]>> = {
   'never conflicts with what its writer has read': ['test/simulated/dynamo/siblings.test.ts'],
   'A deleted value stays deleted': ['test/simulated/dynamo/deletes.test.ts'],
   'All copies converge': ['test/simulated/dynamo/anti-entropy.test.ts'],
-  'Browsers alone': ['test/simulated/dynamo/friends/friends.test.ts'],
+  'keep their data': ['test/simulated/dynamo/friends/friends.test.ts'],
   'An action gets one answer': ['test/simulated/app/rules/once.test.ts'],
   'A change that the server takes': ['test/nodejs/app/jobs/changes.test.ts'],
   'recovers from an overload': ['test/simulated/dynamo/overload.test.ts'],
