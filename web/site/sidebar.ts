@@ -53,7 +53,7 @@ const operating: Section = {
     '': [
       ['Running a relay', 'docs/operating/relay.md'],
       ['Running servers', 'docs/operating/servers.md'],
-      ['An app in production', 'docs/operating/production.md'],
+      ['Going to production', 'docs/operating/production.md'],
       ['Monitoring', 'docs/operating/monitoring.md'],
       ['Backup and recovery', 'docs/operating/backup.md'],
       ['Fixing data', 'docs/operating/fixing-data.md'],

@@ -1,8 +1,9 @@
 /** A ticket route that shares boards by `expireTickets`. `express-app.test.ts` runs it. */
 import { issueTicket } from 'dynamesh/server'
 
-// `server` is your back end's peer, with the role `operator`.
+/** @param {import('../../../src/entry/nodejs.ts').Peer} server has the role `operator` */
 export function boardsOf(server, key) {
+  /** @type {Map<string, { boards: Set<string>, devices: Set<string> }>} */
   const users = new Map() // in your app, two tables of its database
   const find = user =>
     users.get(user) ?? users.set(user, { boards: new Set(), devices: new Set() }).get(user)

@@ -9,7 +9,7 @@ export const testsOfPromises: Readonly<Record<string, readonly string[]>> = {
     'test/simulated/simulation/crash-points.test.ts'
   ],
   'goes on when any one is lost': ['test/nodejs/app/server/machines.test.ts'],
-  'A lost machine loses nothing': ['test/nodejs/store/backup/lost-machine.test.ts'],
+  "A lost machine loses no device's edit": ['test/nodejs/store/backup/lost-machine.test.ts'],
   'Nobody gets in who was not invited': ['test/nodejs/store/secret.test.ts'],
   'Concurrent writes are all kept': ['test/e2e/tabs.test.ts'],
   'never conflicts with what its writer has read': ['test/simulated/dynamo/siblings.test.ts'],

@@ -1,7 +1,15 @@
 /** Polls many lists over one connection, as the reference advises. `guide.test.ts` runs it. */
+
+/** @typedef {{ error?: Error, cursor: string, isCurrent: boolean }} Page */
+
 const cursors = new Map()
 
-// One round. Call it again a second after it has ended, or has failed.
+/**
+ * One round. Call it again a second after it has ended, or has failed.
+ *
+ * @param {readonly string[]} urls
+ * @param {(url: string, page: Page) => void} onPage
+ */
 export async function catchUp(urls, onPage) {
   for (const url of urls) {
     for await (const page of pagesOf(url, cursors.get(url) ?? '')) {
@@ -13,6 +21,7 @@ export async function catchUp(urls, onPage) {
   }
 }
 
+/** @returns {AsyncGenerator<Page, void, void>} */
 async function* pagesOf(url, cursor) {
   const response = await fetch(url, { headers: { 'Last-Event-ID': cursor } })
   if (!response.ok) return yield await response.json()
