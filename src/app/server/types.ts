@@ -137,7 +137,7 @@ export interface ServerOptions<
    * True says that an empty folder or a new key is meant, and is no lost volume. The server then
    * starts, and from now on takes the devices that know other data. The first start with a key of
    * your own needs it too. Without this protection, an empty store would tell each device that its
-   * lists are empty, and take its unsent work.
+   * lists are empty, and take its unsent work. While the server refuses to start, browsers work offline.
    * @default true if the variable `DYNAMESH_START_ANEW` is 1
    */
   readonly startAnew?: boolean | undefined

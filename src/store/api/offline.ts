@@ -33,7 +33,10 @@ export interface OfflineState {
   readonly lists: readonly OfflineList[]
   /** The bytes that they take. */
   readonly bytes: number
-  /** The bytes that they may take: `keptBytesMax`, and at most half of `storageBytesMax`. */
+  /**
+   * The bytes that they may take: `keptBytesMax`, and at most half of `storageBytesMax`, so that
+   * writes still find space.
+   */
   readonly bytesMax: number
   /**
    * The error of the first list that has one, or why the peer has stopped. Being offline is no

@@ -32,8 +32,9 @@ import { registerOriginal } from './wrapped-storage.ts'
  * again later.
  *
  * Back up and restore the subfolder `.arrived` with the files. If files are lost and their markers
- * there are not, delete those markers, and devices send the files again. If you can save `.deleted`
- * of a lost storage, put it into the restored one, so that those files stay deleted.
+ * there are not, delete those markers, and devices send the files again. A backup has the bytes of
+ * files that were deleted after it was made. If you can save `.deleted` of a lost storage, put it
+ * into the restored one, so that those files stay deleted.
  *
  * @example const storage = folderStorage('uploads')
  */
