@@ -3,9 +3,9 @@
  *
  * @packageDocumentation
  */
-import { browserFiles } from '../platforms/browser/browser-files.ts'
-import type { GroupFilesCalls, GroupFilesOptions } from '../platforms/group-files/types.ts'
-import type { GroupsFeature } from '../store/api/groups.ts'
+import { browserFiles } from '../groups/browser/files/browser-files.ts'
+import type { GroupFilesCalls, GroupFilesOptions } from '../groups/files/types.ts'
+import type { GroupsFeature } from '../groups/api/groups.ts'
 
 export type { FileReference } from '../files/reference.ts'
 export type { FileView, UnsentFile, Uploads } from '../files/types.ts'
@@ -16,7 +16,7 @@ export type {
   GroupFilesOptions,
   MissingPart,
   SwitchOffCheck
-} from '../platforms/group-files/types.ts'
+} from '../groups/files/types.ts'
 
 /**
  * Makes the option `files` of `openGroups`, which then gives `groups.files`.

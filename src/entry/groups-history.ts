@@ -3,9 +3,9 @@
  *
  * @packageDocumentation
  */
-import { browserHistory } from '../platforms/browser/history/browser-history.ts'
-import type { GroupsFeature } from '../store/api/groups.ts'
-import type { GroupHistoryCalls } from '../store/api/history.ts'
+import { browserHistory } from '../groups/browser/history/browser-history.ts'
+import type { GroupsFeature } from '../groups/api/groups.ts'
+import type { GroupHistoryCalls } from '../groups/api/history.ts'
 
 export type {
   BinOptions,
@@ -17,7 +17,7 @@ export type {
   LiveUnconfirmed,
   SignedHistory,
   SignedLine
-} from '../store/api/history.ts'
+} from '../groups/api/history.ts'
 
 /**
  * The option `history` of `openGroups`, which then gives `groups.history`. It needs the option `people`.

@@ -3,15 +3,15 @@
  *
  * @packageDocumentation
  */
-import { browserNotifications } from '../platforms/browser/notifications/browser-notifications.ts'
-import type { NotificationsFeature } from '../store/api/notifications.ts'
+import { browserNotifications } from '../groups/browser/notifications/browser-notifications.ts'
+import type { NotificationsFeature } from '../groups/api/notifications.ts'
 
 export type {
   Notice,
   Notifications,
   NotificationsFeature,
   NotificationsState
-} from '../store/api/notifications.ts'
+} from '../groups/api/notifications.ts'
 
 /**
  * The option `notifications` of `openGroups`. It needs a relay with push, and a service worker that

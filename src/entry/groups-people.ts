@@ -3,8 +3,8 @@
  *
  * @packageDocumentation
  */
-import { browserPeople } from '../platforms/browser/people/browser-people.ts'
-import type { PeopleFeature } from '../store/api/people.ts'
+import { browserPeople } from '../groups/browser/people/browser-people.ts'
+import type { PeopleFeature } from '../groups/api/people.ts'
 
 export type {
   AcceptEditsOptions,
@@ -23,7 +23,7 @@ export type {
   RosterChangeOptions,
   UnsentEdit,
   UnsentEdits
-} from '../store/api/people.ts'
+} from '../groups/api/people.ts'
 
 /**
  * The option `people` of `openGroups`. It is a module of its own, so that other pages do not load it.

@@ -3,8 +3,8 @@
  *
  * @packageDocumentation
  */
-import { listenForNotices } from '../platforms/browser/notifications/show-notices.ts'
-import type { ShowNoticesOptions } from '../store/api/notifications.ts'
+import { listenForNotices } from '../groups/browser/notifications/show-notices.ts'
+import type { ShowNoticesOptions } from '../groups/api/notifications.ts'
 
 export type { ShowNoticesOptions }
 

@@ -3,9 +3,9 @@
  *
  * @packageDocumentation
  */
-import { DeviceGroups } from '../platforms/browser/groups/device-groups.ts'
-import type { AddedCalls, Groups, GroupsOptions, GroupsWithRoles } from '../store/api/groups.ts'
-import type { PeopleFeature } from '../store/api/people.ts'
+import { DeviceGroups } from '../groups/browser/device/device-groups.ts'
+import type { AddedCalls, Groups, GroupsOptions, GroupsWithRoles } from '../groups/api/groups.ts'
+import type { PeopleFeature } from '../groups/api/people.ts'
 // This import is static. Vite would make a lazy chunk import the page's own chunk, and a top-level
 // await in the page would then deadlock.
 import { createPeer } from './browser-split.ts'
@@ -22,7 +22,7 @@ export type {
   GroupsWithRoles,
   JoinGroupOptions,
   UnsyncedGroup
-} from '../store/api/groups.ts'
+} from '../groups/api/groups.ts'
 
 /**
  * A fake or a wrapper of the type `typeof openGroups` must fit every overload, and can return only

@@ -1,7 +1,7 @@
 /**
  * The port for the place to which a device sends its files. An app's handler fills it
  * (`app/files/handler-remote.ts`), and so do a group's relays
- * (`platforms/group-files/album-remote.ts`).
+ * (`groups/files/album-remote.ts`).
  */
 import { assert } from '../dynamo/core/errors.ts'
 import type { Row } from './device.ts'

@@ -1,7 +1,7 @@
 /**
  * Encodes and validates the signed requests by which a device subscribes, unsubscribes and sends a
  * notice. The device and the relay share this format.
- * `store/notices/README.md` describes the route.
+ * `groups/notices/README.md` describes the route.
  */
 import { fromBase64Url } from '../dynamo/core/bytes/bytes.ts'
 import { encodeUtf8 } from '../dynamo/core/bytes/codec.ts'

@@ -1,4 +1,4 @@
-/** The option `people` in real tabs, with real relays. `simulated/store/people` has its rules. */
+/** The option `people` in real tabs, with real relays. `simulated/groups/people` has its rules. */
 import { rmSync } from 'node:fs'
 import type { Page } from 'playwright'
 import { afterAll, expect, onTestFinished, test } from 'vitest'

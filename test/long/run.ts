@@ -148,7 +148,7 @@ const runs: Readonly<Record<string, LongRun>> = {
     needsBuild: true
   },
   albums: {
-    script: '../simulated/store/files/run.ts',
+    script: '../simulated/groups/files/run.ts',
     shows: "a group's files outlast undos, removals and a relay's faults, and their space is freed"
   },
   'relay-files': {

@@ -17,7 +17,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   files: ['dynamo/core', ...openStore],
   indexes: ['dynamo/core', ...openStore, 'files'],
   app: ['dynamo/core', ...openStore, 'files'],
-  integrations: ['dynamo/core', ...openStore, 'files', 'indexes', 'app'],
+  integrations: ['dynamo/core', ...openStore, 'files', 'indexes', 'app', 'groups/api'],
   'adapters/buckets': ['dynamo/core', 'store/support', 'adapters/filesystem'],
   'adapters/net': ['dynamo/core', 'dynamo/ports', 'relay-formats'],
   adapters: ['dynamo/core', 'dynamo/ports', 'relay-formats'],
@@ -33,7 +33,13 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     'adapters/system/system-clock.ts'
   ],
   conformance: ['dynamo/core', 'dynamo/ports'],
-  simulation: ['dynamo', 'store', 'app/policy', 'relay-formats', 'relay/mailboxes'],
+  'groups/api': openStore,
+  'groups/notices': ['dynamo/core', 'relay-formats', 'store/mailbox/format'],
+  'groups/people': ['dynamo/core', 'dynamo/ports', 'relay-formats', 'store', 'groups/api'],
+  'groups/history': ['dynamo/core', 'store', 'groups/api', 'groups/people'],
+  'groups/files': ['dynamo/core', 'relay-formats', 'store', 'files', 'adapters/mailbox'],
+  groups: ['dynamo', 'relay-formats', 'store', 'files', 'adapters', 'platforms/invite.ts'],
+  simulation: ['dynamo', 'store', 'groups', 'app/policy', 'relay-formats', 'relay/mailboxes'],
   platforms: [
     'dynamo',
     'relay-formats',
@@ -50,6 +56,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     'files',
     'indexes',
     'app',
+    'groups',
     'relay',
     'integrations',
     'adapters',
@@ -63,6 +70,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     'app/keys',
     'app/model',
     'app/csv',
+    'groups/nodejs',
     'platforms',
     'relay',
     'entry'
@@ -91,20 +99,7 @@ const folderOrder: Readonly<Record<string, readonly string[]>> = {
     'inspection',
     'roles'
   ],
-  store: [
-    'support',
-    'extension',
-    'api',
-    'crdt',
-    'engine',
-    'sync',
-    'mailbox',
-    'peer',
-    'people',
-    'history',
-    'notices',
-    'backup'
-  ],
+  store: ['support', 'extension', 'api', 'crdt', 'engine', 'sync', 'mailbox', 'peer', 'backup'],
   'store/mailbox': ['format', 'member'],
   'store/engine': ['runtime', 'input', 'invite', 'disk', 'access', 'driver', 'cluster'],
   'store/sync': ['local', 'outbox', 'feed', 'requests', 'watch', 'device'],
@@ -133,6 +128,8 @@ const folderOrder: Readonly<Record<string, readonly string[]>> = {
     'server',
     'testing'
   ],
+  groups: ['api', 'notices', 'people', 'history', 'files', 'browser', 'nodejs'],
+  'groups/browser': ['device', 'people', 'history', 'files', 'notifications'],
   relay: [
     'limits',
     'transport',

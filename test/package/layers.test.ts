@@ -201,7 +201,7 @@ describe('a planted violation is caught by the arrow test', () => {
     ],
     ['src/cli/planted.ts', "import { PublicPeer } from '../store/peer/peer.ts'"],
     ['src/entry/planted.ts', "import { exitCode } from '../cli/shell/outcome/exit-code.ts'"],
-    ['src/relay/push/planted.ts', "import { x } from '../../store/notices/keys.ts'"],
+    ['src/relay/push/planted.ts', "import { x } from '../../groups/notices/keys.ts'"],
     ['src/relay/push/planted.ts', "import { x } from '../../store/engine/runtime/text.ts'"],
     ['src/relay/mailboxes/planted.ts', "import { x } from '../../store/mailbox/format/keys.ts'"],
     ['src/relay/nodejs/planted.ts', "import { x } from '../../adapters/libp2p/addresses.ts'"],
@@ -209,7 +209,7 @@ describe('a planted violation is caught by the arrow test', () => {
     ['src/relay/mailboxes/planted.ts', "import { x } from '../routes/mailboxes/routes.ts'"],
     ['src/relay/routes/albums/planted.ts', "import { x } from '../../nodejs/options.ts'"],
     ['src/relay-formats/planted.ts', "import { x } from '../relay/limits/policy.ts'"],
-    ['src/relay-formats/planted.ts', "import { x } from '../store/notices/keys.ts'"],
+    ['src/relay-formats/planted.ts', "import { x } from '../groups/notices/keys.ts'"],
     ['src/adapters/net/planted.ts', "import { x } from '../libp2p/addresses.ts'"],
     [
       'src/store/mailbox/member/planted.ts',
@@ -217,6 +217,13 @@ describe('a planted violation is caught by the arrow test', () => {
     ],
     ['src/adapters/mailbox/planted.ts', "import { x } from '../../relay/transport/answers.ts'"],
     ['src/platforms/nodejs/planted.ts', "import { x } from '../../relay/nodejs/options.ts'"],
+    ['src/store/peer/planted.ts', "import type { Group } from '../../groups/api/groups.ts'"],
+    ['src/app/teams/planted.ts', "import { x } from '../../groups/people/roster.ts'"],
+    ['src/groups/browser/planted.ts', "import { x } from '../../app/members/stored.ts'"],
+    ['src/groups/people/planted.ts', "import { x } from '../browser/device/group-list.ts'"],
+    ['src/groups/people/planted.ts', "import { x } from '../../adapters/system/web-origin.ts'"],
+    ['src/platforms/browser/planted.ts', "import { x } from '../../groups/people/roster.ts'"],
+    ['src/integrations/react/planted.ts', "import { x } from '../../groups/people/roster.ts'"],
     ['web/planted.ts', "import { createPeer } from '../src/entry/browser.ts'"],
     ['src/dynamo/core/planted.ts', "import { test } from '../../../test/setup/tally.ts'"]
   ])('%s: %s', (file, line) => {

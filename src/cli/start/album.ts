@@ -3,7 +3,7 @@
  * copy of its *album*, the encrypted files that the group stores at its relays.
  */
 import { join } from 'node:path'
-import { keepAlbumCopy } from '../../platforms/nodejs/album-copy.ts'
+import { keepAlbumCopy } from '../../groups/nodejs/album-copy.ts'
 import type { Invite } from '../../store/api/invite.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
 import type { Peer } from '../../store/api/peer.ts'

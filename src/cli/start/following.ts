@@ -4,7 +4,7 @@
  * peer. This file serves the peer of each link in turn.
  */
 import { createPeer } from '../../entry/nodejs.ts'
-import { followingCopy } from '../../platforms/nodejs/following-copy.ts'
+import { followingCopy } from '../../groups/nodejs/following-copy.ts'
 import type { Invite } from '../../store/api/invite.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
 import type { Peer } from '../../store/api/peer.ts'

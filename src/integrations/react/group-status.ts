@@ -1,6 +1,6 @@
 /** Sums up in one word whether a group is current, and where the user's edits are. */
 import type { GroupState } from '../../store/api/group.ts'
-import type { Group } from '../../store/api/groups.ts'
+import type { Group } from '../../groups/api/groups.ts'
 
 /** The value of `useGroupStatus`. */
 export interface GroupStatus {

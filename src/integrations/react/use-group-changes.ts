@@ -4,7 +4,7 @@
  */
 import { useState } from 'react'
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
-import type { Group, Groups } from '../../store/api/groups.ts'
+import type { Group, Groups } from '../../groups/api/groups.ts'
 import type { Peer } from '../../store/api/peer.ts'
 
 /** A call that the user can force after a warning. */

@@ -1,7 +1,7 @@
 /** React's hooks that keep a browser's groups in sync, and that say how far they are. */
 import { useEffect, useState, useSyncExternalStore } from 'react'
 import type { Collection } from '../../store/api/collections.ts'
-import type { Group, Groups, UnsyncedGroup } from '../../store/api/groups.ts'
+import type { Group, Groups, UnsyncedGroup } from '../../groups/api/groups.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { groupStatusOf, type GroupStatus } from './group-status.ts'
 import { useEntry, useGroup, useSyncState } from './live-hooks.ts'

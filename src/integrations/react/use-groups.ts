@@ -1,8 +1,8 @@
 /** React's hooks for the groups that a browser remembers. */
-import type { Group, Groups, GroupsState, GroupsWithPeople } from '../../store/api/groups.ts'
-import type { Notifications, NotificationsState } from '../../store/api/notifications.ts'
+import type { Group, Groups, GroupsState, GroupsWithPeople } from '../../groups/api/groups.ts'
+import type { Notifications, NotificationsState } from '../../groups/api/notifications.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import type { GroupPeople } from '../../store/api/people.ts'
+import type { GroupPeople } from '../../groups/api/people.ts'
 import { useLive } from './use-live.ts'
 import { usePeerFrom } from './use-peer.ts'
 

@@ -4,7 +4,7 @@
  */
 import { useEffect, useRef, useState, useSyncExternalStore } from 'react'
 import { StoreError } from '../../dynamo/core/errors.ts'
-import type { Group, Groups, GroupsWithPeople } from '../../store/api/groups.ts'
+import type { Group, Groups, GroupsWithPeople } from '../../groups/api/groups.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { inviteLink, readInvite } from '../../store/engine/invite/invite.ts'
 import { isInvitationLink } from '../../store/engine/invite/link-fields.ts'

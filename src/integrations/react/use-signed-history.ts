@@ -12,7 +12,7 @@ import type {
   LiveLines,
   LiveUnconfirmed,
   SignedHistory
-} from '../../store/api/history.ts'
+} from '../../groups/api/history.ts'
 import { useLive } from './use-live.ts'
 
 const unknown = { lines: [], fields: [], isKnown: false, error: undefined }

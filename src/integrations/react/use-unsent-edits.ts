@@ -1,8 +1,8 @@
 /** React's hook for the edits that a group never got, and a helper that shows such an edit. */
 import { useEffect, useState } from 'react'
 import type { Collection } from '../../store/api/collections.ts'
-import type { Group, GroupsWithRoles } from '../../store/api/groups.ts'
-import type { UnsentEdit, UnsentEdits } from '../../store/api/people.ts'
+import type { Group, GroupsWithRoles } from '../../groups/api/groups.ts'
+import type { UnsentEdit, UnsentEdits } from '../../groups/api/people.ts'
 
 /** The value of `useUnsentEdits`. */
 export interface StrandedEdits extends UnsentEdits {

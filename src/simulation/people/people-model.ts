@@ -3,7 +3,7 @@
  * (`people-run.ts`): who must have which item, and who must not.
  */
 import type { Invite } from '../../store/api/invite.ts'
-import type { GroupPeople } from '../../store/api/people.ts'
+import type { GroupPeople } from '../../groups/api/people.ts'
 import type { PersonDevice } from './person-device.ts'
 
 export interface Member {

@@ -4,12 +4,12 @@
  * modified pages.
  *
  * A removal gives the group a new invite *link*, to which each member's device then *moves*. The
- * owner's signed *roster* gives that link to the people who stay (`store/people/README.md`).
+ * owner's signed *roster* gives that link to the people who stay (`groups/people/README.md`).
  */
 import type { Invite } from '../../store/api/invite.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { membershipOf, ownIdIn } from '../../store/people/membership.ts'
-import { gateMs } from '../../store/people/roster-gate.ts'
+import { membershipOf, ownIdIn } from '../../groups/people/membership.ts'
+import { gateMs } from '../../groups/people/roster-gate.ts'
 import { reasonOf } from '../../store/support/text.ts'
 import { oneOf } from '../devices/habits.ts'
 import { isRefusedByMove } from '../links/link-device.ts'

@@ -1,6 +1,6 @@
 /**
  * One person's device in a simulation of groups (`people-run.ts`). It runs the real
- * `StandaloneDevice` of `store/people` on virtual timers and simulated relays. Its `records`, which
+ * `StandaloneDevice` of `groups/people` on virtual timers and simulated relays. Its `records`, which
  * are the person and her groups, outlast a crash. Its work under way never resumes.
  */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
@@ -8,20 +8,24 @@ import type { RemoteMailbox } from '../../dynamo/ports/mailbox.ts'
 import type { Prng } from '../../dynamo/core/prng.ts'
 import type { Invite } from '../../store/api/invite.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import type { GroupPeople } from '../../store/api/people.ts'
+import type { GroupPeople } from '../../groups/api/people.ts'
 import { assert } from '../../dynamo/core/errors.ts'
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import { storageLinkOf } from '../../store/peer/left-links.ts'
-import type { DevicePerson } from '../../store/people/device-person.ts'
-import { believedPeople, directoryEntriesMax, directoryList } from '../../store/people/directory.ts'
+import type { DevicePerson } from '../../groups/people/device-person.ts'
+import {
+  believedPeople,
+  directoryEntriesMax,
+  directoryList
+} from '../../groups/people/directory.ts'
 import {
   newPerson,
   type KnownGroup,
   type OwnPerson,
   type PeopleHost,
   type Stored
-} from '../../store/people/host.ts'
-import { StandaloneDevice } from '../../store/people/standalone-device.ts'
+} from '../../groups/people/host.ts'
+import { StandaloneDevice } from '../../groups/people/standalone-device.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { PeerClock, throttled } from '../cluster/peer-clock.ts'
 import type { SimulatedRelay } from '../cluster/simulated-relay.ts'

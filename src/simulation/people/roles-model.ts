@@ -3,7 +3,7 @@
  * who has which role, who must have which item, and who must not read or write. It knows nothing of
  * rosters or keys.
  */
-import type { GroupPeople, InvitationLink, Role } from '../../store/api/people.ts'
+import type { GroupPeople, InvitationLink, Role } from '../../groups/api/people.ts'
 import type { PersonDevice } from './person-device.ts'
 
 export interface Person {

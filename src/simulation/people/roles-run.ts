@@ -6,12 +6,12 @@
  * `roles-model.ts` says what must come of the stories, and `roles-stage.ts` has their common steps.
  */
 import { isReadOnly } from '../../store/peer/derived-invites.ts'
-import { editCalls } from '../../store/people/edit-calls.ts'
-import { readInvitationLink } from '../../store/people/invitation-link.ts'
-import { secretsOf } from '../../store/people/invitation-register.ts'
-import { membershipOf, ownersKeyOf, rosterOf } from '../../store/people/membership.ts'
-import type { KeyPair } from '../../store/people/person-key.ts'
-import { inviteIn } from '../../store/people/roster.ts'
+import { editCalls } from '../../groups/people/edit-calls.ts'
+import { readInvitationLink } from '../../groups/people/invitation-link.ts'
+import { secretsOf } from '../../groups/people/invitation-register.ts'
+import { membershipOf, ownersKeyOf, rosterOf } from '../../groups/people/membership.ts'
+import type { KeyPair } from '../../groups/people/person-key.ts'
+import { inviteIn } from '../../groups/people/roster.ts'
 import { reasonOf } from '../../store/support/text.ts'
 import type { SimulationOptions, SimulationResult } from '../run/simulation-api.ts'
 import { dayMs } from '../visits/visit-profile.ts'

@@ -5,7 +5,7 @@
  * (`service/relabel.ts`). Any second storage of the group is merged into the kept one, and deleted.
  *
  * These are pure functions of the field `movingFrom` in the group's record. That field has one
- * entry for each storage: the invite that the storage is named after. `../people/README.md` has the
+ * entry for each storage: the invite that the storage is named after. `../../groups/people/README.md` has the
  * format.
  *
  * Say that a group was created at the link A, and has moved to B and then to C. Its `invite` is C,

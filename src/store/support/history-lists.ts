@@ -1,5 +1,5 @@
 /**
- * Names the lists that hold the records of a group's history (`../history/README.md`). The garbage
+ * Names the lists that hold the records of a group's history (`../../groups/history/README.md`). The garbage
  * collector of files needs the names too, and must not load the history.
  */
 

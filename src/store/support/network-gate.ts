@@ -19,7 +19,7 @@ export interface NetworkGate {
   closeIfExpired(): void
 }
 
-/** The key of a gate in a peer's options. Only `store/people` sets it. */
+/** The key of a gate in a peer's options. Only `groups/people` sets it. */
 export const networkGate: unique symbol = Symbol.for('dynamesh.gate')
 
 export interface GatedOptions {

@@ -1,6 +1,6 @@
 /** A page that gives a test `dynamesh/groups`, and counts the peers that it starts. */
 import { counter, createPeer, type Peer } from '../../../src/entry/browser-split.ts'
-import { DeviceGroups } from '../../../src/platforms/browser/groups/device-groups.ts'
+import { DeviceGroups } from '../../../src/groups/browser/device/device-groups.ts'
 import { openGroups, type Groups } from '../../../src/entry/groups.ts'
 
 const started: string[] = []

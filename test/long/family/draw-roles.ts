@@ -1,5 +1,5 @@
 /** The turns that 0.9.0 has no calls for: roles, invitations, lockouts and unsent edits. */
-import type { Role } from '../../../src/store/api/people.ts'
+import type { Role } from '../../../src/groups/api/people.ts'
 import {
   daysMax,
   isOut,

@@ -1,6 +1,6 @@
 /** The state of a story while it is drawn, and the moves from which `draw.ts` builds its turns. */
 import { prng, type Prng } from '../../../src/dynamo/core/prng.ts'
-import type { Role } from '../../../src/store/api/people.ts'
+import type { Role } from '../../../src/groups/api/people.ts'
 import type { App, DeviceName, Edit, InTab, LinkChange, OldVersion, Step } from './story.ts'
 import { needsFormatTwo, personOf } from './story.ts'
 

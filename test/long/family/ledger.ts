@@ -2,7 +2,7 @@
  * Says who must have each entry and photo, and who must not. It knows only what pages were told and
  * have shown. An edit is owed to all members for as long as a member's device or the mailbox holds it.
  */
-import type { Role } from '../../../src/store/api/people.ts'
+import type { Role } from '../../../src/groups/api/people.ts'
 import type { Acknowledged, HistoryView, Unsent, View } from './page.ts'
 import { People } from './people.ts'
 import { personOf, type App, type DeviceName } from './story.ts'

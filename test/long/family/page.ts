@@ -18,7 +18,7 @@ import { notifications } from '../../../src/entry/groups-notifications.ts'
 import { people } from '../../../src/entry/groups-people.ts'
 import { openGroups, type Group } from '../../../src/entry/groups.ts'
 import type { FileReference } from '../../../src/files/reference.ts'
-import type { Invitation, Role, UnsentEdit } from '../../../src/store/api/people.ts'
+import type { Invitation, Role, UnsentEdit } from '../../../src/groups/api/people.ts'
 import { forgeCards, forgeRecords } from './forgeries.ts'
 import type { Edit, LinkChange } from './story.ts'
 

@@ -1,5 +1,5 @@
 /** The part of the ledger that says who has which role, which device is out, and who is invited. */
-import type { InvitationLink, Role } from '../../../src/store/api/people.ts'
+import type { InvitationLink, Role } from '../../../src/groups/api/people.ts'
 import type { View } from './page.ts'
 import { personOf, type App, type DeviceName } from './story.ts'
 

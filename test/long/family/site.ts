@@ -39,7 +39,7 @@ export async function startSite(commit: string | undefined): Promise<Site> {
   const sources = commit === undefined ? join(projectFolder, 'src') : sourcesOfRelease(commit)
   const released = await bundle(sourcesOfRelease(releaseCommit))
   const tested = commit === releaseCommit ? released : await bundle(sources)
-  const options = readFileSync(join(sources, 'store/api/groups.ts'), 'utf8')
+  const options = readFileSync(join(sources, 'groups/api/groups.ts'), 'utf8')
   const server = createServer(({ url = '' }, response) => {
     const [, network, version, file = ''] = url.split(/[/?]/)
     const script = (version === 'released' ? released : tested).get(file)

@@ -1,5 +1,5 @@
 /** What a story of a family consists of. `draw.ts` makes stories, and `play.ts` plays them. */
-import type { Role } from '../../../src/store/api/people.ts'
+import type { Role } from '../../../src/groups/api/people.ts'
 
 /** A person's name and a noun, such as "Ada's phone". */
 export type DeviceName = `${string}'s ${string}`

@@ -1,7 +1,7 @@
 /** Push beside the relay of 0.8.0. */
 import { expect, onTestFinished, test } from 'vitest'
 import type * as today from '../../../src/entry/relay.ts'
-import { askRelay } from '../../../src/platforms/browser/notifications/relay-client.ts'
+import { askRelay } from '../../../src/groups/browser/notifications/relay-client.ts'
 import { encodeRequest } from '../../../src/relay-formats/push.ts'
 import { temporaryFolder } from '../../setup/peers.ts'
 import { PushGroup, testPushService } from '../../setup/push-suite.ts'

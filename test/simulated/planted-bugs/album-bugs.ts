@@ -1,7 +1,7 @@
 /** Bugs of a relay's albums, and of the statements that a device sends to them. */
 import type { PlantedBug } from './planted-bug.ts'
 
-const foundBy = 'simulated/store/files/albums.test.ts'
+const foundBy = 'simulated/groups/files/albums.test.ts'
 
 export const albumBugs: readonly PlantedBug[] = [
   {
@@ -63,7 +63,7 @@ export const albumBugs: readonly PlantedBug[] = [
   {
     name: 'due-files-are-never-swept',
     breaks: "deleting frees none of the relay's space",
-    file: 'platforms/group-files/album-sync.ts',
+    file: 'groups/files/album-sync.ts',
     find: '!isDue && digest',
     replace: '(isDue || !isDue) && digest',
     foundBy

@@ -7,7 +7,7 @@ import type * as mailboxes from '../../../src/store/mailbox/member/mailboxes.ts'
 import type * as peer from '../../../src/store/peer/peer.ts'
 import type * as memberCode from '../../../src/store/peer/service/member-code.ts'
 import type * as start from '../../../src/store/peer/service/start.ts'
-import type * as device from '../../../src/store/people/standalone-device.ts'
+import type * as device from '../../../src/groups/people/standalone-device.ts'
 import { sourcesOfRelease } from '../../setup/release-sources.ts'
 
 const commit = '717d55c'
@@ -22,7 +22,7 @@ export async function loadOldRelease(): Promise<Release> {
   const { PublicPeer } = await load<typeof peer>('store/peer/peer.ts')
   const { memberCodeWith } = await load<typeof memberCode>('store/peer/service/member-code.ts')
   const { startPeer } = await load<typeof start>('store/peer/service/start.ts')
-  const { StandaloneDevice } = await load<typeof device>('store/people/standalone-device.ts')
+  const { StandaloneDevice } = await load<typeof device>('groups/people/standalone-device.ts')
   return {
     StandaloneDevice,
     startPeer: async (run, options) => {

@@ -1,8 +1,8 @@
 /** Invites one person, with a name and a role. Her link works once. */
 /** @jsxImportSource react */
 import { useState, type ReactNode } from 'react'
-import type { Group } from '../../../store/api/groups.ts'
-import type { Role } from '../../../store/api/people.ts'
+import type { Group } from '../../../groups/api/groups.ts'
+import type { Role } from '../../../groups/api/people.ts'
 import { Choice, Dialog, TextForm } from './controls.tsx'
 import { Link } from './link.tsx'
 import { nameLengthMax } from './name-form.tsx'

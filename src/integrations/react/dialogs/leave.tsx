@@ -1,7 +1,7 @@
 /** Removes a group from this device. */
 /** @jsxImportSource react */
 import type { ReactNode } from 'react'
-import type { Group } from '../../../store/api/groups.ts'
+import type { Group } from '../../../groups/api/groups.ts'
 import { useForgetting } from '../use-group-changes.ts'
 import { Confirm } from './confirm.tsx'
 import { useDialogs, type Closable } from './provider.tsx'

@@ -1,8 +1,8 @@
 /** In a group that the user does not own, an owner has to confirm the lockout of her lost phone. */
 /** @jsxImportSource react */
 import { useState, type ReactNode } from 'react'
-import type { Group } from '../../../store/api/groups.ts'
-import type { Lockout } from '../../../store/api/people.ts'
+import type { Group } from '../../../groups/api/groups.ts'
+import type { Lockout } from '../../../groups/api/people.ts'
 import { usePeople } from '../use-groups.ts'
 import { ConfirmChange } from './confirm.tsx'
 import { useDialogs, type GroupProps } from './provider.tsx'

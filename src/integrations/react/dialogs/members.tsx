@@ -1,7 +1,7 @@
 /** The people of a group, and who has not come yet. An owner changes roles, and removes people. */
 /** @jsxImportSource react */
 import { useState, type ReactNode } from 'react'
-import type { Invitation, Person, Role } from '../../../store/api/people.ts'
+import type { Invitation, Person, Role } from '../../../groups/api/people.ts'
 import { useOwnName, usePeople } from '../use-groups.ts'
 import { ConfirmChange, type Change } from './confirm.tsx'
 import { ActionButton, Dialog, focusDialog } from './controls.tsx'

@@ -2,7 +2,7 @@
 /** @jsxImportSource react */
 import type { ReactNode } from 'react'
 import { isStoreError } from '../../../dynamo/core/errors.ts'
-import type { Group } from '../../../store/api/groups.ts'
+import type { Group } from '../../../groups/api/groups.ts'
 import { useLinkOpening } from '../use-links.ts'
 import { useDialogs } from './provider.tsx'
 

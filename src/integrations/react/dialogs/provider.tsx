@@ -2,7 +2,7 @@
 /** @jsxImportSource react */
 import { createContext, use, type ComponentType, type ReactNode } from 'react'
 import { StoreError } from '../../../dynamo/core/errors.ts'
-import type { Group, GroupsWithRoles } from '../../../store/api/groups.ts'
+import type { Group, GroupsWithRoles } from '../../../groups/api/groups.ts'
 import type { Peer } from '../../../store/api/peer.ts'
 import { englishWords, type DialogWords } from './words.ts'
 

@@ -1,8 +1,8 @@
 /** The edits of a removed person or a new viewer that never arrived. She saves them for an owner. */
 /** @jsxImportSource react */
 import { useState, type ReactNode } from 'react'
-import type { Group } from '../../../store/api/groups.ts'
-import type { UnsentEdit } from '../../../store/api/people.ts'
+import type { Group } from '../../../groups/api/groups.ts'
+import type { UnsentEdit } from '../../../groups/api/people.ts'
 import { useUnsentEdits } from '../use-unsent-edits.ts'
 import { ConfirmChange } from './confirm.tsx'
 import { ActionButton, Dialog } from './controls.tsx'

@@ -1,5 +1,5 @@
 /** All that the dialogs say. Many sentences tell the user whom to trust, or what she would lose. */
-import type { Role } from '../../../store/api/people.ts'
+import type { Role } from '../../../groups/api/people.ts'
 import type { GroupStatus } from '../group-status.ts'
 
 /** The texts of a question before a call that cannot be undone. */

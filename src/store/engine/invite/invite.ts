@@ -5,7 +5,7 @@
  * - `replaces=HASH-HASH-CHECKSUM` names the earlier links that this one replaces.
  * - `first=CLUSTER-CHECKSUM` is the cluster of the group's first link. `encrypted` values are bound
  *   to that name, and no storage is opened by it.
- * - `roster=OWNER-CHECKSUM` names the owner of a group with people (`store/people`).
+ * - `roster=OWNER-CHECKSUM` names the owner of a group with people (`groups/people`).
  *
  * The link does not name its cluster. If it did, Eve could send Ada a link with the name of Ada's
  * group and Eve's secret, and Ada's page would open that group's storage and replicate it to Eve.

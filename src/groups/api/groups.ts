@@ -1,0 +1,237 @@
+/** The public types of `dynamesh/groups`: the groups that a browser remembers. */
+import type { Live } from '../../store/support/live.ts'
+import type { Invite } from '../../store/api/invite.ts'
+import type { PeerOptions } from '../../store/api/options.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import type { People, PeopleFeature, PeopleWithRoles } from './people.ts'
+
+/** A group, as this device knows it. */
+export interface Group {
+  /** Names the group on this device, as in a route. It is no secret, and outlasts a replaced link. */
+  readonly id: string
+  /** A label that no other member sees. It is empty after `join`, until `rename` sets it. */
+  readonly name: string
+  /** The invite, for `inviteLink` and `readOnlyInvite`. It has the secret, so do not log it. */
+  readonly invite: Invite
+  /** True if this device has joined by a read-only link. */
+  readonly isReadOnly: boolean
+  /** True until the group's data is stored on an invited device. Its founder waits for nothing. */
+  readonly isWaiting: boolean
+  /** True if `sync` has fetched changes since the group was last opened. */
+  readonly hasNews: boolean
+  /** True while an edit or a file is only on this device, also if its tab was killed once the call resolved. */
+  readonly hasUnsentEdits: boolean
+  /** Is set if no unsent edit will leave by itself, because all are from before a removal or a viewer's role. */
+  readonly hasOnlySetAsideEdits?: boolean
+  /** With the option `people`: true if the user owns the group, and so can remove others. */
+  readonly isOwner?: boolean
+  /**
+   * With the option `people`: true until a relay has the news that the user has joined. If the owner
+   * changes the link before that, the user needs the new link. It is false for a viewer.
+   */
+  readonly isJoining?: boolean
+  /** With the option `people`: true if the group has a new link without her. Her copy stays. */
+  readonly isRemoved?: boolean
+  /**
+   * Is set from `people.lockOut` until the lockout has taken effect in this group. The user tells an
+   * owner this code, who finds it in `GroupPeople.lockouts`.
+   */
+  readonly lockoutCode?: string
+}
+
+/** The value of `groups.live()`. */
+export interface GroupsState {
+  /** The groups, as `list` gives them. The field is `undefined` until they have been read. */
+  readonly groups: readonly Group[] | undefined
+  /** The reason why the groups cannot be read, as in a browser that blocks IndexedDB. */
+  readonly error: Error | undefined
+}
+
+/** Options of `openGroups`. The options that `createPeer` has too apply to each group's peer. */
+export interface GroupsOptions {
+  /**
+   * Keeps this app's groups apart from those of other apps at the same origin. Under another name,
+   * a browser has other groups, so do not add or change it once the app has users.
+   * @default the groups that all apps without a name share
+   */
+  readonly name?: string | undefined
+  /** The only relays that the app uses, whatever a link names. @default those of each link */
+  readonly relays?: string | readonly string[] | undefined
+  /** False keeps nothing at the relays, so `sync` has nothing to ask. @default true */
+  readonly mailbox?: boolean | undefined
+  /**
+   * Says that each group was founded by `create`, so that whoever joins is `invited`, as for
+   * `createPeer`. A newcomer's items in an emptied mailbox then end nobody's `isWaiting`.
+   * @default true for a group with people, and otherwise false
+   */
+  readonly invited?: boolean | undefined
+  /**
+   * True lets the peer from `open` go on when its group gets a new link, in every tab. Its
+   * collections, live values, contexts and files stay usable, and `peer.cluster` changes. So does
+   * the group's `invite`, so make each link from the current one. The peer of a viewer, and of a
+   * removed person who takes an invitation, stops all the same.
+   * @default the peer stops, and the app opens the group again
+   */
+  readonly followLinks?: boolean | undefined
+  /** STUN and TURN servers, as for `createPeer`. @default none */
+  readonly iceServers?: PeerOptions['iceServers']
+  /** Gets the warnings, as for `createPeer`. @default nowhere */
+  readonly logger?: PeerOptions['logger']
+  /**
+   * `people` from `dynamesh/groups/people` adds members with names, an owner, and linked devices.
+   * @default a group knows only its link
+   */
+  readonly people?: PeopleFeature | undefined
+  /**
+   * The result of `groupFiles` from `dynamesh/groups/files` adds photos and other files.
+   * @default a group has only entries
+   */
+  readonly files?: { readonly feature: 'files' } | undefined
+  /**
+   * `notifications` from `dynamesh/groups/notifications` tells a closed app of news, by Web Push.
+   * @default no notifications
+   */
+  readonly notifications?: { readonly feature: 'notifications' } | undefined
+  /**
+   * `history` from `dynamesh/groups/history` signs people's names and changes. It needs `people`.
+   * @default nothing is signed, and no collection has a history
+   */
+  readonly history?: { readonly feature: 'history' } | undefined
+}
+
+/** Options of `groups.create`. */
+export interface CreateGroupOptions {
+  /** The label on this device, of at most 1,000 characters. @default '' */
+  readonly name?: string | undefined
+  /** Where the members meet. @default the relays of `openGroups` */
+  readonly relays?: string | readonly string[] | undefined
+}
+
+/** Options of `groups.join`. */
+export interface JoinGroupOptions {
+  /**
+   * Is called if the link claims to replace the link of a known group. Whoever had the old link
+   * can forge that claim, so ask the user whether she trusts the sender. Only `true` moves her data.
+   * @default such a link is refused with `ERR_INVITE`
+   */
+  readonly confirmReplacement?: ((group: Group) => boolean | Promise<boolean>) | undefined
+}
+
+/** A group that `groups.sync` could not bring up to date. */
+export interface UnsyncedGroup {
+  /** The id of the group. */
+  readonly id: string
+  /** A message that says why the group is not synced, and what to do about it. */
+  readonly problem: string
+}
+
+/** The groups of this site in this browser. All tabs see the same ones. */
+export interface Groups {
+  /**
+   * Founds a group, and remembers it. It works offline.
+   *
+   * @example const { id } = await groups.create({ name: 'Trip to Rome' })
+   */
+  create(options?: CreateGroupOptions): Promise<Group>
+  /**
+   * Remembers the group of any kind of link. A link to a known group gives that group, also if this
+   * device has moved on from it. Gives `undefined` if the text has no invite, or if
+   * `confirmReplacement` declines. It works offline. Only a link of `groups.people.invite` needs a
+   * relay, and the option `people`.
+   *
+   * @throws StoreError `ERR_INVITE` if the link is cut short or damaged. For an invitation that is
+   * over, `details.invitation` is `'used'`, `'withdrawn'` or `'expired'`. `ERR_MAILBOX` if no relay
+   * has the invitation now: opening the link again is safe
+   * @example const joined = await groups.join(location.href, { confirmReplacement: ({ name }) => confirm(`New link for ${name}?`) })
+   */
+  join(link: string | URL, options?: JoinGroupOptions): Promise<Group | undefined>
+  /**
+   * Lists the groups, beginning with the group that was last opened or added. It runs no peer.
+   *
+   * @example const [latest] = await groups.list()
+   */
+  list(): Promise<readonly Group[]>
+  /**
+   * Returns the list of groups as a live value, which follows all tabs.
+   *
+   * @example groups.live().subscribe(state => console.log(state.groups?.length))
+   */
+  live(): Live<GroupsState>
+  /**
+   * Starts the group's peer, and clears `hasNews`. Call `peer.stop()` when the user leaves the group's
+   * screen. The peer also stops when any tab forgets the group. Without the option `followLinks`,
+   * it stops when the group gets a new link too.
+   *
+   * To notice a new link without React, subscribe to `peer.stopped()`. Open the group again if
+   * `list` still has it, with another `invite.cluster` than `peer.cluster`. A viewer's old copy is
+   * deleted at each new link, so her error has `details.isForgotten` although the group stays.
+   *
+   * @throws StoreError `ERR_NOT_FOUND` if this device has no such group, and what `createPeer` throws
+   * @example const opened = await groups.open(group.id)
+   */
+  open(id: string): Promise<Peer>
+  /**
+   * Changes the label on this device. A name that all members see belongs in the group's data.
+   *
+   * @example await groups.rename(group.id, 'Rome in May')
+   */
+  rename(id: string, name: string): Promise<void>
+  /**
+   * For a home screen: asks the mailbox of each group that is not open, with one request. Only a
+   * group with news or unsent edits runs its peer, until it has synced. Resolves with the
+   * groups that it could not sync, as when the device is offline.
+   *
+   * @example const unsynced = await groups.sync()
+   */
+  sync(): Promise<readonly UnsyncedGroup[]>
+  /**
+   * Moves the group to a new link, with its data. Send the link of the new `invite` to those who
+   * stay. The old link still opens the old mailbox, unless `peer.eraseMailbox()` was called before.
+   * With the option `people`, the owner's call erases that mailbox, and all listed members follow by
+   * themselves. Anybody else becomes the owner of the new link, and sends it by hand.
+   *
+   * @throws StoreError `ERR_READ_ONLY` on a device that may only read
+   * @example const replaced = await groups.replaceLink(group.id)
+   */
+  replaceLink(id: string): Promise<Group>
+  /**
+   * Sends unsent edits, and then deletes the group's data and its secret from this device. Only a
+   * link leads back, so ask the user first. The other members and the mailbox keep their copies.
+   *
+   * @throws StoreError `ERR_UNSENT_WRITES` if an edit is still only on this device. Nothing is
+   * deleted then, and `force: true` gives such edits up. Without `force`, an owner with other members
+   * gets `ERR_USAGE`, and a member gets `ERR_MAILBOX` while no relay can say who the owner is
+   * @example await groups.forget(group.id)
+   */
+  forget(id: string, options?: { readonly force?: boolean | undefined }): Promise<void>
+}
+
+/** The value of an option that adds calls, which `openGroups` then gives under the option's name. */
+export interface GroupsFeature<Name extends string, Calls> {
+  /** Names the feature. All other fields of the value are private. */
+  readonly feature: Name
+  /** This field only carries the type of the calls. It is never set at run time. */
+  readonly calls?: Calls
+}
+
+/** The calls that these options add to `Groups`, such as `groups.files`. */
+export type AddedCalls<Options> = {
+  readonly [
+    Name in keyof Options & ('files' | 'notifications')
+  ]: Options[Name] extends GroupsFeature<Name, infer Calls> ? Calls : unknown
+  // Options that merely may have a history add nothing, so that a fake needs no `history`.
+} & (Options extends { readonly history: GroupsFeature<'history', infer Calls> }
+  ? { readonly history: Calls }
+  : unknown)
+
+/** The groups with the calls of `People`. A test can fake this type without the calls for roles. */
+export interface GroupsWithPeople extends Groups {
+  /** The user's name and devices, and the members of her groups. */
+  readonly people: People
+}
+
+/** What `openGroups` gives with the option `people`. */
+export interface GroupsWithRoles extends GroupsWithPeople {
+  /** The user's name and devices, and the members of her groups with their roles. */
+  readonly people: PeopleWithRoles
+}

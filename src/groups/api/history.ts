@@ -1,0 +1,148 @@
+/** The public types of `dynamesh/groups/history`. A *line* is a signed record that has been verified. */
+import type { DataTypeCollection, Known } from '../../store/api/collections.ts'
+import type { Live } from '../../store/support/live.ts'
+
+/** Options of `groups.history.keep`. */
+export interface KeepHistoryOptions {
+  /** How long a record and its files are kept, in milliseconds, or `Infinity`. @default 365 days */
+  readonly keepMs?: number | undefined
+}
+
+/** What the option `history` adds to `openGroups`, as `groups.history`. */
+export interface GroupHistoryCalls {
+  /**
+   * Returns the collection with a history: its `put`, `update` and `delete` leave signed records,
+   * also in a batch, and `clear` leaves one for each entry. A move leaves none. It needs a data type
+   * (`of`), and a peer of `groups.open`. It is cheap, so a component may call it in each render.
+   * Throws `ERR_OPTIONS`.
+   *
+   * A record is stored when its call resolves. Typing in one field leaves one record, after a pause
+   * of two seconds or when the page is hidden. A write that changes nothing leaves none, and
+   * neither does `acceptEdits` or a page without `keep`. Each list of `in` has a history of its
+   * own.
+   *
+   * An edit shows at once, and never fails because of its record. If the page closes before the
+   * call has resolved, or in a burst of typing, the edit can stay without a record.
+   *
+   * @example const kept = groups.history.keep(items, { keepMs: 90 * 86_400_000 })
+   */
+  keep<Value>(
+    collection: DataTypeCollection<Value>,
+    options?: KeepHistoryOptions
+  ): CollectionWithHistory<Value>
+}
+
+/** A collection whose writes leave signed records. */
+export interface CollectionWithHistory<Value> extends Omit<DataTypeCollection<Value>, 'in'> {
+  /** The history of this list. Each list of `in` has its own. */
+  readonly history: SignedHistory<Value>
+  /**
+   * Returns a separate list of the same type, with a history of its own.
+   *
+   * @example const groceries = groups.history.keep(items).in('groceries')
+   */
+  in(group: string): CollectionWithHistory<Value>
+}
+
+/** One change of an entry, or one burst of typing. */
+export interface SignedLine<Value = unknown> {
+  /** Unique among the records. */
+  readonly id: string
+  /** The id of the entry. */
+  readonly entry: string
+  /** What has happened to the entry. An entry that comes back from the bin is `'added'`. */
+  readonly type: 'added' | 'edited' | 'deleted'
+  /** The id of the person who has signed the record, for `personOf`. */
+  readonly user: string
+  /** When it was made, by the signer's clock, in milliseconds since 1970. */
+  readonly at: number
+  /** The fields that have changed. It is empty for a value without fields, such as a text. */
+  readonly fields: readonly string[]
+  /** Those fields as they were, or the whole value if it has none. A new entry has `undefined`. */
+  readonly before: Partial<Value> | undefined
+  /** The same after the change. A deleted entry has `undefined`. */
+  readonly after: Partial<Value> | undefined
+  /**
+   * True if both are left out, so that the line cannot be restored. That is so if the record would
+   * have over 256 KiB, or if the values do not fit this page's data type, as with an edit from
+   * before an `upgrade`.
+   */
+  readonly lacksValues?: true
+}
+
+/** Options for reading the bin. */
+export interface BinOptions {
+  /** How many of the newest lines are read, up to 10,000. @default 100 */
+  readonly limit?: number | undefined
+}
+
+/** Options for reading lines. */
+export interface LinesOptions extends BinOptions {
+  /** The id of one entry, also of a deleted one. @default all entries of the list */
+  readonly entry?: string | undefined
+}
+
+/** The lines of a history or of a bin, as a live value has them. */
+export interface LiveLines<Value = unknown> extends Known {
+  /** The newest line comes first. */
+  readonly lines: readonly SignedLine<Value>[]
+}
+
+/** The unconfirmed fields of an entry, as a live value has them. */
+export interface LiveUnconfirmed extends Known {
+  /** See {@link SignedHistory.unconfirmed}. */
+  readonly fields: readonly string[]
+}
+
+/** The history of one list. It is read from this device's replica, so it works offline. */
+export interface SignedHistory<Value> {
+  /**
+   * Reads the lines of the list or of one entry, newest first.
+   *
+   * @example const [newest] = await groups.history.keep(items).history.lines({ entry: 'milk' })
+   */
+  lines(options?: LinesOptions): Promise<readonly SignedLine<Value>[]>
+  /**
+   * Returns `lines` as a live value.
+   *
+   * @example groups.history.keep(items).history.live({ limit: 20 }).subscribe(({ lines }) => render(lines))
+   */
+  live(options?: LinesOptions): Live<LiveLines<Value>>
+  /**
+   * Reads the last delete of each entry that is still deleted, newest first.
+   *
+   * @example const deleted = await groups.history.keep(items).history.bin()
+   */
+  bin(options?: BinOptions): Promise<readonly SignedLine<Value>[]>
+  /**
+   * Returns `bin` as a live value.
+   *
+   * @example groups.history.keep(items).history.liveBin().subscribe(({ lines }) => render(lines))
+   */
+  liveBin(options?: BinOptions): Live<LiveLines<Value>>
+  /**
+   * Brings back what was before a line: its fields, or the deleted entry. For an added entry that is
+   * a delete. The restore has a line of its own, and counts once if two people make it. It resolves
+   * to false if all is as before already. It fails like a write, and with `ERR_CONFLICT` if the line
+   * lacks its values, or if the entry of an edit is deleted.
+   *
+   * A deleted entry comes back upgraded, and without its expiry. A line whose record has expired
+   * fails with `ERR_CONFLICT` too.
+   *
+   * @example const { history: past } = groups.history.keep(items); for (const line of await past.bin()) await past.restore(line)
+   */
+  restore(line: SignedLine<Value>): Promise<boolean>
+  /**
+   * Names the fields of an entry whose present value no record states. A value without fields has
+   * the one name `''`. This accuses nobody: a merge, a move and an expired record cause it too.
+   *
+   * @example const fields = await groups.history.keep(items).history.unconfirmed('milk')
+   */
+  unconfirmed(id: string): Promise<readonly string[]>
+  /**
+   * Returns `unconfirmed` as a live value.
+   *
+   * @example groups.history.keep(items).history.liveUnconfirmed('milk').subscribe(({ fields }) => render(fields))
+   */
+  liveUnconfirmed(id: string): Live<LiveUnconfirmed>
+}

@@ -1,0 +1,438 @@
+/**
+ * Implements the calls of `dynamesh/groups`, which `groups/api/groups.ts` describes. A browser keeps
+ * a record of each group (`group-records.ts`), and runs a group's peer only on demand
+ * (`group-peers.ts`).
+ *
+ * A group is opened by its invite *link*, which holds its secret. To shut somebody out, a member
+ * *replaces* the link, and each device then *moves* the group to the new link. A *roster* is the
+ * owner's signed announcement of a new link (option `people`).
+ *
+ * A link's `cluster` identifies it, and its `replaces` names the links that it claims to replace.
+ * After a move, a group may have several storages until they are merged (`left-links.ts`).
+ */
+import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import type {
+  CreateGroupOptions,
+  Group,
+  Groups,
+  GroupsOptions,
+  GroupsState,
+  JoinGroupOptions,
+  UnsyncedGroup
+} from '../../api/groups.ts'
+import type { Invite } from '../../../store/api/invite.ts'
+import type { Peer } from '../../../store/api/peer.ts'
+import type { PeopleWithRoles } from '../../api/people.ts'
+import { readInvite } from '../../../store/engine/invite/invite.ts'
+import { inviteError, isInvitationLink } from '../../../store/engine/invite/link-fields.ts'
+import { isReadOnly, supersedes } from '../../../store/peer/derived-invites.ts'
+import {
+  afterLeaving,
+  afterMeeting,
+  storageLinkOf,
+  storagesToMerge,
+  usesLink,
+  withKeptStorage,
+  withoutStorage
+} from '../../../store/peer/left-links.ts'
+import { realEnvironment } from '../../../store/support/environment.ts'
+import type { Live } from '../../../store/support/live.ts'
+import { OptionReader } from '../../../store/support/option-reader.ts'
+import { createInvite, replaceInvite } from '../../../platforms/invite.ts'
+import type { AttachableFeature, FeatureHooks } from './features.ts'
+import { deleteStrayDatabases, forgetData } from './forget-group.ts'
+import { GroupList } from './group-list.ts'
+import { GroupPeers, type CreatePeer } from './group-peers.ts'
+import {
+  hasSameLink,
+  nextUse,
+  recordWithId,
+  type GroupRecord,
+  GroupRecords
+} from './group-records.ts'
+import { GroupSync } from './group-sync.ts'
+import type { AttachablePeople, PeopleHooks } from './people-hooks.ts'
+import { checkPage } from './record-database.ts'
+import { storedProgress, type Progress } from './stored-group.ts'
+
+const groupsMax = 1000
+const nameLengthMax = 1000
+const idBytes = 8
+const featureNames = ['people', 'files', 'notifications', 'history'] as const
+
+export class DeviceGroups implements Groups {
+  /**
+   * These four fields hold the calls that the options of the same names add. The public types of
+   * the calls come with those options.
+   */
+  readonly people: PeopleWithRoles | undefined
+  readonly files: unknown
+  readonly notifications: unknown
+  readonly history: unknown
+  readonly #followsLinks: boolean
+  /** For each listed group, the cluster of the link that its storage is named after. */
+  readonly #storageClusters = new WeakMap<Group, string>()
+  readonly #records: GroupRecords
+  readonly #options: GroupsOptions
+  readonly #list: GroupList
+  readonly #peers: GroupPeers
+  readonly #sync: GroupSync
+  readonly #people: PeopleHooks | undefined
+  readonly #features: readonly FeatureHooks[]
+  /**
+   * The running joins, by cluster. React's StrictMode joins twice, and the user must be asked only
+   * once.
+   */
+  readonly #joining = new Map<string, Promise<Group | undefined>>()
+
+  constructor(createPeer: CreatePeer, options: GroupsOptions | undefined) {
+    const names = [
+      'name',
+      'relays',
+      'mailbox',
+      'invited',
+      'iceServers',
+      'logger',
+      'followLinks',
+      ...featureNames
+    ]
+    const reader = new OptionReader('groups options', options, names)
+    const {
+      name: _name,
+      followLinks: _follows,
+      people,
+      files,
+      notifications,
+      history,
+      ...peerOptions
+    } = options ?? {}
+    const name = reader.text('name', '', nameLengthMax)
+    this.#options = { ...peerOptions, mailbox: reader.boolean('mailbox', true) }
+    reader.boolean('invited', false)
+    this.#followsLinks = reader.boolean('followLinks', false)
+    for (const feature of featureNames) checkFeature(reader, feature, options)
+    reader.finish()
+    this.#records = new GroupRecords(name)
+    this.#list = new GroupList(this.#records, (record, progress) =>
+      this.#describe(record, progress)
+    )
+    this.#people = (people as AttachablePeople | undefined)?.attach({
+      options: this.#options,
+      records: this.#records,
+      list: this.#list,
+      files: () => this.#features.find(({ ofEdits }) => ofEdits)?.ofEdits,
+      during: async (id, use) =>
+        this.#peers.during(recordWithId(await this.#records.read(), id), use)
+    })
+    const attached = [files, notifications, history].map(feature =>
+      (feature as AttachableFeature<unknown> | undefined)?.attach({
+        options: this.#options,
+        records: this.#records,
+        list: this.#list,
+        people: this.#people,
+        inviteOf: invite => this.#peers.inviteOf(invite)
+      })
+    )
+    this.people = this.#people?.calls
+    this.files = attached[0]?.calls
+    this.notifications = attached[1]?.calls
+    this.history = attached[2]?.calls
+    this.#features = attached.filter(hooks => hooks !== undefined)
+    const hooks = { people: this.#people, features: this.#features }
+    this.#peers = new GroupPeers(this.#records, createPeer, this.#options, this.#list, hooks)
+    this.#sync = new GroupSync(this.#records, this.#peers, this.#list, hooks)
+  }
+
+  async create(options?: CreateGroupOptions): Promise<Group> {
+    new OptionReader('create options', options, ['name', 'relays']).finish()
+    const name = checkedName(options?.name ?? '')
+    const invite = createInvite({ relays: options?.relays ?? this.#options.relays ?? [] })
+    return this.#groupOf(
+      await this.#write(records =>
+        this.#withOwner({ ...newRecord(records, invite), name, isFounder: true })
+      )
+    )
+  }
+
+  async join(link: string | URL, options?: JoinGroupOptions): Promise<Group | undefined> {
+    new OptionReader('join options', options, ['confirmReplacement']).finish()
+    if (isInvitationLink(link)) return this.#joinByInvitation(link)
+    const invite = readInvite(link)
+    if (invite === undefined) return undefined
+    if (invite.replicas !== 'all')
+      throw inviteError("is not for a group with replicas: 'all'. Open it with createPeer.")
+    checkPage()
+    const join = (): Promise<Group | undefined> => this.#join(invite, options?.confirmReplacement)
+    const joining =
+      this.#joining.get(invite.cluster) ??
+      navigator.locks
+        .request(this.#records.joiningLock, { mode: 'shared' }, join)
+        .finally(() => this.#joining.delete(invite.cluster))
+    this.#joining.set(invite.cluster, joining)
+    return joining
+  }
+
+  async list(): Promise<readonly Group[]> {
+    return Promise.all((await this.#records.read()).map(record => this.#groupOf(record)))
+  }
+
+  live(): Live<GroupsState> {
+    return this.#list.live
+  }
+
+  async open(id: string): Promise<Peer> {
+    const record = recordWithId(await this.#records.read(), id)
+    const markingUsed = this.#write(records => ({
+      ...recordWithId(records, id),
+      hasNews: false,
+      lastUse: nextUse(records)
+    }))
+    // A group must open on a full disk too, if only to delete something.
+    const [peer] = await Promise.all([
+      this.#peers.start(record, this.#followsLinks),
+      markingUsed.catch(() => undefined)
+    ])
+    return peer
+  }
+
+  /**
+   * `useGroupPeer` opens the group again when this name changes. A peer that follows links lasts as
+   * long as its storage, which a viewer and a person who is invited again do not keep.
+   */
+  peerNameOf(group: Group): string {
+    return (this.#followsLinks && this.#storageClusters.get(group)) || group.invite.cluster
+  }
+
+  async rename(id: string, name: string): Promise<void> {
+    await this.#write(records => ({ ...recordWithId(records, id), name: checkedName(name) }))
+  }
+
+  async sync(): Promise<readonly UnsyncedGroup[]> {
+    if (this.#options.mailbox === false) return []
+    return this.#sync.all()
+  }
+
+  async replaceLink(id: string): Promise<Group> {
+    // The owner announces the new link in a roster. Anybody else only moves this device to a new
+    // link, which she must send to the others herself.
+    if (await this.#people?.replaceLink(id))
+      return this.#groupOf(recordWithId(await this.#records.read(), id))
+    const old = recordWithId(await this.#records.read(), id)
+    const { isWaiting } = await storedProgress(this.#records, old)
+    return this.#move(old, replaceInvite(old.invite), moved =>
+      this.#withOwner({ ...moved, isFounder: !isWaiting })
+    )
+  }
+
+  async forget(id: string, options?: Parameters<Groups['forget']>[1]): Promise<void> {
+    const reader = new OptionReader('forget options', options, ['force'])
+    const isForced = reader.boolean('force', false)
+    reader.finish()
+    if (!isForced) await this.#people?.beforeForget(id)
+    const record = recordWithId(await this.#records.read(), id)
+    await this.#peers.during(record, async peer => {
+      if (peer.cluster !== record.invite.cluster) throw replacedError()
+      await forgetData(peer, this.#records, record, this.#features, isForced)
+      await deleteStrayDatabases(this.#records, record)
+      await this.#people?.markForgotten(id)
+      // The secret goes last, so that no crash leaves data which nothing can open or delete.
+      await this.#records.delete(record)
+    })
+  }
+
+  async #joinByInvitation(link: string | URL): Promise<Group> {
+    if (this.#people === undefined)
+      throw inviteError('is for one person, and needs the option people of openGroups.')
+    checkPage()
+    const id = await this.#people.acceptInvitation(link)
+    return this.#groupOf(recordWithId(await this.#records.read(), id))
+  }
+
+  /**
+   * Finds or adds the group of a link. If the link claims to replace the link of a known group, the
+   * user must confirm that claim before the group moves.
+   */
+  async #join(
+    invite: Invite,
+    confirm: JoinGroupOptions['confirmReplacement']
+  ): Promise<Group | undefined> {
+    // If a roster has replaced this link, the group that has left it is the answer.
+    const successor = await this.#people?.successorOf(invite)
+    if (successor !== undefined)
+      return this.#groupOf(recordWithId(await this.#records.read(), successor))
+    const record = await this.#write(records => recordFor(records, invite))
+    const group = await this.#groupOf(record)
+    if (makesObsolete(record, invite)) return group
+    // `record` is now either at this very link (`known`), or at a link that `invite` claims to
+    // replace.
+    const known = hasSameLink(record, { invite }) ? group : undefined
+    // Even a known link may replace another group here: a newcomer may have opened the old link
+    // after the new link, and have made edits there.
+    const old = known ? replacedBy(await this.#records.read(), invite) : record
+    if (old === undefined || typeof confirm !== 'function') {
+      if (known) return known
+      throw inviteError(
+        'replaces that of a group on this device, so join needs confirmReplacement.'
+      )
+    }
+    const answer: unknown = await confirm(await this.#groupOf(old))
+    if (answer !== true) return known
+    const moved = await this.#move(old, invite)
+    // A member who has first opened the read-only form of the new link would have the group twice.
+    const { replaces: _claims, ...withoutClaims } = invite
+    const readOnlyCopy = (await this.#records.read()).find(other =>
+      supersedes(withoutClaims, other.invite)
+    )
+    if (readOnlyCopy !== undefined) await this.forget(readOnlyCopy.id)
+    return moved
+  }
+
+  /**
+   * Moves a group to another link. The record changes before the storage does, so that whichever tab
+   * next starts the peer finishes the move.
+   */
+  async #move(
+    old: GroupRecord,
+    invite: Invite,
+    adjust = (moved: GroupRecord): GroupRecord => moved
+  ): Promise<Group> {
+    const record = await this.#write(records => {
+      const latest = recordWithId(records, old.id)
+      if (hasSameLink(latest, { invite })) return latest
+      if (!hasSameLink(latest, old)) throw replacedError()
+      const atNewLink = records.find(other => hasSameLink(other, { invite }))
+      const arriving = { invite, movingFrom: afterLeaving(latest) }
+      return adjust({
+        ...latest,
+        invite,
+        isFounder: false,
+        hasMoved: true,
+        movingFrom:
+          atNewLink === undefined ? arriving.movingFrom : afterMeeting(arriving, atNewLink)
+      })
+    })
+    // A peer that starts adapts the group's storage to the new link, so one is started and stopped.
+    await this.#peers.during(record, peer => peer.stop())
+    return this.#groupOf(storagesToMerge(record).reduce(withoutStorage, record))
+  }
+
+  async #write(decide: (records: readonly GroupRecord[]) => GroupRecord): Promise<GroupRecord> {
+    const record = await this.#records.write(decide)
+    await this.#list.changed()
+    this.#people?.recordsChanged()
+    return record
+  }
+
+  /** With the option `people`, this makes the user the owner of a link that she has just made. */
+  #withOwner(record: GroupRecord): GroupRecord {
+    return this.#people?.own(record) ?? record
+  }
+
+  async #groupOf(record: GroupRecord): Promise<Group> {
+    return this.#describe(record, await storedProgress(this.#records, record))
+  }
+
+  #describe(record: GroupRecord, progress: Progress): Group {
+    const { id, name, invite, hasNews } = record
+    // A second storage may hold edits, unless its link was read-only.
+    const mayHaveUnmovedEdits = !storagesToMerge(record).every(isReadOnly)
+    const isSending =
+      progress.hasUnsentEdits || record.hasUnsentFiles === true || mayHaveUnmovedEdits
+    const hasSetAsideEdits = Boolean(record.setAsideEdits?.length)
+    const group = {
+      id,
+      name,
+      invite: this.#peers.inviteOf(invite),
+      isReadOnly: isReadOnly(invite),
+      isWaiting: progress.isWaiting,
+      hasNews,
+      hasUnsentEdits: isSending || hasSetAsideEdits,
+      ...(hasSetAsideEdits && !isSending && { hasOnlySetAsideEdits: true }),
+      ...this.#people?.describe(record)
+    }
+    this.#storageClusters.set(group, storageLinkOf(withKeptStorage(record)).cluster)
+    return group
+  }
+}
+
+function checkFeature(
+  reader: OptionReader,
+  name: (typeof featureNames)[number],
+  options: GroupsOptions | undefined
+): void {
+  const feature = options?.[name]
+  if (feature === undefined) return
+  const source = name === 'files' ? 'the result of groupFiles' : 'the export of that name'
+  if (feature?.feature !== name)
+    reader.problem('ERR_OPTIONS', `${name} takes ${source} from 'dynamesh/groups/${name}'`)
+  if (name === 'history' && options?.people === undefined)
+    reader.problem('ERR_OPTIONS', 'history needs the option people, whose keys sign it')
+  if (options?.mailbox === false)
+    reader.problem('ERR_OPTIONS', `${name} needs mailboxes, so leave out mailbox: false`)
+}
+
+/**
+ * Returns the record of the group that a link leads to, or whose link it claims to replace. If the
+ * device has no such group, it returns a new record.
+ */
+function recordFor(records: readonly GroupRecord[], invite: Invite): GroupRecord {
+  const same = records.find(record => hasSameLink(record, { invite }))
+  if (same?.invite.relays.join(' ') === invite.relays.join(' ')) return same
+  // A group with a roster ignores a link's relays. A removed person could send the old secret with
+  // relays of her own, which hide the roster.
+  if (same?.invite.roster !== undefined) return same
+  // A group without a roster moves to the relays that the link names.
+  if (same !== undefined) return { ...same, invite: { ...same.invite, relays: invite.relays } }
+  return (
+    records.find(record => makesObsolete(record, invite)) ??
+    replacedBy(records, invite) ??
+    newRecord(records, invite)
+  )
+}
+
+/**
+ * Returns the record whose link `invite` claims to replace. A device may have a group twice, and
+ * then the writable copy is chosen, since only that copy can have edits to keep.
+ */
+function replacedBy(records: readonly GroupRecord[], invite: Invite): GroupRecord | undefined {
+  const replaced = records.filter(record => supersedes(invite, record.invite))
+  return replaced.find(record => !isReadOnly(record.invite)) ?? replaced[0]
+}
+
+/**
+ * True if the record's link supersedes the link `opened`, so that `join` returns this group.
+ * Anybody who has had a link can make up its successor, and send that forgery to a newcomer first.
+ * So a link's claim to replace another counts only if the user has confirmed it.
+ */
+function makesObsolete(record: GroupRecord, opened: Invite): boolean {
+  const { invite, hasMoved } = record
+  // This group's storage is still named after `opened`, so a second group at that link would share
+  // the storage.
+  if (opened.cluster !== invite.cluster && usesLink(record, opened)) return true
+  const { replaces: _claims, ...withoutClaims } = invite
+  return supersedes(hasMoved ? invite : withoutClaims, opened)
+}
+
+function newRecord(records: readonly GroupRecord[], invite: Invite): GroupRecord {
+  if (records.length >= groupsMax)
+    throw new StoreError('ERR_QUOTA', `This device has ${groupsMax} groups. Forget one first.`)
+  const id = toHex(realEnvironment.randomBytes(idBytes))
+  const lastUse = nextUse(records)
+  return { id, name: '', invite, movingFrom: [], isFounder: false, hasNews: false, lastUse }
+}
+
+function checkedName(name: unknown): string {
+  if (typeof name === 'string' && name.length <= nameLengthMax) return name
+  throw new StoreError(
+    'ERR_OPTIONS',
+    `The name of a group must be a text of at most ${nameLengthMax} characters.`
+  )
+}
+
+function replacedError(): StoreError {
+  return new StoreError(
+    'ERR_CONFLICT',
+    "The group's link has just been replaced by another call. Nothing was done, so try again."
+  )
+}

@@ -1,0 +1,64 @@
+/**
+ * Defines the hooks by which the options `files`, `notifications` and `history` plug into
+ * `dynamesh/groups`. This file has only types, so a page loads the code of a feature only if it
+ * imports that feature.
+ */
+import type { GroupsOptions } from '../../api/groups.ts'
+import type { Invite } from '../../../store/api/invite.ts'
+import type { Peer } from '../../../store/api/peer.ts'
+import type { GroupList } from './group-list.ts'
+import type { GroupRecord, GroupRecords } from './group-records.ts'
+import type { FilesOfEdits, PeopleHooks } from './people-hooks.ts'
+
+/** The private side of the value that an app passes as `files`, `notifications` or `history`. */
+export interface AttachableFeature<Calls> {
+  readonly feature: string
+  attach(dependencies: FeatureDependencies): FeatureHooks & { readonly calls: Calls }
+}
+
+export interface FeatureDependencies {
+  readonly options: GroupsOptions
+  readonly records: GroupRecords
+  readonly list: GroupList
+  readonly people: Pick<PeopleHooks, 'host' | 'missingWithout'> | undefined
+  /** Returns the invite with the relays that this app uses. */
+  readonly inviteOf: (invite: Invite) => Invite
+}
+
+export interface FeatureHooks {
+  readonly ofEdits?: FilesOfEdits
+  /**
+   * Merges the feature's own data of a second storage, which is named after the link `old`. The hook
+   * is called again after a crash. If it rejects, the group does not open.
+   */
+  merge?(record: GroupRecord, old: Invite): Promise<void>
+  /**
+   * Returns the record with what the feature must remember of the links that the group has left. It
+   * returns the same record if there is nothing new.
+   */
+  noteLeftLinks?(record: GroupRecord): GroupRecord
+  /**
+   * Is called when this tab has started the group's peer. The feature's work ends when that peer
+   * stops.
+   */
+  started(record: GroupRecord, peer: Peer): void
+  /** Is called when that peer has followed its group to the link of `record`. */
+  relinked(record: GroupRecord, peer: Peer): void
+  /** Tells `groups.sync()` whether the feature has work for which the group's peer must run. */
+  needsPeer(record: GroupRecord): Promise<boolean>
+  /**
+   * Is called by `groups.sync()` and `forget`, after the peer has sent what it can. It resolves
+   * when the feature has sent what it can, or when the signal aborts. If work is left, the result
+   * says why.
+   */
+  flush(peer: Peer, signal: AbortSignal): Promise<string | undefined>
+  /**
+   * Is called before a peer stops that ran only for one call, such as a removal. It never rejects.
+   */
+  beforeStop?(peer: Peer): Promise<void>
+  /**
+   * Deletes what the feature stores for a group. The group's data is deleted by then, and its
+   * record is deleted next.
+   */
+  forget(record: GroupRecord, isForced: boolean): Promise<void>
+}

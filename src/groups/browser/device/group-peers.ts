@@ -1,0 +1,343 @@
+/**
+ * Starts the peer of a remembered group, and keeps the two in step while the peer runs: the record
+ * gets the peer's progress, and the peer gets the record's new link.
+ *
+ * A *record* is what the browser stores of a group, such as its invite link (`group-records.ts`). A
+ * group *moves* when its link is replaced. It keeps its storage then. If the device had opened the
+ * new link separately before, it has a *second storage*, which is merged into the first.
+ *
+ * After a move, each tab brings its own peer to the new link, in `#checkLink`. Another tab may be
+ * waiting for that check, so the check must not await anything that needs another tab, or the two
+ * would deadlock.
+ */
+import type { GroupsOptions } from '../../api/groups.ts'
+import type { Invite } from '../../../store/api/invite.ts'
+import type { PeerOptions } from '../../../store/api/options.ts'
+import type { Peer } from '../../../store/api/peer.ts'
+import {
+  relabelOptions,
+  storageLinkOf,
+  storagesToMerge,
+  withKeptStorage,
+  withoutStorage
+} from '../../../store/peer/left-links.ts'
+import { mergeStorage } from '../../../store/peer/move-group.ts'
+import { PublicPeer } from '../../../store/peer/peer.ts'
+import { checkLink, type LinkChangeOptions } from '../../../store/support/link-change.ts'
+import { Mutex } from '../../../store/support/mutex.ts'
+import { reasonOf } from '../../../store/support/text.ts'
+import type { FeatureHooks } from './features.ts'
+import type { GroupList } from './group-list.ts'
+import { hasSameLink, recordWithId, type GroupRecord, type GroupRecords } from './group-records.ts'
+import type { PeopleHooks } from './people-hooks.ts'
+import { storedProgress } from './stored-group.ts'
+
+export type CreatePeer = (options: PeerOptions) => Promise<Peer>
+
+/** The hooks that the options of `openGroups` have added. */
+export interface Hooks {
+  readonly people: PeopleHooks | undefined
+  readonly features: readonly FeatureHooks[]
+}
+
+/** A peer that runs in this tab. */
+interface OpenGroup {
+  readonly peer: Peer
+  /** False if the peer stops when its group gets a new link. */
+  readonly followsLinks: boolean
+  readonly linkChanges: Mutex
+  /** The group's record, as it was when the peer came to its link. */
+  record: GroupRecord
+}
+
+export class GroupPeers {
+  readonly #open = new Set<OpenGroup>()
+  readonly #records: GroupRecords
+  readonly #createPeer: CreatePeer
+  readonly #options: GroupsOptions
+  readonly #list: GroupList
+  readonly #people: PeopleHooks | undefined
+  readonly #features: readonly FeatureHooks[]
+
+  constructor(
+    records: GroupRecords,
+    createPeer: CreatePeer,
+    options: GroupsOptions,
+    list: GroupList,
+    { people, features }: Hooks
+  ) {
+    this.#people = people
+    this.#features = features
+    this.#records = records
+    this.#createPeer = createPeer
+    this.#options = options
+    this.#list = list
+  }
+
+  /** Returns the invite with the relays that this app uses. */
+  inviteOf(invite: Invite): Invite {
+    return { ...invite, relays: [this.#options.relays ?? invite.relays].flat() }
+  }
+
+  /** Starts the group's peer, and merges any second storage of the group into it. */
+  async start(requested: GroupRecord, followsLinks = false): Promise<Peer> {
+    // This tab's peers of an old link are then stopped or relinked before the caller goes on.
+    await this.#checkLinks(
+      open => open.record.id === requested.id && !hasSameLink(open.record, requested)
+    )
+    const record = await (storagesToMerge(requested).length > 0
+      ? this.#whileMoving(requested, () => this.#completeMove(requested))
+      : this.#completeMove(requested))
+    const withPeople = this.#people?.prepareStart(record)
+    let peer: Peer | undefined
+    try {
+      peer = await this.#createPeer({ ...this.#peerOptionsOf(record), ...withPeople?.options })
+      // Another tab may have forgotten the group meanwhile, or replaced its link.
+      if (hasSameLink(await this.#latest(record), record)) {
+        const open = { peer, followsLinks, linkChanges: new Mutex(), record }
+        open.record = await this.#mergeStorages(record, peer)
+        this.#track(open)
+        withPeople?.started(peer)
+        for (const feature of this.#features) feature.started(open.record, peer)
+        return peer
+      }
+    } catch (error) {
+      await peer?.stop()
+      // A start fails if a peer of a newer link has got the storage first.
+      if (hasSameLink(await this.#latest(record), record)) throw error
+    }
+    await peer?.stop()
+    return this.start(await this.#latest(record), followsLinks)
+  }
+
+  /** Starts the group's peer, and stops it when `use` has settled. */
+  async during<Result>(record: GroupRecord, use: (peer: Peer) => Promise<Result>): Promise<Result> {
+    const peer = await this.start(record)
+    try {
+      await this.#people?.announce(record.id, peer)
+      return await use(peer)
+    } finally {
+      for (const feature of this.#features) await feature.beforeStop?.(peer)
+      await this.#stop(peer)
+    }
+  }
+
+  /**
+   * Stores which relays have all edits of this device. It never rejects: if the write fails, a
+   * relay that lacks an edit still gets the edit when the group is next opened.
+   */
+  async saveSyncedRelays({ id }: GroupRecord, peer: Peer): Promise<void> {
+    const syncedRelays = syncedRelaysOf(peer)
+    if (syncedRelays.length === 0) return
+    await this.#records
+      .write(records => {
+        const latest = recordWithId(records, id)
+        return latest.syncedRelays?.join() === syncedRelays.join()
+          ? latest
+          : { ...latest, syncedRelays }
+      })
+      .catch(() => undefined)
+  }
+
+  /**
+   * Stops the peer, and has the list read the group's progress again. A peer sends its last edits
+   * while it stops, so only its database shows whether they have left.
+   */
+  async #stop(peer: Peer): Promise<void> {
+    await peer.stop()
+    await this.#list.changed({ cluster: peer.cluster })
+  }
+
+  async #latest({ id }: GroupRecord): Promise<GroupRecord> {
+    return recordWithId(await this.#records.read(), id)
+  }
+
+  #optionsOf(record: GroupRecord, link: Invite, storageLink: Invite): PeerOptions {
+    const storage = this.#records.storageOf(storageLink)
+    return { ...this.#options, ...this.inviteOf(link), storage, ...relabelOptions(record) }
+  }
+
+  #peerOptionsOf(record: GroupRecord): PeerOptions & LinkChangeOptions {
+    // If the app has made the link by `createInvite`, all devices join, and none is the founder.
+    const hasFounder = this.#options.invited ?? record.invite.roster !== undefined
+    return {
+      ...this.#optionsOf(record, record.invite, storageLinkOf(record)),
+      founder: record.isFounder,
+      invited: !record.isFounder && hasFounder,
+      [checkLink]: async () => {
+        await this.#list.changed()
+        await this.#checkLinks(open => open.record.id === record.id)
+      }
+    }
+  }
+
+  /**
+   * Runs `work` under a Web Lock for the move of one group. A tab of release 0.9.0 takes the same
+   * lock, from reading a record until it has moved that record's data.
+   */
+  #whileMoving<Result>({ id }: GroupRecord, work: () => Promise<Result>): Promise<Result> {
+    return navigator.locks.request(`${this.#records.name}:moving:${id}`, work)
+  }
+
+  /** Completes the record after a change of its link, before any peer of the new link runs. */
+  async #completeMove(record: GroupRecord): Promise<GroupRecord> {
+    // `withKeptStorage` takes over a move that release 0.9.0 has begun, and leaves any other record
+    // as it is. Each feature then records which links the group has left.
+    const completed = (latest: GroupRecord): GroupRecord =>
+      this.#features.reduce(
+        (updated, feature) => feature.noteLeftLinks?.(updated) ?? updated,
+        withKeptStorage(latest)
+      )
+    const write = (): Promise<GroupRecord> =>
+      this.#records.write(records => completed(recordWithId(records, record.id)))
+    if (storagesToMerge(record).length > 0) return write()
+    // A group must open on a full disk too. The next start then tries the write again.
+    return completed(record) === record ? record : write().catch(() => completed(record))
+  }
+
+  /** Resolves to the latest record, since a feature may have changed it during the merge. */
+  async #mergeStorages(record: GroupRecord, peer: Peer): Promise<GroupRecord> {
+    if (storagesToMerge(record).length === 0) return record
+    return this.#whileMoving(record, async () => {
+      // The tab that had the lock before may have done the work.
+      const pending = await this.#latest(record)
+      for (const old of hasSameLink(pending, record) ? storagesToMerge(pending) : []) {
+        if (old.setAsideByNewerRelease) {
+          // Only the option `people` can set edits aside. Without it, the storage stays as it is.
+          if (this.#people === undefined) continue
+          await this.#people.setAside(record.id, old, (link, storage, more) =>
+            this.#createPeer({ ...this.#optionsOf(pending, link, storage), ...more })
+          )
+          for (const { ofEdits } of this.#features)
+            await ofEdits?.setAside(await this.#latest(record), old)
+        } else {
+          await mergeStorage(this.#createPeer, this.#optionsOf(pending, old, old), peer)
+          for (const feature of this.#features) await feature.merge?.(pending, old)
+        }
+        await this.#records.write(records => withoutStorage(recordWithId(records, record.id), old))
+      }
+      const latest = await this.#latest(record)
+      return hasSameLink(latest, record) ? latest : record
+    })
+  }
+
+  /** Brings the chosen peers of this tab to the links of their records. It never rejects. */
+  async #checkLinks(isChosen: (open: OpenGroup) => boolean): Promise<void> {
+    const check = (open: OpenGroup): Promise<void> =>
+      open.linkChanges
+        .run(() => this.#checkLink(open))
+        .catch((error: unknown) =>
+          this.#options.logger?.warn('a group has not moved to its new link yet', {
+            reason: reasonOf(error)
+          })
+        )
+    await Promise.all([...this.#open].filter(isChosen).map(check))
+  }
+
+  /**
+   * If the group has a new link, moves the peer to that link, or stops a peer that cannot follow.
+   */
+  async #checkLink(open: OpenGroup): Promise<void> {
+    const { peer } = open
+    const found = (await this.#records.read()).find(({ id }) => id === open.record.id)
+    if (found === undefined || hasSameLink(found, open.record)) return
+    // This does not take the lock of `#whileMoving`, because the lock's holder may be waiting for
+    // this tab. No page of release 0.9.0 can use the storage now.
+    const record = await this.#completeMove(found)
+    if (!this.#open.has(open)) return
+    const { relinking } = PublicPeer.internalsOf(peer).engineLink
+    // Any further edit in a storage that is being set aside would not reach the group either.
+    const isSetAside = storagesToMerge(record).some(
+      left => left.setAsideByNewerRelease && left.cluster === storageLinkOf(open.record).cluster
+    )
+    if (isSetAside) return void peer.stop().catch(() => undefined)
+    // A viewer's storage is not kept. The next start deletes it, which stops her peer.
+    if (storageLinkOf(record).cluster !== storageLinkOf(open.record).cluster) return
+    const withPeople = this.#people?.prepareStart(record)
+    const options = { ...this.#peerOptionsOf(record), ...withPeople?.options }
+    open.record = record
+    if (relinking === undefined || !open.followsLinks) {
+      // The peer answers its open calls under the new link, and then stops.
+      relinking?.finishUnder(options)
+      // The stop is not awaited, since its calls may need a tab that waits for this check.
+      return void peer.stop().catch(() => undefined)
+    }
+    // The peer goes on running, under the new link.
+    relinking.follow(options)
+    withPeople?.started(peer)
+    for (const feature of this.#features) feature.relinked(record, peer)
+    // The merge needs a leader of the new link, which may wait for this check too.
+    this.#mergeStorages(record, peer).catch((error: unknown) => {
+      if (this.#open.has(open))
+        this.#options.logger?.warn('a second copy of a group is not merged yet', {
+          reason: reasonOf(error)
+        })
+    })
+  }
+
+  /** Reports the peer's progress to the list of groups and to the record, until the peer stops. */
+  #track(open: OpenGroup): void {
+    const { peer, record } = open
+    const stopped = new AbortController()
+    const check = (): void => void this.#checkLinks(each => each === open)
+    this.#open.add(open)
+    this.#list.onRecordsChanged(check, stopped.signal)
+    check()
+    const group = peer.group({ progress: true })
+    const sync = peer.sync()
+    let savedRelays = record.syncedRelays?.join()
+    const report = (): void => {
+      const { isKnown, isShared, firstSync } = group.snapshot()
+      if (!isKnown || peer.stopped().snapshot() !== undefined) return
+      const progress = { isWaiting: firstSync !== 'complete', hasUnsentEdits: !isShared }
+      void this.#list.changed({ cluster: peer.cluster, progress })
+      const relays = syncedRelaysOf(peer).join()
+      if (relays === '' || relays === savedRelays) return
+      savedRelays = relays
+      void this.saveSyncedRelays(record, peer)
+    }
+    // An edit that is made before the engine has loaded shows neither in the database nor in the
+    // group's state, so it is reported here.
+    const reportEarlyEdit = async (): Promise<void> => {
+      const progress = {
+        ...(await storedProgress(this.#records, open.record)),
+        hasUnsentEdits: true
+      }
+      if (!group.snapshot().isKnown && peer.stopped().snapshot() === undefined)
+        await this.#list.changed({ cluster: peer.cluster, progress })
+    }
+    group.subscribe(report)
+    sync.subscribe(state => {
+      if (state === 'saving' && !group.snapshot().isKnown) void reportEarlyEdit()
+    })
+    peer.stopped().subscribe(reason => {
+      if (reason === undefined) return
+      this.#open.delete(open)
+      stopped.abort()
+      // A failure to close is ignored here, because the caller of `stop` gets that error.
+      this.#stop(peer).catch(() => undefined)
+    })
+    // A peer keeps running after the site's data was cleared. The record is then stored again,
+    // because the peer's next edits are useless without the secret.
+    peer.addEventListener('storage:reopened', () => void this.#onEmptied(open.record, open.record))
+    peer.addEventListener('storage:forgotten', () => void this.#onEmptied(open.record, undefined))
+  }
+
+  /**
+   * Clears `isFounder` after the group's database was emptied, because the founder must then
+   * download the data as an invited device does. If the record is gone too, `ifMissing` is stored.
+   */
+  async #onEmptied(record: GroupRecord, ifMissing: GroupRecord | undefined): Promise<void> {
+    await this.#records.write(records => {
+      const stored = records.find(each => each.id === record.id || hasSameLink(each, record))
+      const latest = stored ?? ifMissing
+      return latest && hasSameLink(latest, record) ? { ...latest, isFounder: false } : undefined
+    })
+    await this.#list.changed()
+  }
+}
+
+function syncedRelaysOf(peer: Peer): readonly string[] {
+  const { mailboxes = [] } = peer.status()
+  return mailboxes.filter(({ state }) => state === 'synced').map(({ url }) => url)
+}

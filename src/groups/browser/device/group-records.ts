@@ -1,0 +1,163 @@
+/**
+ * A browser remembers its groups in one IndexedDB database, which has a record with the invite of
+ * each group. A group's data is in a database of its own, which keeps its name when the
+ * group gets a new link (`store/peer/left-links.ts`).
+ */
+import { reading, resultOf } from '../../../adapters/indexeddb/requests.ts'
+import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
+import { sha256 } from '../../../dynamo/core/bytes/hash.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import type { Invite } from '../../../store/api/invite.ts'
+import type { Membership } from '../../people/host.ts'
+import type { LeftStorage } from '../../../store/peer/left-links.ts'
+import { utf8 } from '../../../store/support/text.ts'
+import type { EarlierLink } from '../../files/earlier-links.ts'
+import { withDatabase, writing } from './record-database.ts'
+import type { StoredEdit } from '../../people/edits-file.ts'
+
+export interface GroupRecord {
+  readonly id: string
+  readonly name: string
+  readonly invite: Invite
+  /** The storages that the group has from earlier links. Read it through `left-links.ts`. */
+  readonly movingFrom: readonly LeftStorage[]
+  /** This flag is set once the user has replaced the link, or has confirmed a replacement. */
+  readonly hasMoved?: true
+  /**
+   * The relays that had all edits of this device at the last sync. The group's database says only
+   * whether *some* mailbox has them. The field is missing until the first sync, and in a record
+   * that release 0.8.0 has written.
+   */
+  readonly syncedRelays?: readonly string[]
+  /** Only the option `people` reads and writes this field. */
+  readonly membership?: Membership
+  /** The edits that the group never got, from storages that are deleted (`groups/people/unsent-edits.ts`). */
+  readonly setAsideEdits?: readonly StoredEdit[]
+  /**
+   * The option `files` sets this flag before it adds a file, and clears it when a relay has all
+   * files.
+   */
+  readonly hasUnsentFiles?: boolean
+  /**
+   * If the group has several relays, the option `files` lists here those that lack no file which
+   * another relay has.
+   */
+  readonly carriedRelays?: readonly string[]
+  /** Only the option `files` reads and writes these links. The newest link comes first. */
+  readonly earlierLinks?: readonly EarlierLink[]
+  /**
+   * True if the group's data under this link began on this device, which so waits for no download.
+   */
+  readonly isFounder: boolean
+  readonly hasNews: boolean
+  /**
+   * A logical clock that orders the list. Opening a group gives it a number above all other
+   * records.
+   */
+  readonly lastUse: number
+}
+
+const appHashBytes = 8
+const store = 'groups'
+
+export class GroupRecords {
+  /**
+   * The name of the database, which also names the channel and the locks. No peer's storage can
+   * have this name.
+   */
+  readonly name: string
+  /**
+   * The name of the Web Lock that each `join` holds, also while the user is asked whether a link
+   * may replace another.
+   */
+  readonly joiningLock: string
+  readonly #suffix: string
+
+  /**
+   * The app's name may be any text, so it is hashed. A hash has none of the characters that
+   * separate the parts of a database's name.
+   */
+  constructor(appName: string) {
+    this.#suffix = appName && `-${toHex(sha256(utf8(appName)).subarray(0, appHashBytes))}`
+    this.name = `dynamesh-groups${this.#suffix}`
+    this.joiningLock = `${this.name}:joining`
+  }
+
+  /**
+   * Returns the name of the storage that began with this link. Two apps that open the same link get separate
+   * storages, and so are two members.
+   */
+  storageOf({ cluster }: Invite): string {
+    return cluster + this.#suffix
+  }
+
+  /** Reads all records, beginning with the record that was used last. */
+  read(): Promise<readonly GroupRecord[]> {
+    return withDatabase(this.name, store, database => reading(database, store, recordsIn))
+  }
+
+  /**
+   * Stores the record that `decide` returns, if any. The read and the write are one transaction, so two
+   * tabs that open one link add one group. It is durable, because a secret may have no other copy.
+   */
+  write<Written extends GroupRecord | undefined>(
+    decide: (records: readonly GroupRecord[]) => Written
+  ): Promise<Written> {
+    return writing(this.name, store, async transaction => {
+      const records = await recordsIn(transaction)
+      const record = decide(records)
+      if (record === undefined || records.includes(record)) return record
+      // A link has one record, so a group that moves to a known link takes the place of its record.
+      const twin = records.find(other => other.id !== record.id && hasSameLink(other, record))
+      if (twin !== undefined) transaction.objectStore(store).delete(twin.id)
+      transaction.objectStore(store).put(record)
+      return record
+    })
+  }
+
+  /** Deletes a record, unless another tab has replaced its link meanwhile. */
+  delete(record: GroupRecord): Promise<void> {
+    return writing(this.name, store, async transaction => {
+      if ((await recordsIn(transaction)).some(other => hasSameLink(other, record)))
+        transaction.objectStore(store).delete(record.id)
+    })
+  }
+
+  /** Works like `write`, for all records at once. A record that `decide` leaves out is deleted. */
+  writeAll(
+    decide: (records: readonly GroupRecord[]) => readonly GroupRecord[]
+  ): Promise<{ readonly after: readonly GroupRecord[]; readonly isChanged: boolean }> {
+    return writing(this.name, store, async transaction => {
+      const before = await recordsIn(transaction)
+      const after = decide(before)
+      const gone = before.filter(({ id }) => !after.some(record => record.id === id))
+      const changed = after.filter(record => !before.includes(record))
+      for (const { id } of gone) transaction.objectStore(store).delete(id)
+      for (const record of changed) transaction.objectStore(store).put(record)
+      return { after, isChanged: gone.length + changed.length > 0 }
+    })
+  }
+}
+
+export function recordWithId(records: readonly GroupRecord[], id: string): GroupRecord {
+  const record = records.find(each => each.id === id)
+  if (record !== undefined) return record
+  // The id is not quoted, since a caller may have passed a link in its place.
+  throw new StoreError(
+    'ERR_NOT_FOUND',
+    'This device has no group with that id. Take an id from groups.list(), or join by a link.'
+  )
+}
+
+export function hasSameLink(one: GroupRecord, other: Pick<GroupRecord, 'invite'>): boolean {
+  return one.invite.cluster === other.invite.cluster
+}
+
+export function nextUse(records: readonly GroupRecord[]): number {
+  return (records[0]?.lastUse ?? 0) + 1
+}
+
+async function recordsIn(transaction: IDBTransaction): Promise<readonly GroupRecord[]> {
+  const records = (await resultOf(transaction.objectStore(store).getAll())) as GroupRecord[]
+  return records.sort((a, b) => b.lastUse - a.lastUse)
+}

@@ -1,0 +1,86 @@
+/**
+ * Defines the hooks by which the option `people` plugs into `dynamesh/groups`. This file has only
+ * types, so a page without that option loads none of its code. `../people` implements the hooks.
+ */
+import type { Group, GroupsOptions } from '../../api/groups.ts'
+import type { Invite } from '../../../store/api/invite.ts'
+import type { Peer } from '../../../store/api/peer.ts'
+import type { PeopleWithRoles, PeopleFeature } from '../../api/people.ts'
+import type { PeerStart } from '../../people/device-person.ts'
+import type { PeopleHost } from '../../people/host.ts'
+import type { MissingPart } from '../../files/types.ts'
+import type { GroupList } from './group-list.ts'
+import type { GroupRecord, GroupRecords } from './group-records.ts'
+import type { PeerOptions } from '../../../store/api/options.ts'
+import type { LeftStorage } from '../../../store/peer/left-links.ts'
+
+export interface AttachablePeople extends PeopleFeature {
+  attach(dependencies: PeopleDependencies): PeopleHooks
+}
+
+export interface PeopleDependencies {
+  readonly options: GroupsOptions
+  readonly records: GroupRecords
+  readonly list: GroupList
+  readonly during: PeopleHost['during']
+  /** Gives `undefined` without the option `files`. */
+  readonly files: () => FilesOfEdits | undefined
+}
+
+/** The files that the values of unsent edits refer to. They are encrypted, and named as at a relay. */
+export interface FilesOfEdits {
+  /** Keeps the files of the record's set-aside edits, and deletes the others of the storage `old`. */
+  setAside(record: GroupRecord, old: Invite): Promise<void>
+  read(record: GroupRecord, values: readonly Uint8Array[]): Promise<ReadonlyMap<string, Blob>>
+  /** Queues those of `files` for upload that the values refer to. */
+  add(peer: Peer, files: ReadonlyMap<string, Blob>, values: readonly Uint8Array[]): Promise<void>
+  /** Deletes the files that were set aside. */
+  discard(record: GroupRecord): Promise<void>
+}
+
+export interface PeopleHooks {
+  readonly calls: PeopleWithRoles
+  readonly host: PeopleHost
+  describe(
+    record: GroupRecord
+  ): Required<Pick<Group, 'isOwner' | 'isJoining' | 'isRemoved'>> & Pick<Group, 'lockoutCode'>
+  /** Makes this person the owner of the record's new link. */
+  own(record: GroupRecord): GroupRecord
+  /**
+   * Resolves to the id of the group that has left this link, if there is one. It first follows the
+   * rosters that may lead to the link, so that the user is not asked about a change that the owner
+   * has signed.
+   */
+  successorOf(invite: Invite): Promise<string | undefined>
+  /** Claims a personal invitation, and resolves to the id of its group. */
+  acceptInvitation(link: string | URL): Promise<string>
+  prepareStart(record: GroupRecord): PeerStart
+  /** Resolves when the group's data has this device's card. It never rejects. */
+  announce(id: string, peer: Peer): Promise<void>
+  /** Merges this device's groups with those of the person's linked devices. It never rejects. */
+  syncKeyring(): Promise<void>
+  /** Finds what the keyring and the group's members still need this relay for. */
+  missingWithout(id: string, peer: Peer, relay: string): Promise<readonly MissingPart[]>
+  /**
+   * Follows the group's rosters, and resolves to true if the group's peer has work to do. Rejects
+   * if this person was removed.
+   */
+  needsPeer(id: string): Promise<boolean>
+  /**
+   * Replaces the link by a new roster. Resolves to false if this person is not the owner. She can
+   * then only make a new link, and send it to the others herself.
+   */
+  replaceLink(id: string): Promise<boolean>
+  /** Stores the unsent edits of the storage `old` in the group's record, and deletes that storage. */
+  setAside(
+    id: string,
+    old: LeftStorage,
+    open: (link: Invite, storage: Invite, more: Partial<PeerOptions>) => Promise<Peer>
+  ): Promise<void>
+  /** Rejects if forgetting the group would leave other members without an owner. */
+  beforeForget(id: string): Promise<void>
+  /** Keeps the keyring from bringing back a group that this device is about to forget. */
+  markForgotten(id: string): Promise<void>
+  /** Tells the other tabs and the keyring that a group's record has changed. */
+  recordsChanged(): void
+}

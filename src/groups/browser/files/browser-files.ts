@@ -1,0 +1,303 @@
+/**
+ * Implements the option `files` of `openGroups`. It starts a `RunningFiles`
+ * (`groups/files`) beside each group's peer, and keeps the files' state in the group's
+ * stored *record*. `groups/features.ts` says when each hook is called.
+ *
+ * An *album* holds a group's files at one relay, under one invite link. When the group gets a new
+ * link, the new album *takes over* the files of the earlier albums. Between two relays, a device
+ * *carries* the files, by a download and an upload.
+ *
+ * A *left link* is one that the group has replaced. The *memory* is the stored list of the files
+ * whose references this device has seen. Both it and the files' storage are named after the link
+ * under which the group's storage was made (`storageLinkOf`).
+ */
+import { openBrowserDevice } from '../../../files/browser-device.ts'
+import { diskError, type Device } from '../../../files/device.ts'
+import { giveWayAtFullDisk } from '../../../files/make-room.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import type { GroupsFeature } from '../../api/groups.ts'
+import type { Invite } from '../../../store/api/invite.ts'
+import type { Peer } from '../../../store/api/peer.ts'
+import { earlierAlbumsMax } from '../../../relay-formats/album.ts'
+import { isReadOnly } from '../../../store/peer/derived-invites.ts'
+import { leftLinksOf, storageLinkOf, storagesToMerge } from '../../../store/peer/left-links.ts'
+import { OptionReader } from '../../../store/support/option-reader.ts'
+import { reasonOf } from '../../../store/support/text.ts'
+import { moveFiles } from '../../files/move-files.ts'
+import { RunningFiles, type FilesLink, type UnsentFlag } from '../../files/running-files.ts'
+import type { GroupFilesCalls, GroupFilesOptions } from '../../files/types.ts'
+import { deleteMemory, memoryIn } from './browser-file-memory.ts'
+import type { AttachableFeature, FeatureDependencies, FeatureHooks } from '../device/features.ts'
+import type { FilesOfEdits } from '../device/people-hooks.ts'
+import { untilSettled } from '../device/settled-peer.ts'
+import { hasSameLink, type GroupRecord } from '../device/group-records.ts'
+import { fromBase64Url } from '../../../dynamo/core/bytes/bytes.ts'
+import { filesOfValues, referenceTest } from '../../files/edit-files.ts'
+
+type Settings = Pick<GroupFilesOptions, 'needed'> & {
+  readonly fileBytesMax: number
+  readonly cacheBytesMax: number
+}
+
+/**
+ * Removing a person waits this long for the new album to take the files over. If that takes longer,
+ * a later visit finishes the takeover.
+ */
+const takeoverMsMax = 30_000
+/** A check of a relay waits this long for the mailboxes, and then reports those that are behind. */
+const settleMsMax = 30_000
+
+export function browserFiles(options: GroupFilesOptions): GroupsFeature<'files', GroupFilesCalls> {
+  const names = ['needed', 'fileBytesMax', 'cacheBytesMax']
+  const reader = new OptionReader('groupFiles options', options, names)
+  if (typeof reader.get('needed') !== 'function')
+    reader.problem(
+      'ERR_OPTIONS',
+      "needed must be a function that gives the references in a group's entries"
+    )
+  const fileBytesMax = reader.integer('fileBytesMax', 32_000_000, 1, 2 ** 30)
+  const cacheBytesMax = reader.integer('cacheBytesMax', 2 ** 28, 0, Number.MAX_SAFE_INTEGER)
+  reader.finish()
+  const settings = { needed: options.needed, fileBytesMax, cacheBytesMax }
+  const feature = {
+    feature: 'files',
+    attach: dependencies => new BrowserFiles(settings, dependencies)
+  } as const satisfies AttachableFeature<GroupFilesCalls>
+  return feature
+}
+
+/** Names the storage that has the files of a group's set-aside edits. It is no real link. */
+const asideLinkOf = ({ id, invite }: GroupRecord): Invite => ({
+  ...invite,
+  cluster: `set-aside-${id}`
+})
+
+const isSameCluster = (one: Invite, other: Invite): boolean => one.cluster === other.cluster
+
+/** Notes that the current album has yet to take over the files of these links, newest first. */
+function withEarlierLinks(record: GroupRecord, links: readonly Invite[]): GroupRecord {
+  const added = links.map(invite => ({
+    invite,
+    isPending: true,
+    isErased: record.membership?.erasing.some(each => isSameCluster(each, invite)) === true
+  }))
+  const others = (record.earlierLinks ?? []).filter(
+    ({ invite }) => !links.some(link => isSameCluster(link, invite))
+  )
+  return { ...record, earlierLinks: [...added, ...others].slice(0, earlierAlbumsMax) }
+}
+
+class BrowserFiles implements FeatureHooks {
+  readonly calls: GroupFilesCalls = {
+    of: peer => {
+      const running = this.#running.get(peer)
+      if (running !== undefined) return running.calls
+      throw new StoreError('ERR_OPTIONS', 'files.of takes a peer from groups.open.')
+    }
+  }
+  readonly ofEdits: FilesOfEdits = {
+    setAside: async (record, old) => {
+      const edits = record.setAsideEdits ?? []
+      const values = edits.flatMap(({ value = '' }) => fromBase64Url(value) ?? [])
+      await this.#withDevice(old, async from => {
+        for await (const { row, blob } of filesOfValues(from, values))
+          await this.#withDevice(asideLinkOf(record), to =>
+            to.add({ ...row, isSent: false }, blob)
+          ).catch((error: unknown) => {
+            // On a full disk a cached file may go, because the relay has it.
+            if (!row.isSent) throw diskError(error)
+          })
+        await from.clear(() => undefined)
+      })
+      await deleteMemory(this.#memoryOf(old))
+      await this.#change(record, () => ({ hasUnsentFiles: false }))
+    },
+    read: async (record, values) => {
+      const files = new Map<string, Blob>()
+      for (const link of [
+        storageLinkOf(record),
+        ...(record.setAsideEdits ? [asideLinkOf(record)] : [])
+      ])
+        await this.#withDevice(link, async device => {
+          // The bytes are copied, because the caller may discard the stored file before she saves it.
+          for await (const { name, blob } of filesOfValues(device, values))
+            files.set(name, new Blob([await blob.arrayBuffer()]))
+        })
+      return files
+    },
+    add: async (peer, files, values) => {
+      const isReferredTo = referenceTest(values)
+      for (const [name, blob] of files)
+        if (isReferredTo(name, true)) await this.#running.get(peer)?.addEncrypted(name, blob)
+    },
+    discard: async record => {
+      if (record.setAsideEdits === undefined) return
+      await this.#withDevice(asideLinkOf(record), device => device.clear(() => undefined))
+    }
+  }
+  readonly #settings: Settings
+  readonly #dependencies: FeatureDependencies
+  readonly #running = new WeakMap<Peer, RunningFiles>()
+
+  constructor(settings: Settings, dependencies: FeatureDependencies) {
+    this.#settings = settings
+    this.#dependencies = dependencies
+    // On a full disk, the cached files of all groups are evicted to make room for this page's
+    // writes. A storage that a group is leaving counts too, since leaving it takes space.
+    giveWayAtFullDisk(dependencies.records.name, async () =>
+      (await dependencies.records.read())
+        .flatMap(record => [storageLinkOf(record), ...storagesToMerge(record)])
+        .map(link => this.#storageOf(link))
+    )
+  }
+
+  /**
+   * Moves the files of a second storage of the group, that of the link `old`, into the group's own.
+   */
+  async merge(record: GroupRecord, old: Invite): Promise<void> {
+    const hasUnsent = await this.#withDevice(old, from =>
+      this.#withDevice(storageLinkOf(record), to => moveFiles(from, to))
+    )
+    await deleteMemory(this.#memoryOf(old))
+    await this.#change(record, latest => ({
+      // A viewer's link is not among the left links, since her storage is not kept.
+      ...(isReadOnly(old) && withEarlierLinks(latest, [old])),
+      ...(hasUnsent && { hasUnsentFiles: true })
+    }))
+  }
+
+  /** Adds the links that the group has left since the last call to the record's `earlierLinks`. */
+  noteLeftLinks(record: GroupRecord): GroupRecord {
+    const leftLinks = leftLinksOf(record).slice(0, earlierAlbumsMax)
+    const firstKnownIndex = leftLinks.findIndex(link =>
+      record.earlierLinks?.some(each => isSameCluster(each.invite, link))
+    )
+    const newLinks = firstKnownIndex < 0 ? leftLinks : leftLinks.slice(0, firstKnownIndex)
+    return newLinks.length === 0 ? record : withEarlierLinks(record, newLinks)
+  }
+
+  started(record: GroupRecord, peer: Peer): void {
+    const { options, people } = this.#dependencies
+    const running = new RunningFiles(
+      {
+        ...this.#settings,
+        peer,
+        openDevice: openBrowserDevice,
+        storage: this.#storageOf(storageLinkOf(record)),
+        changeMemory: memoryIn(this.#memoryOf(storageLinkOf(record))),
+        untilSettled: () => untilSettled(peer, settleMsMax),
+        missingOfPeople: async relay =>
+          (await people?.missingWithout(record.id, peer, relay)) ?? [],
+        unsentFlag: this.#unsentFlag(record),
+        warn: (message, error) => options.logger?.warn(message, { reason: reasonOf(error) })
+      },
+      this.#linkOf(record)
+    )
+    this.#running.set(peer, running)
+  }
+
+  relinked(record: GroupRecord, peer: Peer): void {
+    this.#running.get(peer)?.relink(this.#linkOf(record))
+  }
+
+  #linkOf(record: GroupRecord): FilesLink {
+    const { inviteOf } = this.#dependencies
+    return {
+      invite: inviteOf(record.invite),
+      earlierLinks: (record.earlierLinks ?? []).map(link => ({
+        ...link,
+        invite: inviteOf(link.invite)
+      })),
+      // A device that has replaced the link counts as the new link's founder, although it may not
+      // have had the whole group. So it is no founder here.
+      isFounder: record.isFounder && record.hasMoved !== true,
+      onCarried: relays => this.#saveCarriedRelays(record, relays),
+      onTakenOver: () => this.#saveTakenOver(record)
+    }
+  }
+
+  #saveCarriedRelays(record: GroupRecord, relays: readonly string[]): Promise<void> {
+    const carriedRelays = relays.length > 1 ? relays : []
+    return this.#change(record, latest => {
+      const isUnchanged = (latest.carriedRelays ?? []).join() === carriedRelays.join()
+      return isUnchanged ? undefined : { carriedRelays }
+    })
+  }
+
+  #saveTakenOver(record: GroupRecord): Promise<void> {
+    return this.#change(record, latest => {
+      // The album of a still newer link has taken nothing over yet.
+      if (!hasSameLink(latest, record)) return undefined
+      const earlierLinks = (latest.earlierLinks ?? []).map(link => ({ ...link, isPending: false }))
+      return { earlierLinks }
+    })
+  }
+
+  async needsPeer(record: GroupRecord): Promise<boolean> {
+    const { invite, hasUnsentFiles, earlierLinks = [], carriedRelays = [] } = record
+    if (isReadOnly(invite)) return false
+    const { relays } = this.#dependencies.inviteOf(invite)
+    const mustCarry = relays.length > 1 && relays.some(relay => !carriedRelays.includes(relay))
+    if (mustCarry) return true
+    return hasUnsentFiles === true || earlierLinks.some(({ isPending }) => isPending)
+  }
+
+  async flush(peer: Peer, signal: AbortSignal): Promise<string | undefined> {
+    return this.#running.get(peer)?.flush(signal).catch(reasonOf)
+  }
+
+  async beforeStop(peer: Peer): Promise<void> {
+    await this.#running.get(peer)?.takeOver(AbortSignal.timeout(takeoverMsMax))
+  }
+
+  async forget(record: GroupRecord): Promise<void> {
+    await this.ofEdits.discard(record)
+    await this.#withDevice(storageLinkOf(record), device => device.clear(() => undefined))
+    await deleteMemory(this.#memoryOf(storageLinkOf(record)))
+  }
+
+  #memoryOf(invite: Invite): string {
+    return `dynamesh-file-memory:${this.#dependencies.records.storageOf(invite)}`
+  }
+
+  #storageOf(invite: Invite): string {
+    return `group:${this.#dependencies.records.storageOf(invite)}`
+  }
+
+  async #withDevice<Result>(
+    invite: Invite,
+    use: (device: Device) => Promise<Result>
+  ): Promise<Result> {
+    const device = await openBrowserDevice(this.#storageOf(invite), () => undefined)
+    return use(device).finally(() => device.close())
+  }
+
+  /** A readers-writer lock: any tabs can add at once, and the flag is cleared only while none does. */
+  #unsentFlag(record: GroupRecord): UnsentFlag {
+    const lock = `${this.#storageOf(storageLinkOf(record))}:adding`
+    const set = (hasUnsentFiles: boolean): Promise<void> =>
+      this.#change(record, latest =>
+        (latest.hasUnsentFiles ?? false) === hasUnsentFiles ? undefined : { hasUnsentFiles }
+      )
+    return {
+      whileAdding: add =>
+        navigator.locks.request(lock, { mode: 'shared' }, () => set(true).then(add)),
+      update: hasUnsentFiles =>
+        navigator.locks.request(lock, async () => set(await hasUnsentFiles()))
+    }
+  }
+
+  /** Does nothing if another tab has forgotten the group meanwhile. */
+  async #change(
+    record: GroupRecord,
+    change: (latest: GroupRecord) => Partial<GroupRecord> | undefined
+  ): Promise<void> {
+    const { records, list } = this.#dependencies
+    const written = await records.write(all => {
+      const latest = all.find(each => each.id === record.id || hasSameLink(each, record))
+      const fields = latest && change(latest)
+      return latest && fields && { ...latest, ...fields }
+    })
+    if (written !== undefined) await list.changed()
+  }
+}

@@ -1,0 +1,46 @@
+/** Implements the option `history` of `openGroups`. `../device/features.ts` says what each hook does. */
+import { assert } from '../../../dynamo/core/errors.ts'
+import type { GroupHistoryCalls } from '../../api/history.ts'
+import type { Peer } from '../../../store/api/peer.ts'
+import { GroupHistory } from '../../history/group-history.ts'
+import { realEnvironment } from '../../../store/support/environment.ts'
+import { reasonOf } from '../../../store/support/text.ts'
+import type { AttachableFeature } from '../device/features.ts'
+import { signedPeople } from '../people/signed-people.ts'
+
+export const browserHistory: AttachableFeature<GroupHistoryCalls> & {
+  readonly feature: 'history'
+} = {
+  feature: 'history',
+  attach: ({ people, options }) => {
+    assert(people !== undefined, 'openGroups refuses history without people')
+    const signingOf = signedPeople(people)
+    const history = new GroupHistory()
+    const flush = (peer: Peer): Promise<undefined> => history.flush(peer).then(() => undefined)
+    return {
+      calls: { keep: history.keep },
+      started: (record, peer) => {
+        history.started(peer, {
+          signing: signingOf(record),
+          environment: realEnvironment,
+          warn: (message, error) => options.logger?.warn(message, { reason: reasonOf(error) })
+        })
+        flushWhenHidden(peer, flush)
+      },
+      relinked: () => undefined,
+      needsPeer: async () => false,
+      flush,
+      beforeStop: flush,
+      forget: async () => undefined
+    }
+  }
+}
+
+/** A hidden page may be closed without a further event, so its typing is signed then. */
+function flushWhenHidden(peer: Peer, flush: (peer: Peer) => Promise<unknown>): void {
+  // A worker has no document.
+  if (typeof document === 'undefined') return
+  const running = new AbortController()
+  document.addEventListener('visibilitychange', () => void flush(peer), { signal: running.signal })
+  peer.stopped().subscribe(reason => reason && running.abort())
+}

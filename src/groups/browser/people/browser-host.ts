@@ -1,0 +1,67 @@
+/**
+ * Builds the `PeopleHost` of a browser, which gives `groups/people` its IndexedDB records and its
+ * connections to the relays.
+ */
+import { verifySignature } from '../../../adapters/identity/web-ed25519.ts'
+import { httpMailbox } from '../../../adapters/mailbox/http-mailbox.ts'
+import { systemClock } from '../../../adapters/system/system-clock.ts'
+import { signatureBytes, signedHashOf } from '../../../relay-formats/envelope.ts'
+import { isSignedFor } from '../../../relay-formats/signature.ts'
+import type { KnownGroup, PeopleHost } from '../../people/host.ts'
+import { keyBytesOf } from '../../people/person-key.ts'
+import { realEnvironment } from '../../../store/support/environment.ts'
+import { reasonOf } from '../../../store/support/text.ts'
+import { hasSameLink, type GroupRecord } from '../device/group-records.ts'
+import type { PeopleDependencies } from '../device/people-hooks.ts'
+import { storedPerson } from './stored-person.ts'
+
+/** `changed` is called after each write that changes the person or a group's record. */
+export function browserHost(
+  { options, records, list, during }: PeopleDependencies,
+  changed: () => void
+): PeopleHost {
+  return {
+    environment: realEnvironment,
+    relays: options.relays === undefined ? undefined : [options.relays].flat(),
+    person: storedPerson(`${records.name}-person`, changed),
+    groups: {
+      read: () => records.read(),
+      update: async change => {
+        const { after, isChanged } = await records.writeAll(before =>
+          change(before).map(group => recordOf(group, before))
+        )
+        if (isChanged) {
+          await list.changed()
+          changed()
+        }
+        return after
+      }
+    },
+    mailbox: (relay, id) => httpMailbox(relay, id, systemClock()),
+    isSigned,
+    during,
+    warn: (message, error) => options.logger?.warn(message, { reason: reasonOf(error) })
+  }
+}
+
+/**
+ * Verifies a segment with WebCrypto, because a first visit shows no rows until the roster is
+ * verified. An older browser has no Ed25519 there, and falls back to the slower JavaScript.
+ */
+function isSigned(id: string, segment: Uint8Array): Promise<boolean> {
+  const signature = segment.subarray(-signatureBytes)
+  return verifySignature(keyBytesOf(id), signedHashOf(segment), signature).catch(() =>
+    isSignedFor(id, segment)
+  )
+}
+
+/** Turns a group that `groups/people` has changed or added into the browser's record of it. */
+function recordOf(group: KnownGroup, records: readonly GroupRecord[]): GroupRecord {
+  const before = records.find(({ id }) => id === group.id)
+  if (before === group) return before
+  if (before === undefined) return { ...group, isFounder: false, hasNews: false, lastUse: 0 }
+  if (hasSameLink(before, group)) return { ...before, ...group }
+  // The user has not confirmed what the new link claims to replace.
+  const { hasMoved: _confirmed, ...moved } = { ...before, ...group, isFounder: false }
+  return moved
+}

@@ -1,0 +1,213 @@
+/**
+ * Implements the option `people` of `openGroups`. It connects the rules in `groups/people` to the
+ * tabs and the stored groups of a site. `../device/people-hooks.ts` says what each hook does.
+ *
+ * A *roster* announces a group's new link to the people who stay. A *keyring* holds a person's name
+ * and groups, and her devices sync it. A *card* tells a group to which person a device belongs.
+ */
+import { webOrigin } from '../../../adapters/system/web-origin.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import type { Invite } from '../../../store/api/invite.ts'
+import type { Peer } from '../../../store/api/peer.ts'
+import type { GroupPeople, PeopleWithRoles } from '../../api/people.ts'
+import { atMost } from '../../../store/support/wait.ts'
+import { supersedes } from '../../../store/peer/derived-invites.ts'
+import { DevicePerson, type PeerStart } from '../../people/device-person.ts'
+import type { PeopleHost } from '../../people/host.ts'
+import { isJoining } from '../../people/joining.ts'
+import { lockoutCodeField } from '../../people/lockout.ts'
+import { groupWithId, hasLeft, isOwner, membershipOf } from '../../people/membership.ts'
+import { checkRoster } from '../../people/roster-sync.ts'
+import { until, type Live } from '../../../store/support/live.ts'
+import type { GroupRecord } from '../device/group-records.ts'
+import type { AttachablePeople, PeopleDependencies, PeopleHooks } from '../device/people-hooks.ts'
+import type { MissingPart } from '../../files/types.ts'
+import { missingWithout } from './missing-without.ts'
+import { browserHost } from './browser-host.ts'
+import { liveName, livePeople, type OnChange } from './live-people.ts'
+import { editCalls } from '../../people/edit-calls.ts'
+import { setStorageAside } from '../../people/unsent-edits.ts'
+import { editAttachments } from './edit-attachments.ts'
+
+/**
+ * A join waits at most this long for the rosters, because it must also work on a dead connection.
+ */
+const joinCheckMsMax = 5000
+
+export const browserPeople: AttachablePeople = {
+  feature: 'people',
+  attach: dependencies => new BrowserPeople(dependencies)
+}
+
+class BrowserPeople implements PeopleHooks {
+  readonly calls: PeopleWithRoles
+  readonly host: PeopleHost
+  readonly #channelName: string
+  readonly #person: DevicePerson
+  readonly #peopleByPeer = new WeakMap<Peer, Live<GroupPeople | undefined>>()
+  #hasStartedKeyringSync = false
+  #keyringSync: Promise<void> | undefined
+
+  constructor(dependencies: PeopleDependencies) {
+    this.#channelName = `${dependencies.records.name}-person`
+    this.host = browserHost(dependencies, () => this.recordsChanged())
+    const person = (this.#person = new DevicePerson(this.host))
+    const name = liveName(this.host, this.#onChange)
+    this.calls = {
+      ...editCalls(this.host, editAttachments(dependencies)),
+      name: () => name,
+      setName: text => person.setName(text),
+      of: peer => this.#peopleOf(peer),
+      remove: (id, other, options) => person.remove(id, other, options),
+      setRole: (id, other, role, options) => person.setRole(id, other, role, options),
+      handOver: (id, other, options) => person.handOver(id, other, options),
+      invite: (id, options) => person.invite(id, options),
+      withdraw: (id, invitationId) => person.withdraw(id, invitationId),
+      moveToRelays: (id, relays, options) => person.moveToRelays(id, relays, options),
+      lockOut: options => person.lockOut(options),
+      confirmLockout: (id, lockoutId, options) => person.confirmLockout(id, lockoutId, options),
+      deviceLink: page => person.deviceLink(page),
+      linkDevice: (link, options) => person.linkDevice(link, options)
+    }
+  }
+
+  describe(record: GroupRecord): ReturnType<PeopleHooks['describe']> {
+    const { isRemoved, isAwaited } = membershipOf(record).link
+    return {
+      isOwner: isOwner(record),
+      isJoining: isJoining(record),
+      isRemoved: isRemoved === true && isAwaited !== true,
+      ...lockoutCodeField(record)
+    }
+  }
+
+  own(record: GroupRecord): GroupRecord {
+    return this.#person.own(record)
+  }
+
+  acceptInvitation(link: string | URL): Promise<string> {
+    return this.#person.acceptInvitation(link)
+  }
+
+  async successorOf(invite: Invite): Promise<string | undefined> {
+    const findSuccessor = async (): Promise<string | undefined> =>
+      (await this.host.groups.read()).find(group => hasLeft(group, invite))?.id
+    const known = await findSuccessor()
+    if (known !== undefined) return known
+    const hasFollowed = await this.#followTowards(invite)
+    return hasFollowed ? findSuccessor() : undefined
+  }
+
+  /**
+   * Follows the rosters of each known group that may have moved to the link `opened`. Resolves to
+   * false if this device has no such group.
+   */
+  async #followTowards(opened: Invite): Promise<boolean> {
+    const mayPrecedeOpened = (invite: Invite): boolean =>
+      invite.cluster !== opened.cluster &&
+      ((invite.firstCluster ?? invite.cluster) === opened.firstCluster ||
+        supersedes(opened, invite))
+    const checks = (await this.host.groups.read())
+      .filter(({ invite }) => mayPrecedeOpened(invite))
+      .map(({ id }) => checkRoster(this.host, id))
+    await atMost(this.host.environment, joinCheckMsMax, Promise.allSettled(checks))
+    return checks.length > 0
+  }
+
+  prepareStart(record: GroupRecord): PeerStart {
+    if (!this.#hasStartedKeyringSync) void this.syncKeyring()
+    const { options, started } = this.#person.prepareStart(record)
+    return {
+      options,
+      started: peer => {
+        started(peer)
+        // A peer that has followed its group to a new link needs only a card for that link.
+        if (this.#peopleByPeer.has(peer)) return void this.announce(record.id, peer)
+        this.#peopleByPeer.set(peer, livePeople(this.host, this.#onChange, peer))
+        void this.#keepAnnounced(record.id, peer)
+      }
+    }
+  }
+
+  announce(id: string, peer: Peer): Promise<void> {
+    return this.#person.announce(id, peer)
+  }
+
+  syncKeyring(): Promise<void> {
+    this.#hasStartedKeyringSync = true
+    return (this.#keyringSync ??= this.#trySync('always').finally(
+      () => (this.#keyringSync = undefined)
+    ))
+  }
+
+  async missingWithout(id: string, peer: Peer, relay: string): Promise<readonly MissingPart[]> {
+    await this.syncKeyring()
+    return missingWithout(this.host, await groupWithId(this.host, id), peer, relay)
+  }
+
+  needsPeer(id: string): Promise<boolean> {
+    return this.#person.needsPeer(id)
+  }
+
+  async replaceLink(id: string): Promise<boolean> {
+    // A new owner's device may not know of the handover yet. If no relay answers, the stored record
+    // decides.
+    await checkRoster(this.host, id).catch(() => undefined)
+    if (!isOwner(await groupWithId(this.host, id))) return false
+    await this.#person.replaceLink(id)
+    return true
+  }
+
+  readonly setAside: PeopleHooks['setAside'] = (id, old, open) =>
+    setStorageAside(this.host, id, old, open)
+
+  beforeForget(id: string): Promise<void> {
+    return this.#person.beforeForget(id)
+  }
+
+  markForgotten(id: string): Promise<void> {
+    return this.#person.markForgotten(id)
+  }
+
+  recordsChanged(): void {
+    const channel = webOrigin.openChannel(this.#channelName, () => undefined)
+    channel.post({})
+    channel.close()
+    void this.#trySync('if changed here')
+  }
+
+  readonly #onChange: OnChange = (listener, signal) => {
+    const channel = webOrigin.openChannel(this.#channelName, listener)
+    signal.addEventListener('abort', () => channel.close())
+  }
+
+  #trySync(when: 'always' | 'if changed here'): Promise<void> {
+    // A join that a crash has interrupted ends first, so that the keyring gets its group.
+    return (when === 'always' ? this.#person.resumeClaims() : Promise.resolve())
+      .then(() => this.#person.syncKeyring(when))
+      .catch((error: unknown) => this.host.warn('the linked devices are not synced', error))
+  }
+
+  /**
+   * Writes this device's cards, and writes them again whenever the person or the storage changes. A
+   * write needs the peer's engine, which starts after the page has shown its stored rows. So the
+   * first card waits until the engine knows the group, and does not delay those rows. A newcomer
+   * sends a card without the engine meanwhile (`groups/people/joining.ts`).
+   */
+  async #keepAnnounced(id: string, peer: Peer): Promise<void> {
+    const stopped = new AbortController()
+    peer.stopped().subscribe(reason => reason && stopped.abort())
+    await until(peer.group({ progress: true }), ({ isKnown }) => isKnown, stopped.signal)
+    if (stopped.signal.aborted) return
+    const announce = (): void => void this.announce(id, peer)
+    this.#onChange(announce, stopped.signal)
+    peer.addEventListener('storage:reopened', announce)
+    announce()
+  }
+
+  #peopleOf(peer: Peer): Live<GroupPeople | undefined> {
+    const people = this.#peopleByPeer.get(peer)
+    if (people !== undefined) return people
+    throw new StoreError('ERR_OPTIONS', 'people.of takes a peer from groups.open.')
+  }
+}

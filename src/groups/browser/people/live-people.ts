@@ -1,0 +1,62 @@
+/** Builds the live values of `groups.people`, which follow the changes that any tab makes. */
+import type { Peer } from '../../../store/api/peer.ts'
+import type { GroupPeople } from '../../api/people.ts'
+import type { RangeEntry } from '../../../store/api/requests.ts'
+import { believedPeople, directoryList } from '../../people/directory.ts'
+import type { PeopleHost } from '../../people/host.ts'
+import { live, type Live } from '../../../store/support/live.ts'
+import { Mutex } from '../../../store/support/mutex.ts'
+
+/** The directory can be long, because it keeps a card for each device under each link. */
+const cardsMax = 100_000
+
+/** Calls `listener` whenever any tab has changed the person or a group's record. */
+export type OnChange = (listener: () => void, until: AbortSignal) => void
+
+export function liveName(host: PeopleHost, onChange: OnChange): Live<string | undefined> {
+  return live<string | undefined>(undefined, (set, signal) => {
+    const refresh = inOrder(host, async () => set((await host.person.read()).name.text))
+    onChange(refresh, signal)
+    refresh()
+  })
+}
+
+/**
+ * Returns the people of the peer's group. The value keeps its last state when the peer stops, or
+ * stays behind at an old link.
+ */
+export function livePeople(
+  host: PeopleHost,
+  onChange: OnChange,
+  peer: Peer
+): Live<GroupPeople | undefined> {
+  return live<GroupPeople | undefined>(undefined, (set, signal) => {
+    let entries: readonly RangeEntry[] | undefined
+    const refresh = inOrder(host, async () => {
+      const group = (await host.groups.read()).find(({ invite }) => invite.cluster === peer.cluster)
+      if (group !== undefined && entries !== undefined)
+        set(await believedPeople(host, group, entries))
+    })
+    const watch = async (): Promise<void> => {
+      for await (const change of peer.watchRange(directoryList, { signal, limit: cardsMax })) {
+        entries = change.entries
+        refresh()
+      }
+    }
+    onChange(refresh, signal)
+    watch().catch((error: unknown) => {
+      if (!signal.aborted && peer.stopped().snapshot() === undefined) host.warn(unreadable, error)
+    })
+  })
+}
+
+const unreadable = 'the people cannot be read'
+
+/**
+ * Returns a function that runs `read` under a mutex, so that a slow read cannot overwrite the
+ * result of a later read.
+ */
+function inOrder(host: PeopleHost, read: () => Promise<void>): () => void {
+  const mutex = new Mutex()
+  return () => void mutex.run(read).catch((error: unknown) => host.warn(unreadable, error))
+}

@@ -1,0 +1,62 @@
+/**
+ * Signs and verifies as a person, by WebCrypto where it has Ed25519, and otherwise by the library.
+ *
+ * Implementations of Ed25519 disagree on signatures that a dishonest signer has crafted, and all
+ * members must see the same history. So the library's verdict is the one that counts: the cofactored
+ * equation of RFC 8032, with canonical encodings and no key of small order. WebCrypto only confirms
+ * ordinary signatures, for which its acceptance implies that of the library.
+ */
+import { ed25519 } from '@noble/curves/ed25519.js'
+import { importSeed, verifySignature } from '../../../adapters/identity/web-ed25519.ts'
+import { nextTask } from '../../../adapters/system/next-task.ts'
+import { fromHex, toHex } from '../../../dynamo/core/bytes/bytes.ts'
+import { isKey, keyBytesOf, type KeyPair } from '../../people/person-key.ts'
+import type { Signatures } from '../../people/signing.ts'
+import { Mutex } from '../../../store/support/mutex.ts'
+
+const { p: fieldOrder, n: groupOrder } = ed25519.Point.CURVE()
+const yOfOrderEight = 0x5fc536d880238b13933c6d305acdfd5f098eff289f4c345b027b2c28f95e826n
+/** The y coordinates of the eight points of small order. */
+const smallOrderYs = [0n, 1n, fieldOrder - 1n, yOfOrderEight, fieldOrder - yOfOrderEight]
+
+export function personSignatures(): Signatures {
+  const turns = new Mutex()
+  /** A call of the library takes milliseconds, so each call gets a task of its own. */
+  const inOwnTask = <Result>(work: () => Result): Promise<Result> =>
+    turns.run(() => nextTask().then(work))
+  /** An import costs more than a signature, and a page mostly signs with one key. */
+  let last: { readonly seed: string; readonly imported: Promise<CryptoKey> } | undefined
+  const signNatively = async ({ seed }: KeyPair, bytes: Uint8Array): Promise<Uint8Array> => {
+    if (last?.seed !== seed) last = { seed, imported: importSeed(keyBytesOf(seed)) }
+    return new Uint8Array(await crypto.subtle.sign('Ed25519', await last.imported, bytes.slice()))
+  }
+  return {
+    sign: (key, bytes) =>
+      signNatively(key, bytes).catch(() =>
+        inOwnTask(() => ed25519.sign(bytes, keyBytesOf(key.seed)))
+      ),
+    verify: async (id, bytes, signature) => {
+      const key = isKey(id) ? fromHex(id) : undefined
+      if (key === undefined || signature.length !== 64) return false
+      const isConfirmed =
+        isOrdinary(key, signature) &&
+        (await verifySignature(key, bytes, signature).catch(() => false))
+      return (
+        isConfirmed || inOwnTask(() => ed25519.verify(signature, bytes, key, { zip215: false }))
+      )
+    }
+  }
+}
+
+/** True if both points and the scalar are canonical, and neither point has a small order. */
+function isOrdinary(key: Uint8Array, signature: Uint8Array): boolean {
+  const ys = [key, signature.subarray(0, 32)].map(point => BigInt.asUintN(255, numberOf(point)))
+  return (
+    ys.every(y => y < fieldOrder && !smallOrderYs.includes(y)) &&
+    numberOf(signature.subarray(32)) < groupOrder
+  )
+}
+
+function numberOf(littleEndian: Uint8Array): bigint {
+  return BigInt(`0x${toHex(littleEndian.toReversed())}`)
+}

@@ -1,0 +1,36 @@
+/**
+ * Stores the person of this browser in IndexedDB. She has a database of her own, because adding an
+ * object store to the groups' database would lock out the open tabs of an earlier release.
+ */
+import { reading, resultOf } from '../../../adapters/indexeddb/requests.ts'
+import { newPerson, type OwnPerson, type Stored } from '../../people/host.ts'
+import { personFrom, storedFormOf, type StoredPerson } from '../../people/new-keyring.ts'
+import { isSameJson } from '../../people/shapes.ts'
+import { withDatabase, writing } from '../device/record-database.ts'
+
+const store = 'person'
+const id = 'self'
+
+export function storedPerson(name: string, changed: () => void): Stored<OwnPerson> {
+  return {
+    read: () => withDatabase(name, store, database => reading(database, store, personIn)),
+    update: async change => {
+      const { person, isChanged } = await writing(name, store, async transaction => {
+        const before = await personIn(transaction)
+        const after = change(before)
+        const isNew = !isSameJson(after, before)
+        if (isNew) transaction.objectStore(store).put({ id, person: storedFormOf(after) })
+        return { person: after, isChanged: isNew }
+      })
+      if (isChanged) changed()
+      return person
+    }
+  }
+}
+
+async function personIn(transaction: IDBTransaction): Promise<OwnPerson> {
+  const row = (await resultOf(transaction.objectStore(store).get(id))) as
+    | { readonly person: StoredPerson }
+    | undefined
+  return personFrom(row?.person ?? newPerson)
+}

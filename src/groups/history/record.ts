@@ -1,0 +1,148 @@
+/**
+ * The stored form of a signed record, format 1. `README.md` describes it, and
+ * `test/unit/groups/history/record.test.ts` has its test vector.
+ *
+ * A record's id is derived from its bytes, the signature included. So only one value fits an id, and
+ * a reader rejects a sibling or a replay by a hash, before it spends time on a signature.
+ */
+import { concatBytes, fromHex, toHex } from '../../dynamo/core/bytes/bytes.ts'
+import { sha256 } from '../../dynamo/core/bytes/hash.ts'
+import type { SignedLine } from '../api/history.ts'
+import { json } from '../../store/peer/collections/json-codec.ts'
+import type { GroupSigning, Signer } from '../people/signing.ts'
+import type { Difference } from '../../store/support/difference.ts'
+import type { RecordOrder } from '../../store/support/history-lists.ts'
+import { textOf, utf8 } from '../../store/support/text.ts'
+
+/** A larger record leaves out its values. */
+export const recordBytesMax: number = 256 * 1024
+const signatureDigits = 128
+const timeDigits = 12
+const sequenceDigits = 4
+const hashDigits = 32
+const jsonCodec = json<unknown>()
+
+/** What a record says of a change. */
+export interface Change extends Difference, Pick<SignedLine, 'entry' | 'type' | 'at'> {
+  /** Orders the changes that one page makes in one millisecond. */
+  readonly sequence: number
+  /** The collection's `version` in the page that has made the change. */
+  readonly version: number
+  /** A delete has the entry's CRDT state in place of `before`. */
+  readonly state?: string
+}
+
+export interface RecordBody extends Change, Pick<SignedLine, 'user' | 'lacksValues'> {}
+
+export interface SignedRecord {
+  readonly id: string
+  readonly bytes: Uint8Array
+}
+
+/** Where a record is valid. */
+export interface RecordPlace {
+  readonly origin: string
+  readonly list: string
+}
+
+export const sequenceMax: number = 16 ** sequenceDigits
+
+/** The `salt` keeps the id of an encrypted record from confirming a guess of its content. */
+export async function signRecord(
+  change: Change,
+  place: RecordPlace,
+  signer: Signer,
+  salt: Uint8Array
+): Promise<SignedRecord> {
+  const { before: _before, after: _after, state: _state, ...facts } = change
+  const signed = { user: signer.id, salt: toHex(salt) }
+  const body =
+    encodedIfFitting({ ...change, ...signed }) ??
+    encodedIfFitting({ ...facts, ...signed, lacksValues: true }) ??
+    jsonCodec.encode({ ...facts, ...signed, fields: [], lacksValues: true })
+  const signature = await signer.sign(statementOf(place, body))
+  const bytes = concatBytes(utf8(toHex(signature)), body)
+  return { id: stampOf(change) + digestOf(bytes), bytes }
+}
+
+/** True if these are the one value that a record with this id can have. */
+export function fitsId({ id, bytes }: SignedRecord): boolean {
+  return bytes.length <= recordBytesMax && id.slice(-hashDigits) === digestOf(bytes)
+}
+
+/** Returns the body of a record that fits its id, or `undefined` if it is malformed or forged. */
+export async function verifyRecord(
+  { id, bytes }: SignedRecord,
+  place: RecordPlace,
+  verify: GroupSigning['verify']
+): Promise<RecordBody | undefined> {
+  const signature = fromHex(textOf(bytes.subarray(0, signatureDigits)) ?? '')
+  const encoded = bytes.subarray(signatureDigits)
+  const body = decoded(encoded)
+  if (signature === undefined || body === undefined) return undefined
+  if (id.slice(0, -hashDigits) !== stampOf(body)) return undefined
+  return (await verify(body.user, statementOf(place, encoded), signature)) ? body : undefined
+}
+
+/** The orders under which a record is stored. */
+export function ordersOf({ type }: Pick<Change, 'type'>): readonly RecordOrder[] {
+  return type === 'deleted' ? ['entry', 'time', 'bin'] : ['entry', 'time']
+}
+
+/** What comes before a record's id in its key. An entry's id is hashed, since it may fill a key. */
+export function prefixOf(order: RecordOrder, entry: string): string {
+  return order === 'entry' ? digestOf(utf8(entry)) : ''
+}
+
+/** The beginning of the ids of the records that were made at this time. */
+export function timePrefixOf(atMs: number): string {
+  return Math.max(Math.floor(atMs), 0).toString(16).padStart(timeDigits, '0')
+}
+
+function stampOf({ at, sequence }: Change): string {
+  return timePrefixOf(at) + sequence.toString(16).padStart(sequenceDigits, '0')
+}
+
+function digestOf(bytes: Uint8Array): string {
+  return toHex(sha256(bytes)).slice(0, hashDigits)
+}
+
+function statementOf({ origin, list }: RecordPlace, body: Uint8Array): Uint8Array {
+  return concatBytes(utf8(`dynamesh history record 1\n${JSON.stringify([origin, list])}\n`), body)
+}
+
+function encodedIfFitting(body: unknown): Uint8Array | undefined {
+  try {
+    const bytes = jsonCodec.encode(body)
+    return signatureDigits + bytes.length <= recordBytesMax ? bytes : undefined
+  } catch {
+    // The record nests its values one level deeper than the entry does.
+    return undefined
+  }
+}
+
+/** Fields that format 1 does not name are ignored, so that a later release can add some. */
+function decoded(bytes: Uint8Array): RecordBody | undefined {
+  let parsed: unknown
+  try {
+    parsed = jsonCodec.decode(bytes)
+  } catch {
+    return undefined
+  }
+  const body = Object(parsed) as Partial<Record<keyof RecordBody, unknown>>
+  const isBelow = (value: unknown, max: number): boolean =>
+    typeof value === 'number' && Number.isInteger(value) && value >= 0 && value < max
+  const isWellFormed =
+    typeof body.entry === 'string' &&
+    typeof body.user === 'string' &&
+    (body.type === 'added' || body.type === 'edited' || body.type === 'deleted') &&
+    isBelow(body.at, 16 ** timeDigits) &&
+    isBelow(body.sequence, sequenceMax) &&
+    isBelow(body.version, Infinity) &&
+    Array.isArray(body.fields) &&
+    body.fields.every(field => typeof field === 'string') &&
+    (body.state === undefined || typeof body.state === 'string') &&
+    // The encoder refuses a depth that would overflow the stack of a comparison.
+    encodedIfFitting(body) !== undefined
+  return isWellFormed ? (body as RecordBody) : undefined
+}

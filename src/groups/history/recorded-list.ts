@@ -1,0 +1,163 @@
+/**
+ * One list of a collection that keeps a history. This file has all that the history needs of a
+ * collection beyond its public calls: its options, its encryption, and a write of a CRDT state.
+ */
+import { StoreError } from '../../dynamo/core/errors.ts'
+import type { ClearCollectionOptions, ClearResult } from '../../store/api/clearing.ts'
+import type {
+  DataTypeCollection,
+  DataTypeCollectionOptions,
+  EntryCheck
+} from '../../store/api/collections.ts'
+import type { DataType } from '../../store/api/data-types.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import type { PutResult, SiblingInfo } from '../../store/api/requests.ts'
+import type { Writer } from '../../store/crdt/actors.ts'
+import { encodeStore, type DotStore } from '../../store/crdt/dot-store.ts'
+import type { BatchDependencies } from '../../store/peer/collections/batch.ts'
+import { observers } from '../../store/peer/collections/checked-format.ts'
+import { entryKey } from '../../store/peer/collections/collection-reads.ts'
+import type { EntryWriting } from '../../store/peer/collections/collection.ts'
+import {
+  codecFormat,
+  dataTypeFormat,
+  plain,
+  type Format
+} from '../../store/peer/collections/formats.ts'
+import { PublicPeer } from '../../store/peer/peer.ts'
+import type { BeforeDeletes } from '../../store/peer/service/clear.ts'
+
+const bytesFormat = codecFormat<Uint8Array>({
+  codec: { encode: bytes => bytes, decode: bytes => bytes },
+  merge: 'last-write-wins'
+})
+
+export class RecordedList {
+  readonly peer: Peer
+  /** The collection whose writes leave no record. */
+  readonly plain: DataTypeCollection<unknown>
+  readonly name: string
+  readonly keepMs: number
+  readonly type: DataType<unknown>
+  readonly options: DataTypeCollectionOptions<unknown>
+  readonly #internals: BatchDependencies
+  readonly #writing: EntryWriting
+
+  constructor(collection: DataTypeCollection<unknown>, keepMs: number) {
+    const { peer } = Object(collection) as { peer?: unknown }
+    const internals = peer instanceof PublicPeer ? PublicPeer.internalsOf(peer) : undefined
+    const writing = internals?.collections.writingOf(collection)
+    if (internals === undefined || writing === undefined || !('of' in writing.options))
+      throw new StoreError(
+        'ERR_OPTIONS',
+        'keep needs a collection with a data type, as peer.collection(name, { of }) returns it. ' +
+          'For a value that is stored in one piece, use register().'
+      )
+    this.peer = peer as Peer
+    this.plain = collection
+    this.name = writing.list
+    this.keepMs = keepMs
+    this.options = writing.options as DataTypeCollectionOptions<unknown>
+    this.type = plain(this.options.of)
+    this.#internals = internals
+    this.#writing = writing
+  }
+
+  get version(): number {
+    return this.options.version ?? 1
+  }
+
+  get nowMs(): number {
+    return Math.floor(this.#internals.editor.nowMs)
+  }
+
+  /**
+   * Lets a batch and a move take a collection with this `update` for the plain collection. A batch
+   * calls `record` for each of its writes.
+   */
+  admitToBatches(update: object, record: NonNullable<EntryWriting['record']>): void {
+    this.#internals.collections.writings.set(update, { ...this.#writing, record })
+  }
+
+  /** Clears as the plain collection does, and calls `before` for each page of entries. */
+  clear(options: ClearCollectionOptions | undefined, before: BeforeDeletes): Promise<ClearResult> {
+    return this.#internals.collections.clearDataType(
+      this.name,
+      this.#writing.formats,
+      options,
+      before
+    )
+  }
+
+  /** The same list, whose writes `observe` sees. The option `check` gets the bytes of each write. */
+  observed(observe: EntryCheck): DataTypeCollection<unknown> {
+    // A list's name is that of its collection, and then its groups, in which colons are escaped.
+    const [name = ''] = this.name.split(':')
+    const groups: readonly string[] = this.name.slice(name.length).match(/:(?:\\.|[^\\:])*/gs) ?? []
+    return groups.reduce(
+      (collection, group) => collection.in(group.slice(1).replaceAll(/\\(.)/gs, '$1')),
+      this.peer.collection(name, this.#optionsWith(observe))
+    )
+  }
+
+  /** The merged CRDT state of an entry's siblings. Throws if one cannot be read. */
+  storeOf(id: string, siblings: readonly SiblingInfo[]): DotStore | undefined {
+    return this.#writing.formats(id).store?.(siblings)
+  }
+
+  /** The value of a CRDT state, after `upgrade` and the schema, or `undefined` if it has none. */
+  valueOfState(state: Uint8Array): unknown {
+    return dataTypeFormat(this.options).read([this.siblingOf(state)]).value
+  }
+
+  /** Writes the CRDT state that `next` makes of the present one. `next` may throw to end the write. */
+  async writeStore(
+    id: string,
+    observe: EntryCheck,
+    next: (store: DotStore | undefined, writer: Writer) => DotStore
+  ): Promise<PutResult> {
+    const { collections, editor } = this.#internals
+    const inner = dataTypeFormat(this.options)
+    const write: Format<unknown>['write'] = (siblings, _value, writer) =>
+      encodeStore(next(inner.store?.(siblings), writer))
+    const formats = collections.formats<unknown>(this.name, this.#optionsWith(observe), () => ({
+      ...inner,
+      write
+    }))
+    const change = { isPut: false, valueAfter: () => undefined }
+    return editor.write(entryKey(this.name, id), formats(id), change, {})
+  }
+
+  /** Encrypts a record with the keys of an `encrypted` collection, and leaves any other as it is. */
+  sealRecord(recordList: string, item: string, bytes: Uint8Array): Uint8Array {
+    return this.#recordFormat(recordList, item).sealed?.(bytes) ?? bytes
+  }
+
+  readonly openRecord = (
+    recordList: string,
+    item: string,
+    stored: Uint8Array
+  ): Uint8Array | undefined =>
+    this.plain.isEncrypted === true
+      ? this.#recordFormat(recordList, item).read([this.siblingOf(stored)]).value
+      : stored
+
+  siblingOf(value: Uint8Array): SiblingInfo {
+    return this.#internals.editor.sibling(value, [])
+  }
+
+  #recordFormat(recordList: string, item: string): Format<Uint8Array> {
+    const { of } = this.options
+    return this.#internals.collections.formats(recordList, { of }, () => bytesFormat)(item)
+  }
+
+  #optionsWith(observe: EntryCheck): DataTypeCollectionOptions<unknown> {
+    const check: EntryCheck = write => {
+      const answer = this.options.check?.(write)
+      observe(write)
+      return answer
+    }
+    if (this.options.check === undefined) observers.add(check)
+    return { ...this.options, check }
+  }
+}

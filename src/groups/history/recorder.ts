@@ -1,0 +1,291 @@
+/**
+ * Writes the records of one peer. A change is made by the collection's ordinary call, so it shows at
+ * once and keeps its place among other writes. Its record follows, and the call waits for both.
+ *
+ * The first keystroke of a *burst* of typing is recorded like any edit, so the earlier text is safe
+ * if the page closes. The others are held until a pause, and one record then replaces the first.
+ */
+import { isStoreError } from '../../dynamo/core/errors.ts'
+import type { Batch } from '../../store/api/batch.ts'
+import type { EntryCheck, EntryWrite } from '../../store/api/collections.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import type { SiblingInfo } from '../../store/api/requests.ts'
+import { textOfStore } from '../../store/crdt/dot-store.ts'
+import type { Recording } from '../../store/peer/collections/collection.ts'
+import type { GroupSigning, Signer } from '../people/signing.ts'
+import { differenceOf, isKeystroke, typeOfChange } from '../../store/support/difference.ts'
+import type { Environment } from '../../store/support/environment.ts'
+import { recordListOf } from '../../store/support/history-lists.ts'
+import { isSameValue } from '../../store/support/same-value.ts'
+import { requestsAtOnce, Semaphore, type Release } from '../../store/support/semaphore.ts'
+import {
+  ordersOf,
+  prefixOf,
+  sequenceMax,
+  signRecord,
+  type Change,
+  type SignedRecord
+} from './record.ts'
+import type { RecordedList } from './recorded-list.ts'
+
+const typingPauseMs = 2000
+/** Reading the person's key costs as much as a write, so edits in quick succession share one read. */
+const signerReuseMs = 1000
+const saltBytes = 16
+
+export interface RecorderDependencies {
+  readonly signing: GroupSigning
+  readonly environment: Environment
+  readonly warn: (message: string, error: unknown) => void
+}
+
+interface Burst {
+  readonly list: RecordedList
+  readonly first: Change
+  /** The id of the first keystroke's record, or `undefined` if that was not stored. */
+  readonly firstId: Promise<string | undefined>
+  whole: Change
+  cancelTimer: () => void
+}
+
+const nameOf = (list: RecordedList, entry: string): string => JSON.stringify([list.name, entry])
+
+export class Recorder {
+  readonly #dependencies: RecorderDependencies
+  readonly #bursts = new Map<string, Burst>()
+  /** The changes that are made or shown, and whose records are not stored yet. */
+  readonly #unrecorded = new Map<Change, string>()
+  readonly #storing = new Set<Promise<unknown>>()
+  /** A batch can have more records than the peer takes calls at once, so they take turns. */
+  readonly #parts = new Semaphore(requestsAtOnce)
+  /** All records of a batch fail alike, so only the first failure in a row is logged. */
+  #isFailing = false
+  #sequence = 0
+  #lastSigner: { readonly reading: Promise<Signer | undefined>; readonly atMs: number } | undefined
+
+  constructor(peer: Peer, dependencies: RecorderDependencies) {
+    this.#dependencies = dependencies
+    peer.stopped().subscribe(reason => {
+      if (reason === undefined) return
+      for (const { cancelTimer } of this.#bursts.values()) cancelTimer()
+      this.#bursts.clear()
+    })
+  }
+
+  /**
+   * Runs a write of one entry, and records the change that `observe` has seen. Once that is a
+   * delete, `deleteRecorded` gives the promise of its record.
+   */
+  async record<Result>(
+    list: RecordedList,
+    write: (
+      observe: EntryCheck,
+      deleteRecorded: () => Promise<unknown> | undefined
+    ) => Promise<Result>
+  ): Promise<Result> {
+    let change: Change | undefined
+    let recordOfDelete: Promise<string | undefined> | undefined
+    const forget = (): void => void (change && this.#unrecorded.delete(change))
+    // A write may be computed several times, and the last counts. But a put that is computed on top
+    // of its own draft finds no difference.
+    const observe: EntryCheck = observed => {
+      const latest = recordOfDelete === undefined ? this.#changeOf(list, observed) : undefined
+      if (latest === undefined) return
+      forget()
+      change = latest
+      // The record of a delete is the only copy of its entry, so it does not wait for the outcome.
+      if (latest.type === 'deleted') recordOfDelete = this.#store(list, latest)
+      else this.#unrecorded.set(latest, nameOf(list, latest.entry))
+    }
+    try {
+      const result = await write(observe, () => recordOfDelete)
+      // An update resolves to `undefined` if its function has run again, and has then left the entry.
+      if (change !== undefined && result !== undefined)
+        await (recordOfDelete ?? this.#add(list, change))
+      return result
+    } catch (error) {
+      const id = await recordOfDelete
+      const mayBeMade = isStoreError(error) && error.outcome === 'indeterminate'
+      if (change !== undefined && id !== undefined && !mayBeMade)
+        await this.#write(list, change, undefined, id).catch(this.#warn)
+      throw error
+    } finally {
+      forget()
+    }
+  }
+
+  /** Records one write of a batch or of `clear`. The caller reports a failure of `outcome`. */
+  recordPart(list: RecordedList, id: string, outcome: Promise<unknown>): Recording {
+    let observeWrite: Recording['observe'] | undefined
+    let release: Release | undefined
+    const recording = this.record(list, async (observe, deleteRecorded) => {
+      observeWrite = (siblings, value) => {
+        observe({ list: list.name, id, siblings, value, expiresAt: undefined })
+        return deleteRecorded()
+      }
+      try {
+        return await outcome
+      } finally {
+        release = await this.#parts.acquire()
+      }
+    })
+    return {
+      observe: (siblings, value) => observeWrite?.(siblings, value),
+      stored: recording.catch(() => undefined).finally(() => release?.())
+    }
+  }
+
+  /** This page's changes of an entry that still wait for their records. */
+  unrecorded(list: RecordedList, entry: string): readonly Change[] {
+    const name = nameOf(list, entry)
+    const held = this.#bursts.get(name)?.whole
+    const waiting = [...this.#unrecorded].flatMap(([change, of]) => (of === name ? [change] : []))
+    return held === undefined ? waiting : [held, ...waiting]
+  }
+
+  /** Ends all bursts, and resolves when the records are stored. It never rejects. */
+  async flush(): Promise<void> {
+    for (const name of this.#bursts.keys()) this.#endBurst(name)
+    await Promise.all(this.#storing)
+  }
+
+  #changeOf(
+    list: RecordedList,
+    { id: entry, siblings = [], value }: EntryWrite
+  ): Change | undefined {
+    const read = list.plain.decode(entry, siblings)
+    const after = value && list.plain.decode(entry, [list.siblingOf(value)]).value
+    const values = { before: read.value, after }
+    if (isSameValue(values.before, after)) return undefined
+    this.#sequence = (this.#sequence + 1) % sequenceMax
+    const type = typeOfChange(values)
+    const facts = { entry, type, at: list.nowMs, sequence: this.#sequence, version: list.version }
+    const difference = differenceOf(values)
+    if (type !== 'deleted') return { ...facts, ...difference }
+    const state = stateOf(list, entry, siblings)
+    return { ...facts, fields: difference.fields, ...(state !== undefined && { state }) }
+  }
+
+  async #add(list: RecordedList, change: Change): Promise<void> {
+    const name = nameOf(list, change.entry)
+    const burst = this.#bursts.get(name)
+    if (burst !== undefined && continues(burst.whole, change)) {
+      burst.whole = { ...change, before: burst.first.before }
+      burst.cancelTimer()
+      burst.cancelTimer = this.#endAfterPause(name)
+      return
+    }
+    this.#endBurst(name)
+    const firstId = this.#store(list, change)
+    if (change.type === 'edited' && isKeystroke(change)) {
+      const cancelTimer = this.#endAfterPause(name)
+      this.#bursts.set(name, { list, first: change, firstId, whole: change, cancelTimer })
+    }
+    await firstId
+  }
+
+  #endAfterPause(name: string): () => void {
+    return this.#dependencies.environment.schedule(typingPauseMs, () => this.#endBurst(name))
+  }
+
+  #endBurst(name: string): void {
+    const burst = this.#bursts.get(name)
+    if (burst === undefined) return
+    this.#bursts.delete(name)
+    const { list, first, firstId, whole, cancelTimer } = burst
+    cancelTimer()
+    if (whole === first) return
+    this.#unrecorded.set(whole, name)
+    void this.#store(list, whole, firstId).then(() => this.#unrecorded.delete(whole))
+  }
+
+  /** Resolves to the record's id. The change has been made, so a failure is only logged. */
+  #store(
+    list: RecordedList,
+    change: Change,
+    replaced?: Promise<string | undefined>
+  ): Promise<string | undefined> {
+    const storing = this.#signAndWrite(list, change, replaced)
+      .catch(this.#warn)
+      .finally(() => this.#storing.delete(storing))
+    this.#storing.add(storing)
+    return storing
+  }
+
+  async #signAndWrite(
+    list: RecordedList,
+    change: Change,
+    replaced: Promise<string | undefined> | undefined
+  ): Promise<string | undefined> {
+    const { signing, environment } = this.#dependencies
+    const signer = await this.#signer()
+    if (signer === undefined) return undefined
+    const place = { origin: signing.origin, list: list.name }
+    const record = await signRecord(change, place, signer, environment.randomBytes(saltBytes))
+    await this.#write(list, change, record, await replaced)
+    return record.id
+  }
+
+  #signer(): Promise<Signer | undefined> {
+    const { signing, environment } = this.#dependencies
+    const atMs = environment.monotonicMs()
+    if (this.#lastSigner === undefined || atMs - this.#lastSigner.atMs > signerReuseMs)
+      this.#lastSigner = { reading: signing.signer(), atMs }
+    return this.#lastSigner.reading
+  }
+
+  /** Adds one record of a change and removes another, under all orders at once. */
+  async #write(
+    list: RecordedList,
+    change: Change,
+    added: SignedRecord | undefined,
+    removedId: string | undefined
+  ): Promise<void> {
+    const expiresAt = change.at + list.keepMs
+    const fill = (batch: Batch): void => {
+      for (const order of ordersOf(change)) {
+        const recordList = recordListOf(list.name, order)
+        const prefix = prefixOf(order, change.entry)
+        if (removedId !== undefined)
+          batch.delete([recordList, prefix + removedId], null, { force: true })
+        if (added === undefined) continue
+        const stored = list.sealRecord(recordList, prefix + added.id, added.bytes)
+        batch.put([recordList, prefix + added.id], null, stored, { expiresAt })
+      }
+    }
+    await list.peer.batch(fill, { until: 'saved here', retryOnOverload: true })
+    this.#isFailing = false
+  }
+
+  readonly #warn = (error: unknown): undefined => {
+    if (!this.#isFailing)
+      this.#dependencies.warn('a record of the history cannot be written', error)
+    this.#isFailing = true
+    return undefined
+  }
+}
+
+/** An unreadable sibling must neither keep the others out of the bin, nor make the delete fail. */
+function stateOf(
+  list: RecordedList,
+  entry: string,
+  siblings: readonly SiblingInfo[]
+): string | undefined {
+  const isReadable = (each: SiblingInfo): boolean =>
+    list.plain.decode(entry, [each]).error === undefined
+  for (const chosen of [() => siblings, () => siblings.filter(isReadable)]) {
+    try {
+      const store = list.storeOf(entry, chosen())
+      return store && textOfStore(store)
+    } catch {
+      continue
+    }
+  }
+  return undefined
+}
+
+function continues(burst: Change, next: Change): boolean {
+  // "unpaid", "paid" and "unpaid" again looks like typing, and must not hide the payment.
+  if (next.type !== 'edited' || isSameValue(burst.before, next.after)) return false
+  return isKeystroke(next) && isSameValue(burst.after, next.before)
+}

@@ -1,0 +1,142 @@
+/**
+ * Runs an *always-on copy*, which is a server that keeps a group's data, as one of the group's
+ * people (`groups/people/`). So it follows the group when the owner replaces the invite link. Its
+ * folder has `people.json`, with its key and the newest link, and one storage, which is named after
+ * the cluster of the link that it began with.
+ */
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { atomicWrite } from '../../adapters/filesystem/atomic-write.ts'
+import { unlessMissing } from '../../adapters/filesystem/filesystem-error.ts'
+import { makePrivateFolder } from '../../adapters/filesystem/make-folder.ts'
+import { httpMailbox } from '../../adapters/mailbox/http-mailbox.ts'
+import { systemClock } from '../../adapters/system/system-clock.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import type { Invite } from '../../store/api/invite.ts'
+import type { PeerOptions } from '../../store/api/options.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { checkedInvite } from '../../store/engine/invite/invite.ts'
+import { supersedes } from '../../store/peer/derived-invites.ts'
+import { newPerson, type KnownGroup, type OwnPerson, type Stored } from '../people/host.ts'
+import { hasLeft, movedTo } from '../people/membership.ts'
+import { isFormatOne, objectOf, parsed } from '../people/shapes.ts'
+import { StandaloneDevice } from '../people/standalone-device.ts'
+import { realEnvironment } from '../../store/support/environment.ts'
+import { Mutex } from '../../store/support/mutex.ts'
+import { reasonOf } from '../../store/support/text.ts'
+
+/** The id of the copy's only group. */
+const id = 'copy'
+
+interface Records {
+  readonly format: 1
+  readonly person: OwnPerson
+  readonly groups: readonly KnownGroup[]
+}
+
+export interface CopyOptions {
+  readonly folder: string
+  /** The peer's options, which include the invite. */
+  readonly peerOptions: PeerOptions
+  /** If given, these replace the relays of every link. */
+  readonly relays: readonly string[] | undefined
+  readonly createPeer: (options: PeerOptions) => Promise<Peer>
+}
+
+export interface FollowingCopy {
+  /**
+   * Starts the peer of the newest link. That peer stops when the group moves to another link, and a
+   * further call then starts the next one.
+   */
+  open(): Promise<Peer>
+  /** The link of a peer that `open` has given, with the relays that it uses. */
+  linkOf(peer: Peer): Invite
+  stop(): Promise<void>
+}
+
+export async function followingCopy({
+  folder,
+  peerOptions,
+  relays,
+  createPeer
+}: CopyOptions): Promise<FollowingCopy> {
+  await makePrivateFolder(folder)
+  const stored = await openRecords(join(folder, 'people.json'))
+  const operatorLink = checkedInvite('An always-on copy', peerOptions as Invite)
+  await stored('groups').update(([known]) => [groupFor(operatorLink, known, folder)])
+  const links = new WeakMap<Peer, Invite>()
+  const device = new StandaloneDevice({
+    environment: realEnvironment,
+    relays,
+    groups: stored('groups'),
+    person: stored('person'),
+    mailbox: (relay, mailboxId) => httpMailbox(relay, mailboxId, systemClock()),
+    warn: (message, error) => peerOptions.logger?.warn(message, { reason: reasonOf(error) }),
+    createPeer: async options => {
+      const peer = await createPeer(options)
+      links.set(peer, options as Invite)
+      return peer
+    },
+    optionsOf: invite => ({
+      ...peerOptions,
+      ...invite,
+      relays: relays ?? invite.relays,
+      storage: join(folder, invite.cluster),
+      // The owner learns of this copy by its entry in the list of people, which she reads from the
+      // mailbox.
+      mailbox: true
+    })
+  })
+  await device.person.setName('Always-on copy')
+  return {
+    open: () => device.open(id),
+    linkOf: peer => links.get(peer) ?? operatorLink,
+    stop: () => device.stop(id)
+  }
+}
+
+/**
+ * Reconciles the operator's link with the stored group. She may still give an earlier link, which
+ * changes nothing. A later link counts as her confirmation of that move.
+ */
+function groupFor(invite: Invite, known: KnownGroup | undefined, folder: string): KnownGroup {
+  if (known === undefined) return { id, name: '', invite, movingFrom: [] }
+  if (known.invite.cluster === invite.cluster || hasLeft(known, invite)) return known
+  if (supersedes(invite, known.invite)) return movedTo(known, invite)
+  throw new StoreError(
+    'ERR_STORE_CLUSTER',
+    `The folder ${folder} has a copy that this link does not lead to. Choose another folder.`
+  )
+}
+
+/**
+ * Loads the file. Returns a function that gives access to one of its fields, and saves each change.
+ */
+async function openRecords(
+  file: string
+): Promise<<Name extends keyof Records>(name: Name) => Stored<Records[Name]>> {
+  let records = await readRecords(file)
+  const writes = new Mutex()
+  return name => ({
+    read: async () => records[name],
+    update: change =>
+      writes.run(async () => {
+        const changed = { ...records, [name]: change(records[name]) }
+        const text = JSON.stringify(changed)
+        if (text !== JSON.stringify(records)) await atomicWrite(file, text, { mode: 0o600 })
+        records = changed
+        return records[name]
+      })
+  })
+}
+
+async function readRecords(file: string): Promise<Records> {
+  const text = await unlessMissing(readFile(file, 'utf8'))
+  if (text === undefined) return { format: 1, person: newPerson, groups: [] }
+  const records = parsed(text, objectOf({ format: isFormatOne }))
+  if (records !== undefined) return records as Records
+  throw new StoreError(
+    'ERR_STORE_VERSION',
+    `The file ${file} is damaged, or is of a newer release. Restore it, or upgrade dynamesh.`
+  )
+}

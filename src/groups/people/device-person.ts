@@ -1,0 +1,510 @@
+/**
+ * The entry point of this folder. `DevicePerson` implements the calls of `groups.people` for the
+ * user of one device, and starts the background work beside the peer of each of her groups.
+ *
+ * A *link* is the invite that opens a group. The owner removes a person by replacing the link, and
+ * announces the new link in a signed *roster* (`roster.ts`). Each device lists its person by a
+ * *card* in the group's *directory* (`directory.ts`). A *keyring* syncs a person's groups between
+ * her own devices (`keyring.ts`).
+ *
+ * The `host` is the platform: its storage, its relays, and `during`, which runs a group's peer for
+ * the time of a callback. A *farewell* is a signature that retires a person's former id
+ * (`former-ids.ts`).
+ */
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { relaysMax } from '../../dynamo/core/limits.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import type {
+  InvitationLink,
+  InvitationOptions,
+  LinkDeviceOptions,
+  LockoutResult,
+  Role,
+  RosterChangeOptions
+} from '../api/people.ts'
+import { isReadOnly } from '../../store/peer/derived-invites.ts'
+import { leftLinksOf, storagesToMerge } from '../../store/peer/left-links.ts'
+import { until } from '../../store/support/live.ts'
+import { KeyedMutex, Mutex } from '../../store/support/mutex.ts'
+import { networkGate, type GatedOptions } from '../../store/support/network-gate.ts'
+import { OptionReader } from '../../store/support/option-reader.ts'
+import { checkedRelays, deviceLinkOf, readDeviceLink } from './device-link.ts'
+import { currentEntries, directoryOf, ownCards, writeCard } from './directory.ts'
+import { farewellsIn, releaseFormerIds, withFormerIds } from './former-ids.ts'
+import type { KeyringAddress, KnownGroup, OwnPerson, PeopleHost } from './host.ts'
+import { acceptInvitation, keepClaim, resumeClaims } from './invitation-claim.ts'
+import { readInvitationLink } from './invitation-link.ts'
+import { entriesIn, isOpen } from './invitation-list.ts'
+import {
+  canInvite,
+  checkedWish,
+  invite as addInvitation,
+  preparingToInvite,
+  watchInvitations,
+  withdraw
+} from './inviting.ts'
+import { awaitCardSent, isJoining, sendEarlyCard } from './joining.ts'
+import { findKeyring, keyringRelays, mergeIntoDevice, syncKeyring } from './keyring-sync.ts'
+import { forgottenMax, keyringsMax, type Keyring } from './keyring.ts'
+import { awaitedKey } from './lockout-keys.ts'
+import { watchRequests } from './lockout-bell.ts'
+import { confirming, lockOut, pursueLockout } from './lockout.ts'
+import {
+  groupWithId,
+  idsIn,
+  isOwner,
+  isUnlistedViewer,
+  membershipOf,
+  ownIdIn,
+  rosterOf,
+  unionById,
+  updateGroup,
+  keysMax,
+  withMembership,
+  withLinkState,
+  withSomeKey
+} from './membership.ts'
+import { finishMove, joiningNewKeyring, refuseOldKeyring } from './new-keyring.ts'
+import { admitGuests, runOwnerDuties } from './owner-visit.ts'
+import { isKey, newKeyPair } from './person-key.ts'
+import { listingAt } from './register.ts'
+import { changeRoster, type Decide } from './roster-change.ts'
+import { mustHaveLink, RosterGate } from './roster-gate.ts'
+import { checkRoster } from './roster-sync.ts'
+import { handingOver, removing, settingRole } from './roles.ts'
+import { hasMakerSteppedDown } from './roster-plan.ts'
+import { linkIdOf, nameLengthMax } from './roster.ts'
+import { isSameJson } from './shapes.ts'
+import { eraseOldMailboxes, hasUploaded, linksToErase, visitForwards } from './upkeep.ts'
+import { dropArrivedEditsWhenSynced } from './unsent-edits.ts'
+
+/** What a platform needs in order to start a group's peer behind its `RosterGate`. */
+export interface PeerStart {
+  readonly options: GatedOptions
+  /** The platform calls this once the peer has the data of the replaced links. */
+  readonly started: (peer: Peer) => void
+}
+
+export class DevicePerson {
+  readonly #host: PeopleHost
+  readonly #keyringSyncs = new Mutex()
+  readonly #claims = new Mutex()
+  /** The keys of `#changes` and `#announcements` are the ids of groups. */
+  readonly #changes = new KeyedMutex<string>()
+  readonly #announcements = new KeyedMutex<string>()
+
+  constructor(host: PeopleHost) {
+    this.#host = host
+  }
+
+  /** Returns the gate that keeps the group's peer from syncing until its roster is checked. */
+  prepareStart(group: KnownGroup): PeerStart {
+    if (group.invite.roster === undefined) return { options: {}, started: () => undefined }
+    const gate = new RosterGate(this.#host, group)
+    // The check of the roster starts now, while the peer's code loads. A failure leaves the gate
+    // closed.
+    gate.pass().catch(() => undefined)
+    return {
+      options: { [networkGate]: gate },
+      started: peer => {
+        this.#startBackgroundWork(group, peer, gate)
+        if (!isJoining(group)) return
+        gate
+          .pass()
+          .then(
+            () => sendEarlyCard(this.#host, group, peer.peerId),
+            // The peer reports a closed gate, and writes its own card.
+            () => undefined
+          )
+          .catch((error: unknown) => this.#warnOfCard(peer, error))
+      }
+    }
+  }
+
+  /** Writes this device's cards into the directory, if they have changed. It never rejects. */
+  announce(id: string, peer: Peer): Promise<void> {
+    return this.#announcements
+      .run(id, () => this.#announce(id, peer))
+      .catch((error: unknown) => this.#warnOfCard(peer, error))
+  }
+
+  /**
+   * Makes this person the first owner of a new link, under a new key. She keeps her earlier keys,
+   * which belong to the rosters of earlier links.
+   */
+  own<Group extends KnownGroup>(group: Group): Group {
+    const key = newKeyPair(this.#host.environment)
+    const keys = unionById([key], membershipOf(group).keys, keysMax)
+    return {
+      ...group,
+      ...withMembership(group, { keys }),
+      invite: { ...group.invite, roster: key.id }
+    }
+  }
+
+  /**
+   * Follows the rosters of a group that is not open. Resolves to true if the group's peer must run,
+   * to move data, to erase a mailbox or to announce a new name.
+   */
+  async needsPeer(id: string): Promise<boolean> {
+    const { group } = await checkRoster(this.#host, id)
+    mustHaveLink(group)
+    if (isOwner(group) && entriesIn(rosterOf(group)).some(isOpen)) await this.#admitGuests(group)
+    if (awaitedKey(group) !== undefined) await this.#pursueLockout(id)
+    // A further owner or an owner's lockout changes the link, which has run the peer already.
+    if ((await groupWithId(this.#host, id)).invite.cluster !== group.invite.cluster) return false
+    if (storagesToMerge(group).length > 0 || linksToErase(group).length > 0) return true
+    if (isReadOnly(group.invite)) return false
+    if (isOwner(group) && hasMakerSteppedDown(rosterOf(group))) return true
+    const { name } = await this.#host.person.read()
+    return !isSameJson(membershipOf(group).link.announced?.name, name)
+  }
+
+  async setName(text: string): Promise<void> {
+    if (typeof text !== 'string' || text.length > nameLengthMax)
+      throw new StoreError(
+        'ERR_OPTIONS',
+        `A person's name must be a text of at most ${nameLengthMax} characters.`
+      )
+    await this.#host.person.update(person =>
+      person.name.text === text
+        ? person
+        : { ...person, name: { text, version: person.name.version + 1 } }
+    )
+  }
+
+  syncKeyring(when: 'always' | 'if changed here'): Promise<void> {
+    return this.#keyringSyncs.run(() => syncKeyring(this.#host, when))
+  }
+
+  /**
+   * Rejects if forgetting the group would leave other members without an owner. It checks the
+   * roster first, since only the roster shows whether the group was just handed to this person.
+   */
+  async beforeForget(id: string): Promise<void> {
+    const host = this.#host
+    const known = await groupWithId(host, id)
+    const mayBeOwner =
+      ownIdIn(known) !== undefined &&
+      !isUnlistedViewer(known) &&
+      !membershipOf(known).link.isRemoved
+    if (!mayBeOwner) return
+    await checkRoster(host, id).catch((cause: unknown) => {
+      if (isOwner(known)) return
+      throw new StoreError(
+        'ERR_MAILBOX',
+        'Nothing was deleted: only the relay can tell whether the group was handed to this person. Try again when it is online, or say force: true, which also gives up unsent edits.',
+        { cause, details: { needsForce: true } }
+      )
+    })
+    const group = await groupWithId(host, id)
+    if (!isOwner(group)) return
+    const entries = await host.during(id, peer => currentEntries(peer, group))
+    if (directoryOf(group, entries).memberIds.size > 1)
+      throw new StoreError(
+        'ERR_USAGE',
+        // An owner who left would stay listed, so the last owner could not tell that she is the last.
+        rosterOf(group)?.format === 2
+          ? 'Nothing was deleted: the group would count on an owner who has left. Step down by setRole or handOver first, or say force: true.'
+          : 'Nothing was deleted: the other members would have no owner. Hand the group over first, or say force: true.'
+      )
+  }
+
+  /**
+   * Stores tombstones for a group that this device is about to forget, so that no keyring brings
+   * the group back. Her private keys go with the group, and the person keeps only their ids.
+   */
+  async markForgotten(id: string): Promise<void> {
+    const group = await groupWithId(this.#host, id)
+    const membership = membershipOf(group)
+    await this.#host.person.update(person => ({
+      ...withFormerIds(person, group),
+      forgotten: [...person.forgotten, id, ...membership.mergedIds].slice(-forgottenMax),
+      declined: [...person.declined, ...idsIn(membership)].slice(-forgottenMax)
+    }))
+  }
+
+  /**
+   * Returns a link that adds a device to the person's keyring. The first call makes the keyring.
+   */
+  async deviceLink(page: string | URL): Promise<string> {
+    const host = this.#host
+    const relays = host.relays ?? (await host.groups.read())[0]?.invite.relays
+    const { keyrings } = await host.person.update(person => {
+      if (person.unsharedKeyring !== undefined) return { ...person, unsharedKeyring: undefined }
+      if (person.keyrings.length > 0) return person
+      if (relays === undefined)
+        throw new StoreError(
+          'ERR_USAGE',
+          'A link for a device needs a relay. Give openGroups the option relays, or create a group first.'
+        )
+      return { ...person, keyrings: [{ ...newKeyPair(host.environment), relays }] }
+    })
+    const address = keyrings[0] as KeyringAddress
+    await this.syncKeyring('always')
+    const stored = keyringRelays(host, address, await host.groups.read())
+    return deviceLinkOf(page, { ...address, relays: stored.slice(0, relaysMax) })
+  }
+
+  /**
+   * Joins the keyring of a device link. Resolves to false for another kind of link, or if the user
+   * declines.
+   */
+  async linkDevice(link: string | URL, options: LinkDeviceOptions): Promise<boolean> {
+    const host = this.#host
+    const reader = new OptionReader('linkDevice options', options, ['confirm'])
+    if (typeof reader.get('confirm') !== 'function')
+      reader.problem('ERR_OPTIONS', 'confirm must be a function that asks the user')
+    reader.finish()
+    const address = readDeviceLink(link)
+    if (address === undefined) return false
+    const isLinked = (await host.person.read()).keyrings.some(({ id }) => id === address.id)
+    const keyring = isLinked ? undefined : await findKeyring(host, address)
+    if (keyring !== undefined) {
+      refuseOldKeyring(await host.person.read(), address, keyring)
+      const answer: unknown = await options.confirm({ name: keyring.name.text })
+      if (answer !== true) return false
+      await host.person.update(person => withLinkedKeyring(person, address, keyring))
+      await finishMove(host)
+    }
+    // Opening the link asks for all groups of the keyring, also those that this device has forgotten.
+    await this.#keyringSyncs.run(async () => {
+      const { keyrings } = await host.person.update(person => ({
+        ...person,
+        declined: [],
+        synced: undefined
+      }))
+      const joined = keyrings.find(({ id }) => id === address.id) ?? address
+      // The sync does not wait for a slow relay, which may be the only one that has the keyring.
+      if (keyring !== undefined) await mergeIntoDevice(host, joined, keyring)
+      await syncKeyring(host, 'always')
+    })
+    return true
+  }
+
+  /**
+   * Removes a person. The link changes even if she is not listed, because a modified client can
+   * hide its card.
+   */
+  async remove(id: string, person: string, options?: RosterChangeOptions): Promise<void> {
+    checkPersonId(person)
+    await this.#change(id, options, removing(person))
+  }
+
+  async handOver(id: string, person: string, options?: RosterChangeOptions): Promise<void> {
+    checkPersonId(person)
+    await this.#change(id, options, handingOver(person))
+  }
+
+  async setRole(
+    id: string,
+    person: string,
+    role: Role,
+    options?: RosterChangeOptions
+  ): Promise<void> {
+    checkPersonId(person)
+    await this.#change(id, options, settingRole(person, role))
+  }
+
+  async invite(id: string, options: InvitationOptions): Promise<InvitationLink> {
+    const wish = checkedWish(options)
+    if (!canInvite((await checkRoster(this.#host, id)).group))
+      await this.#change(id, { force: wish.force }, preparingToInvite)
+    return this.#changes.run(id, () => addInvitation(this.#host, id, wish))
+  }
+
+  withdraw(id: string, invitationId: string): Promise<void> {
+    return this.#changes.run(id, () => withdraw(this.#host, id, invitationId))
+  }
+
+  /** Claims a personal invitation, and resolves to the id of its group. */
+  async acceptInvitation(link: string | URL): Promise<string> {
+    const fields = readInvitationLink(link)
+    return this.#claims.run(() => acceptInvitation(this.#host, fields))
+  }
+
+  /** Finishes the joins by invitation that a crash has interrupted. It never rejects. */
+  resumeClaims(): Promise<void> {
+    return this.#claims
+      .run(() => resumeClaims(this.#host))
+      .catch((error: unknown) => this.#host.warn('an invitation is not taken yet', error))
+  }
+
+  async lockOut(options?: RosterChangeOptions): Promise<LockoutResult> {
+    const force = isForcedBy(options)
+    return lockOut(this.#host, (id, decide) => this.#change(id, { force }, decide))
+  }
+
+  async confirmLockout(
+    id: string,
+    lockoutId: string,
+    options?: RosterChangeOptions
+  ): Promise<void> {
+    await this.#change(id, options, confirming(lockoutId))
+  }
+
+  #pursueLockout(id: string): Promise<void> {
+    return pursueLockout(this.#host, id, (each, decide) => this.#change(each, {}, decide))
+  }
+
+  async moveToRelays(
+    id: string,
+    urls: string | readonly string[],
+    options?: RosterChangeOptions
+  ): Promise<void> {
+    if (this.#host.relays !== undefined)
+      throw new StoreError(
+        'ERR_USAGE',
+        'The option relays of openGroups decides for all groups. Change that option instead.'
+      )
+    const relays = checkedRelays(urls)
+    // Moving back would need the new relay too, so a mistyped URL must fail before the change.
+    const { roster } = (await groupWithId(this.#host, id)).invite
+    if (roster !== undefined)
+      await Promise.all(relays.map(relay => listingAt(this.#host.mailbox(relay, roster))))
+    await this.#change(id, options, plan => ({ ...plan, relays }))
+  }
+
+  replaceLink(id: string): Promise<void> {
+    return this.#change(id, {}, plan => plan)
+  }
+
+  #change(id: string, options: RosterChangeOptions | undefined, decide: Decide): Promise<void> {
+    const isForced = isForcedBy(options)
+    return this.#changes.run(id, () => changeRoster(this.#host, id, decide, isForced))
+  }
+
+  #admitGuests(group: KnownGroup): Promise<void> {
+    const change = (decide: Decide): Promise<void> => this.#change(group.id, {}, decide)
+    return admitGuests({ host: this.#host, group, change }, 'open')
+  }
+
+  /** Watches the roster while the peer runs, and resumes the cleanup of earlier changes. */
+  #startBackgroundWork(group: KnownGroup, peer: Peer, gate: RosterGate): void {
+    const host = this.#host
+    const stopped = new AbortController()
+    peer.stopped().subscribe(reason => reason && stopped.abort())
+    const warning =
+      (message: string) =>
+      (error: unknown): void =>
+        host.warn(message, error)
+    // After a move, `during` starts a peer for the new link. That start moves the data, which stops
+    // this peer.
+    gate
+      .watch(stopped.signal)
+      .then(hasMoved => hasMoved && host.during(group.id, next => hasUploaded(host, next)))
+      .catch(warning('a group has not moved to its new link yet'))
+    if (group.setAsideEdits?.length || storagesToMerge(group).length > 0)
+      dropArrivedEditsWhenSynced(host, group.id, peer).catch(
+        warning('unsent edits are not checked')
+      )
+    // A change that is under way cleans up by itself.
+    const isChanging = this.#changes.pending(group.id) > 0
+    const afterCheck = async (): Promise<void> => {
+      if (stopped.signal.aborted) return
+      if (!isChanging) await this.#pursueLockout(group.id).catch(warning('a lockout still waits'))
+      if (!isChanging)
+        await runOwnerDuties(host, group.id, decide => this.#change(group.id, {}, decide))
+      watchRequests(host, group, peer, stopped.signal).catch(
+        warning('the requests for lockouts are not read')
+      )
+      if (membershipOf(group).invitation)
+        await keepClaim(host, group.id).catch(
+          warning('a relay may lack the claim of an invitation')
+        )
+      await watchInvitations(host, group, () => this.#admitGuests(group), stopped.signal)
+    }
+    // A page that starts offline does this work once it is online.
+    until(gate.isOpen, isGateOpen => isGateOpen, stopped.signal)
+      .then(afterCheck)
+      .catch((error: unknown) => {
+        if (!stopped.signal.aborted) host.warn("an owner's work in a group is not done yet", error)
+      })
+    if (isChanging) return
+    visitForwards(host, group, 'due').catch(warning('an earlier roster cannot be kept alive'))
+    if (linksToErase(group).length > 0)
+      eraseOldMailboxes(host, group.id, peer).catch(warning('an old mailbox is not erased yet'))
+  }
+
+  #warnOfCard(peer: Peer, error: unknown): void {
+    if (peer.stopped().snapshot() === undefined)
+      this.#host.warn('this device is not listed in its group yet', error)
+  }
+
+  /** Does the work of `announce`, which runs one call at a time for each group. */
+  async #announce(id: string, peer: Peer): Promise<void> {
+    const host = this.#host
+    let group = await groupWithId(host, id)
+    // The card of a removed person would reach nobody, and would pass for an unsent edit of hers.
+    if (isReadOnly(group.invite) || membershipOf(group).link.isRemoved) return
+    if (ownIdIn(group) === undefined) {
+      await updateGroup(host, group, latest => withSomeKey(latest, host.environment))
+      group = await groupWithId(host, id)
+    }
+    // The group may have moved to a newer link while this peer started. The peer can still take
+    // edits, so the cards name the peer's own link.
+    const invite = [group.invite, ...leftLinksOf(group)].find(
+      ({ cluster }) => cluster === peer.cluster
+    )
+    if (invite === undefined) return
+    const person = await host.person.read()
+    const { name } = person
+    const shared = { name, device: peer.peerId, link: linkIdOf(invite) }
+    const cards = ownCards(group, shared, farewellsIn(group, person))
+    // A storage that was emptied has a new replica id, and may have lost unsent cards.
+    const announced = { name, replicaId: peer.replicaId, cards: JSON.stringify(cards) }
+    // `announced` lacks each card's `signature`, or tabs with and without it would rewrite the cards.
+    await host.signedCards?.keep(peer, group, invite, cards)
+    if (!isSameJson(announced, membershipOf(group).link.announced)) {
+      if (!host.signedCards) await Promise.all(cards.map(card => writeCard(peer, card)))
+      await updateGroup(host, { ...group, invite }, latest =>
+        withLinkState(latest, { announced, ...(isJoining(latest) && { card: 'unsent' }) })
+      )
+    }
+    // The first card does not wait for the keyring's relays, so a farewell may follow that card.
+    releaseFormerIds(host, group)
+      .then(hasReleased => (hasReleased ? this.announce(id, peer) : undefined))
+      .catch((error: unknown) => host.warn('this person may be listed twice for now', error))
+    if (!isJoining(group)) return
+    awaitCardSent(host, { ...group, invite }, peer).catch((error: unknown) =>
+      this.#warnOfCard(peer, error)
+    )
+  }
+}
+
+/** Returns the person after she has confirmed a device link that leads to `keyring`. */
+function withLinkedKeyring(
+  person: OwnPerson,
+  address: KeyringAddress,
+  keyring: Keyring
+): OwnPerson {
+  refuseOldKeyring(person, address, keyring)
+  if (keyring.format === 2) return joiningNewKeyring(person, address, keyring)
+  // The link's keyring comes first, because `deviceLink` hands out the first address.
+  const linked = unionById([address], keyring.keyrings, Infinity)
+  const keyrings = unionById(linked, person.keyrings, Infinity)
+  if (keyrings.length > keyringsMax)
+    throw new StoreError(
+      'ERR_QUOTA',
+      `At most ${keyringsMax} sets of linked devices can be joined.`
+    )
+  if (person.name.version === 0) return { ...person, keyrings }
+  // The name that the user has just confirmed gets the highest version, so that it wins.
+  const version = Math.max(person.name.version, keyring.name.version) + 1
+  return { ...person, keyrings, name: { text: keyring.name.text || person.name.text, version } }
+}
+
+function isForcedBy(options: RosterChangeOptions | undefined): boolean {
+  const reader = new OptionReader('options', options, ['force'])
+  const isForced = reader.boolean('force', false)
+  reader.finish()
+  return isForced
+}
+
+function checkPersonId(id: unknown): void {
+  if (!isKey(id))
+    throw new StoreError(
+      'ERR_OPTIONS',
+      "That is no person's id. Take the id of one of the group's members."
+    )
+}

@@ -1,0 +1,79 @@
+/**
+ * Keeps a person from being listed twice after she forgets a group and joins it again.
+ *
+ * Forgetting deletes her private key, so she returns under a new id. Her device keeps the former id
+ * and a *farewell*, which is a signature that retires the id (`farewell.ts`). Her new *card*, her
+ * entry in the group's list of people, publishes the farewell. But if she has linked devices, one
+ * of them may still use the id. So the farewell waits until her *keyring*, which syncs her keys
+ * between those devices, no longer has that key.
+ */
+import { toHex } from '../../dynamo/core/bytes/bytes.ts'
+import { sha256 } from '../../dynamo/core/bytes/hash.ts'
+import type { Invite } from '../../store/api/invite.ts'
+import { utf8 } from '../../store/support/text.ts'
+import { farewellOf, farewellsPerCardMax, type Farewell } from './farewell.ts'
+import type { FormerId, KnownGroup, OwnPerson, PeopleHost } from './host.ts'
+import { readWholeKeyring } from './keyring-sync.ts'
+import { isUnlistedViewer, membershipOf } from './membership.ts'
+
+/** Each visit reads the person's record, so the record keeps only the latest ids. */
+const formerIdsMax = 100
+
+/** Remembers the person's ids in a group that this device is about to forget. */
+export function withFormerIds(person: OwnPerson, group: KnownGroup): OwnPerson {
+  if (isUnlistedViewer(group)) return person
+  const origin = originOf(group.invite)
+  const added = membershipOf(group)
+    .keys.slice(0, farewellsPerCardMax)
+    .map(key => ({ ...farewellOf(key), origin, mayBeInUse: person.keyrings.length > 0 }))
+  const others = (person.formerIds ?? []).filter(({ id }) => !hasKey(group, id))
+  return { ...person, formerIds: [...others, ...added].slice(-formerIdsMax) }
+}
+
+/** Returns the farewells for the person's card: those of the ids that none of her devices has. */
+export function farewellsIn(group: KnownGroup, person: OwnPerson): readonly Farewell[] {
+  return formerIdsIn(group, person)
+    .filter(({ mayBeInUse }) => !mayBeInUse)
+    .slice(-farewellsPerCardMax)
+    .map(({ id, signature }) => ({ id, signature }))
+}
+
+/**
+ * Asks the keyring which former ids in a group no linked device has any more. Resolves to true if
+ * it has found such an id, so that the person's card must be written again.
+ */
+export async function releaseFormerIds(host: PeopleHost, group: KnownGroup): Promise<boolean> {
+  const unsure = formerIdsIn(group, await host.person.read()).filter(each => each.mayBeInUse)
+  if (unsure.length === 0) return false
+  const keyring = await readWholeKeyring(host)
+  if (keyring === undefined) return false
+  const used = new Set(keyring.groups.flatMap(({ keys }) => keys.map(({ id }) => id)))
+  const unused = unsure.map(({ id }) => id).filter(id => !used.has(id))
+  if (unused.length === 0) return false
+  await host.person.update(person => ({
+    ...person,
+    formerIds: (person.formerIds ?? []).map(each =>
+      unused.includes(each.id) ? { ...each, mayBeInUse: false } : each
+    )
+  }))
+  return true
+}
+
+/** An id is not a former id while the group has its key, which a keyring can bring back. */
+function formerIdsIn(group: KnownGroup, { formerIds = [] }: OwnPerson): readonly FormerId[] {
+  if (formerIds.length === 0) return []
+  const origin = originOf(group.invite)
+  return formerIds.filter(each => each.origin === origin && !hasKey(group, each.id))
+}
+
+function hasKey(group: KnownGroup, id: string): boolean {
+  return membershipOf(group).keys.some(key => key.id === id)
+}
+
+/**
+ * Identifies a group across changes of its link, by a hash of its first cluster name. The name
+ * itself is not kept, because it would let a device that has left read the group's rosters.
+ */
+function originOf({ firstCluster, cluster }: Invite): string {
+  return toHex(sha256(utf8(`dynamesh left group 1 ${firstCluster ?? cluster}`)).subarray(0, 16))
+}

@@ -1,0 +1,114 @@
+/**
+ * Makes a newcomer a member, by getting her *card* (her entry in the group's list of people,
+ * `directory.ts`) into the group's mailbox at a relay. Until then she is *joining*. The owner knows
+ * of her only by that card, so if the owner replaces the group's link before then, the newcomer
+ * does not get the new link.
+ */
+import { toHex } from '../../dynamo/core/bytes/bytes.ts'
+import { isStoreError } from '../../dynamo/core/errors.ts'
+import { isSignedFor } from '../../relay-formats/signature.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { portableCipher } from '../../store/mailbox/format/cipher.ts'
+import { mailboxKeys } from '../../store/mailbox/format/keys.ts'
+import { loneSegment } from '../../store/mailbox/member/lone-write.ts'
+import { isReadOnly } from '../../store/peer/derived-invites.ts'
+import { keyBytes } from '../../store/support/key-input.ts'
+import { until } from '../../store/support/live.ts'
+import { utf8 } from '../../store/support/text.ts'
+import { cardItemOf, directoryList, ownCards } from './directory.ts'
+import { farewellsIn } from './former-ids.ts'
+import type { KnownGroup, PeopleHost } from './host.ts'
+import {
+  groupWithId,
+  isOwner,
+  membershipOf,
+  rosterOf,
+  updateGroup,
+  withLinkState,
+  withSomeKey
+} from './membership.ts'
+import { attemptsMax } from './register.ts'
+import { linkIdOf, peopleIn } from './roster.ts'
+
+/** True while this device cannot tell that its person would stay if the link changed. */
+export function isJoining(group: KnownGroup): boolean {
+  const { keys, link } = membershipOf(group)
+  if (link.isAwaited) return true
+  if (isReadOnly(group.invite) || link.isRemoved || isOwner(group)) return false
+  const listed = peopleIn(rosterOf(group))
+  if (keys.some(({ id }) => listed.includes(id))) return false
+  if (link.card !== undefined) return link.card === 'unsent'
+  // Release 0.9.0 stored only that it had written a card, which it then sent as any other edit.
+  return link.announced === undefined
+}
+
+/** Ends the joining once a mailbox has the writes of `peer`, among which must be its card. */
+export async function awaitCardSent(
+  host: PeopleHost,
+  group: KnownGroup,
+  peer: Peer
+): Promise<void> {
+  const stopped = new AbortController()
+  const unsubscribe = peer.stopped().subscribe(reason => reason && stopped.abort())
+  let isSent = false
+  await until(
+    peer.group({ progress: true }),
+    ({ isInMailbox }) => (isSent ||= isInMailbox === true),
+    stopped.signal
+  )
+  unsubscribe()
+  if (isSent) await markSent(host, group)
+}
+
+/**
+ * Sends a card straight to the mailbox, as a segment of its own, unless the peer has written one.
+ * On a slow connection a first visit shows its rows seconds before the peer's code has loaded, and
+ * a user who only takes a quick look would leave without having joined.
+ */
+export async function sendEarlyCard(
+  host: PeopleHost,
+  started: KnownGroup,
+  device: string
+): Promise<void> {
+  const { invite } = started
+  const isNeededBy = (group: KnownGroup): boolean =>
+    group.invite.cluster === invite.cluster &&
+    isJoining(group) &&
+    membershipOf(group).link.announced === undefined
+  const { environment, isSigned = isSignedFor } = host
+  const [relay] = host.relays ?? invite.relays
+  if (relay === undefined || !isNeededBy(started)) return
+  await updateGroup(host, started, latest => withSomeKey(latest, environment))
+  const [group, person] = await Promise.all([groupWithId(host, started.id), host.person.read()])
+  const shared = { name: person.name, device, link: linkIdOf(invite) }
+  const cards = ownCards(group, shared, farewellsIn(group, person))
+  // A card with `sameAs` only links a further id of the person to her main card.
+  const card = cards.find(({ sameAs }) => sameAs === undefined)
+  if (card === undefined || !isNeededBy(group)) return
+  const keys = mailboxKeys(invite.secret, invite.cluster)
+  const writer = {
+    environment,
+    port: host.mailbox(relay, keys.id),
+    cipher: portableCipher(keys),
+    isSigned: (segment: Uint8Array) => isSigned(keys.id, segment)
+  }
+  // The random ending keeps this card from shadowing the card that the peer writes.
+  const key = keyBytes([directoryList, `${cardItemOf(card)} ${toHex(environment.randomBytes(4))}`])
+  const text = JSON.stringify((await host.signedCards?.sign(group, card)) ?? card)
+  try {
+    for (let attempt = 0; attempt < attemptsMax; attempt++) {
+      const segment = await loneSegment(writer, key, utf8(text))
+      if (segment === undefined || !isNeededBy(await groupWithId(host, group.id))) return
+      const { status } = await writer.port.append(segment)
+      if (status === 'stored') return await markSent(host, group)
+      if (status === 'full') return
+    }
+  } catch (error) {
+    // The peer meets the same problem of the mailbox, reports it, and sends its own card later.
+    if (!isStoreError(error)) throw error
+  }
+}
+
+function markSent(host: PeopleHost, group: KnownGroup): Promise<void> {
+  return updateGroup(host, group, latest => withLinkState(latest, { card: 'sent' }))
+}

@@ -1,0 +1,16 @@
+/** The check of the roster must not hold up a device that can reach its relay. */
+import { expect, test } from 'vitest'
+import { gateMs } from '../../../../src/groups/people/roster-gate.ts'
+import { flat } from './flat.ts'
+
+test('open pages go on syncing while HTTP hangs, as over HTTP/2 after a change of network', async () => {
+  const { world, relay, ada, ben } = await flat()
+  const [writer, reader] = [await world.arrive(ada), await world.arrive(ben)]
+  const connect = relay.mailbox.bind(relay)
+  const hang = () => new Promise<never>(() => undefined)
+  relay.mailbox = id => ({ ...connect(id), list: hang, wait: hang })
+  await world.cluster.run(2 * gateMs.lease)
+  await world.add(writer, 'tea')
+  await world.cluster.run(1000)
+  expect(await world.itemsOf(reader)).toEqual(['tea'])
+})
