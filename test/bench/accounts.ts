@@ -18,7 +18,7 @@ import { listOf } from '../../src/integrations/better-auth/store.ts'
 import { dynameshAdapter } from '../../src/entry/better-auth.ts'
 import { startServer } from '../../src/entry/server.ts'
 import { realEnvironment } from '../../src/store/support/environment.ts'
-import { accountKeys, cookiesOf, password, quickOptions } from '../setup/accounts.ts'
+import { accountKeys, cookiesOf, password, quickOptions } from '../setup/app/accounts.ts'
 import { newFolder } from '../setup/folders.ts'
 import { printTable } from '../setup/table.ts'
 

@@ -14,7 +14,7 @@ import {
   type ClaimChange,
   type Owners,
   type RingFunction
-} from '../setup/claim-problems.ts'
+} from '../setup/dynamo/claim-problems.ts'
 import { printTable } from '../setup/table.ts'
 import { fewestCopies } from './claim/fewest-copies.ts'
 import * as rivals from './ring/rivals.ts'

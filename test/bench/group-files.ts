@@ -11,7 +11,7 @@ import { startRelay } from '../../src/entry/relay.ts'
 import { folderUntilExit } from '../setup/folders.ts'
 import { poll } from '../setup/poll.ts'
 import { printMedians } from '../setup/table.ts'
-import { tcpProxy } from '../setup/tcp-proxy.ts'
+import { tcpProxy } from '../setup/links/tcp-proxy.ts'
 import { bareBrowser } from './browser/bare-browser.ts'
 
 const { values } = parseArgs({

@@ -6,7 +6,7 @@ import type { PeerId } from '../../src/dynamo/core/identifiers.ts'
 import { connectionsMaxNodejs, neighboursMaxNodejs } from '../../src/dynamo/core/limits.ts'
 import type { Peer } from '../../src/store/api/peer.ts'
 import { writePlot } from '../setup/plot.ts'
-import { timesOf } from '../setup/sicknesses.ts'
+import { timesOf } from '../setup/dynamo/sicknesses.ts'
 import { printTable, quantile } from '../setup/table.ts'
 import { ScaleRun } from './scale/scale.ts'
 

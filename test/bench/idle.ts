@@ -12,8 +12,8 @@ import { startRelay } from '../../src/entry/relay.ts'
 import { heartbeat } from '../../src/relay-formats/frames.ts'
 import { folderUntilExit } from '../setup/folders.ts'
 import { launchOptions } from '../setup/launch.ts'
-import { ListUser } from '../setup/p2p-story.ts'
-import { starterFor } from '../setup/served-starter.ts'
+import { ListUser } from '../setup/groups/p2p-story.ts'
+import { starterFor } from '../setup/groups/served-starter.ts'
 
 const { minutes } = parseArgs({ options: { minutes: { type: 'string', default: '5' } } }).values
 /** The count begins when the work of opening a list has ended. */

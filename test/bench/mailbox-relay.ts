@@ -13,9 +13,9 @@ import { labelOf, pathOf, withTrailer } from '../../src/relay/mailboxes/objects.
 import { forEachConcurrently } from '../../src/store/support/semaphore.ts'
 import { payerOf } from '../../src/relay/limits/payers.ts'
 import { folderUntilExit } from '../setup/folders.ts'
-import { relayProcess } from '../setup/mailbox-relay-process.ts'
-import { MailboxWriter } from '../setup/mailbox-writer.ts'
-import { crowd } from '../setup/relay-crowd.ts'
+import { relayProcess } from '../setup/relay/mailbox-relay-process.ts'
+import { MailboxWriter } from '../setup/relay/mailbox-writer.ts'
+import { crowd } from '../setup/relay/relay-crowd.ts'
 
 const mailboxes = 10_000
 const residentMegabytesMax = 300

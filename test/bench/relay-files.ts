@@ -9,9 +9,9 @@ import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { forEachConcurrently } from '../../src/store/support/semaphore.ts'
-import { AlbumMember, newPhoto, type Photo } from '../setup/album-member.ts'
+import { AlbumMember, newPhoto, type Photo } from '../setup/relay/album-member.ts'
 import { folderUntilExit } from '../setup/folders.ts'
-import { relayProcess } from '../setup/mailbox-relay-process.ts'
+import { relayProcess } from '../setup/relay/mailbox-relay-process.ts'
 
 const [uploads, fileBytes, residentMegabytesMax] = [100, 20e6, 300]
 const { values } = parseArgs({

@@ -7,7 +7,7 @@ import { parseArgs } from 'node:util'
 import type { PeerId } from '../../src/dynamo/core/identifiers.ts'
 import { prng } from '../../src/dynamo/core/prng.ts'
 import type { Cluster } from '../../src/simulation/cluster/cluster.ts'
-import { ada, ben, clusterOf, cyd, dee, eve, fay } from '../setup/cast.ts'
+import { ada, ben, clusterOf, cyd, dee, eve, fay } from '../setup/dynamo/cast.ts'
 
 const { values } = parseArgs({ options: { seeds: { type: 'string', default: '10' } } })
 const callers = [ada, ben, cyd, dee]

@@ -9,7 +9,7 @@
 import { parseArgs } from 'node:util'
 import { Doc, encodeStateAsUpdate } from 'yjs'
 import { counter, flag, record, text, type Peer } from '../../src/entry/public.ts'
-import { threeFriends } from '../setup/visiting-group.ts'
+import { threeFriends } from '../setup/groups/visiting-group.ts'
 
 const { values } = parseArgs({ options: { after: { type: 'string', default: '100,1000,4000' } } })
 const checkpoints = values.after.split(',').map(Number)

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { golden, listsDigest } from '../setup/ring-fixtures.ts'
+import { golden, listsDigest } from '../setup/dynamo/ring-fixtures.ts'
 
 test.each(golden)(
   'Chromium computes the same ring as Node.js: $name',

@@ -1,5 +1,5 @@
 /**
- * `forget` and the databases of closed tabs. `test/nodejs/store/closed-tabs.test.ts` has the cases
+ * `forget` and the databases of closed tabs. `test/nodejs/store/tabs/closed-tabs.test.ts` has the cases
  * that need a server.
  */
 import { expect, onTestFinished, test } from 'vitest'

@@ -1,7 +1,7 @@
 /**
  * A storage for every tab. Web Locks are granted per request, so storages in one page contend like
  * those in separate tabs. Only the session tells tabs apart, and each tab here has its own. Tests
- * with the real sessionStorage are in `test/e2e/tabs.test.ts`.
+ * with the real sessionStorage are in `test/e2e/store/tabs.test.ts`.
  */
 import { openDB } from 'idb'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest'

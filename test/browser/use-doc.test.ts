@@ -1,5 +1,5 @@
 /**
- * What `useDoc` opens, keeps and closes, under StrictMode. `e2e/shared-text.test.ts` has it with an
+ * What `useDoc` opens, keeps and closes, under StrictMode. `e2e/integrations/shared-text.test.ts` has it with an
  * editor.
  */
 import { createElement, StrictMode } from 'react'

@@ -16,13 +16,13 @@ test('a file is taken if it or one of its helpers uses something public', () => 
     'test/setup/circle.ts': importing('./circle.ts'),
     'test/nodejs/direct.test.ts': importing('../../src/entry/files.ts'),
     'test/nodejs/helped.test.ts': importing('../setup/peers.ts'),
-    'test/e2e/page.test.ts': '',
+    'test/e2e/web/page.test.ts': '',
     'test/unit/inside.test.ts':
       importing('../../src/core/ring.ts') + importing('../setup/circle.ts'),
     'test/package/manual.test.ts': importing('../setup/peers.ts')
   })
   expect(publicTestsIn(tree)).toEqual([
-    'test/e2e/page.test.ts',
+    'test/e2e/web/page.test.ts',
     'test/nodejs/direct.test.ts',
     'test/nodejs/helped.test.ts'
   ])

@@ -74,7 +74,7 @@ test('each file with long tests runs once in a round of commits', () => {
   )
   const round = Array.from({ length: longShares }, (_, commit) => longShare(files, 1000 + commit))
   expect(marking).toEqual(
-    expect.arrayContaining(['test/e2e/site.test.ts', 'test/browser/first-database.test.ts'])
+    expect.arrayContaining(['test/e2e/web/site.test.ts', 'test/browser/first-database.test.ts'])
   )
   expect(round.flat().toSorted(), 'mark a long test in its own test file').toEqual(marking)
 })

@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { cleanEnvironment } from './installed.ts'
 import { readText } from './project.ts'
-import { WatchedProcess } from './watched-process.ts'
+import { WatchedProcess } from './processes/watched-process.ts'
 
 export interface Step {
   readonly heading: string

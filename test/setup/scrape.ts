@@ -1,5 +1,5 @@
 /** Reads the metrics port of a running peer, and the files that are shipped for operators. */
-import type { RunningPeer } from './program-process.ts'
+import type { RunningPeer } from './processes/program-process.ts'
 import { readText } from './project.ts'
 
 export const deployFile = (name: string): string => readText(`src/cli/deploy/${name}`)

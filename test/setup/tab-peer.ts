@@ -12,7 +12,7 @@ import type {
 } from '../../src/entry/nodejs.ts'
 import type { StorageRow } from '../../src/dynamo/ports/storage.ts'
 import type { CartItem } from './cart.ts'
-import { liveBytes } from './inspector.ts'
+import { liveBytes } from './processes/inspector.ts'
 import type { PlainAnswer, tabFunctions } from './tab-script.ts'
 import type {
   DeleteAnswer,

@@ -4,7 +4,7 @@
  */
 import { fromBase64Url, toBase64Url, toMapKey } from '../../src/dynamo/core/bytes/bytes.ts'
 import { cartCodec, mergeCarts, withItem, type CartItem } from './cart.ts'
-import { rowsOnDisk } from './disk-rows.ts'
+import { rowsOnDisk } from './storage/disk-rows.ts'
 import {
   asContext,
   createPeer,

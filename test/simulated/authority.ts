@@ -11,7 +11,7 @@ import { simulatedSigner } from '../../src/simulation/cluster/simulated-identity
 import type { TicketGrant, TicketOptions } from '../../src/store/api/access.ts'
 import { issuedTicket } from '../../src/store/engine/access/issuing.ts'
 import type { Peer } from '../../src/store/api/peer.ts'
-import { bytesOf } from '../setup/message-arbitraries.ts'
+import { bytesOf } from '../setup/dynamo/message-arbitraries.ts'
 
 export type Terms = Partial<TicketOptions>
 

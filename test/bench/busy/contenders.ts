@@ -12,9 +12,9 @@ import {
   record,
   text
 } from '../../../src/entry/nodejs.ts'
-import { cluster, startEdges } from '../../setup/balanced-edges.ts'
+import { cluster, startEdges } from '../../setup/links/balanced-edges.ts'
 import { hookedApp } from '../../setup/hooked-app/app.ts'
-import { endWithThisProcess } from '../../setup/own-children.ts'
+import { endWithThisProcess } from '../../setup/processes/own-children.ts'
 import { openDevice } from '../app/device.ts'
 import { Starter, type Login } from '../app/starter.ts'
 import { yClients } from '../rivals/y-websocket.ts'

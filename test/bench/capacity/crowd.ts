@@ -1,6 +1,6 @@
 /** The clients of `npm run bench -- capacity`, in a few processes that take orders. */
 import { fork, type ChildProcess } from 'node:child_process'
-import { endWithThisProcess } from '../../setup/own-children.ts'
+import { endWithThisProcess } from '../../setup/processes/own-children.ts'
 
 export interface CrowdSettings {
   readonly key: string

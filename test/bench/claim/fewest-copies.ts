@@ -5,7 +5,7 @@
  * lower bound for a function of the members alone, not a target.
  */
 import type { RingMember } from '../../../src/dynamo/core/ring/ring.ts'
-import { dueOf, ownersAmong, zonesOf, type Owners } from '../../setup/claim-problems.ts'
+import { dueOf, ownersAmong, zonesOf, type Owners } from '../../setup/dynamo/claim-problems.ts'
 import { Flow } from './flow.ts'
 
 const [SOURCE, SINK, OLD] = [0, 1, 2]

@@ -15,7 +15,7 @@ import {
   type TicketOptions
 } from '../../../src/entry/nodejs.ts'
 import { syncDoc } from '../../../src/entry/yjs.ts'
-import { pipeBothWays, tcpProxy } from '../../setup/tcp-proxy.ts'
+import { pipeBothWays, tcpProxy } from '../../setup/links/tcp-proxy.ts'
 import { startYServer, yClients } from '../rivals/y-websocket.ts'
 
 export interface Device {

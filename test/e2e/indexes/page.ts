@@ -1,4 +1,4 @@
-/** A page with one group and an index of its log, for `../indexes.test.ts`. */
+/** A page with one group and an index of its log, for `./indexes.test.ts`. */
 import { number, record } from '../../../src/entry/browser-split.ts'
 import { openGroups } from '../../../src/entry/groups.ts'
 import { indexOf } from '../../../src/entry/indexes.ts'

@@ -2,7 +2,7 @@
 import { betterAuth } from 'better-auth'
 import { dynameshAdapter } from '../../../src/entry/better-auth.ts'
 import { createPeer } from '../../../src/entry/nodejs.ts'
-import { quickOptions } from '../../setup/accounts.ts'
+import { quickOptions } from '../../setup/app/accounts.ts'
 
 const [storage = '', ...join] = process.argv.slice(2)
 const listen = ['/ip4/127.0.0.1/tcp/0']

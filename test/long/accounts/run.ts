@@ -11,7 +11,7 @@ import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { newFolder } from '../../setup/folders.ts'
-import { endWithThisProcess } from '../../setup/own-children.ts'
+import { endWithThisProcess } from '../../setup/processes/own-children.ts'
 
 const { values } = parseArgs({ options: { pairs: { type: 'string', default: '200' } } })
 const folder = newFolder('accounts')

@@ -27,7 +27,7 @@ import {
 } from '../../setup/restaurant/machine.ts'
 import { newOrder, team } from '../../setup/restaurant/model.ts'
 import { poll } from '../../setup/poll.ts'
-import { smallS3 } from '../../setup/small-s3.ts'
+import { smallS3 } from '../../setup/buckets/small-s3.ts'
 import { bundle } from '../../setup/tab-page.ts'
 import { createInternet, serverIp } from '../networks/internet.ts'
 import type { Tablet } from './page.ts'

@@ -10,7 +10,7 @@ import { serveTabPage } from '../../setup/tab-page.ts'
 import { chromiumFlags, ensureBrowser } from '../../setup/browser.ts'
 import type { TestPeer } from '../../setup/test-peer.ts'
 import { browserParty, LoopbackProxy, type Party } from './loopback-proxy.ts'
-import { PeerProcess } from '../../setup/peer-process.ts'
+import { PeerProcess } from '../../setup/processes/peer-process.ts'
 import { ownerOfSocket } from './socket-owner.ts'
 import { TabPeer } from '../../setup/tab-peer.ts'
 

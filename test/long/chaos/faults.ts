@@ -5,7 +5,7 @@
 import type { Prng } from '../../../src/dynamo/core/prng.ts'
 import type { ChaosCluster } from './chaos-cluster.ts'
 import type { Party } from './loopback-proxy.ts'
-import type { PeerProcess } from '../../setup/peer-process.ts'
+import type { PeerProcess } from '../../setup/processes/peer-process.ts'
 import type { TabPeer } from '../../setup/tab-peer.ts'
 
 /** A fault that is under way. */

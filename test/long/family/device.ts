@@ -1,7 +1,7 @@
 /** A device: a profile of Chromium with its tabs, a link that can be cut, and a push subscription. */
 import type { Browser, BrowserContext, Page } from 'playwright'
-import { DeviceLink } from '../../setup/device-link.ts'
-import type { Endpoint, PushService } from '../../setup/push-service.ts'
+import { DeviceLink } from '../../setup/links/device-link.ts'
+import type { Endpoint, PushService } from '../../setup/relay/push-service.ts'
 import { takeAllSpace } from './ballast.ts'
 import type { PageCalls } from './page.ts'
 import type { PageChoice, Site } from './site.ts'

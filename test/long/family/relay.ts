@@ -8,7 +8,7 @@ import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { startRelay } from '../../../src/entry/relay.ts'
 import { newFolder } from '../../setup/folders.ts'
-import type { PushService } from '../../setup/push-service.ts'
+import type { PushService } from '../../setup/relay/push-service.ts'
 import { workerdRelay } from '../../setup/workerd/workerd-relay.ts'
 
 export const relayKinds = ['nodejs', 'workerd'] as const

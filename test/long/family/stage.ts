@@ -1,7 +1,7 @@
 /** Starts what all stories of a run share, plays the story of a seed there, and words the report. */
 import { setTimeout } from 'node:timers/promises'
 import { startBrowser } from '../../setup/launch.ts'
-import { startPushService } from '../../setup/push-service.ts'
+import { startPushService } from '../../setup/relay/push-service.ts'
 import { drawStory } from './draw.ts'
 import { endingOf, playStep } from './play.ts'
 import type { RelayKind } from './relay.ts'

@@ -2,7 +2,7 @@
 import { setTimeout } from 'node:timers/promises'
 import type { Browser } from 'playwright'
 import type { FileReference } from '../../../src/files/reference.ts'
-import type { Endpoint, PushService } from '../../setup/push-service.ts'
+import type { Endpoint, PushService } from '../../setup/relay/push-service.ts'
 import { Device, type Tab } from './device.ts'
 import { Ledger } from './ledger.ts'
 import { Relay, type RelayKind } from './relay.ts'

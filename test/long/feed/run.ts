@@ -17,7 +17,7 @@ import {
   type PeerOptions
 } from '../../../src/entry/nodejs.ts'
 import { newFolder } from '../../setup/folders.ts'
-import { endWithThisProcess } from '../../setup/own-children.ts'
+import { endWithThisProcess } from '../../setup/processes/own-children.ts'
 import { poll } from '../../setup/poll.ts'
 
 interface Owner {

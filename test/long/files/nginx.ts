@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { endWithThisProcess } from '../../setup/own-children.ts'
+import { endWithThisProcess } from '../../setup/processes/own-children.ts'
 import { pollEvery } from '../../setup/poll.ts'
 import { freePort } from './seaweed.ts'
 

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto'
 import getPort from 'get-port'
 import type { S3Options } from '../../../src/entry/files-server.ts'
 import { stepsOf } from '../../setup/followed-page.ts'
-import { startSeaweed } from '../../setup/seaweed.ts'
+import { startSeaweed } from '../../setup/buckets/seaweed.ts'
 
 export const freePort = (): Promise<number> => getPort({ host: '127.0.0.1' })
 

@@ -5,7 +5,7 @@ import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { BrowserContext, Page } from 'playwright'
 import { fileUrl, type FileReference } from '../../../src/entry/nodejs-files.ts'
-import { droppingLink } from '../../setup/dropping-link.ts'
+import { droppingLink } from '../../setup/links/dropping-link.ts'
 import { pollEvery } from '../../setup/poll.ts'
 import type { App } from './page.ts'
 

@@ -7,7 +7,7 @@ import type { WholeRecord } from '../../../src/dynamo/core/versions/record.ts'
 import type { MemberSigner } from '../../../src/dynamo/core/members/member-record.ts'
 import type { Random } from '../../../src/dynamo/ports/random.ts'
 import { peerName, simulatedSigner } from '../../../src/simulation/cluster/simulated-identity.ts'
-import { messagesByType } from '../../setup/message-arbitraries.ts'
+import { messagesByType } from '../../setup/dynamo/message-arbitraries.ts'
 
 export function some<Value>(arbitrary: fc.Arbitrary<Value>): readonly Value[] {
   return fc.sample(arbitrary, { seed: 1, numRuns: 12 })

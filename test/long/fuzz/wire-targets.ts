@@ -22,7 +22,7 @@ import { encodeHello, helloCodec } from '../../../src/dynamo/protocol/membership
 import { readMessage, type Message } from '../../../src/dynamo/protocol/wire/messages.ts'
 import { simulatedVerifier } from '../../../src/simulation/cluster/simulated-identity.ts'
 import { helloSeal } from '../../../src/store/engine/driver/hello-seal.ts'
-import { bytesOf, messagesByType } from '../../setup/message-arbitraries.ts'
+import { bytesOf, messagesByType } from '../../setup/dynamo/message-arbitraries.ts'
 import { written, type Target } from './fuzz.ts'
 import { clientTicket, fixedRandom, key, replicaTicket, signer, some } from './samples.ts'
 import { peerListBytesMax } from '../../../src/dynamo/core/limits.ts'

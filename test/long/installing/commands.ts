@@ -4,7 +4,7 @@ import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process'
 import { delimiter, dirname } from 'node:path'
 import { createInterface } from 'node:readline'
 import { cleanEnvironment } from '../../setup/installed.ts'
-import { resultOf } from '../../setup/program-process.ts'
+import { resultOf } from '../../setup/processes/program-process.ts'
 
 /**
  * Enough for an install from git, which installs the tools and builds. A process that does not end

@@ -7,7 +7,7 @@ import { actionsOf } from '../../../src/entry/actions.ts'
 import { openFiles, type FileReference } from '../../../src/entry/nodejs-files.ts'
 import { counter, createPeer, flag, record, register, text } from '../../../src/entry/nodejs.ts'
 import { defineTeams, teamsOf } from '../../../src/entry/teams.ts'
-import type { BuiltStarter } from '../../setup/built-starter.ts'
+import type { BuiltStarter } from '../../setup/app/built-starter.ts'
 
 /** The run adds `edits` to the starter's model, so that an edit that counts twice is seen. */
 const task = record({

@@ -6,7 +6,7 @@ import { inspect } from 'node:util'
 import type { FileReference } from '../../../src/entry/nodejs-files.ts'
 import { stateOfDevice } from '../../../src/app/session/all-work.ts'
 import { isStoreError } from '../../../src/dynamo/core/errors.ts'
-import type { BuiltStarter } from '../../setup/built-starter.ts'
+import type { BuiltStarter } from '../../setup/app/built-starter.ts'
 import { poll } from '../../setup/poll.ts'
 import { enter, openDevice, patiently, type Device } from './device.ts'
 

@@ -7,8 +7,8 @@ import { randomInt } from 'node:crypto'
 import { httpMailbox } from '../../../src/adapters/mailbox/http-mailbox.ts'
 import { systemClock } from '../../../src/adapters/system/system-clock.ts'
 import { segmentNumberOf } from '../../../src/relay-formats/listing.ts'
-import { relayProcess } from '../../setup/mailbox-relay-process.ts'
-import { MailboxWriter } from '../../setup/mailbox-writer.ts'
+import { relayProcess } from '../../setup/relay/mailbox-relay-process.ts'
+import { MailboxWriter } from '../../setup/relay/mailbox-writer.ts'
 
 const [kills, overlaps, groups] = [20, 5, 8]
 

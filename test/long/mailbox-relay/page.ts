@@ -9,12 +9,12 @@ import { toHex } from '../../../src/dynamo/core/bytes/bytes.ts'
 import { ensurePrograms } from '../../setup/debian.ts'
 import { folderUntilExit } from '../../setup/folders.ts'
 import { launchOptions } from '../../setup/launch.ts'
-import { replaced, runNginx } from '../../setup/local-proxies.ts'
-import { relayProcess } from '../../setup/mailbox-relay-process.ts'
-import { MailboxWriter } from '../../setup/mailbox-writer.ts'
+import { replaced, runNginx } from '../../setup/links/local-proxies.ts'
+import { relayProcess } from '../../setup/relay/mailbox-relay-process.ts'
+import { MailboxWriter } from '../../setup/relay/mailbox-writer.ts'
 import { deployFile, samplesOf } from '../../setup/scrape.ts'
 import { serveTabPage } from '../../setup/tab-page.ts'
-import { tcpProxy } from '../../setup/tcp-proxy.ts'
+import { tcpProxy } from '../../setup/links/tcp-proxy.ts'
 
 /** Uploads at 64 kbit/s. */
 function slowly(client: Socket, server: Socket): void {

@@ -1,8 +1,8 @@
 /** `npm run long -- mailbox-relay [folder] [minio] [page]`: see `../README.md`. */
 import assert from 'node:assert/strict'
 import { folderUntilExit } from '../../setup/folders.ts'
-import { startMinio } from '../../setup/minio.ts'
-import { installed } from '../../setup/s3-server.ts'
+import { startMinio } from '../../setup/buckets/minio.ts'
+import { installed } from '../../setup/buckets/s3-server.ts'
 import { killDuringAppends } from './kills.ts'
 import { page } from './page.ts'
 

@@ -8,7 +8,7 @@ import { parseArgs } from 'node:util'
 import { chromium } from 'playwright'
 import type { Peer } from '../../../src/entry/nodejs.ts'
 import { Shell } from '../../setup/followed-page.ts'
-import { serveFriendsPage, Visit } from '../../setup/friends-page.ts'
+import { serveFriendsPage, Visit } from '../../setup/groups/friends-page.ts'
 import { poll } from '../../setup/poll.ts'
 import { projectFolder } from '../../setup/project.ts'
 import {

@@ -12,7 +12,7 @@ import { freePorts } from '../../../src/cli/start/listen.ts'
 import { newFolder } from '../../setup/folders.ts'
 import { Shell, stepsOf } from '../../setup/followed-page.ts'
 import { launchOptions } from '../../setup/launch.ts'
-import { servedPhoto, uploadSource, wholePhoto } from '../../setup/photo-trip.ts'
+import { servedPhoto, uploadSource, wholePhoto } from '../../setup/app/photo-trip.ts'
 import { poll } from '../../setup/poll.ts'
 import { projectFolder } from '../../setup/project.ts'
 

@@ -80,7 +80,7 @@ export const listedFailures: Readonly<Record<string, readonly ListedFailure[]>> 
       reason: 'It expects hidden fields to reach another value, or another collection.'
     },
     {
-      file: 'test/nodejs/store/bad-peers.test.ts',
+      file: 'test/nodejs/store/engine/bad-peers.test.ts',
       titles: ['a newer version only: ERR_WIRE_UNSUPPORTED'],
       kind: 'inside',
       reason: 'It expects 4 as the newest wire version.'
@@ -108,7 +108,7 @@ export const listedFailures: Readonly<Record<string, readonly ListedFailure[]>> 
       reason: 'Its list of the messages that a client may send lacks `flush-backup`.'
     },
     {
-      file: 'test/e2e/site.test.ts',
+      file: 'test/e2e/web/site.test.ts',
       titles: ['the site finds a page by search, fits a phone, and has llms.txt'],
       kind: 'inside',
       reason: 'Its site takes in the READMEs of `src/`, which link to pages that its manual lacks.'
@@ -116,7 +116,7 @@ export const listedFailures: Readonly<Record<string, readonly ListedFailure[]>> 
   ],
   '1176e24': [
     {
-      file: 'test/e2e/site.test.ts',
+      file: 'test/e2e/web/site.test.ts',
       titles: ['the site finds a page by search, fits a phone, and has llms.txt'],
       kind: 'inside',
       reason: 'Its site takes in the READMEs of `src/`, which link to pages that its manual lacks.'
@@ -142,7 +142,7 @@ export const listedFailures: Readonly<Record<string, readonly ListedFailure[]>> 
       reason: 'It expects a stuck action to be called refused.'
     },
     {
-      file: 'test/e2e/built-starter.test.ts',
+      file: 'test/e2e/app/built-starter.test.ts',
       titles: [
         'a link that is pasted into an open tab leaves the address bar, and lets no removed member in'
       ],
@@ -203,7 +203,7 @@ export const listedFailures: Readonly<Record<string, readonly ListedFailure[]>> 
       reason: 'It expects that a full server cannot end a right to found teams.'
     },
     {
-      file: 'test/nodejs/store/bad-peers.test.ts',
+      file: 'test/nodejs/store/engine/bad-peers.test.ts',
       titles: ['a newer version only: ERR_WIRE_UNSUPPORTED'],
       kind: 'inside',
       reason: 'It expects 3 as the newest wire version.'
@@ -335,7 +335,7 @@ export const listedFailures: Readonly<Record<string, readonly ListedFailure[]>> 
       reason: 'They fail against 0.4.0 too, since they misread the commands of its manual.'
     },
     {
-      file: 'test/e2e/site.test.ts',
+      file: 'test/e2e/web/site.test.ts',
       titles: ['the site finds a page by search, fits a phone, and has llms.txt'],
       kind: 'inside',
       reason: 'The build of its site cannot copy a folder, and `src/cli/deploy` has one now.'
@@ -424,13 +424,13 @@ export const listedFailures: Readonly<Record<string, readonly ListedFailure[]>> 
       reason: 'It counts one request for a large file, which now goes in parts that can be resumed.'
     },
     {
-      file: 'test/nodejs/store/bad-peers.test.ts',
+      file: 'test/nodejs/store/engine/bad-peers.test.ts',
       titles: ['a newer version only: ERR_WIRE_UNSUPPORTED'],
       kind: 'inside',
       reason: 'It expects the wire versions of 0.3.0 in a message.'
     },
     {
-      file: 'test/nodejs/store/shared-tabs.test.ts',
+      file: 'test/nodejs/store/tabs/shared-tabs.test.ts',
       titles: [
         'a put that waits for the owners is not lost when its following tab goes away',
         'a delete that waits for the owners is not lost when its following tab goes away'
@@ -439,13 +439,13 @@ export const listedFailures: Readonly<Record<string, readonly ListedFailure[]>> 
       reason: 'It spies on a private method of the outbox.'
     },
     {
-      file: 'test/e2e/tutorial.test.ts',
+      file: 'test/e2e/app/tutorial.test.ts',
       titles: ['signing out does not ask about a refused action, and leaves no task and no login'],
       kind: 'corrected',
       reason: 'Since 0.4.0 `forget` stops for a refused action, as the changelog says.'
     },
     {
-      file: 'test/e2e/tutorial.test.ts',
+      file: 'test/e2e/app/tutorial.test.ts',
       titles: ['a port that is taken ends the start, with what to do'],
       kind: 'inside',
       reason: 'The test before it leaves a server running on the same folder.'

@@ -10,9 +10,9 @@ import { freePorts } from '../../../src/cli/start/listen.ts'
 import { createPeer, createSecret, type Peer, type PeerOptions } from '../../../src/entry/nodejs.ts'
 import { newFolder } from '../../setup/folders.ts'
 import { poll } from '../../setup/poll.ts'
-import { RunningPeer } from '../../setup/program-process.ts'
+import { RunningPeer } from '../../setup/processes/program-process.ts'
 import { samplesOf, scrape, urlOf } from '../../setup/scrape.ts'
-import { runCommand } from '../../setup/test-terminal.ts'
+import { runCommand } from '../../setup/processes/test-terminal.ts'
 
 const serverCount = 3
 /** So many sets are shared by all writers, which therefore meet in them. */

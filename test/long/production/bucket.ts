@@ -6,8 +6,8 @@ import { join } from 'node:path'
 import { pipeline } from 'node:stream'
 import { createServer } from 'node:tls'
 import { AwsClient } from 'aws4fetch'
-import { startMinio } from '../../setup/minio.ts'
-import { installed } from '../../setup/s3-server.ts'
+import { startMinio } from '../../setup/buckets/minio.ts'
+import { installed } from '../../setup/buckets/s3-server.ts'
 import { router } from './machines.ts'
 
 export interface Bucket {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { poll } from '../../setup/poll.ts'
-import { TaskWindow } from '../../setup/task-window.ts'
+import { TaskWindow } from '../../setup/app/task-window.ts'
 
 const photoBytes = { small: 2000, large: 10_000_000 }
 /** Of all files that these users attach. */

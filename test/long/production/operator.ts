@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { followCode, Shell, stepsOf, type Step } from '../../setup/followed-page.ts'
-import { replaced } from '../../setup/local-proxies.ts'
+import { replaced } from '../../setup/links/local-proxies.ts'
 import type { Machines } from './machines.ts'
 
 export class Operator {

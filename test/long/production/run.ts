@@ -15,7 +15,7 @@ import { ensureBrowser } from '../../setup/browser.ts'
 import { ensurePrograms } from '../../setup/debian.ts'
 import { newFolder } from '../../setup/folders.ts'
 import { Shell } from '../../setup/followed-page.ts'
-import { installed } from '../../setup/s3-server.ts'
+import { installed } from '../../setup/buckets/s3-server.ts'
 import { projectFolder } from '../../setup/project.ts'
 
 const create = `node ${projectFolder}/dist/cli/main.js create my-app; cd my-app`

@@ -22,11 +22,11 @@ import {
   startNginx,
   type Edge,
   type Site
-} from '../../setup/balanced-edges.ts'
+} from '../../setup/links/balanced-edges.ts'
 import { ensurePrograms } from '../../setup/debian.ts'
 import { newFolder } from '../../setup/folders.ts'
 import { launchOptions } from '../../setup/launch.ts'
-import type { Proxy } from '../../setup/local-proxies.ts'
+import type { Proxy } from '../../setup/links/local-proxies.ts'
 import { poll } from '../../setup/poll.ts'
 import { serveTabPage } from '../../setup/tab-page.ts'
 import type { ShopPage, Visit } from './page.ts'

@@ -1,6 +1,6 @@
 /** Counts what files use of Cloudflare's meters, with bare requests. */
 import assert from 'node:assert/strict'
-import { AlbumMember, newPhoto, type Photo } from '../../setup/album-member.ts'
+import { AlbumMember, newPhoto, type Photo } from '../../setup/relay/album-member.ts'
 import { folderUntilExit } from '../../setup/folders.ts'
 import { workerdRelay } from '../../setup/workerd/workerd-relay.ts'
 

@@ -1,7 +1,7 @@
 /** Groups upload, and say what they need, while their relay is killed. */
 import assert from 'node:assert/strict'
 import { randomInt } from 'node:crypto'
-import { AlbumMember, newPhoto, type Photo } from '../../setup/album-member.ts'
+import { AlbumMember, newPhoto, type Photo } from '../../setup/relay/album-member.ts'
 
 const [kills, groups] = [20, 6]
 

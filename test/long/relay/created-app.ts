@@ -11,12 +11,12 @@ import { freePorts } from '../../../src/cli/start/listen.ts'
 import { folderUntilExit } from '../../setup/folders.ts'
 import { Shell } from '../../setup/followed-page.ts'
 import { launchOptions, startBrowser } from '../../setup/launch.ts'
-import { replaced } from '../../setup/local-proxies.ts'
-import { ListUser, phone, tellStory, type Stage } from '../../setup/p2p-story.ts'
-import { tellPhotoStory } from '../../setup/photo-story.ts'
+import { replaced } from '../../setup/links/local-proxies.ts'
+import { ListUser, phone, tellStory, type Stage } from '../../setup/groups/p2p-story.ts'
+import { tellPhotoStory } from '../../setup/groups/photo-story.ts'
 import { poll } from '../../setup/poll.ts'
 import { projectFolder } from '../../setup/project.ts'
-import { tellRolesStory } from '../../setup/roles-story.ts'
+import { tellRolesStory } from '../../setup/groups/roles-story.ts'
 
 const { screenshots, cloudflare } = parseArgs({
   options: { screenshots: { type: 'string' }, cloudflare: { type: 'boolean' } }

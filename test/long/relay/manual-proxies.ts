@@ -1,7 +1,7 @@
 /** nginx and Caddy before a relay, with TLS and the manual's configurations. */
 import { freePorts } from '../../../src/cli/start/listen.ts'
 import { ensurePrograms } from '../../setup/debian.ts'
-import { replaced, runCaddy, runNginx } from '../../setup/local-proxies.ts'
+import { replaced, runCaddy, runNginx } from '../../setup/links/local-proxies.ts'
 import { readText } from '../../setup/project.ts'
 import { deployFile } from '../../setup/scrape.ts'
 

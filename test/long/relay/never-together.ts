@@ -9,10 +9,10 @@ import { chromium } from 'playwright'
 import { createInvite, inviteLink } from '../../../src/entry/nodejs.ts'
 import { startRelay } from '../../../src/entry/relay.ts'
 import { folderUntilExit } from '../../setup/folders.ts'
-import { serveFriendsPage, Visit } from '../../setup/friends-page.ts'
+import { serveFriendsPage, Visit } from '../../setup/groups/friends-page.ts'
 import { launchOptions } from '../../setup/launch.ts'
 import { manualProxies } from './manual-proxies.ts'
-import { slowLink } from '../../setup/slow-link.ts'
+import { slowLink } from '../../setup/links/slow-link.ts'
 
 /** Two photos exceed nginx's default limit for a body. On the slow link, they take 15 seconds. */
 const photoBytes = { fast: 900_000, slow: 60_000 }

@@ -16,7 +16,7 @@ const idleMs = 75_000
 export async function proxies(relay: string): Promise<void> {
   const folder = newFolder('relay')
   const front = await manualProxies(relay, folder)
-  const site = await serveTabPage(new URL('../../setup/relay-page.ts', import.meta.url))
+  const site = await serveTabPage(new URL('../../setup/relay/relay-page.ts', import.meta.url))
   const browser = await chromium.launch(launchOptions())
   const open = async (relays: string, secret: string, onSocket = (): void => {}): Promise<Page> => {
     const page = await browser.newPage({ ignoreHTTPSErrors: true })

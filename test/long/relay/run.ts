@@ -1,9 +1,9 @@
 /** `npm run long -- relay [crowd] [mesh] [proxies]`: see `../README.md`. */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
-import { RunningProgram } from '../../setup/program-process.ts'
+import { RunningProgram } from '../../setup/processes/program-process.ts'
 import { projectFolder } from '../../setup/project.ts'
-import { crowd } from '../../setup/relay-crowd.ts'
+import { crowd } from '../../setup/relay/relay-crowd.ts'
 import { mesh } from './mesh.ts'
 import { proxies } from './proxies.ts'
 

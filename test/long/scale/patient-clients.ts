@@ -5,7 +5,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isStoreError } from '../../../src/dynamo/core/errors.ts'
-import type { PeerProcess } from '../../setup/peer-process.ts'
+import type { PeerProcess } from '../../setup/processes/peer-process.ts'
 
 export interface ClientSettings {
   readonly count: number

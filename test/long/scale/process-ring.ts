@@ -3,7 +3,7 @@ import { mkdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { freePorts } from '../../../src/cli/start/listen.ts'
-import { PeerProcess, type PeerSettings } from '../../setup/peer-process.ts'
+import { PeerProcess, type PeerSettings } from '../../setup/processes/peer-process.ts'
 
 const host = '127.0.0.1'
 /** The maximum number of peers to join through. */

@@ -13,7 +13,7 @@ import { freePorts } from '../../../src/cli/start/listen.ts'
 import { newFolder } from '../../setup/folders.ts'
 import { launchOptions } from '../../setup/launch.ts'
 import { linkPackages } from '../../setup/linked-app.ts'
-import { ListUser, phone } from '../../setup/p2p-story.ts'
+import { ListUser, phone } from '../../setup/groups/p2p-story.ts'
 import {
   background,
   firefox,

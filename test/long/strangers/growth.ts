@@ -3,7 +3,7 @@
  * make it grow.
  */
 import { readdir, readFile } from 'node:fs/promises'
-import type { PeerProcess } from '../../setup/peer-process.ts'
+import type { PeerProcess } from '../../setup/processes/peer-process.ts'
 
 export const mebibyte: number = 1024 * 1024
 const pageBytes = 4096

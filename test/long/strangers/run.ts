@@ -14,7 +14,7 @@ import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { parseArgs } from 'node:util'
 import { newFolder } from '../../setup/folders.ts'
-import { programFile } from '../../setup/peer-process.ts'
+import { programFile } from '../../setup/processes/peer-process.ts'
 import { Siege } from './siege.ts'
 
 const { values } = parseArgs({

@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path'
 import type { Browser } from 'playwright'
 import { freePorts } from '../../../src/cli/start/listen.ts'
 import { Shell, stepsOf } from '../../setup/followed-page.ts'
-import { servedPhoto, uploadSource, wholePhoto } from '../../setup/photo-trip.ts'
+import { servedPhoto, uploadSource, wholePhoto } from '../../setup/app/photo-trip.ts'
 import { poll } from '../../setup/poll.ts'
 
 const ownFiles = {

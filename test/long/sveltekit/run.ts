@@ -11,8 +11,8 @@ import { chromium } from 'playwright'
 import { Shell } from '../../setup/followed-page.ts'
 import { installProject } from '../../setup/installed.ts'
 import { launchOptions } from '../../setup/launch.ts'
-import { renderedSite } from '../../setup/rendered-site.ts'
-import { renderedStory } from '../../setup/rendered-story.ts'
+import { renderedSite } from '../../setup/app/rendered-site.ts'
+import { renderedStory } from '../../setup/app/rendered-story.ts'
 import { tryMountedServer } from './mounted-server.ts'
 
 const packages =

@@ -9,7 +9,7 @@ import { writeSync } from 'node:fs'
 import { filesystemStorage } from '../../../src/adapters/filesystem/filesystem-storage.ts'
 import { bytesOf } from '../../../src/conformance/storage-tools.ts'
 import { prng } from '../../../src/dynamo/core/prng.ts'
-import { pairOf, WRITERS } from '../../setup/crash-rows.ts'
+import { pairOf, WRITERS } from '../../setup/storage/crash-rows.ts'
 
 const [folder, seed, first] = process.argv.slice(2) as [string, string, string]
 const random = prng(seed)

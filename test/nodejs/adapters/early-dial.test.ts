@@ -6,7 +6,7 @@ import { patchedWebSockets } from '../../../src/adapters/libp2p/patches/web-sock
 import { nodejsTransports } from '../../../src/adapters/libp2p/transports.nodejs.ts'
 import { NetworkRecorder } from '../../../src/conformance/network-recorder.ts'
 import { quietHandlers, testClock, testNetwork } from '../../setup/network-peers.ts'
-import { pipeBothWays, tcpProxy } from '../../setup/tcp-proxy.ts'
+import { pipeBothWays, tcpProxy } from '../../setup/links/tcp-proxy.ts'
 import { until } from '../../setup/until.ts'
 
 const byAddress = (port: number): string => `/ip4/127.0.0.1/tcp/${port}/ws`

@@ -10,7 +10,7 @@ import { prng } from '../../../src/dynamo/core/prng.ts'
 import type { Storage } from '../../../src/dynamo/ports/storage.ts'
 import { newFolder } from '../../setup/folders.ts'
 import { sample } from '../../setup/sample.ts'
-import { pairOf } from '../../setup/crash-rows.ts'
+import { pairOf } from '../../setup/storage/crash-rows.ts'
 
 const WRITER = fileURLToPath(new URL('crash-writer.ts', import.meta.url))
 const ROUNDS = Number(process.env['DYNAMESH_CRASH_ROUNDS'] ?? sample(12))

@@ -1,7 +1,7 @@
 /** A peer among the globals of jsdom. `npm run long -- installing jsdom` runs the real jsdom. */
 import { spawn } from 'node:child_process'
 import { expect, test } from 'vitest'
-import { resultOf } from '../../setup/program-process.ts'
+import { resultOf } from '../../setup/processes/program-process.ts'
 import { projectFolder } from '../../setup/project.ts'
 
 test("a page's peer works alone where Uint8Array is replaced, and says why it can neither join nor store", async () => {

@@ -11,7 +11,7 @@ import {
   type PeerOptions,
   type TicketOptions
 } from '../../../src/entry/nodejs.ts'
-import { tcpProxy } from '../../setup/tcp-proxy.ts'
+import { tcpProxy } from '../../setup/links/tcp-proxy.ts'
 import { eventually } from '../../setup/until.ts'
 
 const key = createKey()

@@ -9,7 +9,7 @@ import { nodejsTransports } from '../../../src/adapters/libp2p/transports.nodejs
 import { NetworkRecorder } from '../../../src/conformance/network-recorder.ts'
 import type { Clock } from '../../../src/dynamo/ports/clock.ts'
 import { testClock, testNetwork } from '../../setup/network-peers.ts'
-import { tcpProxy } from '../../setup/tcp-proxy.ts'
+import { tcpProxy } from '../../setup/links/tcp-proxy.ts'
 import { until } from '../../setup/until.ts'
 
 /** Twenty times as fast as real time. The timers that check idle connections never fire. */

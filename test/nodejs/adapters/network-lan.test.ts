@@ -1,4 +1,4 @@
-/** What a LAN needs, as far as no multicast is sent. `test/e2e/lan.test.ts` has a real LAN. */
+/** What a LAN needs, as far as no multicast is sent. `test/e2e/web/lan.test.ts` has a real LAN. */
 import { once } from 'node:events'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { clusterKey } from '../../../src/adapters/identity/cluster-key.ts'

@@ -6,7 +6,7 @@ import { gathered } from '../../../src/adapters/libp2p/patches/gathered.ts'
 import { nodejsNoiseCrypto } from '../../../src/adapters/libp2p/patches/noise-crypto.nodejs.ts'
 import { fromHex, toHex } from '../../../src/dynamo/core/bytes/bytes.ts'
 import { testRandom } from '../../setup/network-peers.ts'
-import { resultOf } from '../../setup/program-process.ts'
+import { resultOf } from '../../setup/processes/program-process.ts'
 import { projectFolder } from '../../setup/project.ts'
 
 type Sealed = ReturnType<typeof nodejsNoiseCrypto.chaCha20Poly1305Encrypt>

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { request, type IncomingMessage } from 'node:http'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { createPeer, createSecret, type Peer, type PeerOptions } from '../../../src/entry/nodejs.ts'
-import { pipeBothWays, tcpProxy } from '../../setup/tcp-proxy.ts'
+import { pipeBothWays, tcpProxy } from '../../setup/links/tcp-proxy.ts'
 
 type Headers = Readonly<Record<string, string>>
 

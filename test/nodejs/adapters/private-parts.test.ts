@@ -13,7 +13,7 @@ import {
   optionalMemberParts,
   requiredMemberParts
 } from '../../../src/adapters/libp2p/patches/member-parts.ts'
-import { resultOf } from '../../setup/program-process.ts'
+import { resultOf } from '../../setup/processes/program-process.ts'
 import { projectFolder, readText } from '../../setup/project.ts'
 import { sampleOf } from '../../setup/sample.ts'
 

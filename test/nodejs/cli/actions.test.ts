@@ -5,7 +5,7 @@ import { actionsOf, defineAction, serveActions } from '../../../src/entry/action
 import { controlServer } from '../../../src/platforms/nodejs/control/server.ts'
 import { ringTools } from '../../../src/platforms/nodejs/control/ring-tools.ts'
 import { startPeer, temporaryFolder } from '../../setup/peers.ts'
-import { runCommand } from '../../setup/test-terminal.ts'
+import { runCommand } from '../../setup/processes/test-terminal.ts'
 import { eventually } from '../../setup/until.ts'
 
 test('an operator lists a stuck action, retries it, abandons it, and pauses the back ends', async () => {

@@ -4,8 +4,8 @@ import { expect, onTestFinished, test } from 'vitest'
 import { termsOf } from '../../../src/dynamo/core/members/ticket.ts'
 import { parseTicketText } from '../../../src/store/engine/access/ticket-text.ts'
 import { errorOf, startPeer, temporaryFolder, until } from '../../setup/peers.ts'
-import { RunningPeer, runProcess } from '../../setup/program-process.ts'
-import { runCommand } from '../../setup/test-terminal.ts'
+import { RunningPeer, runProcess } from '../../setup/processes/program-process.ts'
+import { runCommand } from '../../setup/processes/test-terminal.ts'
 
 test('an operator makes a key, admits an edge peer and revokes a client, and only its user can read the files', async () => {
   const folder = await temporaryFolder()

@@ -8,7 +8,7 @@ import { controlServer } from '../../../src/platforms/nodejs/control/server.ts'
 import { ringTools } from '../../../src/platforms/nodejs/control/ring-tools.ts'
 import { createPeer, createSecret, type Peer } from '../../../src/entry/nodejs.ts'
 import { temporaryFolder } from '../../setup/peers.ts'
-import { runCommand } from '../../setup/test-terminal.ts'
+import { runCommand } from '../../setup/processes/test-terminal.ts'
 
 test('a backup of a running peer restores into a new folder as a new replica, and a bad file changes nothing', async () => {
   const place = await temporaryFolder()

@@ -9,7 +9,7 @@ import { didYouMean } from '../../../src/dynamo/core/text/did-you-mean.ts'
 import { allCommands } from '../../../src/cli/program.ts'
 import { newFolder } from '../../setup/folders.ts'
 import { sample } from '../../setup/sample.ts'
-import { runCommand } from '../../setup/test-terminal.ts'
+import { runCommand } from '../../setup/processes/test-terminal.ts'
 
 const commands = await allCommands()
 

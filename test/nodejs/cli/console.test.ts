@@ -13,7 +13,7 @@ import { serveTeams } from '../../../src/entry/teams-server.ts'
 import { defineModel, historyOf } from '../../../src/entry/teams.ts'
 import { ringTools } from '../../../src/platforms/nodejs/control/ring-tools.ts'
 import { controlServer } from '../../../src/platforms/nodejs/control/server.ts'
-import * as exports from '../../setup/console-model.ts'
+import * as exports from '../../setup/app/console-model.ts'
 import { startPeer, temporaryFolder } from '../../setup/peers.ts'
 import { until } from '../../setup/until.ts'
 

@@ -1,4 +1,4 @@
-/** What `dynamesh create` refuses. `test/e2e/tutorial.test.ts` runs the app that it writes. */
+/** What `dynamesh create` refuses. `test/e2e/app/tutorial.test.ts` runs the app that it writes. */
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -8,7 +8,7 @@ import { appName, starterFiles } from '../../../src/cli/dev/create/create-app.ts
 import { newFolder } from '../../setup/folders.ts'
 import { editorFiles } from '../../setup/editor-files.ts'
 import { readText } from '../../setup/project.ts'
-import { runCommand } from '../../setup/test-terminal.ts'
+import { runCommand } from '../../setup/processes/test-terminal.ts'
 
 test.each([
   ['a folder that is not empty', '.', 64, 'is not empty: it has .notes'],

@@ -19,7 +19,7 @@ import {
   runCommand,
   type ProgramResult,
   type TestTerminalOptions
-} from '../../setup/test-terminal.ts'
+} from '../../setup/processes/test-terminal.ts'
 
 let folder: string
 let server: ControlServer

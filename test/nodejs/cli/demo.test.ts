@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { newFolder } from '../../setup/folders.ts'
 import { long } from '../../setup/sample.ts'
-import { runProcess, RunningProgram } from '../../setup/program-process.ts'
+import { runProcess, RunningProgram } from '../../setup/processes/program-process.ts'
 import { eventually } from '../../setup/until.ts'
 
 interface DemoPeer {

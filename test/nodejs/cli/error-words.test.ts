@@ -16,7 +16,7 @@ import { aborted } from '../../../src/store/engine/driver/calls.ts'
 import { getError, putError, rangeError } from '../../../src/store/sync/requests/results.ts'
 import { createPeer, type Peer } from '../../../src/entry/nodejs.ts'
 import { newFolder } from '../../setup/folders.ts'
-import { runCommand } from '../../setup/test-terminal.ts'
+import { runCommand } from '../../setup/processes/test-terminal.ts'
 
 /** Matches JavaScript names and other advice that applies only to the library. */
 const ofPrograms =

@@ -12,8 +12,8 @@ import { groupWithId } from '../../../src/groups/people/membership.ts'
 import { StandaloneDevice } from '../../../src/groups/people/standalone-device.ts'
 import { realEnvironment } from '../../../src/store/support/environment.ts'
 import { temporaryFolder } from '../../setup/peers.ts'
-import { RunningProgram } from '../../setup/program-process.ts'
-import { runCommand } from '../../setup/test-terminal.ts'
+import { RunningProgram } from '../../setup/processes/program-process.ts'
+import { runCommand } from '../../setup/processes/test-terminal.ts'
 import { until } from '../../setup/until.ts'
 
 function inMemory<Value>(first: Value): Stored<Value> {

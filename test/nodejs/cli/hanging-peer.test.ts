@@ -8,7 +8,7 @@ import { promisify } from 'node:util'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { controlClient } from '../../../src/cli/access/control/client.ts'
 import { newFolder } from '../../setup/folders.ts'
-import { runCommand } from '../../setup/test-terminal.ts'
+import { runCommand } from '../../setup/processes/test-terminal.ts'
 
 let folder: string
 let server: Server

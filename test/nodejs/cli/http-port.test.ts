@@ -5,10 +5,10 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { createSecret } from '../../../src/platforms/secret.ts'
 import { newFolder } from '../../setup/folders.ts'
-import { resultOf, RunningPeer } from '../../setup/program-process.ts'
+import { resultOf, RunningPeer } from '../../setup/processes/program-process.ts'
 import { readText } from '../../setup/project.ts'
 import { readmeBlocks } from '../../setup/readme-blocks.ts'
-import { runCommand } from '../../setup/test-terminal.ts'
+import { runCommand } from '../../setup/processes/test-terminal.ts'
 
 const folder = newFolder('http')
 const [token, olderToken] = [createSecret(), createSecret()]

@@ -8,8 +8,8 @@ import { expect, onTestFinished, test } from 'vitest'
 import { freePorts } from '../../../src/cli/start/listen.ts'
 import { createPeer, createSecret } from '../../../src/entry/nodejs.ts'
 import { iceServersIn } from '../../../src/store/engine/input/ice-servers.ts'
-import { RunningProgram, runProcess } from '../../setup/program-process.ts'
-import { testRelay } from '../../setup/relay-fixtures.ts'
+import { RunningProgram, runProcess } from '../../setup/processes/program-process.ts'
+import { testRelay } from '../../setup/relay/relay-fixtures.ts'
 
 async function startWords(text: string): Promise<readonly string[]> {
   const folder = await mkdtemp(join(tmpdir(), 'dynamesh-ice-'))

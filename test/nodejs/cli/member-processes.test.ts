@@ -5,8 +5,8 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import type { ChangePlan } from '../../../src/store/api/members.ts'
 import { newFolder } from '../../setup/folders.ts'
 import { long } from '../../setup/sample.ts'
-import { runProcess, RunningPeer, type EventLine } from '../../setup/program-process.ts'
-import { runCommand, type ProgramResult } from '../../setup/test-terminal.ts'
+import { runProcess, RunningPeer, type EventLine } from '../../setup/processes/program-process.ts'
+import { runCommand, type ProgramResult } from '../../setup/processes/test-terminal.ts'
 import { eventually } from '../../setup/until.ts'
 
 // Dozens of processes, possibly on a slow machine.

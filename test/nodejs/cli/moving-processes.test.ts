@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { controlClient } from '../../../src/cli/access/control/client.ts'
 import { newFolder } from '../../setup/folders.ts'
 import { long } from '../../setup/sample.ts'
-import { RunningPeer } from '../../setup/program-process.ts'
+import { RunningPeer } from '../../setup/processes/program-process.ts'
 
 vi.setConfig({ testTimeout: 180_000, hookTimeout: 180_000 })
 

@@ -4,10 +4,10 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { createSecret } from '../../../src/entry/nodejs.ts'
 import { temporaryFolder } from '../../setup/peers.ts'
-import { RunningPeer, RunningProgram } from '../../setup/program-process.ts'
+import { RunningPeer, RunningProgram } from '../../setup/processes/program-process.ts'
 import { readText } from '../../setup/project.ts'
 import { scrape } from '../../setup/scrape.ts'
-import { runCommand } from '../../setup/test-terminal.ts'
+import { runCommand } from '../../setup/processes/test-terminal.ts'
 import { eventually } from '../../setup/until.ts'
 
 vi.setConfig({ testTimeout: 180_000 })

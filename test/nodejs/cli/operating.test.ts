@@ -1,5 +1,5 @@
 /**
- * The metrics port, `top` and `repair` of one real process. `simulated/store/operating.test.ts` has rings
+ * The metrics port, `top` and `repair` of one real process. `simulated/store/engine/operating.test.ts` has rings
  * and faults.
  */
 import { once } from 'node:events'
@@ -10,8 +10,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { newFolder } from '../../setup/folders.ts'
 import { deployFile, samplesOf, scrape, urlOf } from '../../setup/scrape.ts'
 import { readText } from '../../setup/project.ts'
-import { RunningPeer } from '../../setup/program-process.ts'
-import { runCommand, type ProgramResult } from '../../setup/test-terminal.ts'
+import { RunningPeer } from '../../setup/processes/program-process.ts'
+import { runCommand, type ProgramResult } from '../../setup/processes/test-terminal.ts'
 
 const folder = newFolder('operating')
 const cluster = 'a "shop"'

@@ -7,7 +7,7 @@ import { createInterface } from 'node:readline'
 import { expect, onTestFinished, test } from 'vitest'
 import { createSecret } from '../../../src/entry/nodejs.ts'
 import { temporaryFolder } from '../../setup/peers.ts'
-import { programWords } from '../../setup/program-process.ts'
+import { programWords } from '../../setup/processes/program-process.ts'
 
 test('a peer that was forked stops cleanly on SIGINT', async () => {
   const data = await temporaryFolder()

@@ -13,7 +13,7 @@ import {
   runProcess,
   RunningPeer,
   type ProcessResult
-} from '../../setup/program-process.ts'
+} from '../../setup/processes/program-process.ts'
 import { eventually } from '../../setup/until.ts'
 
 // Dozens of processes, possibly on a slow machine.

@@ -14,7 +14,7 @@ import {
   runCommand,
   type ProgramResult,
   type TestTerminalOptions
-} from '../../setup/test-terminal.ts'
+} from '../../setup/processes/test-terminal.ts'
 import { until } from '../../setup/until.ts'
 
 const task = { of: record({ title: text(), likes: counter() }) }

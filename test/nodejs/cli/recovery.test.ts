@@ -4,10 +4,10 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { createPeer, createSecret, memoryStorage, type Peer } from '../../../src/entry/nodejs.ts'
 import { newFolder } from '../../setup/folders.ts'
-import { RunningPeer } from '../../setup/program-process.ts'
+import { RunningPeer } from '../../setup/processes/program-process.ts'
 import { readText } from '../../setup/project.ts'
 import { long } from '../../setup/sample.ts'
-import { runCommand } from '../../setup/test-terminal.ts'
+import { runCommand } from '../../setup/processes/test-terminal.ts'
 import { eventually } from '../../setup/until.ts'
 
 vi.setConfig({ testTimeout: 180_000 })

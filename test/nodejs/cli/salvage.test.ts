@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { createPeer } from '../../../src/entry/nodejs.ts'
 import type { Peer } from '../../../src/store/api/peer.ts'
 import { newFolder } from '../../setup/folders.ts'
-import { runCommand } from '../../setup/test-terminal.ts'
+import { runCommand } from '../../setup/processes/test-terminal.ts'
 
 let place: string
 let data: string

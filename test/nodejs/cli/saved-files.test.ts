@@ -22,8 +22,8 @@ import {
 } from '../../../src/entry/nodejs.ts'
 import { parseTicketText, ticketText } from '../../../src/store/engine/access/ticket-text.ts'
 import { temporaryFolder } from '../../setup/peers.ts'
-import { RunningPeer } from '../../setup/program-process.ts'
-import { runCommand } from '../../setup/test-terminal.ts'
+import { RunningPeer } from '../../setup/processes/program-process.ts'
+import { runCommand } from '../../setup/processes/test-terminal.ts'
 
 const [secret, oldSecret, key] = [createSecret(), createSecret(), createKey()]
 const authority = authorityOf(key)

@@ -3,8 +3,8 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { temporaryFolder } from '../../setup/peers.ts'
-import { runProcess, RunningPeer } from '../../setup/program-process.ts'
-import { runCommand } from '../../setup/test-terminal.ts'
+import { runProcess, RunningPeer } from '../../setup/processes/program-process.ts'
+import { runCommand } from '../../setup/processes/test-terminal.ts'
 
 vi.setConfig({ testTimeout: 120_000 })
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { long } from '../../setup/sample.ts'
-import { runCommand } from '../../setup/test-terminal.ts'
+import { runCommand } from '../../setup/processes/test-terminal.ts'
 
 describe('dynamesh simulate', () => {
   test('runs seeds on several threads and prints what happened', long, async () => {

@@ -1,8 +1,8 @@
 /** An album may have 16,384 files, so an upload must not walk through all of them again and again. */
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { AlbumMember, newPhoto } from '../../setup/album-member.ts'
+import { AlbumMember, newPhoto } from '../../setup/relay/album-member.ts'
 import { temporaryFolder } from '../../setup/peers.ts'
-import { testRelay } from '../../setup/relay-fixtures.ts'
+import { testRelay } from '../../setup/relay/relay-fixtures.ts'
 
 test("an upload walks through its album's files at most five times", async () => {
   const relay = await testRelay({ mailboxes: { storage: await temporaryFolder(), files: true } })

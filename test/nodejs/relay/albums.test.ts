@@ -1,12 +1,16 @@
-/** The albums' shared suite on Node.js. `test/e2e/worker-albums.test.ts` runs it in workerd. */
+/** The albums' shared suite on Node.js. `test/e2e/relay/worker-albums.test.ts` runs it in workerd. */
 import { readdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { startRelay, type Relay } from '../../../src/entry/relay.ts'
-import { AlbumMember, newPhoto } from '../../setup/album-member.ts'
-import { albumRules, type AlbumHostOptions, type AlbumRelay } from '../../setup/album-suite.ts'
+import { AlbumMember, newPhoto } from '../../setup/relay/album-member.ts'
+import {
+  albumRules,
+  type AlbumHostOptions,
+  type AlbumRelay
+} from '../../setup/relay/album-suite.ts'
 import { temporaryFolder } from '../../setup/peers.ts'
-import { sampleOf, testRelay } from '../../setup/relay-fixtures.ts'
+import { sampleOf, testRelay } from '../../setup/relay/relay-fixtures.ts'
 import { until } from '../../setup/until.ts'
 
 const dayMs = 86_400_000

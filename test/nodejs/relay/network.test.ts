@@ -21,9 +21,9 @@ import {
   portOf,
   sampleOf,
   testRelay
-} from '../../setup/relay-fixtures.ts'
-import { slowLink } from '../../setup/slow-link.ts'
-import { pipeBothWays, tcpProxy } from '../../setup/tcp-proxy.ts'
+} from '../../setup/relay/relay-fixtures.ts'
+import { slowLink } from '../../setup/links/slow-link.ts'
+import { pipeBothWays, tcpProxy } from '../../setup/links/tcp-proxy.ts'
 import { until } from '../../setup/until.ts'
 import { virtualClock } from '../../setup/virtual-clock.ts'
 

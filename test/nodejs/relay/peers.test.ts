@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { createPeer, createSecret, type Peer, type PeerOptions } from '../../../src/entry/nodejs.ts'
 import { testRandom } from '../../setup/network-peers.ts'
-import { testRelay } from '../../setup/relay-fixtures.ts'
+import { testRelay } from '../../setup/relay/relay-fixtures.ts'
 import { eventually, until } from '../../setup/until.ts'
 
 const secret = createSecret()

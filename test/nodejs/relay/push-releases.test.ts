@@ -4,8 +4,8 @@ import type * as today from '../../../src/entry/relay.ts'
 import { askRelay } from '../../../src/groups/browser/notifications/relay-client.ts'
 import { encodeRequest } from '../../../src/relay-formats/push.ts'
 import { temporaryFolder } from '../../setup/peers.ts'
-import { PushGroup, testPushService } from '../../setup/push-suite.ts'
-import { testRelay } from '../../setup/relay-fixtures.ts'
+import { PushGroup, testPushService } from '../../setup/relay/push-suite.ts'
+import { testRelay } from '../../setup/relay/relay-fixtures.ts'
 import { entryOfRelease } from '../../setup/release-sources.ts'
 
 test('a relay of 0.8.0 serves a storage with subscriptions, refuses a notice for good, and leaves them there', async () => {

@@ -7,12 +7,17 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import type { RelayMailboxOptions } from '../../../src/entry/relay.ts'
 import { temporaryFolder } from '../../setup/peers.ts'
-import { RunningProgram } from '../../setup/program-process.ts'
-import { PushGroup, pushRules, testPushService, type PushHost } from '../../setup/push-suite.ts'
-import { testRelay } from '../../setup/relay-fixtures.ts'
+import { RunningProgram } from '../../setup/processes/program-process.ts'
+import {
+  PushGroup,
+  pushRules,
+  testPushService,
+  type PushHost
+} from '../../setup/relay/push-suite.ts'
+import { testRelay } from '../../setup/relay/relay-fixtures.ts'
 import { long } from '../../setup/sample.ts'
 import { samplesOf } from '../../setup/scrape.ts'
-import { smallS3 } from '../../setup/small-s3.ts'
+import { smallS3 } from '../../setup/buckets/small-s3.ts'
 import { until } from '../../setup/until.ts'
 
 async function host(mailboxes: RelayMailboxOptions) {

@@ -9,7 +9,7 @@ import { startRelay, type RelayOptions } from '../../../src/entry/relay.ts'
 import { relayLimitDefaults } from '../../../src/relay/nodejs/options.ts'
 import { ByteQuota } from '../../../src/relay/limits/byte-quota.ts'
 import { testClock } from '../../setup/network-peers.ts'
-import { RunningProgram } from '../../setup/program-process.ts'
+import { RunningProgram } from '../../setup/processes/program-process.ts'
 import {
   barePeer,
   clusterKey,
@@ -24,7 +24,7 @@ import {
   from,
   refusal,
   registered
-} from '../../setup/relay-fixtures.ts'
+} from '../../setup/relay/relay-fixtures.ts'
 import { until } from '../../setup/until.ts'
 
 describe('limits', () => {

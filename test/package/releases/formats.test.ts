@@ -30,7 +30,7 @@ import { rowOfGrave } from '../../../src/dynamo/protocol/replica/grave-keys.ts'
 import { decodeCached } from '../../../src/store/sync/local/cache-rows.ts'
 import { encodeCached } from '../../../src/store/sync/local/cache-row-writing.ts'
 import { decodeEntry, encodeEntry } from '../../../src/store/sync/outbox/entry-row.ts'
-import { rowsOnDisk } from '../../setup/disk-rows.ts'
+import { rowsOnDisk } from '../../setup/storage/disk-rows.ts'
 import { newFolder } from '../../setup/folders.ts'
 import { readText } from '../../setup/project.ts'
 import {

@@ -6,9 +6,9 @@ import { mkdtempSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type * as Core from '../../../src/entry/core.ts'
 import type * as Nodejs from '../../../src/entry/nodejs.ts'
-import { RunningProgram } from '../../setup/program-process.ts'
+import { RunningProgram } from '../../setup/processes/program-process.ts'
 import { projectFolder } from '../../setup/project.ts'
-import { runCommand } from '../../setup/test-terminal.ts'
+import { runCommand } from '../../setup/processes/test-terminal.ts'
 import { entriesOf, sortedNames, type Names } from './declarations.ts'
 
 /** The file `surface.json` of a release. */

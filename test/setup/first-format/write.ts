@@ -10,7 +10,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
 import { gzipSync } from 'node:zlib'
 import type * as Library from '../../../src/entry/nodejs.ts'
-import { rowsOnDisk } from '../disk-rows.ts'
+import { rowsOnDisk } from '../storage/disk-rows.ts'
 import { newFolder } from '../folders.ts'
 import {
   clusterEntries,

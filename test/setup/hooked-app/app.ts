@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { freePorts } from '../../../src/cli/start/listen.ts'
 import { createPeer } from '../../../src/entry/nodejs.ts'
 import { collectionsOf } from '../../../src/entry/teams.ts'
-import { endWithThisProcess } from '../own-children.ts'
+import { endWithThisProcess } from '../processes/own-children.ts'
 import { model } from './model.ts'
 
 type Status = Record<'calls' | 'waiting' | 'stuck' | 'peakMb' | 'cpuMs', number>

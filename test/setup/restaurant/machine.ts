@@ -5,7 +5,7 @@ import { defineAction } from '../../../src/entry/actions.ts'
 import { dynameshAdapter } from '../../../src/entry/better-auth.ts'
 import { startServer, type ServerOptions } from '../../../src/entry/server.ts'
 import { collectionsOf } from '../../../src/entry/teams.ts'
-import { cookiesOf, password, quickOptions } from '../accounts.ts'
+import { cookiesOf, password, quickOptions } from '../app/accounts.ts'
 import { model, staff, team } from './model.ts'
 
 export type MachineOptions = Omit<ServerOptions<void, typeof model>, 'cluster' | 'login'>

@@ -6,8 +6,8 @@ export const essentialTests: readonly string[] = [
   ...projectFiles('test/simulated/dynamo/paper/section-4-*.test.ts'),
   // Real disks and sockets.
   'test/nodejs/adapters/filesystem-crash.test.ts',
-  'test/nodejs/store/outbox.test.ts',
-  'test/nodejs/store/requests.test.ts',
+  'test/nodejs/store/sync/outbox.test.ts',
+  'test/nodejs/store/sync/requests.test.ts',
   // A group with a mailbox: under virtual time, and with real folders at a real relay.
   'test/simulated/store/mailbox/never-together.test.ts',
   'test/package/releases/group.test.ts',

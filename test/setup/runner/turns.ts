@@ -6,36 +6,36 @@
  */
 export const turns: readonly (readonly string[])[] = [
   [
-    'test/e2e/tutorial.test.ts',
-    'test/e2e/rendered.test.ts',
-    'test/e2e/page.test.ts',
+    'test/e2e/app/tutorial.test.ts',
+    'test/e2e/app/rendered.test.ts',
+    'test/e2e/web/page.test.ts',
     'test/nodejs/app/model/space.test.ts',
     'test/nodejs/app/actions/deploys.test.ts'
   ],
   [
     'test/simulated/app/day/day.test.ts',
-    'test/e2e/built-starter.test.ts',
-    'test/e2e/approvals.test.ts',
-    'test/e2e/page-tour.test.ts',
-    'test/e2e/page-dynamo.test.ts',
+    'test/e2e/app/built-starter.test.ts',
+    'test/e2e/app/approvals.test.ts',
+    'test/e2e/web/page-tour.test.ts',
+    'test/e2e/web/page-dynamo.test.ts',
     'test/nodejs/integrations/better-auth/suites-on-one-server.test.ts',
     'test/nodejs/app/server/island.test.ts',
     'test/nodejs/app/teams/crashes.test.ts'
   ],
   [
-    'test/e2e/team-board.test.ts',
-    'test/e2e/better-auth.test.ts',
-    'test/e2e/family.test.ts',
+    'test/e2e/app/team-board.test.ts',
+    'test/e2e/app/better-auth.test.ts',
+    'test/e2e/groups/family.test.ts',
     'test/nodejs/app/model/servers.test.ts',
     'test/nodejs/cli/operator/erase.test.ts',
     'test/nodejs/cli/operator/teams.test.ts',
     'test/simulated/integrations/better-auth/accounts.test.ts'
   ],
   [
-    'test/e2e/starter-login.test.ts',
-    'test/e2e/model.test.ts',
-    'test/e2e/day.test.ts',
-    'test/e2e/lan.test.ts',
+    'test/e2e/app/starter-login.test.ts',
+    'test/e2e/app/model.test.ts',
+    'test/e2e/app/day.test.ts',
+    'test/e2e/web/lan.test.ts',
     'test/nodejs/integrations/better-auth/suites-on-three-servers.test.ts',
     'test/nodejs/app/server/folder.test.ts',
     'test/simulated/app/rules/rules.test.ts'

@@ -10,7 +10,7 @@ import { createPeer, record, text, type DataTypeCollection } from '../../../src/
 import { newFolder } from '../folders.ts'
 import { openProfile } from '../launch.ts'
 import { serveTabPage } from '../tab-page.ts'
-import { tcpProxy } from '../tcp-proxy.ts'
+import { tcpProxy } from '../links/tcp-proxy.ts'
 import type { typing as app } from './app.ts'
 
 declare global {

@@ -9,7 +9,7 @@ import {
   type WorkerRelayOptions
 } from '../../../src/entry/relay-cloudflare.ts'
 import type { Bindings, ObjectState } from '../../../src/relay/cloudflare/runtime/types.ts'
-import { admitByCookie } from '../admit-by-cookie.ts'
+import { admitByCookie } from '../relay/admit-by-cookie.ts'
 
 export type ProbedOptions = WorkerRelayOptions & { readonly admitsByCookie?: boolean }
 export type Meters = typeof meters

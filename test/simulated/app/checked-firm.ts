@@ -5,7 +5,7 @@ import { checkedRules, type AppRules } from '../../../src/app/model/rules.ts'
 import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import type { DataTypeCollection, Peer } from '../../../src/entry/public.ts'
 import { checkWrites } from '../../../src/app/runtime/write-check.ts'
-import { ada as server } from '../../setup/cast.ts'
+import { ada as server } from '../../setup/dynamo/cast.ts'
 import { guardedCluster } from '../authority.ts'
 import { backUp } from '../store/restored-server.ts'
 

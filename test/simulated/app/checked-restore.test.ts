@@ -6,7 +6,7 @@ import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import { record, text, type Peer } from '../../../src/entry/public.ts'
 import { defineModel } from '../../../src/entry/teams.ts'
 import { checkWrites } from '../../../src/app/runtime/write-check.ts'
-import { ada as server } from '../../setup/cast.ts'
+import { ada as server } from '../../setup/dynamo/cast.ts'
 import { guardedCluster } from '../authority.ts'
 import { backUp } from '../store/restored-server.ts'
 

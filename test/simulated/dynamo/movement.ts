@@ -8,7 +8,7 @@ import { recordHash } from '../../../src/dynamo/core/versions/record-hash.ts'
 import { expect } from 'vitest'
 import type { Cluster, ClusterOptions } from '../../../src/simulation/cluster/cluster.ts'
 import { divergences } from '../../../src/simulation/checks/convergence.ts'
-import { ada, clusterOf } from '../../setup/cast.ts'
+import { ada, clusterOf } from '../../setup/dynamo/cast.ts'
 
 export interface Movement {
   /** Records sent, by the peer that sent them. */

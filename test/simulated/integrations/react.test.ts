@@ -1,5 +1,5 @@
 /**
- * The hooks on a server. `e2e/p2p-starter.test.ts` has them in a browser, under StrictMode.
+ * The hooks on a server. `e2e/groups/p2p-starter.test.ts` has them in a browser, under StrictMode.
  */
 import { registerHooks } from 'node:module'
 import { setImmediate } from 'node:timers/promises'
@@ -15,7 +15,7 @@ import {
   useRefused,
   useSyncState
 } from '../../../src/entry/react.ts'
-import { ada, clusterOf } from '../../setup/cast.ts'
+import { ada, clusterOf } from '../../setup/dynamo/cast.ts'
 
 test('server rendering shows that nothing is known, and does not even load a peer', async () => {
   const imported: string[] = []

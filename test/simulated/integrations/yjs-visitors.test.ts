@@ -9,7 +9,7 @@ import {
   Doc,
   relativePositionToJSON
 } from 'yjs'
-import { ada, clusterOf } from '../../setup/cast.ts'
+import { ada, clusterOf } from '../../setup/dynamo/cast.ts'
 import { openNote } from './open-doc.ts'
 
 /** Each state is said by a visitor of its own. Gives them as they arrive. */

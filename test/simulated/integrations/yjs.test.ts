@@ -1,6 +1,6 @@
 /**
  * Yjs documents as applications use them. `yjs-under-faults.test.ts` has random runs, and
- * `e2e/shared-text.test.ts` a real editor.
+ * `e2e/integrations/shared-text.test.ts` a real editor.
  */
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { Awareness } from 'y-protocols/awareness'
@@ -21,7 +21,7 @@ import type { KeyInput, Peer, RangeEntry } from '../../../src/entry/public.ts'
 import { deleteDoc, syncDoc } from '../../../src/entry/yjs.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { keyBytes } from '../../../src/store/support/key-input.ts'
-import { ada, addTab, ben, clusterOf, cutOff } from '../../setup/cast.ts'
+import { ada, addTab, ben, clusterOf, cutOff } from '../../setup/dynamo/cast.ts'
 import { guardedCluster, own, type Terms } from '../authority.ts'
 import { openNote, storedText, type OpenNote } from './open-doc.ts'
 

@@ -1,9 +1,9 @@
 /** Planted bugs of graves, of a peer's return from a long absence, and of a rebuilt cluster. */
 import type { PlantedBug } from './planted-bug.ts'
 
-const graves = 'simulated/dynamo/graves.test.ts'
-const longAbsence = 'simulated/dynamo/long-absence.test.ts'
-const rebuilt = 'simulated/dynamo/rebuilt-cluster.test.ts'
+const graves = 'simulated/dynamo/absence/graves.test.ts'
+const longAbsence = 'simulated/dynamo/absence/long-absence.test.ts'
+const rebuilt = 'simulated/dynamo/membership/rebuilt-cluster.test.ts'
 
 export const absenceBugs: readonly PlantedBug[] = [
   {

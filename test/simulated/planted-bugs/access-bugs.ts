@@ -1,10 +1,10 @@
 /** Planted bugs of what a grant covers, of taking it back, and of quotas. */
 import type { PlantedBug } from './planted-bug.ts'
 
-const cutoffs = 'simulated/dynamo/cutoffs.test.ts'
-const hostile = 'simulated/dynamo/hostile-client.test.ts'
-const scope = 'simulated/dynamo/grant-scope.test.ts'
-const quotas = 'simulated/dynamo/quotas.test.ts'
+const cutoffs = 'simulated/dynamo/access/cutoffs.test.ts'
+const hostile = 'simulated/dynamo/access/hostile-client.test.ts'
+const scope = 'simulated/dynamo/access/grant-scope.test.ts'
+const quotas = 'simulated/dynamo/access/quotas.test.ts'
 
 export const accessBugs: readonly PlantedBug[] = [
   {
@@ -13,7 +13,7 @@ export const accessBugs: readonly PlantedBug[] = [
     file: 'store/engine/access/ticket-holder.ts',
     find: 'if (keepsStoredTicket) this.#backoffMs = 0',
     replace: 'if (keepsStoredTicket) this.#backoffMs = 500',
-    foundBy: 'simulated/store/tab-tickets.test.ts'
+    foundBy: 'simulated/store/tabs/tab-tickets.test.ts'
   },
   {
     name: 'room-grant-covers-keys',

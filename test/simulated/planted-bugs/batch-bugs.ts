@@ -1,7 +1,7 @@
 /** The planted bugs of batches, of the order of awaited writes, and of `until: 'saved here'`. */
 import type { PlantedBug } from './planted-bug.ts'
 
-const foundBy = 'simulated/store/batches.test.ts'
+const foundBy = 'simulated/store/collections/batches.test.ts'
 const tableTest = 'unit/integrations/tanstack.test.ts'
 const outbox = 'store/sync/outbox/outbox.ts'
 const failedWrites = 'store/sync/outbox/failed-writes.ts'
@@ -83,7 +83,7 @@ export const batchBugs: readonly PlantedBug[] = [
     file: 'store/engine/driver/protocol.ts',
     find: 'with(owner) >= orderedPutsSince',
     replace: 'with(owner) < orderedPutsSince',
-    foundBy: 'simulated/store/backlog-order.test.ts'
+    foundBy: 'simulated/store/outbox/backlog-order.test.ts'
   },
   {
     name: 'one-list-goes-in-single-file',
@@ -197,6 +197,6 @@ export const batchBugs: readonly PlantedBug[] = [
     file: 'store/sync/outbox/callers.ts',
     find: "options.until === 'saved here' ? 0",
     replace: "options.until === 'saved here' ? 1000",
-    foundBy: 'simulated/store/saved-here.test.ts'
+    foundBy: 'simulated/store/outbox/saved-here.test.ts'
   }
 ]

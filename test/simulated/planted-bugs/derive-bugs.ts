@@ -64,7 +64,7 @@ export const deriveBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/feed/list-logs.ts',
     find: 'this.#savedTallies.size > 0',
     replace: 'this.#savedTallies.size < 0',
-    foundBy: 'simulated/dynamo/saved-tallies.test.ts'
+    foundBy: 'simulated/dynamo/replica/saved-tallies.test.ts'
   },
   {
     name: 'saved-tally-outlives-a-salvage',
@@ -72,6 +72,6 @@ export const deriveBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/feed/saved-tallies.ts',
     find: 'if (!isComplete) return []',
     replace: '',
-    foundBy: 'simulated/dynamo/saved-tallies.test.ts'
+    foundBy: 'simulated/dynamo/replica/saved-tallies.test.ts'
   }
 ]

@@ -111,7 +111,7 @@ const ofTabs: readonly PlantedBug[] = [
     file: 'store/peer/collections/entry-write.ts',
     find: 'others : unseenIn(others, applied.base)',
     replace: 'others : unseenIn(others, others)',
-    foundBy: 'simulated/store/merged-expiries.test.ts'
+    foundBy: 'simulated/store/collections/merged-expiries.test.ts'
   },
   {
     name: 'expired-offer-is-edited',
@@ -119,7 +119,7 @@ const ofTabs: readonly PlantedBug[] = [
     file: 'store/peer/tabs/carried-updates.ts',
     find: 'keptExpiryMs(offer?.siblings ?? []) || Infinity',
     replace: 'keptExpiryMs(offer?.siblings ?? []) + Infinity',
-    foundBy: 'simulated/store/leaving-page.test.ts'
+    foundBy: 'simulated/store/tabs/leaving-page.test.ts'
   },
   {
     name: 'offer-hides-newer-value',
@@ -127,7 +127,7 @@ const ofTabs: readonly PlantedBug[] = [
     file: 'store/peer/collections/entry-write.ts',
     find: 'unseenIn(beside, base)',
     replace: 'unseenIn(beside, beside)',
-    foundBy: 'simulated/store/leaving-page.test.ts'
+    foundBy: 'simulated/store/tabs/leaving-page.test.ts'
   },
   {
     name: 'reader-stays-with-browser',
@@ -135,7 +135,7 @@ const ofTabs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/feed/follower.ts',
     find: 'connectedServers > servers',
     replace: 'connectedServers < servers',
-    foundBy: 'simulated/dynamo/stale-replicas.test.ts'
+    foundBy: 'simulated/dynamo/requests/stale-replicas.test.ts'
   },
   {
     name: 'own-replica-is-current',
@@ -143,7 +143,7 @@ const ofTabs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/partition/routing.ts',
     find: '!routing.isDurable(self) &&',
     replace: 'routing.isDurable(self) &&',
-    foundBy: 'simulated/dynamo/stale-replicas.test.ts'
+    foundBy: 'simulated/dynamo/requests/stale-replicas.test.ts'
   },
   {
     name: 'one-number-for-each-tab',
@@ -151,7 +151,7 @@ const ofTabs: readonly PlantedBug[] = [
     file: 'store/sync/outbox/taken-calls.ts',
     find: 'equalBytes(overwritten, key)',
     replace: 'equalBytes(overwritten, overwritten)',
-    foundBy: 'simulated/store/repeated-calls.test.ts'
+    foundBy: 'simulated/store/tabs/repeated-calls.test.ts'
   },
   {
     name: 'one-number-for-each-key',
@@ -160,7 +160,7 @@ const ofTabs: readonly PlantedBug[] = [
     file: 'store/sync/outbox/taken-calls.ts',
     find: 'if (call.overwrites) record',
     replace: 'if (key !== undefined) record',
-    foundBy: 'simulated/store/repeated-calls.test.ts'
+    foundBy: 'simulated/store/tabs/repeated-calls.test.ts'
   },
   {
     name: 'batch-lands-after-its-delete',
@@ -168,7 +168,7 @@ const ofTabs: readonly PlantedBug[] = [
     file: 'store/sync/requests/batch.ts',
     find: 'leftOut.size > 0',
     replace: 'leftOut.size < 0',
-    foundBy: 'simulated/store/repeated-calls.test.ts'
+    foundBy: 'simulated/store/tabs/repeated-calls.test.ts'
   },
   {
     name: 'clear-is-repeated',
@@ -176,7 +176,7 @@ const ofTabs: readonly PlantedBug[] = [
     file: 'store/peer/service/clear.ts',
     find: '!== undefined) throw interrupted()',
     replace: '=== null) throw interrupted()',
-    foundBy: 'simulated/store/repeated-calls.test.ts'
+    foundBy: 'simulated/store/tabs/repeated-calls.test.ts'
   },
   {
     name: 'failed-write-keeps-its-mark',
@@ -184,7 +184,7 @@ const ofTabs: readonly PlantedBug[] = [
     file: 'store/sync/outbox/failed-writes.ts',
     find: "row !== 'stored'))",
     replace: "row === 'stored'))",
-    foundBy: 'simulated/store/repeated-calls.test.ts'
+    foundBy: 'simulated/store/tabs/repeated-calls.test.ts'
   },
   {
     name: 'repeated-update-is-denied',
@@ -202,7 +202,7 @@ const ofTabs: readonly PlantedBug[] = [
     file: openCalls,
     find: 'repeated.length > 0',
     replace: 'repeated.length < 0',
-    foundBy: 'simulated/store/tabs.test.ts'
+    foundBy: 'simulated/store/tabs/tabs.test.ts'
   },
   {
     name: 'watch-stays-with-old-leader',

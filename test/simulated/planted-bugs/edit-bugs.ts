@@ -2,7 +2,7 @@
 import type { PlantedBug } from './planted-bug.ts'
 
 const attempts = 'unit/store/crdt/attempts.test.ts'
-const requestIds = 'simulated/dynamo/request-ids.test.ts'
+const requestIds = 'simulated/dynamo/requests/request-ids.test.ts'
 
 export const editBugs: readonly PlantedBug[] = [
   {
@@ -11,7 +11,7 @@ export const editBugs: readonly PlantedBug[] = [
     file: 'store/peer/collections/editor.ts',
     find: 'shown.isKnown && shown.isEditable &&',
     replace: 'shown.isKnown &&',
-    foundBy: 'simulated/store/edits-at-once.test.ts'
+    foundBy: 'simulated/store/collections/edits-at-once.test.ts'
   },
   {
     name: 'typing-waits-for-a-put',
@@ -19,7 +19,7 @@ export const editBugs: readonly PlantedBug[] = [
     file: 'store/peer/collections/editor.ts',
     find: 'if (isBuiltOn) this.#edits',
     replace: 'if (false) this.#edits',
-    foundBy: 'simulated/store/edits-at-once.test.ts'
+    foundBy: 'simulated/store/collections/edits-at-once.test.ts'
   },
   {
     name: 'undo-counts-anew',
@@ -27,7 +27,7 @@ export const editBugs: readonly PlantedBug[] = [
     file: 'store/crdt/known-counts.ts',
     find: 'name === COUNTER_NODE && old === undefined',
     replace: 'false',
-    foundBy: 'simulated/store/undo.test.ts'
+    foundBy: 'simulated/store/collections/undo.test.ts'
   },
   {
     name: 'upgrade-stored-from-kept',
@@ -35,7 +35,7 @@ export const editBugs: readonly PlantedBug[] = [
     file: 'store/peer/collections/formats.ts',
     find: '(isKept || current.version >= version)',
     replace: '((isKept && false) || current.version >= version)',
-    foundBy: 'simulated/store/tidying.test.ts'
+    foundBy: 'simulated/store/engine/tidying.test.ts'
   },
   {
     name: 'repetition-takes-first-dot',
@@ -51,7 +51,7 @@ export const editBugs: readonly PlantedBug[] = [
     file: 'store/peer/collections/entry-write.ts',
     find: 'unseen.length ===',
     replace: 'unseen.length >=',
-    foundBy: 'simulated/store/edits-at-once.test.ts'
+    foundBy: 'simulated/store/collections/edits-at-once.test.ts'
   },
   {
     name: 'edit-outlives-its-base',
@@ -59,7 +59,7 @@ export const editBugs: readonly PlantedBug[] = [
     file: 'store/peer/collections/entry-write.ts',
     find: 'if (edit.failure !== undefined) throw edit.failure',
     replace: '',
-    foundBy: 'nodejs/store/live.test.ts'
+    foundBy: 'nodejs/store/peer/live.test.ts'
   },
   {
     name: 'edit-leaves-at-its-answer',
@@ -75,7 +75,7 @@ export const editBugs: readonly PlantedBug[] = [
     file: 'store/sync/requests/edit-basis.ts',
     find: 'this.#endWaitByKey.get(name)?.()',
     replace: 'this.#endWaitByKey.has(name)',
-    foundBy: 'simulated/store/waiting-edits.test.ts'
+    foundBy: 'simulated/store/outbox/waiting-edits.test.ts'
   },
   {
     name: 'put-beside-its-draft',
@@ -83,7 +83,7 @@ export const editBugs: readonly PlantedBug[] = [
     file: 'store/sync/requests/update.ts',
     find: 'draft.onTopOf(reading.record)',
     replace: 'reading.record',
-    foundBy: 'simulated/store/restored-drafts.test.ts'
+    foundBy: 'simulated/store/outbox/restored-drafts.test.ts'
   },
   {
     name: 'early-draft-without-its-call',
@@ -91,7 +91,7 @@ export const editBugs: readonly PlantedBug[] = [
     file: 'store/sync/requests/edit-basis.ts',
     find: 'isInOrder ? ownCalls : []',
     replace: '[]',
-    foundBy: 'simulated/store/early-updates-in-tabs.test.ts'
+    foundBy: 'simulated/store/tabs/early-updates-in-tabs.test.ts'
   },
   {
     name: 'retired-beside-refused',
@@ -99,7 +99,7 @@ export const editBugs: readonly PlantedBug[] = [
     file: 'store/peer/service/direct-link.ts',
     find: 'entries.at.refused.size > 0',
     replace: 'entries.at.refused.size < 0',
-    foundBy: 'simulated/store/refused-writes.test.ts'
+    foundBy: 'simulated/store/outbox/refused-writes.test.ts'
   },
   {
     name: 'repeats-add-up',

@@ -14,7 +14,7 @@ export const mailboxBugs: readonly PlantedBug[] = [
     file: 'store/peer/tabs/first-visit.ts',
     find: 'this.#shownNames = names',
     replace: 'this.#shownNames = undefined',
-    foundBy: 'nodejs/store/first-visit.test.ts'
+    foundBy: 'nodejs/store/tabs/first-visit.test.ts'
   },
   {
     name: 'mailbox-replays-its-log',

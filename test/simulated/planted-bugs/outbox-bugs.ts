@@ -1,9 +1,9 @@
 /** The planted bugs of a device's outbox. */
 import type { PlantedBug } from './planted-bug.ts'
 
-const foundBy = 'simulated/store/outbox.test.ts'
-const byOldWrites = 'simulated/store/old-writes.test.ts'
-const byRefusals = 'simulated/store/refused-writes.test.ts'
+const foundBy = 'simulated/store/outbox/outbox.test.ts'
+const byOldWrites = 'simulated/store/outbox/old-writes.test.ts'
+const byRefusals = 'simulated/store/outbox/refused-writes.test.ts'
 
 export const outboxBugs: readonly PlantedBug[] = [
   {
@@ -28,7 +28,7 @@ export const outboxBugs: readonly PlantedBug[] = [
     file: 'store/peer/collections/editor.ts',
     find: 'const asShown = this.#edits.isAnyUnfinished(edit.key)',
     replace: 'const asShown = false',
-    foundBy: 'simulated/store/tabs.test.ts'
+    foundBy: 'simulated/store/tabs/tabs.test.ts'
   },
   {
     name: 'new-id-after-reload',

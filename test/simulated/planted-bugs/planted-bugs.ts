@@ -71,7 +71,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'store/crdt/upgrades.ts',
     find: 'if (upgrades.length < 2) return store',
     replace: 'if (upgrades.length < 99) return store',
-    foundBy: 'simulated/store/merges.test.ts'
+    foundBy: 'simulated/store/collections/merges.test.ts'
   },
   {
     name: 'upgrade-undoes-removal',
@@ -111,7 +111,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'store/crdt/data-types.ts',
     find: "!isChanged && !edit.isNew && edit.kind !== 'put'",
     replace: '!isChanged && !edit.isNew',
-    foundBy: 'simulated/store/merges.test.ts'
+    foundBy: 'simulated/store/collections/merges.test.ts'
   },
   {
     name: 'actor-goes-on-blindly',
@@ -143,7 +143,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/core/versions/overdue.ts',
     find: 'if (!siblings.some(isExpired)) return record',
     replace: 'if (siblings.length > 0) return record',
-    foundBy: 'simulated/store/expiry.test.ts'
+    foundBy: 'simulated/store/engine/expiry.test.ts'
   },
   {
     name: 'renewal-taken-for-new',
@@ -151,7 +151,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/core/versions/overdue.ts',
     find: 'marker === undefined',
     replace: 'marker === undefined || wallTime > 0',
-    foundBy: 'simulated/store/expiry.test.ts'
+    foundBy: 'simulated/store/engine/expiry.test.ts'
   },
   {
     name: 'delete-taken-for-renewal',
@@ -159,7 +159,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/core/versions/overdue.ts',
     find: 'generation <= dueGeneration ||',
     replace: 'generation >= 0 ||',
-    foundBy: 'simulated/store/expiry.test.ts'
+    foundBy: 'simulated/store/engine/expiry.test.ts'
   },
   {
     name: 'own-clock-trusted',
@@ -167,7 +167,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/membership/server-clocks.ts',
     find: 'return this.#leadMs ?? 0',
     replace: 'return 0',
-    foundBy: 'simulated/store/expiry.test.ts'
+    foundBy: 'simulated/store/engine/expiry.test.ts'
   },
   // The feed of a list.
   {
@@ -176,7 +176,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/feed/list-sums.ts',
     find: 'record === undefined ? 0 : hashOf(key, recordHashBytes(record))',
     replace: 'checksumOf(key, record)',
-    foundBy: 'simulated/dynamo/feed.test.ts'
+    foundBy: 'simulated/dynamo/feed/feed.test.ts'
   },
   {
     name: 'feed-match-undated',
@@ -184,7 +184,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/feed/feed-server.ts',
     find: 'atMs <= state.atMs + time.graceMs / 2',
     replace: 'atMs + time.graceMs > 0',
-    foundBy: 'simulated/dynamo/feed.test.ts'
+    foundBy: 'simulated/dynamo/feed/feed.test.ts'
   },
   {
     name: 'feed-of-a-passing-owner',
@@ -192,7 +192,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/feed/readiness.ts',
     find: '!stays(routing.self) &&',
     replace: '!stays(routing.self) && routing.isJoining(routing.self) &&',
-    foundBy: 'simulated/dynamo/feed.test.ts'
+    foundBy: 'simulated/dynamo/feed/feed.test.ts'
   },
   {
     name: 'feed-break-unnoticed',
@@ -200,7 +200,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/feed/list-logs.ts',
     find: 'Math.max(log.head.sinceMs, this.#unbroken.sinceMs)',
     replace: 'log.head.sinceMs',
-    foundBy: 'simulated/dynamo/feed.test.ts'
+    foundBy: 'simulated/dynamo/feed/feed.test.ts'
   },
   {
     name: 'feed-goes-back-unsaid',
@@ -208,7 +208,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/feed/follower.ts',
     find: '      yield* this.#deliver({})\n    }\n    this.#isFromNow',
     replace: '    }\n    this.#isFromNow',
-    foundBy: 'simulated/dynamo/feed.test.ts'
+    foundBy: 'simulated/dynamo/feed/feed.test.ts'
   },
   {
     name: 'feed-resets-unsaid',
@@ -216,7 +216,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'store/sync/feed/list-feed.ts',
     find: 'reset && this.#lastPage.cursor.length > 0',
     replace: 'reset && this.#lastPage.cursor.length < 0',
-    foundBy: 'simulated/dynamo/feed.test.ts'
+    foundBy: 'simulated/dynamo/feed/feed.test.ts'
   },
   {
     name: 'feed-log-read-too-far',
@@ -224,7 +224,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/feed/feed-server.ts',
     find: 'number: logs.durable',
     replace: 'number: logs.durable + 1000',
-    foundBy: 'simulated/dynamo/feed.test.ts'
+    foundBy: 'simulated/dynamo/feed/feed.test.ts'
   },
   {
     name: 'feed-reports-reaps',
@@ -232,7 +232,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/feed/list-logs.ts',
     find: 'if (after !== undefined) this.dependencies.livePages.changed(log, key, after)',
     replace: 'this.dependencies.livePages.changed(log, key, after ?? (before as StoredRecord))',
-    foundBy: 'simulated/dynamo/feed.test.ts'
+    foundBy: 'simulated/dynamo/feed/feed.test.ts'
   },
   {
     name: 'feed-loss-as-reap',
@@ -240,7 +240,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/feed/list-logs.ts',
     find: 'before !== undefined && !isDeleted(before)',
     replace: 'before !== undefined && !isDeleted(before) && before.siblings.length < 0',
-    foundBy: 'simulated/dynamo/feed.test.ts'
+    foundBy: 'simulated/dynamo/feed/feed.test.ts'
   },
   {
     name: 'feed-reset-with-tombstones',
@@ -248,7 +248,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/feed/feed-server.ts',
     find: '({ record }) => !isDeleted(record)',
     replace: '({ record }) => !isDeleted(record) || record.siblings.length > 0',
-    foundBy: 'simulated/dynamo/feed.test.ts'
+    foundBy: 'simulated/dynamo/feed/feed.test.ts'
   },
   {
     name: 'feed-grant-not-checked',
@@ -256,7 +256,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/feed/live-pages.ts',
     find: ' || !this.dependencies.rights.mayList(peer, prefix)',
     replace: '',
-    foundBy: 'simulated/dynamo/feed.test.ts'
+    foundBy: 'simulated/dynamo/feed/feed.test.ts'
   },
   {
     name: 'feed-gap-unseen',
@@ -264,7 +264,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/feed/follower.ts',
     find: ' || live.after > version',
     replace: '',
-    foundBy: 'simulated/dynamo/feed.test.ts'
+    foundBy: 'simulated/dynamo/feed/feed.test.ts'
   },
   // Members that lie.
   {
@@ -330,7 +330,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     find: 'this.#mergeAgain()\n    return this.#firstMissing()',
     replace:
       'this.#merged = siblingsAlone(this.#merged.siblings.filter(held => held.dot !== dot)); return this.#firstMissing()',
-    foundBy: 'simulated/dynamo/digest-reads.test.ts'
+    foundBy: 'simulated/dynamo/requests/digest-reads.test.ts'
   },
   {
     name: 'any-incarnation-taken',
@@ -376,7 +376,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/replica/replica-operation.ts',
     find: 'this.#afterGraves(seen, row, graves)',
     replace: 'this.#afterGraves({ ...seen, writes: [] }, row, graves)',
-    foundBy: 'simulated/dynamo/repeated-requests.test.ts'
+    foundBy: 'simulated/dynamo/requests/repeated-requests.test.ts'
   },
   {
     name: 'merge-revives-superseded',
@@ -516,7 +516,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'store/engine/driver/driver.ts',
     find: 'goneCodes.has(error.code)',
     replace: "goneCodes.has(error.code) && error.code === 'ERR_STORE_LOCKED'",
-    foundBy: 'simulated/dynamo/settling.test.ts'
+    foundBy: 'simulated/dynamo/membership/settling.test.ts'
   },
   {
     name: 'failed-write-stays',
@@ -568,7 +568,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/replica/superseded-writes.ts',
     find: ' ?? this.#pinned.get(name)?.write',
     replace: '',
-    foundBy: 'simulated/dynamo/stray-puts.test.ts'
+    foundBy: 'simulated/dynamo/requests/stray-puts.test.ts'
   },
   {
     name: 'doubt-is-denied',
@@ -583,7 +583,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/replica/replica-operation.ts',
     find: 'previous?.request === request && covers',
     replace: 'previous?.request === request && this.nowMs < 0 && covers',
-    foundBy: 'simulated/dynamo/slow-server.test.ts'
+    foundBy: 'simulated/dynamo/requests/slow-server.test.ts'
   },
   {
     name: 'late-dot-is-shown',
@@ -591,7 +591,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/core/versions/record.ts',
     find: 'wallTime < shown.wallTime ? { ...shown, wallTime } : shown',
     replace: 'dots.find(each => each.wallTime > wallTime) ?? shown',
-    foundBy: 'simulated/dynamo/slow-server.test.ts'
+    foundBy: 'simulated/dynamo/requests/slow-server.test.ts'
   },
   {
     name: 'hedge-is-recorded',
@@ -599,7 +599,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/requests/replica-server.ts',
     find: 'isTooSlow || couldCountTwice',
     replace: 'isTooSlow',
-    foundBy: 'simulated/dynamo/slow-server.test.ts'
+    foundBy: 'simulated/dynamo/requests/slow-server.test.ts'
   },
   {
     name: 'hedges-without-budget',
@@ -607,7 +607,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/requests/hedging.ts',
     find: 'this.#tokens -= 1',
     replace: 'this.#tokens -= 0',
-    foundBy: 'simulated/dynamo/slow-server.test.ts'
+    foundBy: 'simulated/dynamo/requests/slow-server.test.ts'
   },
   {
     name: 'forward-taken-twice',
@@ -615,7 +615,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/requests/replica-server.ts',
     find: 'if (this.#seenPuts.get(name) === true) return',
     replace: '',
-    foundBy: 'simulated/dynamo/coordination.test.ts'
+    foundBy: 'simulated/dynamo/requests/coordination.test.ts'
   },
   {
     name: 'empty-fallback-answers',
@@ -623,7 +623,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/requests/quorum-read.ts',
     find: 'if (countedIn(serving) === 0 && !isValueFoundLate) return false',
     replace: '',
-    foundBy: 'simulated/dynamo/read-repair.test.ts'
+    foundBy: 'simulated/dynamo/requests/read-repair.test.ts'
   },
   {
     name: 'read-by-one-ring',
@@ -631,7 +631,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/requests/quorum-read.ts',
     find: 'if (hasQuorum(serving) && (serving === next || hasQuorum(next))) return true',
     replace: 'if (hasQuorum(next)) return true',
-    foundBy: 'simulated/dynamo/reads-while-moving.test.ts'
+    foundBy: 'simulated/dynamo/handoff/reads-while-moving.test.ts'
   },
   {
     name: 'write-by-one-ring',
@@ -639,7 +639,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/requests/write-quorum.ts',
     find: 'hasQuorumAmong(quorum.serving, acknowledged, quorum)',
     replace: 'true',
-    foundBy: 'simulated/dynamo/writes-while-joining.test.ts'
+    foundBy: 'simulated/dynamo/handoff/writes-while-joining.test.ts'
   },
   {
     name: 'newcomer-vouches',
@@ -647,7 +647,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/requests/replica-server.ts',
     find: 'hadGaps || (record === undefined && gaps.isIn(partition))',
     replace: 'false',
-    foundBy: 'simulated/dynamo/lost-copies.test.ts'
+    foundBy: 'simulated/dynamo/handoff/lost-copies.test.ts'
   },
   // Repairs.
   {
@@ -657,7 +657,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     find: "if (!isSettled) this.dependencies.gaps.doubtAll('restart')",
     replace:
       "if (!isSettled && !this.dependencies.routing.isJoining(this.dependencies.routing.self)) this.dependencies.gaps.doubtAll('restart')",
-    foundBy: 'simulated/dynamo/reads-while-moving.test.ts'
+    foundBy: 'simulated/dynamo/handoff/reads-while-moving.test.ts'
   },
   {
     name: 'reads-repair-nothing',
@@ -687,7 +687,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/anti-entropy/anti-entropy.ts',
     find: 'sender.give(peer, persistent)',
     replace: 'sender.give(peer, [])',
-    foundBy: 'simulated/dynamo/anti-entropy.test.ts'
+    foundBy: 'simulated/dynamo/anti-entropy/anti-entropy.test.ts'
   },
   {
     name: 'comparisons-never-begin',
@@ -695,7 +695,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/anti-entropy/anti-entropy.ts',
     find: 'peer === undefined || !index.isComplete',
     replace: 'peer === undefined || index.isComplete',
-    foundBy: 'simulated/dynamo/anti-entropy.test.ts'
+    foundBy: 'simulated/dynamo/anti-entropy/anti-entropy.test.ts'
   },
   {
     name: 'compares-once',
@@ -704,7 +704,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/anti-entropy/anti-entropy.ts',
     find: 'found.lacking.filter(difference => seen.has(nameOf(difference)))',
     replace: 'found.lacking',
-    foundBy: 'simulated/dynamo/anti-entropy.test.ts'
+    foundBy: 'simulated/dynamo/anti-entropy/anti-entropy.test.ts'
   },
   {
     name: 'trie-misses-writes',
@@ -726,7 +726,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/partition/comparison-server.ts',
     find: ': ring === routing.ring().digest)',
     replace: ": ring !== '')",
-    foundBy: 'simulated/dynamo/membership-disagreement.test.ts'
+    foundBy: 'simulated/dynamo/membership/membership-disagreement.test.ts'
   },
   {
     name: 'trie-keeps-old-sums',
@@ -751,7 +751,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/handoff/hinted-handoff.ts',
     find: 'new Set(reply.stored)',
     replace: 'new Set(entries.keys())',
-    foundBy: 'simulated/dynamo/hints.test.ts'
+    foundBy: 'simulated/dynamo/handoff/hints.test.ts'
   },
   {
     name: 'hint-gone-though-copy-changed',
@@ -759,7 +759,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/handoff/hinted-handoff.ts',
     find: ' || recordHash(row.record) !== recordHash(delivered)',
     replace: '',
-    foundBy: 'simulated/dynamo/late-messages.test.ts'
+    foundBy: 'simulated/dynamo/requests/late-messages.test.ts'
   },
   {
     name: 'hint-lost-when-deletion-fails',
@@ -774,7 +774,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/handoff/hinted-handoff.ts',
     find: 'ownsInEitherRing(routing, key) || this.holds(key)',
     replace: 'ownsInEitherRing(routing, key)',
-    foundBy: 'simulated/dynamo/hints.test.ts'
+    foundBy: 'simulated/dynamo/handoff/hints.test.ts'
   },
   {
     name: 'hint-counts-twice',
@@ -812,7 +812,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     find: 'isFallback || routing.isClosed() ? others :',
     replace:
       'routing.isClosed() ? others : isFallback ? others.filter(owner => !recipients.has(owner)) :',
-    foundBy: 'simulated/dynamo/last-copies.test.ts'
+    foundBy: 'simulated/dynamo/handoff/last-copies.test.ts'
   },
   {
     name: 'kept-by-non-owner',
@@ -820,7 +820,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/handoff/receiver.ts',
     find: "if (!routing.ring().isOwner(routing.self, partition)) return done('refused')",
     replace: 'void [routing, partition]',
-    foundBy: 'simulated/dynamo/late-messages.test.ts'
+    foundBy: 'simulated/dynamo/requests/late-messages.test.ts'
   },
   {
     name: 'stand-in-gets-no-hint',
@@ -828,7 +828,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/requests/put-coordinator.ts',
     find: ' hintFor,',
     replace: ' hintFor: [],',
-    foundBy: 'simulated/dynamo/hints.test.ts'
+    foundBy: 'simulated/dynamo/handoff/hints.test.ts'
   },
   {
     name: 'replica-kept-by-non-owner',
@@ -836,7 +836,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/requests/replica-server.ts',
     find: "return ownsInEitherRing(routing, key) ? undefined : 'not-owner'",
     replace: 'return undefined',
-    foundBy: 'simulated/dynamo/late-messages.test.ts'
+    foundBy: 'simulated/dynamo/requests/late-messages.test.ts'
   },
 
   // Ring changes.
@@ -854,7 +854,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/handoff/delivery.ts',
     find: 'keep)).includes(false))\n     ',
     replace: 'keep)).length < 0)',
-    foundBy: 'simulated/dynamo/last-copies.test.ts'
+    foundBy: 'simulated/dynamo/handoff/last-copies.test.ts'
   },
   {
     name: 'heirs-noted-late',
@@ -863,7 +863,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'store/peer/service/lifecycle.ts',
     find: 'depart(this.run, heirs)',
     replace: 'depart(this.run, heirs.slice(0, 0))',
-    foundBy: 'simulated/dynamo/last-copies.test.ts'
+    foundBy: 'simulated/dynamo/handoff/last-copies.test.ts'
   },
   {
     name: 'refused-copy-counts-as-given',
@@ -871,7 +871,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/handoff/delivery.ts',
     find: 'stored.has(index) ? []',
     replace: 'stored.size >= 0 * index ? []',
-    foundBy: 'simulated/dynamo/deliveries.test.ts'
+    foundBy: 'simulated/dynamo/handoff/deliveries.test.ts'
   },
   {
     name: 'confirmed-while-under-way',
@@ -879,7 +879,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/handoff/sender.ts',
     find: 'yield* this.#delivery.ended()',
     replace: '',
-    foundBy: 'simulated/dynamo/deliveries.test.ts'
+    foundBy: 'simulated/dynamo/handoff/deliveries.test.ts'
   },
   {
     name: 'hurries-despite-requests',
@@ -887,7 +887,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/handoff/delivery.ts',
     find: 'admission.isQuiet &&',
     replace: 'admission.recordsPerSecond > 0 &&',
-    foundBy: 'simulated/dynamo/deliveries.test.ts'
+    foundBy: 'simulated/dynamo/handoff/deliveries.test.ts'
   },
   {
     name: 'newcomers-get-nothing',
@@ -938,7 +938,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/absence/absence.ts',
     find: "with them.\n    if (this.dependencies.membership.status === 'left') return",
     replace: 'with them.',
-    foundBy: 'simulated/dynamo/last-word.test.ts'
+    foundBy: 'simulated/dynamo/handoff/last-word.test.ts'
   },
   {
     name: 'never-left',
@@ -953,7 +953,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/absence/departure.ts',
     find: '(\n        hints.waiting().length === 0 &&\n        !otherMembers(routing).some(heir => graveExchange.owes(heir))\n      )',
     replace: 'true && !otherMembers(routing).some(heir => graveExchange.owes(heir))',
-    foundBy: 'simulated/dynamo/hints.test.ts'
+    foundBy: 'simulated/dynamo/handoff/hints.test.ts'
   },
   {
     name: 'left-unheard',
@@ -968,7 +968,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/membership/membership.ts',
     find: 'if (!this.#writer.isAllDurable) return',
     replace: '',
-    foundBy: 'simulated/dynamo/last-word.test.ts'
+    foundBy: 'simulated/dynamo/handoff/last-word.test.ts'
   },
   {
     name: 'left-without-heirs',
@@ -1088,7 +1088,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/anti-entropy/damaged-rows.ts',
     find: 'if (this.#repairing.has(name) || this.#repairing.size >= mendsMax) continue',
     replace: 'if (this.#repairing.has(name) || this.#repairing.size < mendsMax) continue',
-    foundBy: 'simulated/dynamo/damaged-rows.test.ts'
+    foundBy: 'simulated/dynamo/replica/damaged-rows.test.ts'
   },
   {
     name: 'sum-written-over-its-mark',
@@ -1114,7 +1114,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'store/sync/requests/update.ts',
     find: 'if (isStoreError(error)) return written',
     replace: 'if (!isStoreError(error)) return written',
-    foundBy: 'simulated/store/callers-habits.test.ts'
+    foundBy: 'simulated/store/collections/callers-habits.test.ts'
   },
   {
     name: 'watch-takes-back',
@@ -1123,7 +1123,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     find: "const isEarlier = order === 'equal' || (order === 'newer' && record.siblings.length > 0)",
     replace:
       "if (order === 'newer' && record.siblings.length > 0) item.record = record; const isEarlier = order === 'equal'",
-    foundBy: 'simulated/store/watching.test.ts'
+    foundBy: 'simulated/store/sync/watching.test.ts'
   },
 
   // Lists.
@@ -1133,7 +1133,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'store/sync/watch/watched-items.ts',
     find: 'return isRecent || protocol.hasHint(key)',
     replace: 'return isRecent && protocol.hasHint(key)',
-    foundBy: 'simulated/store/watching.test.ts'
+    foundBy: 'simulated/store/sync/watching.test.ts'
   },
   {
     name: 'replica-is-always-old',
@@ -1141,7 +1141,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'store/sync/local/stored-view.ts',
     find: '(ms, { wallTime }) => Math.max(ms, wallTimeMs(wallTime)),',
     replace: '(ms, { wallTime }) => Math.min(ms, wallTimeMs(wallTime)),',
-    foundBy: 'simulated/store/watching.test.ts'
+    foundBy: 'simulated/store/sync/watching.test.ts'
   },
   {
     name: 'late-digest-repairs-nothing',
@@ -1149,7 +1149,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/requests/quorum-read.ts',
     find: 'this.fetchesValues() ? undefined : this.finish()',
     replace: 'this.finish()',
-    foundBy: 'simulated/dynamo/digest-reads.test.ts'
+    foundBy: 'simulated/dynamo/requests/digest-reads.test.ts'
   },
   {
     name: 'page-has-one-copy',
@@ -1180,7 +1180,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'store/sync/local/stored-view.ts',
     find: 'items.length > 0 || hasWritten',
     replace: 'items.length >= 0 || hasWritten',
-    foundBy: 'simulated/store/offline-lists.test.ts'
+    foundBy: 'simulated/store/sync/offline-lists.test.ts'
   },
   {
     name: 'stale-replica-trusted',
@@ -1188,7 +1188,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'store/sync/local/local-view.ts',
     find: 'if (isInReplica && record',
     replace: 'if (record',
-    foundBy: 'simulated/store/offline-lists.test.ts'
+    foundBy: 'simulated/store/sync/offline-lists.test.ts'
   },
   {
     name: 'deletes-pile-up',
@@ -1196,7 +1196,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/replica/replica-operation.ts',
     find: 'dots.length < tombstoneSiblingsMax',
     replace: 'dots.length >= 0',
-    foundBy: 'simulated/store/callers-habits.test.ts'
+    foundBy: 'simulated/store/collections/callers-habits.test.ts'
   },
   {
     name: 'late-replies-not-measured',
@@ -1204,7 +1204,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/membership/reply-times.ts',
     find: 'this.#givenUp.set(id, sentAtMs)',
     replace: 'void id',
-    foundBy: 'simulated/dynamo/slow-links.test.ts'
+    foundBy: 'simulated/dynamo/requests/slow-links.test.ts'
   },
   {
     name: 'derived-row-is-never-updated',

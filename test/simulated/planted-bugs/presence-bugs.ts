@@ -1,8 +1,8 @@
 /** The planted bugs of rooms, and of the news that clients get. */
 import type { PlantedBug } from './planted-bug.ts'
 
-const foundBy = 'simulated/dynamo/presence.test.ts'
-const underFaults = 'simulated/dynamo/presence-under-faults.test.ts'
+const foundBy = 'simulated/dynamo/presence/presence.test.ts'
+const underFaults = 'simulated/dynamo/presence/presence-under-faults.test.ts'
 
 export const presenceBugs: readonly PlantedBug[] = [
   {
@@ -109,6 +109,6 @@ export const presenceBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/membership/view-notifier.ts',
     find: 'const sendsPerChange = 3',
     replace: 'const sendsPerChange = 1',
-    foundBy: 'simulated/dynamo/client-traffic.test.ts'
+    foundBy: 'simulated/dynamo/access/client-traffic.test.ts'
   }
 ]

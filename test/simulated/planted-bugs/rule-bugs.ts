@@ -62,7 +62,7 @@ export const ruleBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/membership/server-clocks.ts',
     find: 'leadMs < toleranceMs ? wallMs : wallMs - leadMs',
     replace: 'wallMs + 0 * leadMs',
-    foundBy: 'simulated/store/expiry.test.ts'
+    foundBy: 'simulated/store/engine/expiry.test.ts'
   },
   {
     name: 'agree-counts-fallbacks',

@@ -1,11 +1,11 @@
 /** The planted bugs of a device's confirmed state, and of the watches that keep it up to date. */
 import type { PlantedBug } from './planted-bug.ts'
 
-const foundBy = 'simulated/store/local-view.test.ts'
-const onDisk = 'nodejs/store/kept-copies.test.ts'
+const foundBy = 'simulated/store/sync/local-view.test.ts'
+const onDisk = 'nodejs/store/sync/kept-copies.test.ts'
 
-const keepingOffline = 'simulated/store/keeping-offline.test.ts'
-const wholeLists = 'simulated/store/whole-lists.test.ts'
+const keepingOffline = 'simulated/store/sync/keeping-offline.test.ts'
+const wholeLists = 'simulated/store/sync/whole-lists.test.ts'
 const rendered = 'simulated/app/rendered.test.ts'
 
 export const viewBugs: readonly PlantedBug[] = [
@@ -15,7 +15,7 @@ export const viewBugs: readonly PlantedBug[] = [
     file: 'store/sync/outbox/acknowledgements.ts',
     find: 'if (!isRepetition) this.#steps.confirm(',
     replace: 'if (!isRepetition && !this.#dependencies.options.durable) this.#steps.confirm(',
-    foundBy: 'simulated/store/watching.test.ts'
+    foundBy: 'simulated/store/sync/watching.test.ts'
   },
   {
     name: 'rendered-write-outranks-delete',
@@ -168,7 +168,7 @@ export const viewBugs: readonly PlantedBug[] = [
     file: 'dynamo/core/versions/overdue.ts',
     find: 'isAlive(other) && renews(other, sibling)',
     replace: 'isAlive(other)',
-    foundBy: 'simulated/store/expiry.test.ts'
+    foundBy: 'simulated/store/engine/expiry.test.ts'
   },
   {
     name: 'overdue-stays-live',
@@ -217,7 +217,7 @@ export const viewBugs: readonly PlantedBug[] = [
     file: 'store/sync/local/local-view.ts',
     find: 'const confirmed = inMemory ?? answer',
     replace: 'const confirmed = this.#inMemory(key) ?? (inMemory && answer) ?? answer',
-    foundBy: 'simulated/store/edits-at-once.test.ts'
+    foundBy: 'simulated/store/collections/edits-at-once.test.ts'
   },
   {
     name: 'hidden-value-shows-again',
@@ -265,7 +265,7 @@ export const viewBugs: readonly PlantedBug[] = [
     file: 'dynamo/protocol/requests/deferred-copies.ts',
     find: 'if (logs.countAwaited(put.key)) return none',
     replace: 'logs.countAwaited(put.key)',
-    foundBy: 'simulated/store/teammates.test.ts'
+    foundBy: 'simulated/store/collections/teammates.test.ts'
   },
   {
     name: 'engine-overtakes-first-rows',
@@ -273,7 +273,7 @@ export const viewBugs: readonly PlantedBug[] = [
     file: 'store/peer/tabs/head-start.ts',
     find: 'this.#cancelPause?.()',
     replace: 'void 0',
-    foundBy: 'nodejs/store/head-start.test.ts'
+    foundBy: 'nodejs/store/tabs/head-start.test.ts'
   },
   {
     name: 'write-waits-for-first-rows',
@@ -281,6 +281,6 @@ export const viewBugs: readonly PlantedBug[] = [
     file: 'store/peer/tabs/carrier.ts',
     find: 'tab.headStart.end()\n    const release',
     replace: 'const release',
-    foundBy: 'nodejs/store/head-start.test.ts'
+    foundBy: 'nodejs/store/tabs/head-start.test.ts'
   }
 ]

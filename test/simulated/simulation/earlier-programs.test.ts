@@ -12,7 +12,7 @@ import {
   type SimulationResult
 } from '../../../src/entry/nodejs-simulation.ts'
 import type { CallOutcome } from '../../../src/simulation/cluster/byte-calls.ts'
-import { ada, aRequest, ben, cyd } from '../../setup/cast.ts'
+import { ada, aRequest, ben, cyd } from '../../setup/dynamo/cast.ts'
 
 test('the context of a copy, or one that the program has made, supersedes what it covers', () => {
   const cluster = new Cluster()

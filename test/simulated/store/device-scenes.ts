@@ -2,7 +2,7 @@
 import { expect } from 'vitest'
 import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import type { Cluster, ClusterOptions } from '../../../src/simulation/cluster/cluster.ts'
-import { ada, addTab, clusterOf } from '../../setup/cast.ts'
+import { ada, addTab, clusterOf } from '../../setup/dynamo/cast.ts'
 import { guardedCluster, own } from '../authority.ts'
 
 export interface Scene {

@@ -19,7 +19,7 @@ import {
   type PutResult
 } from '../../../src/entry/public.ts'
 import { prefixes } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
-import { ada, ben, clusterOf } from '../../setup/cast.ts'
+import { ada, ben, clusterOf } from '../../setup/dynamo/cast.ts'
 
 type Cart = readonly string[]
 const merge = (carts: readonly Cart[]): Cart => [...new Set(carts.flat())].toSorted()

@@ -1,4 +1,4 @@
-/** A cache gives way to a full disk, and to no other refusal. `e2e/full-phone.test.ts` has real caches. */
+/** A cache gives way to a full disk, and to no other refusal. `e2e/groups/full-phone.test.ts` has real caches. */
 import { expect, onTestFinished, test } from 'vitest'
 import { fullDisk, withRoom } from '../../../src/adapters/indexeddb/full-disk.ts'
 import { quotaError } from '../../../src/adapters/indexeddb/indexeddb-error.ts'

@@ -1,4 +1,4 @@
-/** The rules behind the hooks of `dynamesh/groups/react`. `e2e/group-hooks.test.ts` has the hooks. */
+/** The rules behind the hooks of `dynamesh/groups/react`. `e2e/groups/group-hooks.test.ts` has the hooks. */
 import { expect, test } from 'vitest'
 import { linkKindOf } from '../../../src/entry/groups-react.ts'
 import { openGroups } from '../../../src/entry/groups.ts'

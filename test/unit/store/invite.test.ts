@@ -1,4 +1,4 @@
-/** Invite links. Those that name their cluster are also tried in `e2e/page-words.test.ts`. */
+/** Invite links. Those that name their cluster are also tried in `e2e/web/page-words.test.ts`. */
 import { createHash, createHmac } from 'node:crypto'
 import { inspect } from 'node:util'
 import { expect, onTestFinished, test, vi } from 'vitest'

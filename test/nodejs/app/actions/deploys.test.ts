@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
 import { actionsOf, operateActions } from '../../../../src/entry/actions.ts'
 import { authorityOf, counter, createKey, issueTicket } from '../../../../src/entry/nodejs.ts'
-import { endWithThisProcess } from '../../../setup/own-children.ts'
+import { endWithThisProcess } from '../../../setup/processes/own-children.ts'
 import { startPeer } from '../../../setup/peers.ts'
 import { eventually } from '../../../setup/until.ts'
 

@@ -3,7 +3,7 @@ import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { expect, onTestFinished, test } from 'vitest'
 import { agree } from '../../../../src/entry/agree.ts'
-import { endWithThisProcess } from '../../../setup/own-children.ts'
+import { endWithThisProcess } from '../../../setup/processes/own-children.ts'
 import { startPeer } from '../../../setup/peers.ts'
 import type { Sale } from './seller.ts'
 

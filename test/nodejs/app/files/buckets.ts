@@ -12,10 +12,10 @@ import {
   type S3Options
 } from '../../../../src/entry/files-server.ts'
 import { newFolder } from '../../../setup/folders.ts'
-import { startMinio } from '../../../setup/minio.ts'
-import { installed, type S3Server } from '../../../setup/s3-server.ts'
-import { startSeaweed } from '../../../setup/seaweed.ts'
-import { smallS3 } from '../../../setup/small-s3.ts'
+import { startMinio } from '../../../setup/buckets/minio.ts'
+import { installed, type S3Server } from '../../../setup/buckets/s3-server.ts'
+import { startSeaweed } from '../../../setup/buckets/seaweed.ts'
+import { smallS3 } from '../../../setup/buckets/small-s3.ts'
 import { serve, type Middleware } from './file-server.ts'
 
 const realServers = [

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { createSecret } from '../../../../src/platforms/secret.ts'
 import { temporaryFolder } from '../../../setup/peers.ts'
-import { RunningProgram } from '../../../setup/program-process.ts'
+import { RunningProgram } from '../../../setup/processes/program-process.ts'
 import { long } from '../../../setup/sample.ts'
 
 type Send = (method: string, path: string, body?: string) => Promise<Response>

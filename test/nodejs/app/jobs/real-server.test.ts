@@ -16,7 +16,7 @@ import {
 import { serveTeams } from '../../../../src/entry/teams-server.ts'
 import { collectionsOf, historyOf, ownId } from '../../../../src/entry/teams.ts'
 import { startPeer, temporaryFolder } from '../../../setup/peers.ts'
-import { RunningPeer, runProcess } from '../../../setup/program-process.ts'
+import { RunningPeer, runProcess } from '../../../setup/processes/program-process.ts'
 import { eventually, until } from '../../../setup/until.ts'
 import { commands } from '../../cli/operator/book.ts'
 import { smallRing } from '../server/app.ts'

@@ -7,7 +7,7 @@ import { checkedRules } from '../../../../src/app/model/rules.ts'
 import { authorityOf, createKey, issueTicket, number } from '../../../../src/entry/nodejs.ts'
 import { defineModel } from '../../../../src/entry/teams.ts'
 import { startPeer, temporaryFolder } from '../../../setup/peers.ts'
-import { RunningPeer, runProcess } from '../../../setup/program-process.ts'
+import { RunningPeer, runProcess } from '../../../setup/processes/program-process.ts'
 import { outcomeOf } from './plumbers.ts'
 
 const source = `

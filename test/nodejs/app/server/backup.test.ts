@@ -20,8 +20,8 @@ import { packTar, unpackTar } from 'modern-tar'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { createKey } from '../../../../src/entry/server.ts'
 import { temporaryFolder } from '../../../setup/peers.ts'
-import { runProcess } from '../../../setup/program-process.ts'
-import { runCommand } from '../../../setup/test-terminal.ts'
+import { runProcess } from '../../../setup/processes/program-process.ts'
+import { runCommand } from '../../../setup/processes/test-terminal.ts'
 import { addOne, backEnd, browserAt, countOf, countsOf, delivered, listening } from './app.ts'
 
 test('one command saves an app while users write, and one restores it from the file alone', async () => {

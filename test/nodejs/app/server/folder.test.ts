@@ -7,7 +7,7 @@ import { authorityOf, createKey, createPeer, issueTicket } from '../../../../src
 import { ringTools } from '../../../../src/platforms/nodejs/control/ring-tools.ts'
 import { controlServer } from '../../../../src/platforms/nodejs/control/server.ts'
 import { errorOf, pullFolder, temporaryFolder } from '../../../setup/peers.ts'
-import { runCommand } from '../../../setup/test-terminal.ts'
+import { runCommand } from '../../../setup/processes/test-terminal.ts'
 import { until } from '../../../setup/until.ts'
 import { addOne, backEnd, browserAt, cluster, countOf, countsOf } from './app.ts'
 import { delivered, listening, smallRing } from './app.ts'

@@ -20,7 +20,7 @@ import { unpackTar } from 'modern-tar'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { temporaryFolder } from '../../../setup/peers.ts'
 import { projectFolder, readText } from '../../../setup/project.ts'
-import { runCommand } from '../../../setup/test-terminal.ts'
+import { runCommand } from '../../../setup/processes/test-terminal.ts'
 import { addOne, backEnd, countOf } from './app.ts'
 
 test('an app starts on a file system without sockets, and commands reach it', async () => {

@@ -15,12 +15,12 @@ import {
   type startServer
 } from '../../../../src/entry/server.ts'
 import { collectionsOf, historyOf } from '../../../../src/entry/teams.ts'
-import { quickOptions } from '../../../setup/accounts.ts'
+import { quickOptions } from '../../../setup/app/accounts.ts'
 import { errorOf, temporaryFolder } from '../../../setup/peers.ts'
 import { readText } from '../../../setup/project.ts'
 import { hireStaff, startMachine, type MachineOptions } from '../../../setup/restaurant/machine.ts'
 import { model, newOrder, team } from '../../../setup/restaurant/model.ts'
-import { smallS3 } from '../../../setup/small-s3.ts'
+import { smallS3 } from '../../../setup/buckets/small-s3.ts'
 import { eventually, until } from '../../../setup/until.ts'
 import { backEnd, listening, smallRing } from './app.ts'
 

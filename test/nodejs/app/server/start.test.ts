@@ -8,7 +8,7 @@ import { renderedEntries } from '../../../../src/entry/rendered.ts'
 import { startServer } from '../../../../src/entry/server.ts'
 import type { RenderedRows } from '../../../../src/store/api/rendered.ts'
 import { errorOf, temporaryFolder } from '../../../setup/peers.ts'
-import { runCommand } from '../../../setup/test-terminal.ts'
+import { runCommand } from '../../../setup/processes/test-terminal.ts'
 import { addOne, backEnd, browserAt, cluster, countOf, countsOf } from './app.ts'
 import { delivered, listening } from './app.ts'
 

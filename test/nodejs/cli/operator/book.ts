@@ -5,7 +5,7 @@ import type { Collection, Peer } from '../../../../src/entry/nodejs.ts'
 import { ringTools } from '../../../../src/platforms/nodejs/control/ring-tools.ts'
 import { controlServer } from '../../../../src/platforms/nodejs/control/server.ts'
 import { addressOf, startCluster, temporaryFolder } from '../../../setup/peers.ts'
-import { runCommand, type TestTerminalOptions } from '../../../setup/test-terminal.ts'
+import { runCommand, type TestTerminalOptions } from '../../../setup/processes/test-terminal.ts'
 import { backEnd, browserAt, delivered, listening, smallRing } from '../../app/server/app.ts'
 
 export const withModel = ['--model', join(import.meta.dirname, 'model.ts')]

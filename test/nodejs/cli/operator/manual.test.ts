@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 import { flag, number, record, text } from '../../../../src/entry/nodejs.ts'
 import { temporaryFolder } from '../../../setup/peers.ts'
 import { readText } from '../../../setup/project.ts'
-import { runCommand } from '../../../setup/test-terminal.ts'
+import { runCommand } from '../../../setup/processes/test-terminal.ts'
 import { backEnd } from '../../app/server/app.ts'
 
 const page = readText('docs/operating/fixing-data.md')

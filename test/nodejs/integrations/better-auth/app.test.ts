@@ -12,9 +12,9 @@ import { consoleAnswer } from '../../../../src/cli/console/routes.ts'
 import { named } from '../../../../src/cli/console/store.ts'
 import { dynameshAdapter, type AccountsServer } from '../../../../src/entry/better-auth.ts'
 import { hooksOf } from '../../../../src/store/extension/hooks.ts'
-import { accountKeys, cookiesOf, password, quickOptions } from '../../../setup/accounts.ts'
+import { accountKeys, cookiesOf, password, quickOptions } from '../../../setup/app/accounts.ts'
 import { errorOf, temporaryFolder } from '../../../setup/peers.ts'
-import { runCommand } from '../../../setup/test-terminal.ts'
+import { runCommand } from '../../../setup/processes/test-terminal.ts'
 import { backEnd, browserAt, cluster, listening } from '../../app/server/app.ts'
 
 const bodyOf = (name: string) => ({ name, email: `${name}@tasks.example`, password })

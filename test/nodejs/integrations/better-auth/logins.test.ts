@@ -6,7 +6,7 @@ import { admin, emailOTP, magicLink, organization, twoFactor, username } from 'b
 import { expect, test, vi } from 'vitest'
 import { dynameshAdapter } from '../../../../src/entry/better-auth.ts'
 import type { Peer } from '../../../../src/entry/nodejs.ts'
-import { accountKeys, cookiesOf, password, quickOptions } from '../../../setup/accounts.ts'
+import { accountKeys, cookiesOf, password, quickOptions } from '../../../setup/app/accounts.ts'
 import { patienceMs } from '../../../setup/patience.ts'
 import { startCluster } from '../../../setup/peers.ts'
 import { authenticator } from './authenticator.ts'

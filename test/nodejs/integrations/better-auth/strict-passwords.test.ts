@@ -2,7 +2,7 @@ import { betterAuth } from 'better-auth'
 import { admin, emailOTP, magicLink, phoneNumber } from 'better-auth/plugins'
 import { expect, test } from 'vitest'
 import { dynameshAdapter, strictPasswords } from '../../../../src/entry/better-auth.ts'
-import { accountKeys, cookiesOf, password, quickOptions } from '../../../setup/accounts.ts'
+import { accountKeys, cookiesOf, password, quickOptions } from '../../../setup/app/accounts.ts'
 import { startPeer } from '../../../setup/peers.ts'
 
 const body = { name: 'Ada', email: 'ada@tasks.example', password }

@@ -3,7 +3,7 @@ import { betterAuth } from 'better-auth'
 import { organization } from 'better-auth/plugins'
 import { expect, test, vi } from 'vitest'
 import { dynameshAdapter } from '../../../../src/entry/better-auth.ts'
-import { password, quickOptions } from '../../../setup/accounts.ts'
+import { password, quickOptions } from '../../../setup/app/accounts.ts'
 import { backEnd } from '../../app/server/app.ts'
 
 async function accounts() {

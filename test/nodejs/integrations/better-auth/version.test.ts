@@ -5,7 +5,7 @@ import {
   mustBeSupported,
   runningVersion
 } from '../../../../src/integrations/better-auth/version.ts'
-import { quickOptions } from '../../../setup/accounts.ts'
+import { quickOptions } from '../../../setup/app/accounts.ts'
 import { readText } from '../../../setup/project.ts'
 
 test('the package installs beside any version', () => {

@@ -8,7 +8,7 @@ import { BucketCalls, type Attempt } from '../../../../src/store/support/bucket-
 import { pause } from '../../../../src/store/support/pause.ts'
 import { Semaphore } from '../../../../src/store/support/semaphore.ts'
 import { realEnvironment } from '../../../../src/store/support/environment.ts'
-import { smallS3 } from '../../../setup/small-s3.ts'
+import { smallS3 } from '../../../setup/buckets/small-s3.ts'
 import { virtualClock } from '../../../setup/virtual-clock.ts'
 import { listening } from '../../app/server/app.ts'
 import { refusing, unreachable } from './machines.ts'

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import type { BackupOptions, ServerOptions } from '../../../../src/entry/server.ts'
 import { backedUp } from '../../../../src/store/extension/hooks.ts'
 import { temporaryFolder } from '../../../setup/peers.ts'
-import { smallS3 } from '../../../setup/small-s3.ts'
+import { smallS3 } from '../../../setup/buckets/small-s3.ts'
 import { until } from '../../../setup/until.ts'
 import { backEnd, listening } from '../../app/server/app.ts'
 

@@ -3,8 +3,8 @@ import { cp, mkdir, readdir, readFile, rm, utimes, writeFile } from 'node:fs/pro
 import { createServer } from 'node:http'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { smallS3 } from '../../../setup/small-s3.ts'
-import { runCommand } from '../../../setup/test-terminal.ts'
+import { smallS3 } from '../../../setup/buckets/small-s3.ts'
+import { runCommand } from '../../../setup/processes/test-terminal.ts'
 import { addOne, backEnd, countOf, listening } from '../../app/server/app.ts'
 import { inBucket, inFolder, newFolder, secret } from './machines.ts'
 

@@ -1,6 +1,6 @@
 /** A sign-out deletes the copies that a device would send again after a restore. */
 import { expect, test } from 'vitest'
-import { runCommand } from '../../../setup/test-terminal.ts'
+import { runCommand } from '../../../setup/processes/test-terminal.ts'
 import { addOne, backEnd, browserAt, countOf, listening } from '../../app/server/app.ts'
 import { inFolder, newFolder } from './machines.ts'
 

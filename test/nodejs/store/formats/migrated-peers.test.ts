@@ -13,7 +13,7 @@ import {
 } from '../../../../src/entry/nodejs.ts'
 import { repairData } from '../../../../src/platforms/nodejs/nodejs-repair.ts'
 import { prefixes } from '../../../../src/dynamo/protocol/machine/storage-layout.ts'
-import { changedStorage } from '../../../setup/changed-storage.ts'
+import { changedStorage } from '../../../setup/storage/changed-storage.ts'
 import {
   clusterEntries,
   clusterName,

@@ -17,8 +17,8 @@ import {
   loadStorageState,
   type StorageState
 } from '../../../../src/store/engine/disk/storage-state.ts'
-import { changedStorage } from '../../../setup/changed-storage.ts'
-import { rowsOnDisk } from '../../../setup/disk-rows.ts'
+import { changedStorage } from '../../../setup/storage/changed-storage.ts'
+import { rowsOnDisk } from '../../../setup/storage/disk-rows.ts'
 import {
   clusterName,
   filled,
@@ -27,7 +27,7 @@ import {
   withMany
 } from '../../../setup/first-format/fixture.ts'
 import { bytes, errorOf } from '../../../setup/peers.ts'
-import { rottingStorage } from '../../../setup/rotting-storage.ts'
+import { rottingStorage } from '../../../setup/storage/rotting-storage.ts'
 
 rowMigration.provide(
   () => import('../../../../src/store/engine/disk/earlier-releases/migration/migration.ts')

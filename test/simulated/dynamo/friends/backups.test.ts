@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import type { Peer } from '../../../../src/entry/public.ts'
 import { collected } from '../../../setup/collected.ts'
-import { threeFriends } from '../../../setup/visiting-group.ts'
+import { threeFriends } from '../../../setup/groups/visiting-group.ts'
 
 const backupOf = async (peer: Peer) => Buffer.concat(await collected(peer.export()))
 const firstSyncOf = async (peer: Peer) => peer.group({ progress: true }).snapshot().firstSync

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { threeFriends } from '../../../setup/visiting-group.ts'
+import { threeFriends } from '../../../setup/groups/visiting-group.ts'
 import { Doc } from 'yjs'
 import { prng } from '../../../../src/dynamo/core/prng.ts'
 import { syncedKey } from '../../../../src/dynamo/protocol/machine/storage-layout.ts'

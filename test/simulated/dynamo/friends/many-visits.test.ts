@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { contextActorsMax, unretiredBytesMax } from '../../../../src/dynamo/core/limits.ts'
 import { counter, map, set, type Peer } from '../../../../src/entry/public.ts'
 import { long } from '../../../setup/sample.ts'
-import { threeFriends } from '../../../setup/visiting-group.ts'
+import { threeFriends } from '../../../setup/groups/visiting-group.ts'
 
 const manyVisits = 2 * contextActorsMax + 10
 const scores = (peer: Peer) => peer.collection('scores', { of: counter() })

@@ -5,7 +5,7 @@ import type { Peer } from '../../../../src/entry/public.ts'
 import type * as work from '../../../../src/simulation/cluster/shared-work.ts'
 import type * as simulated from '../../../../src/simulation/cluster/simulated-peer.ts'
 import { entryOfRelease } from '../../../setup/release-sources.ts'
-import { threeFriends } from '../../../setup/visiting-group.ts'
+import { threeFriends } from '../../../setup/groups/visiting-group.ts'
 
 const overwrite = (key: string, text: string) => async (peer: Peer) =>
   peer.put(key, (await peer.get(key)).context, text)

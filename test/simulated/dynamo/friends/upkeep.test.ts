@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
 import type { Peer } from '../../../../src/entry/public.ts'
-import { dayMs, threeFriends } from '../../../setup/visiting-group.ts'
+import { dayMs, threeFriends } from '../../../setup/groups/visiting-group.ts'
 
 const keys = Array.from({ length: 20 }, (_, number) => `task-${number}`)
 const putAll = (peer: Peer) => Promise.all(keys.map(key => peer.put(key, null, 'open')))

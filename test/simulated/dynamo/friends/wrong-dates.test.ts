@@ -5,7 +5,7 @@ import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
 import { json, type Peer } from '../../../../src/entry/public.ts'
 import { PublicPeer } from '../../../../src/store/peer/peer.ts'
 import { collected } from '../../../setup/collected.ts'
-import { dayMs, threeFriends } from '../../../setup/visiting-group.ts'
+import { dayMs, threeFriends } from '../../../setup/groups/visiting-group.ts'
 
 /** Enough keys for each friend to be the first owner of one. */
 const keys = Array.from({ length: 12 }, (_, number) => `voucher-${number}`)

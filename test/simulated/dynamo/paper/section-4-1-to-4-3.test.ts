@@ -13,7 +13,7 @@ import { partitionOf, position } from '../../../../src/dynamo/core/ring/position
 import { createRing, type Ring, type RingMember } from '../../../../src/dynamo/core/ring/ring.ts'
 import { partitionOfKey } from '../../../../src/dynamo/protocol/partition/routing.ts'
 import { peerName } from '../../../../src/simulation/cluster/simulated-identity.ts'
-import { ada, ben, clusterOf, cyd, holders } from '../../../setup/cast.ts'
+import { ada, ben, clusterOf, cyd, holders } from '../../../setup/dynamo/cast.ts'
 
 function ringOf(peers: number, weight: (index: number) => number = () => 1, without = -1): Ring {
   const members: RingMember[] = Array.from({ length: peers }, (_, index) => ({

@@ -18,7 +18,7 @@ import { divergences } from '../../../../src/simulation/checks/convergence.ts'
 import type { Cluster } from '../../../../src/simulation/cluster/cluster.ts'
 import { valuesOf } from '../../../../src/simulation/cluster/client-call.ts'
 import { goodNetwork } from '../../../../src/simulation/cluster/simulated-network.ts'
-import { ada, aRequest, ben, clusterOf, cyd } from '../../../setup/cast.ts'
+import { ada, aRequest, ben, clusterOf, cyd } from '../../../setup/dynamo/cast.ts'
 
 /** A shopping cart as the paper's application keeps it: merged by union. */
 async function addToCart(

@@ -5,7 +5,16 @@
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
 import { waits } from '../../../../src/dynamo/protocol/partition/routing.ts'
-import { ada, ben, clusterOf, cyd, dee, eve, holders, keyOwnedBy } from '../../../setup/cast.ts'
+import {
+  ada,
+  ben,
+  clusterOf,
+  cyd,
+  dee,
+  eve,
+  holders,
+  keyOwnedBy
+} from '../../../setup/dynamo/cast.ts'
 
 describe('4.5 Execution of get () and put () operations', () => {
   test('any storage node is eligible to receive client get and put operations for any key', async () => {

@@ -14,8 +14,8 @@ import type { Message } from '../../../../src/dynamo/protocol/wire/messages.ts'
 import { partitionOfKey } from '../../../../src/dynamo/protocol/partition/routing.ts'
 import type { Cluster } from '../../../../src/simulation/cluster/cluster.ts'
 import { divergences } from '../../../../src/simulation/checks/convergence.ts'
-import { bytesOf } from '../../../setup/message-arbitraries.ts'
-import { ada, ben, clusterOf, cyd, dee, keyOwnedBy } from '../../../setup/cast.ts'
+import { bytesOf } from '../../../setup/dynamo/message-arbitraries.ts'
+import { ada, ben, clusterOf, cyd, dee, keyOwnedBy } from '../../../setup/dynamo/cast.ts'
 import { long } from '../../../setup/sample.ts'
 
 function keysOf(count: number): readonly string[] {

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
 import { emptyView, mergeMember } from '../../../../src/dynamo/core/members/membership-view.ts'
 import { membershipMs } from '../../../../src/dynamo/protocol/membership/membership.ts'
-import { ada, ben, clusterOf, cyd, dee, eve, fay, isDigest } from '../../../setup/cast.ts'
+import { ada, ben, clusterOf, cyd, dee, eve, fay, isDigest } from '../../../setup/dynamo/cast.ts'
 
 describe('4.8.1 Ring Membership', () => {
   test('an outage is not a departure: nothing moves when a node that is meant to stay is down for long', async () => {

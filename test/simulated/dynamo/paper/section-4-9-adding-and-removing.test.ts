@@ -6,7 +6,7 @@ import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
 import { keyOfRow, prefixes } from '../../../../src/dynamo/protocol/machine/storage-layout.ts'
 import type { Cluster } from '../../../../src/simulation/cluster/cluster.ts'
 import { divergences } from '../../../../src/simulation/checks/convergence.ts'
-import { ada, ben, clusterOf, cyd, holders } from '../../../setup/cast.ts'
+import { ada, ben, clusterOf, cyd, holders } from '../../../setup/dynamo/cast.ts'
 
 const keys = Array.from({ length: 200 }, (_, index) => `key-${index}`)
 

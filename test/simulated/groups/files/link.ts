@@ -11,7 +11,7 @@ import { dayMs } from '../../../../src/relay/albums/limits.ts'
 import { encodeHeader } from '../../../../src/relay-formats/envelope.ts'
 import { mailboxKeys, type MailboxKeys } from '../../../../src/store/mailbox/format/keys.ts'
 import { listingDigest } from '../../../../src/relay-formats/listing.ts'
-import type { Photo } from '../../../setup/album-member.ts'
+import type { Photo } from '../../../setup/relay/album-member.ts'
 import { graceDays, type Site } from './site.ts'
 
 const reasonOf = (error: unknown): unknown => isStoreError(error) && error.details['reason']

@@ -18,7 +18,7 @@ import { prng, type Prng } from '../../../../src/dynamo/core/prng.ts'
 import { eraseAlbum, syncAlbum } from '../../../../src/groups/files/album-sync.ts'
 import { encodeStatement, signedBody } from '../../../../src/relay-formats/album.ts'
 import { dayMs } from '../../../../src/relay/albums/limits.ts'
-import { nameOf, type Photo } from '../../../setup/album-member.ts'
+import { nameOf, type Photo } from '../../../setup/relay/album-member.ts'
 import { Link } from './link.ts'
 import { graceDays, idleDaysMax, Site } from './site.ts'
 

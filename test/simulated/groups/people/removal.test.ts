@@ -11,7 +11,7 @@ import { gateMs } from '../../../../src/groups/people/roster-gate.ts'
 import { isRoster, linkIdOf, nextRoster, rosterKeys } from '../../../../src/groups/people/roster.ts'
 import { isCount } from '../../../../src/groups/people/shapes.ts'
 import { long } from '../../../setup/sample.ts'
-import { dayMs } from '../../../setup/visiting-group.ts'
+import { dayMs } from '../../../setup/groups/visiting-group.ts'
 import { flat, idOf, isRemoved, namesAt, relayUrl } from './flat.ts'
 
 type Flat = Awaited<ReturnType<typeof flat>>

@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest'
 import { prefixes } from '../../../../src/dynamo/protocol/machine/storage-layout.ts'
 import type { Peer } from '../../../../src/entry/public.ts'
-import { mailboxGroup } from '../../../setup/mailbox-group.ts'
-import { dayMs } from '../../../setup/visiting-group.ts'
+import { mailboxGroup } from '../../../setup/groups/mailbox-group.ts'
+import { dayMs } from '../../../setup/groups/visiting-group.ts'
 import { add, ids, items, remove } from './calls.ts'
 
 /** Ada saves a file and loses her phone. Ben then deletes the milk, and changes the tea. */

@@ -1,6 +1,6 @@
 /** Who is told that she has the whole list, after a relay has lost its disk. */
 import { expect, test } from 'vitest'
-import { mailboxGroup } from '../../../setup/mailbox-group.ts'
+import { mailboxGroup } from '../../../setup/groups/mailbox-group.ts'
 import { add, ids, state } from './calls.ts'
 
 test('the items of newcomers do not pass for the list until a member has refilled the mailbox', async () => {

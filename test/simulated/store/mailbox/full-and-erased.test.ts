@@ -1,6 +1,6 @@
 /** A mailbox that is full or erased tells the page so, and loses nothing. */
 import { expect, test } from 'vitest'
-import { mailboxGroup } from '../../../setup/mailbox-group.ts'
+import { mailboxGroup } from '../../../setup/groups/mailbox-group.ts'
 import { add, ids, numbered, remove, state } from './calls.ts'
 
 const [old, fresh] = [numbered('old', 28), numbered('new', 10)]

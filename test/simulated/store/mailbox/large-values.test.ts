@@ -1,6 +1,6 @@
 /** Large values and small edits do not keep each other from the mailbox. */
 import { expect, test } from 'vitest'
-import { mailboxGroup } from '../../../setup/mailbox-group.ts'
+import { mailboxGroup } from '../../../setup/groups/mailbox-group.ts'
 import { add, ids, items, numbered, remove } from './calls.ts'
 
 test('a photo and a delete leave while their writer types faster than the relay answers', async () => {

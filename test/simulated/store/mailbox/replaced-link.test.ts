@@ -8,8 +8,8 @@ import type { Invite } from '../../../../src/store/api/invite.ts'
 import type { Peer } from '../../../../src/store/api/peer.ts'
 import { inviteOf } from '../../../../src/store/engine/invite/invite.ts'
 import { successorOf } from '../../../../src/store/peer/derived-invites.ts'
-import { secret } from '../../../setup/mailbox-group.ts'
-import { dayMs } from '../../../setup/visiting-group.ts'
+import { secret } from '../../../setup/groups/mailbox-group.ts'
+import { dayMs } from '../../../setup/groups/visiting-group.ts'
 
 const old = inviteOf(secret, { relays: 'https://relay.example' })
 const next = successorOf(old, 'k7mqp-x2vr9-hd4tn-8wzbe-c5yfj')

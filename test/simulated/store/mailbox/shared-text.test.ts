@@ -4,7 +4,7 @@ import { Doc } from 'yjs'
 import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
 import { DocSync } from '../../../../src/integrations/yjs/doc-sync.ts'
 import { realEnvironment } from '../../../../src/integrations/yjs/environment.ts'
-import { mailboxGroup } from '../../../setup/mailbox-group.ts'
+import { mailboxGroup } from '../../../setup/groups/mailbox-group.ts'
 import { add } from './calls.ts'
 
 test('a returning member is caught up only with the news of the mailbox, unless it is away', async () => {

@@ -4,7 +4,7 @@ import { toMapKey } from '../../../../src/dynamo/core/bytes/bytes.ts'
 import { prng } from '../../../../src/dynamo/core/prng.ts'
 import type { Peer } from '../../../../src/entry/public.ts'
 import { goodLine } from '../../../../src/simulation/cluster/relay-line.ts'
-import { mailboxGroup } from '../../../setup/mailbox-group.ts'
+import { mailboxGroup } from '../../../setup/groups/mailbox-group.ts'
 import { long } from '../../../setup/sample.ts'
 import { add, ids, items, numbered, state } from './calls.ts'
 

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import type { MailboxPort } from '../../../../src/dynamo/ports/mailbox.ts'
 import { segmentName, segmentNumberOf } from '../../../../src/relay-formats/listing.ts'
-import { mailboxGroup } from '../../../setup/mailbox-group.ts'
+import { mailboxGroup } from '../../../setup/groups/mailbox-group.ts'
 import { add, ids, numbered, remove, state } from './calls.ts'
 
 const cut = (): Promise<never> => Promise.reject(new Error('The link is cut.'))

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { StoreError } from '../../../../src/dynamo/core/errors.ts'
 import { mailboxKeys, readOnlySecretOf } from '../../../../src/store/mailbox/format/keys.ts'
-import { mailboxGroup, secret } from '../../../setup/mailbox-group.ts'
+import { mailboxGroup, secret } from '../../../setup/groups/mailbox-group.ts'
 
 async function watchedGroup() {
   const scene = mailboxGroup()

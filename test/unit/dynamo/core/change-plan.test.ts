@@ -4,7 +4,7 @@ import { ringChange, type RingChange } from '../../../../src/dynamo/core/ring/ch
 import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
 import { createRing, type Ring, type RingMember } from '../../../../src/dynamo/core/ring/ring.ts'
 import { sample } from '../../../setup/sample.ts'
-import { loads, moved, options, partitionsOf, peers } from '../../../setup/ring-fixtures.ts'
+import { loads, moved, options, partitionsOf, peers } from '../../../setup/dynamo/ring-fixtures.ts'
 
 const ringOf = (members: readonly RingMember[]): Ring => createRing(members, options)
 const nobody: ReadonlySet<PeerId> = new Set()

@@ -3,7 +3,7 @@ import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { headStarts } from '../../../../src/dynamo/core/ring/head-start.ts'
 import { createRing } from '../../../../src/dynamo/core/ring/ring.ts'
-import { loads, options, peers } from '../../../setup/ring-fixtures.ts'
+import { loads, options, peers } from '../../../setup/dynamo/ring-fixtures.ts'
 
 const apart = (count: number): number[] => Array.from({ length: count }, (_, peer) => peer)
 const ofWeights = (

@@ -5,7 +5,7 @@ import { walksCachedMax } from '../../../../src/dynamo/core/limits.ts'
 import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
 import { createRing } from '../../../../src/dynamo/core/ring/ring.ts'
 import { tokenDistance, tokenSeeds } from '../../../../src/dynamo/core/ring/token.ts'
-import { options, partitionsOf, peers } from '../../../setup/ring-fixtures.ts'
+import { options, partitionsOf, peers } from '../../../setup/dynamo/ring-fixtures.ts'
 
 const seedsOf = (count: number, weight = 1) =>
   peers(count).map(peer => tokenSeeds('shop', peer.peerId, weight))

@@ -6,7 +6,7 @@ import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
 import { createRing, type Ring, type RingMember } from '../../../../src/dynamo/core/ring/ring.ts'
 import { sampleOf } from '../../../setup/sample.ts'
-import { loads, moved, options, partitionsOf, peers } from '../../../setup/ring-fixtures.ts'
+import { loads, moved, options, partitionsOf, peers } from '../../../setup/dynamo/ring-fixtures.ts'
 
 const seeds = sampleOf(['red', 'green', 'blue'])
 const ringOf = (members: readonly RingMember[]): Ring => createRing(members, options)

@@ -10,8 +10,8 @@ import {
   claimProblems,
   type ClaimChange,
   type RingFunction
-} from '../../../setup/claim-problems.ts'
-import { options, partitionsOf } from '../../../setup/ring-fixtures.ts'
+} from '../../../setup/dynamo/claim-problems.ts'
+import { options, partitionsOf } from '../../../setup/dynamo/ring-fixtures.ts'
 
 const seeds = sampleOf(['red', 'green', 'blue', 'claim', 's5'])
 const owners: RingFunction = members => {

@@ -7,7 +7,7 @@ import { Placement } from '../../../../src/dynamo/core/ring/placement.ts'
 import { Walk } from '../../../../src/dynamo/core/ring/preference-list.ts'
 import { tokenSeeds } from '../../../../src/dynamo/core/ring/token.ts'
 import { sample } from '../../../setup/sample.ts'
-import { peers } from '../../../setup/ring-fixtures.ts'
+import { peers } from '../../../setup/dynamo/ring-fixtures.ts'
 
 const PARTITIONS = 32
 const everyPartition = Array.from({ length: PARTITIONS }, (_, partition) => partition)

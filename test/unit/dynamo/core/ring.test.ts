@@ -11,7 +11,7 @@ import {
   partitionsOf,
   peers,
   zonesOf
-} from '../../../setup/ring-fixtures.ts'
+} from '../../../setup/dynamo/ring-fixtures.ts'
 
 const member = fc.record({
   weight: fc.integer({ min: 0, max: 8 }),

@@ -15,8 +15,8 @@ import {
   type TrieNode
 } from '../../../../src/dynamo/protocol/wire/messages.ts'
 import { placeBits, type Prefix } from '../../../../src/dynamo/protocol/wire/trie-lists.ts'
-import { bytesOf } from '../../../setup/message-arbitraries.ts'
-import { compare, peerNames, peerOf } from '../../../setup/peer-of.ts'
+import { bytesOf } from '../../../setup/dynamo/message-arbitraries.ts'
+import { compare, peerNames, peerOf } from '../../../setup/dynamo/peer-of.ts'
 
 const noBytes = new Uint8Array(0)
 

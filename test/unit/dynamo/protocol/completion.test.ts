@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
 import { digestOfBoth } from '../../../../src/dynamo/protocol/membership/rings.ts'
 import type { Message } from '../../../../src/dynamo/protocol/wire/messages.ts'
-import { now, peerNames, peerOf } from '../../../setup/peer-of.ts'
+import { now, peerNames, peerOf } from '../../../setup/dynamo/peer-of.ts'
 
 test('the completion request of a peer that goes away is dropped, and the peer is answered when it returns and asks again', () => {
   const [self, asker] = peerNames(2) as [PeerId, PeerId]

@@ -23,7 +23,7 @@ import { checksumOf, stateHashOf } from '../../../../src/dynamo/protocol/feed/li
 import { unpack } from '../../../../src/dynamo/protocol/feed/packing.ts'
 import { unpackItems } from '../../../../src/dynamo/protocol/feed/page-items.ts'
 import { pack, packItems } from '../../../../src/dynamo/protocol/feed/page-packer.ts'
-import { aRequest } from '../../../setup/cast.ts'
+import { aRequest } from '../../../setup/dynamo/cast.ts'
 
 const name = encodeUtf8('todos')
 const [prefix, key] = [listPrefix(name), itemKey(name, encodeUtf8('tea'))]

@@ -6,7 +6,7 @@ import { Io } from '../../../../src/dynamo/protocol/machine/io.ts'
 import { Witness } from '../../../../src/dynamo/protocol/machine/witness.ts'
 import { GossipBudget } from '../../../../src/dynamo/protocol/membership/gossip-budget.ts'
 import { peerName } from '../../../../src/simulation/cluster/simulated-identity.ts'
-import { now } from '../../../setup/peer-of.ts'
+import { now } from '../../../setup/dynamo/peer-of.ts'
 
 test.each([
   { what: 'the backlog of a peer that has slept', versions: gossipPerSecondMax, kinds: [] },

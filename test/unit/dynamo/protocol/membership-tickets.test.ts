@@ -19,7 +19,7 @@ import {
   simulatedSigner,
   simulatedVerifier
 } from '../../../../src/simulation/cluster/simulated-identity.ts'
-import { loneMembership, now } from '../../../setup/peer-of.ts'
+import { loneMembership, now } from '../../../setup/dynamo/peer-of.ts'
 
 const io = new Io(1)
 const clusterKey = simulatedSigner(peerName(90))

@@ -16,7 +16,7 @@ import {
 } from '../../../../src/dynamo/protocol/wire/messages.ts'
 import { sample } from '../../../setup/sample.ts'
 import { withoutStacks } from '../../../setup/without-stacks.ts'
-import { anyMessage, bytesOf, messagesByType } from '../../../setup/message-arbitraries.ts'
+import { anyMessage, bytesOf, messagesByType } from '../../../setup/dynamo/message-arbitraries.ts'
 
 const described = protobuf
   .parse(

@@ -10,7 +10,7 @@ import { Neighbourhood } from '../../../../src/dynamo/protocol/membership/neighb
 import { neighboursOf } from '../../../../src/dynamo/protocol/membership/wanted-peers.ts'
 import { ringMembers } from '../../../../src/dynamo/core/members/membership-view.ts'
 import { createRing } from '../../../../src/dynamo/core/ring/ring.ts'
-import { now, peerOf } from '../../../setup/peer-of.ts'
+import { now, peerOf } from '../../../setup/dynamo/peer-of.ts'
 
 const configuration = { cluster: 'shop', partitions: 1024, replicas: 3 }
 const name = (index: number): PeerId => `peer${String(index + 1111).replaceAll('0', 'z')}` as PeerId

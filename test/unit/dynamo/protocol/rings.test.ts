@@ -6,7 +6,7 @@ import type { MemberStatus } from '../../../../src/dynamo/core/members/member-st
 import { viewOf, type MembershipView } from '../../../../src/dynamo/core/members/membership-view.ts'
 import { createRing, type Ring, type RingMember } from '../../../../src/dynamo/core/ring/ring.ts'
 import { ownersInBoth, ringsOf } from '../../../../src/dynamo/protocol/membership/rings.ts'
-import { partitionsOf } from '../../../setup/ring-fixtures.ts'
+import { partitionsOf } from '../../../setup/dynamo/ring-fixtures.ts'
 
 const ringOf = (members: readonly RingMember[]): Ring =>
   createRing(members, { cluster: 'rings', partitions: 64, replicas: 3 })

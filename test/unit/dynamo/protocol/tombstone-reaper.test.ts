@@ -18,7 +18,7 @@ import { tombstoneKey } from '../../../../src/dynamo/protocol/replica/tombstone-
 import { TombstoneReaper } from '../../../../src/dynamo/protocol/anti-entropy/tombstone-reaper.ts'
 import type { MemberPeer } from '../../../../src/dynamo/protocol/roles/member-peer.ts'
 import { rowOf } from './index-harness.ts'
-import { now, peerNames, peerOf } from '../../../setup/peer-of.ts'
+import { now, peerNames, peerOf } from '../../../setup/dynamo/peer-of.ts'
 
 const configuration = { cluster: 'reaping', partitions: 8, replicas: 3 }
 const members = peerNames(3)

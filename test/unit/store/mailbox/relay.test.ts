@@ -7,7 +7,7 @@ import { listingDigest } from '../../../../src/relay-formats/listing.ts'
 import type { MailboxLimits } from '../../../../src/relay/mailboxes/limits.ts'
 import { MailboxStore } from '../../../../src/relay/mailboxes/mailbox-store.ts'
 import type { Bucket } from '../../../../src/store/support/bucket.ts'
-import { MailboxWriter, type SegmentPlan } from '../../../setup/mailbox-writer.ts'
+import { MailboxWriter, type SegmentPlan } from '../../../setup/relay/mailbox-writer.ts'
 
 const dayMs = 86_400_000
 const stored = { status: 'stored' }

@@ -6,7 +6,7 @@ import { itemKey, listPrefix } from '../../../../../src/dynamo/core/ring/two-par
 import { nothingSeen } from '../../../../../src/dynamo/core/versions/record.ts'
 import type { Message, MessageOf } from '../../../../../src/dynamo/protocol/wire/messages.ts'
 import { utf8 } from '../../../../../src/store/support/text.ts'
-import { bytesOf } from '../../../../setup/message-arbitraries.ts'
+import { bytesOf } from '../../../../setup/dynamo/message-arbitraries.ts'
 import { authority, idOf } from '../../../authority.ts'
 import type { World } from '../device.ts'
 import { forgery } from '../orders/forgeries.ts'
