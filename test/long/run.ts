@@ -178,10 +178,6 @@ const runs: Readonly<Record<string, LongRun>> = {
     script: '../simulated/differential/run.ts',
     shows: "random programs give the same results with the last release and with today's code"
   },
-  'old-tests': {
-    script: 'old-tests/run.ts',
-    shows: "the last release's own tests of public calls pass against today's build"
-  },
   'wire-versions': {
     script: 'operating/wire-versions.ts',
     shows: 'servers go to a next wire version and back under load'
@@ -212,8 +208,7 @@ const runs: Readonly<Record<string, LongRun>> = {
   },
   'add-release': {
     script: '../package/releases/add-release.ts',
-    shows: 'writes the fixtures that make this commit a release',
-    needsBuild: true
+    shows: 'writes the fixtures that make this commit a release'
   },
   clone: {
     script: 'clone/run.ts',

@@ -33,7 +33,7 @@ test('npm test runs the quick files and the new ones, unless they need a browser
 })
 
 test('npm test runs no file that needs the git history, however quick or new it is', () => {
-  const file = 'test/nodejs/store/older-release.test.ts'
+  const file = 'test/package/create.test.ts'
   for (const seconds of [{}, { [file]: 0 }])
     expect(tiersOf([file], seconds)).toEqual({ first: [], rest: [file] })
 })

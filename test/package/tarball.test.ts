@@ -5,10 +5,9 @@ import { pathToFileURL } from 'node:url'
 import { expect, onTestFinished, test } from 'vitest'
 import { pathsOf, unreachableDeclarations } from '../../src/build-declarations.mts'
 import { editorFiles } from '../setup/editor-files.ts'
-import { newFolder } from '../setup/folders.ts'
+import { newFolder, writeFiles } from '../setup/folders.ts'
 import { run } from '../setup/installed.ts'
 import { projectFolder, readText, sourceFiles } from '../setup/project.ts'
-import { writeFiles } from './releases/programs.ts'
 
 /** The bound is on the compressed file, which is what each install downloads. */
 const tarballBytesMax = 7_000_000

@@ -1,7 +1,7 @@
 /**
  * `npm run long -- add-release [COMMIT]`: makes a commit a release, by default the one that is
- * checked out. It writes that commit's stored data, names, declarations and programs into a new
- * folder beside this file. From then on CI holds every later commit to them.
+ * checked out. It writes that commit's stored data into a new folder beside this file. From then on
+ * CI checks that every later commit opens that data.
  */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
@@ -20,16 +20,12 @@ import { folderUntilExit } from '../../setup/folders.ts'
 import { startBrowser } from '../../setup/launch.ts'
 import { poll } from '../../setup/poll.ts'
 import { projectFolder, readText } from '../../setup/project.ts'
-import { readmeBlocks } from '../../setup/readme-blocks.ts'
 import { Device, serveDevicePage } from '../../setup/releases/device.ts'
 import { releasesFolder, type Expected, type StoredFolder } from '../../setup/releases/fixtures.ts'
 import { hintsOf, keysOf, stopAll, untilMet } from '../../setup/releases/servers.ts'
-import { Declarations } from './declarations.ts'
 import { saveDepot } from './depot-samples.ts'
 import { Draft } from './draft.ts'
 import { saveGroup, saveMailbox } from './group-samples.ts'
-import { httpNames } from './http-answers.ts'
-import { declarationsOf, readFiles } from './programs.ts'
 import {
   likes,
   writeCollections,
@@ -41,7 +37,6 @@ import {
   writeOrders,
   type Writers
 } from './samples.ts'
-import { commandNames, outputNames, runtimeNames, type Surface } from './surface.ts'
 import { saveTeam } from './team-samples.ts'
 
 const git = (...words: string[]): string =>
@@ -242,37 +237,6 @@ async function saveTicket(revoked: string): Promise<NonNullable<Expected['ticket
   }
 }
 
-async function savePrograms(): Promise<void> {
-  const types = new Declarations([projectFolder]).names(projectFolder)
-  const [names, commands, output] = [
-    await runtimeNames(types),
-    await commandNames(),
-    await outputNames(scratch)
-  ]
-  const surface: Surface = { names, types, commands, output, http: await httpNames() }
-  draft.save('surface.json', surface)
-  draft.save('declarations.json.gz', declarationsOf(projectFolder))
-  const programs = readmeBlocks().filter(
-    ({ file, prints }) => /\.m[jt]s$/.test(file) && prints.length > 0
-  )
-  draft.save('programs.json', Object.fromEntries(programs.map(({ file, text }) => [file, text])))
-  const others = readmeBlocks().filter(
-    ({ file }) => file !== '' && !programs.some(program => program.file === file)
-  )
-  draft.save('examples.json', {
-    ...Object.fromEntries(others.map(({ file, text }) => [file, text])),
-    'http-client.py': readText('test/nodejs/cli/http-client.py')
-  })
-  const typed = Object.fromEntries(
-    programs.filter(({ file }) => file.endsWith('.mts')).map(({ file, text }) => [file, text])
-  )
-  draft.save('typed-programs.json.gz', {
-    ...typed,
-    // The console imports private modules, so neither it nor its `main.tsx` is a user's program.
-    ...readFiles(projectFolder, ['web/app.tsx', 'web/!(console)/**/*.{ts,tsx}'])
-  })
-}
-
 await saveDepot(draft)
 await saveGroup(draft)
 await saveMailbox(draft)
@@ -287,7 +251,7 @@ draft.save('expected.json', {
   ...cluster,
   ticket: await saveTicket(cluster.device.peerId)
 } satisfies Expected)
-await savePrograms()
+draft.save('wire.proto', Buffer.from(readText('src/dynamo/protocol/wire/wire.proto')))
 draft.save('release.json', { commit, committedAt })
 draft.copyTo(target)
 console.log(`Wrote ${target}. Check it with "npm test -- test/package/releases", and commit it.`)

@@ -1,7 +1,7 @@
 /**
- * Today's code writes what each compatible release wrote, or else gives the format a higher number.
- * Otherwise that release would take the new data for its own, and misread it. A format with a
- * higher number is free until the next release is added.
+ * Today's code writes what each release from 0.10.0 on wrote, or else gives the format a higher
+ * number. Otherwise, after a rollback, that release would take the new data for its own, and misread
+ * it. A format with a higher number is free until the next release is added.
  */
 import { readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
@@ -34,14 +34,13 @@ import { rowsOnDisk } from '../../setup/storage/disk-rows.ts'
 import { newFolder } from '../../setup/folders.ts'
 import { readText } from '../../setup/project.ts'
 import {
-  compatibleReleases,
+  rollbackReleases,
   newestRelease,
   type ClusterOptions,
   type Release
 } from '../../setup/releases/fixtures.ts'
 import { collectionOf } from '../../setup/releases/stored-data.ts'
 import { expectSameFormat } from './format-numbers.ts'
-import type { Files } from './programs.ts'
 import { fill, writtenOnce } from './samples.ts'
 
 /** What one version has stored. */
@@ -71,7 +70,7 @@ const rowsIn = (folder: string): Promise<readonly StorageRow[]> =>
 
 function formatOf({ rows }: Stored): number {
   const row = rows.find(({ key }) => hexOf(key) === hexOf(formatKey))
-  return row === undefined ? 2 : decodeNumber(row.value)
+  return decodeNumber(row?.value ?? expect.unreachable('the folder has no format number'))
 }
 
 /** The stored text of each entry, without the ids and times that differ from run to run. */
@@ -87,19 +86,6 @@ async function entriesOf(peer: Peer): Promise<Stored['entries']> {
       )
     }
   return entries
-}
-
-/**
- * What 817c4ac reads of the entries. It keeps the note on the latest attempts without reading it,
- * as `test/unit/store/crdt/released-pages.test.ts` shows. And a value that equals its default
- * is now stored with the time 0, which is a time like any other to that release.
- */
-function asReadInFormat2(entries: Stored['entries']): Stored['entries'] {
-  const asRead = (text: string): string =>
-    text.replace(/,\["@",.*(?=]]]$)/, '').replaceAll(/(?<=,)0(?=,")/g, 'TIME')
-  return Object.fromEntries(
-    Object.entries(entries).map(([name, texts]) => [name, texts.map(asRead)])
-  )
 }
 
 /** The folder is looked at before today's code opens it, which may change it. */
@@ -122,21 +108,15 @@ async function storedBy(release: Release): Promise<Stored> {
   const { options, context } = release.expected
   const copy = release.unpack('folders.tar.gz', scratch)
   // Only one of the servers has the hint. Only the team has graves, and a client in a folder.
-  const team = release.has('team.tar.gz') ? release.unpack('team.tar.gz', scratch) : undefined
-  const others = [
-    join(copy, 'b'),
-    ...(team === undefined ? [] : [join(team, 'hub'), join(team, 'client')])
-  ]
+  const team = release.unpack('team.tar.gz', scratch)
+  const others = [join(copy, 'b'), join(team, 'hub'), join(team, 'client')]
   const stored = await storedIn(join(copy, 'a'), options)
   return {
     ...stored,
     rows: [...stored.rows, ...(await Promise.all(others.map(rowsIn))).flat()],
     backupNumber: numberIn(release.bytes('backup.gz')),
     contextNumber: Buffer.from(context.token, 'base64url').readUInt8(),
-    schema:
-      Object.entries(release.json<Files>('declarations.json.gz')).find(([path]) =>
-        path.endsWith('.proto')
-      )?.[1] ?? ''
+    schema: release.bytes('wire.proto').toString()
   }
 }
 
@@ -192,26 +172,24 @@ function logRowAgain(row: StorageRow): Uint8Array | undefined {
   return written.type === 'put' ? written.value : undefined
 }
 
-/** How each kind of row is read and written again, and the first format whose fixtures have it. */
+/** How each kind of row is read and written again. */
 const codecs: readonly (readonly [
   kind: keyof typeof prefixes,
-  format: number,
   again: (row: StorageRow) => Uint8Array | undefined
 ])[] = [
-  ['row', 2, ({ value }) => encodeRow(decodeRow(value))],
-  ['member', 2, ({ value }) => encodeMember(decodeMember(value))],
-  ['outbox', 3, row => writtenAgain(decodeEntry(row), encodeEntry)],
+  ['row', ({ value }) => encodeRow(decodeRow(value))],
+  ['member', ({ value }) => encodeMember(decodeMember(value))],
+  ['outbox', row => writtenAgain(decodeEntry(row), encodeEntry)],
   [
     'kept',
-    3,
     ({ value }) =>
       writtenAgain(decodeCached(value), ({ usedMs, record }) => encodeCached(usedMs, record))
   ],
-  ['grave', 3, row => gravesIn([row]).map(rowOfGrave)[0]?.value],
-  ['log', 3, logRowAgain]
+  ['grave', row => gravesIn([row]).map(rowOfGrave)[0]?.value],
+  ['log', logRowAgain]
 ]
 
-describe.each(compatibleReleases)('beside release $name', release => {
+describe.each(rollbackReleases)('beside release $name', release => {
   let old: Stored
 
   beforeAll(async () => {
@@ -232,10 +210,8 @@ describe.each(compatibleReleases)('beside release $name', release => {
   ] as const)(
     'the messages that are stored in %s have the same fields',
     (_where, number, messages) => {
-      const known = messages.filter(message => old.schema.includes(`message ${message} {`))
-      expect(known).toContain(messages[0])
       const fields = ({ schema }: Stored): readonly string[] =>
-        known.flatMap(message => fieldsOf(schema, message))
+        messages.flatMap(message => fieldsOf(schema, message))
       expectSameFormat(
         { number: old[number], content: fields(old) },
         { number: now[number], content: fields(now) }
@@ -267,7 +243,7 @@ describe.each(compatibleReleases)('beside release $name', release => {
   })
 
   test('the rows of the release come out byte for byte when they are read and written again', () => {
-    for (const [kind, , again] of codecs.filter(([, format]) => format <= formatOf(old))) {
+    for (const [kind, again] of codecs) {
       const rows = old.rows.filter(({ key }) => startsWith(key, prefixes[kind]))
       expect(rows, kind).not.toEqual([])
       expectSameFolder(
@@ -279,8 +255,6 @@ describe.each(compatibleReleases)('beside release $name', release => {
 
   test('the data types store the same values in the same way', () => {
     expect(Object.values(old.entries)).not.toContainEqual([])
-    const asRead = (entries: Stored['entries']): Stored['entries'] =>
-      formatOf(old) === 2 ? asReadInFormat2(entries) : entries
-    expectSameFolder(asRead(old.entries), asRead(now.entries))
+    expectSameFolder(old.entries, now.entries)
   })
 })

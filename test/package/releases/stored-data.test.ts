@@ -12,7 +12,7 @@ import { newFolder } from '../../setup/folders.ts'
 import { startBrowser } from '../../setup/launch.ts'
 import type { DatabaseDump } from '../../setup/releases/database-dump.ts'
 import { Device, serveDevicePage } from '../../setup/releases/device.ts'
-import { compatibleReleases, triedReleases, type Release } from '../../setup/releases/fixtures.ts'
+import { rollbackReleases, triedReleases, type Release } from '../../setup/releases/fixtures.ts'
 import {
   hintsOf,
   keysOf,
@@ -216,7 +216,7 @@ describe.each(triedReleases)('release $name', release => {
 })
 
 // This belongs with `formats.test.ts`, and stands here to share the browser.
-test.each(compatibleReleases.filter(release => triedReleases.includes(release)))(
+test.each(rollbackReleases)(
   "a browser's database has the name and the object stores of $name, or a higher version",
   async release => {
     const device = await Device.open(browser, page)

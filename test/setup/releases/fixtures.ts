@@ -1,5 +1,5 @@
 /**
- * The releases whose promises the project keeps. Each has a folder of files in
+ * The releases whose stored data the project opens. Each has a folder of files in
  * `test/package/releases/`, and those files never change.
  */
 import { execFileSync } from 'node:child_process'
@@ -128,9 +128,9 @@ export const releases: readonly Release[] = readdirSync(releasesFolder, { withFi
   .map(({ name }) => new Release(name))
   .toSorted((a, b) => Date.parse(a.committedAt) - Date.parse(b.committedAt))
 
-/** The releases whose programs run unchanged, and that a storage can be rolled back to. */
-export const compatibleReleases: readonly Release[] = releases.filter(
-  ({ name }) => name !== 'ab2b810'
+/** The releases that a storage can be rolled back to: 0.10.0 and the later ones. */
+export const rollbackReleases: readonly Release[] = releases.slice(
+  releases.findIndex(({ name }) => name === '827ddbd')
 )
 
 /** The releases that the slow tests try: the first, the last, and the middle ones in turn. */
