@@ -129,6 +129,18 @@ const folderOrder: Readonly<Record<string, readonly string[]>> = {
     'testing'
   ],
   groups: ['api', 'notices', 'people', 'history', 'files', 'browser', 'nodejs'],
+  'groups/people': [
+    'keys',
+    'formats',
+    'records',
+    'cards',
+    'rosters',
+    'keyrings',
+    'invitations',
+    'lockouts',
+    'edits',
+    'owners'
+  ],
   'groups/browser': ['device', 'people', 'history', 'files', 'notifications'],
   relay: [
     'limits',

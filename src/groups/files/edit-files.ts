@@ -1,4 +1,4 @@
-/** Chooses the files that travel with a person's unsent edits (`groups/people/edit-calls.ts`). */
+/** Chooses the files that travel with a person's unsent edits (`groups/people/edits/edit-calls.ts`). */
 import type { Device } from '../../files/device.ts'
 import { fileName } from '../../relay-formats/album.ts'
 import { textOf } from '../../store/support/text.ts'

@@ -1,7 +1,7 @@
 /** Reads and verifies the records of one peer. Any member can write anything into their lists. */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import type { RangeEntry, RangeResult } from '../../store/api/requests.ts'
-import type { GroupSigning } from '../people/signing.ts'
+import type { GroupSigning } from '../people/cards/signing.ts'
 import { recordListOf, type RecordOrder } from '../../store/support/history-lists.ts'
 import {
   fitsId,

@@ -28,13 +28,13 @@ import { until } from '../../store/support/live.ts'
 import { KeyedMutex, Mutex } from '../../store/support/mutex.ts'
 import { networkGate, type GatedOptions } from '../../store/support/network-gate.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
-import { checkedRelays, deviceLinkOf, readDeviceLink } from './device-link.ts'
-import { currentEntries, directoryOf, ownCards, writeCard } from './directory.ts'
+import { checkedRelays, deviceLinkOf, readDeviceLink } from './keyrings/device-link.ts'
+import { currentEntries, directoryOf, ownCards, writeCard } from './cards/directory.ts'
 import { farewellsIn, releaseFormerIds, withFormerIds } from './former-ids.ts'
-import type { KeyringAddress, KnownGroup, OwnPerson, PeopleHost } from './host.ts'
-import { acceptInvitation, keepClaim, resumeClaims } from './invitation-claim.ts'
-import { readInvitationLink } from './invitation-link.ts'
-import { entriesIn, isOpen } from './invitation-list.ts'
+import type { KeyringAddress, KnownGroup, OwnPerson, PeopleHost } from './records/host.ts'
+import { acceptInvitation, keepClaim, resumeClaims } from './invitations/invitation-claim.ts'
+import { readInvitationLink } from './invitations/invitation-link.ts'
+import { entriesIn, isOpen } from './formats/invitation-list.ts'
 import {
   canInvite,
   checkedWish,
@@ -42,41 +42,52 @@ import {
   preparingToInvite,
   watchInvitations,
   withdraw
-} from './inviting.ts'
+} from './invitations/inviting.ts'
 import { awaitCardSent, isJoining, sendEarlyCard } from './joining.ts'
-import { findKeyring, keyringRelays, mergeIntoDevice, syncKeyring } from './keyring-sync.ts'
-import { forgottenMax, keyringsMax, type Keyring } from './keyring.ts'
-import { awaitedKey } from './lockout-keys.ts'
-import { watchRequests } from './lockout-bell.ts'
-import { confirming, lockOut, pursueLockout } from './lockout.ts'
+import {
+  findKeyring,
+  keyringRelays,
+  mergeIntoDevice,
+  syncKeyring
+} from './keyrings/keyring-sync.ts'
+import { forgottenMax, keyringsMax, type Keyring } from './keyrings/keyring.ts'
+import { awaitedKey } from './records/lockout-keys.ts'
+import { watchRequests } from './lockouts/lockout-watch.ts'
+import { confirming, lockOut, pursueLockout } from './lockouts/lockout.ts'
 import {
   groupWithId,
   idsIn,
   isOwner,
   isUnlistedViewer,
+  keysMax,
   membershipOf,
   ownIdIn,
   rosterOf,
   unionById,
   updateGroup,
-  keysMax,
-  withMembership,
   withLinkState,
+  withMembership,
   withSomeKey
-} from './membership.ts'
-import { finishMove, joiningNewKeyring, refuseOldKeyring } from './new-keyring.ts'
-import { admitGuests, runOwnerDuties } from './owner-visit.ts'
-import { isKey, newKeyPair } from './person-key.ts'
-import { listingAt } from './register.ts'
-import { changeRoster, type Decide } from './roster-change.ts'
-import { mustHaveLink, RosterGate } from './roster-gate.ts'
-import { checkRoster } from './roster-sync.ts'
-import { handingOver, removing, settingRole } from './roles.ts'
-import { hasMakerSteppedDown } from './roster-plan.ts'
-import { linkIdOf, nameLengthMax } from './roster.ts'
-import { isSameJson } from './shapes.ts'
-import { eraseOldMailboxes, hasUploaded, linksToErase, visitForwards } from './upkeep.ts'
-import { dropArrivedEditsWhenSynced } from './unsent-edits.ts'
+} from './records/membership.ts'
+import { finishMove, joiningNewKeyring, refuseOldKeyring } from './keyrings/new-keyring.ts'
+import { admitGuests, runOwnerDuties } from './owners/owner-duties.ts'
+import { isKey, newKeyPair } from './keys/person-key.ts'
+import { listingAt } from './formats/register.ts'
+import { changeRoster } from './owners/roster-change.ts'
+import type { Decide } from './rosters/decision.ts'
+import { mustHaveLink, RosterGate } from './rosters/roster-gate.ts'
+import { checkRoster } from './rosters/roster-sync.ts'
+import { handingOver, removing, settingRole } from './owners/roles.ts'
+import { hasMakerSteppedDown } from './rosters/roster-plan.ts'
+import { linkIdOf, nameLengthMax } from './formats/roster.ts'
+import { isSameJson } from './formats/shapes.ts'
+import {
+  eraseOldMailboxes,
+  hasUploaded,
+  linksToErase,
+  visitForwards
+} from './rosters/link-cleanup.ts'
+import { dropArrivedEditsWhenSynced } from './edits/unsent-edits.ts'
 
 /** What a platform needs in order to start a group's peer behind its `RosterGate`. */
 export interface PeerStart {

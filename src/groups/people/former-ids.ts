@@ -11,10 +11,10 @@ import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../dynamo/core/bytes/hash.ts'
 import type { Invite } from '../../store/api/invite.ts'
 import { utf8 } from '../../store/support/text.ts'
-import { farewellOf, farewellsPerCardMax, type Farewell } from './farewell.ts'
-import type { FormerId, KnownGroup, OwnPerson, PeopleHost } from './host.ts'
-import { readWholeKeyring } from './keyring-sync.ts'
-import { isUnlistedViewer, membershipOf } from './membership.ts'
+import { farewellOf, farewellsPerCardMax, type Farewell } from './keys/farewell.ts'
+import type { FormerId, KnownGroup, OwnPerson, PeopleHost } from './records/host.ts'
+import { readWholeKeyring } from './keyrings/keyring-sync.ts'
+import { isUnlistedViewer, membershipOf } from './records/membership.ts'
 
 /** Each visit reads the person's record, so the record keeps only the latest ids. */
 const formerIdsMax = 100

@@ -15,9 +15,9 @@ import { isReadOnly } from '../../store/peer/derived-invites.ts'
 import { keyBytes } from '../../store/support/key-input.ts'
 import { until } from '../../store/support/live.ts'
 import { utf8 } from '../../store/support/text.ts'
-import { cardItemOf, directoryList, ownCards } from './directory.ts'
+import { cardItemOf, directoryList, ownCards } from './cards/directory.ts'
 import { farewellsIn } from './former-ids.ts'
-import type { KnownGroup, PeopleHost } from './host.ts'
+import type { KnownGroup, PeopleHost } from './records/host.ts'
 import {
   groupWithId,
   isOwner,
@@ -26,9 +26,9 @@ import {
   updateGroup,
   withLinkState,
   withSomeKey
-} from './membership.ts'
-import { attemptsMax } from './register.ts'
-import { linkIdOf, peopleIn } from './roster.ts'
+} from './records/membership.ts'
+import { attemptsMax } from './formats/register.ts'
+import { linkIdOf, peopleIn } from './formats/roster.ts'
 
 /** True while this device cannot tell that its person would stay if the link changed. */
 export function isJoining(group: KnownGroup): boolean {

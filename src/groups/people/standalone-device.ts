@@ -16,9 +16,9 @@ import {
 import { mergeStorage } from '../../store/peer/move-group.ts'
 import { KeyedMutex } from '../../store/support/mutex.ts'
 import { DevicePerson } from './device-person.ts'
-import type { KnownGroup, PeopleHost } from './host.ts'
-import { groupWithId, updateGroup } from './membership.ts'
-import { setStorageAside } from './unsent-edits.ts'
+import type { KnownGroup, PeopleHost } from './records/host.ts'
+import { groupWithId, updateGroup } from './records/membership.ts'
+import { setStorageAside } from './edits/unsent-edits.ts'
 
 export interface StandalonePlatform extends Omit<PeopleHost, 'during'> {
   /** Returns the options of the peer for a link, with a storage that is named after that link. */

@@ -1,7 +1,7 @@
 /** The stories in which owners change roles and remove people, of a run with roles (`roles-run.ts`). */
 import { isStoreError } from '../../dynamo/core/errors.ts'
-import { editCalls } from '../../groups/people/edit-calls.ts'
-import { movedTo } from '../../groups/people/membership.ts'
+import { editCalls } from '../../groups/people/edits/edit-calls.ts'
+import { movedTo } from '../../groups/people/records/membership.ts'
 import { dayMs } from '../visits/visit-profile.ts'
 import type { PersonDevice } from './person-device.ts'
 import { after, canWrite, type Change, type Item, type Person, type Roles } from './roles-model.ts'

@@ -1,7 +1,7 @@
 /** The stories of personal invitations, of a run with roles (`roles-run.ts`). */
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import type { Role } from '../../groups/api/people.ts'
-import { membershipOf } from '../../groups/people/membership.ts'
+import { membershipOf } from '../../groups/people/records/membership.ts'
 import { dayMs } from '../visits/visit-profile.ts'
 import type { PersonDevice } from './person-device.ts'
 import type { Invitation, Person } from './roles-model.ts'

@@ -8,8 +8,8 @@
  */
 import type { Invite } from '../../store/api/invite.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { membershipOf, ownIdIn } from '../../groups/people/membership.ts'
-import { gateMs } from '../../groups/people/roster-gate.ts'
+import { membershipOf, ownIdIn } from '../../groups/people/records/membership.ts'
+import { gateMs } from '../../groups/people/rosters/roster-gate.ts'
 import { reasonOf } from '../../store/support/text.ts'
 import { oneOf } from '../devices/habits.ts'
 import { isRefusedByMove } from '../links/link-device.ts'

@@ -17,14 +17,14 @@ import {
   believedPeople,
   directoryEntriesMax,
   directoryList
-} from '../../groups/people/directory.ts'
+} from '../../groups/people/cards/directory.ts'
 import {
   newPerson,
   type KnownGroup,
   type OwnPerson,
   type PeopleHost,
   type Stored
-} from '../../groups/people/host.ts'
+} from '../../groups/people/records/host.ts'
 import { StandaloneDevice } from '../../groups/people/standalone-device.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { PeerClock, throttled } from '../cluster/peer-clock.ts'

@@ -6,12 +6,12 @@
  * `roles-model.ts` says what must come of the stories, and `roles-stage.ts` has their common steps.
  */
 import { isReadOnly } from '../../store/peer/derived-invites.ts'
-import { editCalls } from '../../groups/people/edit-calls.ts'
-import { readInvitationLink } from '../../groups/people/invitation-link.ts'
-import { secretsOf } from '../../groups/people/invitation-register.ts'
-import { membershipOf, ownersKeyOf, rosterOf } from '../../groups/people/membership.ts'
-import type { KeyPair } from '../../groups/people/person-key.ts'
-import { inviteIn } from '../../groups/people/roster.ts'
+import { editCalls } from '../../groups/people/edits/edit-calls.ts'
+import { readInvitationLink } from '../../groups/people/invitations/invitation-link.ts'
+import { secretsOf } from '../../groups/people/invitations/invitation-register.ts'
+import { membershipOf, ownersKeyOf, rosterOf } from '../../groups/people/records/membership.ts'
+import type { KeyPair } from '../../groups/people/keys/person-key.ts'
+import { inviteIn } from '../../groups/people/formats/roster.ts'
 import { reasonOf } from '../../store/support/text.ts'
 import type { SimulationOptions, SimulationResult } from '../run/simulation-api.ts'
 import { dayMs } from '../visits/visit-profile.ts'

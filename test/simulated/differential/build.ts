@@ -11,7 +11,7 @@ import type * as peopleWorld from '../../../src/simulation/people/people-world.t
 import type * as mailboxes from '../../../src/store/mailbox/member/mailboxes.ts'
 import type * as peer from '../../../src/store/peer/peer.ts'
 import type * as start from '../../../src/store/peer/service/start.ts'
-import type * as membership from '../../../src/groups/people/membership.ts'
+import type * as membership from '../../../src/groups/people/records/membership.ts'
 import { projectFolder } from '../../setup/project.ts'
 import { sourcesOfRelease } from '../../setup/release-sources.ts'
 
@@ -43,7 +43,7 @@ const files = [
 ]
 
 /** People came with 0.9.0, so an earlier build lacks these files. */
-const filesOfPeople = ['simulation/people/people-world.ts', 'groups/people/membership.ts']
+const filesOfPeople = ['simulation/people/people-world.ts', 'groups/people/records/membership.ts']
 
 /** Without a commit, this is the working tree. */
 export async function buildOf(commit?: string): Promise<Build> {

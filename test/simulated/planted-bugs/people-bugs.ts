@@ -9,7 +9,7 @@ export const peopleBugs: readonly PlantedBug[] = [
   {
     name: 'mailbox-syncs-before-the-roster',
     breaks: 'a returning member trades edits with a removed one through the old mailbox',
-    file: 'groups/people/roster-gate.ts',
+    file: 'groups/people/rosters/roster-gate.ts',
     find: 'if (!this.isOpen.snapshot()) await this.#check()',
     replace: 'if (!this.isOpen.snapshot()) this.#check().catch(() => undefined)',
     people: true,
@@ -27,7 +27,7 @@ export const peopleBugs: readonly PlantedBug[] = [
   {
     name: 'roster-lease-never-ends',
     breaks: 'a page without its relay goes on syncing with a removed person',
-    file: 'groups/people/roster-gate.ts',
+    file: 'groups/people/rosters/roster-gate.ts',
     find: 'if (this.#isExpired) this.isOpen.set(false)',
     replace: 'void this.#isExpired',
     foundBy: removal
@@ -62,7 +62,7 @@ export const peopleBugs: readonly PlantedBug[] = [
   {
     name: 'older-roster-is-followed',
     breaks: 'a restored relay takes a member from the newest link',
-    file: 'groups/people/roster-chain.ts',
+    file: 'groups/people/rosters/roster-chain.ts',
     find: '({ replaces }) => replaces.includes(link)',
     replace: 'other => other.link !== link',
     foundBy: removal
@@ -70,7 +70,7 @@ export const peopleBugs: readonly PlantedBug[] = [
   {
     name: 'roster-signature-is-not-checked',
     breaks: 'a relay and a member lead the others to a link of their own',
-    file: 'groups/people/register.ts',
+    file: 'groups/people/formats/register.ts',
     find: '!(await this.#isSigned(this.#keys.id, segment))',
     replace: '!this.#isSigned',
     foundBy: removal
@@ -78,7 +78,7 @@ export const peopleBugs: readonly PlantedBug[] = [
   {
     name: 'handover-keeps-the-old-roster',
     breaks: 'a former owner still decides who stays',
-    file: 'groups/people/roster.ts',
+    file: 'groups/people/formats/roster.ts',
     find: 'roster: roster.owner',
     replace: 'roster: old.roster ?? roster.owner',
     foundBy: removal
@@ -86,7 +86,7 @@ export const peopleBugs: readonly PlantedBug[] = [
   {
     name: 'lost-race-counts-as-a-removal',
     breaks: 'of two removals at once, one is not made',
-    file: 'groups/people/roster-sync.ts',
+    file: 'groups/people/rosters/roster-sync.ts',
     find: 'if (stored === undefined) return false',
     replace: 'if (stored === undefined) return true',
     people: true,
@@ -95,7 +95,7 @@ export const peopleBugs: readonly PlantedBug[] = [
   {
     name: 'fork-undoes-a-removal',
     breaks: 'a merge of two rosters takes a removed person back',
-    file: 'groups/people/roster-plan.ts',
+    file: 'groups/people/rosters/roster-plan.ts',
     find: 'if (other === undefined) return []',
     replace: 'if (other === undefined) return person',
     people: true,
@@ -104,7 +104,7 @@ export const peopleBugs: readonly PlantedBug[] = [
   {
     name: 'restored-roster-is-not-repaired',
     breaks: 'a restored or a second relay hides a removal for good',
-    file: 'groups/people/roster-sync.ts',
+    file: 'groups/people/rosters/roster-sync.ts',
     find: 'if (!isBehind(reading, roster)) return reading',
     replace: 'if (reading.names.length > 0) return reading',
     foundBy: removal
@@ -112,7 +112,7 @@ export const peopleBugs: readonly PlantedBug[] = [
   {
     name: 'member-does-not-restore-the-roster',
     breaks: 'a restored relay hides a removal until the owner visits',
-    file: 'groups/people/register.ts',
+    file: 'groups/people/formats/register.ts',
     find: 'return next < 0 ? [] : log.slice(next)',
     replace: 'return log.slice(next, next)',
     people: true,
@@ -130,7 +130,7 @@ export const peopleBugs: readonly PlantedBug[] = [
   {
     name: 'removal-skips-the-old-mailbox',
     breaks: 'the last edit of a lost phone is erased',
-    file: 'groups/people/roster-change.ts',
+    file: 'groups/people/owners/roster-change.ts',
     find: 'await peer.refillMailbox()',
     replace: 'peer.status()',
     foundBy: removal
@@ -138,7 +138,7 @@ export const peopleBugs: readonly PlantedBug[] = [
   {
     name: 'old-card-counts-as-a-member',
     breaks: 'a removed person is listed again',
-    file: 'groups/people/directory.ts',
+    file: 'groups/people/cards/directory.ts',
     find: 'cards.filter(card => card.link === link)',
     replace: 'cards',
     people: true,
@@ -147,7 +147,7 @@ export const peopleBugs: readonly PlantedBug[] = [
   {
     name: 'follower-leaves-its-edits',
     breaks: 'offline edits stay behind under the old link',
-    file: 'groups/people/membership.ts',
+    file: 'groups/people/records/membership.ts',
     find: 'afterLeaving(group)',
     replace: 'group.movingFrom',
     people: true,
@@ -213,7 +213,7 @@ export const peopleBugs: readonly PlantedBug[] = [
   {
     name: 'keyring-matches-a-forged-roster',
     breaks: "a link with the old secret and another roster gets a member's key",
-    file: 'groups/people/keyring.ts',
+    file: 'groups/people/keyrings/keyring.ts',
     find: ' && one.invite.roster === other.invite.roster',
     replace: '',
     foundBy: keyring
@@ -221,7 +221,7 @@ export const peopleBugs: readonly PlantedBug[] = [
   {
     name: 'keyring-forgets-on-all-devices',
     breaks: 'a group with unsent edits goes because another device has forgotten it',
-    file: 'groups/people/keyring.ts',
+    file: 'groups/people/keyrings/keyring.ts',
     find: 'let groups = known',
     replace: 'let groups: typeof known = person.forgotten.length > 0 ? [] : known',
     foundBy: keyring

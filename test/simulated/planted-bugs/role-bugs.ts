@@ -8,7 +8,7 @@ export const roleBugs: readonly PlantedBug[] = [
   {
     name: 'format-two-roster-is-seen',
     breaks: 'a cached page of 0.9.0 takes a roster of format 2 for read, and asks for no update',
-    file: 'groups/people/roster-sync.ts',
+    file: 'groups/people/rosters/roster-sync.ts',
     find: 'const seen = heads.filter(name => !seenTwo.includes(name))',
     replace: 'const seen = heads',
     foundBy: 'simulated/groups/people/roles.test.ts'
@@ -16,7 +16,7 @@ export const roleBugs: readonly PlantedBug[] = [
   {
     name: 'viewer-gets-the-full-link',
     breaks: 'a viewer can write',
-    file: 'groups/people/roster.ts',
+    file: 'groups/people/formats/roster.ts',
     find: "role === 'viewer' ? readOnlyInvite(invite) : invite",
     replace: 'invite',
     roles: true,
@@ -26,7 +26,7 @@ export const roleBugs: readonly PlantedBug[] = [
   {
     name: 'owners-key-is-a-persons-key',
     breaks: 'all owners are one person, and a former owner keeps their key',
-    file: 'groups/people/roster-sync.ts',
+    file: 'groups/people/rosters/roster-sync.ts',
     find: 'const moved = withLinkState(movedTo(renewed, invite), { ...rosterField(roster), signer })',
     replace:
       'const arrived = withLinkState(movedTo(renewed, invite), { ...rosterField(roster), signer })\n    const shared = roster.format === 2 ? ownersKeyOf(arrived) : undefined\n    const moved = withMembership(arrived, { keys: shared ? [...keys, shared] : keys })',
@@ -37,7 +37,7 @@ export const roleBugs: readonly PlantedBug[] = [
   {
     name: 'guest-keeps-the-inviters-key',
     breaks: 'an inviter gets each new link after her own removal',
-    file: 'groups/people/invitation-claim.ts',
+    file: 'groups/people/invitations/invitation-claim.ts',
     find: 'ownKey ?? newKeyPair(host.environment)',
     replace: 'ownKey ?? guest',
     roles: true,
@@ -47,7 +47,7 @@ export const roleBugs: readonly PlantedBug[] = [
   {
     name: 'tablet-keeps-the-old-keyring',
     breaks: 'linking the tablet again gives the new keys to the lost phone',
-    file: 'groups/people/new-keyring.ts',
+    file: 'groups/people/keyrings/new-keyring.ts',
     find: 'keyrings: [{ ...address, replaces }],',
     replace:
       'keyrings: [{ ...address, replaces }, ...(entries.length > 0 ? person.keyrings : [])],',
@@ -58,7 +58,7 @@ export const roleBugs: readonly PlantedBug[] = [
   {
     name: 'former-id-is-a-stranger',
     breaks: 'an app no longer knows who has paid, once she has locked a phone out',
-    file: 'groups/people/directory.ts',
+    file: 'groups/people/cards/directory.ts',
     find: 'mainIdOf(successors.get(id) ?? id)',
     replace: 'mainIdOf(id)',
     roles: true,
@@ -68,7 +68,7 @@ export const roleBugs: readonly PlantedBug[] = [
   {
     name: 'lost-race-passes-for-done',
     breaks: "an owner's change is dropped in silence if another owner is quicker",
-    file: 'groups/people/roster-sync.ts',
+    file: 'groups/people/rosters/roster-sync.ts',
     find: 'if (stored === undefined) return false',
     replace: 'if (stored === undefined) return true',
     roles: true,
@@ -77,7 +77,7 @@ export const roleBugs: readonly PlantedBug[] = [
   {
     name: 'removed-owner-keeps-the-key',
     breaks: 'a removed owner can go on signing rosters',
-    file: 'groups/people/roster-plan.ts',
+    file: 'groups/people/rosters/roster-plan.ts',
     find: 'return ownersIn(current).toSorted().join() === ownerIdsOf(people).toSorted().join()',
     replace: 'return people.length > 0',
     roles: true,
@@ -87,7 +87,7 @@ export const roleBugs: readonly PlantedBug[] = [
   {
     name: 'thiefs-request-hides-hers',
     breaks: "an owner sees one of two requests, which may be the thief's",
-    file: 'groups/people/lockout-register.ts',
+    file: 'groups/people/lockouts/lockout-register.ts',
     find: 'return [...longest.values()]',
     replace: 'return [...longest.values()].slice(0, 1)',
     roles: true,
@@ -96,7 +96,7 @@ export const roleBugs: readonly PlantedBug[] = [
   {
     name: 'owner-confirms-any-request',
     breaks: 'an owner who has checked the code lets the thief in',
-    file: 'groups/people/lockout.ts',
+    file: 'groups/people/lockouts/lockout.ts',
     find: 'knownRequests(context.group).find(({ newId }) => newId === lockoutId)',
     replace: 'knownRequests(context.group).at(0)',
     roles: true
@@ -105,7 +105,7 @@ export const roleBugs: readonly PlantedBug[] = [
   {
     name: 'invitation-offers-the-old-link',
     breaks: 'a guest who comes after a change of the link waits for an owner',
-    file: 'groups/people/invitation-upkeep.ts',
+    file: 'groups/people/invitations/invitation-sync.ts',
     find: 'if (ending === undefined && !isOutdated)',
     replace: 'if (ending === undefined && (!isOutdated || reading.names.length > 0))',
     roles: true
@@ -113,7 +113,7 @@ export const roleBugs: readonly PlantedBug[] = [
   {
     name: 'new-link-skips-the-claims',
     breaks: 'a guest who is removed before an owner has listed her comes back',
-    file: 'groups/people/invitation-upkeep.ts',
+    file: 'groups/people/invitations/invitation-sync.ts',
     find: '  return settle(host, group, invitation).catch(',
     replace: '  return Promise.resolve<Outcome>({ invitation }).catch(',
     foundBy: invitations
@@ -121,7 +121,7 @@ export const roleBugs: readonly PlantedBug[] = [
   {
     name: 'invitation-outlasts-its-inviter',
     breaks: 'a removed owner comes back by an invitation that she has kept',
-    file: 'groups/people/invitation-upkeep.ts',
+    file: 'groups/people/invitations/invitation-sync.ts',
     find: 'if (!staysOwner) return',
     replace: 'if (!staysOwner && isForced) return',
     roles: true,
@@ -131,7 +131,7 @@ export const roleBugs: readonly PlantedBug[] = [
   {
     name: 'claim-is-not-stored-first',
     breaks: 'a crash leaves a guest with a used invitation and no group',
-    file: 'groups/people/invitation-claim.ts',
+    file: 'groups/people/invitations/invitation-claim.ts',
     find: '    if (await register.replace(reading, pending.claim)) return',
     replace:
       '    await dropPending(host, pending.id)\n    if (await register.replace(reading, pending.claim)) return',
@@ -140,7 +140,7 @@ export const roleBugs: readonly PlantedBug[] = [
   {
     name: 'lost-claim-uses-the-link',
     breaks: 'one invitation lets two browsers in',
-    file: 'groups/people/invitation-claim.ts',
+    file: 'groups/people/invitations/invitation-claim.ts',
     find: 'if (await register.replace(reading, pending.claim)) return',
     replace: 'if ((await register.replace(reading, pending.claim)) || attempt === 0) return',
     roles: true,
@@ -150,7 +150,7 @@ export const roleBugs: readonly PlantedBug[] = [
   {
     name: 'removed-person-is-told-nothing',
     breaks: "a removed person's unsent edits are not listed",
-    file: 'groups/people/unsent-edits.ts',
+    file: 'groups/people/edits/unsent-edits.ts',
     find: 'isRemoved ? await acrossLeaders(() => editsIn(peer)) : []',
     replace: '[] as const',
     foundBy: 'simulated/groups/people/unsent-edits.test.ts'
@@ -158,7 +158,7 @@ export const roleBugs: readonly PlantedBug[] = [
   {
     name: 'skipped-link-is-not-abandoned',
     breaks: "a tablet's unsent edits arrive unasked if the phone has never had its link",
-    file: 'groups/people/set-aside.ts',
+    file: 'groups/people/records/set-aside.ts',
     find: '[linkIdOf(group.invite), ...replaces]',
     replace: '[linkIdOf(group.invite)]',
     foundBy: invitations
@@ -166,7 +166,7 @@ export const roleBugs: readonly PlantedBug[] = [
   {
     name: 'new-viewers-edits-are-dropped',
     breaks: 'a member who becomes a viewer loses her unsent edits in silence',
-    file: 'groups/people/unsent-edits.ts',
+    file: 'groups/people/edits/unsent-edits.ts',
     find: 'await change(host, id, group => withEdits(group, edits))',
     replace: 'void edits',
     roles: true,

@@ -7,7 +7,7 @@ export const unsentBugs: readonly PlantedBug[] = [
   {
     name: 'late-upload-passes-for-arrived',
     breaks: "an edit that was sent after the owner's last fetch is lost in silence",
-    file: 'groups/people/unsent-edits.ts',
+    file: 'groups/people/edits/unsent-edits.ts',
     find: 'if (isSettled === true) return []',
     replace: 'if (isSettled === true || receipts.isSettled.has(receipt)) return []',
     foundBy
@@ -15,7 +15,7 @@ export const unsentBugs: readonly PlantedBug[] = [
   {
     name: 'invitation-brings-edits-along',
     breaks: "a removed person's edits arrive unasked when she comes back",
-    file: 'groups/people/membership.ts',
+    file: 'groups/people/records/membership.ts',
     find: 'isReadOnlySecret(invite.secret) || isAbandoned',
     replace: 'isReadOnlySecret(invite.secret)',
     foundBy
@@ -23,7 +23,7 @@ export const unsentBugs: readonly PlantedBug[] = [
   {
     name: 'accepted-edit-returns',
     breaks: 'an accepted edit is offered again, and can bring an old value back',
-    file: 'groups/people/accept-edits.ts',
+    file: 'groups/people/edits/accept-edits.ts',
     find: 'entries.has(receiptPlaceOf(id)) || hasWrite(current, edit)',
     replace: 'hasWrite(current, edit)',
     foundBy
@@ -31,7 +31,7 @@ export const unsentBugs: readonly PlantedBug[] = [
   {
     name: 'original-outlasts-accepted-edit',
     breaks: "a deleted entry comes back when its writer returns by the group's link",
-    file: 'groups/people/accept-edits.ts',
+    file: 'groups/people/edits/accept-edits.ts',
     find: 'if (!isMemberDot(original)) dots.push(original)',
     replace: 'void [isMemberDot, original]',
     foundBy
@@ -39,7 +39,7 @@ export const unsentBugs: readonly PlantedBug[] = [
   {
     name: 'forged-dot-is-superseded',
     breaks: "a forged file hides a member's unsent write",
-    file: 'groups/people/accept-edits.ts',
+    file: 'groups/people/edits/accept-edits.ts',
     find: 'if (!isMemberDot(original)) dots.push(original)',
     replace: 'dots.push(original)\n  void isMemberDot',
     foundBy

@@ -5,9 +5,9 @@ import { openGroups } from '../../../src/entry/groups.ts'
 import { groupStatusOf, type StatusFacts } from '../../../src/integrations/react/group-status.ts'
 import { createInvite } from '../../../src/platforms/invite.ts'
 import { inviteLink } from '../../../src/store/engine/invite/invite.ts'
-import { deviceLinkOf } from '../../../src/groups/people/device-link.ts'
-import { invitationLinkOf } from '../../../src/groups/people/invitation-link.ts'
-import { keyPairOf } from '../../../src/groups/people/person-key.ts'
+import { deviceLinkOf } from '../../../src/groups/people/keyrings/device-link.ts'
+import { invitationLinkOf } from '../../../src/groups/people/invitations/invitation-link.ts'
+import { keyPairOf } from '../../../src/groups/people/keys/person-key.ts'
 
 type Facts = Partial<
   StatusFacts['group'] & StatusFacts['state'] & Omit<StatusFacts, 'group' | 'state'>

@@ -8,12 +8,12 @@ import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../../dynamo/core/bytes/hash.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { Invite } from '../../../store/api/invite.ts'
-import type { Membership } from '../../people/host.ts'
+import type { Membership } from '../../people/records/host.ts'
 import type { LeftStorage } from '../../../store/peer/left-links.ts'
 import { utf8 } from '../../../store/support/text.ts'
 import type { EarlierLink } from '../../files/earlier-links.ts'
 import { withDatabase, writing } from './record-database.ts'
-import type { StoredEdit } from '../../people/edits-file.ts'
+import type { StoredEdit } from '../../people/formats/edits-file.ts'
 
 export interface GroupRecord {
   readonly id: string
@@ -31,7 +31,7 @@ export interface GroupRecord {
   readonly syncedRelays?: readonly string[]
   /** Only the option `people` reads and writes this field. */
   readonly membership?: Membership
-  /** The edits that the group never got, from storages that are deleted (`groups/people/unsent-edits.ts`). */
+  /** The edits that the group never got, from storages that are deleted (`groups/people/edits/unsent-edits.ts`). */
   readonly setAsideEdits?: readonly StoredEdit[]
   /**
    * The option `files` sets this flag before it adds a file, and clears it when a relay has all

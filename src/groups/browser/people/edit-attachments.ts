@@ -1,10 +1,10 @@
 /**
  * Lets the files of the option `files` travel with a person's unsent edits
- * (`groups/people/edit-calls.ts`). A file of edits with attachments has the format of a group's
+ * (`groups/people/edits/edit-calls.ts`). A file of edits with attachments has the format of a group's
  * backup, with the edits in place of the entries.
  */
 import type { UnsentEdit } from '../../api/people.ts'
-import type { Attachments } from '../../people/edit-calls.ts'
+import type { Attachments } from '../../people/edits/edit-calls.ts'
 import { joinBackup, splitBackup } from '../../files/backup-file.ts'
 import { recordWithId } from '../device/group-records.ts'
 import type { PeopleDependencies } from '../device/people-hooks.ts'

@@ -2,8 +2,8 @@
 import type { Peer } from '../../../store/api/peer.ts'
 import type { GroupPeople } from '../../api/people.ts'
 import type { RangeEntry } from '../../../store/api/requests.ts'
-import { believedPeople, directoryList } from '../../people/directory.ts'
-import type { PeopleHost } from '../../people/host.ts'
+import { believedPeople, directoryList } from '../../people/cards/directory.ts'
+import type { PeopleHost } from '../../people/records/host.ts'
 import { live, type Live } from '../../../store/support/live.ts'
 import { Mutex } from '../../../store/support/mutex.ts'
 

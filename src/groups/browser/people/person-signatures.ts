@@ -10,8 +10,8 @@ import { ed25519 } from '@noble/curves/ed25519.js'
 import { importSeed, verifySignature } from '../../../adapters/identity/web-ed25519.ts'
 import { nextTask } from '../../../adapters/system/next-task.ts'
 import { fromHex, toHex } from '../../../dynamo/core/bytes/bytes.ts'
-import { isKey, keyBytesOf, type KeyPair } from '../../people/person-key.ts'
-import type { Signatures } from '../../people/signing.ts'
+import { isKey, keyBytesOf, type KeyPair } from '../../people/keys/person-key.ts'
+import type { Signatures } from '../../people/cards/signing.ts'
 import { Mutex } from '../../../store/support/mutex.ts'
 
 const { p: fieldOrder, n: groupOrder } = ed25519.Point.CURVE()

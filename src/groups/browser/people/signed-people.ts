@@ -1,6 +1,6 @@
 /** The part of the option `people` that only the option `history` loads: a person's signatures. */
-import { SignedCards } from '../../people/signed-cards.ts'
-import { groupSigning, type GroupSigning } from '../../people/signing.ts'
+import { SignedCards } from '../../people/cards/signed-cards.ts'
+import { groupSigning, type GroupSigning } from '../../people/cards/signing.ts'
 import { personSignatures } from './person-signatures.ts'
 import type { FeatureDependencies } from '../device/features.ts'
 import type { GroupRecord } from '../device/group-records.ts'

@@ -3,9 +3,9 @@
  * object store to the groups' database would lock out the open tabs of an earlier release.
  */
 import { reading, resultOf } from '../../../adapters/indexeddb/requests.ts'
-import { newPerson, type OwnPerson, type Stored } from '../../people/host.ts'
-import { personFrom, storedFormOf, type StoredPerson } from '../../people/new-keyring.ts'
-import { isSameJson } from '../../people/shapes.ts'
+import { newPerson, type OwnPerson, type Stored } from '../../people/records/host.ts'
+import { personFrom, storedFormOf, type StoredPerson } from '../../people/keyrings/new-keyring.ts'
+import { isSameJson } from '../../people/formats/shapes.ts'
 import { withDatabase, writing } from '../device/record-database.ts'
 
 const store = 'person'

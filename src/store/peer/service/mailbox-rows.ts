@@ -1,4 +1,4 @@
-/** Reads what a device has stored about its mailboxes, for `groups/people/receipts.ts`. */
+/** Reads what a device has stored about its mailboxes, for `groups/people/edits/uploaded-entries.ts`. */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import {
   mailboxCheckpointPrefix,

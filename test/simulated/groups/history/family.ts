@@ -5,8 +5,8 @@ import type { PersonDevice } from '../../../../src/simulation/people/person-devi
 import type { KeepHistoryOptions, SignedLine } from '../../../../src/groups/api/history.ts'
 import type { Peer } from '../../../../src/store/api/peer.ts'
 import { GroupHistory } from '../../../../src/groups/history/group-history.ts'
-import { keyBytesOf } from '../../../../src/groups/people/person-key.ts'
-import { groupSigning, type Signatures } from '../../../../src/groups/people/signing.ts'
+import { keyBytesOf } from '../../../../src/groups/people/keys/person-key.ts'
+import { groupSigning, type Signatures } from '../../../../src/groups/people/cards/signing.ts'
 import { flat, idOf } from '../people/flat.ts'
 
 export const item = record({

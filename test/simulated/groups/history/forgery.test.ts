@@ -7,7 +7,7 @@ import { digestOfNames, fileName } from '../../../../src/relay-formats/album.ts'
 import type { Peer } from '../../../../src/store/api/peer.ts'
 import type { RangeEntry } from '../../../../src/store/api/requests.ts'
 import { prefixOf, signRecord, type Change } from '../../../../src/groups/history/record.ts'
-import type { Signer } from '../../../../src/groups/people/signing.ts'
+import type { Signer } from '../../../../src/groups/people/cards/signing.ts'
 import { idOf } from '../people/flat.ts'
 import { family, item, milk } from './family.ts'
 

@@ -12,7 +12,7 @@ import {
   type DataType
 } from '../../../../src/entry/public.ts'
 import type { SignedLine } from '../../../../src/groups/api/history.ts'
-import { editCalls } from '../../../../src/groups/people/edit-calls.ts'
+import { editCalls } from '../../../../src/groups/people/edits/edit-calls.ts'
 import { family, item, milk } from './family.ts'
 
 const dayMs = 86_400_000

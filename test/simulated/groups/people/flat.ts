@@ -1,7 +1,7 @@
 /** Ada's group with Ben and Cy, for the stories that `dynamesh simulate --people` does not draw. */
 import { PeopleWorld } from '../../../../src/simulation/people/people-world.ts'
 import type { PersonDevice } from '../../../../src/simulation/people/person-device.ts'
-import { membershipOf, ownIdIn } from '../../../../src/groups/people/membership.ts'
+import { membershipOf, ownIdIn } from '../../../../src/groups/people/records/membership.ts'
 
 export const relayUrl = 'https://relay.example'
 export const idOf = ({ group }: PersonDevice): string => ownIdIn(group) ?? ''

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import type { PeopleWorld } from '../../../../src/simulation/people/people-world.ts'
 import type { PersonDevice } from '../../../../src/simulation/people/person-device.ts'
 import type { Invite } from '../../../../src/store/api/invite.ts'
-import { isOwner, membershipOf } from '../../../../src/groups/people/membership.ts'
+import { isOwner, membershipOf } from '../../../../src/groups/people/records/membership.ts'
 import { flat, idOf, isRemoved, namesAt } from './flat.ts'
 
 async function leave(world: PeopleWorld, device: PersonDevice): Promise<void> {

@@ -1,6 +1,6 @@
 /** The check of the roster must not hold up a device that can reach its relay. */
 import { expect, test } from 'vitest'
-import { gateMs } from '../../../../src/groups/people/roster-gate.ts'
+import { gateMs } from '../../../../src/groups/people/rosters/roster-gate.ts'
 import { flat } from './flat.ts'
 
 test('open pages go on syncing while HTTP hangs, as over HTTP/2 after a change of network', async () => {

@@ -1,7 +1,7 @@
 /** An idle page makes no request, and still learns of a removal at once. */
 import { expect, test } from 'vitest'
 import type { SimulatedRelay } from '../../../../src/simulation/cluster/simulated-relay.ts'
-import { gateMs } from '../../../../src/groups/people/roster-gate.ts'
+import { gateMs } from '../../../../src/groups/people/rosters/roster-gate.ts'
 import { flat, isRemoved } from './flat.ts'
 
 const idleMs = 300_000

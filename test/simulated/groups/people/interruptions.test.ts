@@ -1,7 +1,7 @@
 /** A removal holds, and loses no edit, when a socket, a timer or a move is interrupted. */
 import { expect, test } from 'vitest'
 import { visitMs } from '../../../../src/simulation/people/people-world.ts'
-import { gateMs } from '../../../../src/groups/people/roster-gate.ts'
+import { gateMs } from '../../../../src/groups/people/rosters/roster-gate.ts'
 import { flat, idOf, isRemoved } from './flat.ts'
 
 type Flat = Awaited<ReturnType<typeof flat>>

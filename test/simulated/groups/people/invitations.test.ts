@@ -1,14 +1,14 @@
 /** Personal invitations: who gets in by one, and who does not. */
 import { expect, test } from 'vitest'
-import { missingWithout } from '../../../../src/groups/browser/people/missing-without.ts'
+import { missingWithout } from '../../../../src/groups/browser/people/relay-switch-off.ts'
 import type { PersonDevice } from '../../../../src/simulation/people/person-device.ts'
 import type { Role } from '../../../../src/groups/api/people.ts'
 import { isReadOnly } from '../../../../src/store/peer/derived-invites.ts'
-import { readInvitationLink } from '../../../../src/groups/people/invitation-link.ts'
+import { readInvitationLink } from '../../../../src/groups/people/invitations/invitation-link.ts'
 import {
   ownedInvitations,
   type OwnedInvitation
-} from '../../../../src/groups/people/invitation-list.ts'
+} from '../../../../src/groups/people/formats/invitation-list.ts'
 import {
   claimOf,
   InvitationRegister,
@@ -16,17 +16,17 @@ import {
   secretsOf,
   termsOf,
   type Offer
-} from '../../../../src/groups/people/invitation-register.ts'
-import { invitationsOf } from '../../../../src/groups/people/invitation-upkeep.ts'
+} from '../../../../src/groups/people/invitations/invitation-register.ts'
+import { invitationsOf } from '../../../../src/groups/people/invitations/invitation-sync.ts'
 import { isJoining } from '../../../../src/groups/people/joining.ts'
 import {
   isOwner,
   membershipOf,
   ownersKeyOf,
   rosterOf
-} from '../../../../src/groups/people/membership.ts'
-import { newKeyPair } from '../../../../src/groups/people/person-key.ts'
-import { unsentEditsOf } from '../../../../src/groups/people/unsent-edits.ts'
+} from '../../../../src/groups/people/records/membership.ts'
+import { newKeyPair } from '../../../../src/groups/people/keys/person-key.ts'
+import { unsentEditsOf } from '../../../../src/groups/people/edits/unsent-edits.ts'
 import { flat, idOf, isRemoved, relayUrl } from './flat.ts'
 
 const page = 'https://app.example'

@@ -5,7 +5,7 @@ import type { PersonDevice } from '../../../../src/simulation/people/person-devi
 import type { Invite } from '../../../../src/store/api/invite.ts'
 import { readOnlyInvite } from '../../../../src/store/peer/read-only-invite.ts'
 import { isJoining, sendEarlyCard } from '../../../../src/groups/people/joining.ts'
-import { membershipOf, withMembership } from '../../../../src/groups/people/membership.ts'
+import { membershipOf, withMembership } from '../../../../src/groups/people/records/membership.ts'
 import { flat, isRemoved, namesAt } from './flat.ts'
 
 /** The page is closed before its engine has loaded, so it never runs a peer. */

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import type { PeopleWorld } from '../../../../src/simulation/people/people-world.ts'
 import type { PersonDevice } from '../../../../src/simulation/people/person-device.ts'
 import { DevicePerson } from '../../../../src/groups/people/device-person.ts'
-import { withSomeKey } from '../../../../src/groups/people/membership.ts'
+import { withSomeKey } from '../../../../src/groups/people/records/membership.ts'
 import { pause } from '../../../../src/store/support/pause.ts'
 import { flat, idOf, isRemoved, namesAt, relayUrl } from './flat.ts'
 

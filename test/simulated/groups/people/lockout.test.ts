@@ -4,27 +4,37 @@ import type { PersonDevice } from '../../../../src/simulation/people/person-devi
 import type { Role } from '../../../../src/groups/api/people.ts'
 import { noticeKeys } from '../../../../src/groups/notices/keys.ts'
 import { isReadOnly } from '../../../../src/store/peer/derived-invites.ts'
-import { readDeviceLink } from '../../../../src/groups/people/device-link.ts'
+import { readDeviceLink } from '../../../../src/groups/people/keyrings/device-link.ts'
 import { DevicePerson } from '../../../../src/groups/people/device-person.ts'
-import { writeCard } from '../../../../src/groups/people/directory.ts'
-import { editCalls } from '../../../../src/groups/people/edit-calls.ts'
-import type { KeyringAddress } from '../../../../src/groups/people/host.ts'
-import { invitationLinkOf } from '../../../../src/groups/people/invitation-link.ts'
-import { entryOf } from '../../../../src/groups/people/invitation-list.ts'
-import { secretsOf } from '../../../../src/groups/people/invitation-register.ts'
-import { findKeyring, keyringRegisters } from '../../../../src/groups/people/keyring-sync.ts'
-import { keyringOf } from '../../../../src/groups/people/keyring.ts'
-import { postRequest, requestRegisterKeys } from '../../../../src/groups/people/lockout-register.ts'
-import { signedRequest } from '../../../../src/groups/people/lockout-request.ts'
-import { lockoutCodeField } from '../../../../src/groups/people/lockout.ts'
-import { membershipOf, movedTo, ownersKeyOf } from '../../../../src/groups/people/membership.ts'
-import { personFrom, storedFormOf } from '../../../../src/groups/people/new-keyring.ts'
-import { newKeyPair, type KeyPair } from '../../../../src/groups/people/person-key.ts'
-import { Register } from '../../../../src/groups/people/register.ts'
-import { inviteIn, linkIdOf } from '../../../../src/groups/people/roster.ts'
-import { newestRoster } from '../../../../src/groups/people/roster-chain.ts'
-import { amendRoster } from '../../../../src/groups/people/roster-sync.ts'
-import { sameAsSignatures } from '../../../../src/groups/people/same-person.ts'
+import { writeCard } from '../../../../src/groups/people/cards/directory.ts'
+import { editCalls } from '../../../../src/groups/people/edits/edit-calls.ts'
+import type { KeyringAddress } from '../../../../src/groups/people/records/host.ts'
+import { invitationLinkOf } from '../../../../src/groups/people/invitations/invitation-link.ts'
+import { entryOf } from '../../../../src/groups/people/formats/invitation-list.ts'
+import { secretsOf } from '../../../../src/groups/people/invitations/invitation-register.ts'
+import {
+  findKeyring,
+  keyringRegisters
+} from '../../../../src/groups/people/keyrings/keyring-sync.ts'
+import { keyringOf } from '../../../../src/groups/people/keyrings/keyring.ts'
+import {
+  postRequest,
+  requestRegisterKeys
+} from '../../../../src/groups/people/lockouts/lockout-register.ts'
+import { signedRequest } from '../../../../src/groups/people/records/lockout-request.ts'
+import { lockoutCodeField } from '../../../../src/groups/people/lockouts/lockout.ts'
+import {
+  membershipOf,
+  movedTo,
+  ownersKeyOf
+} from '../../../../src/groups/people/records/membership.ts'
+import { personFrom, storedFormOf } from '../../../../src/groups/people/keyrings/new-keyring.ts'
+import { newKeyPair, type KeyPair } from '../../../../src/groups/people/keys/person-key.ts'
+import { Register } from '../../../../src/groups/people/formats/register.ts'
+import { inviteIn, linkIdOf } from '../../../../src/groups/people/formats/roster.ts'
+import { newestRoster } from '../../../../src/groups/people/rosters/roster-chain.ts'
+import { amendRoster } from '../../../../src/groups/people/rosters/roster-sync.ts'
+import { sameAsSignatures } from '../../../../src/groups/people/keys/same-person.ts'
 import { flat, idOf, isRemoved, namesAt, relayUrl } from './flat.ts'
 
 const page = 'https://app.example'

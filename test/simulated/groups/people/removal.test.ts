@@ -3,13 +3,18 @@ import { expect, test } from 'vitest'
 import { visitMs } from '../../../../src/simulation/people/people-world.ts'
 import type { PersonDevice } from '../../../../src/simulation/people/person-device.ts'
 import { mailboxKeys } from '../../../../src/store/mailbox/format/keys.ts'
-import { directoryList, writeCard } from '../../../../src/groups/people/directory.ts'
-import { membershipOf } from '../../../../src/groups/people/membership.ts'
-import { newKeyPair } from '../../../../src/groups/people/person-key.ts'
-import { listingAt, Register } from '../../../../src/groups/people/register.ts'
-import { gateMs } from '../../../../src/groups/people/roster-gate.ts'
-import { isRoster, linkIdOf, nextRoster, rosterKeys } from '../../../../src/groups/people/roster.ts'
-import { isCount } from '../../../../src/groups/people/shapes.ts'
+import { directoryList, writeCard } from '../../../../src/groups/people/cards/directory.ts'
+import { membershipOf } from '../../../../src/groups/people/records/membership.ts'
+import { newKeyPair } from '../../../../src/groups/people/keys/person-key.ts'
+import { listingAt, Register } from '../../../../src/groups/people/formats/register.ts'
+import { gateMs } from '../../../../src/groups/people/rosters/roster-gate.ts'
+import {
+  isRoster,
+  linkIdOf,
+  nextRoster,
+  rosterKeys
+} from '../../../../src/groups/people/formats/roster.ts'
+import { isCount } from '../../../../src/groups/people/formats/shapes.ts'
 import { long } from '../../../setup/sample.ts'
 import { dayMs } from '../../../setup/groups/visiting-group.ts'
 import { flat, idOf, isRemoved, namesAt, relayUrl } from './flat.ts'

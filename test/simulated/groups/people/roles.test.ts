@@ -3,21 +3,21 @@ import { expect, test } from 'vitest'
 import type { PersonDevice } from '../../../../src/simulation/people/person-device.ts'
 import type { Role } from '../../../../src/groups/api/people.ts'
 import { isReadOnly } from '../../../../src/store/peer/derived-invites.ts'
-import { writeCard } from '../../../../src/groups/people/directory.ts'
-import type { Card } from '../../../../src/groups/people/host.ts'
-import { farewellOf } from '../../../../src/groups/people/farewell.ts'
-import { keyringOf } from '../../../../src/groups/people/keyring.ts'
+import { writeCard } from '../../../../src/groups/people/cards/directory.ts'
+import type { Card } from '../../../../src/groups/people/records/host.ts'
+import { farewellOf } from '../../../../src/groups/people/keys/farewell.ts'
+import { keyringOf } from '../../../../src/groups/people/keyrings/keyring.ts'
 import {
   isOwner,
   membershipOf,
   ownersKeyOf,
   rosterOf
-} from '../../../../src/groups/people/membership.ts'
-import { newKeyPair, type KeyPair } from '../../../../src/groups/people/person-key.ts'
-import { changeRoster } from '../../../../src/groups/people/roster-change.ts'
-import { rosterRegisters } from '../../../../src/groups/people/roster-log.ts'
-import { linkIdOf, nextRoster, peopleIn } from '../../../../src/groups/people/roster.ts'
-import { sameAsSignatures } from '../../../../src/groups/people/same-person.ts'
+} from '../../../../src/groups/people/records/membership.ts'
+import { newKeyPair, type KeyPair } from '../../../../src/groups/people/keys/person-key.ts'
+import { changeRoster } from '../../../../src/groups/people/owners/roster-change.ts'
+import { rosterRegisters } from '../../../../src/groups/people/rosters/roster-log.ts'
+import { linkIdOf, nextRoster, peopleIn } from '../../../../src/groups/people/formats/roster.ts'
+import { sameAsSignatures } from '../../../../src/groups/people/keys/same-person.ts'
 import { flat, idOf, isRemoved } from './flat.ts'
 
 const keyOf = ({ group }: PersonDevice) => membershipOf(group).keys[0] as KeyPair

@@ -2,13 +2,21 @@
 import { ed25519 } from '@noble/curves/ed25519.js'
 import { expect, test } from 'vitest'
 import type { PersonDevice } from '../../../../src/simulation/people/person-device.ts'
-import { allEntries, directoryList, writeCard } from '../../../../src/groups/people/directory.ts'
-import type { Card } from '../../../../src/groups/people/host.ts'
-import { membershipOf } from '../../../../src/groups/people/membership.ts'
-import { keyBytesOf, newKeyPair, type KeyPair } from '../../../../src/groups/people/person-key.ts'
-import { linkIdOf, peopleIn } from '../../../../src/groups/people/roster.ts'
-import { sameAsSignatures } from '../../../../src/groups/people/same-person.ts'
-import { SignedCards } from '../../../../src/groups/people/signed-cards.ts'
+import {
+  allEntries,
+  directoryList,
+  writeCard
+} from '../../../../src/groups/people/cards/directory.ts'
+import type { Card } from '../../../../src/groups/people/records/host.ts'
+import { membershipOf } from '../../../../src/groups/people/records/membership.ts'
+import {
+  keyBytesOf,
+  newKeyPair,
+  type KeyPair
+} from '../../../../src/groups/people/keys/person-key.ts'
+import { linkIdOf, peopleIn } from '../../../../src/groups/people/formats/roster.ts'
+import { sameAsSignatures } from '../../../../src/groups/people/keys/same-person.ts'
+import { SignedCards } from '../../../../src/groups/people/cards/signed-cards.ts'
 import { flat, idOf, namesAt, relayUrl } from './flat.ts'
 
 /** WebCrypto answers in real time, so a simulation signs with the library. */

@@ -10,18 +10,18 @@ import type { UnsentEdit } from '../../../../src/groups/api/people.ts'
 import { counter } from '../../../../src/store/crdt/data-types.ts'
 import { decodeStore, encodeStore } from '../../../../src/store/crdt/dot-store.ts'
 import { mailboxKeys } from '../../../../src/store/mailbox/format/keys.ts'
-import { editCalls } from '../../../../src/groups/people/edit-calls.ts'
+import { editCalls } from '../../../../src/groups/people/edits/edit-calls.ts'
 import {
   bytesOf,
   decodeEdits,
   encodeEdits,
   shownEdit,
   type StoredEdit
-} from '../../../../src/groups/people/edits-file.ts'
-import { movedTo } from '../../../../src/groups/people/membership.ts'
-import { listingAt, Register } from '../../../../src/groups/people/register.ts'
-import { movedAside } from '../../../../src/groups/people/set-aside.ts'
-import { hasSetAsideEdits } from '../../../../src/groups/people/unsent-edits.ts'
+} from '../../../../src/groups/people/formats/edits-file.ts'
+import { movedTo } from '../../../../src/groups/people/records/membership.ts'
+import { listingAt, Register } from '../../../../src/groups/people/formats/register.ts'
+import { movedAside } from '../../../../src/groups/people/records/set-aside.ts'
+import { hasSetAsideEdits } from '../../../../src/groups/people/edits/unsent-edits.ts'
 import { keyBytes } from '../../../../src/store/support/key-input.ts'
 import { flat, idOf, relayUrl } from './flat.ts'
 

@@ -10,7 +10,7 @@ import {
   verifyRecord,
   type Change
 } from '../../../../src/groups/history/record.ts'
-import { keyBytesOf } from '../../../../src/groups/people/person-key.ts'
+import { keyBytesOf } from '../../../../src/groups/people/keys/person-key.ts'
 import { textOf, utf8 } from '../../../../src/store/support/text.ts'
 import vector from './record-1.json' with { type: 'json' }
 

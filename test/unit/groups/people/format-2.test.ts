@@ -9,8 +9,8 @@ import { readInvite } from '../../../../src/store/engine/invite/invite.ts'
 import {
   invitationLinkOf,
   readInvitationLink
-} from '../../../../src/groups/people/invitation-link.ts'
-import { ownedInvitations } from '../../../../src/groups/people/invitation-list.ts'
+} from '../../../../src/groups/people/invitations/invitation-link.ts'
+import { ownedInvitations } from '../../../../src/groups/people/formats/invitation-list.ts'
 import {
   claimantOf,
   claimOf,
@@ -19,12 +19,16 @@ import {
   secretsOf,
   termsOf,
   type Offer
-} from '../../../../src/groups/people/invitation-register.ts'
-import { withAmendments } from '../../../../src/groups/people/roster-amendment.ts'
-import { newestRoster } from '../../../../src/groups/people/roster-chain.ts'
-import { listedIn } from '../../../../src/groups/people/roster-plan.ts'
-import { inviteIn, ownersKeyIn, type RosterTwo } from '../../../../src/groups/people/roster.ts'
-import { sameAsSignatures, signedClaims } from '../../../../src/groups/people/same-person.ts'
+} from '../../../../src/groups/people/invitations/invitation-register.ts'
+import { withAmendments } from '../../../../src/groups/people/formats/roster-amendment.ts'
+import { newestRoster } from '../../../../src/groups/people/rosters/roster-chain.ts'
+import {
+  inviteIn,
+  listedIn,
+  ownersKeyIn,
+  type RosterTwo
+} from '../../../../src/groups/people/formats/roster.ts'
+import { sameAsSignatures, signedClaims } from '../../../../src/groups/people/keys/same-person.ts'
 import * as node from './by-node-crypto.ts'
 import vectors from './format-2.json' with { type: 'json' }
 

@@ -5,13 +5,13 @@
 import { expect, test } from 'vitest'
 import { PeopleWorld } from '../../../../src/simulation/people/people-world.ts'
 import type { Invite } from '../../../../src/store/api/invite.ts'
-import { keyringOf } from '../../../../src/groups/people/keyring.ts'
-import { requestRegisterKeys } from '../../../../src/groups/people/lockout-register.ts'
+import { keyringOf } from '../../../../src/groups/people/keyrings/keyring.ts'
+import { requestRegisterKeys } from '../../../../src/groups/people/lockouts/lockout-register.ts'
 import {
   codeOf,
   isSignedByAll,
   signedRequest
-} from '../../../../src/groups/people/lockout-request.ts'
+} from '../../../../src/groups/people/records/lockout-request.ts'
 import * as node from './by-node-crypto.ts'
 import vectors from './lockout.json' with { type: 'json' }
 

@@ -6,10 +6,10 @@ import { personSignatures } from '../../../../src/groups/browser/people/person-s
 import type { RangeEntry } from '../../../../src/store/api/requests.ts'
 import { inviteOf } from '../../../../src/store/engine/invite/invite.ts'
 import { newSecret } from '../../../../src/store/engine/input/secret.ts'
-import type { Card } from '../../../../src/groups/people/host.ts'
-import { withKeys } from '../../../../src/groups/people/membership.ts'
-import { keyBytesOf, keyPairOf } from '../../../../src/groups/people/person-key.ts'
-import { SignedCards, signaturesMax } from '../../../../src/groups/people/signed-cards.ts'
+import type { Card } from '../../../../src/groups/people/records/host.ts'
+import { withKeys } from '../../../../src/groups/people/records/membership.ts'
+import { keyBytesOf, keyPairOf } from '../../../../src/groups/people/keys/person-key.ts'
+import { SignedCards, signaturesMax } from '../../../../src/groups/people/cards/signed-cards.ts'
 import vector from './signed-card.json' with { type: 'json' }
 
 const [further, main] = [keyPairOf(keyBytesOf(vector.seed)), keyPairOf(keyBytesOf(vector.mainSeed))]

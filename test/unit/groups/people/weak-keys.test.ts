@@ -1,8 +1,8 @@
 /** Any member can name any 32 bytes as an id, also bytes for which no private key exists. */
 import { expect, test } from 'vitest'
-import { isSignedByAll } from '../../../../src/groups/people/lockout-request.ts'
-import { sealFor } from '../../../../src/groups/people/person-key.ts'
-import { signedClaims } from '../../../../src/groups/people/same-person.ts'
+import { isSignedByAll } from '../../../../src/groups/people/records/lockout-request.ts'
+import { sealFor } from '../../../../src/groups/people/keys/person-key.ts'
+import { signedClaims } from '../../../../src/groups/people/keys/same-person.ts'
 
 const neutral = '01'.padEnd(64, '0')
 /** By the rules of ZIP 215, this signs every text for every point of low order. */

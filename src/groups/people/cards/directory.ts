@@ -1,0 +1,321 @@
+/**
+ * The *directory* is a list in the group's own data that says who is who. Under each link, each
+ * device writes a *card* into the directory, with its peer id and its person. Cards are never
+ * deleted, so they also name the writers of old edits.
+ *
+ * A person is a member if the roster lists her, or if she has a card under the current link. Nobody
+ * can predict the next link, so no card that a person writes before her removal brings her back.
+ * An id whose farewell is on such a card is no member, unless it is an owner's id. Roles come
+ * from the roster alone, and a person whom the roster does not list is a member.
+ *
+ * A *link* is the group's current invite, and a *roster* is the owner's signed announcement of a
+ * link (`roster.ts`). A *farewell* is a signature by which a key retires itself (`farewell.ts`).
+ */
+import type { Peer } from '../../../store/api/peer.ts'
+import type { GroupPeople, Person } from '../../api/people.ts'
+import type { RangeEntry } from '../../../store/api/requests.ts'
+import { farewellsPerCardMax, retiredIds, type Farewell } from '../keys/farewell.ts'
+import { laterText, noText, type Card, type KnownGroup, type PeopleHost } from '../records/host.ts'
+import { shownInvitations } from '../formats/invitation-list.ts'
+import { lockoutsField } from '../records/lockout-request.ts'
+import { highestId, membershipOf, ownIdIn, preferredId } from '../records/membership.ts'
+import { isKey } from '../keys/person-key.ts'
+import {
+  linkIdOf,
+  listedIn,
+  nameLengthMax,
+  ownersIn,
+  peopleIn,
+  peopleMax,
+  type ListedPerson,
+  type RosterTwo
+} from '../formats/roster.ts'
+import { sameAsSignatures, signedClaims, type SameAsClaim } from '../keys/same-person.ts'
+import {
+  isCount,
+  isFormatOne,
+  listOf,
+  objectOf,
+  optional,
+  parsed,
+  textUpTo
+} from '../formats/shapes.ts'
+
+export const directoryList = 'dynamesh.people'
+export const directoryEntriesMax = 10_000
+
+/**
+ * An unsigned copy of a roster's people. Any member can write such a copy, so it serves only for
+ * display, on a device that has no roster yet.
+ */
+interface RosterCopy {
+  readonly format: 1
+  readonly link: string
+  readonly people: readonly string[]
+}
+
+export const isCard = objectOf<Card>({
+  format: isFormatOne,
+  person: isKey,
+  name: objectOf({ text: textUpTo(nameLengthMax), version: isCount }),
+  device: textUpTo(128),
+  link: textUpTo(32),
+  sameAs: optional(isKey),
+  signatures: optional(listOf(textUpTo(128), 2)),
+  signature: optional(textUpTo(128)),
+  farewells: optional(
+    listOf(objectOf<Farewell>({ id: isKey, signature: textUpTo(128) }), farewellsPerCardMax)
+  )
+})
+
+const isRosterCopy = objectOf<RosterCopy>({
+  format: isFormatOne,
+  link: textUpTo(32),
+  people: listOf(isKey, peopleMax)
+})
+
+/** Returns the cards that this device should write: one card for each key of its person. */
+export function ownCards(
+  group: KnownGroup,
+  shared: Pick<Card, 'name' | 'device' | 'link'>,
+  farewells: readonly Farewell[]
+): readonly Card[] {
+  const self = ownIdIn(group)
+  const { keys } = membershipOf(group)
+  const main = keys.find(({ id }) => id === self)
+  return keys.map(key => ({
+    format: 1,
+    person: key.id,
+    ...shared,
+    ...(main !== undefined &&
+      key !== main && {
+        sameAs: main.id,
+        // Only a roster of format 2 needs the signatures, but a card may be written before it is read.
+        signatures: sameAsSignatures(key, main)
+      }),
+    ...(key === main && farewells.length > 0 && { farewells })
+  }))
+}
+
+/** Returns the name of a card's item. It begins with the link, so that one range has a link's cards. */
+export function cardItemOf({ link, device, person }: Card): string {
+  return `${link} ${device} ${person.slice(0, 8)}`
+}
+
+export async function writeCard(peer: Peer, card: Card): Promise<void> {
+  await write(peer, cardItemOf(card), card)
+}
+
+/**
+ * Copies the roster's people into the directory after a handover. A newcomer finds no roster until
+ * the new owner has visited, and shows this copy meanwhile.
+ */
+export async function writeRosterCopy(peer: Peer, group: KnownGroup): Promise<void> {
+  const { roster, signer } = membershipOf(group).link
+  if (roster === undefined || roster.owner === signer) return
+  await write(peer, roster.link, { format: 1, link: roster.link, people: peopleIn(roster) })
+}
+
+function write(peer: Peer, item: string, value: Card | RosterCopy): Promise<unknown> {
+  return peer.update([directoryList, item], () => JSON.stringify(value), { until: 'saved here' })
+}
+
+/** Reads the directory's entries under the current link. No other entry decides who is a member. */
+export async function currentEntries(
+  peer: Peer,
+  { invite }: KnownGroup
+): Promise<readonly RangeEntry[]> {
+  const from = `${linkIdOf(invite)} `
+  const range = { from, to: `${from}~`, limit: directoryEntriesMax }
+  return (await peer.range(directoryList, range)).entries
+}
+
+/** Reads the directory's entries under all links. */
+export async function allEntries(peer: Peer): Promise<readonly RangeEntry[]> {
+  return (await peer.range(directoryList, { limit: directoryEntriesMax })).entries
+}
+
+/** Builds the value of `groups.people.of`, by the signatures of the cards if the host reads them. */
+export async function believedPeople(
+  { signedCards }: PeopleHost,
+  group: KnownGroup,
+  entries: readonly RangeEntry[]
+): Promise<GroupPeople> {
+  return signedCards?.peopleOf(group, entries) ?? peopleOf(group, entries)
+}
+
+/** Lists the people by the directory's entries, and takes each card at its word. */
+export function peopleOf(
+  group: KnownGroup,
+  entries: readonly Pick<RangeEntry, 'texts'>[]
+): GroupPeople {
+  const { cards, memberIds, people, mainIdOf } = directoryOf(group, entries)
+  const { keys, link } = membershipOf(group)
+  const ownIds = keys.map(({ id }) => id)
+  // In format 1, the cards of all links map each further key of a person to her main id.
+  const aliases = new Map(
+    cards.flatMap(({ person, sameAs }) =>
+      sameAs === undefined || memberIds.has(person) ? [] : [[person, sameAs]]
+    )
+  )
+  const aliasOf = link.rosterTwo ? mainIdOf : (id: string): string => aliases.get(id) ?? id
+  const names = new Map(Array.from(memberIds, id => [id, noText]))
+  const personByDevice = new Map<string, string>()
+  for (const { person, name, device } of cards) {
+    const id = aliasOf(person)
+    names.set(id, laterText(names.get(id) ?? noText, name))
+    personByDevice.set(device, id)
+  }
+  const listedById = new Map(people.map(person => [person.id, person]))
+  const all = Array.from(names, ([id, { text }]): Person => {
+    const { role, name, formerIds = [] } = listedById.get(id) ?? {}
+    return {
+      id,
+      // A viewer writes no card, so no card may rename her.
+      name: (role === 'viewer' ? name : text || name) ?? text,
+      isSelf: ownIds.includes(id),
+      isOwner: link.rosterTwo ? role === 'owner' : id === group.invite.roster,
+      isMember: memberIds.has(id),
+      ...(link.rosterTwo && role && { role, formerIds })
+    }
+  })
+  const byId = new Map(all.map(person => [person.id, person]))
+  return {
+    members: all.filter(({ isMember }) => isMember),
+    personOf: (id = '') => byId.get(aliasOf(id)) ?? byId.get(personByDevice.get(id) ?? ''),
+    ...(link.rosterTwo && { invitations: shownInvitations(link.rosterTwo, group.invite) }),
+    ...lockoutsField(group, cards)
+  }
+}
+
+export interface Directory {
+  readonly cards: readonly Card[]
+  /**
+   * The ids of the members, up to `peopleMax`. The owners come first and newcomers last, so that a
+   * flood of cards pushes nobody out.
+   */
+  readonly memberIds: ReadonlySet<string>
+  /** The same people in the same order, with their roles. */
+  readonly people: readonly ListedPerson[]
+  /** Maps any key or former id of a person to the id under which she is listed. */
+  readonly mainIdOf: (id: string) => string
+}
+
+/** Parses the directory's entries, and works out who is a member. */
+export function directoryOf(
+  group: KnownGroup,
+  entries: readonly Pick<RangeEntry, 'texts'>[]
+): Directory {
+  const {
+    keys,
+    link: { roster, rosterTwo, isRemoved }
+  } = membershipOf(group)
+  const texts = entries.flatMap(entry => entry.texts)
+  const cards = texts.flatMap(text => parsed(text, isCard) ?? [])
+  const link = linkIdOf(group.invite)
+  // In format 1, an invite's field `roster` is the id of the group's owner.
+  const owner = group.invite.roster
+  const owners = rosterTwo ? ownersIn(rosterTwo) : [owner ?? []].flat()
+  const known = rosterTwo ?? roster
+  const { current, listed } = withoutRetired(
+    cards.filter(card => card.link === link),
+    known ? peopleIn(known) : peopleInRosterCopy(texts, link),
+    owners
+  )
+  const mainIdOf = rosterTwo
+    ? signedMainIdsIn(current, rosterTwo)
+    : mainIdsIn(current, ids => preferredId(ids, owner, listed))
+  // A removed person stays at the old link, under which she still has a card.
+  const isRemovedSelf = (id: string): boolean =>
+    isRemoved === true && keys.some(key => key.id === id)
+  const others = [...listed, ...current.map(({ person }) => person)]
+    .map(mainIdOf)
+    .filter(id => !isRemovedSelf(id) && (rosterTwo === undefined || id !== owner))
+  const first = rosterTwo ? owners.map(mainIdOf).filter(id => !isRemovedSelf(id)) : owners
+  const ids = [...new Set([...first, ...others])].slice(0, peopleMax)
+  const entryById = new Map(
+    rosterTwo && listedIn(rosterTwo, group.invite).map(entry => [entry.id, entry])
+  )
+  const withFormerIds = rosterTwo?.people.filter(entry => entry.formerIds) ?? []
+  const people = ids.map((id): ListedPerson => {
+    const { role = owners.includes(id) ? 'owner' : 'member', name } = entryById.get(id) ?? {}
+    const formerIds = withFormerIds.flatMap(entry =>
+      mainIdOf(entry.id) === id ? (entry.formerIds ?? []) : []
+    )
+    return { id, role, name, formerIds }
+  })
+  return { cards, memberIds: new Set(ids), people, mainIdOf }
+}
+
+/** Leaves out the ids that a card retires, and the cards of those ids and of their further keys. */
+function withoutRetired(
+  cards: readonly Card[],
+  listed: readonly string[],
+  owners: readonly string[]
+): { readonly current: readonly Card[]; readonly listed: readonly string[] } {
+  const present = new Set([...listed, ...cards.map(({ person }) => person)])
+  const retired = retiredIds(
+    cards
+      .flatMap(card => card.farewells ?? [])
+      .filter(({ id }) => !owners.includes(id) && present.has(id))
+  )
+  return {
+    current: cards.filter(
+      ({ person, sameAs = person }) => !retired.has(person) && !retired.has(sameAs)
+    ),
+    listed: listed.filter(id => !retired.has(id))
+  }
+}
+
+function peopleInRosterCopy(
+  texts: readonly (string | undefined)[],
+  link: string
+): readonly string[] {
+  const copies = texts.map(text => parsed(text, isRosterCopy))
+  return copies.find(copy => copy?.link === link)?.people ?? []
+}
+
+/**
+ * Maps keys to main ids under a roster of format 2. A former id is an alias, and its signature counts
+ * for nothing, because a thief may have its key.
+ */
+function signedMainIdsIn(cards: readonly Card[], roster: RosterTwo): Directory['mainIdOf'] {
+  const successors = new Map(
+    roster.people.flatMap(({ id, formerIds = [] }) =>
+      formerIds.map(former => [former, id] as const)
+    )
+  )
+  const claims = signedClaims(
+    cards.filter(
+      ({ person, sameAs = person }) => !successors.has(person) && !successors.has(sameAs)
+    )
+  )
+  const mainIdOf = mainIdsIn(claims, ids => highestId(ids, roster))
+  return id => mainIdOf(successors.get(id) ?? id)
+}
+
+/**
+ * Groups the keys of each person by a union-find over `sameAs`, and ignores the direction of
+ * `sameAs`. If only one of Ben's two devices has the roster, each device may name its own key as
+ * the main key, and Ben must still be listed once.
+ */
+function mainIdsIn(
+  claims: readonly SameAsClaim[],
+  choose: (ids: readonly string[]) => string | undefined
+): Directory['mainIdOf'] {
+  const parents = new Map<string, string>()
+  const rootOf = (id: string): string => {
+    const path = [id]
+    for (let next = parents.get(id); next !== undefined; next = parents.get(next)) path.push(next)
+    const root = path.pop() ?? id
+    for (const each of path) parents.set(each, root)
+    return root
+  }
+  for (const { person, sameAs } of claims) {
+    if (sameAs === undefined) continue
+    const roots = [person, sameAs].map(rootOf)
+    const main = choose(roots) ?? person
+    for (const root of roots) if (root !== main) parents.set(root, main)
+  }
+  return rootOf
+}

@@ -1,0 +1,200 @@
+/**
+ * Signs and verifies *cards*, the entries by which devices say who is who (`directory.ts`). Only
+ * the option `history` loads this file, and gives it to the rest of the folder as `host.signedCards`.
+ *
+ * Any member can write any card. So a reader with this option believes a signed card over any
+ * unsigned one, and takes two keys for one person only if both keys have signed that. An unsigned
+ * card still lists its person, because pages without the option write no other kind.
+ */
+import { fromHex, toHex } from '../../../dynamo/core/bytes/bytes.ts'
+import type { Invite } from '../../../store/api/invite.ts'
+import type { Peer } from '../../../store/api/peer.ts'
+import type { GroupPeople, Person } from '../../api/people.ts'
+import type { RangeEntry } from '../../../store/api/requests.ts'
+import { utf8 } from '../../../store/support/text.ts'
+import { currentEntries, isCard, peopleOf, writeCard } from './directory.ts'
+import {
+  laterText,
+  noText,
+  type Card,
+  type CardSigning,
+  type KnownGroup,
+  type VersionedText
+} from '../records/host.ts'
+import { membershipOf } from '../records/membership.ts'
+import { isKey } from '../keys/person-key.ts'
+import { listedIn } from '../formats/roster.ts'
+import { sameAsStatement } from '../keys/same-person.ts'
+import { isSameJson, parsed } from '../formats/shapes.ts'
+import { originOf, type Signatures } from './signing.ts'
+
+/**
+ * One reading of the directory verifies at most this many distinct signatures, and takes the rest as
+ * missing. A device needs one or three, so only a flood reaches the bound.
+ */
+export const signaturesMax = 2000
+
+type Verify = (id: string, statement: string, signature: string | undefined) => Promise<boolean>
+
+/**
+ * The statement leaves out the link, so that a device's cards under all links need one verification.
+ * A signature therefore says nothing about who is a member.
+ */
+function cardStatement(group: KnownGroup, { person, name, device, sameAs }: Card): string {
+  const fields = [originOf(group), person, name.text, name.version, device, sameAs ?? null]
+  return `dynamesh card 1 ${JSON.stringify(fields)}`
+}
+
+export class SignedCards implements CardSigning {
+  readonly #signatures: Signatures
+  /** The directory is read again at each change, so verdicts are cached, oldest first. */
+  readonly #verdicts = new Map<string, Promise<boolean>>()
+
+  constructor(signatures: Signatures) {
+    this.#signatures = signatures
+  }
+
+  /** Signs one of `ownCards`. */
+  async sign(group: KnownGroup, card: Card): Promise<Card> {
+    const signAs = async (id: string, statement: string): Promise<string> => {
+      const key = membershipOf(group).keys.find(each => each.id === id)
+      return key === undefined ? '' : toHex(await this.#signatures.sign(key, utf8(statement)))
+    }
+    const { person, sameAs } = card
+    const signature = await signAs(person, cardStatement(group, card))
+    if (sameAs === undefined) return { ...card, signature }
+    const claim = sameAsStatement(person, sameAs)
+    const signatures = await Promise.all([person, sameAs].map(id => signAs(id, claim)))
+    return { ...card, signatures, signature }
+  }
+
+  /**
+   * Writes those of this device's cards that the directory lacks in signed form. That signs a card
+   * of an earlier visit, and puts back a card that another member has replaced or deleted.
+   */
+  async keep(peer: Peer, group: KnownGroup, link: Invite, cards: readonly Card[]): Promise<void> {
+    const entries = await currentEntries(peer, { ...group, invite: link })
+    const own = entries
+      .flatMap(({ texts }) => texts.flatMap(text => parsed(text, isCard) ?? []))
+      .filter(({ device }) => device === peer.peerId)
+    // Safari's signatures are randomized, so a stored signature is verified, and not compared.
+    const verify = this.#verifier()
+    const believed = await Promise.all(own.map(card => believedCard(group, card, verify)))
+    const contentOf = (card: Card): unknown => [
+      cardStatement(group, card),
+      card.link,
+      card.farewells
+    ]
+    const isStored = (card: Card): boolean =>
+      believed.some(
+        each => each.signature !== undefined && isSameJson(contentOf(each), contentOf(card))
+      )
+    for (const card of cards)
+      if (!isStored(card)) await writeCard(peer, await this.sign(group, card))
+  }
+
+  /** Returns the directory's entries, in which each card has only what `believedCard` leaves. */
+  async believed(group: KnownGroup, entries: readonly RangeEntry[]): Promise<RangeEntry[]> {
+    const verify = this.#verifier()
+    const believed: RangeEntry[] = []
+    // One card is verified at a time, so that a long directory never holds the page.
+    for (const entry of entries) {
+      const texts: (string | undefined)[] = []
+      for (const text of entry.texts) {
+        const card = parsed(text, isCard)
+        texts.push(card ? JSON.stringify(await believedCard(group, card, verify)) : text)
+      }
+      believed.push({ ...entry, texts })
+    }
+    return believed
+  }
+
+  /** Works like `peopleOf` in `directory.ts`, but a signed name or device wins. */
+  async peopleOf(group: KnownGroup, entries: readonly RangeEntry[]): Promise<GroupPeople> {
+    const believed = await this.believed(group, entries)
+    const signed = believed
+      .flatMap(({ texts }) => texts.flatMap(text => parsed(text, isCard) ?? []))
+      .filter(({ signature }) => signature !== undefined)
+    return withSignedCards(group, peopleOf(group, believed), signed)
+  }
+
+  /** Returns the check for one reading of the directory. */
+  #verifier(): Verify {
+    const seen = new Set<string>()
+    return async (id, statement, signature) => {
+      const bytes = fromHex(signature ?? '')
+      if (bytes?.length !== 64) return false
+      const key = `${id} ${signature} ${statement}`
+      if (seen.size >= signaturesMax && !seen.has(key)) return false
+      seen.add(key)
+      const verdicts = this.#verdicts
+      const verdict = verdicts.get(key) ?? this.#signatures.verify(id, utf8(statement), bytes)
+      verdicts.set(key, verdict)
+      const [oldest = key] = verdicts.keys()
+      if (verdicts.size > 4 * signaturesMax) verdicts.delete(oldest)
+      return verdict
+    }
+  }
+}
+
+/** Returns the card without a `signature` that is false, and without a `sameAs` that is unproven. */
+async function believedCard(group: KnownGroup, card: Card, verify: Verify): Promise<Card> {
+  const { signature, sameAs, signatures = [], ...plain } = card
+  const { person, device } = plain
+  // A thief may have the key of an id that a lockout has replaced.
+  const isFormerId = membershipOf(group).link.rosterTwo?.people.some(({ formerIds }) =>
+    formerIds?.includes(person)
+  )
+  const isSigned = !isFormerId && (await verify(person, cardStatement(group, card), signature))
+  const isSamePerson =
+    sameAs !== undefined &&
+    (await verify(person, sameAsStatement(person, sameAs), signatures[0])) &&
+    (await verify(sameAs, sameAsStatement(person, sameAs), signatures[1]))
+  return {
+    ...plain,
+    // `personOf` takes both kinds of id, so a key that passes for a device would get another's name.
+    device: isKey(device) ? 'none' : device,
+    ...(isSamePerson && { sameAs, signatures }),
+    ...(isSigned && signature !== undefined && { signature })
+  }
+}
+
+function withSignedCards(
+  group: KnownGroup,
+  people: GroupPeople,
+  signed: readonly Card[]
+): GroupPeople {
+  const names = new Map<string, VersionedText>()
+  /** A device has no signature of its own, so one that two people claim is nobody's. */
+  const owners = new Map<string, string | undefined>()
+  for (const { person, name, device } of signed) {
+    const id = people.personOf(person)?.id ?? person
+    names.set(id, laterText(names.get(id) ?? noText, name))
+    owners.set(device, owners.has(device) && owners.get(device) !== id ? undefined : id)
+  }
+  const { rosterTwo } = membershipOf(group).link
+  const listed = rosterTwo ? listedIn(rosterTwo, group.invite) : []
+  const nameOf = ({ id, name, role }: Person): string => {
+    const own = names.get(id)?.text
+    if (own === undefined || role === 'viewer') return name
+    return own || (listed.find(each => each.id === id)?.name ?? '')
+  }
+  // A person is made once, so that `members` and `personOf` give the same object.
+  const made = new Map<string, Person>()
+  const named = (person: Person): Person => {
+    const name = nameOf(person)
+    const isNameSigned = names.get(person.id)?.text === name
+    const result = made.get(person.id) ?? { ...person, name, isNameSigned }
+    made.set(person.id, result)
+    return result
+  }
+  return {
+    ...people,
+    members: people.members.map(named),
+    personOf: (id = '') => {
+      const personId = owners.has(id) ? owners.get(id) : id
+      const person = personId === undefined ? undefined : people.personOf(personId)
+      return person && named(person)
+    }
+  }
+}

@@ -1,0 +1,67 @@
+/**
+ * The port by which the option `history` signs as a person, and verifies what others have signed.
+ * A person's id in a group is her public key (`person-key.ts`), so a reader needs nothing but the id.
+ *
+ * The same key signs rosters and cards. So each statement must begin with a label of its own, such
+ * as `dynamesh card 1`, or a signature of one kind could pass for another.
+ */
+import { isReadOnly } from '../../../store/peer/derived-invites.ts'
+import type { KnownGroup, PeopleHost } from '../records/host.ts'
+import {
+  groupWithId,
+  membershipOf,
+  ownIdIn,
+  updateGroup,
+  withSomeKey
+} from '../records/membership.ts'
+import type { KeyPair } from '../keys/person-key.ts'
+
+/** Ed25519, as a platform supplies it (`groups/browser/people/person-signatures.ts`). */
+export interface Signatures {
+  readonly sign: (key: KeyPair, bytes: Uint8Array) => Promise<Uint8Array>
+  /** Never rejects: a malformed id or signature gives false. All platforms give the same verdict. */
+  readonly verify: (id: string, bytes: Uint8Array, signature: Uint8Array) => Promise<boolean>
+}
+
+export interface Signer {
+  /** The id of the person's current key. `GroupPeople.personOf` finds her by it for good. */
+  readonly id: string
+  readonly sign: (bytes: Uint8Array) => Promise<Uint8Array>
+}
+
+export interface GroupSigning extends Pick<Signatures, 'verify'> {
+  /**
+   * The group's id for all members, which outlasts new links, handovers and changes of relay. A
+   * statement that contains it cannot be carried into another group.
+   */
+  readonly origin: string
+  /**
+   * Reads the person's current key from the device's record, and makes her first key if she has
+   * none. A lockout or a linked device can change the key while a peer runs. A person who has only
+   * opened a read-only link has no key.
+   */
+  readonly signer: () => Promise<Signer | undefined>
+}
+
+/** Returns the cluster of the group's first link. */
+export function originOf({ invite }: Pick<KnownGroup, 'invite'>): string {
+  return invite.firstCluster ?? invite.cluster
+}
+
+/** It needs no engine, so it works in each tab, and with the `host` of a `StandaloneDevice`. */
+export function groupSigning(
+  host: PeopleHost,
+  group: Pick<KnownGroup, 'id' | 'invite'>,
+  { sign, verify }: Signatures
+): GroupSigning {
+  const signer = async (): Promise<Signer | undefined> => {
+    const latest = await groupWithId(host, group.id)
+    const id = ownIdIn(latest)
+    const key = membershipOf(latest).keys.find(each => each.id === id)
+    if (key !== undefined) return { id: key.id, sign: bytes => sign(key, bytes) }
+    if (isReadOnly(latest.invite)) return undefined
+    await updateGroup(host, latest, each => withSomeKey(each, host.environment))
+    return signer()
+  }
+  return { origin: originOf(group), signer, verify }
+}

@@ -1,0 +1,65 @@
+/**
+ * Reads a group's entries from a peer's export, which unlike `get` has their versions, the writes in
+ * the outbox, and the *graves* that remain of garbage-collected deletes. A grave has no key, so an
+ * entry is named by its *place*, the key's position on the ring.
+ */
+import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
+import { isStoreError } from '../../../dynamo/core/errors.ts'
+import { position } from '../../../dynamo/core/ring/position.ts'
+import { lengthened } from '../../../dynamo/core/versions/context-room.ts'
+import { isWhole } from '../../../dynamo/core/versions/record-values.ts'
+import {
+  mergeRecords,
+  type StoredRecord,
+  type WholeRecord
+} from '../../../dynamo/core/versions/record.ts'
+import type { Peer } from '../../../store/api/peer.ts'
+import { readBackup } from '../../../store/sync/device/backup-reader.ts'
+
+export interface ReplicaEntry {
+  readonly key: Uint8Array | undefined
+  readonly record: WholeRecord
+}
+
+/** An export is aborted whenever the leading tab closes, and many tabs may close in turn. */
+const exportAttemptsMax = 16
+
+/** Runs `work`, and runs it again if the peer that led has gone in the middle of it. */
+export async function acrossLeaders<Result>(work: () => Promise<Result>): Promise<Result> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await work()
+    } catch (error) {
+      const isAborted = isStoreError(error) && error.code === 'ERR_ABORTED'
+      if (!isAborted || attempt === exportAttemptsMax) throw error
+    }
+  }
+}
+
+/** Resolves to the wanted entries, by their places in hexadecimal. Call it in `acrossLeaders`. */
+export async function replicaEntries(
+  peer: Peer,
+  isWanted: (place: string) => boolean = () => true
+): Promise<ReadonlyMap<string, ReplicaEntry>> {
+  const found = new Map<string, ReplicaEntry>()
+  const add = (place: string, key: Uint8Array | undefined, record: StoredRecord): void => {
+    if (!isWanted(place)) return
+    const before = found.get(place)
+    // The last part of a large record has no values. The merge takes those from the earlier parts.
+    const merged = before ? mergeRecords(lengthened(before.record, record.context), record) : record
+    found.set(place, { key: key ?? before?.key, record: withValuesOf(before?.record, merged) })
+  }
+  for await (const { entries, graves } of readBackup(peer.export())) {
+    for (const { place, record } of graves) add(toHex(place), undefined, record)
+    for (const { key, record } of entries) add(toHex(position(key)), key, record)
+  }
+  return found
+}
+
+function withValuesOf(earlier: WholeRecord | undefined, record: StoredRecord): WholeRecord {
+  if (isWhole(record)) return record
+  const siblings = (earlier?.siblings ?? []).filter(({ request }) =>
+    record.siblings.some(sibling => sibling.request === request)
+  )
+  return { context: record.context, siblings }
+}

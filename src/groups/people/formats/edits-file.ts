@@ -1,0 +1,132 @@
+/**
+ * The format in which a person keeps her unsent edits, and hands them to an owner: JSON with one
+ * `StoredEdit` for each write. The file has no causal context, so it cannot claim to have seen a
+ * later value. Everything in it is untrusted.
+ */
+import { fromBase64Url, fromHex, toHex } from '../../../dynamo/core/bytes/bytes.ts'
+import { sha256 } from '../../../dynamo/core/bytes/hash.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { keyBytesMax, supersededWritesMax } from '../../../dynamo/core/limits.ts'
+import { position } from '../../../dynamo/core/ring/position.ts'
+import { partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
+import type { Invite } from '../../../store/api/invite.ts'
+import type { UnsentEdit } from '../../api/people.ts'
+import { textOf, utf8 } from '../../../store/support/text.ts'
+import { isCount, isFormatOne, listOf, objectOf, optional, parsed, type Check } from './shapes.ts'
+
+export interface StoredEdit {
+  /** The key's position on the ring, in hexadecimal. */
+  readonly place: string
+  /** The key, in base64url. A delete whose tombstone was garbage-collected has only its `place`. */
+  readonly key?: string | undefined
+  /** The value, in base64url. A delete has none. */
+  readonly value?: string | undefined
+  readonly dot: string
+  readonly request: string
+  /** The request ids of the writes that this write has replaced. */
+  readonly superseded: readonly string[]
+  readonly wallTimeMs: number
+  readonly expiresAtMs?: number | undefined
+  readonly mayHaveArrived: boolean
+}
+
+interface EditsFile {
+  readonly format: 1
+  /** A hash of the group's first cluster. */
+  readonly group: string
+  readonly edits: readonly StoredEdit[]
+}
+
+const editsMax = 1_000_000
+const fileBytesMax = 2 ** 28
+
+function matching(pattern: RegExp): Check<string> {
+  return (value): value is string => typeof value === 'string' && pattern.test(value)
+}
+
+const isId = matching(/^[\da-f]{32}$/)
+const isBytes = (value: unknown): value is string =>
+  typeof value === 'string' && fromBase64Url(value) !== undefined
+
+const isEditsFile = objectOf<EditsFile>({
+  format: isFormatOne,
+  group: isId,
+  edits: listOf(
+    objectOf<StoredEdit>({
+      place: isId,
+      key: optional(isBytes),
+      value: optional(isBytes),
+      dot: matching(/^[\da-f]{24}:[1-9]\d{0,14}$/),
+      request: isId,
+      superseded: listOf(isId, supersededWritesMax),
+      wallTimeMs: isCount,
+      expiresAtMs: optional(isCount),
+      mayHaveArrived: (value): value is boolean => typeof value === 'boolean'
+    }),
+    editsMax
+  )
+})
+
+const idOf = (text: string): string => toHex(sha256(utf8(text)).subarray(0, 16))
+const groupIdOf = ({ firstCluster, cluster }: Invite): string =>
+  idOf(`dynamesh edits 1 ${firstCluster ?? cluster}`)
+
+/** Names an edit by its content, so that a forged edit cannot take the id of a real one. */
+export function editIdOf({ place, request, value }: StoredEdit): string {
+  return idOf(`dynamesh edit 1 ${place} ${request} ${value ?? 'deleted!!'}`)
+}
+
+export const bytesOf = (text: string | undefined): Uint8Array | undefined =>
+  text === undefined ? undefined : fromBase64Url(text)
+
+/** True for the keys of the library's own lists, such as the cards. No edit may touch those. */
+export function isReserved(key: Uint8Array): boolean {
+  const [list] = partsOf(key) ?? []
+  return list !== undefined && textOf(list)?.startsWith('dynamesh.') === true
+}
+
+export function encodeEdits(invite: Invite, edits: readonly StoredEdit[]): Blob {
+  const file: EditsFile = { format: 1, group: groupIdOf(invite), edits }
+  return new Blob([JSON.stringify(file)], { type: 'application/json' })
+}
+
+export async function decodeEdits(invite: Invite, blob: Blob): Promise<readonly StoredEdit[]> {
+  const text = blob.size <= fileBytesMax ? await blob.text() : undefined
+  const file = parsed(text, isEditsFile)
+  if (file === undefined || !file.edits.every(hasValidKey))
+    throw badFile('is no file of edits, is damaged, or needs a newer app')
+  if (file.group !== groupIdOf(invite)) throw badFile('has the edits of another group')
+  return [...new Map(file.edits.map(edit => [editIdOf(edit), edit])).values()]
+}
+
+function hasValidKey({ key, place, value }: StoredEdit): boolean {
+  const bytes = bytesOf(key)
+  if (bytes === undefined) return value === undefined && fromHex(place) !== undefined
+  const hasValidLength = bytes.length > 0 && bytes.length <= keyBytesMax
+  return hasValidLength && toHex(position(bytes)) === place && !isReserved(bytes)
+}
+
+export function badFile(problem: string): StoreError {
+  return new StoreError(
+    'ERR_VALUE_MALFORMED',
+    `Nothing was changed: the file ${problem}. Ask its sender to save it again.`
+  )
+}
+
+/** Returns an edit as the app sees it. `replaced` are the group's values that it would replace. */
+export function shownEdit(edit: StoredEdit, replaced: readonly Uint8Array[] = []): UnsentEdit {
+  const [key, value] = [bytesOf(edit.key), bytesOf(edit.value)]
+  const [list, item] = (key && partsOf(key)) ?? [undefined, key]
+  return {
+    id: editIdOf(edit),
+    key,
+    list: list && textOf(list),
+    item: item && textOf(item),
+    isDelete: value === undefined,
+    value,
+    text: value && textOf(value),
+    wallTimeMs: edit.wallTimeMs,
+    mayHaveArrived: edit.mayHaveArrived,
+    replaces: replaced
+  }
+}

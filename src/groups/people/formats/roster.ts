@@ -1,0 +1,324 @@
+/**
+ * A *roster* announces a group's new link. It holds that link once for each person who stays,
+ * *sealed* (encrypted) for her public key. A roster names all links that it replaces, so rosters
+ * are ordered like commits in git: one roster descends from another, or the two have forked.
+ *
+ * In format 1, the group's one owner signs the rosters with her own key. Format 2 gives each person
+ * a role, and its owners share a key that is no person's id, the *owners' key* (`roster-plan.ts`).
+ */
+import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
+import { hmacSha256 } from '../../../dynamo/core/bytes/hmac.ts'
+import { inviteClusterOf } from '../../../dynamo/core/members/invite-cluster.ts'
+import type { Invite } from '../../../store/api/invite.ts'
+import type { Role } from '../../api/people.ts'
+import { newSecret } from '../../../store/engine/input/secret.ts'
+import { checkedInvite } from '../../../store/engine/invite/invite.ts'
+import { deriveKey, readKeyOf } from '../../../store/mailbox/format/key-derivation.ts'
+import type { MailboxKeys } from '../../../store/mailbox/format/keys.ts'
+import { successorOf } from '../../../store/peer/derived-invites.ts'
+import { readOnlyInvite } from '../../../store/peer/read-only-invite.ts'
+import { utf8 } from '../../../store/support/text.ts'
+import {
+  isKey,
+  keyBytesOf,
+  sealFor,
+  unseal,
+  type KeyPair,
+  type Randomness
+} from '../keys/person-key.ts'
+import { hiddenLengthMax, namesKeyOf, reveal } from '../keys/hidden-text.ts'
+import { isCount, isFormatOne, listOf, objectOf, optional, textUpTo, type Check } from './shapes.ts'
+
+export const peopleMax = 1000
+/**
+ * A roster names at most this many earlier links. A device that has missed more changes must be
+ * sent the new link.
+ */
+export const historyMax = 1000
+
+export const nameLengthMax = 100
+export const formerIdsPerPersonMax = 64
+/** A roster lists at most this many invitations, with those that have ended. */
+export const invitationEntriesMax = 600
+
+export type Roster = RosterOne | RosterTwo
+
+export interface RosterOne {
+  readonly format: 1
+  /** The id of the new link, from {@link linkIdOf}. */
+  readonly link: string
+  /** The ids of the earlier links, newest first. */
+  readonly replaces: readonly string[]
+  /** The id of the person who signs the next roster. */
+  readonly owner: string
+  readonly relays: readonly string[]
+  /** The people who stay, each with the new link sealed for her. */
+  readonly people: readonly { readonly id: string; readonly sealed: string }[]
+}
+
+export interface ListedPerson {
+  readonly id: string
+  readonly role: Role
+  /** The name of a person who may have written no card, such as a viewer. */
+  readonly name?: string | undefined
+  /** The ids that she had before she locked a device out. They are aliases, and get no link. */
+  readonly formerIds?: readonly string[] | undefined
+}
+
+export interface RosterTwo extends Omit<RosterOne, 'format' | 'people'> {
+  readonly format: 2
+  /** The id of the owners' key, which signs the next roster. */
+  readonly owner: string
+  /** The id of the person who has made this roster, and so knows its link and its owners' key. */
+  readonly maker: string
+  readonly people: readonly PersonEntry[]
+  readonly invitations: readonly InvitationEntry[]
+}
+
+export interface PersonEntry extends Omit<ListedPerson, 'name'> {
+  /** Her name, encrypted for those who have the link (`hidden-text.ts`). */
+  readonly hiddenName?: string | undefined
+  /** The new link, sealed for this person. A viewer gets its read-only form. */
+  readonly sealed: string
+  /** The seed of the owners' key, sealed for this person. Only an owner has it. */
+  readonly sealedKey?: string | undefined
+}
+
+export type Ending = 'used' | 'withdrawn' | 'expired'
+
+/** An invitation for one person (`invitation-list.ts`). */
+export interface InvitationEntry {
+  /** The public half of the guest's key, for which the group's link is sealed. */
+  readonly id: string
+  readonly role: Role
+  readonly expiresAtMs: number
+  /** The id of the owner who has made the invitation, and so may know its link. */
+  readonly inviter: string
+  /** The relay that has the invitation's register. */
+  readonly relay: string
+  readonly hiddenName: string
+  /** The invitation's access and token, encrypted for the owners. */
+  readonly hiddenSecrets: string
+  /** Is missing while the invitation is open. */
+  readonly ending?: Ending | undefined
+}
+
+export const isEnding = (value: unknown): value is Ending =>
+  value === 'used' || value === 'withdrawn' || value === 'expired'
+
+/** A role with a higher rank may do all that a lower one may. */
+export const roleRanks: Readonly<Record<Role, number>> = { viewer: 0, member: 1, owner: 2 }
+
+export const isRole = (value: unknown): value is Role =>
+  typeof value === 'string' && Object.hasOwn(roleRanks, value)
+
+export const isRelays: Check<readonly string[]> = listOf(textUpTo(2048), 64)
+
+const sharedFields = {
+  link: textUpTo(32),
+  replaces: listOf(textUpTo(32), historyMax),
+  owner: isKey,
+  relays: isRelays
+}
+
+export const isRosterOne: Check<RosterOne> = objectOf<RosterOne>({
+  format: isFormatOne,
+  ...sharedFields,
+  people: listOf(objectOf({ id: isKey, sealed: textUpTo(1024) }), peopleMax)
+})
+
+export const isRosterTwo: Check<RosterTwo> = objectOf<RosterTwo>({
+  format: (value): value is 2 => value === 2,
+  ...sharedFields,
+  maker: isKey,
+  people: listOf(
+    objectOf<PersonEntry>({
+      id: isKey,
+      sealed: textUpTo(2048),
+      role: isRole,
+      sealedKey: optional(textUpTo(256)),
+      hiddenName: optional(textUpTo(hiddenLengthMax)),
+      formerIds: optional(listOf(isKey, formerIdsPerPersonMax))
+    }),
+    peopleMax
+  ),
+  invitations: listOf(
+    objectOf<InvitationEntry>({
+      id: isKey,
+      role: isRole,
+      expiresAtMs: isCount,
+      inviter: isKey,
+      relay: textUpTo(2048),
+      hiddenName: textUpTo(hiddenLengthMax),
+      hiddenSecrets: textUpTo(hiddenLengthMax),
+      ending: optional(isEnding)
+    }),
+    invitationEntriesMax
+  )
+})
+
+export const isRoster = (value: unknown): value is Roster =>
+  isRosterOne(value) || isRosterTwo(value)
+
+/**
+ * Returns the id by which rosters and *cards* (the records that say whose device a peer is) name a
+ * link. A link and its read-only form have the same id. The id differs from the hash in an invite's
+ * `replaces`, because a removed person could use that hash to forge a successor of the new link.
+ */
+export function linkIdOf({ secret, cluster }: Invite): string {
+  const hash = hmacSha256(readKeyOf(secret, cluster), utf8('dynamesh roster link 1'))
+  return toHex(hash.subarray(0, 16))
+}
+
+/**
+ * Returns the keys of the mailbox with the rosters of `signer`. The read key derives from the
+ * group's first link, so whoever has ever had a link can read the rosters, and learns of her own
+ * removal. Only the signer's devices have the signing key.
+ */
+export function rosterKeys(invite: Invite, signer: string, own: readonly KeyPair[]): MailboxKeys {
+  const key = own.find(({ id }) => id === signer)
+  return {
+    id: signer,
+    readKey: deriveKey(invite.firstCluster ?? invite.cluster, 'dynamesh roster 1', 'read'),
+    signingKey: key && keyBytesOf(key.seed)
+  }
+}
+
+/**
+ * Makes a new link, and returns the roster of format 1 that announces it. That roster replaces
+ * `invite` and the links of the `parents`. A merge of a fork has two parents.
+ */
+export function nextRoster(
+  invite: Invite,
+  parents: readonly Roster[],
+  { people, owner, relays }: Pick<Roster, 'owner' | 'relays'> & { people: readonly string[] },
+  random: Randomness
+): RosterOne {
+  const next = nextLink(invite, random)
+  return {
+    format: 1,
+    link: linkIdOf(next),
+    replaces: historyOf(invite, parents),
+    owner,
+    relays,
+    people: people.flatMap(id => {
+      const sealed = sealLink(next, 'member', id, random)
+      return sealed === undefined ? [] : [{ id, sealed }]
+    })
+  }
+}
+
+export function nextLink(invite: Invite, random: Randomness): Invite {
+  return successorOf(invite, newSecret({ bytes: count => random.randomBytes(count) }))
+}
+
+/** Returns the field `replaces` of a roster that follows `invite` and the `parents`. */
+export function historyOf(invite: Invite, parents: readonly Roster[]): readonly string[] {
+  const history = [
+    linkIdOf(invite),
+    ...parents.map(parent => parent.link),
+    ...parents.flatMap(parent => parent.replaces)
+  ]
+  return [...new Set(history)].slice(0, historyMax)
+}
+
+/**
+ * Seals the form of a link that `role` may have, for the key `id`. The sealed text is the secret and
+ * the hashes of the replaced links, with spaces between them.
+ */
+export function sealLink(
+  invite: Invite,
+  role: Role,
+  id: string,
+  random: Randomness
+): string | undefined {
+  const { secret, replaces = [] } = role === 'viewer' ? readOnlyInvite(invite) : invite
+  return sealFor(id, [secret, ...replaces].join(' '), linkIdOf(invite), random)
+}
+
+/** Seals the seed of the owners' key for one owner. Its context differs from that of the link. */
+export function sealOwnersKey(
+  { seed }: KeyPair,
+  id: string,
+  link: string,
+  random: Randomness
+): string | undefined {
+  return sealFor(id, seed, `owners ${link}`, random)
+}
+
+/** Unseals the owners' key. Returns `undefined` if it is sealed for none of `keys`. */
+export function ownersKeyIn(roster: RosterTwo, keys: readonly KeyPair[]): KeyPair | undefined {
+  const [seed] = keys.flatMap(key => {
+    const sealed = roster.people.find(({ id }) => id === key.id)?.sealedKey
+    return sealed === undefined ? [] : (unseal(key, sealed, `owners ${roster.link}`) ?? [])
+  })
+  return isKey(seed) ? { id: roster.owner, seed } : undefined
+}
+
+/** Unseals the roster's link. Returns `undefined` if the link is sealed for none of `keys`. */
+export function inviteIn(
+  roster: Roster,
+  old: Invite,
+  keys: readonly KeyPair[]
+): Invite | undefined {
+  // A person who is listed under two keys gets the link of her higher role.
+  const byRole = keys.toSorted((a, b) => rankIn(roster, b.id) - rankIn(roster, a.id))
+  const [text] = byRole.flatMap(key => {
+    const person = roster.people.find(({ id }) => id === key.id)
+    return (person && unseal(key, person.sealed, roster.link)) ?? []
+  })
+  if (text === undefined) return undefined
+  const [secret = '', ...replaces] = text.split(' ')
+  const invite = checkedInvite('A roster', {
+    cluster: inviteClusterOf(secret),
+    secret,
+    relays: roster.relays,
+    replicas: 'all',
+    replaces,
+    firstCluster: old.firstCluster ?? old.cluster,
+    roster: roster.owner
+  })
+  return linkIdOf(invite) === roster.link ? invite : undefined
+}
+
+/** Returns the role of an id, or `undefined` if the roster does not list that id. */
+export function roleIn(roster: Roster | undefined, id: string): Role | undefined {
+  if (roster?.format === 2) return roster.people.find(person => person.id === id)?.role
+  if (!peopleIn(roster).includes(id)) return undefined
+  return id === roster?.owner ? 'owner' : 'member'
+}
+
+/** Returns the rank of an id's role. An id that is not listed ranks below a viewer. */
+export function rankIn(roster: Roster | undefined, id: string): number {
+  const role = roleIn(roster, id)
+  return role === undefined ? -1 : roleRanks[role]
+}
+
+export function ownersIn(roster: RosterTwo): readonly string[] {
+  return roster.people.filter(({ role }) => role === 'owner').map(({ id }) => id)
+}
+
+export function peopleIn(roster: Roster | undefined): readonly string[] {
+  return roster?.people.map(({ id }) => id) ?? []
+}
+
+/** Returns a roster's people. They have names only if `invite` is that roster's link. */
+export function listedIn(roster: Roster, invite: Invite): readonly ListedPerson[] {
+  if (roster.format === 2) {
+    const key = namesKeyOf(invite)
+    return roster.people.map(({ id, role, formerIds, hiddenName }) => {
+      return { id, role, formerIds, name: reveal(key, hiddenName) }
+    })
+  }
+  return roster.people.map(({ id }) => ({ id, role: id === roster.owner ? 'owner' : 'member' }))
+}
+
+/** True if two rosters share an earlier link, and neither descends from the other. */
+export function haveForked(one: Roster, other: Roster): boolean {
+  return (
+    one.link !== other.link &&
+    !one.replaces.includes(other.link) &&
+    !other.replaces.includes(one.link) &&
+    one.replaces.some(link => other.replaces.includes(link))
+  )
+}

@@ -1,0 +1,189 @@
+/**
+ * Each invitation is a compare-and-swap *register* at one relay (`register.ts`). The register has an
+ * *offer* with the group's link, until the guest replaces that by her *claim*, or an owner by an
+ * *ending*. So of two devices that race, and of a guest and an owner who withdraws, exactly one wins.
+ *
+ * | secret      | who has it                         | what it is for                         |
+ * | ----------- | ---------------------------------- | -------------------------------------- |
+ * | guest's key | whoever has the invitation's link  | opens an offer, and signs a claim      |
+ * | access      | those, and the owners              | reads and writes the register          |
+ * | token       | the owners, and who opens an offer | authenticates an offer and a claim     |
+ *
+ * A former owner lacks the guest's key. Somebody who gets the link after it was used lacks the token.
+ * So neither can make a claim, and the latter cannot make an offer that an owner would renew.
+ */
+import { ed25519 } from '@noble/curves/ed25519.js'
+import { fromHex, toHex } from '../../../dynamo/core/bytes/bytes.ts'
+import { hmacSha256 } from '../../../dynamo/core/bytes/hmac.ts'
+import { isStoreError } from '../../../dynamo/core/errors.ts'
+import type { Invite } from '../../../store/api/invite.ts'
+import type { Role } from '../../api/people.ts'
+import { checkedInvite } from '../../../store/engine/invite/invite.ts'
+import { deriveKey } from '../../../store/mailbox/format/key-derivation.ts'
+import { readOnlyInvite } from '../../../store/peer/read-only-invite.ts'
+import { utf8 } from '../../../store/support/text.ts'
+import type { PeopleHost } from '../records/host.ts'
+import type { Claim, InvitationAddress, OwnedInvitation } from '../formats/invitation-list.ts'
+import {
+  isKey,
+  keyBytesOf,
+  keyPairOf,
+  sealFor,
+  unseal,
+  type KeyPair,
+  type Randomness
+} from '../keys/person-key.ts'
+import { listingAt, Register, type Reading } from '../formats/register.ts'
+import { isEnding, isRole, linkIdOf, nameLengthMax, type Ending } from '../formats/roster.ts'
+import { isCount, isFormatOne, objectOf, parsed, textUpTo } from '../formats/shapes.ts'
+
+export interface Offer {
+  readonly format: 1
+  readonly state: 'open'
+  /** The id of the link in `sealed`. */
+  readonly link: string
+  /** The {@link Terms} as JSON, sealed for the guest's key. */
+  readonly sealed: string
+  readonly proof: string
+}
+
+interface Ended {
+  readonly format: 1
+  readonly state: Ending
+}
+
+export type InvitationState = Offer | Claim | Ended
+
+/** What an offer gives the guest. */
+export interface Terms extends Pick<OwnedInvitation, 'name' | 'role' | 'expiresAtMs' | 'token'> {
+  readonly invite: Invite
+}
+
+const label = 'dynamesh invitation 1'
+
+const isOffer = objectOf<Offer>({
+  format: isFormatOne,
+  state: (value): value is 'open' => value === 'open',
+  link: textUpTo(32),
+  sealed: textUpTo(2 ** 18),
+  proof: isKey
+})
+
+const isClaim = objectOf<Claim>({
+  format: isFormatOne,
+  state: (value): value is 'claimed' => value === 'claimed',
+  person: isKey,
+  signature: textUpTo(128),
+  proof: isKey
+})
+
+const isEnded = objectOf<Ended>({ format: isFormatOne, state: isEnding })
+
+const isState = (value: unknown): value is InvitationState =>
+  isOffer(value) || isClaim(value) || isEnded(value)
+
+const isTerms = objectOf<Terms>({
+  invite: (value): value is Invite => checkedInvite('An offer', value as Invite).replicas === 'all',
+  name: textUpTo(nameLengthMax),
+  role: isRole,
+  expiresAtMs: isCount,
+  token: isKey
+})
+
+/** Derives the guest's key and the access from the secret in an invitation's link. */
+export function secretsOf(secret: string): { readonly guest: KeyPair; readonly access: string } {
+  return {
+    guest: keyPairOf(deriveKey(secret, `${label} guest`, 'sign')),
+    access: toHex(deriveKey(secret, `${label} access`, 'read'))
+  }
+}
+
+export class InvitationRegister {
+  readonly #host: PeopleHost
+  readonly #register: Register<InvitationState>
+  readonly #listing: () => Promise<readonly string[]>
+
+  /** An invitation has one relay, because two relays could each give it to another device. */
+  constructor(host: PeopleHost, { access, relay }: InvitationAddress) {
+    const signingKey = deriveKey(access, label, 'sign')
+    const { id } = keyPairOf(signingKey)
+    const keys = { id, signingKey, readKey: deriveKey(access, label, 'read') }
+    const [firstOfApp = relay] = host.relays ?? []
+    const port = host.mailbox(host.relays?.includes(relay) ? relay : firstOfApp, id)
+    this.#host = host
+    this.#register = new Register(port, keys, isState, host.isSigned)
+    this.#listing = () => listingAt(port)
+  }
+
+  /** Rejects with `ERR_STORE_VERSION` if the register has a document of an unknown shape. */
+  read(): Promise<Reading<InvitationState>> {
+    return this.#register.read([])
+  }
+
+  /**
+   * Works like `read`, and gives names but no document for an unknown shape. Whoever has the link can
+   * write nonsense, which must not keep an owner from changing the group.
+   */
+  readLeniently(): Promise<Reading<InvitationState>> {
+    return this.read().catch(async (error: unknown) => {
+      if (!isStoreError(error) || error.code !== 'ERR_STORE_VERSION') throw error
+      return { names: await this.#listing(), isSeen: false }
+    })
+  }
+
+  /** Resolves to false if somebody else has written since `reading`. */
+  async replace({ names }: Reading<InvitationState>, state: InvitationState): Promise<boolean> {
+    return (await this.#register.write(names, state, this.#host.environment)) !== undefined
+  }
+}
+
+/** Returns an offer of the form of `current` that the invitation's role may have. */
+export function offerOf(invitation: OwnedInvitation, current: Invite, random: Randomness): Offer {
+  const { id, name, role, expiresAtMs, token } = invitation
+  const terms: Terms = { invite: linkFor(role, current), name, role, expiresAtMs, token }
+  const link = linkIdOf(current)
+  const sealed = sealFor(id, JSON.stringify(terms), `invitation ${link}`, random) ?? ''
+  return { format: 1, state: 'open', link, sealed, proof: proofOf(token, `offer ${link}`) }
+}
+
+function linkFor(role: Role, current: Invite): Invite {
+  return role === 'viewer' ? readOnlyInvite(current) : current
+}
+
+export function termsOf({ link, sealed }: Offer, guest: KeyPair): Terms | undefined {
+  const terms = parsed(unseal(guest, sealed, `invitation ${link}`), isTerms)
+  return terms && { ...terms, invite: checkedInvite('An offer', terms.invite) }
+}
+
+export function claimOf(person: string, guest: KeyPair, token: string): Claim {
+  const statement = `claim ${person}`
+  const signature = toHex(ed25519.sign(utf8(`${label} ${statement}`), keyBytesOf(guest.seed)))
+  return { format: 1, state: 'claimed', person, signature, proof: proofOf(token, statement) }
+}
+
+/** True if `state` is an offer that an owner has made. */
+export function isGenuineOffer(
+  state: InvitationState | undefined,
+  { token }: OwnedInvitation
+): state is Offer {
+  return state?.state === 'open' && state.proof === proofOf(token, `offer ${state.link}`)
+}
+
+/** Returns the id of the person who has claimed the invitation, unless the claim is forged. */
+export function claimantOf(
+  state: InvitationState | undefined,
+  { id, token }: OwnedInvitation
+): string | undefined {
+  if (state?.state !== 'claimed') return undefined
+  const statement = `claim ${state.person}`
+  const signature = fromHex(state.signature)
+  const isGenuine =
+    state.proof === proofOf(token, statement) &&
+    signature?.length === 64 &&
+    ed25519.verify(signature, utf8(`${label} ${statement}`), keyBytesOf(id), { zip215: false })
+  return isGenuine ? state.person : undefined
+}
+
+function proofOf(token: string, statement: string): string {
+  return toHex(hmacSha256(keyBytesOf(token), utf8(`${label} ${statement}`)))
+}

@@ -1,0 +1,196 @@
+/**
+ * Anti-entropy between a device and its person's keyring at the relays. If nothing has changed, a
+ * sync takes one request to each relay.
+ *
+ * A *keyring* is the encrypted document through which a person's devices share her name and her
+ * groups (`keyring.ts`). Each relay stores it in a compare-and-swap *register* (`register.ts`). A
+ * sync reads each register, merges it into the device, and writes back what the register lacks.
+ *
+ * A register is a mailbox whose newest segment, its *head*, holds the document. A *device link* is
+ * the URL by which a person adds a device, and carries the keyring's *address*: its keys and
+ * relays.
+ */
+import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
+import { sha256 } from '../../../dynamo/core/bytes/hash.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { deriveKey } from '../../../store/mailbox/format/key-derivation.ts'
+import { utf8 } from '../../../store/support/text.ts'
+import type { KeyringAddress, KnownGroup, PeopleHost } from '../records/host.ts'
+import {
+  formatOf,
+  isKeyring,
+  keyringOf,
+  mergeKeyrings,
+  mergePerson,
+  withKeyring,
+  type Keyring
+} from './keyring.ts'
+import { membershipOf, withSomeKey } from '../records/membership.ts'
+import { finishMove, mustHold, mustPrecedeNoMove } from './new-keyring.ts'
+import { keyBytesOf } from '../keys/person-key.ts'
+import { attemptsMax, busyError, fromAnyRelay, Register } from '../formats/register.ts'
+import { isSameJson } from '../formats/shapes.ts'
+
+/** Each sync asks all relays of a keyring, so the groups add at most this many. */
+const groupRelaysMax = 4
+
+/**
+ * Returns the relays that store a keyring. The relays of its address are among them, because a saved
+ * device link names those. The relays of the person's groups are too, because an old relay is
+ * switched off once the groups have left it.
+ */
+export function keyringRelays(
+  host: PeopleHost,
+  address: KeyringAddress,
+  groups: readonly KnownGroup[]
+): readonly string[] {
+  if (host.relays !== undefined) return host.relays
+  const ofGroups = new Set(
+    groups.flatMap(group => (membershipOf(group).link.isRemoved ? [] : group.invite.relays))
+  )
+  return [...new Set([...[...ofGroups].slice(0, groupRelaysMax), ...address.relays])]
+}
+
+export function keyringRegisters(
+  host: PeopleHost,
+  address: KeyringAddress,
+  groups: readonly KnownGroup[]
+): readonly Register<Keyring>[] {
+  const { id, seed } = address
+  const keys = {
+    id,
+    readKey: deriveKey(seed, 'dynamesh keyring 1', 'read'),
+    signingKey: keyBytesOf(seed)
+  }
+  return keyringRelays(host, address, groups).map(
+    relay => new Register(host.mailbox(relay, id), keys, isKeyring, host.isSigned)
+  )
+}
+
+/**
+ * Reads the keyring of a device link. The link's own relays are asked first, because the relay of
+ * some other group on this device would answer that it has nothing, and might answer sooner.
+ */
+export async function findKeyring(host: PeopleHost, address: KeyringAddress): Promise<Keyring> {
+  const read = async (groups: readonly KnownGroup[]): Promise<Keyring> => {
+    const readings = await fromAnyRelay(
+      host.environment,
+      keyringRegisters(host, address, groups).map(register => register.read([]))
+    )
+    const [keyring] = readings.flatMap(({ document }) => document ?? [])
+    if (keyring !== undefined) return keyring
+    throw new StoreError(
+      'ERR_NOT_FOUND',
+      'The relay has nothing for this link. Open the app on a linked device, and try again.'
+    )
+  }
+  try {
+    return await read([])
+  } catch (error) {
+    const groups = await host.groups.read()
+    const named = keyringRelays(host, address, [])
+    if (keyringRelays(host, address, groups).length === named.length) throw error
+    return read(groups).catch(() => {
+      throw error
+    })
+  }
+}
+
+/**
+ * Merges the keyrings of all relays, and changes nothing. Resolves to `undefined` if a relay does
+ * not answer or if none has a keyring, because a group may then be missing from the result.
+ */
+export async function readWholeKeyring(host: PeopleHost): Promise<Keyring | undefined> {
+  const [person, groups] = await Promise.all([host.person.read(), host.groups.read()])
+  const registers = person.keyrings.flatMap(address => keyringRegisters(host, address, groups))
+  const readings = await Promise.all(registers.map(each => each.read([]))).catch(() => [])
+  const keyrings = readings.flatMap(({ document }) => document ?? [])
+  return keyrings.length === 0 ? undefined : keyrings.reduce(mergeKeyrings, keyringOf(person, []))
+}
+
+/**
+ * Merges this device's groups with each register of the keyring. With `'if changed here'`, it asks
+ * no relay unless the device has changed since the last sync. Rejects if no relay answers.
+ */
+export async function syncKeyring(
+  host: PeopleHost,
+  when: 'always' | 'if changed here'
+): Promise<void> {
+  for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    await finishMove(host)
+    const person = await host.person.read()
+    if (person.keyrings.length === 0) return
+    const groups = await host.groups.read()
+    const hash = hashOf(keyringOf(person, groups))
+    // These are the newest segments at the last sync, unless the device has changed since.
+    const seenBefore = person.synced?.hash === hash ? person.synced.seen : undefined
+    if (seenBefore !== undefined && when === 'if changed here') return
+    const heads = await fromAnyRelay(
+      host.environment,
+      person.keyrings.flatMap(address =>
+        keyringRegisters(host, address, groups).map(register =>
+          syncRegister(host, address, register, seenBefore ?? [])
+        )
+      )
+    )
+    // Neither this device nor any register has changed since the last sync.
+    if (heads.every(head => seenBefore?.includes(head))) return
+    // If one register has changed this device, the other registers need that change too.
+    if (hash !== hashOf(keyringOf(await host.person.read(), await host.groups.read()))) continue
+    await host.person.update(latest => ({ ...latest, synced: { hash, seen: heads } }))
+    return
+  }
+  throw busyError()
+}
+
+/** Merges in both directions, and resolves to the name of the register's newest segment. */
+async function syncRegister(
+  host: PeopleHost,
+  address: KeyringAddress,
+  register: Register<Keyring>,
+  seen: readonly string[]
+): Promise<string> {
+  for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    const { names, isSeen, document } = await register.read(seen)
+    const head = names.at(-1) ?? ''
+    if (isSeen) return head
+    const own = await mergeIntoDevice(host, address, document)
+    const merged = mergeKeyrings(document ?? { ...own, groups: [] }, own)
+    if (isSameJson(merged, document)) return head
+    const written = await register.write(names, merged, host.environment)
+    if (written === undefined) continue
+    // This merge stores the versions of the labels, so that the user's next rename gets a higher
+    // version.
+    await mergeIntoDevice(host, address, merged)
+    return written
+  }
+  throw busyError()
+}
+
+/**
+ * Merges a keyring into this device's records, and resolves to the device's own keyring after that.
+ * A group without a key gets a key only after the merge, since another device may have made one.
+ */
+export async function mergeIntoDevice(
+  host: PeopleHost,
+  address: KeyringAddress,
+  keyring: Keyring | undefined
+): Promise<Keyring> {
+  if (keyring !== undefined && (keyring.format === 2) !== (formatOf(address) === 2))
+    throw new StoreError('ERR_MAILBOX', 'A linked device has damaged the keyring. Lock it out.')
+  // The result goes into the keyring, so it must not have the keys of a lockout that began meanwhile.
+  const person = await host.person.update(own => {
+    mustHold(own, address)
+    return keyring ? mergePerson(own, keyring) : own
+  })
+  const groups = await host.groups.update(known => {
+    mustPrecedeNoMove(person, known)
+    const merged = keyring ? withKeyring(known, keyring, person, host.environment) : known
+    return merged.map(group => withSomeKey(group, host.environment))
+  })
+  return keyringOf(person, groups)
+}
+
+function hashOf(keyring: Keyring): string {
+  return toHex(sha256(utf8(JSON.stringify(keyring))))
+}

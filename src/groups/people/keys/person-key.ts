@@ -1,0 +1,80 @@
+/**
+ * A person has an Ed25519 key pair in each group, and the public key is her id there.
+ *
+ * A group's owner removes somebody by signing a *roster*, which has a new invite *link*, encrypted
+ * (*sealed*) for each person who stays. The public key names the mailbox of the rosters that she
+ * signs, and links are sealed for its X25519 form. So nobody can list a key of his own under her
+ * id, and a former owner never has the next owner's key.
+ *
+ * The pair is random for each group. If it were derived from a name in the link, Eve could invite
+ * Ada to a second group of that name, and have Ada sign a roster that counts in the first group.
+ */
+import { ed25519 } from '@noble/curves/ed25519.js'
+import { fromBase64Url, fromHex, toBase64Url, toHex } from '../../../dynamo/core/bytes/bytes.ts'
+import { assert } from '../../../dynamo/core/errors.ts'
+import type { Environment } from '../../../store/support/environment.ts'
+import { textOf, utf8 } from '../../../store/support/text.ts'
+import { hpkeKeyBytes, hpkeOpen, hpkeSeal, type HpkeContext } from './hpke.ts'
+
+/**
+ * `id` is the public key and `seed` is the private key, each in 64 hexadecimal digits. The id is
+ * stored, so that a page need not compute it at each visit.
+ */
+export interface KeyPair {
+  readonly id: string
+  readonly seed: string
+}
+
+export type Randomness = Pick<Environment, 'randomBytes'>
+
+export function keyPairOf(seed: Uint8Array): KeyPair {
+  return { id: toHex(ed25519.getPublicKey(seed)), seed: toHex(seed) }
+}
+
+export function newKeyPair(random: Randomness): KeyPair {
+  return keyPairOf(random.randomBytes(32))
+}
+
+export function isKey(value: unknown): value is string {
+  return typeof value === 'string' && /^[\da-f]{64}$/.test(value)
+}
+
+export function keyBytesOf(key: string): Uint8Array {
+  const bytes = fromHex(key)
+  assert(bytes?.length === 32, 'a key has 32 bytes')
+  return bytes
+}
+
+/**
+ * Encrypts `text` for the person with this id. Returns `undefined` if the id is no valid public
+ * key, because a member who lists an invalid key must not be able to block a removal.
+ */
+export function sealFor(
+  id: string,
+  text: string,
+  linkId: string,
+  random: Randomness
+): string | undefined {
+  const ephemeralKey = random.randomBytes(hpkeKeyBytes)
+  try {
+    const publicKey = ed25519.utils.toMontgomery(keyBytesOf(id))
+    return toBase64Url(hpkeSeal(publicKey, utf8(text), contextOf(linkId), ephemeralKey))
+  } catch {
+    return undefined
+  }
+}
+
+/** Decrypts the result of `sealFor`. Returns `undefined` if it is for another key or link. */
+export function unseal({ seed }: KeyPair, sealed: string, linkId: string): string | undefined {
+  const bytes = fromBase64Url(sealed)
+  const privateKey = ed25519.utils.toMontgomerySecret(keyBytesOf(seed))
+  try {
+    return bytes && textOf(hpkeOpen(privateKey, bytes, contextOf(linkId)))
+  } catch {
+    return undefined
+  }
+}
+
+function contextOf(linkId: string): HpkeContext {
+  return { info: utf8('dynamesh sealed link 1'), associated: utf8(linkId) }
+}

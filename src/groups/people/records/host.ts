@@ -1,0 +1,315 @@
+/**
+ * Defines what a device stores about its person and her groups, and what else this folder needs
+ * from the device. A browser, an always-on copy and a simulated device each supply a `PeopleHost`.
+ *
+ * A *link* is the invite that opens a group, and names a cluster. A *roster* is the owner's signed
+ * announcement of a new link. A *keyring* syncs a person's groups between her devices. Each of the
+ * two is stored in a *register*, a mailbox at a relay that holds one document. A *card* is a
+ * device's entry in the *directory*, the group's list of people.
+ */
+import type { RemoteMailbox } from '../../../dynamo/ports/mailbox.ts'
+import type { Invite } from '../../../store/api/invite.ts'
+import type { Peer } from '../../../store/api/peer.ts'
+import type { GroupPeople } from '../../api/people.ts'
+import type { RangeEntry } from '../../../store/api/requests.ts'
+import type { LeftStorage } from '../../../store/peer/left-links.ts'
+import type { Environment } from '../../../store/support/environment.ts'
+import type { Farewell } from '../keys/farewell.ts'
+import type { Claim, InvitationAddress } from '../formats/invitation-list.ts'
+import type { KeyPair } from '../keys/person-key.ts'
+import type { SignatureCheck, SignedSegment } from '../formats/register.ts'
+import type { Roster, RosterOne, RosterTwo } from '../formats/roster.ts'
+import type { StoredEdit } from '../formats/edits-file.ts'
+
+export interface PeopleHost {
+  readonly environment: Environment
+  /** The only relays that the app uses. If this is `undefined`, each link names its own relays. */
+  readonly relays: readonly string[] | undefined
+  readonly groups: Stored<readonly KnownGroup[]>
+  readonly person: Stored<OwnPerson>
+  /** Verifies the signature of a segment. @default the check in plain JavaScript */
+  readonly isSigned?: SignatureCheck
+  /** The option `history` sets this before any group opens. Without it, no card is signed. */
+  signedCards?: CardSigning | undefined
+  mailbox(relay: string, id: string): RemoteMailbox
+  /**
+   * Runs the peer of a group until `use` settles. The data of the group's replaced links has moved
+   * to that peer before `use` is called.
+   */
+  during<Result>(id: string, use: (peer: Peer) => Promise<Result>): Promise<Result>
+  /** Reports that some background work has failed. A later start repeats that work. */
+  warn(message: string, error: unknown): void
+}
+
+/** `signed-cards.ts` implements and explains these calls. */
+export interface CardSigning {
+  sign(group: KnownGroup, card: Card): Promise<Card>
+  keep(peer: Peer, group: KnownGroup, link: Invite, cards: readonly Card[]): Promise<void>
+  believed(group: KnownGroup, entries: readonly RangeEntry[]): Promise<readonly RangeEntry[]>
+  peopleOf(group: KnownGroup, entries: readonly RangeEntry[]): Promise<GroupPeople>
+}
+
+export interface Card {
+  readonly format: 1
+  readonly person: string
+  readonly name: VersionedText
+  readonly device: string
+  /** The id of the link under which the card was written. */
+  readonly link: string
+  /** If set, `person` is only a further key of the person who has this id. */
+  readonly sameAs?: string
+  /** With a roster of format 2 or the option `history`, both keys sign `sameAs`. */
+  readonly signatures?: readonly string[]
+  /** With the option `history`, `person` signs the card (`signed-cards.ts`). */
+  readonly signature?: string
+  /** The ids that the person had before she forgot the group, which this card retires. */
+  readonly farewells?: readonly Farewell[]
+}
+
+export interface Stored<Value> {
+  read(): Promise<Value>
+  /** Changes the value in an atomic and durable read-modify-write. Resolves to the new value. */
+  update(change: (value: Value) => Value): Promise<Value>
+}
+
+/** A device's record of one group. */
+export interface KnownGroup {
+  readonly id: string
+  readonly name: string
+  readonly invite: Invite
+  /** The storages that the group has from earlier links. Read it through `left-links.ts`. */
+  readonly movingFrom: readonly LeftStorage[]
+  /**
+   * Read this field through `membershipOf`, since it may be missing or describe an earlier link.
+   */
+  readonly membership?: Membership
+  /** The edits that the group never got, from storages that are deleted (`unsent-edits.ts`). */
+  readonly setAsideEdits?: readonly StoredEdit[]
+  /** The ids of the edits that a removed person has given up, and that her storage still has. */
+  readonly discardedEdits?: readonly string[]
+}
+
+/** What a device knows about its person's place in one group. */
+export interface Membership {
+  readonly format: 1
+  /**
+   * The person's key pairs in this group. She has several pairs if two of her devices joined the
+   * group before they were linked.
+   */
+  readonly keys: readonly KeyPair[]
+  /** Is set while a lockout of hers waits for a roster (`lockout-keys.ts`). */
+  readonly lockout?: WaitingLockout | undefined
+  /** The ids of the keys that a lockout has replaced. */
+  readonly retired?: readonly string[] | undefined
+  /** The id of the last new keyring for which this group has got its keys (`new-keyring.ts`). */
+  readonly movedToKeyring?: string
+  /** The lockout requests that this owner has read, and the cluster at which she last read them. */
+  readonly lockoutRequests?: {
+    readonly cluster: string
+    readonly requests: readonly LockoutRequest[]
+  }
+  /** The clusters of the links that the person has left, newest first. */
+  readonly former: readonly string[]
+  /** The ids of the links from which no device of hers may bring edits along (`set-aside.ts`). */
+  readonly abandoned?: readonly string[] | undefined
+  /**
+   * The links that are known to be replaced, from the rosters that the person has followed.
+   * `replacementOf` in `membership.ts` makes each entry.
+   */
+  readonly replaced: readonly string[]
+  /**
+   * The first link with an owner that this device has left on a keyring's word. A thief can write
+   * into the keyring, so a lockout checks that the rosters lead the same way.
+   */
+  readonly ledFrom?: Invite
+  /** Signed copies of the rosters of the owner and of former owners (`roster-log.ts`). */
+  readonly logs: readonly { readonly signer: string; readonly segments: readonly SignedSegment[] }[]
+  /** The ids of this device's groups that have merged into this one. */
+  readonly mergedIds: readonly string[]
+  /** The label that the group had when the keyring was last merged. */
+  readonly label: VersionedText
+  /** The registers that the group no longer uses, newest first. */
+  readonly forwards: readonly Forward[]
+  /** The links whose mailboxes this device must erase, once the group has left them. */
+  readonly erasing: readonly Invite[]
+  /** The invitation by which this device has joined, if any. */
+  readonly invitation?: ClaimedInvitation
+  /** Is set if the keyring says that a device of hers has joined by an invitation. */
+  readonly isGuest?: true | undefined
+  readonly link: LinkState
+}
+
+export interface WaitingLockout {
+  /** The key that a roster is to list. There are several if two devices have each made one. */
+  readonly newKeys: readonly KeyPair[]
+  /** Further keys that the thief may have. They sign the request, and are on no card. */
+  readonly strays: readonly KeyPair[]
+}
+
+/** Asks the owners to list a person under a new key (`lockout-request.ts`). */
+export interface LockoutRequest {
+  readonly newId: string
+  readonly oldIds: readonly string[]
+  /** The signature of the new key, and then that of each old key. */
+  readonly signatures: readonly string[]
+}
+
+/** An invitation, with the claim that this device has written into its register. */
+export interface ClaimedInvitation extends InvitationAddress {
+  readonly id: string
+  readonly claim: Claim
+}
+
+/** A claim that may have reached the relay, with all that the device needs if it has. */
+export interface PendingClaim extends ClaimedInvitation {
+  readonly key: KeyPair
+  readonly invite: Invite
+  /**
+   * The ids of the links before `invite`. The field is there if she was removed from the group, and
+   * its rosters have confirmed all of `invite`.
+   */
+  readonly replaces?: readonly string[] | undefined
+  /** The name that the owner has given the guest. */
+  readonly name: string
+}
+
+/** The part of a membership that describes the current link. It starts afresh with each link. */
+export interface LinkState {
+  readonly cluster: string
+  /**
+   * The roster that has announced this link. A group's first link has no roster. Read it through
+   * `rosterOf`.
+   */
+  readonly roster?: RosterOne | undefined
+  /** A roster of format 2 is stored here, because release 0.9.0 would take it for one of format 1. */
+  readonly rosterTwo?: RosterTwo | undefined
+  /** The person in whose mailbox this device has found that roster. */
+  readonly signer?: string
+  /** The names of the roster segments that this device has acted on, and need not fetch again. */
+  readonly seen: readonly string[]
+  /** The same for rosters of format 2. Release 0.9.0 must fetch those, and so ask for an update. */
+  readonly seenTwo?: readonly string[] | undefined
+  /** Is set if a roster has replaced this link, and has no new link for this person. */
+  readonly isRemoved?: true
+  /**
+   * Is set beside `isRemoved` while the newest roster has this person's invitation as open. She has
+   * claimed it just as the link changed, and an owner's next visit lists her.
+   */
+  readonly isAwaited?: boolean
+  /** What this device last wrote into the directory. `cards` holds the cards as JSON. */
+  readonly announced?: {
+    readonly name: VersionedText
+    readonly replicaId: string
+    readonly cards: string
+  }
+  /** Says whether a mailbox has had a card of this device. Read it through `isJoining`. */
+  readonly card?: 'unsent' | 'sent'
+}
+
+/**
+ * A register that the group has left by a handover or a change of relays. Its last roster works as
+ * a forwarding address for members who return late, so `link-cleanup.ts` keeps the register alive.
+ */
+export interface Forward {
+  readonly signer: string
+  readonly relays: readonly string[]
+  /**
+   * The register's last roster. Only the signer's device keeps it, to sign it again for a relay
+   * whose log has forked.
+   */
+  readonly roster?: RosterOne
+  /** Takes the place of `roster` if that has format 2. The key is the signer's. */
+  readonly last?: { readonly roster: Roster; readonly key: KeyPair }
+  /** The wall time at which this device last read the register. */
+  readonly visitedMs?: number
+}
+
+/** A last-writer-wins register with a logical clock. */
+export interface VersionedText {
+  readonly text: string
+  readonly version: number
+}
+
+/** Locates and opens a keyring: the key pair of its mailbox, and the relays of that mailbox. */
+export interface KeyringAddress extends KeyPair {
+  readonly relays: readonly string[]
+  /** Is set if a lockout has made the keyring, which then has format 2: the keyrings before it. */
+  readonly replaces?: readonly string[] | undefined
+}
+
+/** The *entry* of one group in a keyring. */
+export interface KeyringGroup extends Pick<
+  Membership,
+  'keys' | 'lockout' | 'retired' | 'former' | 'abandoned' | 'replaced' | 'label' | 'isGuest'
+> {
+  /**
+   * The group's id on each device that has the group. The entry is dropped once all these ids are
+   * forgotten.
+   */
+  readonly copies: readonly string[]
+  readonly invite: Invite
+  /**
+   * The current roster, if the person owns the group. Her next change builds on this roster, even
+   * if the relay has lost it.
+   */
+  readonly roster?: RosterOne | undefined
+  /** The same for format 2. Release 0.9.0 would refuse a keyring with such a roster in `roster`. */
+  readonly rosterTwo?: RosterTwo | undefined
+}
+
+/**
+ * What a device remembers of its person's key in a group that it has forgotten. None of it is
+ * secret.
+ */
+export interface FormerId extends Farewell {
+  /** A hash of the group's first cluster. */
+  readonly origin: string
+  /** True until the keyring has shown that no linked device has the key. */
+  readonly mayBeInUse: boolean
+}
+
+/** What a device stores about its own user, apart from her groups. */
+export interface OwnPerson {
+  readonly format: 1
+  readonly name: VersionedText
+  /**
+   * The person has no keyring until she links a device. She has several keyrings if she has joined
+   * two sets of linked devices.
+   */
+  readonly keyrings: readonly KeyringAddress[]
+  /** Tombstones: the ids that forgotten groups had on any of her devices, oldest first. */
+  readonly forgotten: readonly string[]
+  /**
+   * Her public keys in the groups that this device has forgotten. The device does not take those
+   * groups back from a keyring, until the user opens a device link on it.
+   */
+  readonly declined: readonly string[]
+  /** Her ids in the groups that this device has forgotten, oldest first (`former-ids.ts`). */
+  readonly formerIds?: readonly FormerId[]
+  /** The invitations that this device is claiming (`invitation-claim.ts`). */
+  readonly claims?: readonly PendingClaim[]
+  /** Is set until her groups have the keys for a new keyring. `entries` are that keyring's. */
+  readonly unfinishedMove?: { readonly entries: readonly KeyringGroup[] } | undefined
+  /** The id of the keyring that a failed lockout has made, until a device link hands it out. */
+  readonly unsharedKeyring?: string | undefined
+  /**
+   * The checkpoint of the last sync. While the device's own keyring still has `hash`, the segments
+   * in `seen` need not be fetched or replaced.
+   */
+  readonly synced?: { readonly hash: string; readonly seen: readonly string[] } | undefined
+}
+
+export const noText: VersionedText = { text: '', version: 0 }
+export const newPerson: OwnPerson = {
+  format: 1,
+  name: noText,
+  keyrings: [],
+  forgotten: [],
+  declined: []
+}
+
+/** Returns the text with the higher version. On a tie, all devices choose the greater text. */
+export function laterText(one: VersionedText, other: VersionedText): VersionedText {
+  if (one.version === other.version) return one.text >= other.text ? one : other
+  return one.version > other.version ? one : other
+}

@@ -1,0 +1,342 @@
+/**
+ * Reads and changes a group's `Membership`: what a device stores about its person's place in the
+ * group. Only `groupWithId` and `updateGroup` touch the storage, and the other functions are pure.
+ *
+ * A group moves from *link* to link, because its owner replaces the invite in order to remove
+ * somebody. A signed *roster* announces each new link (`roster.ts`). A membership holds the
+ * person's keys, the links that she has left, and a `LinkState` for the current link (`host.ts`).
+ * Each link has a `cluster` name of its own, and `invite.roster` is the id of the link's owner.
+ */
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import type { Invite } from '../../../store/api/invite.ts'
+import { afterLeaving, afterMeeting, afterSettingAside } from '../../../store/peer/left-links.ts'
+import { isReadOnly } from '../../../store/peer/derived-invites.ts'
+import {
+  noText,
+  type KnownGroup,
+  type LinkState,
+  type Membership,
+  type PeopleHost
+} from './host.ts'
+import { newKeyPair, type KeyPair, type Randomness } from '../keys/person-key.ts'
+import {
+  historyMax,
+  linkIdOf,
+  ownersKeyIn,
+  peopleIn,
+  rankIn,
+  roleIn,
+  type Roster
+} from '../formats/roster.ts'
+import { isSameJson } from '../formats/shapes.ts'
+import { isReadOnlySecret } from '../../../store/engine/input/read-only.ts'
+
+export const keysMax = 64
+
+/**
+ * Returns the group's membership for its current link. Code that knows nothing of memberships may
+ * have replaced the link, and the stored `LinkState` is then dropped.
+ */
+export function membershipOf({
+  invite,
+  membership
+}: Pick<KnownGroup, 'invite' | 'membership'>): Membership {
+  const link = { cluster: invite.cluster, seen: [] }
+  if (membership === undefined)
+    return {
+      format: 1,
+      keys: [],
+      former: [],
+      replaced: [],
+      logs: [],
+      mergedIds: [],
+      label: noText,
+      forwards: [],
+      erasing: [],
+      link
+    }
+  if (membership.link.cluster === invite.cluster) return membership
+  return { ...membership, former: boundedUnion([membership.link.cluster], membership.former), link }
+}
+
+export function withMembership(group: KnownGroup, change: Partial<Membership>): KnownGroup {
+  return { ...group, membership: { ...membershipOf(group), ...change } }
+}
+
+export function withLinkState(group: KnownGroup, change: Partial<LinkState>): KnownGroup {
+  return withMembership(group, { link: { ...membershipOf(group).link, ...change } })
+}
+
+/** The fields of a membership that a person's devices share about her keys. */
+export type KeyState = Pick<Membership, 'keys' | 'lockout' | 'retired'>
+
+export const idsOf = (keys: readonly KeyPair[]): readonly string[] => keys.map(({ id }) => id)
+
+/** Returns every id by which a keyring can recognize the group. */
+export function idsIn({ keys, lockout, retired = [] }: KeyState): readonly string[] {
+  return [...idsOf(keys), ...idsOf(lockout?.newKeys ?? []), ...retired]
+}
+
+/** Merges what two devices know. A lockout that has taken effect on either device has ended. */
+export function mergedKeys(kept: KeyState, other: KeyState): KeyState {
+  const retired = boundedUnion(kept.retired ?? [], other.retired ?? [])
+  const union = (
+    of: (state: KeyState) => readonly KeyPair[] | undefined,
+    without: readonly string[]
+  ) =>
+    unionById(of(kept) ?? [], of(other) ?? [], Infinity)
+      .filter(({ id }) => !without.includes(id))
+      .slice(0, keysMax)
+  const keys = union(state => state.keys, retired)
+  const placed = [...retired, ...idsOf(keys)]
+  const newKeys = union(state => state.lockout?.newKeys, placed)
+  const strays = union(state => state.lockout?.strays, placed)
+  return {
+    keys,
+    ...(newKeys.length > 0 && { lockout: { newKeys, strays } }),
+    ...(retired.length > 0 && { retired })
+  }
+}
+
+/** Adds key pairs of this person. */
+export function withKeys(group: KnownGroup, keys: readonly KeyPair[]): KnownGroup {
+  return withKeyState(group, mergedKeys(membershipOf(group), { keys }))
+}
+
+export function keyStateOf({ keys, lockout, retired }: KeyState): KeyState {
+  return { keys, ...(lockout && { lockout }), ...(retired && { retired }) }
+}
+
+/**
+ * Replaces the person's keys. It also clears `seen`, the rosters that the device has read already,
+ * because a new key may open one of them.
+ */
+export function withKeyState(group: KnownGroup, state: KeyState): KnownGroup {
+  const before = membershipOf(group)
+  if (isSameJson(keyStateOf(before), keyStateOf(state))) return group
+  const { lockout: _lockout, retired: _retired, ...rest } = before
+  const link = { ...before.link, seen: [], ...(before.link.seenTwo && { seenTwo: [] }) }
+  return { ...group, membership: { ...rest, ...keyStateOf(state), link } }
+}
+
+/** Returns the roster that has announced the group's link, if this device has it. */
+export function rosterOf(group: KnownGroup): Roster | undefined {
+  const { link } = membershipOf(group)
+  return link.rosterTwo ?? link.roster
+}
+
+/** Returns the field in which a `LinkState` or a keyring stores a roster of this format. */
+export function rosterField(roster: Roster | undefined): Pick<LinkState, 'roster' | 'rosterTwo'> {
+  return roster?.format === 2 ? { rosterTwo: roster } : { roster }
+}
+
+/** Gives the person a key pair in this group, unless she has one. */
+export function withSomeKey(group: KnownGroup, random: Randomness): KnownGroup {
+  if (membershipOf(group).keys.length > 0) return group
+  return withMembership(group, { keys: [newKeyPair(random)] })
+}
+
+/**
+ * Returns the record at a new link. The record changes before the storage does, so that the next
+ * start finishes the move after a crash.
+ */
+export function movedTo(group: KnownGroup, invite: Invite): KnownGroup {
+  // A viewer can send nothing, so the unsent edits of a member who becomes one are set aside.
+  // So are those of a person who was removed under this link, or later (`set-aside.ts`).
+  const isAbandoned = membershipOf(group).abandoned?.includes(linkIdOf(group.invite)) === true
+  const movingFrom =
+    isReadOnlySecret(invite.secret) || isAbandoned ? afterSettingAside(group) : afterLeaving(group)
+  return {
+    ...group,
+    invite,
+    movingFrom,
+    membership: { ...membershipOf(group), replaced: replacedIn(group) }
+  }
+}
+
+/**
+ * Puts `changed` into the list of groups. A link has one storage, so a group that arrives at the
+ * link of another group, its *twin*, merges with that twin. The arriving group keeps its id, since
+ * the app is using that id.
+ */
+export function withGroup(
+  groups: readonly KnownGroup[],
+  changed: KnownGroup
+): readonly KnownGroup[] {
+  const twin = groups.find(
+    ({ id, invite }) => id !== changed.id && invite.cluster === changed.invite.cluster
+  )
+  if (twin === undefined) return groups.map(group => (group.id === changed.id ? changed : group))
+  const [kept, arriving] = [membershipOf(twin), membershipOf(changed)]
+  const merged = {
+    ...withMembership(withKeyState(twin, mergedKeys(kept, arriving)), {
+      former: boundedUnion(kept.former, arriving.former),
+      replaced: boundedUnion(kept.replaced, arriving.replaced),
+      ...(arriving.ledFrom && { ledFrom: arriving.ledFrom }),
+      logs: kept.logs.length > 0 ? kept.logs : arriving.logs,
+      mergedIds: boundedUnion([twin.id, ...kept.mergedIds], arriving.mergedIds),
+      erasing: [...kept.erasing, ...arriving.erasing]
+    }),
+    id: changed.id,
+    name: twin.name || changed.name,
+    ...(changed.setAsideEdits && {
+      setAsideEdits: [...changed.setAsideEdits, ...(twin.setAsideEdits ?? [])]
+    }),
+    movingFrom: afterMeeting(changed, twin)
+  }
+  return groups
+    .filter(group => group !== twin)
+    .map(group => (group.id === changed.id ? merged : group))
+}
+
+/**
+ * Makes an entry of `Membership.replaced`. A roster counts only for the links that its signer owns,
+ * so the entry names both the signer and the link.
+ */
+function replacementOf(signer: string, link: string): string {
+  return `${signer} ${link}`
+}
+
+/** Returns `Membership.replaced`, together with the links that the current roster replaces. */
+export function replacedIn(group: KnownGroup): readonly string[] {
+  const { replaced, link } = membershipOf(group)
+  const [roster, signer] = [rosterOf(group), link.signer]
+  if (roster === undefined || signer === undefined) return replaced
+  return boundedUnion(
+    replaced,
+    roster.replaces.map(each => replacementOf(signer, each))
+  )
+}
+
+export function isReplacedByItsOwner(invite: Invite, replaced: readonly string[]): boolean {
+  if (invite.roster === undefined || replaced.length === 0) return false
+  return replaced.includes(replacementOf(invite.roster, linkIdOf(invite)))
+}
+
+/**
+ * True if `invite` is an outdated link of `group`: this person has left that link, or the link's
+ * own owner has replaced it.
+ */
+export function hasLeft(group: KnownGroup, invite: Invite): boolean {
+  return (
+    membershipOf(group).former.includes(invite.cluster) ||
+    isReplacedByItsOwner(invite, replacedIn(group))
+  )
+}
+
+/** True if the person has only opened a read-only link, so that no roster lists her. */
+export function isUnlistedViewer(group: KnownGroup): boolean {
+  const listed = peopleIn(rosterOf(group))
+  return isReadOnly(group.invite) && !membershipOf(group).keys.some(({ id }) => listed.includes(id))
+}
+
+/** True if one of the person's devices has claimed an invitation, so that a roster will list her. */
+export function wasInvited(group: KnownGroup): boolean {
+  const { invitation, isGuest } = membershipOf(group)
+  return invitation !== undefined || isGuest === true
+}
+
+export function isOwner(group: KnownGroup): boolean {
+  const { keys, link } = membershipOf(group)
+  const isOwnerId = (id: string): boolean =>
+    link.rosterTwo ? roleIn(link.rosterTwo, id) === 'owner' : id === group.invite.roster
+  return link.isRemoved !== true && keys.some(({ id }) => isOwnerId(id))
+}
+
+/** Returns the id of the key that signs the next roster. Throws unless this person is an owner. */
+export function mustOwn(group: KnownGroup): string {
+  if (group.invite.roster === undefined)
+    throw new StoreError(
+      'ERR_USAGE',
+      'This group has no owner yet. Whoever calls groups.replaceLink becomes its owner.'
+    )
+  if (isOwner(group)) return group.invite.roster
+  const { invitation, link } = membershipOf(group)
+  const isInvitedAsOwner = link.rosterTwo?.invitations.some(
+    ({ id, role, ending }) => id === invitation?.id && role === 'owner' && ending === undefined
+  )
+  throw new StoreError(
+    'ERR_FORBIDDEN',
+    isInvitedAsOwner
+      ? 'This person becomes an owner when an owner next opens the group. Try again then.'
+      : "Only the group's owner can do that."
+  )
+}
+
+/**
+ * Returns the key that signs the group's next roster, if this person has it. In format 1 that is the
+ * owner's own key. In format 2 it is unsealed from the roster, and is never among her `keys`.
+ */
+export function ownersKeyOf(group: KnownGroup): KeyPair | undefined {
+  const { keys, link } = membershipOf(group)
+  if (link.rosterTwo !== undefined) return ownersKeyIn(link.rosterTwo, keys)
+  return keys.find(({ id }) => id === group.invite.roster)
+}
+
+/**
+ * Returns the id under which this device's person is listed. Her devices agree on that id once they
+ * have the roster.
+ */
+export function ownIdIn(group: KnownGroup): string | undefined {
+  const { keys, link } = membershipOf(group)
+  const ids = keys.map(({ id }) => id)
+  if (link.rosterTwo !== undefined) return highestId(ids, link.rosterTwo)
+  return preferredId(ids, group.invite.roster, peopleIn(link.roster))
+}
+
+/**
+ * Chooses the main id among the ids of one person. The owner's id wins, then the lowest id that the
+ * roster lists, and then the lowest id of all.
+ */
+export function preferredId(
+  ids: readonly string[],
+  owner: string | undefined,
+  listed: readonly string[]
+): string | undefined {
+  const sorted = ids.toSorted()
+  return sorted.find(id => id === owner) ?? sorted.find(id => listed.includes(id)) ?? sorted[0]
+}
+
+/** Works like `preferredId` for a roster of format 2: the lowest id with the highest role wins. */
+export function highestId(ids: readonly string[], roster: Roster): string | undefined {
+  return ids.toSorted().sort((a, b) => rankIn(roster, b) - rankIn(roster, a))[0]
+}
+
+export async function groupWithId(host: PeopleHost, id: string): Promise<KnownGroup> {
+  const group = (await host.groups.read()).find(each => each.id === id)
+  if (group !== undefined) return group
+  throw new StoreError(
+    'ERR_NOT_FOUND',
+    'This device has no group with that id. Take an id from groups.list().'
+  )
+}
+
+/**
+ * Changes the stored record of a group. Does nothing if another tab has meanwhile forgotten the
+ * group, or has moved it to another link.
+ */
+export async function updateGroup(
+  host: PeopleHost,
+  { id, invite }: KnownGroup,
+  change: (latest: KnownGroup) => KnownGroup
+): Promise<void> {
+  await host.groups.update(groups => {
+    const latest = groups.find(each => each.id === id && each.invite.cluster === invite.cluster)
+    return latest === undefined ? groups : withGroup(groups, change(latest))
+  })
+}
+
+/** Joins two lists without duplicates, and keeps the first `historyMax` entries. */
+export function boundedUnion(one: readonly string[], other: readonly string[]): readonly string[] {
+  return [...new Set([...one, ...other])].slice(0, historyMax)
+}
+
+/** Appends the items of `more` whose ids are new, up to `lengthMax` items in all. */
+export function unionById<Item extends KeyPair>(
+  kept: readonly Item[],
+  more: readonly Item[],
+  lengthMax: number
+): readonly Item[] {
+  const added = more.filter(item => !kept.some(({ id }) => id === item.id))
+  return [...kept, ...added].slice(0, lengthMax)
+}

@@ -1,0 +1,156 @@
+/**
+ * Cleans up after the owner has replaced a group's link (its invite) by a *roster* (`roster.ts`). A
+ * roster is the owner's signed announcement of the next link. This file keeps former registers
+ * alive, and erases the mailboxes of replaced links. Each step is idempotent, and each start of the
+ * group resumes the work.
+ *
+ * A *register* is the mailbox that holds the rosters at one relay. After a handover or a change of
+ * relays, the former register is a *forward*: its last roster leads to the new register.
+ */
+import type { PeerId } from '../../../dynamo/core/identifiers.ts'
+import type { Invite } from '../../../store/api/invite.ts'
+import type { Peer } from '../../../store/api/peer.ts'
+import { nonceBytes, sealSegment } from '../../../store/mailbox/format/body.ts'
+import { portableCipher } from '../../../store/mailbox/format/cipher.ts'
+import { mailboxKeys } from '../../../store/mailbox/format/keys.ts'
+import { isReadOnly } from '../../../store/peer/derived-invites.ts'
+import { until } from '../../../store/support/live.ts'
+import { writeRosterCopy } from '../cards/directory.ts'
+import type { Forward, KnownGroup, PeopleHost } from '../records/host.ts'
+import {
+  groupWithId,
+  membershipOf,
+  rosterOf,
+  updateGroup,
+  withMembership
+} from '../records/membership.ts'
+import { attemptsMax, busyError, isAppended, listingAt, replacingAll } from '../formats/register.ts'
+import { logOf, rosterRegisters } from './roster-log.ts'
+import { isBehind, repair } from './roster-sync.ts'
+import { isSameJson } from '../formats/shapes.ts'
+
+const forwardVisitEveryMs = 7 * 86_400_000
+const uploadMsMax = 60_000
+
+/**
+ * Keeps the group's former registers alive. No active member needs the roster of a former owner, or
+ * the roster at a former relay, and a relay deletes a mailbox that is idle. But a member who has
+ * been away for months needs that roster, so the other members read it weekly.
+ *
+ * `'new'` visits only the forward that the owner's latest change has made. `'due'` visits each
+ * forward whose week is over.
+ */
+export async function visitForwards(
+  host: PeopleHost,
+  group: KnownGroup,
+  which: 'new' | 'due'
+): Promise<void> {
+  const nowMs = host.environment.wallMs()
+  // A device notices that a relay has lost data when its own rosters are missing there. A new owner
+  // has signed no roster yet, so such a loss would go unnoticed. Until her first roster, each start
+  // therefore visits the forwards.
+  const hasOwnerSigned = logOf(group, group.invite.roster).length > 0
+  const everyMs = hasOwnerSigned ? forwardVisitEveryMs : 0
+  const currentLink = rosterOf(group)?.link
+  const isNew = ({ visitedMs, last, roster }: Forward): boolean =>
+    visitedMs === undefined &&
+    currentLink !== undefined &&
+    (last?.roster ?? roster)?.link === currentLink
+  const isDue = ({ visitedMs = 0 }: Forward): boolean => Math.abs(nowMs - visitedMs) >= everyMs
+  const isWanted = which === 'new' ? isNew : isDue
+  const visit = async (forward: Forward): Promise<void> => {
+    const roster = forward.last?.roster ?? forward.roster
+    await Promise.all(
+      rosterRegisters(host, group, forward).map(async register => {
+        const reading = { register, ...(await register.restore(logOf(group, forward.signer))) }
+        if (roster === undefined) return
+        const repaired = await repair(reading, roster)
+        if (isBehind(repaired, roster)) throw busyError()
+      })
+    )
+    await updateGroup(host, group, latest =>
+      withMembership(latest, {
+        forwards: membershipOf(latest).forwards.map(each =>
+          isSameJson(each, forward) ? { ...each, visitedMs: nowMs } : each
+        )
+      })
+    )
+  }
+  await Promise.all(membershipOf(group).forwards.filter(isWanted).map(visit))
+}
+
+export function linksToErase(group: KnownGroup): readonly Invite[] {
+  // An owner who has lost a race may be a viewer now, and cannot fill the new mailbox first.
+  if (isReadOnly(group.invite)) return []
+  return membershipOf(group).erasing.filter(({ cluster }) => cluster !== group.invite.cluster)
+}
+
+/**
+ * Erases the mailboxes of replaced links, once the new mailbox has the data or has run out of
+ * quota. An old mailbox is not read again first, because the removed person may have written to it
+ * since the commit.
+ */
+export async function eraseOldMailboxes(host: PeopleHost, id: string, peer: Peer): Promise<void> {
+  const group = await groupWithId(host, id)
+  if (linksToErase(group).length === 0 || peer.cluster !== group.invite.cluster) return
+  await writeRosterCopy(peer, group)
+  if (!(await hasUploaded(host, peer))) return
+  // A former relay may be gone for good. So all erasures run to their end before a failure is
+  // thrown.
+  const erasures = linksToErase(group).map(async old => {
+    await Promise.all((host.relays ?? old.relays).map(relay => erase(host, old, relay, peer)))
+    await updateGroup(host, group, latest =>
+      withMembership(latest, {
+        erasing: membershipOf(latest).erasing.filter(({ cluster }) => cluster !== old.cluster)
+      })
+    )
+  })
+  await Promise.allSettled(erasures)
+  await Promise.all(erasures)
+}
+
+/**
+ * Resolves to true when the mailbox has all the data that fits into it. Resolves to false if the
+ * mailbox is unreachable or erased, if the peer stops, or if the upload takes too long.
+ */
+export async function hasUploaded({ environment }: PeopleHost, peer: Peer): Promise<boolean> {
+  const givenUp = new AbortController()
+  const cleanups = [
+    environment.schedule(uploadMsMax, () => givenUp.abort()),
+    peer.stopped().subscribe(reason => reason && givenUp.abort())
+  ]
+  let isDone = false
+  await until(
+    peer.group(),
+    ({ mailbox, isInMailbox }) => {
+      isDone = mailbox === 'full' || (mailbox === 'synced' && isInMailbox === true)
+      return isDone || mailbox === 'away' || mailbox === 'erased'
+    },
+    givenUp.signal
+  )
+  for (const cleanup of cleanups) cleanup()
+  return isDone
+}
+
+/**
+ * Erases one mailbox with the segment that `peer.eraseMailbox()` writes. That segment also stops
+ * the pages that do not read rosters.
+ */
+async function erase(
+  host: PeopleHost,
+  { secret, cluster }: Invite,
+  relay: string,
+  peer: Peer
+): Promise<void> {
+  const keys = mailboxKeys(secret, cluster)
+  const port = host.mailbox(relay, keys.id)
+  const source = { origin: peer.replicaId, keys: 0, awaited: peer.replicaId }
+  const summary = { source, writer: peer.peerId as PeerId, wallMs: 0, isErased: true }
+  for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    const header = replacingAll(await listingAt(port))
+    const nonce = host.environment.randomBytes(nonceBytes)
+    const segment = await sealSegment(portableCipher(keys), header, { summary, entries: [] }, nonce)
+    if (await isAppended(port, segment)) return
+  }
+  throw busyError()
+}

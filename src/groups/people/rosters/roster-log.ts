@@ -1,0 +1,99 @@
+/**
+ * Lets any member repair a relay that has lost rosters. Only the owner can sign a segment, and a
+ * relay takes a segment only on top of the listing that it was signed for. So an owner's rosters
+ * form an append-only log, of which each device keeps a copy. A relay that was emptied or restored
+ * has a prefix of that log, and the device replays the rest.
+ *
+ * A *roster* is the owner's announcement of a group's new link (`roster.ts`). Each roster is one
+ * *segment*, a signed file, in a *register* at each relay (`register.ts`). A *listing* is the names
+ * of a register's segments, and a *forward* is a register that the group has left.
+ */
+import type { Forward, KnownGroup, PeopleHost } from '../records/host.ts'
+import { membershipOf, ownersKeyOf, updateGroup, withMembership } from '../records/membership.ts'
+import type { KeyPair } from '../keys/person-key.ts'
+import { missingFrom, Register, type Reading, type SignedSegment } from '../formats/register.ts'
+import { isRoster, rosterKeys, type Roster } from '../formats/roster.ts'
+import { withSocketFallback } from './socket-fallback.ts'
+
+/** A device remembers this many former owners and former relays of a group. See `Forward`. */
+export const forwardsMax = 16
+
+/** What one relay has answered, with the register through which that relay can be written. */
+export interface RosterReading extends Reading<Roster> {
+  readonly register: Register<Roster>
+}
+
+/**
+ * Returns the register with the rosters of `signer`, once for each relay. It can be written if `key`
+ * or a key of this person is the signer's.
+ */
+export function rosterRegisters(
+  host: PeopleHost,
+  group: KnownGroup,
+  { signer, relays, last }: Forward,
+  key: KeyPair | undefined = last?.key ?? ownersKeyOf(group)
+): readonly Register<Roster>[] {
+  const keys = rosterKeys(group.invite, signer, [key ?? [], membershipOf(group).keys].flat())
+  return (host.relays ?? relays).map(relay => {
+    const port = withSocketFallback(host.mailbox(relay, signer), host.environment)
+    return new Register(port, keys, isRoster, host.isSigned)
+  })
+}
+
+/** Returns this device's copy of the log that `signer` has written. */
+export function logOf(group: KnownGroup, signer: string | undefined): readonly SignedSegment[] {
+  return membershipOf(group).logs.find(log => log.signer === signer)?.segments ?? []
+}
+
+/**
+ * Copies a relay's log to this device. It never rejects, because the device must follow a roster
+ * even if it cannot keep a copy.
+ */
+export async function keepLog(
+  host: PeopleHost,
+  group: KnownGroup,
+  signer: string,
+  { register, names }: Pick<RosterReading, 'register' | 'names'>
+): Promise<void> {
+  const kept = logOf(group, signer)
+  if (kept.some(({ name }) => name === names.at(-1))) return
+  try {
+    const segments = await register.readLog(names, kept)
+    await updateGroup(host, group, latest => {
+      const others = membershipOf(latest).logs.filter(log => log.signer !== signer)
+      return withMembership(latest, {
+        logs: [{ signer, segments }, ...others.slice(0, forwardsMax)]
+      })
+    })
+  } catch (error) {
+    host.warn('this device has no copy of the roster yet', error)
+  }
+}
+
+/**
+ * Replays this device's log at each relay that lacks the log's end. Resolves to the readings after
+ * that repair.
+ */
+export async function restoreLog(
+  host: PeopleHost,
+  group: KnownGroup,
+  signer: string,
+  readings: readonly RosterReading[]
+): Promise<readonly RosterReading[]> {
+  const log = logOf(group, signer)
+  if (readings.every(({ names }) => missingFrom(names, log).length === 0)) return readings
+  const warn = (error: unknown): void => host.warn('a relay lacks a roster', error)
+  // The relay may have lost the logs of former owners too. Nothing waits for their repair, because
+  // a former relay may be gone for good.
+  for (const forward of membershipOf(group).forwards)
+    for (const register of rosterRegisters(host, group, forward))
+      register.restore(logOf(group, forward.signer)).catch(warn)
+  return Promise.all(
+    readings.map(async reading => {
+      const { register, names } = reading
+      if (missingFrom(names, log).length === 0) return reading
+      const restored = await register.restore(log).catch(warn)
+      return restored ? { register, ...restored } : reading
+    })
+  )
+}

@@ -1,0 +1,210 @@
+/**
+ * A *plan* is what an owner decides about the next *roster*, her signed announcement of the group's
+ * new link (`roster.ts`). This file turns a plan into a roster of either format.
+ *
+ * In format 2, the owners share the *owners' key*, which signs the rosters. Whoever has had that key
+ * can sign with it for good, so each change of the owners makes a new key.
+ */
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import type { Invite } from '../../../store/api/invite.ts'
+import type { Role } from '../../api/people.ts'
+import type { Environment } from '../../../store/support/environment.ts'
+import { pause } from '../../../store/support/pause.ts'
+import { hide, namesKeyOf } from '../keys/hidden-text.ts'
+import {
+  entriesIn,
+  entryOf,
+  ownedInvitations,
+  type OwnedInvitation
+} from '../formats/invitation-list.ts'
+import type { KnownGroup } from '../records/host.ts'
+import { idsIn, membershipOf, ownersKeyOf, ownIdIn, rosterOf } from '../records/membership.ts'
+import { newKeyPair, type KeyPair, type Randomness } from '../keys/person-key.ts'
+import {
+  formerIdsPerPersonMax,
+  historyOf,
+  isRoster,
+  linkIdOf,
+  listedIn,
+  nextLink,
+  nextRoster,
+  ownersIn,
+  peopleIn,
+  roleRanks,
+  sealLink,
+  sealOwnersKey,
+  type ListedPerson,
+  type PersonEntry,
+  type Roster,
+  type RosterTwo
+} from '../formats/roster.ts'
+
+const peoplePerSlice = 8
+
+export interface Plan {
+  /** A decision moves the group to format 2 by setting this field. No plan moves a group back. */
+  readonly format: 1 | 2
+  /** The people who stay. In format 1, exactly one is an owner, and none is a viewer. */
+  readonly people: readonly ListedPerson[]
+  readonly relays: readonly string[]
+  /** The invitations to carry over. `withInvitations` fills this field after the decision. */
+  readonly invitations: readonly OwnedInvitation[]
+}
+
+/** A roster that is ready to be committed. */
+export interface Draft {
+  readonly roster: Roster
+  /** Is set if the roster names a new owners' key, whose register must get the roster too. */
+  readonly newKey?: KeyPair
+}
+
+/** Makes a new link, and the roster that announces it. A merge of a fork has two `parents`. */
+export async function draftOf(
+  group: KnownGroup,
+  parents: readonly Roster[],
+  plan: Plan,
+  environment: Environment
+): Promise<Draft> {
+  if (plan.format === 2 || rosterOf(group)?.format === 2)
+    return draftInFormatTwo(group, parents, plan, environment)
+  const [owner = ''] = ownerIdsOf(plan.people)
+  const people = plan.people.map(({ id }) => id)
+  const roster = nextRoster(
+    group.invite,
+    parents,
+    { people, owner, relays: plan.relays },
+    environment
+  )
+  if (peopleIn(roster).includes(owner)) return { roster }
+  throw new StoreError('ERR_NOT_FOUND', 'The new owner must be a member of the group.')
+}
+
+async function draftInFormatTwo(
+  group: KnownGroup,
+  parents: readonly Roster[],
+  { people: planned, relays, invitations }: Plan,
+  environment: Environment
+): Promise<Draft> {
+  // A former id belongs to a lost device, so no link is sealed for it.
+  const formerIds = new Set(planned.flatMap(person => person.formerIds ?? []))
+  const people = planned.filter(({ id }) => !formerIds.has(id))
+  const keptKey = keepsOwnersKey(rosterOf(group), people) ? ownersKeyOf(group) : undefined
+  const ownersKey = keptKey ?? newKeyPair(environment)
+  const invite = { ...nextLink(group.invite, environment), relays, roster: ownersKey.id }
+  const link = linkIdOf(invite)
+  const entries = await sealInSlices(environment, people, person => {
+    const entry = personEntryOf(person, invite, environment)
+    if (entry?.role !== 'owner') return entry
+    return { ...entry, sealedKey: sealOwnersKey(ownersKey, entry.id, link, environment) }
+  })
+  if (ownerIdsOf(entries).length === 0)
+    throw new StoreError('ERR_USAGE', 'A group needs an owner. Make somebody else an owner first.')
+  const roster: RosterTwo = {
+    format: 2,
+    link,
+    replaces: historyOf(group.invite, parents),
+    owner: ownersKey.id,
+    maker: makerAmong(people, group),
+    relays,
+    people: entries,
+    invitations: invitations.map(each => entryOf(each, invite, ownersKey, environment))
+  }
+  // A roster that its readers refuse would stop the group for good.
+  if (!isRoster(roster))
+    throw new StoreError('ERR_QUOTA', 'Nothing was changed: the group has too many people.')
+  return keptKey === undefined ? { roster, newKey: ownersKey } : { roster }
+}
+
+/** A seal takes milliseconds, so the page gets a turn after each slice of people. */
+export async function sealInSlices(
+  clock: Pick<Environment, 'schedule'>,
+  people: readonly ListedPerson[],
+  seal: (person: ListedPerson) => PersonEntry | undefined
+): Promise<readonly PersonEntry[]> {
+  const entries: PersonEntry[] = []
+  for (const [index, person] of people.entries()) {
+    if (index > 0 && index % peoplePerSlice === 0) await pause(clock, 0)
+    const entry = seal(person)
+    if (entry !== undefined) entries.push(entry)
+  }
+  return entries
+}
+
+/** Seals `invite` for one person. Returns `undefined` if her id is no valid public key. */
+export function personEntryOf(
+  { id, role, name, formerIds = [] }: ListedPerson,
+  invite: Invite,
+  random: Randomness
+): PersonEntry | undefined {
+  const sealed = sealLink(invite, role, id, random)
+  if (sealed === undefined) return undefined
+  return {
+    id,
+    sealed,
+    role,
+    ...(name !== undefined && { hiddenName: hide(namesKeyOf(invite), name, random) }),
+    ...(formerIds.length > 0 && { formerIds: formerIds.slice(-formerIdsPerPersonMax) })
+  }
+}
+
+/** True if exactly the people who know the current owners' key are the next owners. */
+function keepsOwnersKey(current: Roster | undefined, people: readonly ListedPerson[]): boolean {
+  if (current?.format !== 2 || hasMakerSteppedDown(current)) return false
+  return ownersIn(current).toSorted().join() === ownerIdsOf(people).toSorted().join()
+}
+
+/** True if the person who has made the roster's link and key, and so knows both, is no owner. */
+export function hasMakerSteppedDown(roster: Roster | undefined): boolean {
+  return roster?.format === 2 && !ownersIn(roster).includes(roster.maker)
+}
+
+/** Returns the id that this device's person has in the next roster. */
+function makerAmong(people: readonly ListedPerson[], group: KnownGroup): string {
+  const ownIds = idsIn(membershipOf(group))
+  const own = ownerIdsOf(people).find(id => ownIds.includes(id))
+  return own ?? ownIdIn(group) ?? ''
+}
+
+function ownerIdsOf(people: readonly ListedPerson[]): readonly string[] {
+  return people.filter(({ role }) => role === 'owner').map(({ id }) => id)
+}
+
+/** Returns the plan with another role for one person. A viewer gets `name`, since she has no card. */
+export function withRole(plan: Plan, id: string, role: Role, name?: string): Plan {
+  const changed = (person: ListedPerson): ListedPerson => ({
+    ...person,
+    role,
+    ...(role === 'viewer' && name !== undefined && { name })
+  })
+  return { ...plan, people: plan.people.map(each => (each.id === id ? changed(each) : each)) }
+}
+
+/**
+ * Plans the merge of two rosters that have forked, which happens if a relay loses a change. What
+ * either side has taken away must stay away. So only the people whom both rosters list stay, each
+ * with her lower role. A person whom one side has given a new id stays under that id.
+ */
+export function mergedPlan(group: KnownGroup, own: Roster, fork: Roster): Plan {
+  const others = listedIn(fork, group.invite)
+  const people = listedIn(own, group.invite).flatMap(person => {
+    const other = others.find(each => succeeds(each, person) || succeeds(person, each))
+    if (other === undefined) return []
+    const role = roleRanks[other.role] < roleRanks[person.role] ? other.role : person.role
+    return { ...other, ...person, ...(other.id !== person.id && newerOf(person, other)), role }
+  })
+  // The other side may have removed a guest, or the owner who has invited her.
+  const invitations = ownedInvitations(own, group.invite, ownersKeyOf(group)).map(each => {
+    const endingInFork = entriesIn(fork).find(({ id }) => id === each.id)?.ending
+    const byInviter = ownerIdsOf(people).includes(each.inviter) ? undefined : 'withdrawn'
+    return { ...each, ending: each.ending ?? endingInFork ?? byInviter }
+  })
+  return { format: own.format, people, relays: own.relays, invitations }
+}
+
+function succeeds(later: ListedPerson, earlier: ListedPerson): boolean {
+  return later.id === earlier.id || later.formerIds?.includes(earlier.id) === true
+}
+
+function newerOf(one: ListedPerson, other: ListedPerson): ListedPerson {
+  return succeeds(one, other) ? one : other
+}

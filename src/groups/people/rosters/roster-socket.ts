@@ -1,0 +1,121 @@
+/**
+ * Lets an open page check a group's *roster* (the owner's announcement of a new link), and wait for
+ * its change, without an HTTP request. `roster-gate.ts` has one instance for each relay.
+ *
+ * The class keeps a WebSocket to the roster's mailbox, on which the relay announces the *head*, the
+ * name of the newest segment. If a fresh heartbeat confirms that the head is unchanged, `list`
+ * answers from memory, which proves as much as a request would.
+ *
+ * Without such a socket, as at a relay of 0.9.0 or behind a proxy without WebSockets, `list` and
+ * `wait` go by HTTP.
+ */
+import { backoffMs } from '../../../dynamo/core/backoff.ts'
+import type { Clock } from '../../../dynamo/ports/clock.ts'
+import type { RemoteMailbox } from '../../../dynamo/ports/mailbox.ts'
+import { headOf, listingDigest } from '../../../relay-formats/listing.ts'
+import { longPollMs } from '../../../relay-formats/mailbox-http.ts'
+import { SocketClient } from '../../../store/mailbox/member/socket-client.ts'
+import { pause } from '../../../store/support/pause.ts'
+import { atMost } from '../../../store/support/wait.ts'
+
+/**
+ * Heartbeats replace a listing of the roster only for this long. Cloudflare answers them without
+ * waking the object, so an object that was replaced during a partition may not know that it is stale.
+ */
+const confirmingMsMax = 600_000
+
+/** If a socket has not opened after this time, a long poll waits in its place. */
+const dialWaitMsMax = 1000
+/** The pause after a socket that has confirmed nothing. HTTP works meanwhile, so it may be long. */
+const redialBackoff = { firstMs: 15_000, longestMs: 600_000 }
+
+export class RosterSocket {
+  readonly #clock: Clock
+  readonly #mayDial: () => boolean
+  #socket: SocketClient | undefined
+  /** The relay's listing at the last check. */
+  #names: readonly string[] | undefined
+  /** Counts the dials since a socket last confirmed a head. It sets the backoff. */
+  #uselessDials = 0
+  #nextDialMs = -Infinity
+  /** Tells the current wait that the socket has received a frame, or has closed. */
+  #onEvent = (): void => undefined
+
+  constructor(clock: Clock, mayDial: () => boolean) {
+    this.#clock = clock
+    this.#mayDial = mayDial
+  }
+
+  /** Returns `remote` with a `list` and a `wait` that use the socket where they can. */
+  serving(remote: RemoteMailbox): RemoteMailbox {
+    return {
+      ...remote,
+      list: async (knownDigest, signal) => {
+        const names = await this.#list(remote, signal)
+        return listingDigest(names) === knownDigest ? undefined : names
+      },
+      wait: (knownDigest, signal) => this.#wait(remote, knownDigest, signal)
+    }
+  }
+
+  close(): void {
+    this.#socket?.close()
+  }
+
+  async #list(remote: RemoteMailbox, signal: AbortSignal | undefined): Promise<readonly string[]> {
+    const last = this.#names
+    if (last !== undefined && (await this.#socket?.confirms(headOf(last), confirmingMsMax))) {
+      this.#uselessDials = 0
+      this.#nextDialMs = -Infinity
+      return last
+    }
+    const known = listingDigest([])
+    const socket = this.#socket?.isOpen === true ? this.#socket : undefined
+    const answer = await socket?.ask({ type: 'list', known }, 0)
+    const names = (answer === undefined ? await remote.list(known, signal) : answer.names) ?? []
+    this.#names = names
+    // A repeated check dials too, because the page of a removed person never calls `wait`.
+    if (last !== undefined) this.#dial(remote)
+    return names
+  }
+
+  async #wait(remote: RemoteMailbox, knownDigest: string, signal: AbortSignal): Promise<void> {
+    this.#dial(remote)
+    const [socket, names] = [this.#socket, this.#names]
+    if (socket !== undefined) await atMost(this.#clock, dialWaitMsMax, socket.dialled)
+    if (signal.aborted) return
+    if (socket?.head === undefined || names === undefined || listingDigest(names) !== knownDigest)
+      return remote.wait(knownDigest, signal)
+    const changed = new AbortController()
+    this.#onEvent = () => {
+      if (socket.head !== headOf(names)) changed.abort()
+    }
+    this.#onEvent()
+    signal.addEventListener('abort', () => changed.abort())
+    await pause(this.#clock, longPollMs, changed.signal)
+  }
+
+  #dial(remote: RemoteMailbox): void {
+    const nowMs = this.#clock.monotonicMs()
+    if (this.#socket !== undefined || nowMs < this.#nextDialMs) return
+    if (!this.#mayDial() || remote.offersSocket() === false) return
+    this.#nextDialMs = nowMs + backoffMs(++this.#uselessDials, redialBackoff)
+    const socket = new SocketClient({
+      clock: this.#clock,
+      remote: { openSocket: listener => remote.openSocket(listener, 'waiting') },
+      // A hidden page syncs too, so it must notice a dead link as quickly as a visible page.
+      isHidden: () => false,
+      received: () => {
+        if (socket.head !== undefined) return this.#onEvent()
+        // The pongs of this relay confirm nothing, and only an update of the relay changes that.
+        this.#nextDialMs = nowMs + redialBackoff.longestMs
+        socket.close()
+      },
+      closed: () => {
+        this.#socket = undefined
+        this.#onEvent()
+      }
+    })
+    this.#socket = socket
+  }
+}

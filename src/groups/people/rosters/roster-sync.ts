@@ -1,0 +1,324 @@
+/**
+ * Follows a group's rosters to its newest link. There is one rule: a device leaves its link only
+ * for a roster that the owner of that link has signed, and that names the link as replaced. An
+ * older roster cannot name a newer link, so no relay can lead a device back.
+ *
+ * Any device puts back the rosters that a relay has lost (`roster-log.ts`). Where that is not
+ * enough, a device of the owner signs her roster again. A device of the owner also merges forks.
+ *
+ * A *link* is the group's invite, and a *roster* is the owner's signed announcement of the next
+ * link (`roster.ts`). Each relay stores the rosters in a compare-and-swap *register*
+ * (`register.ts`), and a *reading* is one relay's answer.
+ *
+ * A reading's `document` is the roster, and its `names` are the register's segments. `isSeen` says
+ * that this device has read the newest segment before. The `signer` is the owner whose register is
+ * read.
+ */
+import { assert, StoreError } from '../../../dynamo/core/errors.ts'
+import {
+  idsIn,
+  isOwner,
+  groupWithId,
+  membershipOf,
+  movedTo,
+  mustOwn,
+  ownersKeyOf,
+  rosterField,
+  rosterOf,
+  updateGroup,
+  withLinkState,
+  withMembership
+} from '../records/membership.ts'
+import type { Forward, KnownGroup, LinkState, PeopleHost } from '../records/host.ts'
+import { isOpenIn } from '../formats/invitation-list.ts'
+import { afterRoster } from '../records/lockout-keys.ts'
+import type { KeyPair } from '../keys/person-key.ts'
+import { attemptsMax, busyError, fromAnyRelay } from '../formats/register.ts'
+import { withAmendments, withEntries } from '../formats/roster-amendment.ts'
+import { latestAfter, newestRoster } from './roster-chain.ts'
+import {
+  forwardsMax,
+  keepLog,
+  logOf,
+  restoreLog,
+  rosterRegisters,
+  type RosterReading
+} from './roster-log.ts'
+import {
+  haveForked,
+  historyMax,
+  inviteIn,
+  isRoster,
+  linkIdOf,
+  type Roster,
+  type RosterTwo
+} from '../formats/roster.ts'
+import { draftOf, mergedPlan, type Draft } from './roster-plan.ts'
+import { isSameJson } from '../formats/shapes.ts'
+
+export interface RosterCheck {
+  /** The group after the check. It has its newest link, unless this person was removed. */
+  readonly group: KnownGroup
+  /** One reading for each relay that has answered. */
+  readonly readings: readonly RosterReading[]
+}
+
+/**
+ * Reads the group's roster, and follows it from link to link until no newer link is announced. If
+ * nothing has changed, that takes one request to each relay. Rejects if no relay answers.
+ */
+export async function checkRoster(host: PeopleHost, id: string): Promise<RosterCheck> {
+  let group = await groupWithId(host, id)
+  for (let step = 0; step < historyMax; step++) {
+    const { roster: signer, relays, cluster } = group.invite
+    if (signer === undefined) return { group, readings: [] }
+    const seen = seenBy(group)
+    const found = await fromAnyRelay(
+      host.environment,
+      rosterRegisters(host, group, { signer, relays }).map(async register => ({
+        register,
+        ...(await register.read(seen))
+      }))
+    )
+    const restored = await restoreLog(host, group, signer, found)
+    const readings = await followOrRepair(host, group, signer, restored)
+    group = await groupWithId(host, id)
+    if (membershipOf(group).link.isAwaited) group = await followAsGuest(host, group)
+    if (readings !== undefined && group.invite.cluster === cluster) return { group, readings }
+  }
+  throw busyError()
+}
+
+/**
+ * Acts on what the relays have answered. Any device follows a roster that replaces its link. A
+ * device of the owner also merges a fork, and repairs the relays that are behind.
+ *
+ * Resolves to the readings after those repairs, or to `undefined` if the caller must read again.
+ */
+async function followOrRepair(
+  host: PeopleHost,
+  group: KnownGroup,
+  signer: string,
+  readings: readonly RosterReading[]
+): Promise<readonly RosterReading[] | undefined> {
+  const link = linkIdOf(group.invite)
+  const rosters = readings.flatMap(({ document }) => document ?? [])
+  const newer = latestAfter(link, rosters)
+  const newestLink = newer?.link ?? link
+  // The log to copy ends with the roster of the newest link, or else is longer than the own copy.
+  const readingToCopy =
+    readings.find(({ document }) => document?.link === newestLink) ??
+    readings.find(({ isSeen, names }) => isSeen && names.length > logOf(group, signer).length)
+  // Only a move waits for the copy of the log, so that a first visit shows its rows sooner.
+  const copied = readingToCopy && keepLog(host, group, signer, readingToCopy)
+  if (newer !== undefined) {
+    await copied
+    await follow(host, group, signer, newer)
+    await markSeen(host, group, readings)
+    return readings
+  }
+  // The link is still the newest. The device may now learn the roster that has announced it.
+  const known = rosterOf(group)
+  const announcing = known ?? rosters.find(each => each.link === link)
+  const roster = announcing && rosters.reduce(withAmendments, announcing)
+  const learned = roster === known ? {} : { ...rosterField(roster), ...(!known && { signer }) }
+  // Only a roster of format 2 says who the owners are, so an owner who learns it reads again.
+  if (roster?.format === 2 && roster !== known && isOwner(withLinkState(group, learned))) {
+    await updateGroup(host, group, latest => withLinkState(latest, learned))
+    return undefined
+  }
+  if (roster === undefined || !isOwner(group)) {
+    // Both facts are stored in one write, since a first visit shows no rows until that write ends.
+    await markSeen(host, group, readings, learned)
+    return readings
+  }
+  // Only a device of the owner gets here.
+  if (roster !== known) await updateGroup(host, group, latest => withLinkState(latest, learned))
+  const fork = rosters.find(other => other.owner === signer && haveForked(roster, other))
+  if (fork !== undefined) {
+    const merge = await draftOf(
+      group,
+      [roster, fork],
+      mergedPlan(group, roster, fork),
+      host.environment
+    )
+    await commit(host, { group, readings }, signer, merge)
+    return undefined
+  }
+  // A failed repair is ignored: a relay that refuses writes must not keep the owner from syncing.
+  const repaired = await Promise.all(
+    readings.map(reading => repair(reading, roster).catch(() => reading))
+  )
+  await markSeen(
+    host,
+    group,
+    repaired.filter(reading => !isBehind(reading, roster))
+  )
+  return repaired
+}
+
+/** Looks for the roster that lists a guest who has missed a change of the link. */
+async function followAsGuest(host: PeopleHost, group: KnownGroup): Promise<KnownGroup> {
+  const newest = await newestRoster(host, group)
+  if (newest !== undefined) await follow(host, group, newest.signer, newest.roster)
+  return groupWithId(host, group.id)
+}
+
+/**
+ * Adds entries to the roster of the current link (`roster-amendment.ts`), which must have format 2.
+ * `entriesFor` runs again if another owner commits first.
+ */
+export async function amendRoster(
+  host: PeopleHost,
+  id: string,
+  entriesFor: (group: KnownGroup, roster: RosterTwo) => Entries | Promise<Entries>
+): Promise<void> {
+  for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    const { group, readings } = await checkRoster(host, id)
+    const signer = mustOwn(group)
+    const [roster, [first]] = [rosterOf(group), readings]
+    assert(roster?.format === 2 && first !== undefined, 'a roster cannot be amended')
+    const amended = withEntries(roster, await entriesFor(group, roster))
+    if (amended === roster) return
+    // A roster that its readers refuse would stop the group for good.
+    if (!isRoster(amended))
+      throw new StoreError('ERR_QUOTA', 'Nothing was changed: the group has too many people.')
+    const names = await first.register.append(first.names, amended)
+    if (names === undefined) continue
+    await keepLog(host, group, signer, { ...first, names })
+    // This check stores the amendment as any device does, and copies it to the other relays.
+    await checkRoster(host, id).catch((error: unknown) =>
+      host.warn('a relay lacks a roster', error)
+    )
+    return
+  }
+  throw busyError()
+}
+
+type Entries = Pick<RosterTwo, 'people' | 'invitations'>
+
+/**
+ * Commits a roster by a compare-and-swap at the first relay that has answered. Resolves to false if
+ * another device of the owner came first. The other relays get the roster later, from `repair`.
+ */
+export async function commit(
+  host: PeopleHost,
+  { group, readings: [first] }: RosterCheck,
+  signer: string,
+  { roster, newKey }: Draft
+): Promise<boolean> {
+  // The intent to erase the old mailbox is stored first, so that a crash after the commit keeps it.
+  await updateGroup(host, group, latest => {
+    const others = membershipOf(latest).erasing.filter(
+      ({ cluster }) => cluster !== group.invite.cluster
+    )
+    return withMembership(latest, { erasing: [...others, group.invite] })
+  })
+  assert(first !== undefined, 'a roster is committed without a relay')
+  const stored = await first.register.append(first.names, roster)
+  if (stored === undefined) return false
+  await keepLog(host, group, signer, { ...first, names: stored })
+  await follow(host, group, signer, roster)
+  if (newKey !== undefined) await openRegister(host, group, roster, newKey)
+  return true
+}
+
+/**
+ * Writes a roster into the register of its new owners' key, where newcomers look for it. A failure
+ * is only reported, because each owner's next check repairs that register.
+ */
+async function openRegister(
+  host: PeopleHost,
+  group: KnownGroup,
+  roster: Roster,
+  key: KeyPair
+): Promise<void> {
+  const registers = rosterRegisters(host, group, { signer: key.id, relays: roster.relays }, key)
+  await fromAnyRelay(
+    host.environment,
+    registers.map(async register => repair({ register, ...(await register.read([])) }, roster))
+  ).catch((error: unknown) => host.warn('a relay lacks a roster', error))
+}
+
+/** True if the relay has no roster, or has a roster that `roster` replaces or amends. */
+export function isBehind({ isSeen, document }: RosterReading, roster: Roster): boolean {
+  if (isSeen) return false
+  if (document === undefined || roster.replaces.includes(document.link)) return true
+  return withAmendments(document, roster) !== document
+}
+
+/** Signs `roster` again for a relay that is behind. Only a device of the owner can do that. */
+export async function repair(reading: RosterReading, roster: Roster): Promise<RosterReading> {
+  if (!isBehind(reading, roster)) return reading
+  const names = await reading.register.append(reading.names, roster)
+  if (names !== undefined) return { ...reading, names, document: roster }
+  // The append has lost a race, usually against the same repair in another tab. The next check
+  // deals with any other cause.
+  const again = await reading.register.read([])
+  return again.document?.link === roster.link ? { ...reading, ...again } : reading
+}
+
+/**
+ * Moves the group's record to the roster's link, or marks this person as removed if the roster has
+ * no link for her. After a handover or a change of relays, it also stores a `Forward`.
+ */
+function follow(
+  host: PeopleHost,
+  group: KnownGroup,
+  signer: string,
+  roster: Roster
+): Promise<void> {
+  return updateGroup(host, group, latest => {
+    const renewed = afterRoster(latest, roster, host.environment)
+    const { keys, former, forwards, invitation } = membershipOf(renewed)
+    const { relays, cluster } = latest.invite
+    const invite = inviteIn(roster, latest.invite, keys)
+    // The storage of a link that was left is deleted, so a move back to it would lose the data.
+    if (invite === undefined || [cluster, ...former].includes(invite.cluster))
+      return withLinkState(latest, {
+        isRemoved: true,
+        ...(invitation && { isAwaited: isOpenIn(roster, invitation.id) })
+      })
+    const moved = withLinkState(movedTo(renewed, invite), { ...rosterField(roster), signer })
+    const staysInSameRegister = roster.owner === signer && isSameJson(roster.relays, relays)
+    if (staysInSameRegister) return moved
+    const forward = { signer, relays, ...lastRosterFor(latest, roster) }
+    return withMembership(moved, { forwards: [forward, ...forwards].slice(0, forwardsMax) })
+  })
+}
+
+/** Returns what an owner keeps in a `Forward`, so that she can sign its last roster again. */
+function lastRosterFor(group: KnownGroup, roster: Roster): Pick<Forward, 'roster' | 'last'> {
+  const key = isOwner(group) ? ownersKeyOf(group) : undefined
+  if (key === undefined) return {}
+  return roster.format === 1 ? { roster } : { last: { roster, key } }
+}
+
+function seenBy(group: KnownGroup): readonly string[] {
+  const { seen, seenTwo = [] } = membershipOf(group).link
+  return [...seen, ...seenTwo]
+}
+
+/** Remembers the newest segment of each relay, so that the next check need not fetch it. */
+async function markSeen(
+  host: PeopleHost,
+  group: KnownGroup,
+  readings: readonly RosterReading[],
+  learned: Partial<LinkState> = {}
+): Promise<void> {
+  const { link } = membershipOf(group)
+  const heads = readings.flatMap(({ names }) => names.slice(-1))
+  if (heads.every(name => seenBy(group).includes(name))) return
+  const seenTwo = readings.flatMap(({ names, document }) =>
+    names.slice(-1).filter(name => document?.format === 2 || link.seenTwo?.includes(name))
+  )
+  const seen = heads.filter(name => !seenTwo.includes(name))
+  const marks = { seen, ...(seenTwo.length > 0 && { seenTwo }) }
+  const withSeen = (latest: KnownGroup): KnownGroup => {
+    // A key that has arrived meanwhile may open the roster, which must then be read again.
+    const hasNewKey = !isSameJson(idsIn(membershipOf(latest)), idsIn(membershipOf(group)))
+    return hasNewKey ? latest : withLinkState(latest, { ...learned, ...marks })
+  }
+  // On a full disk the group must still sync. The next check then fetches the roster again.
+  await updateGroup(host, group, withSeen).catch(() => undefined)
+}
