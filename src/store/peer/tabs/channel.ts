@@ -12,7 +12,7 @@ import type { CallName } from '../service/call-table.ts'
  * The version in package.json. Only tabs of one version call each other, so a release may change
  * the calls.
  */
-export const libraryVersion = '0.10.0'
+export const libraryVersion = '0.11.0'
 
 /**
  * A message on the channel that all tabs share. Every release must keep that channel's name, and
