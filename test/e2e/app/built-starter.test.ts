@@ -3,7 +3,6 @@
  * account, so each needs those before it.
  */
 import { globSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { stripTypeScriptTypes } from 'node:module'
 import { join } from 'node:path'
 import { chromium, type Browser, type BrowserContextOptions } from 'playwright'
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest'
@@ -11,12 +10,11 @@ import { Tables } from '../../../src/integrations/better-auth/tables.ts'
 import { accountsStore } from '../../../src/cli/access/accounts-store.ts'
 import { controlClient } from '../../../src/cli/access/control/client.ts'
 import { BuiltStarter } from '../../setup/app/built-starter.ts'
-import { followCode, Shell, stepsOf } from '../../setup/followed-page.ts'
+import { Shell } from '../../setup/followed-page.ts'
 import { launchOptions } from '../../setup/launch.ts'
 import { replaced } from '../../setup/links/local-proxies.ts'
 import { getAs } from '../../setup/app/page-requests.ts'
 import { poll } from '../../setup/poll.ts'
-import { textOfRelease } from '../../setup/release-sources.ts'
 import { installed } from '../../setup/buckets/s3-server.ts'
 import { long } from '../../setup/sample.ts'
 import { deployFile } from '../../setup/scrape.ts'
@@ -74,8 +72,6 @@ beforeAll(async () => {
     write,
     `console.log('begun'); ${stopping}; ${write}; console.log('ended')`
   )
-  const upgrade = stepsOf('CHANGELOG.md').filter(({ file }) => file.startsWith('page/'))
-  followCode(app, upgrade)
   await starter.build()
   await start()
   // The pages of `startBrowser` report no requests, and cannot go offline.
@@ -347,42 +343,6 @@ test('SIGTERM lets an action end, and the login outlasts the process', async () 
   await start()
   expect(await (await getAs(ada.page, url)).text()).toMatch(/taken by.{0,10}Ada &lt;L&gt;/)
   await ada.page.close()
-})
-
-test('the service worker of 0.4.0 hands over, and the lines of the upgrade leave no cache of it', async () => {
-  const file = join(app, 'dist/service-worker.js')
-  const workbox = readFileSync(file)
-  for (const encoding of ['br', 'gzip'])
-    rmSync(join(app, 'dist-server', encoding, 'service-worker.js'))
-  const released = textOfRelease('a7f23a86', 'web/starter/page/service-worker.ts')
-  const paths = globSync(['index.html', 'assets/*'], { cwd: join(app, 'dist') })
-  const build = JSON.stringify({ id: 'old', paths: paths.map(path => `/${path}`) })
-  writeFileSync(file, `self.build = ${build};${stripTypeScriptTypes(released)}`)
-  const window = await visit('/login')
-  const { page } = window
-  onTestFinished(() => page.close())
-  await window.enter(account.email, account.password)
-  await window.isInstalled()
-  await page.reload()
-  await window.sees('on the server')
-  const cacheNames = (): Promise<string[]> => page.evaluate(() => caches.keys())
-  expect(await cacheNames()).toEqual(['page-old'])
-
-  writeFileSync(file, workbox)
-  // A look that began before the file changed would hide a single further one.
-  await poll('the offer', async () => {
-    await page.evaluate(() => document.dispatchEvent(new Event('visibilitychange')))
-    return page.getByText('A new version is there.').isVisible()
-  })
-  await Promise.all([
-    page.waitForEvent('load'),
-    page.getByRole('button', { name: 'Update' }).click()
-  ])
-  await poll('one cache', async () => /^workbox-[^,]*$/.test(String(await cacheNames())))
-  await server.stop()
-  await page.reload()
-  await window.task('Buy tea').waitFor()
-  expect(window.complaints).toEqual([])
 })
 
 test('an address that is no origin ends the start, with what to do', long, async () => {

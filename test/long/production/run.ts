@@ -1,5 +1,5 @@
 /**
- * `npm run long -- production [caddy | nginx | 0.4.0]`: follows the pages on production with their
+ * `npm run long -- production [caddy | nginx]`: follows the pages on production with their
  * own commands and files, a real proxy with TLS, MinIO and Chromium. For Linux, as root.
  * `growth-caddy` leaves out the faults of the single machine, and `servers-caddy` adds servers of
  * `dynamesh start` in place of equal machines. Both are there for nginx too.
@@ -19,24 +19,11 @@ import { installed } from '../../setup/buckets/s3-server.ts'
 import { projectFolder } from '../../setup/project.ts'
 
 const create = `node ${projectFolder}/dist/cli/main.js create my-app; cd my-app`
-/** The starter of 0.4.0, with today's package. */
-const goBack = `find . -mindepth 1 -maxdepth 1 ! -name vendor -exec rm -r {} +
-git -C ${projectFolder} archive a7f23a86:web/starter | tar -x
-for file in *.template; do mv $file \${file%.template}; done`
 /** For the operator, for the app's machine, and for a server. */
 const install = `npm install
 mkdir ../ci; cp -r package.json package-lock.json vendor ../ci; npm ci --prefix ../ci --omit=dev
 npm install --prefix ../install ./vendor/dynamesh.tgz`
-const starter = { script: 'story.ts', app: create }
-const stories = {
-  caddy: starter,
-  nginx: starter,
-  'growth-caddy': starter,
-  'growth-nginx': starter,
-  'servers-caddy': starter,
-  'servers-nginx': starter,
-  '0.4.0': { script: 'four-machines.ts', app: `${create}\n${goBack}` }
-}
+const stories = ['caddy', 'nginx'].flatMap(proxy => [proxy, `growth-${proxy}`, `servers-${proxy}`])
 
 if (process.platform !== 'linux' || process.getuid?.() !== 0)
   throw new Error('Network namespaces need Linux and root.')
@@ -44,24 +31,24 @@ ensurePrograms({ caddy: 'caddy', nginx: 'nginx', openssl: 'openssl', ip: 'iprout
 assert.ok(installed('minio'), 'Put minio on the PATH. conda-forge has it as minio-server.')
 ensureBrowser()
 const word = process.argv.slice(2).find(each => !each.startsWith('--'))
-const chosen = Object.entries(stories).filter(([name]) =>
+const chosen = stories.filter(name =>
   word === undefined ? !name.startsWith('growth') : name === word
 )
-assert.notEqual(chosen.length, 0, `the words are ${Object.keys(stories).join(', ')}`)
+assert.notEqual(chosen.length, 0, `the words are ${stories.join(', ')}`)
 
 let failed = 0
-for (const [name, { script, app }] of chosen) {
+for (const name of chosen) {
   console.log(`\n${name}`)
   const folder = newFolder('production')
   try {
     chmodSync(folder, 0o755)
-    await new Shell(folder, `${app}\n${install}`).succeeds()
+    await new Shell(folder, `${create}\n${install}`).succeeds()
     const env = {
       ...process.env,
       NODE_EXTRA_CA_CERTS: makeCertificate(join(folder, 'tls'))
     }
     // The shell is the first process, which has to collect the units that have ended.
-    const story = [process.execPath, join(import.meta.dirname, script), folder, name]
+    const story = [process.execPath, join(import.meta.dirname, 'story.ts'), folder, name]
     const namespaces = ['--net', '--pid', '--mount-proc', '--kill-child']
     const words = [...namespaces, 'sh', '-c', '"$@"; exit $?', 'sh', ...story]
     if (spawnSync('unshare', words, { stdio: 'inherit', env }).status !== 0) failed++

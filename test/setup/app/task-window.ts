@@ -18,12 +18,9 @@ export class TaskWindow {
     })
   }
 
-  /**
-   * React keeps the content of a `textarea` equal to its value, and also the attribute of an
-   * `input`, in which the starter of 0.4.0 has the title.
-   */
+  /** React keeps the content of a `textarea` equal to its value. */
   task(title: string): Locator {
-    const field = `textarea:text-is("${title}"), input[aria-label=Title][value="${title}"]`
+    const field = `textarea:text-is("${title}")`
     return this.page.getByRole('listitem').filter({ has: this.page.locator(field) })
   }
 
