@@ -15,7 +15,8 @@ export type {
 
 /**
  * The option `notifications` of `openGroups`. It needs a relay with push, and a service worker that
- * calls `showNotices`.
+ * calls `showNotices`. That worker asks each page for its address, so let your own listeners ignore
+ * the message `{ type: 'dynamesh:address' }`.
  *
  * @example const lists = openGroups({ relays: 'https://relay.example', people, notifications })
  */

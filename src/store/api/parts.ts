@@ -122,6 +122,9 @@ export interface PartCalls {
    * Where the cluster has no server, or its last one has left or was evicted, it waits for none.
    * There, `shared: true` waits for another member or a mailbox.
    *
+   * A part of your own that sends its work after the writes passes `exceptActions: true`, because
+   * an action may be waiting for that very work.
+   *
    * @example await peer.sent({ signal: AbortSignal.timeout(10_000) })
    */
   sent(options?: SentOptions): Promise<void>

@@ -220,7 +220,10 @@ export interface PutResult {
   readonly durable: boolean
   /** Peer that coordinated the write. */
   readonly coordinator: string
-  /** Identifies this write: see the option `requestId`. */
+  /**
+   * Identifies this write: see the option `requestId`. It differs from an id that you have chosen,
+   * so recognise your write in `siblings` by this one.
+   */
   readonly requestId: string
   /** The write event, `actor:counter`. */
   readonly dot: string
