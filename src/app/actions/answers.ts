@@ -13,7 +13,7 @@ import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import type { Codec, CodecCollection, LiveEntries } from '../../store/api/collections.ts'
 import { pause } from '../../store/support/pause.ts'
-import { actionsName, answersGroup } from '../keys/action-keys.ts'
+import { actionsName, answersScope } from '../keys/action-keys.ts'
 import { majorityOf, type ProposerDependencies } from '../agree/paxos.ts'
 import { anyJson, type StoredAction, type StoredAnswer } from './stored.ts'
 import type { ActionAnswer } from './types.ts'
@@ -54,7 +54,7 @@ export class Answers {
     const codec = anyJson as Codec<StoredAnswer>
     this.#entries = dependencies.peer
       .collection(actionsName, { codec, merge: 'last-write-wins' })
-      .in(answersGroup)
+      .in(answersScope)
       .in(user)
       .in(peerId)
     this.#dependencies = dependencies

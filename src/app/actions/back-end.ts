@@ -13,7 +13,7 @@ import type { Peer } from '../../store/api/peer.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
 import {
   begunList,
-  inboxGroups,
+  inboxScopes,
   inboxList,
   partsOfSender,
   pauseKey,
@@ -109,8 +109,8 @@ export class BackEnd implements ActionServer {
     })
     signal.addEventListener('abort', removeStopHook)
     this.#feeds = [
-      ...inboxGroups.map(inboxGroup =>
-        this.#follow(inboxList(inboxGroup), (item, entry, isLive) =>
+      ...inboxScopes.map(inboxScope =>
+        this.#follow(inboxList(inboxScope), (item, entry, isLive) =>
           this.#onInbox(item, entry, isLive)
         )
       ),

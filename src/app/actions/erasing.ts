@@ -11,7 +11,7 @@ import {
   begunList,
   crashMarkersKey,
   decisionKey,
-  inboxGroups,
+  inboxScopes,
   inboxList,
   stepKey,
   stuckList
@@ -48,7 +48,7 @@ export async function eraseActionsOf(dependencies: Dependencies, user: string): 
     for (const item of await itemsOf(dependencies, list, user))
       await peer.delete([list, item], null, forced)
   }
-  for (const group of inboxGroups) await eraseItems(inboxList(group))
+  for (const scope of inboxScopes) await eraseItems(inboxList(scope))
   await awaitBegunActions(dependencies, user)
   for (const list of [begunList, stuckList]) await eraseItems(list)
   for await (const list of namesUnder(peer, 'lists', utf8(answersList(name)), signal))

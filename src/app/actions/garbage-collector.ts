@@ -15,7 +15,7 @@
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import { actionsBytesMax, tombstoneGraceMsDefault } from '../../dynamo/core/limits.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
-import { answersList, inboxGroupOf, inboxList } from '../keys/action-keys.ts'
+import { answersList, inboxScopeOf, inboxList } from '../keys/action-keys.ts'
 import { majorityOf } from '../agree/paxos.ts'
 import type { WrittenAnswer } from './action-run.ts'
 import { recordExpiry, type RunDependencies, type Sender } from './attempt.ts'
@@ -238,7 +238,7 @@ export class GarbageCollector {
       written.delete(id)
     })
     if (!mayCompact) return
-    const key = [inboxList(inboxGroupOf(sender.name)), sender.name] as const
+    const key = [inboxList(inboxScopeOf(sender.name)), sender.name] as const
     await peer.put(key, inbox.context, stubsOf(inbox.actions), {
       ...majorityOf(peer).write,
       signal

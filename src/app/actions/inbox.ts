@@ -17,7 +17,7 @@ import { actionsBytesMax, actionsMax } from '../../dynamo/core/limits.ts'
 import type { Codec, CodecCollection, LiveEntry } from '../../store/api/collections.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { SyncState } from '../../store/api/sync.ts'
-import { actionsName, inboxGroupOf, inboxList } from '../keys/action-keys.ts'
+import { actionsName, inboxScopeOf, inboxList } from '../keys/action-keys.ts'
 import { keyBytes } from '../../store/support/key-input.ts'
 import { until, type Live } from '../../store/support/live.ts'
 import type { Environment } from '../../store/support/environment.ts'
@@ -49,13 +49,13 @@ export class Inbox {
   #lastFlush: Promise<unknown> = Promise.resolve()
 
   constructor(peer: Peer, environment: Environment, sender: string, signal: AbortSignal) {
-    const group = inboxGroupOf(sender)
+    const scope = inboxScopeOf(sender)
     const open = (codec: Codec<List>): CodecCollection<List> =>
-      peer.collection<List>(actionsName, { codec, merge: mergedInbox }).in(group)
+      peer.collection<List>(actionsName, { codec, merge: mergedInbox }).in(scope)
     this.#entries = open(pageCodec)
     this.#removals = open(removalCodec)
     this.#sender = sender
-    this.key = keyBytes([inboxList(group), sender])
+    this.key = keyBytes([inboxList(scope), sender])
     this.live = this.#entries.liveEntry(sender)
     this.earlierWork = new EarlierWork(peer, environment)
     this.#sync = peer.sync({ key: this.key })

@@ -18,7 +18,7 @@ import type { ScanState } from './scans.ts'
 export interface ListPosition {
   readonly kind: 'source' | 'target'
   readonly cursor: string | undefined
-  /** The digest of the entry that names the group of a source. */
+  /** The digest of the entry that names the scope of a source. */
   readonly entry?: string | undefined
   readonly scan: ScanState | undefined
 }
@@ -32,7 +32,7 @@ export interface Checkpoint {
   readonly code: string
   /** When the last scrub of all lists has begun. */
   readonly scrubbedAtMs: number
-  /** The hash buckets of the groups whose rows were left out. */
+  /** The hash buckets of the scopes whose rows were left out. */
   readonly omitted: readonly string[]
   /**
    * The position in each list, by the hash of the list's name, because that name may be a user's.

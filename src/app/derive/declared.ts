@@ -2,10 +2,10 @@
  * Turns a back end's option `derived` into a materialized view (`view.ts`): the app's function
  * `rows` maps each entry of a source collection to rows of a target collection.
  *
- * The model says how both are split into lists, or *groups*: one for each team in a team
- * collection, and one for each user in a private collection. A *subgroup* is a further split, as in
- * `jobs.in('firm').in('2027-03')`. A *path* is a group followed by its subgroups. A source without
- * teams has the group `ownList`.
+ * The model says how both are split into lists, or *scopes*: one for each team in a team
+ * collection, and one for each user in a private collection. A *subscope* is a further split, as in
+ * `jobs.in('firm').in('2027-03')`. A *path* is a scope followed by its subscopes. A source without
+ * teams has the scope `ownList`.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { ProposerDependencies } from '../agree/paxos.ts'
@@ -15,7 +15,7 @@ import type { CheckedModel } from '../model/checked-model.ts'
 import { userGroup } from '../model/ids.ts'
 import { Deriver } from './deriver.ts'
 import { tracedName } from './hook-depth.ts'
-import { oneUserGroup, storedGroups } from './stored-groups.ts'
+import { oneUserScope, storedScopes } from './stored-scopes.ts'
 import type { DerivedList, DerivedRow, Lists } from './types.ts'
 import { ownList, type SourcePath, type View } from './view.ts'
 
@@ -32,8 +32,8 @@ interface BackEnd extends Pick<ProposerDependencies, 'peer' | 'environment'> {
 
 export type DeclaredDerivation = Deriver
 
-/** Matches the rest of a list's name, after that of its collection, if it has any group. */
-const anyGroups = /^:/
+/** Matches the rest of a list's name, after that of its collection, if it has any scope. */
+const anyScopes = /^:/
 
 export function deriveDeclared(
   backEnd: BackEnd,
@@ -43,22 +43,22 @@ export function deriveDeclared(
   const { peer, environment, model, onError } = backEnd
   const listsOf = (name: string): Lists<unknown> =>
     Reflect.get(model.open(peer).all, name) as Lists<unknown>
-  const scope = model.collections.get(into)?.scope
-  const isFromTeams = model.collections.get(from)?.scope === 'team'
+  const audience = model.collections.get(into)?.audience
+  const isFromTeams = model.collections.get(from)?.audience === 'team'
 
   /**
-   * Calls the app's `rows` for one source entry, and assigns each row to its group of the target.
+   * Calls the app's `rows` for one source entry, and assigns each row to its scope of the target.
    * `summary` has the members of the entry's team.
    */
   function rowsOf(
     source: unknown,
     summary: SummaryRow | undefined,
     id: string,
-    [group, ...path]: SourcePath
+    [scope, ...path]: SourcePath
   ): readonly DerivedRow<unknown>[] {
     const members = summary?.members
     if (members?.length === 0) return []
-    const team = isFromTeams ? group : undefined
+    const team = isFromTeams ? scope : undefined
     const about = { id, team, members: members ?? [] }
     const appRows = rows(source, subgroups === true ? { ...about, subgroups: path } : about)
     // `rowsOf` in `view.ts` reports a result that is no array.
@@ -66,12 +66,12 @@ export function deriveDeclared(
     if (!isArray) return appRows
     return appRows.flatMap(({ value, ...row }) => {
       const namesUser = 'user' in row
-      if (namesUser !== (scope === 'private'))
+      if (namesUser !== (audience === 'private'))
         throw new StoreError(
           'ERR_OPTIONS',
           `A row of ${into} names its user if the collection is private, and only then.`
         )
-      if (scope !== 'private') return [{ group: scope === 'team' ? team : undefined, value }]
+      if (audience !== 'private') return [{ group: audience === 'team' ? team : undefined, value }]
       // Say that a source entry is assigned to Ben, who then leaves the team. His private list must
       // no longer get its row.
       const isOutsideTeam = members !== undefined && !members.some(({ user }) => user === row.user)
@@ -81,14 +81,14 @@ export function deriveDeclared(
   }
 
   async function* listUsers(signal: AbortSignal): AsyncGenerator<string> {
-    for await (const groups of storedGroups(backEnd, into, oneUserGroup, signal)) yield* groups
+    for await (const scopes of storedScopes(backEnd, into, oneUserScope, signal)) yield* scopes
   }
 
-  async function* listSubgroups(signal: AbortSignal): AsyncGenerator<SourcePath> {
-    for await (const groups of storedGroups(backEnd, from, anyGroups, signal)) {
-      const group = isFromTeams ? (groups[0] ?? ownList) : ownList
-      const path = isFromTeams ? groups.slice(1) : groups
-      if (path.length > 0) yield [group, ...path]
+  async function* listSubscopes(signal: AbortSignal): AsyncGenerator<SourcePath> {
+    for await (const scopes of storedScopes(backEnd, from, anyScopes, signal)) {
+      const scope = isFromTeams ? (scopes[0] ?? ownList) : ownList
+      const path = isFromTeams ? scopes.slice(1) : scopes
+      if (path.length > 0) yield [scope, ...path]
     }
   }
 
@@ -96,16 +96,16 @@ export function deriveDeclared(
     from: listsOf(from),
     fromGroups: isFromTeams ? allTeamsOf(peer) : undefined,
     into: listsOf(into),
-    intoGroups: scope === 'team' ? allTeamsOf(peer) : undefined,
+    intoGroups: audience === 'team' ? allTeamsOf(peer) : undefined,
     rows: rowsOf,
     version,
     code: `${model.revision} ${String(rows)}`,
-    keepsGroup: scope === 'team',
-    listTargets: scope === 'private' ? listUsers : undefined,
+    keepsScope: audience === 'team',
+    listTargets: audience === 'private' ? listUsers : undefined,
     // The option `subgroups` has three states. With `true` the view follows them, and with `false`
     // it ignores them. Without the option they are listed, but not followed.
-    listSubgroups: subgroups === false ? undefined : listSubgroups,
-    followsSubgroups: subgroups === true,
+    listSubscopes: subgroups === false ? undefined : listSubscopes,
+    followsSubscopes: subgroups === true,
     tracesHooks: backEnd.traced.includes(tracedName(into))
   }
   return new Deriver(environment, peer, view, onError)

@@ -30,10 +30,10 @@ export function derive<Source, Value, Group = undefined>(
     holds ? undefined : reader.problem('ERR_OPTIONS', problem)
   for (const name of ['from', 'into']) {
     need(reader.parts(name, ['changes', 'in']) !== undefined, `${name} must be a collection`)
-    const groups = reader.get(`${name}Groups`) ?? []
+    const scopes = reader.get(`${name}Groups`) ?? []
     need(
-      Array.isArray(groups)
-        ? groups.every(group => typeof group === 'string' && group !== '')
+      Array.isArray(scopes)
+        ? scopes.every(scope => typeof scope === 'string' && scope !== '')
         : reader.parts(`${name}Groups`, ['changes']) !== undefined,
       `${name}Groups must be a collection, or an array of names`
     )
@@ -52,9 +52,9 @@ export function derive<Source, Value, Group = undefined>(
     new Deriver(realEnvironment, peer, viewOf(own), onError as typeof printDeriveError)
   const { from, fromGroups, into, intoGroups, rows } = own
   const flow = { from: sideOf(from.list, fromGroups), into: sideOf(into.list, intoGroups) }
-  // The groups come from a collection that has no list name, so nothing tells whether another call
+  // The scopes come from a collection that has no list name, so nothing tells whether another call
   // writes the same lists.
-  if (flow.into.groups === undefined) return start()
+  if (flow.into.scopes === undefined) return start()
   // The latest call for these lists runs. An earlier call with another `rows` or another source
   // pauses, and resumes when the latest derivation is stopped.
   return takeOver(peer, flow, [rows, from.list, fromGroups], start)
@@ -62,15 +62,15 @@ export function derive<Source, Value, Group = undefined>(
 
 /**
  * Describes the lists that a derivation reads or writes, in a form that can be compared between
- * calls. `groups` is an array of names, or a collection that holds the names. Without `groups`
- * there is one list, whose group is written as the empty text.
+ * calls. `scopes` is an array of names, or a collection that holds the names. Without `scopes`
+ * there is one list, whose scope is written as the empty text.
  */
 function sideOf(
   list: string,
-  groups: readonly string[] | { readonly changes: unknown; readonly list?: string } | undefined
+  scopes: readonly string[] | { readonly changes: unknown; readonly list?: string } | undefined
 ): Side {
-  const given = groups ?? ['']
-  return { list, groups: 'changes' in given ? given.list : given.toSorted() }
+  const given = scopes ?? ['']
+  return { list, scopes: 'changes' in given ? given.list : given.toSorted() }
 }
 
 export function printDeriveError(error: unknown): void {

@@ -1,10 +1,10 @@
 /**
  * Polls for new lists that a materialized view must follow. A new team shows in the change feed of
- * the list of all teams. But nothing announces a user's private list, or a subgroup such as
+ * the list of all teams. But nothing announces a user's private list, or a subscope such as
  * `2027-03` within a team, so those are found by listing the names of the stored lists.
  *
  * A *target* is an output list of the view, and a *source* is an input list. `lists.target` and
- * `lists.source` begin to follow one. A view that does not follow subgroups only warns, once, if
+ * `lists.source` begin to follow one. A view that does not follow subscopes only warns, once, if
  * there are any.
  */
 import { backoffMs } from '../../dynamo/core/backoff.ts'
@@ -29,15 +29,15 @@ export class Discovery {
 
   async findAll(): Promise<void> {
     await this.#findTargets()
-    await this.#findSubgroups()
+    await this.#findSubscopes()
   }
 
   poll(): void {
     const { view } = this.#dependencies
     // Another back end may write the first row of a user and crash, most likely during a deploy.
     if (view.listTargets !== undefined) this.#poll(() => this.#findTargets(), 'ever slower')
-    if (view.listSubgroups !== undefined)
-      this.#poll(() => this.#findSubgroups(), view.followsSubgroups ? 'steady' : 'ever slower')
+    if (view.listSubscopes !== undefined)
+      this.#poll(() => this.#findSubscopes(), view.followsSubscopes ? 'steady' : 'ever slower')
   }
 
   #poll(find: () => Promise<void>, pace: 'steady' | 'ever slower'): void {
@@ -54,15 +54,15 @@ export class Discovery {
 
   async #findTargets(): Promise<void> {
     const { lifetime, view, lists } = this.#dependencies
-    for await (const group of view.listTargets?.(lifetime.signal) ?? []) lists.target(group)
+    for await (const scope of view.listTargets?.(lifetime.signal) ?? []) lists.target(scope)
   }
 
-  async #findSubgroups(): Promise<void> {
+  async #findSubscopes(): Promise<void> {
     const { lifetime, view, lists } = this.#dependencies
     if (this.#hasWarned) return
-    await lists.groupsKnown()
-    for await (const path of view.listSubgroups?.(lifetime.signal) ?? [])
-      if (view.followsSubgroups === true) lists.source(path)
+    await lists.scopesKnown()
+    for await (const path of view.listSubscopes?.(lifetime.signal) ?? [])
+      if (view.followsSubscopes === true) lists.source(path)
       else return this.#warn(path)
   }
 

@@ -3,10 +3,10 @@
  * (*targets*). Whenever the feeds cannot tell which rows are stale, this file requests a scan: a
  * *rebuild* at full speed, or a throttled *scrub*. `README.md` has the table of cases.
  *
- * A *group* is one list of a collection, such as a team's. It is *named* while the view's
- * `fromGroups` or `intoGroups` includes it (`named-groups.ts`).
+ * A *scope* is one list of a collection, such as a team's. It is *named* while the view's
+ * `fromGroups` or `intoGroups` includes it (`named-scopes.ts`).
  *
- * A *row* is an output entry of the view. A *subgroup* is a list nested in a group, such as
+ * A *row* is an output entry of the view. A *subscope* is a list nested in a scope, such as
  * `2027-03` in a team. The *checkpoint* is the stored position of each feed and scan, from which
  * the next start resumes.
  */
@@ -16,7 +16,7 @@ import { ChangeFeed } from './change-feed.ts'
 import type { Checkpoint, ListPosition } from './checkpoint.ts'
 import { digestOf } from './digest.ts'
 import type { Lifetime } from './lifetime.ts'
-import { NamedGroups } from './named-groups.ts'
+import { NamedScopes } from './named-scopes.ts'
 import { Scans, type ScanKind, type ScannedPage } from './scans.ts'
 import type { Lists } from './types.ts'
 import { ownList, prefixOf, sourceList, targetList, type SourcePath, type View } from './view.ts'
@@ -33,16 +33,16 @@ export interface Source extends Followed {
   readonly path: SourcePath
   readonly prefix: string
   /**
-   * The entry of `fromGroups` that names the source's group, with its digest, by which a change of
-   * that entry is noticed. It is `undefined` once the group is no longer named. A last scan then
-   * deletes the group's rows.
+   * The entry of `fromGroups` that names the source's scope, with its digest, by which a change of
+   * that entry is noticed. It is `undefined` once the scope is no longer named. A last scan then
+   * deletes the scope's rows.
    */
   naming: { readonly entry: unknown; readonly digest: string } | undefined
 }
 
 export interface Target extends Followed {
   readonly kind: 'target'
-  readonly group: string
+  readonly scope: string
 }
 
 export type FollowedList = Source | Target
@@ -55,10 +55,10 @@ interface Handlers {
 }
 
 /**
- * Hashes a group into one of 1,296 buckets (two digits in base 36). Two groups in one bucket only
+ * Hashes a scope into one of 1,296 buckets (two digits in base 36). Two scopes in one bucket only
  * cost a needless scan.
  */
-const bucketOf = (group: string): string => hashOf(group).slice(-2)
+const bucketOf = (scope: string): string => hashOf(scope).slice(-2)
 
 export class FollowedLists {
   readonly scans: Scans<FollowedList>
@@ -68,13 +68,13 @@ export class FollowedLists {
   readonly #lifetime: Lifetime
   readonly #view: View
   readonly #handlers: Handlers
-  /** The sources by group, and then by the prefix of their rows' ids. */
+  /** The sources by scope, and then by the prefix of their rows' ids. */
   readonly #sources = new Map<string, Map<string, Source>>()
-  #fromGroups: NamedGroups | undefined
-  #intoGroups: NamedGroups | undefined
+  #fromGroups: NamedScopes | undefined
+  #intoGroups: NamedScopes | undefined
   /** The positions of the checkpoint whose lists are not open yet. */
   #unopenedPositions = new Map<string, ListPosition>()
-  /** The buckets of the groups for which a row was left out (see `omit`). */
+  /** The buckets of the scopes for which a row was left out (see `omit`). */
   #omittedBuckets = new Set<string>()
 
   constructor(lifetime: Lifetime, view: View, handlers: Handlers) {
@@ -91,7 +91,7 @@ export class FollowedLists {
   }
 
   get all(): readonly FollowedList[] {
-    const sources = [...this.#sources.values()].flatMap(ofGroup => [...ofGroup.values()])
+    const sources = [...this.#sources.values()].flatMap(ofScope => [...ofScope.values()])
     return [...sources, ...this.targets.values()]
   }
 
@@ -104,23 +104,23 @@ export class FollowedLists {
     const lifetime = this.#lifetime
     this.#unopenedPositions = new Map(Object.entries(checkpoint?.lists ?? {}))
     this.#omittedBuckets = new Set(checkpoint?.omitted)
-    this.#fromGroups = new NamedGroups(lifetime, fromGroups, group =>
-      this.#onSourceGroupChange(group)
+    this.#fromGroups = new NamedScopes(lifetime, fromGroups, scope =>
+      this.#onSourceScopeChange(scope)
     )
-    for (const group of this.#fromGroups.entries.keys()) this.#onSourceGroupChange(group)
+    for (const scope of this.#fromGroups.entries.keys()) this.#onSourceScopeChange(scope)
     // A view with `listTargets` has no `intoGroups`. It opens each target on first use (`target`).
     if (listTargets !== undefined) return
-    this.#intoGroups = new NamedGroups(lifetime, intoGroups, group =>
-      this.#onTargetGroupChange(group)
+    this.#intoGroups = new NamedScopes(lifetime, intoGroups, scope =>
+      this.#onTargetScopeChange(scope)
     )
-    for (const group of this.#intoGroups.entries.keys()) this.#onTargetGroupChange(group)
+    for (const scope of this.#intoGroups.entries.keys()) this.#onTargetScopeChange(scope)
   }
 
   /**
-   * Resolves when it is known which groups are named. Await it before checking a row, or a team
+   * Resolves when it is known which scopes are named. Await it before checking a row, or a team
    * that is not loaded yet would look removed, and lose its rows.
    */
-  groupsKnown(): Promise<void> {
+  scopesKnown(): Promise<void> {
     return this.#lifetime.until(
       () => this.#fromGroups?.isCurrent === true && this.#intoGroups?.isCurrent !== false
     )
@@ -147,26 +147,26 @@ export class FollowedLists {
     if (list.feed.cursor !== undefined) this.scans.request(list, kind)
   }
 
-  /** The followed source list, if its group is named. A new subgroup is followed from now on. */
+  /** The followed source list, if its scope is named. A new subscope is followed from now on. */
   source(path: SourcePath): Source | undefined {
-    const ofGroup = this.#sources.get(path[0])
-    const naming = ofGroup?.get(prefixOf(this.#view, [path[0]]))?.naming
+    const ofScope = this.#sources.get(path[0])
+    const naming = ofScope?.get(prefixOf(this.#view, [path[0]]))?.naming
     if (naming === undefined) return undefined
-    return ofGroup?.get(prefixOf(this.#view, path)) ?? this.#openSource(path, naming)
+    return ofScope?.get(prefixOf(this.#view, path)) ?? this.#openSource(path, naming)
   }
 
-  /** The followed target list, if this view writes that group. */
-  target(group: string): Target | undefined {
-    const known = this.targets.get(group)
-    return known ?? (this.#view.listTargets === undefined ? undefined : this.#openTarget(group))
+  /** The followed target list, if this view writes that scope. */
+  target(scope: string): Target | undefined {
+    const known = this.targets.get(scope)
+    return known ?? (this.#view.listTargets === undefined ? undefined : this.#openTarget(scope))
   }
 
   /**
-   * Records that a row was left out, because its group is not named. If the group is named later,
+   * Records that a row was left out, because its scope is not named. If the scope is named later,
    * the sources are scanned.
    */
-  omit(group: string): void {
-    this.#omittedBuckets.add(bucketOf(group))
+  omit(scope: string): void {
+    this.#omittedBuckets.add(bucketOf(scope))
   }
 
   positions(): Pick<Checkpoint, 'lists' | 'omitted'> {
@@ -184,16 +184,16 @@ export class FollowedLists {
   }
 
   /**
-   * Called when a group's entry in `fromGroups` has come, changed or gone. The group's rows may
+   * Called when a scope's entry in `fromGroups` has come, changed or gone. The scope's rows may
    * depend on that entry, so its sources are rebuilt.
    */
-  #onSourceGroupChange(group: string): void {
+  #onSourceScopeChange(scope: string): void {
     const entries = this.#fromGroups?.entries
-    const entry = entries?.get(group)
-    const naming = entries?.has(group) === true ? { entry, digest: digestOf(entry) } : undefined
-    for (const source of [...(this.#sources.get(group)?.values() ?? [])]) {
+    const entry = entries?.get(scope)
+    const naming = entries?.has(scope) === true ? { entry, digest: digestOf(entry) } : undefined
+    for (const source of [...(this.#sources.get(scope)?.values() ?? [])]) {
       if (source.naming?.digest === naming?.digest) continue
-      // A group that is back before its last scan has ended needs a new feed.
+      // A scope that is back before its last scan has ended needs a new feed.
       if (source.naming === undefined) this.#openSource(source.path, naming)
       else {
         source.naming = naming
@@ -202,19 +202,19 @@ export class FollowedLists {
         if (naming === undefined) source.feed.close()
       }
     }
-    if (naming !== undefined && this.source([group]) === undefined)
-      this.#openSource([group], naming)
+    if (naming !== undefined && this.source([scope]) === undefined)
+      this.#openSource([scope], naming)
   }
 
-  /** Called when a group's entry in `intoGroups` has come, changed or gone. */
-  #onTargetGroupChange(group: string): void {
-    const known = this.targets.get(group)
-    if (this.#intoGroups?.entries.has(group) === true) {
-      if (known === undefined) this.#openTarget(group)
+  /** Called when a scope's entry in `intoGroups` has come, changed or gone. */
+  #onTargetScopeChange(scope: string): void {
+    const known = this.targets.get(scope)
+    if (this.#intoGroups?.entries.has(scope) === true) {
+      if (known === undefined) this.#openTarget(scope)
     } else if (known !== undefined) {
       known.feed.close()
-      this.targets.delete(group)
-      this.omit(group)
+      this.targets.delete(scope)
+      this.omit(scope)
     }
   }
 
@@ -222,18 +222,18 @@ export class FollowedLists {
     const prefix = prefixOf(this.#view, path)
     const { saved, ...followed } = this.#follow(sourceList(this.#view, path), () => source)
     const source: Source = { ...followed, kind: 'source', path, prefix, naming }
-    const ofGroup = this.#sources.get(path[0]) ?? new Map<string, Source>()
-    this.#sources.set(path[0], ofGroup.set(prefix, source))
+    const ofScope = this.#sources.get(path[0]) ?? new Map<string, Source>()
+    this.#sources.set(path[0], ofScope.set(prefix, source))
     if (saved?.scan !== undefined) this.scans.resume(source, saved.scan)
-    // The group is new, or its entry in `fromGroups` has changed since the checkpoint.
+    // The scope is new, or its entry in `fromGroups` has changed since the checkpoint.
     if (saved?.entry !== naming?.digest) this.scan(source, 'rebuild')
     return source
   }
 
-  #openTarget(group: string): Target {
-    const { saved, ...followed } = this.#follow(targetList(this.#view, group), () => target)
-    const target: Target = { ...followed, kind: 'target', group }
-    this.targets.set(group, target)
+  #openTarget(scope: string): Target {
+    const { saved, ...followed } = this.#follow(targetList(this.#view, scope), () => target)
+    const target: Target = { ...followed, kind: 'target', scope }
+    this.targets.set(scope, target)
     if (saved?.scan !== undefined) this.scans.resume(target, saved.scan)
     return target
   }
@@ -263,11 +263,11 @@ export class FollowedLists {
       if (reason === 'reset') this.scanAll('target', 'scrub')
       return
     }
-    // A new target lacks rows only if some were left out while its group was not named.
-    if (reason === 'new' && !this.#omittedBuckets.has(bucketOf(list.group))) return
-    const { keepsGroup = false } = this.#view
+    // A new target lacks rows only if some were left out while its scope was not named.
+    if (reason === 'new' && !this.#omittedBuckets.has(bucketOf(list.scope))) return
+    const { keepsScope = false } = this.#view
     for (const source of this.all)
-      if (source.kind === 'source' && (!keepsGroup || source.path[0] === list.group))
+      if (source.kind === 'source' && (!keepsScope || source.path[0] === list.scope))
         this.scan(source, 'rebuild')
     // The sources that are not open yet need that scan too. Clearing their saved digest makes
     // `#openSource` request it.
@@ -275,11 +275,11 @@ export class FollowedLists {
       this.#unopenedPositions.set(key, { ...saved, entry: undefined })
   }
 
-  /** Forgets a source whose group is no longer named, once its last scan has deleted its rows. */
+  /** Forgets a source whose scope is no longer named, once its last scan has deleted its rows. */
   #dropIfUnnamed(list: FollowedList): void {
     if (list.kind === 'target' || list.naming !== undefined) return
-    const ofGroup = this.#sources.get(list.path[0])
-    if (ofGroup?.get(list.prefix) === list) ofGroup.delete(list.prefix)
-    if (ofGroup?.size === 0) this.#sources.delete(list.path[0])
+    const ofScope = this.#sources.get(list.path[0])
+    if (ofScope?.get(list.prefix) === list) ofScope.delete(list.prefix)
+    if (ofScope?.size === 0) this.#sources.delete(list.path[0])
   }
 }

@@ -34,15 +34,15 @@ export async function eraseFromIndex(
   user: string
 ): Promise<void> {
   const index = indexEntriesOf(peer, into)
-  const group = userGroup(user)
+  const scope = userGroup(user)
   const read = { ...majorityOf(peer).read, signal }
   const write = { w: majorityOf(peer).write.w, signal }
 
   /** The entry is read before the row, so a row that a derivation has written again stays indexed. */
   async function removeFrom(id: string): Promise<void> {
     const { value = [], context } = await index.get(id, read)
-    if ((await peer.get([`${into}:${group}`, id], read)).values.length > 0) return
-    const others = value.filter(each => each !== group)
+    if ((await peer.get([`${into}:${scope}`, id], read)).values.length > 0) return
+    const others = value.filter(each => each !== scope)
     if (others.length === 0) await index.delete(id, context, write)
     // A full server takes only deletes, and must still finish the erasure. The erasure's second
     // pass tries again.
@@ -53,7 +53,7 @@ export async function eraseFromIndex(
   do {
     // A back end whose ticket covers only the app's lists keeps no index.
     const found = await index.entries({ ...read, ...page, from }).catch(ignoring(/^ERR_FORBIDDEN/))
-    const ids = found?.entries.filter(({ value }) => value.includes(group)).map(({ id }) => id)
+    const ids = found?.entries.filter(({ value }) => value.includes(scope)).map(({ id }) => id)
     await forEachConcurrently(ids ?? [], entriesAtOnce, removeFrom)
     from = found?.next
   } while (from !== undefined)

@@ -4,7 +4,7 @@
  * reverse index. So a few range reads find the differences, and only those are reconciled.
  *
  * A row's id is its source list's prefix, followed by the id of the source entry. There is one
- * target for each *group*. The *reverse index* lists, for each row id, the groups that have the
+ * target for each *scope*. The *reverse index* lists, for each row id, the scopes that have the
  * row. To *reconcile* an id is to compute its rows afresh, and repair the stored ones.
  */
 import { concatBytes } from '../../dynamo/core/bytes/bytes.ts'
@@ -29,7 +29,7 @@ export class PageCheck {
   readonly #dependencies: Dependencies
   readonly #reconciler: Reconciler
   /**
-   * The rows that should exist, by row id and then by group. An id is removed when it has been
+   * The rows that should exist, by row id and then by scope. An id is removed when it has been
    * reconciled.
    */
   readonly #wanted = new Map<string, ReadonlyMap<string, unknown>>()
@@ -60,7 +60,7 @@ export class PageCheck {
    */
   async #checkTarget(target: Target, from: Range['from']): Promise<Range['to']> {
     const { reads, lists, gauges } = this.#dependencies
-    if (lists.targets.get(target.group) !== target) return undefined
+    if (lists.targets.get(target.scope) !== target) return undefined
     const { values, next } = await reads.page(target.list, { from })
     for (const id of values.keys()) gauges.rows.set(target.key + id, 1)
     await this.#reconcile([...values.keys()], target)
@@ -70,7 +70,7 @@ export class PageCheck {
   /** Computes the rows of a page of sources, and compares the index and the targets with them. */
   async #checkSources(source: Source, from: Range['from']): Promise<Range['to']> {
     const { lists, index } = this.#dependencies
-    await lists.groupsKnown()
+    await lists.scopesKnown()
     // A source list without `naming` is no longer part of the view. It yields no rows, so its
     // stored rows are all deleted.
     const next = source.naming && (await this.#computeRows(source, from))
@@ -79,14 +79,14 @@ export class PageCheck {
       from: concatBytes(prefix, from ?? Uint8Array.of(0)),
       to: concatBytes(prefix, next ?? afterAllIds)
     }
-    const usesIndex = index.groupsWithoutIndex(source.path) === undefined
+    const usesIndex = index.scopesWithoutIndex(source.path) === undefined
     if (usesIndex) await this.#compareIndex(range)
     // The targets to compare are those that should have rows of this page. Without the index, they
-    // also include every group that may have such rows.
-    const groups = new Set(index.groupsWithoutIndex(source.path))
-    for (const rows of this.#wanted.values()) for (const group of rows.keys()) groups.add(group)
-    for (const group of groups) {
-      const target = lists.target(group)
+    // also include every scope that may have such rows.
+    const scopes = new Set(index.scopesWithoutIndex(source.path))
+    for (const rows of this.#wanted.values()) for (const scope of rows.keys()) scopes.add(scope)
+    for (const scope of scopes) {
+      const target = lists.target(scope)
       if (target !== undefined) await this.#compareRows(target, range)
     }
     return next
@@ -105,7 +105,7 @@ export class PageCheck {
     return next
   }
 
-  /** Reconciles each id whose entry in the index differs from its wanted groups, or is missing. */
+  /** Reconciles each id whose entry in the index differs from its wanted scopes, or is missing. */
   async #compareIndex(range: Range): Promise<void> {
     const expected = new Map<string, unknown>()
     for (const [id, rows] of this.#wanted)
@@ -120,7 +120,7 @@ export class PageCheck {
     const { reads, gauges } = this.#dependencies
     const expected = new Map<string, unknown>()
     for (const [id, rows] of this.#wanted)
-      if (rows.has(target.group)) expected.set(id, rows.get(target.group))
+      if (rows.has(target.scope)) expected.set(id, rows.get(target.scope))
     // A list that cannot be read must not hold up the others. Its rows go to the retries.
     if (target.feed.failure === undefined) {
       await target.feed.opened()

@@ -1,13 +1,13 @@
 /**
  * Reconciles a materialized view's rows with one of its input entries (a *source*). The rows lie in
- * output lists (*targets*), one for each *group*, such as a team or a user.
+ * output lists (*targets*), one for each *scope*, such as a team or a user.
  *
  * It is level-triggered: a feed or a scan only names the id, and the source and its rows are read
  * anew. Two back ends that passed changes on instead would overtake each other, and the older row
  * could stay for ever.
  *
  * A row's id is the `prefix` of its source list and the entry's id. A source's `naming` is the
- * entry that names its group, such as a team's members. Without it, the source should have no rows.
+ * entry that names its scope, such as a team's members. Without it, the source should have no rows.
  */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import type { Author } from '../../store/extension/write-author.ts'
@@ -35,7 +35,7 @@ export interface Dependencies {
   readonly gauges: Gauges
 }
 
-const groupsAtOnce = 4
+const scopesAtOnce = 4
 
 const isUnfinished = (outcome: Outcome): outcome is 'failed' | 'refused' =>
   outcome === 'failed' || outcome === 'refused'
@@ -86,11 +86,11 @@ export class Reconciler {
     return this.#mutex.settled()
   }
 
-  /** The rows that a source should have, by the groups that this view writes. */
+  /** The rows that a source should have, by the scopes that this view writes. */
   wantedRows({ path, prefix, naming }: Source, id: string, value: unknown): Map<string, unknown> {
     const { lifetime, view, lists, gauges } = this.#dependencies
     const rowId = prefix + id
-    const { byGroup, failure } = rowsOf(view, { path, id }, naming && value, naming?.entry)
+    const { byScope, failure } = rowsOf(view, { path, id }, naming && value, naming?.entry)
     const reported = this.#reportedFailures.take(rowId)
     if (failure !== undefined) {
       const digest = digestOf(value)
@@ -98,17 +98,17 @@ export class Reconciler {
       this.#reportedFailures.set(rowId, digest)
     }
     const wanted = new Map<string, unknown>()
-    for (const [group, row] of byGroup)
-      if (lists.target(group) === undefined) lists.omit(group)
-      else wanted.set(group, row)
+    for (const [scope, row] of byScope)
+      if (lists.target(scope) === undefined) lists.omit(scope)
+      else wanted.set(scope, row)
     gauges.sources.set(rowId, Number(value !== undefined))
-    gauges.omitted.set(rowId, byGroup.size - wanted.size)
+    gauges.omitted.set(rowId, byScope.size - wanted.size)
     return wanted
   }
 
   async #attempt(rowId: string, suspect: Target | undefined): Promise<boolean> {
     const { lifetime, lists, reads, retries } = this.#dependencies
-    await lists.groupsKnown()
+    await lists.scopesKnown()
     const { degradedCount } = reads
     const success = { run: ++this.#runs, epoch: lists.epoch }
     this.#lastSuccess.take(rowId)
@@ -126,8 +126,8 @@ export class Reconciler {
   }
 
   /**
-   * Reads one source, and repairs its row in each group that should have one, or may have one. Then
-   * it updates the reverse index, which says in which groups the rows of an id are.
+   * Reads one source, and repairs its row in each scope that should have one, or may have one. Then
+   * it updates the reverse index, which says in which scopes the rows of an id are.
    */
   async #repairRows(id: string, suspect: Target | undefined, run: number): Promise<Outcome[]> {
     const { view, lists, reads, index, gauges } = this.#dependencies
@@ -148,23 +148,23 @@ export class Reconciler {
     let authorRead: Promise<Author | undefined> | undefined
     const author = (): Promise<Author | undefined> => (authorRead ??= this.#authorOf(causes))
 
-    const groups = new Set([...indexed.groups, ...rows.keys()])
-    if (suspect !== undefined) groups.add(suspect.group)
+    const scopes = new Set([...indexed.scopes, ...rows.keys()])
+    if (suspect !== undefined) scopes.add(suspect.scope)
     const outcomes: Outcome[] = []
-    await forEachConcurrently([...groups], groupsAtOnce, async group => {
-      const target = lists.target(group)
-      // A group that has left `intoGroups` keeps its rows, so it stays in the index.
+    await forEachConcurrently([...scopes], scopesAtOnce, async scope => {
+      const target = lists.target(scope)
+      // A scope that has left `intoGroups` keeps its rows, so it stays in the index.
       if (target === undefined) return
       const outcome = await this.writer
-        .repair({ target, id, wanted: rows.get(group), source, run, author })
+        .repair({ target, id, wanted: rows.get(scope), source, run, author })
         .catch((error: unknown) => this.#outcomeOf(error))
       outcomes.push(outcome)
-      if (!rows.has(group) && !isUnfinished(outcome)) groups.delete(group)
+      if (!rows.has(scope) && !isUnfinished(outcome)) scopes.delete(scope)
     })
-    const remaining = [...groups].sort()
-    if (outcomes.includes('created') || !isSameValue(remaining, indexed.groups))
+    const remaining = [...scopes].sort()
+    if (outcomes.includes('created') || !isSameValue(remaining, indexed.scopes))
       await indexed.replace?.(remaining)
-    // If the entry that names the group (such as a team's members) has changed meanwhile, its scan
+    // If the entry that names the scope (such as a team's members) has changed meanwhile, its scan
     // may have passed before these writes. The repair then runs again.
     return from?.naming === naming ? outcomes : this.#repairRows(id, suspect, run)
   }

@@ -1,9 +1,9 @@
 /**
  * The reverse index of a materialized view: maps each input entry (*source*) to the output lists
- * (*groups*) that have a row for it. When a task is reassigned from Ada to Ben, it no longer names
+ * (*scopes*) that have a row for it. When a task is reassigned from Ada to Ben, it no longer names
  * Ada, so only this index tells that her list has a row to delete.
  *
- * An entry is an observed-remove set: concurrent values are united. A back end adds a group after
+ * An entry is an observed-remove set: concurrent values are united. A back end adds a scope after
  * it has created the row, and removes it only from an entry that it has read before the row. So no
  * removal hides a row that another back end has just created.
  */
@@ -14,12 +14,12 @@ import type { FollowedLists } from './followed-lists.ts'
 import { indexEntriesOf } from './index-entries.ts'
 import { hasCode, type Lifetime } from './lifetime.ts'
 import type { Range, Reads } from './reads.ts'
-import { hasTargetGroups, ownList, type SourcePath, type View } from './view.ts'
+import { hasTargetScopes, ownList, type SourcePath, type View } from './view.ts'
 
 export interface IndexEntry {
-  /** The groups that may have the row. */
-  readonly groups: readonly string[]
-  readonly replace?: (groups: readonly string[]) => Promise<unknown>
+  /** The scopes that may have the row. */
+  readonly scopes: readonly string[]
+  readonly replace?: (scopes: readonly string[]) => Promise<unknown>
 }
 
 /**
@@ -37,7 +37,7 @@ export class ReverseIndex {
   readonly #entries: CodecCollection<readonly string[]>
   /**
    * True if the back end's ticket covers only the app's lists. It then has no index, and looks into
-   * every group instead.
+   * every scope instead.
    */
   #isForbidden = false
 
@@ -49,35 +49,35 @@ export class ReverseIndex {
   }
 
   /**
-   * Returns the groups that may have rows of these sources, if that is known without the index.
+   * Returns the scopes that may have rows of these sources, if that is known without the index.
    * Returns `undefined` if the index must be read.
    */
-  groupsWithoutIndex(path: SourcePath | undefined): readonly string[] | undefined {
-    // A view without groups has only one output list.
-    if (!hasTargetGroups(this.#view)) return [ownList]
-    // Each row lies in the group of its source, which is the first part of the source's path.
-    if (this.#view.keepsGroup === true) return path?.slice(0, 1) ?? []
-    return this.#isForbidden ? this.#allGroups() : undefined
+  scopesWithoutIndex(path: SourcePath | undefined): readonly string[] | undefined {
+    // A view without scopes has only one output list.
+    if (!hasTargetScopes(this.#view)) return [ownList]
+    // Each row lies in the scope of its source, which is the first part of the source's path.
+    if (this.#view.keepsScope === true) return path?.slice(0, 1) ?? []
+    return this.#isForbidden ? this.#allScopes() : undefined
   }
 
   async get(rowId: string, path: SourcePath | undefined): Promise<IndexEntry> {
-    const known = this.groupsWithoutIndex(path)
-    if (known !== undefined || !fitsIndex(rowId)) return { groups: known ?? this.#allGroups() }
+    const known = this.scopesWithoutIndex(path)
+    if (known !== undefined || !fitsIndex(rowId)) return { scopes: known ?? this.#allScopes() }
     const entries = this.#entries
     const record = await this.#reads.record([entries.list, rowId]).catch(this.#catchForbidden)
-    if (record === undefined) return { groups: this.#allGroups() }
+    if (record === undefined) return { scopes: this.#allScopes() }
     const { value = [], error } = entries.decode(rowId, record.siblings)
     return {
-      groups: error === undefined ? value : this.#allGroups(),
-      replace: groups =>
-        (groups.length === 0
+      scopes: error === undefined ? value : this.#allScopes(),
+      replace: scopes =>
+        (scopes.length === 0
           ? entries.delete(rowId, record.context)
-          : entries.put(rowId, record.context, groups)
+          : entries.put(rowId, record.context, scopes)
         ).catch(this.#catchForbidden)
     }
   }
 
-  /** Pages of groups by row id. They end early if the index turns out to be forbidden. */
+  /** Pages of scopes by row id. They end early if the index turns out to be forbidden. */
   async *pages(range: Range): AsyncGenerator<ReadonlyMap<string, unknown>> {
     try {
       yield* this.#reads.pages(this.#entries, range)
@@ -86,7 +86,7 @@ export class ReverseIndex {
     }
   }
 
-  #allGroups(): readonly string[] {
+  #allScopes(): readonly string[] {
     return [...this.#lists.targets.keys()]
   }
 

@@ -6,8 +6,8 @@
 /** The lists of one collection that a derivation reads or writes. */
 export interface Side {
   readonly list: string
-  /** The sorted names of the groups, or the list that has those names. */
-  readonly groups: readonly string[] | string | undefined
+  /** The sorted names of the scopes, or the list that has those names. */
+  readonly scopes: readonly string[] | string | undefined
 }
 
 export interface Flow {
@@ -30,8 +30,8 @@ export function warnOfRivals(own: Flow, running: readonly Flow[]): void {
 
 function overlap(one: Side, other: Side): boolean {
   if (one.list !== other.list) return false
-  if (typeof one.groups !== 'object' || typeof other.groups !== 'object')
-    return one.groups === other.groups
-  const groups = new Set(one.groups)
-  return other.groups.some(group => groups.has(group))
+  if (typeof one.scopes !== 'object' || typeof other.scopes !== 'object')
+    return one.scopes === other.scopes
+  const scopes = new Set(one.scopes)
+  return other.scopes.some(scope => scopes.has(scope))
 }

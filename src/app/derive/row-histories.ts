@@ -8,7 +8,7 @@ import { hooksOf, type PeerHooks } from '../../store/extension/hooks.ts'
 import { historyOfName } from '../keys/history-names.ts'
 import type { CheckedModel } from '../model/checked-model.ts'
 import { listOf } from '../model/ids.ts'
-import { groupsOf, oneUserGroup, storedGroups, type Lister } from './stored-groups.ts'
+import { scopesOf, oneUserScope, storedScopes, type Lister } from './stored-scopes.ts'
 import type { DerivedList } from './types.ts'
 import { ownList, prefixOfPath } from './view.ts'
 
@@ -33,14 +33,14 @@ export async function rowsWithHistory(
 ): Promise<readonly EntryKey[]> {
   const { collections } = backEnd.model
   const [collection = ''] = list.split(':')
-  const isFromTeams = collections.get(collection)?.scope === 'team'
-  const [group = ownList, ...path] = isFromTeams ? groupsOf(list) : [ownList, ...groupsOf(list)]
+  const isFromTeams = collections.get(collection)?.audience === 'team'
+  const [scope = ownList, ...path] = isFromTeams ? scopesOf(list) : [ownList, ...scopesOf(list)]
   const others = derived.filter(([, { from }]) => from !== collection)
   const rows: EntryKey[] = []
   for (const [into, { from, subgroups = false }] of derived) {
     if (from !== collection || (path.length > 0 && !subgroups)) continue
-    const rowId = isFromTeams || subgroups ? prefixOfPath([group, ...path]) + id : id
-    for await (const target of targetsOf(backEnd, into, group)) {
+    const rowId = isFromTeams || subgroups ? prefixOfPath([scope, ...path]) + id : id
+    for await (const target of targetsOf(backEnd, into, scope)) {
       if (collections.get(into)?.history !== undefined) rows.push([target, rowId])
       for (const row of await rowsWithHistory(backEnd, others, [target, rowId])) rows.push(row)
     }
@@ -50,10 +50,10 @@ export async function rowsWithHistory(
 
 async function* targetsOf(backEnd: BackEnd, into: string, team: string): AsyncGenerator<string> {
   const { model, signal } = backEnd
-  const { scope, history } = model.collections.get(into) ?? {}
-  if (scope !== 'private') yield scope === 'team' ? listOf(into, team) : into
+  const { audience, history } = model.collections.get(into) ?? {}
+  if (audience !== 'private') yield audience === 'team' ? listOf(into, team) : into
   // The reverse index has forgotten the users who have lost the row.
   else if (history !== undefined)
-    for await (const [user] of storedGroups(backEnd, historyOfName(into), oneUserGroup, signal))
+    for await (const [user] of storedScopes(backEnd, historyOfName(into), oneUserScope, signal))
       yield `${into}:${user}`
 }

@@ -40,7 +40,7 @@ export function takeOver(
   const ofPeer = registry.get(peer) ?? new Map<string, Set<Contender>>()
   const running = [...ofPeer.values()].flatMap(each => [...each].at(-1)?.flow ?? [])
   warnOfRivals(flow, running)
-  const lists = JSON.stringify([flow.into.list, flow.into.groups])
+  const lists = JSON.stringify([flow.into.list, flow.into.scopes])
   const contenders = ofPeer.get(lists) ?? new Set<Contender>()
   const own: Contender = { inputs, flow, start, current: start(), isPaused: false }
   registry.set(peer, ofPeer.set(lists, contenders.add(own)))

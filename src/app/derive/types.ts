@@ -4,12 +4,12 @@
  */
 import type { Collection } from '../../store/api/collections.ts'
 
-/** Names of groups, or a collection whose ids are their names. */
+/** Names of scopes, or a collection whose ids are their names. */
 export type Groups<Value = unknown> = readonly string[] | Pick<Collection<Value>, 'changes'>
 
 /** An entry of a derived list. */
 export interface DerivedRow<Value> {
-  /** The group of `into` that gets it. Leave it out if there are no `intoGroups`. */
+  /** The scope of `into` that gets it. Leave it out if there are no `intoGroups`. */
   readonly group?: string | undefined
   readonly value: Value
 }
@@ -25,21 +25,21 @@ export interface Lists<Value> extends Pick<Collection<Value>, 'list' | 'changes'
 export interface DeriveOptions<Source, Value, Group = undefined> {
   /** The collection of the sources. */
   readonly from: Lists<Source>
-  /** The groups of `from` that are read. @default the collection's own list */
+  /** The scopes of `from` that are read. @default the collection's own list */
   readonly fromGroups?: Groups<Group> | undefined
   /**
    * The collection of the derived lists. Any entry in them that `rows` does not give is deleted.
    */
   readonly into: Lists<Value>
   /**
-   * The groups of `into` that are written. A row for any other group is left out.
+   * The scopes of `into` that are written. A row for any other scope is left out.
    * @default the collection's own list
    */
   readonly intoGroups?: Groups | undefined
   /**
-   * Gives the rows of one source, at most one for each group. It also gets the entry of
-   * `fromGroups` that names the source's group, and must depend on its arguments alone. A row has
-   * the id of its source, and with `fromGroups` the id `GROUP:ID`, where the group is escaped by
+   * Gives the rows of one source, at most one for each scope. It also gets the entry of
+   * `fromGroups` that names the source's scope, and must depend on its arguments alone. A row has
+   * the id of its source, and with `fromGroups` the id `GROUP:ID`, where the scope is escaped by
    * `encodeURIComponent`.
    */
   readonly rows: (
@@ -88,9 +88,9 @@ export interface DerivedList<From extends string = string, Source = unknown, Val
     }
   ) => readonly { readonly user?: string | undefined; readonly value: Value }[]
   /**
-   * True gives rows to the entries in subgroups of `from` too, such as `visits.in('2027-03')`, and
+   * True gives rows to the entries in subscopes of `from` too, such as `visits.in('2027-03')`, and
    * `rows` then gets `subgroups`. Their ids are `TEAM/SUBGROUP:ID`. For a public source the team is
-   * empty, as in `:ID` and `/2027-03:ID`. The server polls for new subgroups, so their first rows
+   * empty, as in `:ID` and `/2027-03:ID`. The server polls for new subscopes, so their first rows
    * come some seconds late, and on a busy server up to a minute. False leaves them out in silence.
    * @default they are left out, and `onError` is told once after each start if there are any
    */

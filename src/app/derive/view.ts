@@ -1,11 +1,11 @@
 /**
  * The definition of a materialized view. The app's function `rows` maps each input entry (a
- * *source*) to *rows*, at most one for each output list (a *target*). A *group* is one list of a
+ * *source*) to *rows*, at most one for each output list (a *target*). A *scope* is one list of a
  * collection, such as a team's. A row's id encodes its source, so either can be found from the
  * other.
  *
- * A collection's *own list* is the one outside all groups. A *subgroup* is a list nested in a
- * group, as in `visits.in('firm').in('2027-03')`.
+ * A collection's *own list* is the one outside all scopes. A *subscope* is a list nested in a
+ * scope, as in `visits.in('firm').in('2027-03')`.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { kindOf } from '../../store/support/text.ts'
@@ -13,11 +13,11 @@ import { digestOf } from './digest.ts'
 import { Unreadable } from './reads.ts'
 import type { DerivedRow, DeriveOptions, Groups, Lists } from './types.ts'
 
-/** The group that stands for a collection's own list. */
+/** The scope that stands for a collection's own list. */
 export const ownList = ''
 
-/** A list of sources: its group, and then its subgroups, as in `['firm', '2027-03']`. */
-export type SourcePath = readonly [group: string, ...subgroups: string[]]
+/** A list of sources: its scope, and then its subscopes, as in `['firm', '2027-03']`. */
+export type SourcePath = readonly [scope: string, ...subscopes: string[]]
 
 /** The options of `derive`, and what only a model can tell. */
 export interface View {
@@ -37,13 +37,13 @@ export interface View {
    * equality proves nothing.
    */
   readonly code: string
-  /** True if each row lies in the group of its source. */
-  readonly keepsGroup?: boolean
-  /** Lists the groups of `into` that exist. If a view has this function, it may write any group. */
+  /** True if each row lies in the scope of its source. */
+  readonly keepsScope?: boolean
+  /** Lists the scopes of `into` that exist. If a view has this function, it may write any scope. */
   readonly listTargets?: ((signal: AbortSignal) => AsyncIterable<string>) | undefined
-  readonly listSubgroups?: ((signal: AbortSignal) => AsyncIterable<SourcePath>) | undefined
-  /** True if the sources in subgroups get rows too. */
-  readonly followsSubgroups?: boolean
+  readonly listSubscopes?: ((signal: AbortSignal) => AsyncIterable<SourcePath>) | undefined
+  /** True if the sources in subscopes get rows too. */
+  readonly followsSubscopes?: boolean
   /**
    * True if writing a row can run a *hook*, the app's trigger after a write. The row then inherits
    * its source's count of hooks in a row, which detects loops (`hook-depth.ts`).
@@ -58,11 +58,11 @@ export interface Origin {
 }
 
 export interface Rows {
-  readonly byGroup: ReadonlyMap<string, unknown>
+  readonly byScope: ReadonlyMap<string, unknown>
   readonly failure?: { readonly error: unknown }
 }
 
-const noRows: Rows = { byGroup: new Map() }
+const noRows: Rows = { byScope: new Map() }
 
 export const isVersion = (given: unknown): boolean =>
   given === undefined || typeof given === 'string' || Number.isFinite(given)
@@ -76,23 +76,23 @@ export function viewOf<Source, Value, Group>(options: DeriveOptions<Source, Valu
     intoGroups,
     version,
     code: String(rows),
-    rows: (source, entry, id, [group]) =>
-      rows(source as Source, entry as Group, { id, group: group === ownList ? undefined : group })
+    rows: (source, entry, id, [scope]) =>
+      rows(source as Source, entry as Group, { id, group: scope === ownList ? undefined : scope })
   }
 }
 
-export const hasTargetGroups = (view: View): boolean =>
+export const hasTargetScopes = (view: View): boolean =>
   view.intoGroups !== undefined || view.listTargets !== undefined
 
 /** True if the sources lie in several lists, so that a row's id must say in which. */
 const hasPrefixes = (view: View): boolean =>
-  view.fromGroups !== undefined || view.followsSubgroups === true
+  view.fromGroups !== undefined || view.followsSubscopes === true
 
-export const targetList = ({ into }: View, group: string): Lists<unknown> =>
-  group === ownList ? into : into.in(group)
+export const targetList = ({ into }: View, scope: string): Lists<unknown> =>
+  scope === ownList ? into : into.in(scope)
 
-export function sourceList({ from }: View, [group, ...subgroups]: SourcePath): Lists<unknown> {
-  return subgroups.reduce((list, name) => list.in(name), group === ownList ? from : from.in(group))
+export function sourceList({ from }: View, [scope, ...subscopes]: SourcePath): Lists<unknown> {
+  return subscopes.reduce((list, name) => list.in(name), scope === ownList ? from : from.in(scope))
 }
 
 /** The id of a row is this prefix, such as `firm:` or `firm/2027-03:`, and the id of its source. */
@@ -108,9 +108,9 @@ export function originOf(view: View, rowId: string): Origin | undefined {
   if (!hasPrefixes(view)) return { path: [ownList], id: rowId }
   const prefix = rowId.slice(0, rowId.indexOf(':') + 1)
   try {
-    const [group = '', ...subgroups] = prefix.slice(0, -1).split('/').map(decodeURIComponent)
-    if (subgroups.length > 0 && view.followsSubgroups !== true) return undefined
-    const path: SourcePath = [group, ...subgroups]
+    const [scope = '', ...subscopes] = prefix.slice(0, -1).split('/').map(decodeURIComponent)
+    if (subscopes.length > 0 && view.followsSubscopes !== true) return undefined
+    const path: SourcePath = [scope, ...subscopes]
     return prefixOf(view, path) === prefix ? { path, id: rowId.slice(prefix.length) } : undefined
   } catch {
     return undefined
@@ -122,16 +122,16 @@ export function originOf(view: View, rowId: string): Origin | undefined {
  * the same layout.
  */
 export function layoutOf(view: View): string {
-  // Groups are given as an array of names, or as a collection, for which its list's name stands.
-  const groups = [view.fromGroups, view.intoGroups].map((given): unknown =>
+  // Scopes are given as an array of names, or as a collection, for which its list's name stands.
+  const scopes = [view.fromGroups, view.intoGroups].map((given): unknown =>
     given !== undefined && 'changes' in given ? Reflect.get(given, 'list') : given?.toSorted()
   )
-  const shape = [hasPrefixes(view), hasTargetGroups(view), view.keepsGroup, view.followsSubgroups]
-  return digestOf([view.from.list, groups, shape])
+  const shape = [hasPrefixes(view), hasTargetScopes(view), view.keepsScope, view.followsSubscopes]
+  return digestOf([view.from.list, scopes, shape])
 }
 
 /**
- * Calls the app's `rows`. `entry` is the entry of `fromGroups` that names the source's group. A
+ * Calls the app's `rows`. `entry` is the entry of `fromGroups` that names the source's scope. A
  * source that fails has no rows, because its old ones may show what a user may no longer see.
  */
 export function rowsOf(view: View, origin: Origin, source: unknown, entry: unknown): Rows {
@@ -147,15 +147,15 @@ export function rowsOf(view: View, origin: Origin, source: unknown, entry: unkno
 function checkedRows(view: View, origin: Origin, given: readonly DerivedRow<unknown>[]): Rows {
   const isArray: boolean = Array.isArray(given)
   if (!isArray) throw wrongRows(view, origin, kindOf(given))
-  const byGroup = new Map(given.map(({ group = ownList, value }) => [group, value]))
-  const isValidGroup = (group: unknown): boolean =>
-    typeof group === 'string' && (group !== ownList) === hasTargetGroups(view)
-  if (byGroup.size < given.length) throw wrongRows(view, origin, 'two rows for one group')
-  if (![...byGroup.keys()].every(isValidGroup))
+  const byScope = new Map(given.map(({ group: scope = ownList, value }) => [scope, value]))
+  const isValidScope = (scope: unknown): boolean =>
+    typeof scope === 'string' && (scope !== ownList) === hasTargetScopes(view)
+  if (byScope.size < given.length) throw wrongRows(view, origin, 'two rows for one group')
+  if (![...byScope.keys()].every(isValidScope))
     throw wrongRows(view, origin, 'a row with a wrong group')
-  for (const [group, value] of byGroup) if (value === undefined) byGroup.delete(group)
-  if (byGroup.size === given.length) return { byGroup }
-  return { byGroup, failure: { error: wrongRows(view, origin, 'a row without a value') } }
+  for (const [scope, value] of byScope) if (value === undefined) byScope.delete(scope)
+  if (byScope.size === given.length) return { byScope }
+  return { byScope, failure: { error: wrongRows(view, origin, 'a row without a value') } }
 }
 
 function wrongRows(view: View, { path, id }: Origin, what: string): StoreError {

@@ -76,7 +76,7 @@ export class UserData {
     await this.mustBeReachable()
     let privateEntries = 0
     let ownEntries = 0
-    for await (const list of this.#listsUnder(this.#privateGroups()))
+    for await (const list of this.#listsUnder(this.#privateScopes()))
       if (isListOfEntries(list))
         for await (const items of this.#itemsOf(list)) privateEntries += items.length
     for await (const list of this.#sharedLists())
@@ -110,7 +110,7 @@ export class UserData {
     const options = { w: majorityOf(peer).write.w, signal }
     await eraseActionsOf(this.#dependencies, user)
     if (memberships !== undefined) await leaveAllTeams({ ...this.#dependencies, memberships }, user)
-    for (const group of this.#privateGroups()) await eraseGroup(peer, group, this.#dependencies)
+    for (const scope of this.#privateScopes()) await eraseGroup(peer, scope, this.#dependencies)
     const deleteItem = async (list: Uint8Array, item: Uint8Array): Promise<void> => {
       await peer.delete([list, item], null, { ...options, force: true })
     }
@@ -136,7 +136,7 @@ export class UserData {
     await this.#dependencies.counts?.recount(`user:${userGroup(user)}`)
   }
 
-  #privateGroups(): readonly string[] {
+  #privateScopes(): readonly string[] {
     const names = this.#dependencies.memberships?.rules.private.keys() ?? []
     return [...names].map(name => `${name}:${userGroup(this.#user)}`)
   }

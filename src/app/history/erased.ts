@@ -12,7 +12,7 @@ import { aboutId, teamListOf } from '../members/stored.ts'
 import type { CheckedCollection } from '../model/checked-model.ts'
 import { hashOf, teamOfName } from '../model/ids.ts'
 
-interface EntryName extends Pick<CheckedCollection, 'scope'> {
+interface EntryName extends Pick<CheckedCollection, 'audience'> {
   readonly list: string
   readonly id: string
 }
@@ -30,16 +30,16 @@ export class ErasedEntries {
     this.#signal = signal
   }
 
-  async has({ list, id, scope }: EntryName, nowMs: number): Promise<boolean> {
-    const team = scope === 'team' ? teamOfName(list) : undefined
+  async has({ list, id, audience }: EntryName, nowMs: number): Promise<boolean> {
+    const team = audience === 'team' ? teamOfName(list) : undefined
     if (team !== undefined && (await this.#cached(team, nowMs, () => this.#isDeleted(team))))
       return true
-    const isPrivate = scope === 'private'
-    const group = list.split(/[:/]/)[1] ?? ''
-    const user = isPrivate ? userOfKey(group) : userOfId(id)
+    const isPrivate = audience === 'private'
+    const scope = list.split(/[:/]/)[1] ?? ''
+    const user = isPrivate ? userOfKey(scope) : userOfId(id)
     if (user === undefined && !isPrivate) return false
-    // The group of a user with a long name is `=HASH`, so the hash follows its first character.
-    const key = erasedKeyOfHash(user === undefined ? group.slice(1, 64) : hashOf(user))
+    // The scope of a user with a long name is `=HASH`, so the hash follows its first character.
+    const key = erasedKeyOfHash(user === undefined ? scope.slice(1, 64) : hashOf(user))
     return this.#cached(key + isPrivate, nowMs, async () => {
       const options = { ...majorityOf(this.#peer).read, signal: this.#signal }
       const lock = lockoutIn((await this.#peer.get(key, options)).values)

@@ -57,7 +57,7 @@ export class HistoryRecorder {
    * write that changes nothing gets no record.
    */
   record(
-    { history, scope }: CheckedCollection,
+    { history, audience }: CheckedCollection,
     change: RecordedChange,
     write: AcceptedWrite
   ): readonly CompanionWrite[] | 'queue' {
@@ -84,7 +84,7 @@ export class HistoryRecorder {
     if (isTyping) this.#rememberBurst(key, change, write)
     // An erasure first revokes the tickets of pages, but a back end can still write after it. So
     // the record of a write without grants is checked once it is stored.
-    const onStored = write.grants ? undefined : () => void this.#dropIfErased(key, change, scope)
+    const onStored = write.grants ? undefined : () => void this.#dropIfErased(key, change, audience)
     return [{ key, value: bytes, expiresAtMs, staysCached: isTyping, onStored }]
   }
 
@@ -139,13 +139,13 @@ export class HistoryRecorder {
   async #dropIfErased(
     key: Uint8Array,
     { list, id, at }: RecordedChange,
-    scope: CheckedCollection['scope']
+    audience: CheckedCollection['audience']
   ): Promise<void> {
     this.pendingChecks += 1
     try {
       // The engine's step must end before the peer is called.
       await Promise.resolve()
-      if (await this.#erased.has({ list, id, scope }, at))
+      if (await this.#erased.has({ list, id, audience }, at))
         await this.#peer.delete(key, null, { force: true })
     } catch {
       // In an outage the record stays until it expires, beside the entry that was written with it.

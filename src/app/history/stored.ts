@@ -21,19 +21,19 @@ export interface HistoryRecord extends Omit<HistoryLine, 'id' | 'before' | 'afte
 }
 
 /**
- * Opens the list that holds the history records of a list's entries. Subgroups share the list of
+ * Opens the list that holds the history records of a list's entries. Subscopes share the list of
  * their team or user, so that the key of a record fits, however long the names that a page chooses.
  */
 export function historyRecordsOf(peer: Peer, list: string): CodecCollection<HistoryRecord> {
-  // The collection's name, and its first group if that has up to 64 characters. `\:` is a colon
-  // within the group's name.
-  const [, name = '', group] = /^([^:/]*)(?::((?:\\:|[^:/\\]){1,64})(?=[:/]|$))?/u.exec(list) ?? []
+  // The collection's name, and its first scope if that has up to 64 characters. `\:` is a colon
+  // within the scope's name.
+  const [, name = '', scope] = /^([^:/]*)(?::((?:\\:|[^:/\\]){1,64})(?=[:/]|$))?/u.exec(list) ?? []
   const all = peer.collection<HistoryRecord>(historyOfName(name), {
     codec: json<unknown>() as Codec<HistoryRecord>,
     merge: records => records.reduce((one, other) => (other.last[0] > one.last[0] ? other : one)),
     checkMerge: false
   })
-  return group === undefined ? all : all.in(group.replaceAll('\\:', ':'))
+  return scope === undefined ? all : all.in(scope.replaceAll('\\:', ':'))
 }
 
 /**

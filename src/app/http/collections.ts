@@ -142,9 +142,9 @@ function openCollection({ peer, request, settings, target }: Call, check?: Check
   const isExact = options !== undefined && request.method !== 'PUT'
   const used = isExact ? exactly(options) : (options ?? untyped)
   const collection = target
-    .groups()
+    .scopes()
     .reduce(
-      (outer, group) => outer.in(group),
+      (outer, scope) => outer.in(scope),
       peer.collection(name, check ? { ...used, check } : used)
     )
   if (options === undefined) return { collection, kind: 'untyped' }

@@ -97,8 +97,8 @@ export class Target {
     return asText(name, this.name(name) ?? new Uint8Array())
   }
 
-  groups(): readonly string[] {
-    return this.#all('group').map(group => asText('group', group))
+  scopes(): readonly string[] {
+    return this.#all('group').map(scope => asText('group', scope))
   }
 
   /**

@@ -131,12 +131,17 @@ export class Changes {
     if (mayWait && hasUnknownValue(collection, event) && (await this.#isOutdated()))
       throw missingError(`a value of a field of ${collection.name} that a change has`)
 
-    const { options, scope } = collection
+    const { options, audience } = collection
     const before = mergedValue(options, event.before)
     const after = mergedValue(options, event.after)
     if (isSameValue(before, after)) return undefined
-    if (await this.#erased.has({ ...event, scope }, environment.monotonicMs())) return undefined
-    return { ...event, before, after, team: scope === 'team' ? teamOfName(event.list) : undefined }
+    if (await this.#erased.has({ ...event, audience }, environment.monotonicMs())) return undefined
+    return {
+      ...event,
+      before,
+      after,
+      team: audience === 'team' ? teamOfName(event.list) : undefined
+    }
   }
 
   async #isOutdated(): Promise<boolean> {

@@ -58,7 +58,7 @@ function checkedScopeOf(
   if (collection === undefined) problem(`${where} must name a collection of the option model`)
   else if (!collection.options || collection.encrypted)
     problem(`${where} is encrypted or shared text, which the server cannot read`)
-  return collection?.scope
+  return collection?.audience
 }
 
 /** Checks the view that fills the collection `name` from the collection `from`. */

@@ -67,7 +67,7 @@ export interface ChangedEntry<Value = unknown, Rules = unknown, Team = string | 
   readonly id: string
   /** The id of its team. A private or public collection has none. */
   readonly team: Team
-  /** The name of its list, which has all its groups. */
+  /** The name of its list, which has all its scopes. */
   readonly list: string
   /** The whole entry as the server had it, or `undefined` if it is new. */
   readonly before: Value | undefined

@@ -15,8 +15,8 @@ export const actionsName = reservedKeys.actions
  * The inboxes are spread over 16 lists. Devices and back ends must agree on these, so their number
  * cannot change.
  */
-export const inboxGroups: readonly string[] = Array.from({ length: 16 }, (_, at) => `inbox-${at}`)
-export const answersGroup = 'answers'
+export const inboxScopes: readonly string[] = Array.from({ length: 16 }, (_, at) => `inbox-${at}`)
+export const answersScope = 'answers'
 export const begunList = `${actionsName}:begun`
 export const stuckList = `${actionsName}:stuck`
 /**
@@ -50,12 +50,12 @@ export function partsOfSender(sender: string): { user: string; peerId: string } 
   }
 }
 
-export function inboxGroupOf(sender: string): string {
-  return inboxGroups[crc32(utf8(sender)) % inboxGroups.length] as string
+export function inboxScopeOf(sender: string): string {
+  return inboxScopes[crc32(utf8(sender)) % inboxScopes.length] as string
 }
 
-export const inboxList = (group: string): string => `${actionsName}:${group}`
-export const answersList = (sender: string): string => `${actionsName}:${answersGroup}:${sender}`
+export const inboxList = (scope: string): string => `${actionsName}:${scope}`
+export const answersList = (sender: string): string => `${actionsName}:${answersScope}:${sender}`
 /** `action` is `sender:id`, which is unique in the cluster. */
 export const decisionKey = (action: string): string => `${actionsName}:decision:${action}`
 export const keptClaimsKey = (action: string): string => `${actionsName}:kept:${action}`
@@ -97,7 +97,7 @@ interface Grant {
 /** A device may write only its own inbox, so the inbox's key proves who has sent its actions. */
 export function grantsOfSender(sender: string): readonly Grant[] {
   return [
-    { prefix: [inboxList(inboxGroupOf(sender)), sender], exact: true, read: true, write: true },
+    { prefix: [inboxList(inboxScopeOf(sender)), sender], exact: true, read: true, write: true },
     { prefix: answersList(sender), read: true }
   ]
 }

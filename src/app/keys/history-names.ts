@@ -1,6 +1,6 @@
 /**
  * The names of history collections. A collection's history (its audit log) is another collection,
- * whose name has a reserved prefix, and which has the same groups. So permissions, quotas and
+ * whose name has a reserved prefix, and which has the same scopes. So permissions, quotas and
  * erasure treat it like any other.
  */
 import { reservedKeys } from './reserved-keys.ts'

@@ -63,18 +63,18 @@ async function erase(dependencies: EraserDependencies, team: string): Promise<vo
   await dependencies.memberships.forget(team)
 }
 
-/** Erases all that a grant for `group` covers: its list, its subgroups, shared text and files. */
+/** Erases all that a grant for `scope` covers: its list, its subscopes, shared text and files. */
 export async function eraseGroup(
   peer: Peer,
-  group: string,
+  scope: string,
   { namesUnder, files, signal }: Pick<EraserDependencies, 'namesUnder' | 'files' | 'signal'>
 ): Promise<void> {
   const options = { w: majorityOf(peer).write.w, signal }
   await writingAs({ via: 'erasure' }, async () => {
-    for await (const list of namesUnder(peer, 'lists', utf8(group), signal))
+    for await (const list of namesUnder(peer, 'lists', utf8(scope), signal))
       await peer.deleteList(list, options)
-    for await (const key of namesUnder(peer, 'keys', utf8(group), signal))
+    for await (const key of namesUnder(peer, 'keys', utf8(scope), signal))
       await peer.delete(key, null, { ...options, force: true })
   })
-  await files?.deleteGroup(group, { subgroups: true })
+  await files?.deleteGroup(scope, { subgroups: true })
 }

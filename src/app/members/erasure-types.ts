@@ -56,7 +56,7 @@ export interface Erasure {
 /** What `onErase` gets beside the user. */
 export interface ErasingTools {
   /**
-   * Erases all that a grant for this prefix covers: lists, subgroups, shared text and files.
+   * Erases all that a grant for this prefix covers: lists, subscopes, shared text and files.
    *
    * @example await erasing.eraseGroup('cart:ada')
    */

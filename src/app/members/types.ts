@@ -11,7 +11,7 @@ import type { RoleOf, TeamCollectionOf, AppRules, TeamRules } from '../model/rul
 
 /** A team of a user, as plain JSON. */
 export interface TeamInfo<Rules extends AppRules = TeamRules> {
-  /** Names the team's group of each collection, as in `expenses.in(team.id)`. It is no secret. */
+  /** Names the team's scope of each collection, as in `expenses.in(team.id)`. It is no secret. */
   readonly id: string
   /** Any text. Two teams may have the same name. */
   readonly name: string
@@ -223,7 +223,7 @@ export interface TeamCalls<Rules extends AppRules = TeamRules> {
    */
   join(this: void, code: string): Promise<string>
   /**
-   * Says what the user may do in a public collection, or in their own group of a private one.
+   * Says what the user may do in a public collection, or in their own scope of a private one.
    *
    * @example const mayAdd = teams.can('add', 'drafts')
    */

@@ -11,7 +11,8 @@ import type { Change, CollectionDeclaration } from './types.ts'
 
 export interface CheckedCollection {
   readonly name: string
-  readonly scope: 'team' | 'private' | 'public'
+  /** Whose entries the collection holds: each team's, each user's, or everybody's. */
+  readonly audience: 'team' | 'private' | 'public'
   /** The options of `peer.collection`, without the schema. Shared text has none. */
   readonly options: CollectionOptions<unknown> | undefined
   readonly schema: StandardSchemaV1 | undefined

@@ -2,8 +2,8 @@
  * Opens the collections of an app's model on one peer, grouped by team, by user, and for everyone.
  * Each collection validates a write when it is called, as the server will later.
  *
- * A collection stores one list for each *group*, which is a team or a user. A public collection has
- * no group.
+ * A collection stores one list for each *scope*, which is a team or a user. A public collection has
+ * no scope.
  */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
@@ -18,10 +18,10 @@ import type { Asking, ModelCollections } from './types.ts'
 type Keys = Parameters<NonNullable<CheckedCollection['encrypted']>>[1]
 
 /**
- * The size of the cache of opened groups. A user has fewer teams. A back end meets any number, and
+ * The size of the cache of opened scopes. A user has fewer teams. A back end meets any number, and
  * opens an evicted one again.
  */
-const groupsMax = 1024
+const scopesMax = 1024
 
 /**
  * Returns the typed collections of a model, for a back end or for any code that has a peer. In a
@@ -43,29 +43,29 @@ export function collectionsOf<Rules extends AppRules & { readonly collections: o
 }
 
 export function openModel(collections: CheckedModel['collections'], peer: Peer): OpenModel {
-  const groups = new RecentMap<string, object>(groupsMax)
+  const scopes = new RecentMap<string, object>(scopesMax)
 
   /**
    * Returns an object with a lazy getter for each collection, so that a page with 100 teams opens
    * only the collections that it shows.
    */
-  function groupOf(scope: CheckedCollection['scope'] | 'all', group?: string): object {
-    const known = groups.get(`${scope}:${group}`)
+  function scopeOf(audience: CheckedCollection['audience'] | 'all', scope?: string): object {
+    const known = scopes.get(`${audience}:${scope}`)
     if (known !== undefined) return known
     const all = {}
     for (const collection of collections.values()) {
-      if (scope !== 'all' && collection.scope !== scope) continue
+      if (audience !== 'all' && collection.audience !== audience) continue
       let opened: object | undefined
-      const get = (): object => (opened ??= open(collection, group))
+      const get = (): object => (opened ??= open(collection, scope))
       Object.defineProperty(all, collection.name, { get, enumerable: true })
     }
-    groups.set(`${scope}:${group}`, all)
+    scopes.set(`${audience}:${scope}`, all)
     return all
   }
 
-  function open(collection: CheckedCollection, group: string | undefined): object {
-    const { name, scope, encrypted } = collection
-    const team = scope === 'team' ? group : undefined
+  function open(collection: CheckedCollection, scope: string | undefined): object {
+    const { name, audience, encrypted } = collection
+    const team = audience === 'team' ? scope : undefined
     // `can` tells a page whether its user may do something. A back end has no `page`, and may do
     // all.
     const can: Asking<unknown>['can'] = (verb, entry, field) =>
@@ -77,10 +77,10 @@ export function openModel(collections: CheckedModel['collections'], peer: Peer):
     // Shared text (Yjs) has no options and no collection, so the app gets only the name of its
     // list.
     if (options === undefined)
-      return { list: group === undefined ? name : listOf(name, group), can }
+      return { list: scope === undefined ? name : listOf(name, scope), can }
     const openWith = (more?: CollectionOptions<unknown>): object => {
       const whole: Collection<unknown> = peer.collection(name, { ...options, ...more })
-      return Object.assign(group === undefined ? whole : whole.in(group), { can })
+      return Object.assign(scope === undefined ? whole : whole.in(scope), { can })
     }
     if (encrypted === undefined) return openWith()
     // An encrypted collection is a function of the keys. It wraps the data type, or else the codec.
@@ -92,12 +92,12 @@ export function openModel(collections: CheckedModel['collections'], peer: Peer):
     peer,
     page: undefined,
     team: id => {
-      if (typeof id === 'string') return groupOf('team', id)
+      if (typeof id === 'string') return scopeOf('team', id)
       throw new StoreError('ERR_OPTIONS', 'team needs the id of a team, as a text.')
     },
-    user: user => groupOf('private', userGroup(user)),
-    everyone: groupOf('public'),
-    all: groupOf('all')
+    user: user => scopeOf('private', userGroup(user)),
+    everyone: scopeOf('public'),
+    all: scopeOf('all')
   }
   return model
 }

@@ -123,7 +123,7 @@ function plainAccessesOf(rights: Rights): object {
 /** Adds the model to the rules, with the lists that hold the histories of its collections. */
 function rulesWithModel(rules: CheckedRules, model: CheckedModel): CheckedRules {
   const { collections } = model
-  const teamCollections = [...collections.values()].filter(({ scope }) => scope === 'team')
+  const teamCollections = [...collections.values()].filter(({ audience }) => audience === 'team')
   // Whoever has access to a collection may also read its history, unless `history.roles` leaves her
   // role out.
   const withHistories = (accesses: CheckedRules['public'], role = ''): CheckedRules['public'] => {
@@ -146,7 +146,7 @@ function rulesWithModel(rules: CheckedRules, model: CheckedModel): CheckedRules 
   }
 }
 
-function scopeOf(name: string, rights: DeclaredRights): CheckedCollection['scope'] {
+function audienceOf(name: string, rights: DeclaredRights): CheckedCollection['audience'] {
   if (rights.privateRights.has(name)) return 'private'
   return rights.publicRights.has(name) ? 'public' : 'team'
 }
@@ -159,21 +159,21 @@ function checkedCollection(
   problem: Problem
 ): CheckedCollection {
   const { roles, privateRights, publicRights } = declaredRights
-  const scope = scopeOf(name, declaredRights)
-  if (name === 'members' || (scope === 'team' && reservedNames.has(name)))
+  const audience = audienceOf(name, declaredRights)
+  if (name === 'members' || (audience === 'team' && reservedNames.has(name)))
     problem(`a collection cannot be named ${name}, because a team has a ${name} of its own`)
-  const collection = { name, scope, ...checkedDeclaration(name, declaration) } as const
+  const collection = { name, audience, ...checkedDeclaration(name, declaration) } as const
   const historyRoles = collection.history?.roles
   const mayRead = (role: string): boolean => roles.get(role)?.has(name) === true
-  if (historyRoles && (scope !== 'team' || !historyRoles.every(mayRead)))
+  if (historyRoles && (audience !== 'team' || !historyRoles.every(mayRead)))
     problem(`history.roles of ${name} must name roles in a team that may read ${name}`)
 
   // A private or public collection has no roles, so its limits are under `undefined`.
-  const rightsOfAll = scope === 'private' ? privateRights : publicRights
-  const rightsByRole = scope === 'team' ? [...roles] : [[undefined, rightsOfAll] as const]
+  const rightsOfAll = audience === 'private' ? privateRights : publicRights
+  const rightsByRole = audience === 'team' ? [...roles] : [[undefined, rightsOfAll] as const]
   const limits = new Map<string | undefined, Limits>()
   for (const [role, rights] of rightsByRole) {
-    const section = role === undefined ? scope : `roles.${role}`
+    const section = role === undefined ? audience : `roles.${role}`
     const right = rights.get(name)
     if (isLimits(right)) limits.set(role, limitsOf(right, `${section}.${name}`, collection))
   }

@@ -86,7 +86,7 @@ function verdictOn(
   if (schemaError !== undefined) return schemaError
   // A device that uses `collectionsOf` alone does not know its user, so any edit may be a step.
   if (page === undefined) return hasCondition(collection) ? writeStep : undefined
-  const role = collection.scope === 'team' ? page.roleIn(teamOfName(list) ?? '') : undefined
+  const role = collection.audience === 'team' ? page.roleIn(teamOfName(list) ?? '') : undefined
   const limits = collection.limits.get(role)
   const who = { user: page.user, role }
   if (limits === undefined) return undefined

@@ -19,7 +19,7 @@ const hashDigits = 19
  * A longer name is replaced by its hash. The names of stored lists depend on this limit, so it
  * cannot change. It once left space for a collection's name within 80 bytes.
  */
-const userGroupLengthMax = 47
+const userScopeLengthMax = 47
 /** The hash of the founder, her generation, a colon and random digits, all in base 36. */
 const foundedId = /^([\da-z]{19})([\da-z]{1,7}):[\da-z]{8}$/
 const chosenId = /^\w[\w-]{0,35}$/
@@ -62,14 +62,14 @@ export function authorOf(id: string): string | undefined {
 }
 
 /**
- * Returns the name of a user's group in a private collection. A user's name may have any characters,
+ * Returns the name of a user's scope in a private collection. A user's name may have any characters,
  * and this name has none at which a grant ends.
  *
  * @example const drafts = items.in(userGroup('ada@example.com'))
  */
 export function userGroup(user: string): string {
   const escaped = userInKey(user)
-  return escaped.length <= userGroupLengthMax ? escaped : `=${hashOf(user)}`
+  return escaped.length <= userScopeLengthMax ? escaped : `=${hashOf(user)}`
 }
 
 /**
@@ -105,7 +105,7 @@ export const isTeamId = (id: unknown): id is string =>
 export const listOf = (name: string, team: string): string => `${name}:${team.replace(':', '\\:')}`
 
 /**
- * The team whose group a list or a group of files is in, if its collection is one of teams. For
+ * The team whose scope a list or a group of files is in, if its collection is one of teams. For
  * example, `jobs:acme/photos` gives `acme`.
  */
 export const teamOfName = (name: string): string | undefined =>

@@ -25,7 +25,7 @@ export interface TeamRules {
    * @default none, and nobody can found a team
    */
   readonly roles?: Readonly<Record<string, RoleRules>> | undefined
-  /** Collections in which each user has the group `userGroup(user)` alone. @default none */
+  /** Collections in which each user has the scope `userGroup(user)` alone. @default none */
   readonly private?: Readonly<Record<string, 'read' | 'write'>> | undefined
   /** Collections that are open to all who are logged in. @default none */
   readonly public?: Readonly<Record<string, Access>> | undefined
@@ -39,7 +39,7 @@ export interface TeamRules {
 export interface AppRules extends Omit<TeamRules, 'roles' | 'private' | 'public'> {
   /** The roles in a team, by name. */
   readonly roles?: Readonly<Record<string, Rights<Access | 'manage'>>> | undefined
-  /** Collections in which each user has a group of her own. */
+  /** Collections in which each user has a scope of her own. */
   readonly private?: Rights<'read' | 'write'> | undefined
   /** Collections that are open to all who are logged in. */
   readonly public?: Rights<Access> | undefined

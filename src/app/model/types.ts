@@ -139,7 +139,7 @@ export interface ModelDeclaration<
   readonly roles?: Readonly<
     Record<Role, NoInfer<Rights<Values> & { readonly members?: 'manage' | 'read' }>>
   >
-  /** Collections in which each user has a group of her own. @default none */
+  /** Collections in which each user has a scope of her own. @default none */
   readonly private?: Named<Private, Values>
   /** Collections that are open to all who are logged in. @default none */
   readonly public?: Named<Public, Values>
@@ -202,7 +202,7 @@ export interface Asking<Value> {
   can(this: void, verb: Verb, entry?: Entry<Value>, field?: keyof Value & string): boolean
 }
 
-/** The documents of one group, for `dynamesh/yjs`. A document's key is `[list, id]`. */
+/** The documents of one scope, for `dynamesh/yjs`. A document's key is `[list, id]`. */
 export interface SharedTexts extends Asking<unknown> {
   /** The name of the list. */
   readonly list: string
@@ -260,6 +260,6 @@ export interface ModelCollections<Rules> {
   user(this: void, user: string): PrivateCollections<Rules>
   /** The public collections. */
   readonly everyone: PublicCollections<Rules>
-  /** Each collection above the groups of its teams or users, as `derive` takes it. */
+  /** Each collection above the scopes of its teams or users, as `derive` takes it. */
   readonly all: Rules extends { readonly types?: infer All } ? All : never
 }

@@ -16,7 +16,7 @@ import type {
   JournalEnvironment,
   KeyValue
 } from '../../store/extension/policy.ts'
-import { answersList, inboxGroupOf, inboxList } from '../keys/action-keys.ts'
+import { answersList, inboxScopeOf, inboxList } from '../keys/action-keys.ts'
 import { keyBytes } from '../../store/support/key-input.ts'
 import { textOf, utf8 } from '../../store/support/text.ts'
 import { elementsOf } from './untrusted-json.ts'
@@ -86,7 +86,7 @@ export class ActionJournal implements Journal {
     const journalled = rows.map(({ action }) => action).filter(action => this.#isYoung(action))
     const writes = []
     for (const sender of new Set(journalled.map(action => action.sender))) {
-      const key = keyBytes([inboxList(inboxGroupOf(sender)), sender])
+      const key = keyBytes([inboxList(inboxScopeOf(sender)), sender])
       if (!this.#environment.mayRead(key)) continue
       // The inbox is read first, because an action leaves it only after its answer.
       const inbox = await read(key)

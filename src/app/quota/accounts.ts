@@ -37,7 +37,7 @@ export const growthOf = ({ key, before, after }: CheckedWrite): number =>
   entryCost(key, valuesOf(after)) - entryCost(key, valuesOf(before))
 
 /**
- * Returns the account of a list, a key or a group of this name. A back end may give a team any id,
+ * Returns the account of a list, a key or a group of files of this name. A back end may give a team any id,
  * but an id that a page has made is charged to its founder until `isTeam` holds.
  */
 export function accountOf(
@@ -45,15 +45,15 @@ export function accountOf(
   name: string,
   isTeam: (team: string) => boolean
 ): AccountName | undefined {
-  // A name is COLLECTION:GROUP, which `:` and a subgroup or `/` and an id may follow.
-  const [, collection = '', group = ''] = /^([^:/]*)(?::([^:/]*))?/.exec(name) ?? []
+  // A name is COLLECTION:SCOPE, which `:` and a subscope or `/` and an id may follow.
+  const [, collection = '', scope = ''] = /^([^:/]*)(?::([^:/]*))?/.exec(name) ?? []
   if (isOpenToAll(rules, collection)) return 'public:'
-  if (rules.private.has(collection)) return group === '' ? undefined : `user:${group}`
+  if (rules.private.has(collection)) return scope === '' ? undefined : `user:${scope}`
   if (!rules.teamCollections.has(collection)) return undefined
   const team = teamOfName(name)
   // A team id that a page has made begins with 19 digits of its founder's hash. Up to 7 digits of
   // her generation and a backslash follow. All digits are in base 36.
-  const founder = /^([\da-z]{19})[\da-z]{1,7}\\$/.exec(group)?.[1]
+  const founder = /^([\da-z]{19})[\da-z]{1,7}\\$/.exec(scope)?.[1]
   if (founder !== undefined && (team === undefined || !isTeam(team))) return `founder:${founder}`
   return team === undefined ? undefined : `team:${team}`
 }

@@ -92,7 +92,7 @@ export function canInTeam(
   return allows(dependencies, [access, role], collection, question)
 }
 
-/** For a public collection, or the user's own group of a private one. */
+/** For a public collection, or the user's own scope of a private one. */
 export function canOutsideTeams(
   dependencies: Pick<TeamDependencies, 'rules' | 'user'>,
   collection: string,

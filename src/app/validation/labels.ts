@@ -39,11 +39,11 @@ export const isGrantedByApp = ({ ownGrants }: Holder, key: Uint8Array): boolean 
   ownGrants.length > 0 && grantsKey(ownGrants, 'write', key)
 
 /**
- * The holder's role for a list of a team. `groups` is the list's name after that of its collection.
+ * The holder's role for a list of a team. `scopes` is the list's name after that of its collection.
  * While a change of her role is under way, she has both roles, and may do what both allow.
  */
-export function rolesFor(grants: readonly Grant[], groups: Uint8Array): readonly string[] {
-  const path = concatBytes(teamList, groups)
+export function rolesFor(grants: readonly Grant[], scopes: Uint8Array): readonly string[] {
+  const path = concatBytes(teamList, scopes)
   return labelOf(grantsOver(grants, path).findLast(({ label }) => label))?.split('/') ?? []
 }
 

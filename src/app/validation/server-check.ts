@@ -99,10 +99,10 @@ function verdictOf(
     if (hasAppGrant || isFrameworkList) return undefined
     return needsLaterModel(checked, `The collection ${name} is not in the server's model.`)
   }
-  const groupSuffix = list.subarray(nameEnd)
+  const scopeSuffix = list.subarray(nameEnd)
   const roles = hasAppGrant
     ? noLimitedRoles
-    : rolesOf(rules, collection, rolesFor(grants, groupSuffix), () => isOwn(key, holder))
+    : rolesOf(rules, collection, rolesFor(grants, scopeSuffix), () => isOwn(key, holder))
   if (roles === undefined)
     return needsLaterModel(checked, "The server's model does not let your role write here.")
   return rejected(faultOfKey(collection, checked)) ?? verdictOnEntry(collection, checked, roles)
@@ -170,18 +170,18 @@ function verdictOnEntry(
  */
 function rolesOf(
   rules: CheckedRules,
-  { name, scope }: CheckedCollection,
+  { name, audience }: CheckedCollection,
   inTeam: readonly string[],
   isOwnEntry: () => boolean
 ): readonly (string | undefined)[] | undefined {
   const accesses =
-    scope === 'team'
+    audience === 'team'
       ? inTeam.map(role => rules.roles.get(role)?.get(name))
-      : [rules[scope].get(name)]
+      : [rules[audience].get(name)]
   const mayWrite = (access: Access | undefined): boolean =>
     access === 'write' || (access === 'own' && isOwnEntry())
   if (accesses.length === 0 || !accesses.every(mayWrite)) return undefined
-  return scope === 'team' ? inTeam : [undefined]
+  return audience === 'team' ? inTeam : [undefined]
 }
 
 function isOwn(key: Uint8Array, { user }: Holder): boolean {

@@ -86,7 +86,7 @@ export const importCommand: Command = {
         idField: choices.id ?? 'id',
         fieldOf: fieldsOf(model),
         isDefined: model?.isDefined === true,
-        listAdvice: model?.groupAdviceFor(selection?.list ?? ''),
+        listAdvice: model?.scopeAdviceFor(selection?.list ?? ''),
         formatOf: (key: Uint8Array) => formats.of(key)
       }
       const options = bulkOptions(invocation, terminal)

@@ -194,16 +194,16 @@ function targetOf(invocation: Invocation, selection: Selection | undefined): Tar
  * not look like "all of it was added since".
  */
 function mustHaveTarget(
-  { records, wholeLists, teamsOfThatName, group }: SavedData,
+  { records, wholeLists, teamsOfThatName, scope }: SavedData,
   { key, text }: Target
 ): void {
   const hasRecord = key === undefined ? records.size > 0 : records.has(toMapKey(key))
   if (wholeLists.size > 0 || hasRecord) return
-  if (group !== undefined) {
-    const [name] = partsOfList(group)
+  if (scope !== undefined) {
+    const [name] = partsOfList(scope)
     throw new StoreError(
       'ERR_NOT_FOUND',
-      `The backup has nothing of ${text}, but it has lists like ${group}. For one team write --team ID --collection ${name}, and for all of them --collection ${name}. Nothing was changed.`
+      `The backup has nothing of ${text}, but it has lists like ${scope}. For one team write --team ID --collection ${name}, and for all of them --collection ${name}. Nothing was changed.`
     )
   }
   const advice =

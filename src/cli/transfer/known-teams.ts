@@ -26,9 +26,9 @@ export class KnownTeams {
     if (!isCsv && !isDefined) return
     if (teamCollections.length === 0) return
     for (const list of new Set(keys.map(key => listAndIdOf(key)[0] ?? ''))) {
-      const [name, group] = partsOfList(list)
-      if (group === undefined || !teamCollections.includes(name)) continue
-      const team = teamOfName(list) ?? group
+      const [name, scope] = partsOfList(list)
+      if (scope === undefined || !teamCollections.includes(name)) continue
+      const team = teamOfName(list) ?? scope
       if (this.#found.get(team) === true) continue
       if (!(await teamExists(this.#access, team)))
         throw new StoreError(

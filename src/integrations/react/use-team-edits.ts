@@ -54,7 +54,7 @@ export function useTeamEdits<Rules extends AppRules>(
   useEffect(() => peer && makeWaitingEdits(peer), [peer])
   const [edits] = useState(() =>
     [...model.collections.values()]
-      .filter(({ scope }) => scope === 'team')
+      .filter(({ audience }) => audience === 'team')
       .map(({ name }) => [name, editsOn(() => latest.current(name))] as const)
   )
   const canIn =

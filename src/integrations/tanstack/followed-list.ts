@@ -15,7 +15,7 @@ export type RowChange = ChangeMessageOrDeleteKeyMessage<AnyRow, string>
 type Shown = LiveEntries<unknown>
 
 export class FollowedList {
-  readonly #group: string | undefined
+  readonly #scope: string | undefined
   readonly #shape: RowShape
   /** The ids of the entries that have been handed to TanStack DB. */
   readonly #ids = new Set<string>()
@@ -26,8 +26,8 @@ export class FollowedList {
   #changes: Iterator<RowChange, undefined> | undefined
   #unsubscribe: (() => void) | undefined
 
-  constructor(group: string | undefined, shape: RowShape) {
-    this.#group = group
+  constructor(scope: string | undefined, shape: RowShape) {
+    this.#scope = scope
     this.#shape = shape
   }
 
@@ -41,10 +41,10 @@ export class FollowedList {
   }
 
   get errors(): readonly RowError[] {
-    const group = this.#group
+    const scope = this.#scope
     return [
-      ...errorsOf(group, this.#delivered),
-      ...Array.from(this.#shapeErrors, ([id, error]) => ({ group, id, error }))
+      ...errorsOf(scope, this.#delivered),
+      ...Array.from(this.#shapeErrors, ([id, error]) => ({ group: scope, id, error }))
     ]
   }
 
@@ -114,25 +114,25 @@ export class FollowedList {
     this.#ids.add(id)
     const shapeError = this.#shape.shapeError(entry.value)
     if (shapeError === undefined)
-      return [{ type: wasRow ? 'update' : 'insert', value: this.#shape.rowOf(this.#group, entry) }]
+      return [{ type: wasRow ? 'update' : 'insert', value: this.#shape.rowOf(this.#scope, entry) }]
     this.#shapeErrors.set(id, shapeError)
-    return wasRow ? [{ type: 'delete', key: this.#shape.key(this.#group, id) }] : []
+    return wasRow ? [{ type: 'delete', key: this.#shape.key(this.#scope, id) }] : []
   }
 
   #delete(id: string): readonly RowChange[] {
     this.#ids.delete(id)
     const wasRow = !this.#shapeErrors.delete(id)
-    return wasRow ? [{ type: 'delete', key: this.#shape.key(this.#group, id) }] : []
+    return wasRow ? [{ type: 'delete', key: this.#shape.key(this.#scope, id) }] : []
   }
 }
 
 export function errorsOf(
-  group: string | undefined,
+  scope: string | undefined,
   { error, unreadable }: Shown
 ): readonly RowError[] {
   return [
-    ...(error === undefined ? [] : [{ group, id: undefined, error }]),
-    ...unreadable.map(entry => ({ group, ...entry }))
+    ...(error === undefined ? [] : [{ group: scope, id: undefined, error }]),
+    ...unreadable.map(entry => ({ group: scope, ...entry }))
   ]
 }
 

@@ -2,8 +2,8 @@
  * `dynameshOptions`, which makes the options for a TanStack DB collection (a *table*) that mirrors
  * a dynamesh collection. It uses only the types of TanStack DB, and none of its code.
  *
- * A *group* is a sublist, `collection.in(group)`, and the group `undefined` is the collection
- * itself. A `SyncRun` copies the followed groups into one table, and `writeInOrder` writes the
+ * A *scope* is a sublist, `collection.in(group)`, and the scope `undefined` is the collection
+ * itself. A `SyncRun` copies the followed scopes into one table, and `writeInOrder` writes the
  * table's mutations back.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
@@ -14,7 +14,7 @@ import { live } from '../../store/support/live.ts'
 import { kindOf } from '../../store/support/text.ts'
 import { RowShape, type AnyRow } from './rows.ts'
 import { sendBeforeStop } from './stopping.ts'
-import { SyncRun, type Group, type Groups } from './sync-run.ts'
+import { SyncRun, type Scope, type Scopes } from './sync-run.ts'
 import type { Row, RowOptions, RowsConfig, RowsState, RowsUtils } from './types.ts'
 import { writeAll, type Mutation, type Table } from './writes.ts'
 
@@ -52,13 +52,13 @@ export function dynameshOptions<Value, const Options extends RowOptions = RowOpt
 ): RowsConfig<Row<Value, Options>> {
   const checked = checkOptions(collection, options)
   const source = collection as Collection<unknown>
-  const listOf = (group: Group): Collection<unknown> =>
-    group === undefined ? source : source.in(group)
+  const listOf = (scope: Scope): Collection<unknown> =>
+    scope === undefined ? source : source.in(scope)
   const shape = new RowShape(checked.groups !== undefined, checked.field)
   shape.checkFits(source.type)
   /** Each collection that was made of these options has a run while it is started. */
   const runs = new Set<SyncRun>()
-  let groups: Groups = checked.groups ?? [undefined]
+  let scopes: Scopes = checked.groups ?? [undefined]
 
   const [state, onState] = liveState()
 
@@ -78,8 +78,8 @@ export function dynameshOptions<Value, const Options extends RowOptions = RowOpt
           'ERR_OPTIONS',
           'setGroups needs options that were made with an array of groups, such as { groups: [] }.'
         )
-      groups = checkedGroups(names)
-      for (const run of runs) run.follow(groups)
+      scopes = checkedScopes(names)
+      for (const run of runs) run.follow(scopes)
     },
     acceptMutations: async ({ mutations }, others = []) => {
       // As an argument of `map`, this function gets an index in place of the other tables.
@@ -100,7 +100,7 @@ export function dynameshOptions<Value, const Options extends RowOptions = RowOpt
       sync: sink => {
         const run = new SyncRun(sink, { shape, listOf, onState })
         runs.add(run)
-        run.follow(groups)
+        run.follow(scopes)
         return () => {
           run.stop()
           runs.delete(run)
@@ -215,7 +215,7 @@ function checkOptions(collection: unknown, options: unknown): RowOptions {
     reader.problem('ERR_OPTIONS', "field must be a string other than 'id' and 'group'")
   reader.finish()
   return {
-    groups: groups === undefined || hasLive(groups) ? groups : checkedGroups(groups),
+    groups: groups === undefined || hasLive(groups) ? groups : checkedScopes(groups),
     field: field as string | undefined
   }
 }
@@ -224,7 +224,7 @@ function hasLive(value: unknown): value is Pick<CollectionReads<unknown>, 'live'
   return typeof Reflect.get(Object(value), 'live') === 'function'
 }
 
-function checkedGroups(groups: unknown): readonly string[] {
+function checkedScopes(groups: unknown): readonly string[] {
   if (Array.isArray(groups) && groups.every(group => typeof group === 'string')) return [...groups]
   throw new StoreError(
     'ERR_OPTIONS',

@@ -1,6 +1,6 @@
 /**
  * Turns the entries of a dynamesh collection into the rows of TanStack DB, and back. A row has the
- * entry's `id`, its `group` if the table spans several lists, and the fields of its value.
+ * entry's `id`, its scope (as `group`) if the table spans several lists, and the fields of its value.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Entry } from '../../store/api/collections.ts'
@@ -19,28 +19,28 @@ export interface AnyRow {
 const virtualFields = ['$synced', '$hasPendingWrites', '$origin', '$key', '$collectionId']
 
 export class RowShape {
-  readonly #hasGroups: boolean
+  readonly #hasScopes: boolean
   /** If set, a row has the whole value under this one field, in place of the value's fields. */
   readonly #field: string | undefined
   /** The fields that say which entry a row is. */
   readonly #keyFields: readonly string[]
 
-  constructor(hasGroups: boolean, field: string | undefined) {
-    this.#hasGroups = hasGroups
+  constructor(hasScopes: boolean, field: string | undefined) {
+    this.#hasScopes = hasScopes
     this.#field = field
-    this.#keyFields = hasGroups ? ['id', 'group'] : ['id']
+    this.#keyFields = hasScopes ? ['id', 'group'] : ['id']
   }
 
   /**
-   * The key of a row: `group/id`. A slash in the group is escaped, so that no two entries share a
+   * The key of a row: `scope/id`. A slash in the scope is escaped, so that no two entries share a
    * key.
    */
-  key(group: string | undefined, id: string): string {
-    return group === undefined ? id : `${group.replaceAll(/[\\/]/g, '\\$&')}/${id}`
+  key(scope: string | undefined, id: string): string {
+    return scope === undefined ? id : `${scope.replaceAll(/[\\/]/g, '\\$&')}/${id}`
   }
 
-  groupOf(row: AnyRow): string | undefined {
-    return this.#hasGroups ? (row['group'] as string) : undefined
+  scopeOf(row: AnyRow): string | undefined {
+    return this.#hasScopes ? (row['group'] as string) : undefined
   }
 
   keyOf(row: AnyRow): string {
@@ -50,7 +50,7 @@ export class RowShape {
           'ERR_KEY_TYPE',
           `The ${name} of a row must be a string, got ${kindOf(row[name])}.`
         )
-    return this.key(this.groupOf(row), row.id)
+    return this.key(this.scopeOf(row), row.id)
   }
 
   /** Why a value cannot be a row. */
@@ -75,9 +75,9 @@ export class RowShape {
     if (shapeError !== undefined) throw shapeError
   }
 
-  rowOf(group: string | undefined, { id, value }: Entry<unknown>): AnyRow {
+  rowOf(scope: string | undefined, { id, value }: Entry<unknown>): AnyRow {
     const fields = this.#field === undefined ? (value as object) : { [this.#field]: value }
-    return group === undefined ? { id, ...fields } : { id, group, ...fields }
+    return scope === undefined ? { id, ...fields } : { id, group: scope, ...fields }
   }
 
   valueOf(row: object): unknown {

@@ -1,6 +1,6 @@
 /**
  * Syncs live lists into a TanStack DB collection, from its start to its clean-up. Changes are
- * committed in time-sliced batches, so that a large list does not freeze the page. A *group* is one
+ * committed in time-sliced batches, so that a large list does not freeze the page. A *scope* is one
  * list of a dynamesh collection, such as a team's.
  */
 import type { SyncConfig } from '@tanstack/db'
@@ -12,12 +12,12 @@ import type { RowsState } from './types.ts'
 
 export type Sink = Parameters<SyncConfig<AnyRow, string>['sync']>[0]
 /** `undefined` stands for the collection's own list. */
-export type Group = string | undefined
-export type Groups = readonly Group[] | Pick<CollectionReads<unknown>, 'live'>
+export type Scope = string | undefined
+export type Scopes = readonly Scope[] | Pick<CollectionReads<unknown>, 'live'>
 
 interface RunDependencies {
   readonly shape: RowShape
-  listOf(group: Group): Pick<CollectionReads<unknown>, 'live'>
+  listOf(scope: Scope): Pick<CollectionReads<unknown>, 'live'>
   onState(state: RowsState): void
 }
 
@@ -32,12 +32,12 @@ const sliceMs = 10
 export class SyncRun {
   readonly #sink: Sink
   readonly #dependencies: RunDependencies
-  readonly #lists = new Map<Group, FollowedList>()
+  readonly #lists = new Map<Scope, FollowedList>()
   /** The lists that may have changes to hand over. */
-  readonly #dirtyLists = new Map<Group, FollowedList>()
+  readonly #dirtyLists = new Map<Scope, FollowedList>()
   readonly #catchUpWaiters: (() => void)[] = []
-  /** The latest entries of the collection whose ids are the groups, if `follow` was given one. */
-  #groupIndex: LiveEntries<unknown> | undefined
+  /** The latest entries of the collection whose ids are the scopes, if `follow` was given one. */
+  #scopeIndex: LiveEntries<unknown> | undefined
   #unsubscribeIndex: (() => void) | undefined
   #nextSlice: ReturnType<typeof setTimeout> | undefined
   /**
@@ -60,10 +60,10 @@ export class SyncRun {
     })
   }
 
-  follow(groups: Groups): void {
-    if (!('live' in groups)) return this.#followOnly(groups)
-    this.#unsubscribeIndex = groups.live().subscribe(names => {
-      this.#groupIndex = names
+  follow(scopes: Scopes): void {
+    if (!('live' in scopes)) return this.#followOnly(scopes)
+    this.#unsubscribeIndex = scopes.live().subscribe(names => {
+      this.#scopeIndex = names
       this.#followOnly(names.entries.map(({ id }) => id))
     })
   }
@@ -84,24 +84,24 @@ export class SyncRun {
     for (const resolve of this.#catchUpWaiters.splice(0)) resolve()
   }
 
-  /** Follows these groups. The list of any other group stays dirty until its rows are deleted. */
-  #followOnly(groups: readonly Group[]): void {
-    const wanted = new Set(groups)
+  /** Follows these scopes. The list of any other scope stays dirty until its rows are deleted. */
+  #followOnly(scopes: readonly Scope[]): void {
+    const wanted = new Set(scopes)
     const wasBlocked = this.#isFlushBlocked
     // A list shows its first state while it is subscribed to. The collection must not be ready
     // before the others have been added.
     this.#isFlushBlocked = true
-    for (const [group, list] of this.#lists) {
-      if (wanted.has(group)) continue
+    for (const [scope, list] of this.#lists) {
+      if (wanted.has(scope)) continue
       list.unfollow()
-      this.#dirtyLists.set(group, list)
+      this.#dirtyLists.set(scope, list)
     }
-    for (const group of wanted) {
-      const list = this.#lists.get(group) ?? new FollowedList(group, this.#dependencies.shape)
-      this.#lists.set(group, list)
+    for (const scope of wanted) {
+      const list = this.#lists.get(scope) ?? new FollowedList(scope, this.#dependencies.shape)
+      this.#lists.set(scope, list)
       if (list.isFollowed) continue
-      list.follow(this.#dependencies.listOf(group).live(), () => {
-        this.#dirtyLists.set(group, list)
+      list.follow(this.#dependencies.listOf(scope).live(), () => {
+        this.#dirtyLists.set(scope, list)
         this.#flush()
       })
     }
@@ -128,13 +128,13 @@ export class SyncRun {
 
   #nextChanges(): readonly RowChange[] {
     const changes: RowChange[] = []
-    for (const [group, list] of this.#dirtyLists) {
+    for (const [scope, list] of this.#dirtyLists) {
       for (let change = list.nextChange(); change !== undefined; change = list.nextChange()) {
         changes.push(change)
         if (changes.length === commitChangesMax) return changes
       }
-      this.#dirtyLists.delete(group)
-      if (!list.isFollowed) this.#lists.delete(group)
+      this.#dirtyLists.delete(scope)
+      if (!list.isFollowed) this.#lists.delete(scope)
     }
     return changes
   }
@@ -154,7 +154,7 @@ export class SyncRun {
     if (this.#isStopped) return
     for (const resolve of this.#catchUpWaiters.splice(0)) resolve()
     const lists = [...this.#lists.values()]
-    const index = this.#groupIndex
+    const index = this.#scopeIndex
     const states = [...(index ? [index] : []), ...lists.map(({ delivered }) => delivered)]
     this.#dependencies.onState({
       from: states.every(({ from }) => from === 'owners') ? 'owners' : 'kept',
@@ -165,7 +165,7 @@ export class SyncRun {
       ]
     })
     if (this.#isStarting) return
-    // One group that cannot be read stops no other, so only the list that all rows depend on can
+    // One scope that cannot be read stops no other, so only the list that all rows depend on can
     // fail the collection.
     const failure = failureOf(index ?? this.#lists.get(undefined)?.delivered)
     const { status } = this.#sink.collection

@@ -21,7 +21,7 @@ export interface RowOptions {
   readonly field?: string | undefined
 }
 
-/** An entry as a row: its `id`, its `group` if there are groups, and its value. */
+/** An entry as a row: its `id`, its `group` if there are scopes, and its value. */
 export type Row<Value, Options extends RowOptions = RowOptions> = {
   readonly id: string
 } & (Options extends {
@@ -35,7 +35,7 @@ export type Row<Value, Options extends RowOptions = RowOptions> = {
 
 /** Why a list, or one entry of it, cannot be read. */
 export interface RowError {
-  /** `undefined` without groups, and for the collection that names the groups. */
+  /** `undefined` without scopes, and for the collection that names the scopes. */
   readonly group: string | undefined
   /** `undefined` if the error is about the whole list. */
   readonly id: string | undefined
@@ -60,7 +60,7 @@ export interface RowsUtils {
    */
   readonly state: Live<RowsState>
   /**
-   * Replaces the groups of a table that was made with an array of them. The rows of the groups that
+   * Replaces the scopes of a table that was made with an array of them. The rows of the scopes that
    * stay are not touched.
    *
    * @example cardRows.utils.setGroups(['home', 'work'])

@@ -20,7 +20,7 @@ export interface Table {
   readonly shape: RowShape
   /** The last mutation of each row, among those of the open transactions. */
   readonly latest: Map<string, Mutation>
-  listOf(group: string | undefined): Collection<unknown>
+  listOf(scope: string | undefined): Collection<unknown>
 }
 
 type Mutations = readonly (readonly [Table, Mutation])[]
@@ -100,7 +100,7 @@ function addUnlessSuperseded(batch: Batch, table: Table, mutation: Mutation): vo
 }
 
 function add(batch: Batch, { shape, listOf }: Table, { type, original, modified }: Mutation): void {
-  const list = listOf(shape.groupOf(modified))
+  const list = listOf(shape.scopeOf(modified))
   const { id } = modified
   if (type === 'delete') return batch.delete(list, id)
   const after = shape.valueOf(modified)

@@ -6,7 +6,7 @@ export type ClearOptions = Pick<WriteOptions, 'w' | 'timeoutMs' | 'retryOnOverlo
 
 export interface ClearCollectionOptions extends ClearOptions {
   /**
-   * Groups to clear too, as `in` names them. A collection does not know which groups it has.
+   * Scopes to clear too, as `in` names them. A collection does not know which scopes it has.
    * @default none
    */
   readonly groups?: readonly string[] | undefined

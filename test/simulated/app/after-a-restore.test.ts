@@ -7,7 +7,7 @@ import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import { keptActionsMax } from '../../../src/dynamo/core/limits.ts'
 import { text, type Peer, type TicketGrant } from '../../../src/entry/public.ts'
 import { prefixes } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
-import { actionsName, answersGroup } from '../../../src/app/keys/action-keys.ts'
+import { actionsName, answersScope } from '../../../src/app/keys/action-keys.ts'
 import { utf8 } from '../../../src/store/support/text.ts'
 import { ada as server } from '../../setup/dynamo/cast.ts'
 import { Stage } from './rules/stage.ts'
@@ -206,7 +206,7 @@ describe('actions', () => {
     const { cluster, backEnd, phone, page, sign } = await started()
     const restore = backUp(cluster, server)
     await cluster.ask(phone, async peer => {
-      const answers = peer.collection(actionsName, { of: text() }).in(answersGroup)
+      const answers = peer.collection(actionsName, { of: text() }).in(answersScope)
       answers
         .in('ben')
         .in(phone)

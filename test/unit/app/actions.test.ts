@@ -17,7 +17,7 @@ import { newId } from '../../../src/app/actions/stored.ts'
 import {
   answersList,
   begunList,
-  inboxGroupOf,
+  inboxScopeOf,
   inboxList
 } from '../../../src/app/keys/action-keys.ts'
 import { patienceMs } from '../../setup/patience.ts'
@@ -310,7 +310,7 @@ describe('bad input', () => {
 })
 
 describe('a changed page', () => {
-  const inboxOf = (sender: string) => [inboxList(inboxGroupOf(sender)), sender] as const
+  const inboxOf = (sender: string) => [inboxList(inboxScopeOf(sender)), sender] as const
 
   test('can write no other inbox, no answer and no entry', async () => {
     const { peer } = await logIn('ada')

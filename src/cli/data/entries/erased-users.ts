@@ -44,22 +44,22 @@ export class ErasedUsers {
   async had(keys: readonly Uint8Array[]): Promise<readonly boolean[]> {
     const owners = keys.map(key => {
       const [list = '', id = ''] = listAndIdOf(key)
-      const [collection, group] = partsOfList(list.split('/', 1)[0] ?? '')
+      const [collection, scope] = partsOfList(list.split('/', 1)[0] ?? '')
       const author = authorOf(id)
-      // Two users may own a key: the one whose private group it is in, and its author. These are
+      // Two users may own a key: the one whose private scope it is in, and its author. These are
       // the keys of their lockouts.
       return {
         collection,
-        ofGroup: group === undefined ? undefined : lockoutKeyOfGroup(group),
+        ofScope: scope === undefined ? undefined : lockoutKeyOfScope(scope),
         ofAuthor: author === undefined ? undefined : erasedKey(author)
       }
     })
     const lockouts = await this.#readLockouts(
-      owners.flatMap(({ ofGroup, ofAuthor }) => [ofGroup, ofAuthor])
+      owners.flatMap(({ ofScope, ofAuthor }) => [ofScope, ofAuthor])
     )
     return owners.map(
-      ({ collection, ofGroup, ofAuthor }) =>
-        lockouts.get(ofGroup)?.private.includes(collection) === true ||
+      ({ collection, ofScope, ofAuthor }) =>
+        lockouts.get(ofScope)?.private.includes(collection) === true ||
         lockouts.get(ofAuthor)?.entries === true
     )
   }
@@ -95,11 +95,11 @@ export class ErasedUsers {
 }
 
 /**
- * Returns the key of the lockout of the user whose private group this is. `userGroup` names such a
- * group by her encoded name or, if that is long, by `=` and its hash.
+ * Returns the key of the lockout of the user whose private scope this is. `userGroup` names such a
+ * scope by her encoded name or, if that is long, by `=` and its hash.
  */
-function lockoutKeyOfGroup(group: string): string | undefined {
-  if (/^=[\da-z]{19}$/.test(group)) return erasedKeyOfHash(group.slice(1))
-  const user = userOfKey(group)
+function lockoutKeyOfScope(scope: string): string | undefined {
+  if (/^=[\da-z]{19}$/.test(scope)) return erasedKeyOfHash(scope.slice(1))
+  const user = userOfKey(scope)
   return user === undefined ? undefined : erasedKey(user)
 }

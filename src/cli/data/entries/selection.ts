@@ -1,6 +1,6 @@
 /**
  * Turns `--list`, `--collection`, `--team` and `--user` into a filter on keys, for `undo`, `export`
- * and `import`. A *group* is one list of a collection: `tasks:firm` has the tasks of the team
+ * and `import`. A *scope* is one list of a collection: `tasks:firm` has the tasks of the team
  * `firm`.
  */
 import { authorOf, isChosenId, userGroup } from '../../../app/model/ids.ts'
@@ -72,23 +72,23 @@ export function selectionOf(
 }
 
 /** As with a grant, `board:4` covers `board:4:7` and `board:4/notes`, and not `board:42`. */
-const isUnder = (group: string, list: string): boolean =>
-  list.startsWith(group) && /^([:/]|$)/.test(list.slice(group.length, group.length + 1))
+const isUnder = (scope: string, list: string): boolean =>
+  list.startsWith(scope) && /^([:/]|$)/.test(list.slice(scope.length, scope.length + 1))
 
 /**
- * Tests whether a list is this group's part of one of the collections. `'all'` leaves out the
+ * Tests whether a list is this scope's part of one of the collections. `'all'` leaves out the
  * library's own lists, which begin with `@`.
  */
-function inGroup(group: string, collections: readonly string[] | 'all'): Selection['has'] {
+function inScope(scope: string, collections: readonly string[] | 'all'): Selection['has'] {
   return list => {
     const [name] = partsOfList(list)
     const isMeant = collections === 'all' ? !name.startsWith('@') : collections.includes(name)
-    return isMeant && isUnder(listOfParts([name, group]), list)
+    return isMeant && isUnder(listOfParts([name, scope]), list)
   }
 }
 
 function ofTeam(team: string, collection: string | undefined, model: Model | undefined): Selection {
-  // The team 42 and the user 42 have groups of the same name, so the model must say which
+  // The team 42 and the user 42 have scopes of the same name, so the model must say which
   // collections are the teams'. An id that a page has made looks like no user's name, and needs no
   // model.
   const allOfTeam = (): readonly string[] | 'all' =>
@@ -98,7 +98,7 @@ function ofTeam(team: string, collection: string | undefined, model: Model | und
     text: `the team ${team}`,
     list: collection && listOfParts([collection, team]),
     team: collection === undefined ? team : undefined,
-    has: inGroup(team, collections)
+    has: inScope(team, collections)
   }
 }
 
@@ -108,9 +108,9 @@ function ofUser(
   model: Model | undefined,
   withOwnEntries: boolean
 ): Selection {
-  const group = userGroup(user)
-  const isPrivate = inGroup(
-    group,
+  const scope = userGroup(user)
+  const isPrivate = inScope(
+    scope,
     collection === undefined
       ? (model?.privateCollections ?? failWithoutRules('user'))
       : [collection]
@@ -119,7 +119,7 @@ function ofUser(
     collection === undefined ? !list.startsWith('@') : isUnder(collection, list)
   return {
     text: `the user ${user}`,
-    list: collection && listOfParts([collection, group]),
+    list: collection && listOfParts([collection, scope]),
     has: withOwnEntries ? isShared : isPrivate,
     hasEntry: (list, id) => isPrivate(list) || authorOf(id) === user
   }

@@ -13,8 +13,8 @@ export type Row = MemberRow & AboutRow
 /** `undefined` for a key that is in no team's list of members. */
 export function teamRowOf(key: Uint8Array): readonly [team: string, id: string] | undefined {
   const [list = '', id = ''] = entryNameOf(key) ?? []
-  const [name, team, group] = partsOfList(list)
-  return name === teamListName && team !== undefined && group === undefined ? [team, id] : undefined
+  const [name, team, scope] = partsOfList(list)
+  return name === teamListName && team !== undefined && scope === undefined ? [team, id] : undefined
 }
 
 export function newestRowOf(siblings: Siblings): Row | undefined {

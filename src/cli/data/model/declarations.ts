@@ -5,16 +5,16 @@
 import { checkedKey, type CheckedRules } from '../../../app/model/rules.ts'
 import type { CollectionOptions } from '../../../store/api/collections.ts'
 
-/** A collection, or some of its groups, with the options that the app opens it with. */
+/** A collection, or some of its scopes, with the options that the app opens it with. */
 export interface Declaration {
   /** The name of the export, for messages. */
   readonly source: string
-  /** The collection's name and its groups. `anyText` stands for any group. */
+  /** The collection's name and its scopes. `anyText` stands for any scope. */
   readonly parts: readonly string[]
   readonly options: CollectionOptions<unknown>
 }
 
-/** The wildcard for any group. No name of an app has this character. */
+/** The wildcard for any scope. No name of an app has this character. */
 export const anyText = '\u{10FFFF}'
 
 /** The results of `defineModel`, under any names. */
@@ -28,7 +28,7 @@ export function modelsIn(exports: object): readonly CheckedRules[] {
 export function declaredBy({ model }: CheckedRules): readonly Declaration[] {
   return [...(model?.plainOptions() ?? [])].map(([name, options]) => ({
     source: 'model',
-    parts: model?.collections.get(name)?.scope === 'public' ? [name] : [name, anyText],
+    parts: model?.collections.get(name)?.audience === 'public' ? [name] : [name, anyText],
     options
   }))
 }

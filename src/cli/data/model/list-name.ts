@@ -1,17 +1,17 @@
-/** Splits and joins the name of a list, as `collection(name).in(group).in(subgroup)` makes it. */
+/** Splits and joins the name of a list, as `collection(name).in(scope).in(subscope)` makes it. */
 
-/** `board:7:a\:b` is the collection `board` with the groups `7` and `a:b`. */
-export function partsOfList(list: string): readonly [name: string, ...groups: string[]] {
+/** `board:7:a\:b` is the collection `board` with the scopes `7` and `a:b`. */
+export function partsOfList(list: string): readonly [name: string, ...scopes: string[]] {
   const end = list.indexOf(':')
   if (end < 0) return [list]
-  // Each group follows a colon, and runs to the next colon that no backslash escapes.
-  const groups = list.slice(end).matchAll(/:((?:\\.|[^:])*)/gs)
+  // Each scope follows a colon, and runs to the next colon that no backslash escapes.
+  const scopes = list.slice(end).matchAll(/:((?:\\.|[^:])*)/gs)
   return [
     list.slice(0, end),
-    ...Array.from(groups, ([, group = '']) => group.replaceAll(/\\(.)/gs, '$1'))
+    ...Array.from(scopes, ([, scope = '']) => scope.replaceAll(/\\(.)/gs, '$1'))
   ]
 }
 
-export function listOfParts([name = '', ...groups]: readonly string[]): string {
-  return [name, ...groups.map(group => group.replaceAll(/[\\:]/g, '\\$&'))].join(':')
+export function listOfParts([name = '', ...scopes]: readonly string[]): string {
+  return [name, ...scopes.map(scope => scope.replaceAll(/[\\:]/g, '\\$&'))].join(':')
 }

@@ -34,11 +34,11 @@ export class Model {
     return this.#definition !== undefined
   }
 
-  /** What to say if `list` is the bare name of a collection whose entries are all in groups. */
-  groupAdviceFor(list: string): string | undefined {
-    const scope = this.#definition?.collections.get(list)?.scope ?? 'public'
-    if (scope === 'public') return undefined
-    const [owner, flag] = scope === 'team' ? ['team', '--team ID'] : ['user', '--user NAME']
+  /** What to say if `list` is the bare name of a collection whose entries are all in scopes. */
+  scopeAdviceFor(list: string): string | undefined {
+    const audience = this.#definition?.collections.get(list)?.audience ?? 'public'
+    if (audience === 'public') return undefined
+    const [owner, flag] = audience === 'team' ? ['team', '--team ID'] : ['user', '--user NAME']
     return `each ${owner} has its own list of ${list}; name one with ${flag} --collection ${list}`
   }
 
@@ -54,7 +54,7 @@ export class Model {
   }
 
   /**
-   * `undefined` for a list that the model does not declare. A group has the type of its collection,
+   * `undefined` for a list that the model does not declare. A scope has the type of its collection,
    * unless a declaration names it more closely: of `records:*` and `records:*:*`, the second one
    * counts for `records:7:12`. Of two that are equally close, the higher `version` counts.
    */
@@ -85,9 +85,9 @@ export class Model {
 
   /** The list as the app opens it. Throws like {@link mustHave}. */
   open(peer: Pick<Peer, 'collection'>, list: string): Collection<unknown> {
-    const [name, ...groups] = partsOfList(list)
+    const [name, ...scopes] = partsOfList(list)
     const whole: Collection<unknown> = peer.collection(name, this.mustHave(list))
-    return groups.reduce((outer, group) => outer.in(group), whole)
+    return scopes.reduce((outer, scope) => outer.in(scope), whole)
   }
 }
 

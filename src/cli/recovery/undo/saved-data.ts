@@ -41,7 +41,7 @@ export interface Wanted {
   readonly clusterNames: ClusterNames
   /** The team whose members are wanted too. */
   readonly team: string | undefined
-  /** The list that was named, which may be a collection that has only groups. */
+  /** The list that was named, which may be a collection that has only scopes. */
   readonly list?: string | undefined
   readonly hasKey: (key: Uint8Array) => boolean
   readonly hasList: (list: string) => boolean
@@ -65,8 +65,8 @@ export class SavedData {
    * by its name.
    */
   readonly teamsOfThatName: Set<string> = new Set()
-  /** The first list found of the form `LIST:group`, where LIST is the list that was named. */
-  group: string | undefined
+  /** The first list found of the form `LIST:scope`, where LIST is the list that was named. */
+  scope: string | undefined
   /** When the newest of the backups was taken. */
   takenAtMs = 0
   readonly #wanted: Wanted
@@ -150,7 +150,7 @@ export class SavedData {
     // Only an owner has a replica, and an owner has the whole list.
     const list = kind === 'replica' ? listOf(key) : undefined
     if (list !== undefined && hasList(list)) this.wholeLists.add(list)
-    if (named !== undefined && list?.startsWith(`${named}:`) === true) this.group ??= list
+    if (named !== undefined && list?.startsWith(`${named}:`) === true) this.scope ??= list
     // A cached copy may be much older than the backup.
     const isCached = kind === 'kept'
     if (!isCached && (hasKey(key) || this.#isOfMembers(key, record))) this.#add(key, record)

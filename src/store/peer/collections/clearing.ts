@@ -31,8 +31,8 @@ export class Clearings {
   }
 
   /**
-   * Deletes a collection's own entries, and those of the groups that `options` names. `listOf`
-   * gives the list of a group.
+   * Deletes a collection's own entries, and those of the scopes that `options` names. `listOf`
+   * gives the list of a scope.
    */
   async clearCollection(
     list: string,

@@ -1,5 +1,5 @@
 /**
- * Collections: typed entries under the keys `[name, id]`, or `[name:group, id]`. This file has
+ * Collections: typed entries under the keys `[name, id]`, or `[name:scope, id]`. This file has
  * their options, and says what each write does.
  *
  * A *format* (`formats.ts`) converts between an entry's siblings and its value. The *editor*
@@ -171,7 +171,7 @@ export class Collections {
     const { editor } = this.#dependencies
     return this.amending.after(async () => {
       const result = await this.#clear(list, formats, options, before)
-      for (const each of [list, ...(options?.groups ?? []).map(group => groupOf(list, group))])
+      for (const each of [list, ...(options?.groups ?? []).map(scope => scopeOf(list, scope))])
         for (const cache of [this.#counts, this.#fields]) cache.markCleared(each, editor.nowMs)
       return result
     })
@@ -190,7 +190,7 @@ export class Collections {
     before?: BeforeDeletes
   ): Promise<ClearResult> {
     formats('').check?.(undefined)
-    const listOf = (group: string): string => groupOf(list, group)
+    const listOf = (scope: string): string => scopeOf(list, scope)
     return this.#dependencies.clearings.clearCollection(list, listOf, options, before)
   }
 
@@ -214,7 +214,7 @@ export class Collections {
       ...(isEncrypted(definition.of) && { isEncrypted: true }),
       type,
       version: definition.version,
-      in: group => this.#dataTypeCollection(groupOf(list, group), definition),
+      in: scope => this.#dataTypeCollection(scopeOf(list, scope), definition),
       clear: options => this.clearDataType(list, formats, options),
       put: async (id, value, options) => {
         const key = this.#keyToWrite(list, id)
@@ -343,7 +343,7 @@ export class Collections {
     return {
       ...collectionReads(this.#dependencies, list, formats),
       ...(isEncrypted(definition.codec) && { isEncrypted: true }),
-      in: group => this.#codecCollection(groupOf(list, group), definition),
+      in: scope => this.#codecCollection(scopeOf(list, scope), definition),
       clear: options => this.#clear(list, formats, options),
       put: async (id, context, value, options) => {
         const key = this.#keyToWrite(list, id)
@@ -594,13 +594,13 @@ function sealedFor(
 }
 
 /** Colons are escaped, so that `in('a:b')` and `in('a').in('b')` are different lists. */
-function groupOf(list: string, group: string): string {
-  if (typeof group !== 'string')
+function scopeOf(list: string, scope: string): string {
+  if (typeof scope !== 'string')
     throw new StoreError(
       'ERR_KEY_TYPE',
-      `in() needs the name of a group of ${JSON.stringify(list)} as a string, got ${kindOf(group)}.`
+      `in() needs the name of a group of ${JSON.stringify(list)} as a string, got ${kindOf(scope)}.`
     )
-  return `${list}:${group.replaceAll(/[\\:]/g, '\\$&')}`
+  return `${list}:${scope.replaceAll(/[\\:]/g, '\\$&')}`
 }
 
 function checkOptions<Options extends object>(name: unknown, options: Options): Options {

@@ -7,7 +7,7 @@ import { actionsMax } from '../../../../src/dynamo/core/limits.ts'
 import {
   answersList,
   decisionKey,
-  inboxGroupOf,
+  inboxScopeOf,
   inboxList,
   senderOf,
   stepKey
@@ -19,7 +19,7 @@ async function paying() {
   const shop = await openShop()
   const { cluster, device, onServer } = shop
   const sender = senderOf('ada', device)
-  const inbox = [inboxList(inboxGroupOf(sender)), sender] as const
+  const inbox = [inboxList(inboxScopeOf(sender)), sender] as const
   const sentAt: number[] = []
   const definitionsFor = ({ peer }: Process) => ({
     pay: defineAction({
@@ -231,7 +231,7 @@ test('a changed page gets no more answers kept than an inbox has room for', asyn
     name: 'like'
   }))
   const inbox = anyJson.encode([...stubs, ...more, { page: 1 }])
-  await onServer(peer => peer.put([inboxList(inboxGroupOf(sender)), sender], null, inbox))
+  await onServer(peer => peer.put([inboxList(inboxScopeOf(sender)), sender], null, inbox))
   serve(() => ({ like: doing(() => undefined) }))
   await cluster.run(20_000)
   expect([(await answers()).length, stage.failures]).toEqual([3, []])

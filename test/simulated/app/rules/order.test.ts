@@ -5,7 +5,7 @@ import { defineAction } from '../../../../src/app/actions/definition.ts'
 import type { Actions } from '../../../../src/app/actions/types.ts'
 import { toMapKey } from '../../../../src/dynamo/core/bytes/bytes.ts'
 import { text, type Live, type Peer, type SyncState } from '../../../../src/entry/public.ts'
-import { inboxGroupOf, inboxList, senderOf } from '../../../../src/app/keys/action-keys.ts'
+import { inboxScopeOf, inboxList, senderOf } from '../../../../src/app/keys/action-keys.ts'
 import { Stage } from './stage.ts'
 
 const recipesOf = (peer: Peer) => peer.collection('recipes', { of: text() })
@@ -168,7 +168,7 @@ async function withStoredAction(fields: object, opensActions: boolean) {
   await cluster.ask(device, async peer => {
     await recipesOf(peer).put('soup', 'Soup')
     const inbox = JSON.stringify([{ ...action, ...fields }, { page: 1 }])
-    await peer.put([inboxList(inboxGroupOf(sender)), sender], null, inbox)
+    await peer.put([inboxList(inboxScopeOf(sender)), sender], null, inbox)
   })
   return shop
 }

@@ -28,7 +28,7 @@ import {
   begunList,
   claimKey,
   decisionKey,
-  inboxGroupOf,
+  inboxScopeOf,
   inboxList,
   senderOf,
   stuckList
@@ -360,7 +360,7 @@ class RulesRun {
   /** Withdraws or renames a running action, and later sends it again. */
   #tamper({ device, token }: Sent): void {
     const sender = senderOf(device.user, device.name)
-    const key = [inboxList(inboxGroupOf(sender)), sender] as const
+    const key = [inboxList(inboxScopeOf(sender)), sender] as const
     const edit = (change: (list: ReturnType<typeof actionsIn>) => unknown): void =>
       unawaited(
         this.#stage

@@ -4,7 +4,7 @@ import { z } from 'zod'
 import { defineAction } from '../../../../src/app/actions/definition.ts'
 import { newId } from '../../../../src/app/actions/stored.ts'
 import { concurrentActionsMax } from '../../../../src/dynamo/core/limits.ts'
-import { inboxGroupOf, inboxList, senderOf } from '../../../../src/app/keys/action-keys.ts'
+import { inboxScopeOf, inboxList, senderOf } from '../../../../src/app/keys/action-keys.ts'
 import { doing } from './shop.ts'
 import { Stage } from './stage.ts'
 
@@ -31,7 +31,7 @@ test('a payment is done before any of the actions that hang has run out of time'
             const id = newId(cluster.peer(server).clock.wallMs() + at, new Uint8Array(8))
             return { id, order: at + 1, name, input: null }
           })
-          return peer.put([inboxList(inboxGroupOf(sender)), sender], null, JSON.stringify(actions))
+          return peer.put([inboxList(inboxScopeOf(sender)), sender], null, JSON.stringify(actions))
         })
       )
     )

@@ -1,6 +1,6 @@
 /**
- * The set of *groups* (lists of a collection) that a materialized view reads or writes. The options
- * `fromGroups` and `intoGroups` give a fixed array, or a list whose ids are the group names, such
+ * The set of *scopes* (lists of a collection) that a materialized view reads or writes. The options
+ * `fromGroups` and `intoGroups` give a fixed array, or a list whose ids are the scope names, such
  * as the list of all teams. Such a list is mirrored in memory from its change feed.
  */
 import type { CollectionChanges } from '../../store/api/changes.ts'
@@ -9,25 +9,25 @@ import type { Lifetime } from './lifetime.ts'
 import { Unreadable } from './reads.ts'
 import type { Groups } from './types.ts'
 
-export class NamedGroups {
-  /** The entry of each group, by the group's name. The groups of a fixed array have `undefined`. */
+export class NamedScopes {
+  /** The entry of each scope, by the scope's name. The scopes of a fixed array have `undefined`. */
   readonly entries: Map<string, unknown> = new Map()
   readonly feed: ChangeFeed<unknown> | undefined
   readonly #lifetime: Lifetime
-  readonly #onChange: (group: string) => void
+  readonly #onChange: (scope: string) => void
   readonly #changed = new Set<string>()
 
-  /** `onChange` is called for each group that has come, has gone, or may have another entry. */
-  constructor(lifetime: Lifetime, groups: Groups, onChange: (group: string) => void) {
+  /** `onChange` is called for each scope that has come, has gone, or may have another entry. */
+  constructor(lifetime: Lifetime, scopes: Groups, onChange: (scope: string) => void) {
     this.#lifetime = lifetime
     this.#onChange = onChange
-    if ('changes' in groups)
-      this.feed = new ChangeFeed(lifetime, groups, undefined, { handle: page => this.#apply(page) })
-    else for (const group of groups) this.entries.set(group, undefined)
+    if ('changes' in scopes)
+      this.feed = new ChangeFeed(lifetime, scopes, undefined, { handle: page => this.#apply(page) })
+    else for (const scope of scopes) this.entries.set(scope, undefined)
   }
 
   /**
-   * False until the list of groups is loaded. Until then, a group that is missing from `entries`
+   * False until the list of scopes is loaded. Until then, a scope that is missing from `entries`
    * may well exist.
    */
   get isCurrent(): boolean {
@@ -36,7 +36,7 @@ export class NamedGroups {
 
   #apply({ reset, changes, unreadable, isCurrent }: CollectionChanges<unknown>): void {
     if (reset) {
-      for (const group of this.entries.keys()) this.#changed.add(group)
+      for (const scope of this.entries.keys()) this.#changed.add(scope)
       this.entries.clear()
     }
     for (const { id, value } of changes) {
@@ -50,7 +50,7 @@ export class NamedGroups {
       this.#lifetime.report(error)
     }
     if (!isCurrent) return
-    for (const group of this.#changed) this.#onChange(group)
+    for (const scope of this.#changed) this.#onChange(scope)
     this.#changed.clear()
   }
 }
