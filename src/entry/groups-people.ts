@@ -17,7 +17,6 @@ export type {
   LockoutResult,
   People,
   PeopleFeature,
-  PeopleWithRoles,
   Person,
   Role,
   RosterChangeOptions,

@@ -37,7 +37,7 @@ test('every call, option, event, error code and command is in the reference, and
     allMembersOf(type).filter(ts.isMethodSignature).map(nameOf)
   const rowsOf = (names: readonly string[]): readonly string[] =>
     names.map(name => `| \`${name}\` |`)
-  const calls = ['Peer', 'DataTypeCollection', 'groups/Groups', 'People', 'PeopleWithRoles']
+  const calls = ['Peer', 'DataTypeCollection', 'groups/Groups', 'People']
     .flatMap(methodsOf)
     .map(name => `${name}(`)
   const allLimits = allLimitsTable()
@@ -100,7 +100,7 @@ const surroundings = `
   declare const model: import('./entry/teams.ts').Model<{ jobs: typeof items; settings: DataTypeCollection<string> }, 'boss', 'settings', never>
   declare const jobs: import('./entry/teams.ts').Asking<{ title: string; status: string }>
   declare const job: import('./entry/server.ts').RunningJob
-  declare const groups: import('./entry/groups.ts').GroupsWithRoles & { files: import('./entry/groups-files.ts').GroupFilesCalls } & { notifications: import('./entry/groups-notifications.ts').Notifications } & { history: import('./entry/groups-history.ts').GroupHistoryCalls }, group: import('./entry/groups.ts').Group
+  declare const groups: import('./entry/groups.ts').GroupsWithPeople & { files: import('./entry/groups-files.ts').GroupFilesCalls } & { notifications: import('./entry/groups-notifications.ts').Notifications } & { history: import('./entry/groups-history.ts').GroupHistoryCalls }, group: import('./entry/groups.ts').Group
   import { people } from './entry/groups-people.ts'
   import { history } from './entry/groups-history.ts'
   import { notifications } from './entry/groups-notifications.ts'

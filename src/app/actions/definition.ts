@@ -108,21 +108,6 @@ export interface Applying extends Pick<Deciding, 'user' | 'peerId' | 'id' | 'str
   once(step: string): { readonly requestId: string; readonly w: number; readonly sloppy: false }
 }
 
-/** A call leaves the type parameter `Side` at this default. */
-interface Caller {
-  readonly isCaller: true
-}
-
-/**
- * The function always has all `Facts`. A test that calls it by hand may leave out the `Later` ones,
- * which 0.3.0 did not have. Inside the function `Side` is any object, so the first branch holds.
- * Overloads would not do: the function would get the union of their parameters, which has no `step`.
- * `startJob` has a parameter of its own, because a caller of 0.5.0 may name `Side`.
- */
-type Given<Facts, Later extends keyof Facts, Side> = Side extends { readonly isCaller?: never }
-  ? Facts
-  : Omit<Facts, Later> & Partial<Facts>
-
 /** One kind of action. */
 export interface ActionDefinition<
   Schema extends StandardSchemaV1 = StandardSchemaV1,
@@ -142,9 +127,9 @@ export interface ActionDefinition<
    *
    * @example const decide = (input: { id: string }) => ({ id: input.id, at: Date.now() })
    */
-  decide<Side extends object = Caller>(
+  decide(
     input: StandardSchemaV1.InferOutput<Schema>,
-    deciding: Given<Deciding, 'sentAt', Side>
+    deciding: Deciding
   ): Plan | Refusal | Promise<Plan | Refusal>
   /**
    * Carries the plan out. It runs again if it throws, or if its back end crashes or is cut off. The
@@ -158,10 +143,7 @@ export interface ActionDefinition<
    *
    * @example const apply = (plan: { id: string }) => applying.update(likes, plan.id, () => 0)
    */
-  apply<Side extends object = Caller, SideOfJobs extends object = Caller>(
-    plan: NoInfer<Plan>,
-    applying: Given<Applying, 'step', Side> & NoInfer<Given<StartingJobs, 'startJob', SideOfJobs>>
-  ): unknown
+  apply(plan: NoInfer<Plan>, applying: Applying & StartingJobs): unknown
 }
 
 /** An app's actions by name. */

@@ -70,7 +70,7 @@ export class Reads {
   /** Resolves to the value, to `undefined`, or to an `Unreadable`. */
   async value(list: Lists<unknown>, id: string): Promise<unknown> {
     try {
-      const { value, error } = await this.#read(options => getEntry(list, id, options))
+      const { value, error } = await this.#read(options => list.get(id, options))
       return error === undefined ? value : new Unreadable(error)
     } catch (error) {
       if (hasCode(error, decodingErrors)) return new Unreadable(error)
@@ -161,19 +161,4 @@ function fromOwners<Result extends { readonly from?: Source }>(result: Result): 
 
 function hasEntries(list: object): list is Pick<Collection<unknown>, 'entries'> {
   return 'entries' in list
-}
-
-/**
- * Reads an entry. An app's wrapper of a collection that was written for 0.3.0 has no `get`, so
- * there an update that writes nothing reads the entry.
- */
-async function getEntry(
-  list: Lists<unknown>,
-  id: string,
-  options: GetOptions
-): Promise<{ readonly value: unknown; readonly error?: unknown; readonly from?: Source }> {
-  if (list.get !== undefined) return await list.get(id, options)
-  let value: unknown
-  await list.update(id, old => void (value = old), options)
-  return { value }
 }

@@ -11,11 +11,8 @@ import type { Derivation } from './types.ts'
 interface Contender {
   /** Derivations with identical inputs give the same rows, and can run side by side. */
   readonly inputs: readonly unknown[]
-  /**
-   * The lists that it reads and writes. A copy of an earlier release in the same process does not
-   * set this.
-   */
-  readonly flow?: Flow
+  /** The lists that it reads and writes. */
+  readonly flow: Flow
   readonly start: () => Derivation
   current: Derivation
   isPaused: boolean

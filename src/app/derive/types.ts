@@ -15,9 +15,10 @@ export interface DerivedRow<Value> {
 }
 
 /** The calls that `derive` makes of a collection of either kind. */
-export interface Lists<Value> extends Pick<Collection<Value>, 'list' | 'changes' | 'update'> {
-  /** `get` is optional, because a wrapper that was written for 0.3.0 has no `get`. */
-  readonly get?: Collection<Value>['get']
+export interface Lists<Value> extends Pick<
+  Collection<Value>,
+  'list' | 'changes' | 'get' | 'update'
+> {
   in(group: string): Lists<Value>
 }
 

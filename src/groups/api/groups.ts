@@ -3,7 +3,7 @@ import type { Live } from '../../store/support/live.ts'
 import type { Invite } from '../../store/api/invite.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import type { People, PeopleFeature, PeopleWithRoles } from './people.ts'
+import type { People, PeopleFeature } from './people.ts'
 
 /** A group, as this device knows it. */
 export interface Group {
@@ -217,21 +217,18 @@ export interface GroupsFeature<Name extends string, Calls> {
 /** The calls that these options add to `Groups`, such as `groups.files`. */
 export type AddedCalls<Options> = {
   readonly [
-    Name in keyof Options & ('files' | 'notifications')
-  ]: Options[Name] extends GroupsFeature<Name, infer Calls> ? Calls : unknown
-  // Options that merely may have a history add nothing, so that a fake needs no `history`.
-} & (Options extends { readonly history: GroupsFeature<'history', infer Calls> }
-  ? { readonly history: Calls }
-  : unknown)
-
-/** The groups with the calls of `People`. A test can fake this type without the calls for roles. */
-export interface GroupsWithPeople extends Groups {
-  /** The user's name and devices, and the members of her groups. */
-  readonly people: People
+    Name in keyof Options as Options[Name] extends GroupsFeature<string, unknown> ? Name : never
+  ]: Options[Name] extends GroupsFeature<string, infer Calls> ? Calls : never
 }
 
 /** What `openGroups` gives with the option `people`. */
-export interface GroupsWithRoles extends GroupsWithPeople {
+export interface GroupsWithPeople extends Groups {
   /** The user's name and devices, and the members of her groups with their roles. */
-  readonly people: PeopleWithRoles
+  readonly people: People
+}
+
+/** What the hooks need of the result of `openGroups`, beside its public calls. It is not exported. */
+export interface InnerGroups extends Groups {
+  /** A name that changes whenever the group's peer must be opened again, as after a new link. */
+  peerNameOf(group: Group): string
 }

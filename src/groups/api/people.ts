@@ -179,7 +179,7 @@ export interface RosterChangeOptions {
   readonly force?: boolean
 }
 
-/** The calls of `groups.people` for names, removals and devices. */
+/** The calls of `groups.people`. */
 export interface People {
   /**
    * The user's name in all her groups: empty until she sets it, and `undefined` until it is read.
@@ -258,16 +258,8 @@ export interface People {
    * @example await groups.people.linkDevice(location.href, { confirm: () => confirm('Did you make this link?') })
    */
   linkDevice(link: string | URL, options: LinkDeviceOptions): Promise<boolean>
-}
-
-/**
- * All calls of `groups.people`. The calls for roles, invitations, unsent edits and lockouts are apart
- * from `People`, so that a fake of `People` need not have them.
- */
-export interface PeopleWithRoles extends People {
   /**
-   * Gives a person another role. She need not be online, and the link changes, as in a removal. From
-   * the first call on, the group needs release 0.10.0 on each device.
+   * Gives a person another role. She need not be online, and the link changes, as in a removal.
    *
    * @throws StoreError `ERR_USAGE` if no owner would be left, or if an owner makes herself a viewer.
    * `ERR_NOT_FOUND` if that person is not in the group, and the errors of `remove`
@@ -362,4 +354,6 @@ export interface PeopleWithRoles extends People {
 export interface PeopleFeature {
   /** Names the feature. All other fields of the value are private. */
   readonly feature: 'people'
+  /** This field only carries the type of the calls. It is never set at run time. */
+  readonly calls?: People
 }

@@ -1,5 +1,11 @@
 /** React's hooks for the groups that a browser remembers. */
-import type { Group, Groups, GroupsState, GroupsWithPeople } from '../../groups/api/groups.ts'
+import type {
+  Group,
+  Groups,
+  GroupsState,
+  GroupsWithPeople,
+  InnerGroups
+} from '../../groups/api/groups.ts'
 import type { Notifications, NotificationsState } from '../../groups/api/notifications.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { GroupPeople } from '../../groups/api/people.ts'
@@ -28,9 +34,7 @@ export function useGroups(groups: Groups): readonly Group[] | undefined {
  */
 export function useGroupPeer(groups: Groups, id: string | undefined): Peer | undefined {
   const group = useGroups(groups)?.find(each => each.id === id)
-  // An app's fake of `Groups` lacks this private method.
-  const named = groups as { peerNameOf?(group: Group): string }
-  const cluster = group && (named.peerNameOf?.(group) ?? group.invite.cluster)
+  const cluster = group && (groups as InnerGroups).peerNameOf(group)
   // These options only name the shared peer, which `groups` starts with its own.
   const options = cluster === undefined ? undefined : { cluster, storage: `group ${id}` }
   return usePeerFrom(() => groups.open(id as string), options)

@@ -1,7 +1,7 @@
 /** React's hook for the edits that a group never got, and a helper that shows such an edit. */
 import { useEffect, useState } from 'react'
 import type { Collection } from '../../store/api/collections.ts'
-import type { Group, GroupsWithRoles } from '../../groups/api/groups.ts'
+import type { Group, GroupsWithPeople } from '../../groups/api/groups.ts'
 import type { UnsentEdit, UnsentEdits } from '../../groups/api/people.ts'
 
 /** The value of `useUnsentEdits`. */
@@ -17,7 +17,7 @@ export interface StrandedEdits extends UnsentEdits {
  * @example const count = useUnsentEdits(groups, group, console.error)?.edits.length
  */
 export function useUnsentEdits(
-  groups: GroupsWithRoles,
+  groups: GroupsWithPeople,
   group: Group,
   onError: (error: unknown) => void
 ): StrandedEdits | undefined {

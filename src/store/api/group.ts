@@ -53,20 +53,14 @@ export interface GroupOptions {
 }
 
 export interface GroupCalls {
-  // TypeScript erases `Erased` when it compares overloads, so the first one fits a callback with any
-  // argument. A wrapper's parameter has a type only if both overloads have that type parameter.
   /**
    * Returns a live value with the other members that are `online`, whether one of them has stored this
    * device's writes (`isShared`), and whether this device is still catching up (`isReceiving`).
    * In a tab that does not run the peer, it is up to date only while it has a subscriber.
    *
-   * @example peer.group().subscribe(({ online, isShared }) => console.log(online.length, isShared))
-   */
-  group<Erased = unknown>(options?: GroupOptions & NoInfer<Erased>): Live<GroupState>
-  /**
    * With `progress: true`, the state also says how far the first download has come.
    *
-   * @example const { firstSync, syncedAt } = peer.group({ progress: true }).snapshot()
+   * @example peer.group().subscribe(({ online, isShared }) => console.log(online.length, isShared))
    */
-  group<_Erased = unknown>(options?: GroupOptions): Live<GroupState>
+  group(options?: GroupOptions): Live<GroupState>
 }

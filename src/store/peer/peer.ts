@@ -363,9 +363,7 @@ export class PublicPeer extends EventTarget implements Peer {
   }
 
   group(options?: GroupOptions): Live<GroupState> {
-    // As a callback, this method is passed whatever its caller has, such as an event or an index.
-    const isOptions = Object.prototype.toString.call(options) === '[object Object]'
-    const reader = new OptionReader('group options', isOptions ? options : undefined, ['progress'])
+    const reader = new OptionReader('group options', options, ['progress'])
     const hasProgress = reader.boolean('progress', false)
     reader.finish()
     return hasProgress

@@ -61,9 +61,7 @@ function functionsOf(modules: readonly Module[]): readonly Call[] {
 function sections(calls: readonly Call[], called = (name: string): string => name): string {
   return paragraphs(
     [...new Set(calls.map(nameOf))].flatMap(name => {
-      const overloads = calls.filter(
-        call => nameOf(call) === name && tagOf(call, 'hidden') === undefined
-      )
+      const overloads = calls.filter(call => nameOf(call) === name)
       return [`### ${code(called(name))}`, ...overloads.map(call => described(called(name), call))]
     })
   )

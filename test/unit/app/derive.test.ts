@@ -170,19 +170,6 @@ test('a row that reads back differently stays, and is reported once', async () =
   expect(errors).toMatchObject([{ details: { source: { id: 'post' } } }])
 })
 
-test('a wrapper of 0.3.0, which has no `get`, can be written into', async () => {
-  const { server } = testing
-  const from = server.collection('posts', { of: text() })
-  const tags = server.collection('tags', { of: set() })
-  await from.put('post', 'tea milk tea')
-  const { get: _get, ...into } = tags
-  const errors: unknown[] = []
-  const rows = (words: string) => [{ value: words.split(' ') }]
-  await derive(server, { from, into, rows, onError: error => errors.push(error) }).settled()
-  expect((await tags.get('post')).value).toEqual(['milk', 'tea'])
-  expect(errors).toMatchObject([{ details: { source: { id: 'post' } } }])
-})
-
 test('a group whose name is too long for a list holds nobody up', async () => {
   const { boards, derivation, errors } = await boardApp()
   await boards.put(':'.repeat(700), ['ada'])

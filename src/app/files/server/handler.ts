@@ -42,9 +42,6 @@ import {
 import { Uploads } from './uploads.ts'
 import type { TeamQuotas } from './usage.ts'
 
-/** `deleteGroup` resolved to `void` in 0.3.0, and still does where a program expects that. */
-type DeletedOrVoid<Wanted> = Wanted extends void ? Wanted : DeletedFiles
-
 /** Answers a request, and never rejects. Its calls are the app's own, and ask for no grant. */
 export interface FilesHandler<Extra = void> {
   (request: Request, extra: Extra): Promise<Response>
@@ -55,27 +52,11 @@ export interface FilesHandler<Extra = void> {
    */
   delete(file: { readonly path: string }): Promise<void>
   /**
-   * Deletes all files of a group, and resolves to `DeletedFiles`. Take away its grants first, or
-   * devices upload more.
+   * Deletes all files of a group. Take away its grants first, or devices upload more.
    *
    * @example const { files, bytes } = await handle.deleteGroup('board:42', { subgroups: true })
    */
-  deleteGroup<Wanted = DeletedFiles>(
-    this: void,
-    group: string,
-    options?: GroupOptions
-  ): Promise<DeletedOrVoid<Wanted>>
-  /**
-   * The compiler takes the last signature for `groups.map(handle.deleteGroup)`, which passes an index.
-   * It has the type parameter of the first, so that a wrapper's parameters get their types.
-   *
-   * @hidden
-   */
-  deleteGroup<Wanted = DeletedFiles>(
-    this: void,
-    group: string,
-    options?: GroupOptions | number
-  ): Promise<Wanted & DeletedFiles & void>
+  deleteGroup(this: void, group: string, options?: GroupOptions): Promise<DeletedFiles>
   /**
    * A page of the files of a group.
    *
@@ -321,9 +302,7 @@ export function filesHandler<Extra = void>(
   }
   return Object.assign(handle, {
     delete: (file: unknown) => files.delete(file),
-    deleteGroup: (group: unknown, given?: unknown) =>
-      // `groups.map(handle.deleteGroup)` passes an index.
-      files.deleteGroup(group, typeof given === 'number' ? undefined : given),
+    deleteGroup: (group: unknown, given?: unknown) => files.deleteGroup(group, given),
     filesOf: (user: string) => files.pathsOf(user),
     eraseDeleted: (user: string) => files.eraseDeleted(user),
     shareWith: (teamQuotas: TeamQuotas) => {

@@ -56,15 +56,7 @@ const keyNames = ['accessKeyId', 'secretAccessKey', 'sessionToken']
  */
 export function s3Storage(
   options: (S3Options & Pick<S3Credentials, 'sessionToken'>) | S3RoleOptions
-): FileStorage
-/**
- * The compiler takes the last signature for `Parameters<typeof s3Storage>`.
- *
- * @hidden
- */
-export function s3Storage(options: S3Options): FileStorage
-/** @hidden */
-export function s3Storage(options: S3Options | S3RoleOptions): FileStorage {
+): FileStorage {
   const names = ['bucketUrl', ...keyNames, 'credentials', 'region']
   const reader = new OptionReader('s3Storage options', options, names)
   const url = needed(reader, 'bucketUrl').replace(/\/$/, '')

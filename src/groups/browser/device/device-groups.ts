@@ -16,6 +16,7 @@ import type {
   CreateGroupOptions,
   Group,
   Groups,
+  InnerGroups,
   GroupsOptions,
   GroupsState,
   JoinGroupOptions,
@@ -23,7 +24,7 @@ import type {
 } from '../../api/groups.ts'
 import type { Invite } from '../../../store/api/invite.ts'
 import type { Peer } from '../../../store/api/peer.ts'
-import type { PeopleWithRoles } from '../../api/people.ts'
+import type { People } from '../../api/people.ts'
 import { readInvite } from '../../../store/engine/invite/invite.ts'
 import { inviteError, isInvitationLink } from '../../../store/engine/invite/link-fields.ts'
 import { isReadOnly, supersedes } from '../../../store/peer/derived-invites.ts'
@@ -61,12 +62,12 @@ const nameLengthMax = 1000
 const idBytes = 8
 const featureNames = ['people', 'files', 'notifications', 'history'] as const
 
-export class DeviceGroups implements Groups {
+export class DeviceGroups implements InnerGroups {
   /**
    * These four fields hold the calls that the options of the same names add. The public types of
    * the calls come with those options.
    */
-  readonly people: PeopleWithRoles | undefined
+  readonly people: People | undefined
   readonly files: unknown
   readonly notifications: unknown
   readonly history: unknown

@@ -5,7 +5,7 @@
 import type { Group, GroupsOptions } from '../../api/groups.ts'
 import type { Invite } from '../../../store/api/invite.ts'
 import type { Peer } from '../../../store/api/peer.ts'
-import type { PeopleWithRoles, PeopleFeature } from '../../api/people.ts'
+import type { People, PeopleFeature } from '../../api/people.ts'
 import type { PeerStart } from '../../people/device-person.ts'
 import type { PeopleHost } from '../../people/records/host.ts'
 import type { MissingPart } from '../../files/types.ts'
@@ -39,7 +39,7 @@ export interface FilesOfEdits {
 }
 
 export interface PeopleHooks {
-  readonly calls: PeopleWithRoles
+  readonly calls: People
   readonly host: PeopleHost
   describe(
     record: GroupRecord

@@ -9,7 +9,7 @@ import { webOrigin } from '../../../adapters/system/web-origin.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { Invite } from '../../../store/api/invite.ts'
 import type { Peer } from '../../../store/api/peer.ts'
-import type { GroupPeople, PeopleWithRoles } from '../../api/people.ts'
+import type { GroupPeople, People } from '../../api/people.ts'
 import { atMost } from '../../../store/support/wait.ts'
 import { supersedes } from '../../../store/peer/derived-invites.ts'
 import { DevicePerson, type PeerStart } from '../../people/device-person.ts'
@@ -40,7 +40,7 @@ export const browserPeople: AttachablePeople = {
 }
 
 class BrowserPeople implements PeopleHooks {
-  readonly calls: PeopleWithRoles
+  readonly calls: People
   readonly host: PeopleHost
   readonly #channelName: string
   readonly #person: DevicePerson

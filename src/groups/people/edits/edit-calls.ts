@@ -4,7 +4,7 @@
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { Peer } from '../../../store/api/peer.ts'
-import type { PeopleWithRoles, UnsentEdit } from '../../api/people.ts'
+import type { People, UnsentEdit } from '../../api/people.ts'
 import { OptionReader } from '../../../store/support/option-reader.ts'
 import { accept, withMissingEdits, type MissingEdit } from './accept-edits.ts'
 import { encodeEdits, shownEdit } from '../formats/edits-file.ts'
@@ -16,7 +16,7 @@ import { discardEdits, unsentEditsOf } from './unsent-edits.ts'
 import { hasUploaded } from '../rosters/link-cleanup.ts'
 
 export type EditCalls = Pick<
-  PeopleWithRoles,
+  People,
   'unsentEdits' | 'discardUnsentEdits' | 'readEdits' | 'acceptEdits'
 >
 

@@ -2,14 +2,14 @@
 /** @jsxImportSource react */
 import { createContext, use, type ComponentType, type ReactNode } from 'react'
 import { StoreError } from '../../../dynamo/core/errors.ts'
-import type { Group, GroupsWithRoles } from '../../../groups/api/groups.ts'
+import type { Group, GroupsWithPeople } from '../../../groups/api/groups.ts'
 import type { Peer } from '../../../store/api/peer.ts'
 import { englishWords, type DialogWords } from './words.ts'
 
 /** The props of `DialogsProvider`. */
 export interface DialogsOptions {
   /** The result of `openGroups` with the option `people`. */
-  readonly groups: GroupsWithRoles
+  readonly groups: GroupsWithPeople
   /** The address to which every link leads. That page shows `LinkOpener`. */
   readonly page: string
   /** Gets the error of a call that the user has started. Show its message, also above an open dialog. */

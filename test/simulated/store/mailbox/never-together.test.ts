@@ -55,13 +55,9 @@ test('sent waits for a relay that is away only with the option shared', async ()
   expect(await cluster.runUntil(() => isSent)).toBe(true)
 })
 
-test('group works as a callback that is passed an argument', async () => {
+test('group refuses an option that it does not know', async () => {
   const { group, ada } = mailboxGroup()
   await group.visit([ada], async peer => {
-    expect(['one', new Event('click')].map(peer.group.bind(peer))).toEqual([
-      peer.group(),
-      peer.group()
-    ])
     expect(() => peer.group({ progres: true } as never)).toThrow('progress')
   })
 })
