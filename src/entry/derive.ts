@@ -4,4 +4,4 @@
  * @packageDocumentation
  */
 export { derive } from '../app/derive/derive.ts'
-export type { Derivation, DerivedRow, DeriveOptions, Groups } from '../app/derive/types.ts'
+export type { Derivation, DerivedRow, DeriveOptions, ScopeNames } from '../app/derive/types.ts'

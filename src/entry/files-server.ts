@@ -12,7 +12,7 @@ export type {
   DeletedFiles,
   FileListOptions,
   FilePage,
-  GroupOptions
+  FileGroupOptions
 } from '../app/files/server/stored-files.ts'
 export type { S3Credentials } from '../adapters/buckets/s3-keys.ts'
 export { s3Storage, type S3Options, type S3RoleOptions } from '../app/files/server/s3-storage.ts'

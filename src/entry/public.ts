@@ -94,7 +94,7 @@ export type {
   RingHealth,
   Spread
 } from '../dynamo/core/ring/change-plan.ts'
-export type { Role } from '../dynamo/core/members/ticket.ts'
+export type { TicketRole } from '../dynamo/core/members/ticket.ts'
 export type {
   ExpireTicketsOptions,
   ExpireTicketsResult,

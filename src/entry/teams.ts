@@ -40,8 +40,8 @@ export type {
 } from '../app/model/rules.ts'
 export type {
   EarlyTeamOf,
-  Invitation,
-  InviteOptions,
+  TeamInvitation,
+  TeamInviteOptions,
   MembersState,
   NewInvitation,
   OwnCollections,

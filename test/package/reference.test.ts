@@ -37,7 +37,7 @@ test('every call, option, event, error code and command is in the reference, and
     allMembersOf(type).filter(ts.isMethodSignature).map(nameOf)
   const rowsOf = (names: readonly string[]): readonly string[] =>
     names.map(name => `| \`${name}\` |`)
-  const calls = ['Peer', 'DataTypeCollection', 'groups/Groups', 'People']
+  const calls = ['Peer', 'DataTypeCollection', 'Groups', 'People']
     .flatMap(methodsOf)
     .map(name => `${name}(`)
   const allLimits = allLimitsTable()
@@ -144,12 +144,4 @@ test('the examples of the calls and data types compile', () => {
         `${lineAt(start)}: ${ts.flattenDiagnosticMessageText(messageText, ' ')}`
     )
   ).toEqual([])
-})
-
-test('a table of a type whose name two entry points use must name its entry point', () => {
-  const tableOf = (type: string): string =>
-    regenerated(`<!-- generated: fields ${type} -->\n<!-- end -->`)
-  expect(() => tableOf('Invitation')).toThrow('write ENTRY/Invitation')
-  expect(tableOf('groups-people/Invitation')).toContain('`expiresAtMs`')
-  expect(tableOf('teams/Invitation')).toContain('`expiresAt`')
 })

@@ -7,7 +7,7 @@ import type { CollectionChanges } from '../../store/api/changes.ts'
 import { ChangeFeed } from './change-feed.ts'
 import type { Lifetime } from './lifetime.ts'
 import { Unreadable } from './reads.ts'
-import type { Groups } from './types.ts'
+import type { ScopeNames } from './types.ts'
 
 export class NamedScopes {
   /** The entry of each scope, by the scope's name. The scopes of a fixed array have `undefined`. */
@@ -18,7 +18,7 @@ export class NamedScopes {
   readonly #changed = new Set<string>()
 
   /** `onChange` is called for each scope that has come, has gone, or may have another entry. */
-  constructor(lifetime: Lifetime, scopes: Groups, onChange: (scope: string) => void) {
+  constructor(lifetime: Lifetime, scopes: ScopeNames, onChange: (scope: string) => void) {
     this.#lifetime = lifetime
     this.#onChange = onChange
     if ('changes' in scopes)

@@ -5,7 +5,7 @@
 import type { Collection } from '../../store/api/collections.ts'
 
 /** Names of scopes, or a collection whose ids are their names. */
-export type Groups<Value = unknown> = readonly string[] | Pick<Collection<Value>, 'changes'>
+export type ScopeNames<Value = unknown> = readonly string[] | Pick<Collection<Value>, 'changes'>
 
 /** An entry of a derived list. */
 export interface DerivedRow<Value> {
@@ -27,7 +27,7 @@ export interface DeriveOptions<Source, Value, Group = undefined> {
   /** The collection of the sources. */
   readonly from: Lists<Source>
   /** The scopes of `from` that are read. @default the collection's own list */
-  readonly fromGroups?: Groups<Group> | undefined
+  readonly fromGroups?: ScopeNames<Group> | undefined
   /**
    * The collection of the derived lists. Any entry in them that `rows` does not give is deleted.
    */
@@ -36,7 +36,7 @@ export interface DeriveOptions<Source, Value, Group = undefined> {
    * The scopes of `into` that are written. A row for any other scope is left out.
    * @default the collection's own list
    */
-  readonly intoGroups?: Groups | undefined
+  readonly intoGroups?: ScopeNames | undefined
   /**
    * Gives the rows of one source, at most one for each scope. It also gets the entry of
    * `fromGroups` that names the source's scope, and must depend on its arguments alone. A row has

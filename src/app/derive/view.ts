@@ -11,7 +11,7 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 import { kindOf } from '../../store/support/text.ts'
 import { digestOf } from './digest.ts'
 import { Unreadable } from './reads.ts'
-import type { DerivedRow, DeriveOptions, Groups, Lists } from './types.ts'
+import type { DerivedRow, DeriveOptions, ScopeNames, Lists } from './types.ts'
 
 /** The scope that stands for a collection's own list. */
 export const ownList = ''
@@ -22,9 +22,9 @@ export type SourcePath = readonly [scope: string, ...subscopes: string[]]
 /** The options of `derive`, and what only a model can tell. */
 export interface View {
   readonly from: Lists<unknown>
-  readonly fromGroups?: Groups | undefined
+  readonly fromGroups?: ScopeNames | undefined
   readonly into: Lists<unknown>
-  readonly intoGroups?: Groups | undefined
+  readonly intoGroups?: ScopeNames | undefined
   readonly version?: string | number | undefined
   rows(
     source: unknown,

@@ -38,7 +38,7 @@ export interface TeamSummary<Rules extends AppRules = TeamRules> {
 }
 
 /** An invitation that has not been withdrawn. It has no secret, and all members see it. */
-export interface Invitation<Rules extends AppRules = TeamRules> {
+export interface TeamInvitation<Rules extends AppRules = TeamRules> {
   /** The id that `withdraw` takes. */
   readonly id: string
   /** The role that its guests get. */
@@ -58,7 +58,7 @@ export interface NewInvitation {
 }
 
 /** Options of `invite`. */
-export interface InviteOptions {
+export interface TeamInviteOptions {
   /** How long guests can join by it, from a second to 366 days. @default 7 days */
   readonly lifetimeMs?: number | undefined
 }
@@ -68,7 +68,7 @@ export interface MembersState<Rules extends AppRules = TeamRules> {
   /** In the order of the users' names. */
   readonly members: readonly TeamMember<Rules>[]
   /** The oldest first. */
-  readonly invitations: readonly Invitation<Rules>[]
+  readonly invitations: readonly TeamInvitation<Rules>[]
   /** False until the first read. */
   readonly isKnown: boolean
   /** Why the list cannot be read. */
@@ -129,7 +129,7 @@ export interface Team<Rules extends AppRules = TeamRules> extends TeamInfo<Rules
    *
    * @example const link = `https://app.example/#${(await team.invite('member')).code}`
    */
-  invite(this: void, role: RoleOf<Rules>, options?: InviteOptions): Promise<NewInvitation>
+  invite(this: void, role: RoleOf<Rules>, options?: TeamInviteOptions): Promise<NewInvitation>
   /**
    * Ends an invitation. Those who have joined by it stay.
    *
@@ -341,7 +341,7 @@ export interface TeamServer<Rules extends AppRules = TeamRules> {
     this: void,
     team: string,
     role: RoleOf<Rules>,
-    options?: InviteOptions
+    options?: TeamInviteOptions
   ): Promise<NewInvitation>
   /**
    * Ends an invitation.

@@ -8,7 +8,7 @@ import { utf8Bytes } from '../../store/support/text.ts'
 import { mustBeUser } from '../../store/support/user-name.ts'
 import { isTeamId } from '../model/ids.ts'
 import { teamLimits } from '../model/team-limits.ts'
-import type { InviteOptions } from '../members/types.ts'
+import type { TeamInviteOptions } from '../members/types.ts'
 
 /** The input of the action `@teams`. */
 export type Input = { readonly team: string } & (
@@ -85,7 +85,7 @@ export function checkedInput(given: unknown): Input {
   return { type, ...Object.fromEntries(known) } as Input
 }
 
-export function lifetimeOf(options: InviteOptions | undefined): number {
+export function lifetimeOf(options: TeamInviteOptions | undefined): number {
   const { invitationMsDefault, invitationMsMax } = teamLimits
   const reader = new OptionReader('invite options', options, ['lifetimeMs'])
   const lifetimeMs = reader.integer('lifetimeMs', invitationMsDefault, 1000, invitationMsMax)

@@ -1,5 +1,5 @@
 /** `dynamesh ticket`: lets one peer into a cluster with an authority. */
-import type { Role } from '../../dynamo/core/members/ticket.ts'
+import type { TicketRole } from '../../dynamo/core/members/ticket.ts'
 import { issueTicket } from '../../platforms/nodejs/authority.ts'
 import { clusterKey } from '../access/secrets.ts'
 import { usageError } from '../shell/invocation/arguments.ts'
@@ -103,7 +103,7 @@ export const ticketCommand: Command = {
     const ticket = issueTicket(signingKey.key, {
       cluster,
       peerId: invocation.argument('PEER') ?? '',
-      role: invocation.text('role') as Role | undefined,
+      role: invocation.text('role') as TicketRole | undefined,
       grants: grants.length > 0 ? grants : undefined,
       limits: Object.values(limits).some(limit => limit !== undefined) ? limits : undefined,
       lifetimeMs: invocation.number('lifetime')

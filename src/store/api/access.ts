@@ -1,5 +1,5 @@
 /** The public types of tickets, grants and revocation. */
-import type { Role } from '../../dynamo/core/members/ticket.ts'
+import type { TicketRole } from '../../dynamo/core/members/ticket.ts'
 
 /**
  * Fetches a ticket for this peer from your server. `signal` aborts when the peer has stopped
@@ -98,7 +98,7 @@ export interface TicketOptions {
    * and revoke.
    * @default 'client'
    */
-  readonly role?: Role | undefined
+  readonly role?: TicketRole | undefined
   /**
    * Up to 1,024, for a client only. A request costs the same however many there are. A user can
    * fill a new list offline only if a grant covers it already, as `'board:ada'` covers
@@ -123,7 +123,7 @@ export interface TicketOptions {
 
 /** The ticket that a peer holds. */
 export interface TicketInfo {
-  readonly role: Role
+  readonly role: TicketRole
   /** Milliseconds since 1970; `undefined` for never. */
   readonly expiresAt: number | undefined
 }

@@ -78,17 +78,10 @@ export function exportsOf(module: Module): ReadonlyMap<string, ts.Symbol> {
 export const declarationsOf = (symbol: ts.Symbol): readonly ts.Declaration[] =>
   symbol.declarations ?? []
 
-/**
- * The export of this name. If modules export different things under one name, the name must begin
- * with its entry point, as in `groups-people/Invitation`.
- */
-function exported(qualifiedName: string): ts.Symbol {
-  const [name = '', entry] = qualifiedName.split('/').toReversed()
-  const searched = modules.filter(module => entry === undefined || module === `entry/${entry}`)
-  const [symbol, other] = new Set(searched.flatMap(module => exportsOf(module).get(name) ?? []))
-  if (symbol === undefined) throw new Error(`no module of the reference exports ${qualifiedName}`)
-  if (other !== undefined)
-    throw new Error(`modules export different things as ${name}, so write ENTRY/${name}`)
+/** The export of this name. `exports.test.ts` makes sure that a name means one thing. */
+function exported(name: string): ts.Symbol {
+  const [symbol] = modules.flatMap(module => exportsOf(module).get(name) ?? [])
+  if (symbol === undefined) throw new Error(`no module of the reference exports ${name}`)
   return symbol
 }
 

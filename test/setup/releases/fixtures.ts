@@ -6,7 +6,7 @@ import { execFileSync } from 'node:child_process'
 import { existsSync, mkdtempSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
-import type { Role } from '../../../src/entry/public.ts'
+import type { TicketRole } from '../../../src/entry/public.ts'
 import { projectFolder } from '../project.ts'
 import { whoseTurn } from '../sample.ts'
 import type { StoredCollection, StoredData, StoredEntry, StoredValue } from './stored-data.ts'
@@ -58,7 +58,7 @@ export interface Expected {
     readonly key: string
     readonly authority: string
     readonly ticket: string
-    readonly role: Role
+    readonly role: TicketRole
     readonly peerId: string
     readonly revoked: string
     readonly data: StoredData

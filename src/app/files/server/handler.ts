@@ -37,7 +37,7 @@ import {
   type DeletedFiles,
   type FileListOptions,
   type FilePage,
-  type GroupOptions
+  type FileGroupOptions
 } from './stored-files.ts'
 import { Uploads } from './uploads.ts'
 import type { TeamQuotas } from './usage.ts'
@@ -56,7 +56,7 @@ export interface FilesHandler<Extra = void> {
    *
    * @example const { files, bytes } = await handle.deleteGroup('board:42', { subgroups: true })
    */
-  deleteGroup(this: void, group: string, options?: GroupOptions): Promise<DeletedFiles>
+  deleteGroup(this: void, group: string, options?: FileGroupOptions): Promise<DeletedFiles>
   /**
    * A page of the files of a group.
    *

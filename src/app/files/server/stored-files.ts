@@ -32,7 +32,7 @@ import { Usage } from './usage.ts'
 import { wraps, wrapsUpload } from './wrapped-storage.ts'
 
 /** The options of `deleteGroup`. */
-export interface GroupOptions {
+export interface FileGroupOptions {
   /**
    * Includes the groups that a grant for this one covers: for `board:4` that is `board:4/notes` and
    * `board:4:7`, and not `board:42`.
@@ -42,7 +42,7 @@ export interface GroupOptions {
 }
 
 /** The options of `list`. */
-export interface FileListOptions extends GroupOptions {
+export interface FileListOptions extends FileGroupOptions {
   /** The `next` of the page before. @default the first page */
   readonly after?: string | undefined
   /** The most files of a page, up to 10,000. @default 1,000 */

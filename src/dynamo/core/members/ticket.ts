@@ -31,11 +31,11 @@ import type { Grant } from './grants.ts'
  * What a peer may do: a *replica* keeps others' data, a *client* only makes requests, an *operator*
  * may also evict, revoke and issue.
  */
-export type Role = 'replica' | 'client' | 'operator'
+export type TicketRole = 'replica' | 'client' | 'operator'
 
 /** The content of a ticket, apart from its holder. */
 export interface TicketTerms {
-  readonly role: Role
+  readonly role: TicketRole
   /** The grants of a client. Other roles may read and write every key. */
   readonly grants: readonly Grant[]
   /** When the ticket expires, in milliseconds since 1970, or 0 for never. */
@@ -93,7 +93,7 @@ interface Verifier {
 /** How far the clock of a ticket's issuer may be ahead. */
 export const clockSkewMsMax = 60_000
 
-export const roles: readonly Role[] = ['replica', 'client', 'operator']
+export const roles: readonly TicketRole[] = ['replica', 'client', 'operator']
 
 /** The numbers of a ticket's protobuf fields. The limits take one number each. */
 const ROLE = 1
