@@ -9,13 +9,7 @@ import type { Peer } from '../store/api/peer.ts'
 import type { PeerOptions } from '../store/api/options.ts'
 import { moveGroupWith } from '../store/peer/move-group.ts'
 import { startInBrowser } from '../platforms/browser/browser-start.ts'
-import type * as Engine from '../platforms/browser/browser-engine.ts'
 import type * as Migrations from '../platforms/earlier-releases/browser-migrations.ts'
-import { platformBefore } from '../platforms/browser/page-platform.ts'
-import {
-  releasedPlatform,
-  type ReleasedPlatform
-} from '../platforms/earlier-releases/released-platform.ts'
 
 export * from './public.ts'
 export { indexedDbStorage } from '../adapters/indexeddb/indexeddb-storage.ts'
@@ -50,35 +44,13 @@ rowMigration.provide(async () => (await importMigrations()).migration)
  */
 export function createPeer(options: PeerOptions): Promise<Peer> {
   return startInBrowser(options, {
-    engine: importEngine,
-    member: importMember,
+    engine: () => import('../platforms/browser/browser-engine.ts'),
+    member: () => import('../platforms/browser/browser-member.ts'),
     mailboxes: () => import('../platforms/browser/browser-mailboxes.ts'),
     firstVisit: () => import('../platforms/browser/browser-first-visit.ts'),
     secret: () => import('../platforms/browser/browser-secret.ts'),
     outbox: () => import('../platforms/browser/browser-outbox.ts')
   })
-}
-
-/**
- * What a peer in a browser runs on. Its signatures, network and address checks throw `ERR_USAGE`
- * until libp2p has loaded, which this call begins. Importing libp2p here would make some bundlers
- * load it before the first draw of every app.
- *
- * @deprecated `createPeer` makes its own. For a storage, use `tabStorage` or `memoryStorage`.
- */
-export function browserPlatform(): ReleasedPlatform {
-  // If the engine does not load, the parts that need it say so when they are called.
-  importEngine().catch(() => undefined)
-  return releasedPlatform(platformBefore(page => loaded?.engineParts(page, importMember)))
-}
-
-const importMember: Engine.LoadMember = () => import('../platforms/browser/browser-member.ts')
-
-let loaded: typeof Engine | undefined
-
-async function importEngine(): Promise<typeof Engine> {
-  loaded = await import('../platforms/browser/browser-engine.ts')
-  return loaded
 }
 
 /**

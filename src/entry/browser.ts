@@ -17,10 +17,6 @@ import * as member from '../platforms/browser/browser-member.ts'
 import * as mailboxes from '../platforms/mailboxes.ts'
 import * as secret from '../platforms/browser/browser-secret.ts'
 import { startInBrowser } from '../platforms/browser/browser-start.ts'
-import {
-  releasedPlatform,
-  type ReleasedPlatform
-} from '../platforms/earlier-releases/released-platform.ts'
 
 export * from './public.ts'
 export { indexedDbStorage } from '../adapters/indexeddb/indexeddb-storage.ts'
@@ -43,15 +39,6 @@ export function createPeer(options: PeerOptions): Promise<Peer> {
     secret: async () => secret,
     outbox: async () => storedOutbox
   })
-}
-
-/**
- * What a peer in a browser runs on.
- *
- * @deprecated `createPeer` makes its own. For a storage, use `tabStorage` or `memoryStorage`.
- */
-export function browserPlatform(): ReleasedPlatform {
-  return releasedPlatform(engine.browserPlatform(async () => member))
 }
 
 /**

@@ -51,8 +51,6 @@ export { recordHash } from '../dynamo/core/versions/record-hash.ts'
 export type Sibling<Value extends records.ValueSize = Uint8Array> = records.Sibling<Value>
 /** Everything known about a key. Never changed in place. */
 export type StoredRecord<Value extends records.ValueSize = Uint8Array> = records.StoredRecord<Value>
-// oxlint-disable-next-line typescript/no-deprecated -- earlier programs import it
-export { nextDot } from '../dynamo/core/versions/next-dot.ts'
 
 export {
   type Actor,
@@ -81,8 +79,3 @@ export {
   siblingsMax,
   valueBytesMax
 } from '../dynamo/core/limits.ts'
-/**
- * @deprecated Import the bounds that are exported by name, like `keyBytesMax`. The others are
- * internal.
- */
-export * as limits from '../dynamo/core/published-limits.ts'

@@ -13,7 +13,6 @@ import { PublicPeer } from '../store/peer/peer.ts'
 import { startPeer } from '../store/peer/service/start.ts'
 
 export * from './public.ts'
-export { nodejsPlatform }
 export { authorityOf, createKey, issueTicket } from '../platforms/nodejs/authority.ts'
 export { filesystemStorage } from '../adapters/filesystem/filesystem-storage.ts'
 

@@ -26,7 +26,7 @@ row('kB, gzipped', 'at once: ours', 'dependencies', 'in all: ours', 'dependencie
 const app = await measure('a real app', sizedApp)
 await measure('every export', 'src/entry/browser-split.ts')
 await measure('dynamesh/unsplit', 'src/entry/browser.ts')
-const core = await measure('dynamesh/core', 'test/setup/sized-core.ts')
+const core = await measure('dynamesh/core', 'src/entry/core.ts')
 for (const entry of [
   'react',
   'yjs',

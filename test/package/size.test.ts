@@ -51,8 +51,6 @@ test('a member without the option mailbox has two more scripts, and no code of m
   expect(app.memberScripts).toBe(app.clientScripts + 2)
 })
 
-test('our code in dynamesh/core has at most 12.5 kB without the deprecated table of limits', async () => {
-  expect((await bundleSize('test/setup/sized-core.ts', 'ours')).all).toBeLessThanOrEqual(
-    budgetBytes.core
-  )
+test('our code in dynamesh/core has at most 12.5 kB', async () => {
+  expect((await bundleSize('src/entry/core.ts', 'ours')).all).toBeLessThanOrEqual(budgetBytes.core)
 })

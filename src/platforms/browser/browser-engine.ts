@@ -44,7 +44,7 @@ export type LoadMember = () => Promise<
 >
 
 /** The platform of a browser tab. */
-export function browserPlatform(
+function browserPlatform(
   loadMember: LoadMember,
   clock?: ReturnType<typeof workerClock>
 ): PeerPlatform {
@@ -61,7 +61,7 @@ async function offeredBytes(): Promise<number | undefined> {
   }
 }
 
-export function engineParts(
+function engineParts(
   { clock, random }: PageParts,
   loadMember: LoadMember,
   earlyDial?: EarlyDial

@@ -13,19 +13,18 @@ import { systemClock } from '../../adapters/system/system-clock.ts'
 import { systemRandom } from '../../adapters/system/system-random.ts'
 import { Inspector } from '../../dynamo/protocol/inspection/inspector.ts'
 import { startMailboxes } from '../mailboxes.ts'
-import { memberCodeWith } from '../../store/peer/service/member-code.ts'
-import { releasedPlatform, type ReleasedPlatform } from '../earlier-releases/released-platform.ts'
+import { memberCodeWith, type PeerPlatform } from '../../store/peer/service/member-code.ts'
 import { rowMigration } from '../../store/engine/disk/earlier-releases/row-migration.ts'
 
 export function platformWith(
   network: Pick<Libp2pNetworkOptions, 'transports' | 'published'>
-): ReleasedPlatform {
+): PeerPlatform {
   rowMigration.provide(
     () => import('../../store/engine/disk/earlier-releases/migration/migration.ts')
   )
   const clock = systemClock()
   const random = systemRandom()
-  return releasedPlatform({
+  return {
     defaults: {
       weight: 4,
       durable: true,
@@ -55,5 +54,5 @@ export function platformWith(
     isLocal,
     checkAddress,
     onGoodbye: () => () => undefined
-  })
+  }
 }

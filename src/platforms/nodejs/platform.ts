@@ -1,12 +1,8 @@
-/**
- * The default platform under Node.js. Apps compile the declarations of this file, so those must
- * name no type of libp2p.
- */
+/** The default platform under Node.js. */
 import { nodejsTransports } from '../../adapters/libp2p/transports.nodejs.ts'
-import type { ReleasedPlatform } from '../earlier-releases/released-platform.ts'
+import type { PeerPlatform } from '../../store/peer/service/member-code.ts'
 import { platformWith } from './platform-parts.ts'
 
-/** The Node.js platform. */
-export function nodejsPlatform(): ReleasedPlatform {
+export function nodejsPlatform(): PeerPlatform {
   return platformWith({ transports: nodejsTransports })
 }

@@ -3,11 +3,11 @@ import { afterEach } from 'vitest'
 import { webOrigin } from '../../../src/adapters/system/web-origin.ts'
 import {
   memoryStorage,
-  nodejsPlatform,
   type Peer,
   type PeerOptions,
   type Storage
 } from '../../../src/entry/nodejs.ts'
+import { nodejsPlatform } from '../../../src/platforms/nodejs/platform.ts'
 import { checkPeerOptions } from '../../../src/store/engine/input/options.ts'
 import { libraryVersion } from '../../../src/store/peer/tabs/channel.ts'
 import { lead, type Term } from '../../../src/store/peer/tabs/leader.ts'

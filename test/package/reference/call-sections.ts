@@ -55,7 +55,6 @@ function functionsOf(modules: readonly Module[]): readonly Call[] {
     .filter(([name], index) => exports.findIndex(([other]) => other === name) === index)
     .flatMap(([, symbol]) => declarationsOf(symbol).filter(ts.isFunctionDeclaration))
     .filter((call, at, all) => call.body === undefined || all[at - 1]?.name?.text !== nameOf(call))
-    .filter(call => !nameOf(call).endsWith('Platform'))
 }
 
 function sections(calls: readonly Call[], called = (name: string): string => name): string {

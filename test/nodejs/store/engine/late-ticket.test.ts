@@ -1,13 +1,8 @@
 /** A page starts its peer over several tasks, and a slow login may answer in any of them. */
 import { setImmediate } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
-import {
-  authorityOf,
-  createKey,
-  createPeer,
-  issueTicket,
-  nodejsPlatform
-} from '../../../../src/entry/nodejs.ts'
+import { authorityOf, createKey, createPeer, issueTicket } from '../../../../src/entry/nodejs.ts'
+import { nodejsPlatform } from '../../../../src/platforms/nodejs/platform.ts'
 import { PublicPeer } from '../../../../src/store/peer/peer.ts'
 import { startPeer } from '../../../../src/store/peer/service/start.ts'
 

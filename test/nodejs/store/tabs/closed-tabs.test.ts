@@ -1,11 +1,11 @@
 import { expect, onTestFinished, test } from 'vitest'
 import {
   memoryStorage,
-  nodejsPlatform,
   type Peer,
   type PeerOptions,
   type Storage
 } from '../../../../src/entry/nodejs.ts'
+import { nodejsPlatform } from '../../../../src/platforms/nodejs/platform.ts'
 import type { ScanRange } from '../../../../src/dynamo/ports/storage.ts'
 import { summedKey } from '../../../../src/dynamo/protocol/machine/meta-rows.ts'
 import { prefixes } from '../../../../src/dynamo/protocol/machine/storage-layout.ts'

@@ -5,13 +5,13 @@ import {
   createInvite,
   createPeer,
   memoryStorage,
-  nodejsPlatform,
   readOnlyInvite,
   record,
   text,
   type Invite,
   type Peer
 } from '../../../../src/entry/nodejs.ts'
+import { nodejsPlatform } from '../../../../src/platforms/nodejs/platform.ts'
 import { startRelay } from '../../../../src/entry/relay.ts'
 import { segmentName, segmentNumberOf } from '../../../../src/relay-formats/listing.ts'
 import { temporaryFolder } from '../../../setup/peers.ts'
