@@ -142,12 +142,12 @@ function namedAuthorities(invocation: Invocation): readonly string[] {
 }
 
 /** The text of the file that the flag `--<what>-file` names. */
-export async function readPrivateFile(
+export function readPrivateFile(
   terminal: Terminal,
   file: string,
   what: 'secret' | 'key' | 'ticket' | 'http-token' | 'invite'
 ): Promise<string> {
-  const { text, isGuessed } = await readTextFile(
+  return readTextFile(
     terminal,
     file,
     fileBytesMax,
@@ -157,11 +157,6 @@ export async function readPrivateFile(
       ? unreadableError(terminal, error, what)
       : error
   })
-  if (isGuessed && what === 'secret')
-    terminal.note(
-      `warning: ${file} is read as UTF-16. Earlier versions read another secret from such a file. Save it as UTF-8.`
-    )
-  return text
 }
 
 /**

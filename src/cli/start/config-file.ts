@@ -23,7 +23,7 @@ export async function readConfigFile(
   file: string,
   flags: Flags
 ): Promise<ReadonlyMap<string, FlagValue>> {
-  const { text } = await readTextFile(terminal, file, configBytesMax, 'ERR_CONFIG')
+  const text = await readTextFile(terminal, file, configBytesMax, 'ERR_CONFIG')
   return configValues(file, text, flags)
 }
 

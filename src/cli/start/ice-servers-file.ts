@@ -27,7 +27,7 @@ export async function iceServersFrom(
 }
 
 async function read(terminal: Terminal, file: string): Promise<readonly IceServer[]> {
-  const { text } = await readTextFile(terminal, file, fileBytesMax, 'ERR_CONFIG')
+  const text = await readTextFile(terminal, file, fileBytesMax, 'ERR_CONFIG')
   const servers = iceServersIn(parsed(text))
   if (servers !== undefined) return servers
   throw new StoreError(

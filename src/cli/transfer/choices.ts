@@ -83,7 +83,7 @@ export const importFlags: Flags = {
   encoding: {
     kind: 'text',
     value: 'NAME',
-    help: 'Such as windows-1251. Default: UTF-8, UTF-16 or, for CSV, Windows-1252.'
+    help: 'Such as windows-1252 or utf-16le. Default: utf-8.'
   }
 }
 
@@ -120,7 +120,7 @@ export function importChoicesOf(invocation: Invocation): ImportChoices {
       'Europe/Berlin',
       timeZone => new Intl.DateTimeFormat('en', { timeZone, timeZoneName: 'longOffset' })
     ),
-    encoding: known(invocation, 'encoding', 'windows-1251', name => new TextDecoder(name).encoding)
+    encoding: known(invocation, 'encoding', 'windows-1252', name => new TextDecoder(name).encoding)
   }
 }
 

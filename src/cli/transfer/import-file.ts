@@ -6,12 +6,11 @@
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { usageError } from '../shell/invocation/arguments.ts'
 import { bytesOf } from '../shell/terminal/backup-file.ts'
-import { encodingOf } from '../shell/terminal/text-file.ts'
 import type { BadRecords } from './bad-records.ts'
 import type { ImportChoices } from './choices.ts'
-import { csvEncoding, decodedChunks, type CsvEncoding } from './csv/encoding.ts'
 import { findHeader, type Header } from './csv/header.ts'
 import { cellsByColumn, csvRows, idColumnOf } from './csv/rows.ts'
+import { decodedChunks } from './decoded-chunks.ts'
 import { recordTexts, type RecordText } from './record-texts.ts'
 import { badFile, listed } from './faults.ts'
 import type { ImportedRecord, RecordRules } from './records.ts'
@@ -46,7 +45,6 @@ const likelyJsonStart = /^[\s,\p{Cc}]*([[{]|$)/u
 export class ImportFile {
   readonly #source: Source
   readonly #reader: RowReader
-  #encoding: CsvEncoding | undefined
   #header: Header | undefined
 
   constructor(source: Source) {
@@ -62,11 +60,8 @@ export class ImportFile {
   /** What was assumed, or left out, in the records that have been read. */
   get warnings(): readonly string[] {
     const { unknown, values } = this.#reader
-    const sample = this.#encoding?.sample
     const line = this.#header?.line ?? 1
     return [
-      sample !== undefined &&
-        `the file is read as Windows-1252, as in ${listed([sample])}; --encoding names another`,
       line > 1 && `the header is in line ${line}, and what is above it is left out`,
       unknown.size > 0 && `these columns are left out: ${listed([...unknown])}`,
       values.datesAsText.size > 0 &&
@@ -118,21 +113,19 @@ export class ImportFile {
     const reader = this.#reader
     let count = 0
     if ((await this.#format()) === 'json') {
-      for await (const place of recordTexts(this.#bytes(), choices.encoding)) {
+      for await (const place of recordTexts(this.#text())) {
         const number = ++count
         yield [place, () => reader.fromJson(place.text, number)]
       }
       return
     }
-    this.#encoding ??= await csvEncoding(this.#bytes(), choices.encoding)
-    const { name } = this.#encoding
-    this.#header ??= await findHeader(decodedChunks(this.#bytes(), name), choices.separator, cell =>
+    this.#header ??= await findHeader(this.#text(), choices.separator, cell =>
       reader.columns.isExpected(cell, rules.fieldOf(rules.list ?? ''))
     )
     const header = this.#header
     if (header === undefined) return
     const id = choices.makesIds ? undefined : idColumnOf(header, reader.columns)
-    for await (const { cells, line } of csvRows(decodedChunks(this.#bytes(), name), header)) {
+    for await (const { cells, line } of csvRows(this.#text(), header)) {
       const number = ++count
       yield [
         { text: cells.join(), line, column: 1 },
@@ -152,11 +145,15 @@ export class ImportFile {
     // The magic numbers of ZIP, which `.xlsx` uses, and of the older `.xls`.
     if (/^(504b0304|d0cf11e0)/.test(bytes.toString('hex', 0, 4)))
       throw badFile('this is a workbook or a ZIP archive; save the sheet as CSV, or unpack it', 1)
-    const start = new TextDecoder(encodingOf(bytes)).decode(bytes)
+    const start = new TextDecoder(choices.encoding).decode(bytes)
     const isJson = tableExtension.test(name)
       ? surelyJsonStart.test(start)
       : jsonExtension.test(name) || likelyJsonStart.test(start)
     return isJson ? 'json' : 'csv'
+  }
+
+  #text(): AsyncIterable<string> {
+    return decodedChunks(this.#bytes(), this.#source.choices.encoding)
   }
 
   async *#bytes(): AsyncIterable<Uint8Array> {

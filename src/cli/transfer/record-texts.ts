@@ -4,7 +4,6 @@
  * `jq` prints them.
  */
 import type { StoreError } from '../../dynamo/core/errors.ts'
-import { encodingOf } from '../shell/terminal/text-file.ts'
 import { recordCharactersMax } from './limits.ts'
 import { badFile } from './faults.ts'
 
@@ -33,40 +32,11 @@ const separators = new Set([space, tab, comma, byteOrderMark, recordSeparator])
 
 /** Throws `ERR_VALUE_MALFORMED` where no further record can be found. */
 export async function* recordTexts(
-  chunks: AsyncIterable<Uint8Array>,
-  encoding?: string
+  chunks: AsyncIterable<string>
 ): AsyncGenerator<RecordText, void> {
   const splitter = new Splitter()
-  let decoder: TextDecoder | undefined
-  for await (const chunk of chunks) {
-    decoder ??= new TextDecoder(encoding ?? encodingOf(chunk), { fatal: true })
-    yield* decoded(splitter, decoder, chunk)
-  }
-  if (decoder !== undefined) yield* decoded(splitter, decoder, undefined)
+  for await (const chunk of chunks) yield* splitter.take(chunk)
   yield* splitter.end()
-}
-
-function* decoded(
-  splitter: Splitter,
-  decoder: TextDecoder,
-  chunk: Uint8Array | undefined
-): Iterable<RecordText> {
-  let text: string
-  try {
-    text = decoder.decode(chunk, { stream: chunk !== undefined })
-  } catch {
-    yield* splitter.take(readableStart(chunk, decoder.encoding))
-    throw splitter.fault(
-      'it is not text in UTF-8 or UTF-16; save the file as UTF-8, or name its --encoding'
-    )
-  }
-  yield* splitter.take(text)
-}
-
-/** The text before the first fault. A chunk may begin with the rest of a character. */
-export function readableStart(chunk: Uint8Array | undefined, encoding: string): string {
-  const rough = new TextDecoder(encoding).decode(chunk).replace(/^\uFFFD{1,3}/, '')
-  return rough.slice(0, Math.max(rough.indexOf('\uFFFD'), 0))
 }
 
 /**
@@ -110,15 +80,16 @@ class Splitter {
     if (this.#openRecord.text.length <= recordCharactersMax) return
     // A bracket may be missing. The text so far is yielded, because parsing it tells where.
     yield this.#openRecord
-    throw this.fault(`the record of line ${this.#openRecord.line} has not ended yet`)
+    throw this.#fault(`the record of line ${this.#openRecord.line} has not ended yet`)
   }
 
   *end(): Iterable<RecordText> {
     if (this.#openRecord !== undefined) yield this.#openRecord
-    else if (this.#isInArray) throw this.fault("the array has no ']', so the file may be cut short")
+    else if (this.#isInArray)
+      throw this.#fault("the array has no ']', so the file may be cut short")
   }
 
-  fault(why: string): StoreError {
+  #fault(why: string): StoreError {
     return badFile(why, this.#line)
   }
 

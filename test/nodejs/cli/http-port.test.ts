@@ -32,7 +32,7 @@ beforeAll(async () => {
     httpPort: 0,
     httpTokenFile: saved(
       'server.token',
-      Buffer.from(`\uFEFF# saved by Notepad\r\n${token}\r\n${olderToken}\r\n`, 'utf16le')
+      `\uFEFF# saved by Notepad\r\n${token}\r\n${olderToken}\r\n`
     ),
     httpCollections: saved(
       'collections.mjs',

@@ -31,17 +31,11 @@ const ticket = issueTicket(key, { cluster: 'shop', peerId: authority, role: 'rep
 const password = 'k9$Lm=2xQ!vR7&pZ4wT@'
 const base64 = 'Zk3vQ9xT1bHs7LwPq2Rn8YcJ5mUe0AdG4iKoV6tXyB+fNzC/hWjMrE3lSgDu9paO'
 
-const utf16be = (text: string): Buffer => Buffer.from(text, 'utf16le').swap16()
 const encodings: Readonly<Record<string, (text: string) => Buffer>> = {
   'UTF-8': text => Buffer.from(text),
   'UTF-8 with a byte order mark and CRLF': text =>
     Buffer.from(`\uFEFF${text.replaceAll('\n', '\r\n')}`),
-  'UTF-8 with CR': text => Buffer.from(text.replaceAll('\n', '\r')),
-  'UTF-16 as PowerShell writes it': text =>
-    Buffer.from(`\uFEFF${text.replaceAll('\n', '\r\n')}`, 'utf16le'),
-  'UTF-16LE without a byte order mark': text => Buffer.from(text, 'utf16le'),
-  'UTF-16BE': text => utf16be(`\uFEFF${text}`),
-  'UTF-16BE without a byte order mark': utf16be
+  'UTF-8 with CR': text => Buffer.from(text.replaceAll('\n', '\r'))
 }
 
 /** A terminal in a new folder, which has `content` in a file named `saved`. */
@@ -156,6 +150,8 @@ describe('a secret file', () => {
 
   test.each([
     ['Latin-1', Buffer.from(`${secret}ü\n`, 'latin1')],
+    ['UTF-16', Buffer.from(`\uFEFF${secret}\r\n`, 'utf16le')],
+    ['UTF-16 without a byte order mark', Buffer.from(secret, 'utf16le')],
     ['UTF-32', Buffer.from(`\uFEFF${secret}`.replace(/./gs, '$&\0'), 'utf16le')],
     [
       'UTF-8 with a line of UTF-16',
@@ -166,17 +162,9 @@ describe('a secret file', () => {
       Buffer.concat([Buffer.from(`\uFEFF${secret}\r\n`, 'utf16le'), Buffer.from(`${oldSecret}\n`)])
     ]
   ])('in %s is refused for its encoding', async (_what, bytes) => {
-    expect(await refusalOf(secretsOf(bytes))).toContain('is not text in UTF-8 or UTF-16')
-  })
-
-  test('that earlier versions read as another secret is not taken silently', async () => {
-    const notes: string[] = []
-    await entry(
-      await terminalWith(Buffer.from(secret, 'utf16le'), {}, notes),
-      '--secret-file',
-      'saved'
+    expect(await refusalOf(secretsOf(bytes))).toContain(
+      'is not text in UTF-8. Save the same text as UTF-8'
     )
-    expect(notes).toEqual([expect.stringContaining('read as UTF-16')])
   })
 
   test('is not printed when it is given as the configuration', async () => {
@@ -186,11 +174,9 @@ describe('a secret file', () => {
     expect(stderr).not.toContain(secret.slice(-11))
   })
 
-  test('from PowerShell, with comments, starts a peer that lets in only who has the secret', async () => {
+  test('from Notepad, with comments, starts a peer that lets in only who has the secret', async () => {
     const comment = '# secret of the shop cluster, do not share'
-    const { folder } = await terminalWith(
-      Buffer.from(`\uFEFF${comment}\r\n${secret}\r\n# ${oldSecret}\r\n`, 'utf16le')
-    )
+    const { folder } = await terminalWith(`\uFEFF${comment}\r\n${secret}\r\n# ${oldSecret}\r\n`)
     const edge = new RunningPeer(join(folder, 'data'), [
       '--cluster',
       'shop',

@@ -79,7 +79,7 @@ export async function putEntry(request: PutRequest, model: Model): Promise<boole
 }
 
 function jsonIn(bytes: Uint8Array): unknown {
-  const { text } = textIn(bytes, 'The value', 'ERR_USAGE')
+  const text = textIn(bytes, 'The value', 'ERR_USAGE')
   const parsed = parseJson(text)
   if ('value' in parsed) return parsed.value
   throw usageError(

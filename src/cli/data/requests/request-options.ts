@@ -13,7 +13,7 @@ import type { Flags, Invocation } from '../../shell/invocation/command.ts'
 import { readTextFile } from '../../shell/terminal/text-file.ts'
 import type { Terminal } from '../../shell/terminal/terminal.ts'
 
-/** The longest file of a context: its base64url text in UTF-16, and white space around it. */
+/** The longest file of a context: its base64url text, and white space around it. */
 const contextTextBytesMax: number = 4 * contextTokenBytesMax
 
 const encoder = new TextEncoder()
@@ -139,7 +139,7 @@ export async function givenContext(
   if (text !== undefined) return parseContext(text, '--context')
   if (file === undefined) return undefined
   const saved = await readTextFile(terminal, file, contextTextBytesMax, 'ERR_CONTEXT_MALFORMED')
-  return parseContext(bareToken(saved.text), `The context in ${file}`)
+  return parseContext(bareToken(saved), `The context in ${file}`)
 }
 
 function parseContext(text: string, where: string): Uint8Array {

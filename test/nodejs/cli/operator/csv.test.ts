@@ -58,17 +58,34 @@ test('a table comes in as people save it', async () => {
     `\uFEFF${german}`,
     `sep=;\n${german}`,
     `Jobs of "May", by title, price\nID;7\n\n${german}`,
-    Buffer.from(german.replace('€', '\x80'), 'latin1'),
-    Buffer.from(`\uFEFF${german.replaceAll(';', '\t')}`, 'utf16le'),
+    german.replaceAll(';', '\t'),
     'id, title, price, done\ra, "Müller, ""5 €""\r\nBad", "1,234.5", yes\r007, "b ", , 0'
   ])
     expect(await imported(form)).toMatchObject({
       a: { title: 'Müller, "5 €"\r\nBad', price: 1234.5, done: true },
       '007': { title: 'b ', price: 0, done: false }
     })
-  const russian = Buffer.from('id,title\na,\xCA\xF0\xE0\xED', 'latin1')
-  expect(await imported(russian)).toMatch(/line 2: .*--encoding/)
-  expect(await imported(russian, '--encoding windows-1251')).toMatchObject({ a: { title: 'Кран' } })
+})
+
+test('a table that is not UTF-8 is refused, until --encoding names its encoding', async () => {
+  const { imported } = await firm()
+  const utf16 = (text: string): Buffer => Buffer.from(text, 'utf16le')
+  for (const [bytes, line, encoding, title] of [
+    [Buffer.from('id,title\na,M\xFCller 5 \x80', 'latin1'), 2, 'windows-1252', 'Müller 5 €'],
+    [Buffer.from('id,title\na,\xCA\xF0\xE0\xED', 'latin1'), 2, 'windows-1251', 'Кран'],
+    [utf16('\uFEFFid\ttitle\r\na\tMüller\r\n'), 1, 'utf-16le', 'Müller'],
+    // The next three are valid UTF-8.
+    [utf16('id,title\na,Bath'), 1, 'utf-16le', 'Bath'],
+    [utf16('id,title\na,Bath').swap16(), 1, 'utf-16be', 'Bath'],
+    [Buffer.from('id,title\na,x\0y\n'), 2, 'utf-8', 'x\0y']
+  ] as const) {
+    expect(await imported(bytes)).toMatch(new RegExp(`line ${line}: .*UTF-8.*--encoding`))
+    expect(await imported(bytes, `--encoding ${encoding}`)).toMatchObject({ a: { title } })
+  }
+  const appended = Buffer.concat([Buffer.from('id,title\na,Bath\n'), utf16('b,Roof\r\n')])
+  for (const bytes of [utf16('id,title\na,Bath'), appended])
+    for (const flags of ['', '--encoding utf-8', '--encoding windows-1252'])
+      expect(await imported(bytes, flags)).toMatch(/zero bytes.*--encoding/)
 })
 
 test('a cell gets the type of its field, and a doubt is settled by its column or a flag', async () => {

@@ -7,6 +7,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { Doc } from 'yjs'
 import { EntryFormat, siblingOf } from '../../../../src/cli/data/entries/entry-format.ts'
 import { CheckedWrites } from '../../../../src/cli/transfer/checked-writes.ts'
+import { decodedChunks } from '../../../../src/cli/transfer/decoded-chunks.ts'
 import { recordTexts, type RecordText } from '../../../../src/cli/transfer/record-texts.ts'
 import { counter } from '../../../../src/entry/nodejs.ts'
 import { syncDoc } from '../../../../src/entry/yjs.ts'
@@ -107,8 +108,7 @@ const forms = {
   array: JSON.stringify(rows),
   indented: JSON.stringify(rows, undefined, '\t'),
   jq: rows.map(row => JSON.stringify(row, undefined, 2)).join('\n'),
-  sequence: lines.map(line => `\u001E${line}\n`).join(''),
-  powerShell: Buffer.from(`\uFEFF${lines.join('\r\n')}`, 'utf16le')
+  sequence: lines.map(line => `\u001E${line}\n`).join('')
 }
 
 test('an import takes the forms in which people save JSON', async () => {
@@ -129,6 +129,18 @@ test('an import takes the forms in which people save JSON', async () => {
   }
 })
 
+test('JSON in UTF-16 is refused, until --encoding names it', async () => {
+  const { run } = await book()
+  for (const [index, mark] of ['\uFEFF', ''].entries()) {
+    const stdin = Buffer.from(mark + lines.join('\r\n'), 'utf16le')
+    const words = ['import', '-', '--list', `expenses:${index}`, ...withModel]
+    expect((await run(words, { stdin })).stderr).toMatch(/line 1: .*UTF-8.*--encoding/)
+    expect((await run([...words, '--encoding', 'utf-16le'], { stdin })).text).toBe(
+      '2 added, 0 changed, 0 unchanged\n'
+    )
+  }
+})
+
 test('an expiry is a time with its zone, and an empty file gets a warning', async () => {
   const { run } = await book()
   const said = async (expiresAt: string): Promise<string> => {
@@ -145,7 +157,9 @@ test('an expiry is a time with its zone, and an empty file gets a warning', asyn
 test('records and their lines are the same wherever a read ends', async () => {
   const cut = (bytes: Buffer, at: number) =>
     Readable.from(
-      recordTexts(Readable.from([bytes.subarray(0, at), bytes.subarray(at)]))
+      recordTexts(
+        decodedChunks(Readable.from([bytes.subarray(0, at), bytes.subarray(at)]), undefined)
+      )
     ).toArray() as Promise<RecordText[]>
   for (const bytes of Object.values(forms).map(form => Buffer.from(form))) {
     const whole = await cut(bytes, bytes.length)
@@ -177,7 +191,7 @@ test('a bad record is named with its line and field, before anything is written'
     ['[{"id":"x"},', "the array has no ']'"],
     [`{"id":"${'x'.repeat(2000)}"}`, 'line 301: key has 2000 bytes'],
     [`{"id":"x","title":"${'x'.repeat(2 ** 20)}"}`, /line 301: value has \d+ bytes/],
-    ['{"id":"x","title":"\xE4"}', 'line 301: it is not text in UTF-8']
+    ['{"id":"x","title":"\xE4"}', 'line 301: the file is not text in UTF-8']
   ] as const) {
     const { code, stderr } = await run(intoExpenses, {
       stdin: Buffer.from(good + ending, 'latin1')

@@ -1,0 +1,58 @@
+/** Decodes the file of an import, in UTF-8 unless `--encoding` names another encoding. */
+import { badFile } from './faults.ts'
+
+export const lineBreaksIn = (text: string): number => text.match(/\r\n?|\n/g)?.length ?? 0
+
+/**
+ * Yields the text without its byte order mark, up to the first fault. Then it throws
+ * `ERR_VALUE_MALFORMED` with the line of that fault.
+ */
+export async function* decodedChunks(
+  chunks: AsyncIterable<Uint8Array>,
+  namedEncoding: string | undefined
+): AsyncIterable<string> {
+  const decoder = new TextDecoder(namedEncoding ?? 'utf-8', { fatal: true })
+  // UTF-16 without a byte order mark can be valid UTF-8 with zero bytes in it, so those are a fault.
+  // A cell may really have one, which `--encoding utf-8` allows. UTF-16 is then still refused,
+  // because each of its line breaks has a zero byte.
+  const zeroByte = namedEncoding === undefined ? /\0/ : /\0[\r\n]|[\r\n]\0/
+  let line = 1
+  let lastCharacter = ''
+
+  function* decode(chunk: Uint8Array | undefined): Iterable<string> {
+    const text = decoded(decoder, chunk)
+    const isSound = text !== undefined && !zeroByte.test(text)
+    const soundPart = isSound ? text : textBeforeFault(chunk, decoder.encoding)
+    // A chunk may end between CR and LF.
+    line += lineBreaksIn(lastCharacter + soundPart) - lineBreaksIn(lastCharacter)
+    lastCharacter = soundPart.slice(-1)
+    yield soundPart
+    if (!isSound)
+      throw badFile(
+        `the file is not text in ${decoder.encoding.toUpperCase()}${text === undefined ? '' : ', since it has zero bytes'}; ` +
+          'save it as UTF-8, or name its encoding, like --encoding windows-1252 or --encoding utf-16le',
+        line
+      )
+  }
+
+  for await (const chunk of chunks) yield* decode(chunk)
+  yield* decode(undefined)
+}
+
+/** `undefined` for `chunk` ends the file. The result is `undefined` for malformed bytes. */
+function decoded(decoder: TextDecoder, chunk: Uint8Array | undefined): string | undefined {
+  try {
+    return decoder.decode(chunk, { stream: chunk !== undefined })
+  } catch {
+    return undefined
+  }
+}
+
+/**
+ * A fatal decoder does not say where it has failed. A lenient one puts U+FFFD there, and also for
+ * the rest of a character with which the chunk may begin.
+ */
+function textBeforeFault(chunk: Uint8Array | undefined, encoding: string): string {
+  const lenient = new TextDecoder(encoding).decode(chunk).replace(/^\uFFFD{1,3}/, '')
+  return lenient.slice(0, Math.max(lenient.search(/[\0\uFFFD]/), 0))
+}
