@@ -266,7 +266,6 @@ const exceptions: readonly Exception[] = [
       'store/engine/input/ice-servers.ts',
       'store/engine/input/read-only.ts',
       'store/engine/input/secret.ts',
-      'store/engine/input/secret-warning.ts',
       'store/engine/invite/invite.ts',
       'store/sync/device/backup-format.ts',
       'store/sync/device/backup-reader.ts',

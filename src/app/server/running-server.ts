@@ -8,7 +8,7 @@ import { createHmac } from 'node:crypto'
 import type { IncomingMessage, Server } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { StoreError } from '../../dynamo/core/errors.ts'
-import { bareToken } from '../../dynamo/core/text/pasted-text.ts'
+import { tokenIn } from '../../store/support/lines.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { pause } from '../../store/support/pause.ts'
 import { realEnvironment } from '../../store/support/environment.ts'
@@ -251,7 +251,7 @@ export class RunningServer {
 function secretOf(key: string, purpose: string): string {
   if (typeof purpose !== 'string' || purpose === '')
     throw new StoreError('ERR_OPTIONS', "secretFor needs a purpose, such as 'accounts'.")
-  return createHmac('sha256', bareToken(key)).update(`secret of an app: ${purpose}`).digest('hex')
+  return createHmac('sha256', tokenIn(key)).update(`secret of an app: ${purpose}`).digest('hex')
 }
 
 function checkedServer(server: Server): Server {

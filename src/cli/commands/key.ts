@@ -1,7 +1,6 @@
 /** `dynamesh key`: makes the key of a cluster with an authority. */
 import { writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { bareToken } from '../../dynamo/core/text/pasted-text.ts'
 import { createKey } from '../../platforms/nodejs/authority.ts'
 import { syncFolder } from '../../adapters/filesystem/make-folder.ts'
 import { readKeyFile } from '../access/secrets.ts'
@@ -27,7 +26,7 @@ export const keyCommand: Command = {
   ],
   run: async (invocation, terminal) => {
     const file = invocation.argument('FILE') ?? ''
-    if (bareToken(file).startsWith('dynamesh-key-'))
+    if (/dynamesh-key-[\w-]{43}/.test(file))
       throw usageError("key takes a file's name, not the key itself.")
     const path = namedPath(terminal, file)
     let created = true

@@ -7,7 +7,7 @@
 import process from 'node:process'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { replicasMax, weightMax } from '../../dynamo/core/limits.ts'
-import { exactMark } from '../../dynamo/core/text/pasted-text.ts'
+import { exactMark } from '../../store/support/exact-mark.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
 import { clusterOptions, hasInvite, isJoining } from '../access/cluster-options.ts'
 import { inspectInDemo } from '../dev/demo/edge-inspector.ts'
@@ -439,8 +439,7 @@ async function peerOptions(
     logger: startLogger(terminal, invocation.switch('verbose'), invocation.switch('json')),
     ...numbers(invocation, ['r', 'w', 'weight']),
     keysMax: invocation.number('keys-max'),
-    // `exactMark` tells the peer to take the name as it is. The flag has been checked for stray
-    // characters already.
+    // The flag's parser has stripped one mark, and the peer strips one too.
     ...(zone === undefined ? {} : { zone: exactMark + zone })
   }
 }

@@ -7,7 +7,7 @@ import { systemRandom } from '../../adapters/system/system-random.ts'
 import { fromBase64Url, toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { isKeyId } from '../../dynamo/core/identifiers.ts'
-import { bareToken } from '../../dynamo/core/text/pasted-text.ts'
+import { tokenIn } from '../../store/support/lines.ts'
 import type { Identity } from '../../dynamo/ports/identity.ts'
 import type { TicketOptions } from '../../store/api/access.ts'
 import { issuedTicket } from '../../store/engine/access/issuing.ts'
@@ -55,11 +55,11 @@ function identityOf(key: unknown): Identity {
 }
 
 function preparedIdentityOf(key: unknown): Identity {
-  const text = typeof key === 'string' ? bareToken(key) : ''
+  const text = typeof key === 'string' ? tokenIn(key) : ''
   const seed = text.startsWith(keyPrefix) ? fromBase64Url(text.slice(keyPrefix.length)) : undefined
   if (seed?.length === 32) return nodejsIdentity(seed)
   const flaw = text.includes(keyPrefix)
-    ? 'it is cut short, changed, or has other text around it'
+    ? 'it is cut short, changed, or has other text around it, such as quotes, NAME= or an invisible character'
     : `it does not begin with ${keyPrefix}`
   throw new StoreError(
     'ERR_OPTIONS',

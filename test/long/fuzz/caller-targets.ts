@@ -8,7 +8,7 @@ import { stripComments } from 'jsonc-parser'
 import { configValues } from '../../../src/cli/start/config-file.ts'
 import { toBase64Url } from '../../../src/dynamo/core/bytes/bytes.ts'
 import { encodeUtf8, Reader } from '../../../src/dynamo/core/bytes/codec.ts'
-import { bareToken } from '../../../src/dynamo/core/text/pasted-text.ts'
+import { tokenIn } from '../../../src/store/support/lines.ts'
 import { crc32 } from '../../../src/dynamo/core/bytes/crc32.ts'
 import { contextSeal, openContext } from '../../../src/dynamo/core/versions/context-token.ts'
 import { sealContext } from '../../../src/dynamo/core/versions/context-seal.ts'
@@ -95,7 +95,7 @@ export const targets: readonly Target[] = [
     ].map(encodeUtf8),
     read: bytes => {
       const text = ticketText(parseTicketText(textOf(bytes)))
-      assert.equal(text, bareToken(textOf(bytes)))
+      assert.equal(text, tokenIn(textOf(bytes)))
       return encodeUtf8(text)
     }
   },

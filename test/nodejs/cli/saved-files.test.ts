@@ -1,6 +1,6 @@
 /**
  * Files, variables and paths as people save and type them: each gives the same result as the plain
- * one, or a message with the cause.
+ * one, or a message with the cause. `odd-secrets.test.ts` has the table of secrets.
  */
 import { mkdir, readdir, writeFile } from 'node:fs/promises'
 import { homedir } from 'node:os'
@@ -28,8 +28,6 @@ import { runCommand } from '../../setup/processes/test-terminal.ts'
 const [secret, oldSecret, key] = [createSecret(), createSecret(), createKey()]
 const authority = authorityOf(key)
 const ticket = issueTicket(key, { cluster: 'shop', peerId: authority, role: 'replica' })
-const password = 'k9$Lm=2xQ!vR7&pZ4wT@'
-const base64 = 'Zk3vQ9xT1bHs7LwPq2Rn8YcJ5mUe0AdG4iKoV6tXyB+fNzC/hWjMrE3lSgDu9paO'
 
 const encodings: Readonly<Record<string, (text: string) => Buffer>> = {
   'UTF-8': text => Buffer.from(text),
@@ -95,78 +93,6 @@ describe.each(Object.entries(encodings))('a file in %s', (_name, encode) => {
 })
 
 describe('a secret file', () => {
-  test.each([
-    [
-      'comments of every kind',
-      `// note\n; note\nREM note\n-- note\n#\n#note\n#a note without a space\n${secret}`,
-      [secret]
-    ],
-    ['an old secret that is commented out', `${secret}\n# ${oldSecret}\n#${oldSecret}\n`, [secret]],
-    ['a wrapped secret', `${secret.slice(0, 24)}\n${secret.slice(24)}\n`, [secret]],
-    ['a generated password', `${password}\n${secret}`, [password, secret]],
-    [
-      'a passphrase',
-      'seven plain words make quite good locks\n',
-      ['seven plain words make quite good locks']
-    ],
-    ['base64 with padding', `${base64.slice(0, 43)}=\n`, [`${base64.slice(0, 43)}=`]],
-    [
-      'a line that is marked as exact',
-      `dynamesh-exact:#${password}\n`,
-      [`dynamesh-exact:#${password}`]
-    ]
-  ])('with %s is read', async (_what, text, expected) => {
-    expect(await secretsOf(text)).toEqual(expected)
-  })
-
-  test.each([
-    [`"${secret}" `, 'quotes around it'],
-    [`‘${password}’`, 'quotes around it'],
-    [`DYNAMESH_SECRET=${password}`, 'NAME=value'],
-    [`export secret='${secret}'`, 'NAME=value'],
-    [`$env:S = "${secret}"`, 'NAME=value'],
-    [`secret: ${secret}`, 'NAME=value'],
-    [`{"secret":"${secret}"}`, 'NAME=value'],
-    [`${password} # the new one`, 'a comment in it'],
-    [`${secret}\u200b`, 'invisible character'],
-    [`${secret},`, 'punctuation'],
-    [`s=${secret}`, 'words added'],
-    [secret.replace('-', '- '), 'spaces'],
-    [secret.replaceAll('-', '–'), 'punctuation'],
-    [`${secret} ${oldSecret}`, 'words added'],
-    [`#${password}\n${secret}`, 'a comment or a secret'],
-    [`# ${secret}`, 'only comments'],
-    [`The secret of the shop cluster, do not share\n${secret}`, 'may be a remark'],
-    [`${base64}\n${base64.slice(10, 32)}==`, 'wrapped']
-  ])('is refused with the cause and both meanings, and is not quoted (%#)', async (text, cause) => {
-    const inVariable = entry(await terminalWith('', { DYNAMESH_SECRET: text }))
-    for (const message of [await refusalOf(inVariable), await refusalOf(secretsOf(text))]) {
-      expect(message).toContain(cause)
-      expect(message).toMatch(/(saved|DYNAMESH_SECRET).*dynamesh-exact:/)
-      for (const hidden of [secret, password, base64])
-        expect(message).not.toContain(hidden.slice(6, 16))
-    }
-  })
-
-  test.each([
-    ['Latin-1', Buffer.from(`${secret}ü\n`, 'latin1')],
-    ['UTF-16', Buffer.from(`\uFEFF${secret}\r\n`, 'utf16le')],
-    ['UTF-16 without a byte order mark', Buffer.from(secret, 'utf16le')],
-    ['UTF-32', Buffer.from(`\uFEFF${secret}`.replace(/./gs, '$&\0'), 'utf16le')],
-    [
-      'UTF-8 with a line of UTF-16',
-      Buffer.concat([Buffer.from(`${secret}\n`), Buffer.from(`${oldSecret}\r\n`, 'utf16le')])
-    ],
-    [
-      'UTF-16 with a line of UTF-8',
-      Buffer.concat([Buffer.from(`\uFEFF${secret}\r\n`, 'utf16le'), Buffer.from(`${oldSecret}\n`)])
-    ]
-  ])('in %s is refused for its encoding', async (_what, bytes) => {
-    expect(await refusalOf(secretsOf(bytes))).toContain(
-      'is not text in UTF-8. Save the same text as UTF-8'
-    )
-  })
-
   test('is not printed when it is given as the configuration', async () => {
     const { folder } = await terminalWith(`${secret}\n`)
     const { stderr } = await runCommand(['start', '--config', 'saved'], { folder })

@@ -3,7 +3,6 @@ import { runInNewContext } from 'node:vm'
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { describe, expect, test } from 'vitest'
 import { checkAddress, isLocal } from '../../../src/adapters/libp2p/addresses.ts'
-import { memberNamed } from '../../../src/dynamo/core/members/member-name.ts'
 import { browserDefaults } from '../../../src/platforms/browser/browser-defaults.ts'
 import { authorityOf, createKey, issueTicket } from '../../../src/platforms/nodejs/authority.ts'
 import { createSecret } from '../../../src/platforms/secret.ts'
@@ -14,42 +13,32 @@ import {
   type CheckedPeerOptions
 } from '../../../src/store/engine/input/options.ts'
 import { addressCheck } from '../../../src/store/engine/input/usable-addresses.ts'
-import { optionWarnings } from '../../../src/store/engine/input/option-warnings.ts'
 
 const [secret, key] = [createSecret(), createKey()]
 const authority = authorityOf(key)
 const ticket = issueTicket(key, { cluster: 'shop', peerId: authority, role: 'replica' })
 const address = `/ip4/127.0.0.1/tcp/4301/p2p/${authority}`
 
-function checked(options: object): CheckedPeerOptions & { doubts: readonly string[] } {
-  const given = checkPeerOptions(
+function checked(options: object): CheckedPeerOptions {
+  return checkPeerOptions(
     { defaults: browserDefaults },
     { cluster: 'shop', storage: 'memory', ...options },
     addressCheck({ isLocal, checkAddress })
   )
-  return { ...given, doubts: optionWarnings(given) }
 }
 
 const wrapped = (text: string, gap: string): string => text.replace(/.{20}(?=.)/g, `$&${gap}`)
 const pastings: Readonly<Record<string, (text: string) => string>> = {
   'with spaces and a byte order mark': text => `\uFEFF ${text} \r\n`,
-  'with a zero-width space': text => `${text}\u200b`,
-  'in quotes': text => `"${text}"`,
-  'in the quotes of a word processor': text => `“${text}”`,
-  'in a sentence': text => `(${text}).`,
-  'after a name': text => `export NAME='${text}'`,
-  'between comments': text => `# for the edge\n${text} # new\n// see the wiki`,
+  'between comments': text => `# for the edge\n${text}\n#see the wiki`,
   'wrapped by a mail program': text => wrapped(text, '\r\n  ')
 }
 
 describe.each(Object.entries(pastings))('pasted %s', (_how, paste) => {
-  test('a key, a ticket, an authority and a member stay the same', () => {
+  test('a key, a ticket and an authority stay the same', () => {
     expect(authorityOf(paste(key))).toBe(authority)
     expect(ticketText(parseTicketText(paste(ticket)))).toBe(ticket)
     expect(checked({ authority: paste(authority), ticket }).authorities).toEqual([authority])
-    expect(memberNamed([{ peerId: authority, status: 'up' }], paste(authority)).peerId).toBe(
-      authority
-    )
   })
 
   test.each([address, 'https://shop.example:8443/peers'])('the address %s stays the same', text => {
@@ -57,9 +46,34 @@ describe.each(Object.entries(pastings))('pasted %s', (_how, paste) => {
   })
 })
 
-test('a ticket is read from the JSON that the command prints, and from a quoted mail', () => {
-  for (const text of [JSON.stringify({ ticket }), `> ${wrapped(ticket, '\n> ')}`])
-    expect(ticketText(parseTicketText(text))).toBe(ticket)
+const additions: Readonly<Record<string, (text: string) => string>> = {
+  'with a zero-width space': text => `${text}\u200b`,
+  'in quotes': text => `"${text}"`,
+  'in the quotes of a word processor': text => `“${text}”`,
+  'in a sentence': text => `(${text}).`,
+  'after a name': text => `export NAME='${text}'`,
+  'before a comment': text => `${text} # new`,
+  'in JSON': text => JSON.stringify({ text }),
+  'in a quoted mail': text => `> ${wrapped(text, '\n> ')}`
+}
+
+describe.each(Object.entries(additions))('pasted %s', (_how, paste) => {
+  test('a key, a ticket and an authority are refused with the cause, and are not quoted', () => {
+    for (const [token, use] of [
+      [key, () => authorityOf(paste(key))],
+      [ticket, () => parseTicketText(paste(ticket))],
+      [authority, () => checked({ authority: paste(authority), ticket })]
+    ] as const) {
+      expect(use).toThrow(/other text.*quotes|quotes or other text/)
+      expect(use).not.toThrow(token.slice(22, 38))
+    }
+  })
+
+  test('an address is refused', () => {
+    expect(() => checked({ secret, join: paste(address) })).toThrow(
+      expect.objectContaining({ code: 'ERR_BOOTSTRAP_ADDR' })
+    )
+  })
 })
 
 test.each([
@@ -79,17 +93,14 @@ describe('a join address', () => {
     ['http://[::1]', ['http://[::1]']],
     ['ws://127.0.0.1:4302/', ['http://127.0.0.1:4302']],
     ['wss://shop.example', ['https://shop.example']],
-    [`> ${wrapped(address, '\r\n> ')}`, [address]],
-    ['https://shop.example:8443<https://shop.example:8443/>', ['https://shop.example:8443']],
-    ['[the shop](https://shop.example)', ['https://shop.example']],
     [`${address}, https://shop.example\n${address}`, [address, 'https://shop.example', address]],
-    [`["${address}","https://shop.example"]`, [address, 'https://shop.example']]
+    [`# https://old.example\n${address}`, [address]]
   ])('like %j is understood (%#)', (join, expected) => {
     expect(checked({ secret, join }).join).toEqual(expected)
   })
 
   test.each([
-    ' "https://shop.example" ',
+    ' https://shop.example ',
     'wss://shop.example',
     `${address} /dns4/shop.example/tcp/1`
   ])('like %j does not take a cluster without a secret beyond this machine', join =>
@@ -99,39 +110,22 @@ describe('a join address', () => {
   )
 })
 
-describe('a text that may be meant as it is', () => {
-  const doubts = [expect.stringMatching(/Take that away, or.*dynamesh-exact:/)]
-
+describe('an option is taken as it is written, with or without the mark', () => {
   test.each([`"${secret}"`, `DYNAMESH_SECRET=${secret}`, `# ${secret}`, `${secret}.`])(
-    'stays the secret that it was, and is in doubt unless it is marked (%#)',
+    'if it is a secret (%#)',
     text => {
-      expect(checked({ secret: text })).toMatchObject({ secrets: [text], doubts })
-      expect(checked({ secret: `dynamesh-exact:${text}` })).toMatchObject({
-        secrets: [text],
-        doubts: []
-      })
+      for (const given of [text, ` ${text}\r\n`, `dynamesh-exact:${text}`])
+        expect(checked({ secret: given }).secrets).toEqual([text])
     }
   )
 
-  test.each(['eu-west ', 'eu-west\r', '"eu-west"', 'eu\u00a0west', 'ZONE=eu-west'])(
-    'like %j stays the zone that it was, and is in doubt unless it is marked',
+  test.each(['eu-west ', 'eu-west\r', '"eu-west"', 'eu\u00a0west', 'ZONE=eu-west', 'zürich'])(
+    'if it is the zone %j',
     zone => {
-      expect(checked({ zone })).toMatchObject({ zone, doubts })
-      expect(checked({ zone: `dynamesh-exact:${zone}` })).toMatchObject({ zone, doubts: [] })
+      for (const given of [zone, `dynamesh-exact:${zone}`])
+        expect(checked({ zone: given }).zone).toBe(zone)
     }
   )
-
-  test('needs no mark when nothing seems to be added to it', () => {
-    for (const text of [
-      `shop:${secret}`,
-      secret + createSecret(),
-      '#k9$Lm=2xQ!vR7&pZ4wT@',
-      'Xk3=9f$Lm2xQ!vR7&pZ4"'
-    ])
-      expect(checked({ secret: ` ${text}\r\n` })).toMatchObject({ secrets: [text], doubts: [] })
-    for (const zone of ['eu west 1', 'zürich', 'rack=7', 'می\u200cخانه'])
-      expect(checked({ zone })).toMatchObject({ zone, doubts: [] })
-  })
 })
 
 test('a whole secret file in the option is refused without the advice to make a new secret', () => {

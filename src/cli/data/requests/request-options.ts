@@ -5,7 +5,6 @@
 import { concatBytes, fromBase64Url, fromHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { contextTokenBytesMax } from '../../../dynamo/core/limits.ts'
-import { bareToken } from '../../../dynamo/core/text/pasted-text.ts'
 import type { GetOptions, PutOptions } from '../../../store/api/requests.ts'
 import { itemKey, partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
 import { usageError } from '../../shell/invocation/arguments.ts'
@@ -139,7 +138,7 @@ export async function givenContext(
   if (text !== undefined) return parseContext(text, '--context')
   if (file === undefined) return undefined
   const saved = await readTextFile(terminal, file, contextTextBytesMax, 'ERR_CONTEXT_MALFORMED')
-  return parseContext(bareToken(saved), `The context in ${file}`)
+  return parseContext(saved.trim(), `The context in ${file}`)
 }
 
 function parseContext(text: string, where: string): Uint8Array {

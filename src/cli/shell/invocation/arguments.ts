@@ -5,8 +5,8 @@
 import { parseArgs } from 'node:util'
 import { suggestion } from '../../../dynamo/core/text/did-you-mean.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
-import { withoutExactMark } from '../../../dynamo/core/text/pasted-text.ts'
-import { nameDoubt } from '../../../dynamo/core/text/stray-text.ts'
+import { exactMark, withoutExactMark } from '../../../store/support/exact-mark.ts'
+import { removeOrMark, strayCharacters } from '../terminal/stray-characters.ts'
 import { Invocation, type Command, type Flag, type Flags, type FlagValue } from './command.ts'
 
 const DURATION_UNITS_MS: Readonly<Record<string, number>> = {
@@ -64,8 +64,11 @@ export function parseFlagText(flag: Flag, where: string, text: string): FlagValu
 }
 
 function parseName(where: string, text: string): string {
-  const doubt = nameDoubt(text)
-  if (doubt !== undefined) throw usageError(`${where} ${doubt}.`)
+  const stray = text.startsWith(exactMark) ? undefined : strayCharacters(text)
+  if (stray !== undefined)
+    throw usageError(
+      `${where} ${JSON.stringify(text.slice(0, 100))} has ${stray}. ${removeOrMark}.`
+    )
   return withoutExactMark(text)
 }
 

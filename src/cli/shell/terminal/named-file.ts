@@ -8,7 +8,7 @@ import { homedir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { concatBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
-import { strayCharacters } from '../../../dynamo/core/text/stray-text.ts'
+import { strayCharacters } from './stray-characters.ts'
 import type { Terminal } from './terminal.ts'
 
 /**

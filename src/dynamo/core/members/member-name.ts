@@ -5,7 +5,6 @@
  * Current members take precedence: one that left long ago cannot make a name ambiguous.
  */
 import { StoreError } from '../errors.ts'
-import { bareToken } from '../text/pasted-text.ts'
 import type { MemberRecord } from './member-record.ts'
 import { isGone } from './member-status.ts'
 
@@ -28,7 +27,7 @@ export function memberNamed<Member extends Named>(
   const exact = members.find(({ peerId }) => peerId === name)
   if (exact !== undefined) return exact
   // A peer id that was copied from a table begins with an ellipsis.
-  const part = bareToken(name).replace(/^(…|\.{3})/, '')
+  const part = name.trim().replace(/^(…|\.{3})/, '')
   const matches =
     part.length < memberNameMin
       ? []

@@ -7,7 +7,7 @@
 import { fromBase64Url, toBase64Url } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import { readTicket, termsOf, ticketBytesMax } from '../../../dynamo/core/members/ticket.ts'
-import { bareToken } from '../../../dynamo/core/text/pasted-text.ts'
+import { tokenIn } from '../../support/lines.ts'
 
 /** Allows for comments and line breaks around the longest ticket. */
 const pastedLengthMax = 3 * ticketBytesMax
@@ -26,7 +26,7 @@ export function ticketText({ ticket, contextKey }: TicketParts): string {
 /** Checks the form, not the signature. Throws `ERR_NOT_ADMITTED`. */
 export function parseTicketText(text: unknown): TicketParts {
   const bare =
-    typeof text === 'string' && text.length <= pastedLengthMax ? bareToken(text) : undefined
+    typeof text === 'string' && text.length <= pastedLengthMax ? tokenIn(text) : undefined
   const parts = bare !== undefined && bare.length <= 2 * ticketBytesMax ? bare.split('.') : []
   const [ticket, contextKey] = parts.map(part => fromBase64Url(part))
   const role = termsOf(ticket)?.role
@@ -49,7 +49,7 @@ function problemOf(bare: string | undefined, ticket: Uint8Array | undefined): st
   if (ticket !== undefined && hasLaterField(ticket))
     return 'it is of a later format that needs a newer dynamesh, or has other text at its end'
   return /[^\w.-]/.test(bare)
-    ? 'it has other text in it'
+    ? 'it has other text in it, such as quotes, NAME=, the > of a mail or an invisible character'
     : 'it is cut short, changed, or has other text around it'
 }
 

@@ -20,7 +20,8 @@ import {
   tombstoneGraceMsMin,
   weightMax
 } from '../../../dynamo/core/limits.ts'
-import { bareToken, withoutExactMark } from '../../../dynamo/core/text/pasted-text.ts'
+import { withoutExactMark } from '../../support/exact-mark.ts'
+import { tokenIn } from '../../support/lines.ts'
 import type { Logger } from '../../../dynamo/ports/logger.ts'
 import type { Storage } from '../../../dynamo/ports/storage.ts'
 import { currentAuthor, type Author } from '../../extension/write-author.ts'
@@ -34,7 +35,7 @@ import { networkGate, type GatedOptions, type NetworkGate } from '../../support/
 import { OptionReader } from '../../support/option-reader.ts'
 import type { Platform } from '../runtime/platform.ts'
 import { partBytes } from '../../support/key-input.ts'
-import { pastedAddresses } from './pasted-addresses.ts'
+import { addressList } from './address-list.ts'
 import { meantSecret, secretRefusal } from './secret.ts'
 import { kindOf } from '../../support/text.ts'
 import type { SupersededWrite } from '../../../dynamo/core/versions/record.ts'
@@ -89,8 +90,6 @@ export interface CheckedPeerOptions {
   readonly logger: Logger
   /** The hooks are among the options so that they last through all runs of the peer. */
   readonly hooks: PeerHooks
-  /** The secrets and the zone as the caller wrote them, for `option-warnings.ts`. */
-  readonly written: { readonly secrets: readonly string[]; readonly zone: string | undefined }
 }
 
 /** The names that `createPeer` accepts. It refuses any other, and suggests the nearest of these. */
@@ -219,11 +218,7 @@ export function checkPeerOptions(
       Number.MAX_SAFE_INTEGER
     ),
     logger: loggerOption(reader),
-    hooks: newHooks(),
-    written: {
-      secrets: [reader.get('secret') ?? []].flat() as string[],
-      zone: reader.get('zone') as string | undefined
-    }
+    hooks: newHooks()
   }
   if (![undefined, 'shared', 'each'].some(known => known === reader.get('tabs')))
     reader.problem('ERR_OPTIONS', "tabs must be 'shared' or 'each'")
@@ -281,7 +276,7 @@ function addressesIn(
   name: string,
   texts: readonly string[]
 ): readonly string[] {
-  const addresses = texts.flatMap(pastedAddresses)
+  const addresses = texts.flatMap(addressList)
   if (addresses.length > joinAddressesMax)
     reader.problem('ERR_OPTIONS', `${name} must have at most ${joinAddressesMax} addresses`)
   return addresses.slice(0, joinAddressesMax)
@@ -307,11 +302,11 @@ function authorityOptions(
   if (given === undefined && ticket === undefined) return { authorities: [], ticket }
   const authorities = (
     typeof given === 'string' ? [given] : reader.texts('authority', [], clusterKeysMax)
-  ).map(text => bareToken(text) as PeerId)
+  ).map(text => tokenIn(text) as PeerId)
   if (authorities.length === 0 || !authorities.every(isKeyId))
     reader.problem(
       'ERR_OPTIONS',
-      'authority must be what authorityOf(key) returns, and never the key itself'
+      'authority must be what authorityOf(key) returns, and never the key itself, with no quotes or other text around it'
     )
   if (typeof ticket !== 'string' && typeof ticket !== 'function')
     reader.problem(

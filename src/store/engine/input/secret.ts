@@ -1,13 +1,16 @@
 /**
  * Generates cluster secrets, and checks the strength of those that users supply.
  */
-import { withoutExactMark } from '../../../dynamo/core/text/pasted-text.ts'
+import { withoutExactMark } from '../../support/exact-mark.ts'
 import type { Random } from '../../../dynamo/ports/random.ts'
 
 /** Letters and digits that are hard to confuse; 5 bits each. */
-export const LETTERS = '23456789abcdefghijkmnpqrstuvwxyz'
-export const groups = 5
-export const groupLetters = 5
+const LETTERS = '23456789abcdefghijkmnpqrstuvwxyz'
+const groups = 5
+const groupLetters = 5
+const GROUP = `[${LETTERS}]{${groupLetters}}`
+/** Finds the output of {@link newSecret} anywhere in a text. */
+export const CREATED_SECRET: RegExp = new RegExp(`${GROUP}(-${GROUP}){${groups - 1}}`)
 /** Enough entropy to resist brute force, even with cheap guesses. */
 const bitsMin = 90
 /** A word is guessed as a whole, whatever its length. */
@@ -20,7 +23,7 @@ const WALKS = `${KEYBOARD_RUNS} ${KEYBOARD_RUNS.split('').reverse().join('')}`
 /** Matches {@link newSecret} output and padded base64. Any words in these are coincidence. */
 const GENERATED = new RegExp(`^([${LETTERS}]{${groupLetters}}(-|$)){${groups}}$|^[\\w+/]+=+$`)
 /** Longest secret in characters. */
-export const secretLengthMax = 1024
+const secretLengthMax = 1024
 
 /** A new secret of 125 random bits, in five groups that can be read out. */
 export function newSecret(random: Random): string {
@@ -38,7 +41,7 @@ export function isGeneratedSecret(secret: string): boolean {
   return GENERATED.test(secret) && !secret.endsWith('=')
 }
 
-/** The secret that a text stands for. Spaces around it have never counted. */
+/** The secret that a text stands for. Spaces around it do not count. */
 export function meantSecret(text: string): string {
   return withoutExactMark(text.trim()).trim()
 }
@@ -65,7 +68,7 @@ export function secretRefusal(given: unknown): string | undefined {
  * Why a text cannot protect a cluster, or `undefined` when it may. The answer tells nothing of the
  * text but its length or kind.
  */
-export function secretProblem(secret: unknown): string | undefined {
+function secretProblem(secret: unknown): string | undefined {
   if (typeof secret !== 'string' || !secret.isWellFormed()) return 'is no text'
   if (secret.length > secretLengthMax)
     return `has ${secret.length} characters; the most is ${secretLengthMax}`

@@ -36,7 +36,6 @@ import { Outbox } from '../../sync/outbox/outbox.ts'
 import { Lifecycle, type Started } from './lifecycle.ts'
 import { checkPeerOptions, type CheckedPeerOptions } from '../../engine/input/options.ts'
 import { addressCheck, sortAddresses } from '../../engine/input/usable-addresses.ts'
-import { optionWarnings } from '../../engine/input/option-warnings.ts'
 import { PeerEventEmitter } from '../../engine/driver/peer-events.ts'
 import { prefixes } from '../../../dynamo/protocol/machine/storage-layout.ts'
 import { ClientPeer } from '../../../dynamo/protocol/roles/client-peer.ts'
@@ -116,8 +115,6 @@ async function startLifecycle(
   sharedTickets?: TicketSources
 ): Promise<Lifecycle> {
   const given = checkPeerOptions(platform, options, addressCheck(platform))
-  for (const doubt of optionWarnings(given))
-    given.logger.warn('an option may not be what was meant', { doubt })
   const checked = { ...given, logger: rateLimitedLogger(given.logger, platform.clock) }
   const storage =
     typeof checked.storage === 'string'
