@@ -23,7 +23,7 @@ const WALKS = `${KEYBOARD_RUNS} ${KEYBOARD_RUNS.split('').reverse().join('')}`
 /** Matches {@link newSecret} output and padded base64. Any words in these are coincidence. */
 const GENERATED = new RegExp(`^([${LETTERS}]{${groupLetters}}(-|$)){${groups}}$|^[\\w+/]+=+$`)
 /** Longest secret in characters. */
-const secretLengthMax = 1024
+export const secretLengthMax = 1024
 
 /** A new secret of 125 random bits, in five groups that can be read out. */
 export function newSecret(random: Random): string {
@@ -68,7 +68,7 @@ export function secretRefusal(given: unknown): string | undefined {
  * Why a text cannot protect a cluster, or `undefined` when it may. The answer tells nothing of the
  * text but its length or kind.
  */
-function secretProblem(secret: unknown): string | undefined {
+export function secretProblem(secret: unknown): string | undefined {
   if (typeof secret !== 'string' || !secret.isWellFormed()) return 'is no text'
   if (secret.length > secretLengthMax)
     return `has ${secret.length} characters; the most is ${secretLengthMax}`
