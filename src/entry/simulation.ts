@@ -1,8 +1,7 @@
 /**
  * `dynamesh/simulation`: whole clusters under virtual time, decided by one seed. `simulate` runs
  * clients, faults and checkers; `simulateCluster` is for scenarios of your own. Uses no API of any
- * platform. Under Node.js `Cluster` is a blocking variant, for scripts without `await`:
- * `nodejs-simulation.ts`.
+ * platform.
  *
  *     import { simulateCluster } from 'dynamesh/simulation'
  *

@@ -10,11 +10,13 @@ import type { FaultSelection } from './run/run-profile.ts'
 import { simulate } from './simulate.ts'
 import type { SimulationOptions, SimulationResult } from './run/simulation-api.ts'
 
+type Simulate = (options: SimulationOptions) => Promise<SimulationResult>
+
 export interface ShrinkOptions {
   /** Runs to try at most. @default 400 */
   readonly runsMax?: number
   /** How a run is made. @default simulate */
-  run?(options: SimulationOptions): Promise<SimulationResult> | SimulationResult
+  readonly run?: Simulate
 }
 
 export interface ShrunkRun {
@@ -26,30 +28,16 @@ export interface ShrunkRun {
 }
 
 /** Reduces the failing run of `options`, which failed with `result`. */
-export async function shrink(
+export function shrink(
   options: SimulationOptions,
   result: SimulationResult,
   how: ShrinkOptions = {}
 ): Promise<ShrunkRun> {
-  const runs = shrinking(options, result, how)
-  let next = runs.next()
-  while (next.done !== true) next = runs.next(await (how.run?.(next.value) ?? simulate(next.value)))
-  return next.value
-}
-
-/** Yields the options of each run to try, and is given its result. */
-type Trying<Outcome = void> = Generator<SimulationOptions, Outcome, SimulationResult>
-
-/** {@link shrink} for a caller who makes the runs. */
-export function shrinking(
-  options: SimulationOptions,
-  result: SimulationResult,
-  how: ShrinkOptions
-): Trying<ShrunkRun> {
   return new Shrinker(options, result, how).shrink()
 }
 
 class Shrinker {
+  readonly #run: Simulate
   readonly #runsMax: number
   #options: SimulationOptions
   #result: SimulationResult
@@ -58,21 +46,22 @@ class Shrinker {
   constructor(
     options: SimulationOptions,
     result: SimulationResult,
-    { runsMax = 400 }: ShrinkOptions
+    { run = simulate, runsMax = 400 }: ShrinkOptions
   ) {
     this.#options = options
     this.#result = result
+    this.#run = run
     this.#runsMax = runsMax
   }
 
-  *shrink(): Trying<ShrunkRun> {
-    yield* this.#try({ only: this.#result.selection })
+  async shrink(): Promise<ShrunkRun> {
+    await this.#try({ only: this.#result.selection })
     for (let size = Number.POSITIVE_INFINITY; this.#size() < size && this.#runs < this.#runsMax;) {
       size = this.#size()
-      yield* this.#fewerOperations()
-      yield* this.#fewerPeers()
-      yield* this.#fewerKinds()
-      yield* this.#fewerFaults()
+      await this.#fewerOperations()
+      await this.#fewerPeers()
+      await this.#fewerKinds()
+      await this.#fewerFaults()
     }
     return { options: this.#options, result: this.#result, runs: this.#runs }
   }
@@ -93,45 +82,45 @@ class Shrinker {
     return this.#options.only ?? this.#result.selection
   }
 
-  *#fewerOperations(): Trying {
+  async #fewerOperations(): Promise<void> {
     for (let step = Math.ceil(this.#operations() / 2); step >= 1;) {
       const operations = this.#operations() - step
-      const isLess = operations >= 0 && (yield* this.#try({ operations, only: this.#selection() }))
+      const isLess = operations >= 0 && (await this.#try({ operations, only: this.#selection() }))
       if (!isLess) step = halved(step)
     }
   }
 
-  *#fewerPeers(): Trying {
+  async #fewerPeers(): Promise<void> {
     for (let peers = 1; peers < this.#result.peers; peers++)
-      if (yield* this.#try({ peers, only: this.#selection() })) return
+      if (await this.#try({ peers, only: this.#selection() })) return
   }
 
   /** Tries to leave out a whole kind of fault at a time. */
-  *#fewerKinds(): Trying {
+  async #fewerKinds(): Promise<void> {
     const kindOf = new Map<FaultSelection[number], string>(
       this.#result.schedule.map(({ number, kind }) => [number, kind])
     )
     for (const kind of new Set(this.#selection().map(entry => kindOf.get(entry) ?? entry)))
-      yield* this.#try({
+      await this.#try({
         only: this.#selection().filter(entry => (kindOf.get(entry) ?? entry) !== kind)
       })
   }
 
-  *#fewerFaults(): Trying {
+  async #fewerFaults(): Promise<void> {
     for (let size = Math.ceil(this.#selection().length / 2); size >= 1; size = halved(size)) {
       for (let from = 0; from < this.#selection().length;) {
         const without = this.#selection().toSpliced(from, size)
-        if (!(yield* this.#try({ only: without }))) from += size
+        if (!(await this.#try({ only: without }))) from += size
       }
     }
   }
 
   /** Keeps the change if the run still fails with it. */
-  *#try(change: Partial<SimulationOptions>): Trying<boolean> {
+  async #try(change: Partial<SimulationOptions>): Promise<boolean> {
     if (this.#runs >= this.#runsMax) return false
     this.#runs += 1
     const options = { ...this.#options, ...change }
-    const result = yield options
+    const result = await this.#run(options)
     if (result.ok) return false
     // Leave out faults that never fired.
     const only = this.#selectionOf(options, result)

@@ -40,16 +40,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   'groups/files': ['dynamo/core', 'relay-formats', 'store', 'files', 'adapters/mailbox'],
   groups: ['dynamo', 'relay-formats', 'store', 'files', 'adapters', 'platforms/invite.ts'],
   simulation: ['dynamo', 'store', 'groups', 'app/policy', 'relay-formats', 'relay/mailboxes'],
-  platforms: [
-    'dynamo',
-    'relay-formats',
-    'store',
-    'files',
-    'app/policy',
-    'app/keys',
-    'adapters',
-    'simulation'
-  ],
+  platforms: ['dynamo', 'relay-formats', 'store', 'files', 'app/policy', 'app/keys', 'adapters'],
   entry: [
     'dynamo',
     'store',

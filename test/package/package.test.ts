@@ -196,9 +196,7 @@ describe('imports', () => {
         script
       ])
       expect(Number(stdout), stderr).toBeGreaterThan(0)
-      expect(typesOf(`dynamesh/${name}`, nodejs)).toBe(
-        `entry/${name === 'simulation' ? 'nodejs-simulation' : name}.d.ts`
-      )
+      expect(typesOf(`dynamesh/${name}`, nodejs)).toBe(`entry/${name}.d.ts`)
       expect(typesOf(`dynamesh/${name}`, bundler)).toBe(`entry/${name}.d.ts`)
     }
   )
@@ -231,43 +229,6 @@ describe('imports', () => {
     expect(names('-C', 'browser')).toEqual(
       expect.arrayContaining(['StoreError', 'createPeer', 'isStoreError', 'json'])
     )
-  })
-})
-
-describe('a simulated cluster without await', () => {
-  const lines = [
-    "const { Cluster } = require('dynamesh/simulation')",
-    'const cluster = new Cluster({ peers: 2 })',
-    "cluster.put('ada', 'cart', 'milk').status",
-    "cluster.get('ben', 'cart').values",
-    "cluster.peer('ben').clock"
-  ]
-
-  test('can be used in the REPL, line by line', () => {
-    const { stdout, status } = spawnSync(process.execPath, ['-i'], {
-      cwd: project.folder,
-      env: cleanEnvironment(),
-      input: `${lines.join('\n')}\n`,
-      encoding: 'utf8',
-      timeout: 60_000
-    })
-    expect(stdout).toContain("'ok'")
-    expect(stdout).toContain("[ 'milk' ]")
-    expect(stdout).toContain('PeerClock { wallSkewMs: 0 }')
-    expect(status).toBe(0)
-  })
-
-  test('ends with its script, or when the script says so', () => {
-    expect(run(project.folder, process.execPath, ['-e', lines.join('\n')])).toMatchObject({
-      exitCode: 0,
-      stderr: ''
-    })
-    expect(
-      run(project.folder, process.execPath, ['-e', [...lines, 'process.exit(3)'].join('\n')])
-    ).toMatchObject({
-      exitCode: 3,
-      stderr: ''
-    })
   })
 })
 
