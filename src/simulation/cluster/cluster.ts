@@ -106,8 +106,6 @@ export interface ClusterObserver {
   wrote?(call: AskedCall, answer: PutAnswer): void
   /** Something inside a peer threw. Without this function, that fails the scenario. */
   threw?(peer: PeerId, error: unknown): void
-  /** @deprecated Its name is now `threw`. */
-  broke?(peer: PeerId, error: unknown): void
 }
 
 /** A cluster whose peers are all up. */
@@ -618,12 +616,11 @@ export class Cluster {
           peer,
           `BROKE: ${error instanceof Error ? (error.stack ?? error.message) : 'unknown'}`
         )
-        const name = this.observer.threw === undefined ? 'broke' : 'threw'
         assert(
-          this.observer[name] !== undefined,
+          this.observer.threw !== undefined,
           `peer ${peer} broke: ${error instanceof Error ? error.message : 'unknown'}`
         )
-        this.observer[name](peer, error)
+        this.observer.threw(peer, error)
       }
     }
   }

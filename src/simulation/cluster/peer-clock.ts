@@ -65,11 +65,6 @@ export class PeerClock implements Omit<Clock, 'schedule'> {
     return Math.floor(EPOCH_MS + this.monotonicMs() + this.wallSkewMs)
   }
 
-  /** @deprecated Use `monotonicMs` and `wallMs`. */
-  now(): { readonly ms: number; readonly wallMs: number } {
-    return { ms: this.monotonicMs(), wallMs: this.wallMs() }
-  }
-
   /**
    * True time until this clock shows `deadlineMs`, rounded up: a timer that fires too early would
    * fire again at once.

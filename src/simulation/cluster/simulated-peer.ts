@@ -8,13 +8,6 @@ import { numberedRequest } from '../../dynamo/core/request-names.ts'
 import type { PutOutcome } from '../../dynamo/protocol/machine/effect.ts'
 import type { RingPeer } from '../../dynamo/protocol/ring-peer.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import {
-  getOutcome,
-  putOutcome,
-  type CallOutcome,
-  type GetCall,
-  type PutCall
-} from './byte-calls.ts'
 import { PeerClock, throttled } from './peer-clock.ts'
 import { PeerRun, type RunHost } from './peer-run.ts'
 import type { SimulatedPeerDependencies } from './peer-dependencies.ts'
@@ -236,16 +229,6 @@ export class SimulatedPeer implements RunHost {
   /** Removes and returns the protocol's outcome of a write made through this peer. */
   outcomeOf(request: string): PutOutcome | undefined {
     return this.#run?.outcomeOf(request)
-  }
-
-  /** @deprecated Use `cluster.startGet`, or `call`. */
-  get(call: GetCall, answer: (outcome: CallOutcome) => void): void {
-    this.parts.time.watch(getOutcome(this, this.parts.configuration, call).then(answer))
-  }
-
-  /** @deprecated Use `cluster.startPut`, or `call`. */
-  put(call: PutCall, answer: (outcome: CallOutcome) => void): void {
-    this.parts.time.watch(putOutcome(this, this.parts.configuration, call).then(answer))
   }
 
   /**
