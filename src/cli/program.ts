@@ -78,11 +78,11 @@ const allSections = (): Promise<readonly HelpSection[]> =>
 export const allCommands = (): Promise<readonly Command[]> =>
   Promise.all([...commands.values()].map(load => load()))
 
-/** Runs the program in this process and ends it. */
-export async function main(words: readonly string[]): Promise<void> {
+/** Runs the program in this process and ends it. See `runProgram` for `substitute`. */
+export async function main(words: readonly string[], substitute?: Command): Promise<void> {
   const terminal = processTerminal()
   handleUncaughtErrors(terminal, words.includes('--verbose'))
-  const code = await runProgram(words, terminal)
+  const code = await runProgram(words, terminal, substitute)
   await Promise.all(
     [process.stdout, process.stderr].map(
       stream => new Promise<void>(resolve => stream.write('', () => resolve()))
@@ -107,11 +107,18 @@ function handleUncaughtErrors(terminal: Terminal, isVerbose: boolean): void {
   if (!isVerbose) process.removeAllListeners('warning')
 }
 
-/** Runs one command line; returns the exit code and never rejects. */
-export async function runProgram(words: readonly string[], terminal: Terminal): Promise<number> {
+/**
+ * Runs one command line; returns the exit code and never rejects. A `substitute` runs in place of
+ * the command that the first word names. `npm run simulate` adds its stories in that way.
+ */
+export async function runProgram(
+  words: readonly string[],
+  terminal: Terminal,
+  substitute?: Command
+): Promise<number> {
   const [name = '', ...rest] = words
   try {
-    return await dispatch(name, rest, terminal)
+    return await dispatch(name, rest, terminal, substitute)
   } catch (error) {
     if (error instanceof BrokenPipe) return exitCode.ok
     return fail(error, `dynamesh${commands.has(name) ? ` ${name}` : ''}`, words, terminal)
@@ -121,7 +128,8 @@ export async function runProgram(words: readonly string[], terminal: Terminal): 
 async function dispatch(
   name: string,
   words: readonly string[],
-  terminal: Terminal
+  terminal: Terminal,
+  substitute: Command | undefined
 ): Promise<number> {
   if (name === '--version' || name === '-v') return printed(terminal, version())
   if (name === '--help' || name === '-h' || (name === 'help' && words.length === 0))
@@ -131,7 +139,7 @@ async function dispatch(
     terminal.note(programHelp(await allSections(), version()))
     return exitCode.usage
   }
-  const command = await findCommand(name)
+  const command = substitute ?? (await findCommand(name))
   const invocation = parseInvocation(command, words)
   if (invocation.switch('help')) return printed(terminal, commandHelp(command))
   const via = originOfWrites.get(name)

@@ -30,18 +30,12 @@ export {
 } from '../simulation/cluster/client-call.ts'
 export { agreedRecord, divergences } from '../simulation/checks/convergence.ts'
 export {
-  deviceFaultKinds,
   type FaultKind,
   faultKinds,
   placementKinds,
   loadKinds,
-  lieKinds,
   type MessageFault,
-  messageFaults,
-  mailboxFaultKinds,
-  relayFaultKinds,
-  tabFaultKinds,
-  visitFaultKinds
+  messageFaults
 } from '../simulation/faults/fault-kinds.ts'
 export type { FiredFault } from '../simulation/faults/fault-schedule.ts'
 export { replayFlags } from '../simulation/run/replay.ts'

@@ -7,46 +7,48 @@
  * 2002).
  */
 import type { FaultSelection } from './run/run-profile.ts'
-import { simulate } from './simulate.ts'
 import type { SimulationOptions, SimulationResult } from './run/simulation-api.ts'
 
-type Simulate = (options: SimulationOptions) => Promise<SimulationResult>
+/** The options of a run with any kinds of faults. A story may add options, which shrinking keeps. */
+type AnyOptions = SimulationOptions<string>
 
-export interface ShrinkOptions {
+export type Simulate<Options> = (options: Options) => Promise<SimulationResult>
+
+export interface ShrinkOptions<Options> {
   /** Runs to try at most. @default 400 */
   readonly runsMax?: number
-  /** How a run is made. @default simulate */
-  readonly run?: Simulate
+  /** Makes one run. */
+  readonly run: Simulate<Options>
 }
 
-export interface ShrunkRun {
+export interface ShrunkRun<Options> {
   /** Options of a small run that fails. */
-  readonly options: SimulationOptions
+  readonly options: Options
   readonly result: SimulationResult
   /** Runs that were tried. */
   readonly runs: number
 }
 
 /** Reduces the failing run of `options`, which failed with `result`. */
-export function shrink(
-  options: SimulationOptions,
+export function shrink<Options extends AnyOptions>(
+  options: Options,
   result: SimulationResult,
-  how: ShrinkOptions = {}
-): Promise<ShrunkRun> {
+  how: ShrinkOptions<Options>
+): Promise<ShrunkRun<Options>> {
   return new Shrinker(options, result, how).shrink()
 }
 
-class Shrinker {
-  readonly #run: Simulate
+class Shrinker<Options extends AnyOptions> {
+  readonly #run: Simulate<Options>
   readonly #runsMax: number
-  #options: SimulationOptions
+  #options: Options
   #result: SimulationResult
   #runs = 0
 
   constructor(
-    options: SimulationOptions,
+    options: Options,
     result: SimulationResult,
-    { run = simulate, runsMax = 400 }: ShrinkOptions
+    { run, runsMax = 400 }: ShrinkOptions<Options>
   ) {
     this.#options = options
     this.#result = result
@@ -54,7 +56,7 @@ class Shrinker {
     this.#runsMax = runsMax
   }
 
-  async shrink(): Promise<ShrunkRun> {
+  async shrink(): Promise<ShrunkRun<Options>> {
     await this.#try({ only: this.#result.selection })
     for (let size = Number.POSITIVE_INFINITY; this.#size() < size && this.#runs < this.#runsMax;) {
       size = this.#size()
@@ -116,7 +118,7 @@ class Shrinker {
   }
 
   /** Keeps the change if the run still fails with it. */
-  async #try(change: Partial<SimulationOptions>): Promise<boolean> {
+  async #try(change: Pick<AnyOptions, 'operations' | 'peers' | 'only'>): Promise<boolean> {
     if (this.#runs >= this.#runsMax) return false
     this.#runs += 1
     const options = { ...this.#options, ...change }
@@ -129,7 +131,7 @@ class Shrinker {
     return true
   }
 
-  #selectionOf({ only }: SimulationOptions, result: SimulationResult): FaultSelection {
+  #selectionOf({ only }: Options, result: SimulationResult): FaultSelection {
     const happened = new Set(result.selection)
     return only === undefined ? result.selection : only.filter(entry => happened.has(entry))
   }

@@ -6,15 +6,11 @@
  * The same options give the same run, event by event. Once faults have stopped nobody reads or
  * writes: hints and anti-entropy alone must make all owners equal; in some runs hints alone, or
  * hints and reads (`healing.ts`).
- *
- * `simulate` chooses the kind of run. `Simulation` is the basic kind, a ring with clients of plain
- * keys. The other kinds have folders of their own.
  */
 import { prng } from '../dynamo/core/prng.ts'
 import { emptyRecord } from '../dynamo/core/versions/record.ts'
 import type { PeerId } from '../dynamo/core/identifiers.ts'
 import { tombstoneGraceMsDefault, partBytesMaxDefault } from '../dynamo/core/limits.ts'
-import { simulateBurst } from './bursts/burst-run.ts'
 import { CausalHistory } from './checks/causal-history.ts'
 import { Cluster } from './cluster/cluster.ts'
 import { ConductChecks } from './checks/conduct-checks.ts'
@@ -40,15 +36,7 @@ import { ShownChecks } from './run/shown-checks.ts'
 import { SharedSet } from './run/shared-sets.ts'
 import { excusedPrefix } from './run/totals.ts'
 import { list, Workload } from './run/workload.ts'
-import { simulateDevices } from './devices/device-run.ts'
-import { isLie, isOfDevices, isOfTabs, isOfVisits } from './faults/fault-kinds.ts'
-import { simulateLies } from './lies/lying-run.ts'
-import { simulatePeople } from './people/people-run.ts'
-import { simulateRoles } from './people/roles-run.ts'
-import { simulateLinks } from './links/link-run.ts'
 import type { SimulationOptions, SimulationResult } from './run/simulation-api.ts'
-import { hasMailboxes } from './visits/visit-profile.ts'
-import { simulateVisits } from './visits/visit-run.ts'
 
 /** Virtual time within which everything must have come to rest. */
 const restWithinMs = 300_000
@@ -62,17 +50,9 @@ const lookEveryMs = 1000
 const reapingGracesMax = 4
 const problemsMax = 20
 
-/** Runs one simulation. Never throws: failures are listed in the result. */
+/** Runs one ring with clients of plain keys. Never throws: failures are listed in the result. */
 export function simulate(options: SimulationOptions): Promise<SimulationResult> {
-  const { devices = false, tabs = false, visits = false, faults = [] } = options
-  if (options.roles === true) return simulateRoles(options)
-  if (options.people === true) return simulatePeople(options)
-  if (options.links === true) return simulateLinks(options)
-  if (visits || faults.some(isOfVisits) || hasMailboxes(options)) return simulateVisits(options)
-  if (devices || tabs || faults.some(isOfDevices) || faults.some(isOfTabs))
-    return simulateDevices(options)
-  if (faults.length === 1 && faults[0] === 'burst') return simulateBurst(options)
-  return faults.some(isLie) ? simulateLies(options) : new Simulation(options).run()
+  return new Simulation(options).run()
 }
 
 class Simulation {

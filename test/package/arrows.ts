@@ -39,7 +39,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   'groups/history': ['dynamo/core', 'store', 'groups/api', 'groups/people'],
   'groups/files': ['dynamo/core', 'relay-formats', 'store', 'files', 'adapters/mailbox'],
   groups: ['dynamo', 'relay-formats', 'store', 'files', 'adapters', 'platforms/invite.ts'],
-  simulation: ['dynamo', 'store', 'groups', 'app/policy', 'relay-formats', 'relay/mailboxes'],
+  simulation: ['dynamo', 'store', 'app/policy'],
   platforms: ['dynamo', 'relay-formats', 'store', 'files', 'app/policy', 'app/keys', 'adapters'],
   entry: [
     'dynamo',
@@ -293,6 +293,11 @@ const exceptions: readonly Exception[] = [
     reason: "An app's files and its backup use the same buckets as a relay's mailboxes.",
     from: ['app/files/server', 'app/server'],
     to: ['adapters/buckets']
+  },
+  {
+    reason: '`dynamesh simulate` runs, sums and shrinks seeds, which programs of users do not.',
+    from: ['cli/dev/seeds', 'cli/commands/simulate.ts'],
+    to: ['simulation']
   },
   {
     reason: "The demo's relay needs the id of its own group's mailbox.",

@@ -194,6 +194,8 @@ describe('a planted violation is caught by the arrow test', () => {
       'src/simulation/planted.ts',
       "import { systemClock } from '../adapters/platform/system-clock.ts'"
     ],
+    ['src/simulation/planted.ts', "import { x } from '../groups/people/roster.ts'"],
+    ['src/simulation/planted.ts', "import { x } from '../relay/mailboxes/objects.ts'"],
     ['src/conformance/planted.ts', "import { MemoryStorage } from '../adapters/memory-storage.ts'"],
     [
       'src/cli/data/entries/planted.ts',

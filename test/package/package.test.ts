@@ -2,7 +2,7 @@
  * What a user gets: the packed tarball in an empty project, the code of the pages as written, and
  * each way of importing it.
  */
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
+import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs'
 import { basename, join } from 'node:path'

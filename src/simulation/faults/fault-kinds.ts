@@ -1,4 +1,4 @@
-/** The names of all kinds of faults, and what the code that injects one works with. */
+/** The names of the faults of a ring, and what the code that injects one works with. */
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import type { Prng } from '../../dynamo/core/prng.ts'
 import type { Cluster } from '../cluster/cluster.ts'
@@ -44,123 +44,13 @@ export const faultKinds = [
 /** An operator restarts a server with another weight or zone. Some runs of the ring draw these. */
 export const placementKinds = ['new-weight', 'new-zone'] as const
 
-/**
- * More writes than the disks can store. As the only fault of a ring, a burst gets a run that checks
- * goodput and recovery (`bursts/burst-run.ts`).
- */
+/** More writes than the disks can store. A run has this fault only if it asks for it. */
 export const loadKinds = ['burst'] as const
 
-/**
- * Byzantine faults, of a member that lies. They happen only where they are asked for, in a run with
- * its own checks (`lies/lying-run.ts`).
- */
-export const lieKinds = [
-  'forged-context',
-  'equivocation',
-  'withheld-value',
-  'false-sums',
-  'hint-flood',
-  'sibling-flood',
-  'key-flood',
-  'replayed-gossip',
-  'forged-member',
-  'forged-time'
-] as const
+/** All kinds of faults that can be injected into a ring. */
+export const ringFaultKinds: readonly FaultKind[] = [...faultKinds, ...placementKinds, ...loadKinds]
 
-/** Faults of users' devices. They happen only in runs with devices (`devices/device-run.ts`). */
-export const deviceFaultKinds = [
-  'reload',
-  'reload-mid-call',
-  'app-closed',
-  'offline',
-  'silent-link',
-  'lost-answers',
-  'device-away',
-  'night',
-  'ticket-shrinks',
-  'login-expires',
-  'login-fails',
-  'device-restored',
-  'device-lost',
-  'app-upgrade'
-] as const
-
-/** Faults of one tab of a device. They happen only in runs with tabs. */
-export const tabFaultKinds = ['tab-closed', 'tab-frozen', 'tab-hangs'] as const
-
-/** What only happens in runs of short visits (`visits/visit-run.ts`). */
-export const visitFaultKinds = [
-  'cut-short',
-  'months-away',
-  'newcomer',
-  'one-time-visitor',
-  'wrong-date',
-  'profile-restored',
-  'profile-copied',
-  'profile-cleared',
-  'profile-full',
-  'forget',
-  'copy-down'
-] as const
-
-/** What only happens in those of them that have mailboxes (`visits/relay-faults.ts`). */
-export const relayFaultKinds = [
-  'relay-away',
-  'relay-crash',
-  'relay-rollback',
-  'relay-replaced',
-  'segment-lost',
-  'mailbox-full'
-] as const
-
-/** All faults of those runs: the faults of a relay, and those of the links to it. */
-export const mailboxFaultKinds = [
-  ...relayFaultKinds,
-  'no-socket',
-  'tunnel',
-  'slow-viewer',
-  'long-segment'
-] as const
-
-export type RelayFaultKind = (typeof mailboxFaultKinds)[number]
-
-export type VisitFaultKind = (typeof visitFaultKinds)[number]
-
-export type TabFaultKind = (typeof tabFaultKinds)[number]
-
-export type DeviceFaultKind = (typeof deviceFaultKinds)[number]
-
-export type LieKind = (typeof lieKinds)[number]
-
-export type RingFaultKind = (typeof faultKinds | typeof placementKinds | typeof loadKinds)[number]
-
-export type FaultKind =
-  | RingFaultKind
-  | LieKind
-  | DeviceFaultKind
-  | TabFaultKind
-  | VisitFaultKind
-  | RelayFaultKind
-
-export function isOfDevices(kind: FaultKind): kind is DeviceFaultKind {
-  return deviceFaultKinds.some(each => each === kind)
-}
-
-export function isOfTabs(kind: FaultKind): kind is TabFaultKind {
-  return tabFaultKinds.some(each => each === kind)
-}
-
-export function isOfVisits(kind: FaultKind): kind is VisitFaultKind {
-  return visitFaultKinds.some(each => each === kind)
-}
-
-export function isOfRelays(kind: FaultKind): kind is RelayFaultKind {
-  return mailboxFaultKinds.some(each => each === kind)
-}
-
-export function isLie(kind: FaultKind): kind is LieKind {
-  return lieKinds.some(lie => lie === kind)
-}
+export type FaultKind = (typeof faultKinds | typeof placementKinds | typeof loadKinds)[number]
 
 /** Faults that affect only connections and messages. */
 export const linkFaultKinds: readonly FaultKind[] = [
@@ -212,8 +102,8 @@ export interface FaultProfile {
   readonly membersMax: number
   /** Minimum length of a long absence: the tombstone grace period. */
   readonly longAbsenceMs: number
-  /** The faults of users' devices, in a run that has such. */
-  readonly ofDevices?: Readonly<Record<DeviceFaultKind | TabFaultKind, FaultAction>>
+  /** How to inject the kinds of faults that a run adds to those of a ring, by their names. */
+  readonly furtherActions?: Readonly<Record<string, FaultAction>>
   /** True for a user's device. It does not leave the ring, and its disk takes no damage. */
   isDevice?(peer: PeerId): boolean
   /** True while the faults of the schedule are passed over. */

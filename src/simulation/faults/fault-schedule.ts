@@ -6,10 +6,10 @@
 import type { Prng } from '../../dynamo/core/prng.ts'
 import type { FaultKind } from './fault-kinds.ts'
 
-export interface ScheduledFault {
+export interface ScheduledFault<Kind extends string = FaultKind> {
   /** Its place in the schedule, from 1. */
   readonly number: number
-  readonly kind: FaultKind
+  readonly kind: Kind
   /** Time since the entry before it. */
   readonly afterMs: number
   /** Draws all parameters of this fault. */
@@ -17,17 +17,17 @@ export interface ScheduledFault {
 }
 
 /** A fault of the schedule that happened. */
-export interface FiredFault {
+export interface FiredFault<Kind extends string = FaultKind> {
   readonly number: number
-  readonly kind: FaultKind
+  readonly kind: Kind
   readonly atMs: number
   /** To whom, and for how long. */
   readonly what: string
 }
 
-export class FaultSchedule {
+export class FaultSchedule<Kind extends string = FaultKind> {
   readonly #random: Prng
-  readonly #kinds: readonly FaultKind[]
+  readonly #kinds: readonly Kind[]
   readonly #everyMs: number
   readonly #only: ReadonlySet<number> | undefined
 
@@ -37,7 +37,7 @@ export class FaultSchedule {
    */
   constructor(
     random: Prng,
-    kinds: readonly FaultKind[],
+    kinds: readonly Kind[],
     everyMs: number,
     only: ReadonlySet<number> | undefined
   ) {
@@ -48,7 +48,7 @@ export class FaultSchedule {
   }
 
   /** The entry with this number; `undefined` when no kind of fault may happen. */
-  entry(number: number): ScheduledFault | undefined {
+  entry(number: number): ScheduledFault<Kind> | undefined {
     const random = this.#random.fork(`${number}`)
     const afterMs = 1 + random.below(this.#everyMs * 2)
     const kind = this.#kinds[random.below(this.#kinds.length)]
@@ -59,15 +59,4 @@ export class FaultSchedule {
   happens(number: number): boolean {
     return this.#only?.has(number) ?? true
   }
-}
-
-const failingDiskKinds: readonly FaultKind[] = [
-  'disk-error-once',
-  'disk-error-lasting',
-  'disk-full'
-]
-
-/** True if one of these faults has made the disk of a peer fail, or has filled it. */
-export function hasDiskFailed(faults: readonly FiredFault[], peer: string): boolean {
-  return faults.some(({ kind, what }) => failingDiskKinds.includes(kind) && what.includes(peer))
 }

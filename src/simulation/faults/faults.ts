@@ -19,18 +19,7 @@ import {
   slowDisk,
   tornWrite
 } from './disk-faults.ts'
-import {
-  startAgain,
-  type FaultAction,
-  type FaultKind,
-  type RingFaultKind,
-  type FaultProfile,
-  isLie,
-  isOfDevices,
-  isOfTabs,
-  isOfRelays,
-  isOfVisits
-} from './fault-kinds.ts'
+import { startAgain, type FaultAction, type FaultKind, type FaultProfile } from './fault-kinds.ts'
 import type { FaultSchedule, FiredFault, ScheduledFault } from './fault-schedule.ts'
 import {
   absence,
@@ -67,7 +56,7 @@ import {
 } from './peer-faults.ts'
 import type { SimulatedPeer } from '../cluster/simulated-peer.ts'
 
-const actions: Readonly<Record<RingFaultKind, FaultAction>> = {
+const actions: Readonly<Record<FaultKind, FaultAction>> = {
   'partition-halves': partitionHalves,
   'partition-one': partitionOne,
   'partition-bridge': partitionBridge,
@@ -109,19 +98,21 @@ const actions: Readonly<Record<RingFaultKind, FaultAction>> = {
 /** Time after which the operator evicts a peer whose departure went unnoticed. */
 const unheardMs = 60_000
 
-export class Faults {
+export class Faults<Kind extends string = FaultKind> {
   readonly #cluster: Cluster
-  readonly #schedule: FaultSchedule
+  readonly #schedule: FaultSchedule<Kind>
   readonly #profile: FaultProfile
-  readonly #counts: Partial<Record<FaultKind, number>> = {}
-  readonly #events: FiredFault[] = []
+  readonly #actions: Readonly<Record<string, FaultAction>>
+  readonly #counts: Record<string, number> = {}
+  readonly #events: FiredFault<Kind>[] = []
   #victim: SimulatedPeer | undefined
   #isOver = false
 
-  constructor(cluster: Cluster, schedule: FaultSchedule, profile: FaultProfile) {
+  constructor(cluster: Cluster, schedule: FaultSchedule<Kind>, profile: FaultProfile) {
     this.#cluster = cluster
     this.#schedule = schedule
     this.#profile = profile
+    this.#actions = { ...actions, ...profile.furtherActions }
   }
 
   start(): void {
@@ -129,7 +120,7 @@ export class Faults {
   }
 
   /** How often each kind happened. */
-  get counts(): Readonly<Partial<Record<FaultKind, number>>> {
+  get counts(): Readonly<Record<string, number>> {
     return this.#counts
   }
 
@@ -139,7 +130,7 @@ export class Faults {
   }
 
   /** What happened, in order. */
-  get events(): readonly FiredFault[] {
+  get events(): readonly FiredFault<Kind>[] {
     return this.#events
   }
 
@@ -201,12 +192,9 @@ export class Faults {
     return this.#victim
   }
 
-  #fire({ number, kind, random }: ScheduledFault): void {
+  #fire({ number, kind, random }: ScheduledFault<Kind>): void {
     const cluster = this.#cluster
-    if (isLie(kind) || isOfVisits(kind) || isOfRelays(kind)) return
-    const action =
-      isOfDevices(kind) || isOfTabs(kind) ? this.#profile.ofDevices?.[kind] : actions[kind]
-    const what = action?.({
+    const what = this.#actions[kind]?.({
       cluster,
       random,
       profile: this.#profile,

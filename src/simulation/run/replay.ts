@@ -1,17 +1,16 @@
 /** How to see a run again: the flags of `dynamesh simulate`. */
 import type { RunInput } from './run-profile.ts'
 
-/** The flags that give this run. */
-export function replayFlags(input: RunInput): string {
-  const { seed, devices, tabs, visits, mailboxes, links, peers, operations, faults, only } = input
-  const flags = [`--seed ${seed}`]
-  if (devices === true) flags.push('--devices')
-  if (tabs === true) flags.push('--tabs')
-  if (visits === true) flags.push('--visits')
-  if (mailboxes === true) flags.push('--mailboxes')
-  if (links === true) flags.push('--links')
-  if (input.people === true) flags.push('--people')
-  if (input.roles === true) flags.push('--roles')
+/**
+ * The flags that give this run. An option that is true becomes the switch of the same name, so
+ * `{ devices: true }` gives `--devices`. `trace` is left out, because it does not change the run.
+ */
+export function replayFlags(input: RunInput<string>): string {
+  const { seed, peers, operations, faults, only } = input
+  const switches = Object.entries(input).filter(
+    ([name, value]) => value === true && name !== 'trace'
+  )
+  const flags = [`--seed ${seed}`, ...switches.map(([name]) => `--${name}`)]
   if (peers !== undefined) flags.push(`--peers ${peers}`)
   if (operations !== undefined) flags.push(`--ops ${operations}`)
   if (faults !== undefined) flags.push(`--faults ${faults.length === 0 ? 'none' : faults.join()}`)

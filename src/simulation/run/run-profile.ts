@@ -45,42 +45,14 @@ import type { WorkloadProfile } from './workload.ts'
 export type FaultSelection = readonly (number | MessageFault)[]
 
 /** The inputs that determine a run. */
-export interface RunInput {
+export interface RunInput<Kind extends string = FaultKind> {
   readonly seed: number | string
-  /**
-   * True runs an app on users' devices, with a user's checks, in place of callers of plain keys.
-   * @default false
-   */
-  readonly devices?: boolean
-  /**
-   * True runs that app in several tabs of each device, which share one peer. It implies `devices`.
-   * @default false
-   */
-  readonly tabs?: boolean
-  /**
-   * True runs that app with full replication, among friends who open it for short visits. Some of
-   * their devices have several tabs, and with `tabs` all do.
-   * @default false
-   */
-  readonly visits?: boolean
-  /**
-   * Like `visits`, with mailboxes at one or two relays. In half of the runs, no two friends are ever
-   * online together.
-   * @default false
-   */
-  readonly mailboxes?: boolean
-  /** A group with a viewer, whose link is replaced. It draws its own faults. @default false */
-  readonly links?: boolean
-  /** A group whose owner removes people, hands it over, and changes its relays. @default false */
-  readonly people?: boolean
-  /** A group with several owners, viewers, invitations and lockouts. @default false */
-  readonly roles?: boolean
   /** Peers at the start. @default drawn from the seed, 1..7 */
   readonly peers?: number
   /** Calls of clients. @default 200 */
   readonly operations?: number
   /** Kinds of faults that may happen. @default drawn from the seed */
-  readonly faults?: readonly FaultKind[]
+  readonly faults?: readonly Kind[]
   /**
    * Of the faults drawn, those that happen: numbers of the schedule, and `lost`, `repeated`, `late`
    * for messages.

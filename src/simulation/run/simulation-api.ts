@@ -1,10 +1,11 @@
 /** What a simulation is asked for, and what it answers. */
 import type { Cluster } from '../cluster/cluster.ts'
+import type { FaultKind } from '../faults/fault-kinds.ts'
 import type { FiredFault } from '../faults/fault-schedule.ts'
 import type { FaultSelection, RunInput } from './run-profile.ts'
 import type { WorkloadStatistics } from './workload.ts'
 
-export interface SimulationOptions extends RunInput {
+export interface SimulationOptions<Kind extends string = FaultKind> extends RunInput<Kind> {
   /** Keep the lines of the trace. @default false */
   readonly trace?: boolean
   /**
@@ -32,7 +33,7 @@ export interface SimulationResult {
   readonly peers: number
   readonly operations: number
   /** The faults of the schedule that happened, in order. */
-  readonly schedule: readonly FiredFault[]
+  readonly schedule: readonly FiredFault<string>[]
   /** The scheduled and message faults. Passing this as `only` replays the run. */
   readonly selection: FaultSelection
   /** Lines of what happened; empty unless asked for. */

@@ -1,8 +1,8 @@
 /** Three simulated browsers with the option `mailbox`, and their relays. */
 import type { ClusterOptions } from '../../../src/simulation/cluster/cluster.ts'
 import type { MailboxPort, RemoteMailbox } from '../../../src/dynamo/ports/mailbox.ts'
-import type { LineQuality } from '../../../src/simulation/cluster/relay-line.ts'
-import { SimulatedRelay } from '../../../src/simulation/cluster/simulated-relay.ts'
+import type { LineQuality } from '../../stories/relay/relay-line.ts'
+import { SimulatedRelay } from '../../stories/relay/simulated-relay.ts'
 import { VisitingGroup } from './visiting-group.ts'
 
 /** It was made for these tests, and guards nothing. */

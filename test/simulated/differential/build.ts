@@ -6,8 +6,8 @@ import type * as simulation from '../../../src/entry/simulation.ts'
 import type * as yjs from '../../../src/entry/yjs.ts'
 import type * as docSync from '../../../src/integrations/yjs/doc-sync.ts'
 import type * as environment from '../../../src/integrations/yjs/environment.ts'
-import type * as relay from '../../../src/simulation/cluster/simulated-relay.ts'
-import type * as peopleWorld from '../../../src/simulation/people/people-world.ts'
+import type * as relay from '../../stories/relay/simulated-relay.ts'
+import type * as peopleWorld from '../../stories/people/people-world.ts'
 import type * as mailboxes from '../../../src/store/mailbox/member/mailboxes.ts'
 import type * as peer from '../../../src/store/peer/peer.ts'
 import type * as start from '../../../src/store/peer/service/start.ts'
@@ -45,12 +45,21 @@ const files = [
 /** People came with 0.9.0, so an earlier build lacks these files. */
 const filesOfPeople = ['simulation/people/people-world.ts', 'groups/people/records/membership.ts']
 
+/** Where the working tree has the files that a release had in its simulator. */
+const inStories: Readonly<Record<string, string>> = {
+  'simulation/cluster/simulated-relay.ts': '../test/stories/relay/simulated-relay.ts',
+  'simulation/people/people-world.ts': '../test/stories/people/people-world.ts'
+}
+
 /** Without a commit, this is the working tree. */
 export async function buildOf(commit?: string): Promise<Build> {
   const sources = commit === undefined ? join(projectFolder, 'src') : sourcesOfRelease(commit)
   const build = {}
   const hasPeople = existsSync(join(sources, 'groups/people'))
   for (const file of [...(hasPeople ? filesOfPeople : []), ...files])
-    Object.assign(build, await import(join(sources, file)))
+    Object.assign(
+      build,
+      await import(join(sources, (commit === undefined && inStories[file]) || file))
+    )
   return build as Build
 }

@@ -4,8 +4,8 @@
  */
 import type { Prng } from '../../../src/dynamo/core/prng.ts'
 import type { Invite } from '../../../src/entry/public.ts'
-import type { PeopleWorld } from '../../../src/simulation/people/people-world.ts'
-import type { PersonDevice } from '../../../src/simulation/people/person-device.ts'
+import type { PeopleWorld } from '../../stories/people/people-world.ts'
+import type { PersonDevice } from '../../stories/people/person-device.ts'
 import type { Build } from './build.ts'
 import { resultOf, type Observation } from './observation.ts'
 import { pickerOf, users, type PersonCall, type Program, type Step, type User } from './program.ts'

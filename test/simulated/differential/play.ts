@@ -6,7 +6,7 @@
 import type { ImportOptions, Peer } from '../../../src/entry/public.ts'
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import type { PeerProfile } from '../../../src/simulation/cluster/peer-dependencies.ts'
-import type { SimulatedRelay } from '../../../src/simulation/cluster/simulated-relay.ts'
+import type { SimulatedRelay } from '../../stories/relay/simulated-relay.ts'
 import { collected } from '../../setup/collected.ts'
 import type { Build } from './build.ts'
 import { Device } from './device.ts'

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { Doc } from 'yjs'
 import { DocSync } from '../../../src/integrations/yjs/doc-sync.ts'
 import { realEnvironment } from '../../../src/integrations/yjs/environment.ts'
-import type { SimulatedTab } from '../../../src/simulation/browser/simulated-tab.ts'
+import type { SimulatedTab } from '../../stories/browser/simulated-tab.ts'
 import { twoTabs } from '../store/two-tabs.ts'
 import { storedText } from './open-doc.ts'
 

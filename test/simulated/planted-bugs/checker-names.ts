@@ -1,5 +1,5 @@
 /** Names the checker that a problem came from, by the form of its text. */
-import { checkers as ofDevices } from '../../../src/simulation/devices/scene.ts'
+import { checkers as ofDevices } from '../../stories/devices/scene.ts'
 
 const ofOtherRuns = [
   [/^NOT-ONCE: at/, 'accepted work is lost or doubled'],

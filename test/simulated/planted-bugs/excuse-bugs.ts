@@ -3,7 +3,7 @@
  * causes that symptom after one fault, or none. The run and the check that have the excuse must find
  * it: a scenario has no excuses, and so could not show that one is too wide.
  */
-import { excuses } from '../../../src/simulation/devices/scene.ts'
+import { excuses } from '../../stories/devices/scene.ts'
 import { ringExcuses } from '../../../src/simulation/run/ring-excuses.ts'
 import { excuses as ruleExcuses } from '../app/rules/rules-run.ts'
 import { outboxBugs } from './outbox-bugs.ts'

@@ -9,7 +9,7 @@
  */
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import type * as roles from '../../../src/simulation/people/roles-run.ts'
+import type * as roles from '../../stories/people/roles-run.ts'
 
 /** Sent to the parent after each seed. A seed that passed has no problems. */
 export interface HuntMessage {
@@ -73,12 +73,14 @@ async function problemsOf(seed: number): Promise<readonly string[]> {
     }
     if (kind === 'roles') {
       const { loadOldRelease } = await import('../simulation/old-page.ts')
-      const { simulateRoles } = (await load('src/simulation/people/roles-run.ts')) as typeof roles
+      const { simulateRoles } = (await load('test/stories/people/roles-run.ts')) as typeof roles
       return (await simulateRoles({ seed, roles: true }, await loadOldRelease())).problems
     }
-    const { simulate } = (await load('src/simulation/simulate.ts')) as { simulate: Simulate }
+    const { simulateStory } = (await load('test/stories/simulate.ts')) as {
+      simulateStory: Simulate
+    }
     return (
-      await simulate({
+      await simulateStory({
         seed,
         operations,
         devices: kind === 'devices',

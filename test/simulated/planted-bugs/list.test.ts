@@ -1,6 +1,6 @@
 /** The list of planted bugs fits the sources. These tests plant nothing, so `npm test` runs them. */
 import { expect, test } from 'vitest'
-import { checkers, excuses } from '../../../src/simulation/devices/scene.ts'
+import { checkers, excuses } from '../../stories/devices/scene.ts'
 import { ringExcuses } from '../../../src/simulation/run/ring-excuses.ts'
 import { projectFiles, readText, sourceFiles } from '../../setup/project.ts'
 import { dayChecks } from '../app/day/scene.ts'

@@ -1,6 +1,6 @@
 /** What the lists of planted bugs are made of. `planted-bugs.ts` joins the lists. */
-import type { checkers } from '../../../src/simulation/devices/scene.ts'
-import type { FaultKind } from '../../../src/simulation/faults/fault-kinds.ts'
+import type { checkers } from '../../stories/devices/scene.ts'
+import type { StoryFaultKind } from '../../stories/fault-kinds.ts'
 import type { DayCheck } from '../app/day/scene.ts'
 import type { CheckerName } from './checker-names.ts'
 
@@ -45,7 +45,7 @@ export interface PlantedBug {
   /** True for a bug that the runs with rules find (`test/simulated/app/rules`). */
   readonly rules?: boolean
   /** The only faults of its runs, if few seeds draw them. The day always draws its own. */
-  readonly faults?: readonly FaultKind[]
+  readonly faults?: readonly StoryFaultKind[]
   /**
    * The check that must find it: the word with which its problems begin, or its name in
    * `checker-names.ts`. Without one, any failure counts.

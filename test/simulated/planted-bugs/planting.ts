@@ -12,7 +12,7 @@ const projectFolder = fileURLToPath(new URL('../../..', import.meta.url))
  * The files to copy for a simulation, and for a test. Both have all of `src`: a missing module
  * would fail every seed, and look like a catch.
  */
-const simulated = ['src']
+const simulated = ['src', 'test/stories']
 const tested = ['src', 'test', 'vite.config.ts']
 
 /** A temporary copy of the sources. */

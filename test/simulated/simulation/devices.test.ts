@@ -3,7 +3,7 @@
  * number.
  */
 import { expect, test } from 'vitest'
-import { simulate } from '../../../src/simulation/simulate.ts'
+import { simulateStory } from '../../stories/simulate.ts'
 import { sample } from '../../setup/sample.ts'
 
 const timeout = 120_000
@@ -13,7 +13,7 @@ test.each(seeds)(
   'no screen goes back, and every accepted edit counts once: seed %i',
   { timeout },
   async seed => {
-    const { problems, replay, statistics } = await simulate({
+    const { problems, replay, statistics } = await simulateStory({
       seed,
       devices: true,
       operations: 300
@@ -29,9 +29,9 @@ test.each(['devices', 'tabs', 'visits', 'mailboxes', 'links', 'people'])(
   async kind => {
     const operations = kind === 'people' ? 200 : /visits|mailboxes/.test(kind) ? 30 : 100
     const options = { seed: 1, [kind]: true, operations }
-    const once = await simulate({ ...options, trace: true })
+    const once = await simulateStory({ ...options, trace: true })
     expect(once.trace.filter(line => line.includes(' APP ')).length).toBeGreaterThan(20)
-    expect((await simulate({ ...options, trace: true })).trace).toEqual(once.trace)
-    expect((await simulate(options)).statistics).toEqual(once.statistics)
+    expect((await simulateStory({ ...options, trace: true })).trace).toEqual(once.trace)
+    expect((await simulateStory(options)).statistics).toEqual(once.statistics)
   }
 )

@@ -1,7 +1,7 @@
 /** Every seed that ever failed, with the bug that it found, oldest first. */
-import type { SimulationOptions } from '../../../src/simulation/run/simulation-api.ts'
+import type { StoryOptions } from '../../stories/story-options.ts'
 
-export const failedSeeds: readonly (SimulationOptions & { readonly found: string })[] = [
+export const failedSeeds: readonly (StoryOptions & { readonly found: string })[] = [
   {
     seed: 40,
     operations: 300,

@@ -4,17 +4,19 @@ import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
 import { prng } from '../../../src/dynamo/core/prng.ts'
 import { misconductReportsMax } from '../../../src/dynamo/core/limits.ts'
 import { siblingsAlone } from '../../../src/dynamo/core/versions/record-values.ts'
-import { lieKinds, simulate, simulateCluster } from '../../../src/entry/simulation.ts'
+import { simulateCluster } from '../../../src/entry/simulation.ts'
+import { lieKinds } from '../../stories/fault-kinds.ts'
+import { simulateStory } from '../../stories/simulate.ts'
 import { Io } from '../../../src/dynamo/protocol/machine/io.ts'
 import { Witness } from '../../../src/dynamo/protocol/machine/witness.ts'
 import { nothingWritten } from '../../../src/dynamo/protocol/wire/messages.ts'
 import { peerName } from '../../../src/simulation/cluster/simulated-identity.ts'
-import { LieScene, repairMs } from '../../../src/simulation/lies/lie-scene.ts'
+import { LieScene, repairMs } from '../../stories/lies/lie-scene.ts'
 
 test.each(lieKinds)(
   '%s blocks no write, exceeds no bound, breaks no peer, and is reported',
   async kind => {
-    const { problems, statistics } = await simulate({ seed: 1, faults: [kind] })
+    const { problems, statistics } = await simulateStory({ seed: 1, faults: [kind] })
     expect(problems).toEqual([])
     expect(statistics.faults[kind]).toBe(1)
   }

@@ -4,14 +4,9 @@
  */
 import { expect, test } from 'vitest'
 import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
-import {
-  blankValue,
-  marksIn,
-  type Change,
-  type Value
-} from '../../../src/simulation/devices/app.ts'
-import { Edits, type Author, type Edit } from '../../../src/simulation/devices/edits.ts'
-import { unexplained } from '../../../src/simulation/devices/merged-value.ts'
+import { blankValue, marksIn, type Change, type Value } from '../../stories/devices/app.ts'
+import { Edits, type Author, type Edit } from '../../stories/devices/edits.ts'
+import { unexplained } from '../../stories/devices/merged-value.ts'
 
 const place = { list: 'carts', id: 'ours' } as const
 const onlyTabOf = (device: string): Author => ({ device: device as PeerId, tab: device })

@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import type * as outbox from '../../../src/app/policy/outbox-policy.ts'
 import type * as replica from '../../../src/app/policy/replica-policy.ts'
-import type { Release } from '../../../src/simulation/people/person-device.ts'
+import type { Release } from '../../stories/people/person-device.ts'
 import type * as mailboxes from '../../../src/store/mailbox/member/mailboxes.ts'
 import type * as peer from '../../../src/store/peer/peer.ts'
 import type * as memberCode from '../../../src/store/peer/service/member-code.ts'

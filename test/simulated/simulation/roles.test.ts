@@ -1,7 +1,7 @@
 /** A few runs with roles, invitations and lockouts. `npm run long -- roles` plays many more. */
 import { expect, test } from 'vitest'
-import { simulateRoles } from '../../../src/simulation/people/roles-run.ts'
-import { simulate } from '../../../src/simulation/simulate.ts'
+import { simulateRoles } from '../../stories/people/roles-run.ts'
+import { simulateStory } from '../../stories/simulate.ts'
 import { requireHistory } from '../../setup/release-sources.ts'
 import { loadOldRelease } from './old-page.ts'
 
@@ -18,8 +18,8 @@ test.each([1, 2, 3, 4, 5, 6])('seed %i, with pages of release 0.9.0', { timeout 
 
 test('a run with roles is decided by its seed, with or without a trace', { timeout }, async () => {
   const options = { seed: 7, people: true, roles: true }
-  const { problems, replay, trace, statistics } = await simulate({ ...options, trace: true })
+  const { problems, replay, trace, statistics } = await simulateStory({ ...options, trace: true })
   expect(problems, replay).toEqual([])
-  expect((await simulate({ ...options, trace: true })).trace).toEqual(trace)
-  expect((await simulate(options)).statistics).toEqual(statistics)
+  expect((await simulateStory({ ...options, trace: true })).trace).toEqual(trace)
+  expect((await simulateStory(options)).statistics).toEqual(statistics)
 })

@@ -1,12 +1,12 @@
 /**
- * `npm run long -- roles`: the runs of `dynamesh simulate --roles`, one after the other, with the real
+ * `npm run long -- roles`: the runs of `npm run simulate -- --roles`, one after the other, with the real
  * code of release 0.9.0 in its pages. It prints each seed that fails, and how often each step happened.
  *
  *   --seeds 1..200   these seeds (default: 1..50)
  *   --trace          prints what the people do
  */
 import { parseArgs } from 'node:util'
-import { simulateRoles } from '../../../src/simulation/people/roles-run.ts'
+import { simulateRoles } from '../../stories/people/roles-run.ts'
 import { loadOldRelease } from './old-page.ts'
 
 const { seeds, trace } = parseArgs({

@@ -16,12 +16,13 @@ import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
 import { failureStory, progressText, totalsText } from '../../../src/cli/dev/seeds/report.ts'
 import { runSeeds, type SeedRange } from '../../../src/cli/dev/seeds/seed-range.ts'
-import type { ReportedRun } from '../../../src/cli/dev/seeds/worker.ts'
+import type { ReportedRun } from '../../../src/cli/dev/seeds/jobs.ts'
 import { WorkerPool } from '../../../src/cli/dev/seeds/worker-pool.ts'
-import { addTotals, noTotals, type SimulationTotals } from '../../../src/entry/simulation.ts'
+import { addTotals, noTotals, type SimulationTotals } from '../../../src/simulation/run/totals.ts'
 import findingSeeds from '../planted-bugs/finding-seeds.json' with { type: 'json' }
 import { plantedBugs } from '../planted-bugs/planted-bugs.ts'
 import { isLong, sample } from '../../setup/sample.ts'
+import { storySimulator } from '../../stories/command.ts'
 import { failedSeeds } from './failed-seeds.ts'
 
 const operations = 300
@@ -123,8 +124,8 @@ async function runFailedSeeds(
     'the seeds with rare outcomes',
     !reported.some(({ options }) => rareOutcomeSeeds.includes(Number(options.seed)))
   )
-  check('the seeds with tabs', !reported.some(({ options }) => options.tabs === true))
-  check('the seeds with visits', !reported.some(({ options }) => options.visits === true))
+  check('the seeds with tabs', !reported.some(({ options }) => 'tabs' in options))
+  check('the seeds with visits', !reported.some(({ options }) => 'visits' in options))
   const isFinding = ({ options }: ReportedRun): boolean =>
     finding.some(run => JSON.stringify(run) === JSON.stringify(options))
   check('the seeds that find planted bugs', !reported.some(isFinding))
@@ -186,13 +187,14 @@ async function tellFailures(pool: WorkerPool, failures: readonly ReportedRun[]):
   for (const { options } of failures.slice(0, failuresMax)) {
     console.log(`${JSON.stringify(options)} fails; it is being made small`)
     const { reported } = await pool.run({ type: 'shrink', options, runsMax: shrinkRunsMax })
-    for (const run of reported) console.log(`${failureStory(run, 'npm run simulate --')}\n`)
+    for (const run of reported) console.log(`${failureStory(run, storySimulator.command)}\n`)
   }
 }
 
 const [first = 1, last = first] = seeds.split('..').map(Number)
 // Beside other tests it takes half of the cores: each thread compiles the store again.
 const pool = new WorkerPool(
+  storySimulator.workerFile,
   report === undefined ? availableParallelism() : Math.ceil(availableParallelism() / 2)
 )
 const once = await runFailedSeeds(pool)

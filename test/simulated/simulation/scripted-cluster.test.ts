@@ -2,9 +2,9 @@
 import { expect, test } from 'vitest'
 import {
   emptyContext,
-  withDot,
   type CausalContext
 } from '../../../src/dynamo/core/versions/causal-context.ts'
+import { withDot } from '../../../src/dynamo/core/versions/coordinated-puts.ts'
 import { simulateCluster } from '../../../src/entry/simulation.ts'
 import { ada, aRequest, ben, cyd } from '../../setup/dynamo/cast.ts'
 

@@ -41,7 +41,7 @@ const broken =
 /** The first seed that fails, shrunk. */
 async function shrunk(
   run: (options: SimulationOptions) => Promise<SimulationResult>
-): Promise<{ readonly first: SimulationResult; readonly small: ShrunkRun }> {
+): Promise<{ readonly first: SimulationResult; readonly small: ShrunkRun<SimulationOptions> }> {
   for (let seed = 1; seed < 100; seed++) {
     const options = { seed, operations: 150 }
     const first = await run(options)

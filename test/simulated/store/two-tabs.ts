@@ -1,8 +1,8 @@
 /** The cast of the stories about tabs. */
 import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import { prng } from '../../../src/dynamo/core/prng.ts'
-import { SimulatedBrowser } from '../../../src/simulation/browser/simulated-browser.ts'
-import { SimulatedTab } from '../../../src/simulation/browser/simulated-tab.ts'
+import { SimulatedBrowser } from '../../stories/browser/simulated-browser.ts'
+import { SimulatedTab } from '../../stories/browser/simulated-tab.ts'
 import { simulateCluster } from '../../../src/simulation/cluster/cluster.ts'
 import type { PeerRun } from '../../../src/simulation/cluster/peer-run.ts'
 import type { DataTypeCollection } from '../../../src/store/api/collections.ts'

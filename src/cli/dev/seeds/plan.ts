@@ -2,28 +2,17 @@
  * Parses the flags of `dynamesh simulate` into a plan: which seeds to run, with which options, and
  * for how long. A *seed* determines one simulated run.
  */
-import {
-  deviceFaultKinds,
-  tabFaultKinds,
-  visitFaultKinds,
-  mailboxFaultKinds,
-  faultKinds,
-  placementKinds,
-  loadKinds,
-  lieKinds,
-  type FaultKind,
-  type FaultSelection,
-  messageFaults,
-  type SimulationOptions
-} from '../../../entry/simulation.ts'
+import { messageFaults } from '../../../simulation/faults/fault-kinds.ts'
+import type { FaultSelection } from '../../../simulation/run/run-profile.ts'
 import { usageError } from '../../shell/invocation/arguments.ts'
 import type { Invocation } from '../../shell/invocation/command.ts'
 import { suggestion } from '../../../dynamo/core/text/did-you-mean.ts'
 import type { SeedRange } from './seed-range.ts'
+import type { RunOptions, Simulator } from './simulator.ts'
 
 export interface Plan {
   readonly range: SeedRange
-  readonly common: Omit<SimulationOptions, 'seed'>
+  readonly common: Omit<RunOptions, 'seed'>
   readonly forMs: number
 }
 
@@ -32,7 +21,7 @@ export const operationsDefault = 300
 const MS_PER_HOUR = 3_600_000
 
 /** What the flags ask for. */
-export function planOf(invocation: Invocation): Plan {
+export function planOf(invocation: Invocation, simulator: Simulator): Plan {
   const seed = invocation.number('seed')
   const seeds = invocation.text('seeds')
   const hours = invocation.text('hours')
@@ -47,26 +36,21 @@ export function planOf(invocation: Invocation): Plan {
     throw usageError('--seeds without an end needs --hours.')
   return {
     range: seed === undefined ? range : { first: seed, last: seed },
-    common: commonOf(invocation),
+    common: commonOf(invocation, simulator),
     forMs: hours === undefined ? Number.POSITIVE_INFINITY : parseHours(hours) * MS_PER_HOUR
   }
 }
 
-function commonOf(invocation: Invocation): Omit<SimulationOptions, 'seed'> {
+function commonOf(invocation: Invocation, simulator: Simulator): Omit<RunOptions, 'seed'> {
   const peers = invocation.number('peers')
   const faults = invocation.text('faults')
   const only = invocation.text('only')
+  const switches = simulator.switches.filter(name => invocation.switch(name))
   return {
     operations: invocation.number('ops') ?? operationsDefault,
-    ...(invocation.switch('devices') ? { devices: true } : {}),
-    ...(invocation.switch('tabs') ? { tabs: true } : {}),
-    ...(invocation.switch('visits') ? { visits: true } : {}),
-    ...(invocation.switch('mailboxes') ? { mailboxes: true } : {}),
-    ...(invocation.switch('links') ? { links: true } : {}),
-    ...(invocation.switch('people') ? { people: true } : {}),
-    ...(invocation.switch('roles') ? { roles: true } : {}),
+    ...Object.fromEntries(switches.map(name => [name, true])),
     ...(peers === undefined ? {} : { peers }),
-    ...(faults === undefined ? {} : { faults: parseFaults(faults) }),
+    ...(faults === undefined ? {} : { faults: parseFaults(faults, simulator) }),
     ...(only === undefined ? {} : { only: parseOnly(only) }),
     ...(invocation.switch('trace') ? { trace: true } : {})
   }
@@ -88,21 +72,11 @@ function parseHours(text: string): number {
   throw usageError(`--hours takes a number above 0, like 1 or 0.25, and '${text}' is not one.`)
 }
 
-function parseFaults(text: string): readonly FaultKind[] {
-  const kinds = [
-    ...faultKinds,
-    ...placementKinds,
-    ...loadKinds,
-    ...lieKinds,
-    ...deviceFaultKinds,
-    ...tabFaultKinds,
-    ...visitFaultKinds,
-    ...mailboxFaultKinds
-  ]
-  return items(text).flatMap<FaultKind>(name => {
-    if (name === 'lies') return lieKinds
-    const kind = kinds.find(known => known === name)
-    if (kind !== undefined) return kind
+function parseFaults(text: string, { faultKinds: kinds, faultSets }: Simulator): readonly string[] {
+  return items(text).flatMap(name => {
+    if (kinds.includes(name)) return name
+    const set = faultSets.get(name)
+    if (set !== undefined) return set
     throw usageError(
       `--faults: there is no kind of fault '${name}'.${suggestion(name, kinds, '') || ` There are: ${kinds.join(', ')}.`}`
     )

@@ -1,12 +1,9 @@
 /** Simulation reports: totals, tables of faults and outcomes, and details of each failure. */
-import {
-  excusedPrefix,
-  replayFlags,
-  type SimulationResult,
-  type SimulationTotals
-} from '../../../entry/simulation.ts'
+import { replayFlags } from '../../../simulation/run/replay.ts'
+import type { SimulationResult } from '../../../simulation/run/simulation-api.ts'
+import { excusedPrefix, type SimulationTotals } from '../../../simulation/run/totals.ts'
 import { pairs, table } from '../../shell/terminal/table.ts'
-import type { ReportedRun } from './worker.ts'
+import type { ReportedRun } from './jobs.ts'
 
 /** Lines of a trace that are shown of a failure. */
 const traceLinesMax = 80
@@ -43,17 +40,23 @@ export function reportJson(
   totals: SimulationTotals,
   failures: readonly ReportedRun[],
   traced: readonly ReportedRun[],
-  elapsedMs: number
+  elapsedMs: number,
+  command: string
 ): object {
   const traces = traced.map(({ options, result }) => ({
     seed: options.seed,
     fingerprint: result.fingerprint,
     lines: result.trace
   }))
-  return { ...totals, elapsedMs, failures: failures.map(failureJson), traces }
+  return {
+    ...totals,
+    elapsedMs,
+    failures: failures.map(failure => failureJson(failure, command)),
+    traces
+  }
 }
 
-function failureJson({ options, result }: ReportedRun): object {
+function failureJson({ options, result }: ReportedRun, command: string): object {
   const { problems, schedule, selection, peers, operations } = result
   return {
     seed: options.seed,
@@ -62,7 +65,7 @@ function failureJson({ options, result }: ReportedRun): object {
     problems,
     schedule,
     only: selection,
-    replay: replayCommand(options, 'dynamesh simulate')
+    replay: replayCommand(options, command)
   }
 }
 

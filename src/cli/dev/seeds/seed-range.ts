@@ -2,13 +2,9 @@
  * Runs many seeds on all threads of a pool, until the range, the time, or the failure limit is used
  * up.
  */
-import {
-  addTotals,
-  noTotals,
-  type SimulationOptions,
-  type SimulationTotals
-} from '../../../entry/simulation.ts'
-import type { ReportedRun } from './worker.ts'
+import { addTotals, noTotals, type SimulationTotals } from '../../../simulation/run/totals.ts'
+import type { ReportedRun } from './jobs.ts'
+import type { RunOptions } from './simulator.ts'
 import type { WorkerPool } from './worker-pool.ts'
 
 export interface SeedRange {
@@ -21,7 +17,7 @@ export interface SeedRangeOptions {
   readonly pool: WorkerPool
   readonly range: SeedRange
   /** What all runs have in common. */
-  readonly common: Omit<SimulationOptions, 'seed'>
+  readonly common: Omit<RunOptions, 'seed'>
   /** No further seed is begun after this time of `performance.now()`. */
   readonly untilMs: number
   /** Failures after which no further seed is begun. */

@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { Worker } from 'node:worker_threads'
 import { StoreError } from '../../../dynamo/core/errors.ts'
-import type { Job, JobResult } from './worker.ts'
+import type { Job, JobResult } from './jobs.ts'
 
 /**
  * The watches of a simulated peer that crashes never end. Node.js keeps their signals, and with
@@ -13,11 +13,14 @@ const runsPerThreadMax = 200
 export class WorkerPool {
   /** Each thread, with the number of runs that it has done. */
   readonly #workers = new Map<Worker, number>()
+  readonly #workerFile: URL
   readonly #idle: Worker[]
   readonly #waiting: ((worker: Worker) => void)[] = []
   #isClosed = false
 
-  constructor(size: number) {
+  /** `workerFile` is the module that each thread runs. */
+  constructor(workerFile: URL, size: number) {
+    this.#workerFile = workerFile
     this.#idle = Array.from({ length: size }, () => this.#start())
   }
 
@@ -48,7 +51,7 @@ export class WorkerPool {
   }
 
   #start(): Worker {
-    const worker = new Worker(workerFile(), { stdout: false, stderr: false })
+    const worker = new Worker(this.#workerFile, { stdout: false, stderr: false })
     this.#workers.set(worker, 0)
     return worker
   }
@@ -81,9 +84,4 @@ export class WorkerPool {
 function closed(job: Job): StoreError {
   const seeds = job.type === 'run' ? job.runs.map(({ seed }) => seed) : [job.options.seed]
   return new StoreError('ERR_INTERNAL', `The thread that ran the seeds ${seeds.join(', ')} ended.`)
-}
-
-/** The worker's file, compiled or not. */
-function workerFile(): URL {
-  return new URL(import.meta.url.endsWith('.ts') ? './worker.ts' : './worker.js', import.meta.url)
 }

@@ -4,7 +4,7 @@
  *
  * Like the hashes of a Merkle trie (`merkle-trie.ts`), it resists accidents and not a member that
  * chooses its dots. Every replica computes it for every write, so it is made without encoding the
- * record. `simulation/lies/README.md` says what a collision can do.
+ * record. `dynamo/protocol/machine/lying-members.md` says what a collision can do.
  */
 import { mix } from '../ring/token.ts'
 import type { CausalContext } from './causal-context.ts'

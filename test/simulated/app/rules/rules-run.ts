@@ -21,7 +21,8 @@ import { tombstoneGraceMsDefault } from '../../../../src/dynamo/core/limits.ts'
 import { prng, type Prng } from '../../../../src/dynamo/core/prng.ts'
 import { counter, record, register, text, type Peer } from '../../../../src/entry/public.ts'
 import { faultKinds, type FaultKind } from '../../../../src/simulation/faults/fault-kinds.ts'
-import { FaultSchedule, hasDiskFailed } from '../../../../src/simulation/faults/fault-schedule.ts'
+import { FaultSchedule } from '../../../../src/simulation/faults/fault-schedule.ts'
+import { hasDiskFailed } from '../../../stories/devices/failed-disks.ts'
 import { Faults } from '../../../../src/simulation/faults/faults.ts'
 import {
   answersList,

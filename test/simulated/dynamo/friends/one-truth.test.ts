@@ -9,8 +9,8 @@ import {
   prefixes
 } from '../../../../src/dynamo/protocol/machine/storage-layout.ts'
 import type { Peer } from '../../../../src/entry/public.ts'
-import { SimulatedBrowser } from '../../../../src/simulation/browser/simulated-browser.ts'
-import { SimulatedTab } from '../../../../src/simulation/browser/simulated-tab.ts'
+import { SimulatedBrowser } from '../../../stories/browser/simulated-browser.ts'
+import { SimulatedTab } from '../../../stories/browser/simulated-tab.ts'
 import { Cluster } from '../../../../src/simulation/cluster/cluster.ts'
 import type { PeerRun } from '../../../../src/simulation/cluster/peer-run.ts'
 import { encodeCached, markedList } from '../../../../src/store/sync/local/cache-row-writing.ts'

@@ -5,8 +5,8 @@ import { isStoreError } from '../../../../src/dynamo/core/errors.ts'
 import { OpenLoad } from '../../../../src/simulation/faults/open-load.ts'
 import { divergences } from '../../../../src/simulation/checks/convergence.ts'
 import { Cluster } from '../../../../src/simulation/cluster/cluster.ts'
-import { entryBy } from '../../../../src/simulation/devices/login.ts'
-import { simulate } from '../../../../src/simulation/simulate.ts'
+import { entryBy } from '../../../stories/devices/login.ts'
+import { simulateStory } from '../../../stories/simulate.ts'
 import type { TicketOptions } from '../../../../src/store/api/access.ts'
 import type { Peer } from '../../../../src/store/api/peer.ts'
 import { Monitor } from '../../../../src/store/peer/operations/monitor.ts'
@@ -36,7 +36,7 @@ function commitInGroups(cluster: Cluster): void {
 }
 
 test('a ring keeps its goodput in a burst, and recovers by itself', async () => {
-  expect((await simulate({ seed: 1, peers: 5, faults: ['burst'] })).problems).toEqual([])
+  expect((await simulateStory({ seed: 1, peers: 5, faults: ['burst'] })).problems).toEqual([])
 }, 60_000)
 
 // The first commits of such a burst grow past the timeout, so its first ten seconds are not judged.

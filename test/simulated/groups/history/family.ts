@@ -1,7 +1,7 @@
 /** Ada, Ben and Cy, whose pages keep a history of their items. */
 import { ed25519 } from '@noble/curves/ed25519.js'
 import { counter, flag, map, record, text, type ValueOf } from '../../../../src/entry/public.ts'
-import type { PersonDevice } from '../../../../src/simulation/people/person-device.ts'
+import type { PersonDevice } from '../../../stories/people/person-device.ts'
 import type { KeepHistoryOptions, SignedLine } from '../../../../src/groups/api/history.ts'
 import type { Peer } from '../../../../src/store/api/peer.ts'
 import { GroupHistory } from '../../../../src/groups/history/group-history.ts'

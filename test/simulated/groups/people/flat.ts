@@ -1,6 +1,6 @@
-/** Ada's group with Ben and Cy, for the stories that `dynamesh simulate --people` does not draw. */
-import { PeopleWorld } from '../../../../src/simulation/people/people-world.ts'
-import type { PersonDevice } from '../../../../src/simulation/people/person-device.ts'
+/** Ada's group with Ben and Cy, for the stories that `npm run simulate -- --people` does not draw. */
+import { PeopleWorld } from '../../../stories/people/people-world.ts'
+import type { PersonDevice } from '../../../stories/people/person-device.ts'
 import { membershipOf, ownIdIn } from '../../../../src/groups/people/records/membership.ts'
 
 export const relayUrl = 'https://relay.example'

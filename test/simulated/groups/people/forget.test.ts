@@ -1,7 +1,7 @@
 /** A device that forgets a group keeps no secret of it, and a person who returns is listed once. */
 import { expect, test } from 'vitest'
-import type { PeopleWorld } from '../../../../src/simulation/people/people-world.ts'
-import type { PersonDevice } from '../../../../src/simulation/people/person-device.ts'
+import type { PeopleWorld } from '../../../stories/people/people-world.ts'
+import type { PersonDevice } from '../../../stories/people/person-device.ts'
 import type { Invite } from '../../../../src/store/api/invite.ts'
 import { isOwner, membershipOf } from '../../../../src/groups/people/records/membership.ts'
 import { flat, idOf, isRemoved, namesAt } from './flat.ts'

@@ -1,6 +1,6 @@
 /** An idle page makes no request, and still learns of a removal at once. */
 import { expect, test } from 'vitest'
-import type { SimulatedRelay } from '../../../../src/simulation/cluster/simulated-relay.ts'
+import type { SimulatedRelay } from '../../../stories/relay/simulated-relay.ts'
 import { gateMs } from '../../../../src/groups/people/rosters/roster-gate.ts'
 import { flat, isRemoved } from './flat.ts'
 

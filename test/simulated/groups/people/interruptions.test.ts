@@ -1,6 +1,6 @@
 /** A removal holds, and loses no edit, when a socket, a timer or a move is interrupted. */
 import { expect, test } from 'vitest'
-import { visitMs } from '../../../../src/simulation/people/people-world.ts'
+import { visitMs } from '../../../stories/people/people-world.ts'
 import { gateMs } from '../../../../src/groups/people/rosters/roster-gate.ts'
 import { flat, idOf, isRemoved } from './flat.ts'
 

@@ -1,7 +1,7 @@
 /** Personal invitations: who gets in by one, and who does not. */
 import { expect, test } from 'vitest'
 import { missingWithout } from '../../../../src/groups/browser/people/relay-switch-off.ts'
-import type { PersonDevice } from '../../../../src/simulation/people/person-device.ts'
+import type { PersonDevice } from '../../../stories/people/person-device.ts'
 import type { Role } from '../../../../src/groups/api/people.ts'
 import { isReadOnly } from '../../../../src/store/peer/derived-invites.ts'
 import { readInvitationLink } from '../../../../src/groups/people/invitations/invitation-link.ts'

@@ -1,7 +1,7 @@
 /** A newcomer becomes a member. */
 import { expect, test } from 'vitest'
-import type { PeopleWorld } from '../../../../src/simulation/people/people-world.ts'
-import type { PersonDevice } from '../../../../src/simulation/people/person-device.ts'
+import type { PeopleWorld } from '../../../stories/people/people-world.ts'
+import type { PersonDevice } from '../../../stories/people/person-device.ts'
 import type { Invite } from '../../../../src/store/api/invite.ts'
 import { readOnlyInvite } from '../../../../src/store/peer/read-only-invite.ts'
 import { isJoining, sendEarlyCard } from '../../../../src/groups/people/joining.ts'

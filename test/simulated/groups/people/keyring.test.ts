@@ -1,7 +1,7 @@
 /** A person's devices share her groups. */
 import { expect, test } from 'vitest'
-import type { PeopleWorld } from '../../../../src/simulation/people/people-world.ts'
-import type { PersonDevice } from '../../../../src/simulation/people/person-device.ts'
+import type { PeopleWorld } from '../../../stories/people/people-world.ts'
+import type { PersonDevice } from '../../../stories/people/person-device.ts'
 import { DevicePerson } from '../../../../src/groups/people/device-person.ts'
 import { withSomeKey } from '../../../../src/groups/people/records/membership.ts'
 import { pause } from '../../../../src/store/support/pause.ts'

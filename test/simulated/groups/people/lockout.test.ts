@@ -1,6 +1,6 @@
 /** A person locks her lost phone out, while a thief uses that phone. */
 import { expect, test } from 'vitest'
-import type { PersonDevice } from '../../../../src/simulation/people/person-device.ts'
+import type { PersonDevice } from '../../../stories/people/person-device.ts'
 import type { Role } from '../../../../src/groups/api/people.ts'
 import { noticeKeys } from '../../../../src/groups/notices/keys.ts'
 import { isReadOnly } from '../../../../src/store/peer/derived-invites.ts'

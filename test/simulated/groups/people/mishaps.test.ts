@@ -1,6 +1,6 @@
 /** Everyday mishaps with invitations, roles and lockouts: double clicks, wrong clocks, mangled links. */
 import { expect, test, vi } from 'vitest'
-import type { PersonDevice } from '../../../../src/simulation/people/person-device.ts'
+import type { PersonDevice } from '../../../stories/people/person-device.ts'
 import type { Role } from '../../../../src/groups/api/people.ts'
 import { isInvitationLink } from '../../../../src/store/engine/invite/link-fields.ts'
 import { readInvitationLink } from '../../../../src/groups/people/invitations/invitation-link.ts'

@@ -1,7 +1,7 @@
 /** What a removed person, a former owner and a relay can do to a group with a roster. */
 import { expect, test } from 'vitest'
-import { visitMs } from '../../../../src/simulation/people/people-world.ts'
-import type { PersonDevice } from '../../../../src/simulation/people/person-device.ts'
+import { visitMs } from '../../../stories/people/people-world.ts'
+import type { PersonDevice } from '../../../stories/people/person-device.ts'
 import { mailboxKeys } from '../../../../src/store/mailbox/format/keys.ts'
 import { directoryList, writeCard } from '../../../../src/groups/people/cards/directory.ts'
 import { membershipOf } from '../../../../src/groups/people/records/membership.ts'

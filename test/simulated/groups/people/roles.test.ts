@@ -1,6 +1,6 @@
 /** Owners, members and viewers: the stories of a group whose roster has format 2. */
 import { expect, test } from 'vitest'
-import type { PersonDevice } from '../../../../src/simulation/people/person-device.ts'
+import type { PersonDevice } from '../../../stories/people/person-device.ts'
 import type { Role } from '../../../../src/groups/api/people.ts'
 import { isReadOnly } from '../../../../src/store/peer/derived-invites.ts'
 import { writeCard } from '../../../../src/groups/people/cards/directory.ts'

@@ -1,7 +1,7 @@
 /** Cards under the option `history`, and what Cy's modified page can still do with them. */
 import { ed25519 } from '@noble/curves/ed25519.js'
 import { expect, test } from 'vitest'
-import type { PersonDevice } from '../../../../src/simulation/people/person-device.ts'
+import type { PersonDevice } from '../../../stories/people/person-device.ts'
 import {
   allEntries,
   directoryList,

@@ -1,9 +1,9 @@
-/** A story of a replaced link that `dynamesh simulate --links` seldom draws. */
+/** A story of a replaced link that `npm run simulate -- --links` seldom draws. */
 import { expect, test } from 'vitest'
 import { prefixes } from '../../../../src/dynamo/protocol/machine/storage-layout.ts'
 import { Cluster } from '../../../../src/simulation/cluster/cluster.ts'
-import { SimulatedRelay } from '../../../../src/simulation/cluster/simulated-relay.ts'
-import { LinkDevice, settled } from '../../../../src/simulation/links/link-device.ts'
+import { SimulatedRelay } from '../../../stories/relay/simulated-relay.ts'
+import { LinkDevice, settled } from '../../../stories/links/link-device.ts'
 import type { Invite } from '../../../../src/store/api/invite.ts'
 import type { Peer } from '../../../../src/store/api/peer.ts'
 import { inviteOf } from '../../../../src/store/engine/invite/invite.ts'

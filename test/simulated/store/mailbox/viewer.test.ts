@@ -1,4 +1,4 @@
-/** A viewer at a relay that fails. `dynamesh simulate --links` has her ordinary days. */
+/** A viewer at a relay that fails. `npm run simulate -- --links` has her ordinary days. */
 import { expect, test } from 'vitest'
 import { StoreError } from '../../../../src/dynamo/core/errors.ts'
 import { mailboxKeys, readOnlySecretOf } from '../../../../src/store/mailbox/format/keys.ts'

@@ -1,7 +1,7 @@
 /** A tab that leads no other tab has no periodic tick. */
 import { expect, test, vi } from 'vitest'
 import { prng } from '../../../../src/dynamo/core/prng.ts'
-import { SimulatedTab } from '../../../../src/simulation/browser/simulated-tab.ts'
+import { SimulatedTab } from '../../../stories/browser/simulated-tab.ts'
 import { lastRunKey } from '../../../../src/store/engine/disk/last-run-key.ts'
 import { tickMs } from '../../../../src/store/peer/tabs/route.ts'
 import { adding, twoTabs } from '../two-tabs.ts'

@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest'
 import { isStoreError } from '../../../../src/dynamo/core/errors.ts'
 import { prng } from '../../../../src/dynamo/core/prng.ts'
-import { SimulatedBrowser } from '../../../../src/simulation/browser/simulated-browser.ts'
-import { SimulatedTab } from '../../../../src/simulation/browser/simulated-tab.ts'
+import { SimulatedBrowser } from '../../../stories/browser/simulated-browser.ts'
+import { SimulatedTab } from '../../../stories/browser/simulated-tab.ts'
 import type { PeerRun } from '../../../../src/simulation/cluster/peer-run.ts'
 import { guardedCluster, idOf, own } from '../../authority.ts'
 

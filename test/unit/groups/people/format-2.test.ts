@@ -3,7 +3,7 @@
  * with Ben. Gran claims the invitation, and Ada's amendment lists her. The keys guard nothing.
  */
 import { describe, expect, test } from 'vitest'
-import { PeopleWorld } from '../../../../src/simulation/people/people-world.ts'
+import { PeopleWorld } from '../../../stories/people/people-world.ts'
 import type { Invite } from '../../../../src/store/api/invite.ts'
 import { readInvite } from '../../../../src/store/engine/invite/invite.ts'
 import {

@@ -1,7 +1,7 @@
 /** Fixed vectors. The keys in `format-1.json` guard nothing: the person's is test 1 of RFC 8032. */
 import { expect, test } from 'vitest'
 import { fromHex, toHex } from '../../../../src/dynamo/core/bytes/bytes.ts'
-import { PeopleWorld } from '../../../../src/simulation/people/people-world.ts'
+import { PeopleWorld } from '../../../stories/people/people-world.ts'
 import type { Invite } from '../../../../src/store/api/invite.ts'
 import { inviteLink, readInvite } from '../../../../src/store/engine/invite/invite.ts'
 import { hpkeOpen, hpkeSeal } from '../../../../src/groups/people/keys/hpke.ts'

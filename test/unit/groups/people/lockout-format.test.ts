@@ -3,7 +3,7 @@
  * and is invited again. The keys guard nothing.
  */
 import { expect, test } from 'vitest'
-import { PeopleWorld } from '../../../../src/simulation/people/people-world.ts'
+import { PeopleWorld } from '../../../stories/people/people-world.ts'
 import type { Invite } from '../../../../src/store/api/invite.ts'
 import { keyringOf } from '../../../../src/groups/people/keyrings/keyring.ts'
 import { requestRegisterKeys } from '../../../../src/groups/people/lockouts/lockout-register.ts'

@@ -1,0 +1,21 @@
+/**
+ * What the runner of seeds must know about the runs that it starts. `dynamesh simulate` gives it
+ * a ring. In a clone, `npm run simulate` gives the same runner the stories of `test/stories/` too.
+ */
+import type { SimulationOptions } from '../../../simulation/run/simulation-api.ts'
+
+/** The options of one run, with the kinds of faults of any simulator. */
+export type RunOptions = SimulationOptions<string>
+
+export interface Simulator {
+  /** The module that each thread runs. It calls `serveJobs` of `jobs.ts`. */
+  readonly workerFile: URL
+  /** The names of the switches that choose a story. `--devices` becomes `{ devices: true }`. */
+  readonly switches: readonly string[]
+  /** The kinds that `--faults` takes. */
+  readonly faultKinds: readonly string[]
+  /** Words that `--faults` takes for several kinds at once. */
+  readonly faultSets: ReadonlyMap<string, readonly string[]>
+  /** The words before the flags of a replay command, such as `npx dynamesh simulate`. */
+  readonly command: string
+}

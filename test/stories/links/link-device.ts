@@ -1,0 +1,107 @@
+/**
+ * A simulated device in a group whose invite link gets replaced. Each link has a cluster of its
+ * own, and each storage of the device is named after one such cluster.
+ */
+import { assert, isStoreError } from '../../../src/dynamo/core/errors.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import type { Invite } from '../../../src/store/api/invite.ts'
+import type { PeerOptions } from '../../../src/store/api/options.ts'
+import type { Peer } from '../../../src/store/api/peer.ts'
+import { moveGroupWith } from '../../../src/store/peer/move-group.ts'
+import { PublicPeer } from '../../../src/store/peer/peer.ts'
+import { startPeer } from '../../../src/store/peer/service/start.ts'
+import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
+import type { MailboxAccess } from '../../../src/simulation/cluster/peer-dependencies.ts'
+import type { PeerRun } from '../../../src/simulation/cluster/peer-run.ts'
+
+export type PeerStarter = (run: PeerRun, options: PeerOptions) => Promise<Peer>
+
+const startCurrentPeer: PeerStarter = (run, options) =>
+  startPeer(run.platform(), options).then(link => new PublicPeer(link))
+
+export class LinkDevice {
+  readonly #cluster: Cluster
+  readonly #mailboxes: MailboxAccess
+  readonly #isDurable: boolean
+  /**
+   * The key of both maps is the name of a storage. Each storage has a simulated host of its own.
+   */
+  readonly #hosts = new Map<string, PeerId>()
+  readonly #peers = new Map<string, Promise<Peer>>()
+
+  constructor(cluster: Cluster, connect: MailboxAccess['connect'], isDurable = false) {
+    this.#cluster = cluster
+    this.#mailboxes = { options: { mailbox: true }, connect }
+    this.#isDurable = isDurable
+  }
+
+  hostOf({ cluster }: Pick<Invite, 'cluster'>): PeerId {
+    const profile = { durable: this.#isDurable, isEntrance: false, hasTabs: true }
+    const host =
+      this.#hosts.get(cluster) ?? this.#cluster.add({ ...profile, mailboxes: this.#mailboxes })
+    this.#hosts.set(cluster, host)
+    return host
+  }
+
+  open(invite: Invite): Promise<Peer> {
+    return settled(this.#cluster, this.#createPeer(this.#optionsOf(invite)))
+  }
+
+  /**
+   * Begins to move the data of the link `from` into the peer `to`. The caller must let virtual time
+   * pass. After a crash, the promise never settles.
+   */
+  startMove(from: Invite, to: Peer): Promise<void> {
+    return moveGroupWith(this.#createPeer, this.#optionsOf(from), to)
+  }
+
+  /** Starts a peer that nobody shares. The storage's last peer must have stopped. */
+  restart({ storage, ...options }: PeerOptions, start?: PeerStarter): Promise<Peer> {
+    assert(typeof storage === 'string', 'a simulated storage has no name')
+    const named = { cluster: storage }
+    if (this.#peers.delete(storage)) this.#cluster.crash(this.hostOf(named))
+    return this.#createPeer({ ...this.#runOf(named).options(), ...options }, storage, start)
+  }
+
+  /** Ends all its peers at once, as when a browser is closed. */
+  crash(): void {
+    for (const host of this.#hosts.values()) this.#cluster.crash(host)
+    this.#peers.clear()
+  }
+
+  /** A peer that runs already is shared, as among tabs. */
+  readonly #createPeer = (
+    options: PeerOptions,
+    storage = options.cluster,
+    start = startCurrentPeer
+  ): Promise<Peer> => {
+    const peer = this.#peers.get(storage) ?? start(this.#runOf({ cluster: storage }), options)
+    this.#peers.set(storage, peer)
+    return peer
+  }
+
+  #optionsOf(invite: Invite): PeerOptions {
+    return { ...this.#runOf(invite).options(), ...invite }
+  }
+
+  #runOf(invite: Pick<Invite, 'cluster'>): PeerRun {
+    const host = this.#cluster.peer(this.hostOf(invite))
+    host.start()
+    assert(host.run !== undefined, 'a simulated host did not start')
+    return host.run
+  }
+}
+
+/** Lets virtual time pass until `work` has settled. */
+export async function settled<Result>(cluster: Cluster, work: Promise<Result>): Promise<Result> {
+  let isSettled = false
+  void Promise.allSettled([work]).then(() => (isSettled = true))
+  assert(await cluster.runUntil(() => isSettled), 'a call does not end')
+  return work
+}
+
+/** True for the errors of a write to a storage that is frozen, being deleted, or deleted. */
+export function isRefusedByMove(error: unknown): boolean {
+  const codes = ['ERR_READ_ONLY', 'ERR_STORE_EVICTED', 'ERR_CLOSED']
+  return isStoreError(error) && codes.includes(error.code) && error.outcome !== 'indeterminate'
+}

@@ -1,0 +1,162 @@
+/**
+ * One person's device in a simulation of groups (`people-run.ts`). It runs the real
+ * `StandaloneDevice` of `groups/people` on virtual timers and simulated relays. Its `records`, which
+ * are the person and her groups, outlast a crash. Its work under way never resumes.
+ */
+import { toHex } from '../../../src/dynamo/core/bytes/bytes.ts'
+import type { RemoteMailbox } from '../../../src/dynamo/ports/mailbox.ts'
+import type { Prng } from '../../../src/dynamo/core/prng.ts'
+import type { Invite } from '../../../src/store/api/invite.ts'
+import type { Peer } from '../../../src/store/api/peer.ts'
+import type { GroupPeople } from '../../../src/groups/api/people.ts'
+import { assert } from '../../../src/dynamo/core/errors.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import { storageLinkOf } from '../../../src/store/peer/left-links.ts'
+import type { DevicePerson } from '../../../src/groups/people/device-person.ts'
+import {
+  believedPeople,
+  directoryEntriesMax,
+  directoryList
+} from '../../../src/groups/people/cards/directory.ts'
+import {
+  newPerson,
+  type KnownGroup,
+  type OwnPerson,
+  type PeopleHost,
+  type Stored
+} from '../../../src/groups/people/records/host.ts'
+import { StandaloneDevice } from '../../../src/groups/people/standalone-device.ts'
+import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
+import { PeerClock, throttled } from '../../../src/simulation/cluster/peer-clock.ts'
+import type { SimulatedRelay } from '../relay/simulated-relay.ts'
+import { LinkDevice, settled, type PeerStarter } from '../links/link-device.ts'
+
+const diskMs = 3
+/** A timer that is due during a sleep fires within this time after it. */
+const wakeMs = 100
+
+export type RelayAt = (url: string) => SimulatedRelay
+
+/** The code of an earlier release. Only a test can load it, from the project's history. */
+export interface Release {
+  readonly StandaloneDevice: typeof StandaloneDevice
+  readonly startPeer: PeerStarter
+}
+
+interface Records {
+  groups: readonly KnownGroup[]
+  person: OwnPerson
+}
+
+export class PersonDevice {
+  readonly storages: LinkDevice
+  readonly clock: PeerClock
+  readonly records: Records = { groups: [], person: newPerson }
+  /** While this is true, the device's timers stand still. Those of its peers go on. */
+  isAsleep = false
+  /** The device's timers fire at multiples of this time, as in a hidden tab. Its disk is not slowed. */
+  timerGrainMs = 0
+  /** The release that the device runs from its next start on, if that is not the current one. */
+  release: Release | undefined
+  /** If this is set, the device has the option `history` from its next start on. */
+  signedCards: PeopleHost['signedCards']
+  readonly #cluster: Cluster
+  readonly #relayAt: RelayAt
+  readonly #random: Prng
+  #running: StandaloneDevice | undefined
+
+  constructor(cluster: Cluster, relayAt: RelayAt, random: Prng) {
+    this.#cluster = cluster
+    this.#relayAt = relayAt
+    this.#random = random
+    this.clock = new PeerClock(cluster.time, 0)
+    this.storages = new LinkDevice(cluster, (_peer, url, id) => relayAt(url).mailbox(id))
+  }
+
+  get app(): StandaloneDevice {
+    return (this.#running ??= this.#start())
+  }
+
+  get person(): DevicePerson {
+    return this.app.person
+  }
+
+  /** Most devices of a run have one group. */
+  get group(): KnownGroup {
+    const [group] = this.records.groups
+    assert(group !== undefined, 'a simulated device has no group')
+    return group
+  }
+
+  /** The simulated host that has the storage of the device's group. */
+  get host(): PeerId {
+    return this.storages.hostOf(storageLinkOf(this.group))
+  }
+
+  add(invite: Invite, role: 'owner' | 'member' = 'member'): void {
+    const id = toHex(this.app.host.environment.randomBytes(8))
+    const group = { id, name: '', invite, movingFrom: [] }
+    this.records.groups = [
+      ...this.records.groups,
+      role === 'owner' ? this.person.own(group) : group
+    ]
+  }
+
+  open(): Promise<Peer> {
+    return settled(this.#cluster, this.app.open(this.group.id))
+  }
+
+  async people(): Promise<GroupPeople> {
+    const read = (await this.open()).range(directoryList, { limit: directoryEntriesMax })
+    const { entries } = await settled(this.#cluster, read)
+    return believedPeople(this.app.host, this.group, entries)
+  }
+
+  crash(): void {
+    this.#running = undefined
+    this.storages.crash()
+  }
+
+  #start(): StandaloneDevice {
+    const schedule = (delayMs: number, act: () => void): (() => void) => {
+      let isCancelled = false
+      const fire = (): void => {
+        if (isCancelled || this.#running !== device) return
+        if (this.isAsleep) this.#cluster.time.after(wakeMs, fire)
+        else act()
+      }
+      this.#cluster.time.after(delayMs, fire)
+      return () => void (isCancelled = true)
+    }
+    const waitUnlessCrashed = (delayMs: number): Promise<void> =>
+      new Promise(resolve => schedule(delayMs, resolve))
+    const stored = <Name extends keyof Records>(name: Name): Stored<Records[Name]> => ({
+      read: () => waitUnlessCrashed(0).then(() => this.records[name]),
+      update: change =>
+        waitUnlessCrashed(diskMs).then(() => (this.records[name] = change(this.records[name])))
+    })
+    const { release } = this
+    const device: StandaloneDevice = new (release?.StandaloneDevice ?? StandaloneDevice)({
+      environment: {
+        schedule: (delayMs, act) =>
+          schedule(throttled(this.#cluster.time.nowMs, delayMs, this.timerGrainMs), act),
+        wallMs: () => this.clock.wallMs(),
+        monotonicMs: () => this.clock.monotonicMs(),
+        randomBytes: length => Uint8Array.from({ length }, () => this.#random.below(256))
+      },
+      relays: undefined,
+      signedCards: this.signedCards,
+      groups: stored('groups'),
+      person: stored('person'),
+      mailbox: (url, id): RemoteMailbox => {
+        const port = this.#relayAt(url).mailbox(id)
+        return { ...port, append: segment => waitUnlessCrashed(0).then(() => port.append(segment)) }
+      },
+      warn: message => this.#cluster.trace.add(this.#cluster.time.nowMs, '', `APP ${message}`),
+      optionsOf: invite => ({ ...invite, storage: invite.cluster }),
+      createPeer: options =>
+        waitUnlessCrashed(0).then(() => this.storages.restart(options, release?.startPeer))
+    })
+    return device
+  }
+}
