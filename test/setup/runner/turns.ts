@@ -1,14 +1,11 @@
 /**
- * The slowest test files of the app framework and of the demo take turns in CI: each commit runs one
- * of these groups, which cost about the same. `npm run test:all` runs every group. Tests of the
- * store, of rings and of groups of browsers run for every commit. The exception is the family's two
- * stories, which are a sample of a long run.
+ * The slowest test files take turns in CI: each commit runs one of these shares, which cost about the
+ * same, and `npm run test:all` runs them all. They are long stories of the starters, the demo and
+ * the app framework. The tests of the store, of rings, and of who is in a group run for every commit.
  */
 export const turns: readonly (readonly string[])[] = [
   [
     'test/e2e/app/tutorial.test.ts',
-    'test/e2e/app/rendered.test.ts',
-    'test/e2e/web/page.test.ts',
     'test/nodejs/app/model/space.test.ts',
     'test/nodejs/app/actions/deploys.test.ts'
   ],
@@ -39,6 +36,13 @@ export const turns: readonly (readonly string[])[] = [
     'test/nodejs/integrations/better-auth/suites-on-three-servers.test.ts',
     'test/nodejs/app/server/folder.test.ts',
     'test/simulated/app/rules/rules.test.ts'
+  ],
+  ['test/e2e/groups/p2p-starter.test.ts'],
+  [
+    'test/e2e/groups/group-files.test.ts',
+    'test/e2e/groups/notifications.test.ts',
+    'test/e2e/web/page.test.ts',
+    'test/e2e/app/rendered.test.ts'
   ]
 ]
 
