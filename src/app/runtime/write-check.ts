@@ -67,34 +67,6 @@ export function validatorOf(
   }
 }
 
-/**
- * Whether each server validated writes when it was last connected. A server that is down is taken
- * to have the same release.
- */
-const lastSeen = new WeakMap<Peer, ReadonlyMap<PeerId, boolean | undefined>>()
-
-/**
- * False if a server that could coordinate a put may be of 0.5.0, which validates no writes. Only a
- * connection tells a server's version. The log names each server that turns out to be older.
- */
-export function areAllServersNew(peer: Peer): boolean {
-  const engine = requireEngine(peer)
-  const last = lastSeen.get(peer)
-  // A server is true if it validates, false if it is too old, and `undefined` if it was never met.
-  const members = new Map<PeerId, boolean | undefined>()
-  for (const [server, validates] of engine.validatingMembers())
-    members.set(server, validates ?? last?.get(server))
-  lastSeen.set(peer, members)
-  for (const [server, validates] of members)
-    if (validates === false && last?.get(server) !== false)
-      engine.logger.warn(
-        'A server runs 0.5.0 or older, and cannot check the model. It refuses all pages, and pages ' +
-          'of 0.5.0 wait, until you upgrade it.',
-        { server }
-      )
-  return [...members.values()].every(validates => validates === true)
-}
-
 function requireEngine(peer: Peer): EngineView {
   const { engine } = hooksOf(peer)
   if (engine !== undefined) return engine

@@ -10,7 +10,6 @@ import { islandGrantPrefix } from '../../dynamo/core/members/island.ts'
 import type { TicketOptions } from '../../store/api/access.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { islandModeOf } from '../../store/extension/hooks.ts'
-import { areAllServersNew } from '../runtime/write-check.ts'
 import { grantsOfSender, senderOf } from '../keys/action-keys.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
 import { mustBeUser } from '../../store/support/user-name.ts'
@@ -147,11 +146,7 @@ export function sessionHandlerOn<Extra>(
       const { id: island } = islandModeOf(peer)
       if (island !== undefined) grants.push({ prefix: islandGrantPrefix(island), read: true })
       const signedRights = rightsTextOf(identity, island)
-      // A grant with a label asks the servers to validate writes. Its ticket bars peers of 0.5.0,
-      // unless no server is that old.
-      const isLabelled = identity.grants.some(({ label }) => label !== undefined)
-      const fitsOlderPages = isLabelled && areAllServersNew(peer)
-      const terms = { cluster: peer.cluster, peerId, grants, limits, fitsOlderPages }
+      const terms = { cluster: peer.cluster, peerId, grants, limits }
       // Signing comes first, because it checks the peer id, and a malformed one must not be
       // recorded.
       let ticket = issueTicket(key, { ...terms, lifetimeMs })

@@ -41,7 +41,6 @@ export interface TicketGrant {
    * Limits `write` to the *own entries* of this user, whose ids come from `ownId(user)`, with their
    * shared text. The holder may also be seen in rooms, add files, and delete her own files. `read`
    * still covers all entries. The id proves its author while no user has a wider grant to write.
-   * Servers of 0.4.0 refuse a ticket with this field.
    * @default none: all entries may be written
    */
   readonly author?: string
@@ -113,12 +112,6 @@ export interface TicketOptions {
    * @default an hour for a client, no expiry for others
    */
   readonly lifetimeMs?: number | undefined
-  /**
-   * Peers of 0.5.0 refuse a ticket whose grants have a `label`, because such a server checks no
-   * write. True lets them read it, for pages of 0.5.0. Set it only while all servers are newer.
-   * @default false
-   */
-  readonly fitsOlderPages?: boolean | undefined
 }
 
 /** The ticket that a peer holds. */

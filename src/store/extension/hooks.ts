@@ -1,5 +1,4 @@
 /** The hooks by which the layers above the store take part in one running peer (`README.md`). */
-import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import type { IslandMode } from '../../dynamo/core/members/island.ts'
 import type { UserLimit } from '../../dynamo/core/members/user-limit.ts'
 import type { WriteCheck } from '../../dynamo/core/write-check.ts'
@@ -51,11 +50,6 @@ export interface EngineView {
   islandMode(): IslandMode
   /** True if the storage may soon take only the writes that can use its reserve. */
   isNearlyFull(): boolean
-  /**
-   * For each other member of the ring, whether its release can validate writes. Only a connection
-   * tells that, so it is `undefined` for a member that is not connected.
-   */
-  validatingMembers(): ReadonlyMap<PeerId, boolean | undefined>
 }
 
 /** A registered symbol, because an app's bundles may each have a copy of this file. */

@@ -1,108 +1,108 @@
 /**
- * A release talks only to the one before it. Here today's code meets 0.1.0 (817c4ac), 0.2.0
- * (71fb5254) and 0.4.0 (a7f23a86), whose own sources run in this process.
+ * Today's code meets 0.8.0, the last release that shares no wire version with it, and 0.9.0, the
+ * first that does. Their own sources run in this process. `npm run upgrade` tries 0.10.0.
  */
 import { expect, onTestFinished, test } from 'vitest'
-import { actionGrants } from '../../../src/entry/actions.ts'
-import { authorityOf, createKey, issueTicket } from '../../../src/entry/nodejs.ts'
+import * as today from '../../../src/entry/nodejs.ts'
 import type { Peer, PeerOptions } from '../../../src/entry/nodejs.ts'
-import { addressOf, errorOf, nextEvent, startPeer, temporaryFolder } from '../../setup/peers.ts'
+import { startRelay } from '../../../src/entry/relay.ts'
+import { addressOf, errorOf, nextEvent, temporaryFolder } from '../../setup/peers.ts'
 import { entryOfRelease } from '../../setup/release-sources.ts'
 import { until } from '../../setup/until.ts'
 
-const key = createKey()
-const authority = authorityOf(key)
-const asServer: Partial<PeerOptions> = {
-  authority,
-  ticket: ({ peerId }) => issueTicket(key, { cluster: 'test', peerId, role: 'operator' })
+const release080 = await entryOfRelease<typeof today>('a9ec7d02', 'nodejs')
+const release090 = await entryOfRelease<typeof today>('717d55c1', 'nodejs')
+
+const key = today.createKey()
+const shared = { cluster: 'test', authority: today.authorityOf(key) }
+const asServer: PeerOptions = {
+  ...shared,
+  weight: 4,
+  durable: true,
+  listen: ['/ip4/127.0.0.1/tcp/0'],
+  ticket: ({ peerId }) => today.issueTicket(key, { cluster: 'test', peerId, role: 'operator' })
 }
 const grants = [{ prefix: 'cart', read: true, write: true }]
-const asClient: Partial<PeerOptions> = {
-  authority,
-  listen: [],
-  ticket: ({ peerId }) => issueTicket(key, { cluster: 'test', peerId, role: 'client', grants })
+const asClient: PeerOptions = {
+  ...shared,
+  ticket: ({ peerId }) => today.issueTicket(key, { cluster: 'test', peerId, grants })
 }
-const named = expect.stringMatching(/release 0\.1\.0.*Upgrade it.*docs\/upgrading\.md/)
-const namedRefusal = { code: 'ERR_WIRE_UNSUPPORTED', message: named }
+const toldToUpgrade = {
+  code: 'ERR_WIRE_UNSUPPORTED',
+  message: expect.stringMatching(
+    /too old.*Upgrade dynamesh.*reload.*writes are kept.*upgrading\.md/
+  )
+}
 
-async function startRelease(commit: string, options: Partial<PeerOptions>): Promise<Peer> {
-  const { createPeer } = await entryOfRelease<{
-    createPeer: (options: PeerOptions) => Promise<Peer>
-  }>(commit, 'nodejs')
-  const peer = await createPeer({ cluster: 'test', storage: 'memory', ...options })
+async function start({ createPeer }: typeof today, options: PeerOptions): Promise<Peer> {
+  const peer = await createPeer({ storage: 'memory', listen: [], ...options })
   onTestFinished(() => peer.stop())
   return peer
 }
 
-test('a client of 0.1.0 is told to upgrade, and its unsent write arrives once it has', async () => {
+const textOf = async (peer: Peer, key: string): Promise<string> =>
+  (await peer.get(key)).texts.join()
+
+async function newGroup(): Promise<today.Invite> {
+  const relay = await startRelay({ port: 0 })
+  onTestFinished(() => relay.stop())
+  return today.createInvite({ relays: relay.url })
+}
+
+test('a client of 0.8.0 is told to upgrade, and its unsent writes arrive once it has', async () => {
   const [serverFolder, storage] = [await temporaryFolder(), await temporaryFolder()]
-  const listen = ['/ip4/127.0.0.1/tcp/0']
-  const oldServer = await startRelease('817c4ac', { ...asServer, storage: serverFolder, listen })
-  const offline = await startRelease('817c4ac', {
-    ...asClient,
-    storage,
-    join: [addressOf(oldServer)]
-  })
+  const oldServer = await start(release080, { ...asServer, storage: serverFolder })
+  const offline = await start(release080, { ...asClient, storage, join: [addressOf(oldServer)] })
   await offline.put('cart/sent', null, 'bread')
   await oldServer.stop()
-  await offline.put('cart/unsent', null, 'milk', { w: 1 })
+  await offline.put('cart/offline', null, 'milk', { until: 'saved here' })
   await offline.stop()
 
-  const server = await startPeer({ ...asServer, storage: serverFolder })
+  const server = await start(today, { ...asServer, storage: serverFolder })
   const options = { ...asClient, storage, join: [addressOf(server)] }
   const refused = nextEvent(server, 'peer:refused')
-  const old = await startRelease('817c4ac', options)
-  expect(await refused).toEqual({ ...namedRefusal, peer: old.peerId })
-  await until(() => old.status().refusal !== undefined)
-  expect(old.status()).toMatchObject({ refusal: namedRefusal, connections: [] })
-  expect((await server.get('cart/sent')).texts).toEqual(['bread'])
-  expect((await server.get('cart/unsent')).texts).toEqual([])
+  const old = await start(release080, options)
+  expect(await refused).toEqual({ ...toldToUpgrade, peer: old.peerId })
+  expect(await until(() => old.status().refusal)).toMatchObject(toldToUpgrade)
+  await old.put('cart/refused', null, 'tea', { until: 'saved here' })
+  expect(await old.outbox()).toHaveLength(2)
+  expect(await textOf(server, 'cart/sent')).toBe('bread')
+  expect(await textOf(server, 'cart/offline')).toBe('')
   await old.stop()
 
-  await startPeer(options)
-  await until(async () => (await server.get('cart/unsent')).texts.join() === 'milk')
+  await start(today, options)
+  await until(async () => (await textOf(server, 'cart/offline')) === 'milk')
+  await until(async () => (await textOf(server, 'cart/refused')) === 'tea')
 })
 
-test('a new peer that joins a server of 0.1.0 fails with the name of that release', async () => {
-  const old = await startRelease('817c4ac', { ...asServer, listen: ['/ip4/127.0.0.1/tcp/0'] })
-  const error = await errorOf(() => startPeer({ ...asServer, join: [addressOf(old)] }))
-  expect(error).toMatchObject(namedRefusal)
+test.each([
+  ['of today that joins a server of 0.8.0', today, release080],
+  ['of 0.8.0 that joins a server of today', release080, today]
+])('a new peer %s fails with the advice to upgrade', async (_title, ofPeer, ofServer) => {
+  const join = [addressOf(await start(ofServer, asServer))]
+  expect(await errorOf(() => start(ofPeer, { ...asServer, join }))).toMatchObject(toldToUpgrade)
 })
 
-test('a device whose exact grant a server of 0.2.0 cannot read names that cause', async () => {
-  const old = await startRelease('71fb5254', { ...asServer, listen: ['/ip4/127.0.0.1/tcp/0'] })
-  const ticket: PeerOptions['ticket'] = ({ peerId }) =>
-    issueTicket(key, { cluster: 'test', peerId, grants: actionGrants('ada', peerId) })
-  const error = await errorOf(() => startPeer({ ...asClient, ticket, join: [addressOf(old)] }))
-  expect(error).toMatchObject({
-    code: 'ERR_WIRE_UNSUPPORTED',
-    message: expect.stringMatching(/0\.2\.0.*exact grant.*actionGrants/)
-  })
+test("a group's member of 0.8.0 is told to upgrade, and his edit arrives once he has", async () => {
+  const [invite, storage] = [await newGroup(), await temporaryFolder()]
+  const ada = await start(today, { ...invite, listen: ['/ip4/127.0.0.1/tcp/0'] })
+  const oldBen = await start(release080, { ...invite, storage })
+  await oldBen.put('cart', null, 'tea')
+  // At a relay, one of two members dials at once, and the other only after some seconds.
+  oldBen.join([addressOf(ada)])
+  expect(await until(() => oldBen.status().refusal)).toMatchObject(toldToUpgrade)
+  await oldBen.stop()
+
+  await start(today, { ...invite, storage })
+  await until(async () => (await textOf(ada, 'cart')) === 'tea')
 })
 
-test('a server of 0.4.0 refuses a grant with an author, and the device names that cause', async () => {
-  const old = await startRelease('a7f23a86', { ...asServer, listen: ['/ip4/127.0.0.1/tcp/0'] })
-  const own = [{ prefix: 'cart', read: true, write: true, author: 'ada' }]
-  const ticket: PeerOptions['ticket'] = ({ peerId }) =>
-    issueTicket(key, { cluster: 'test', peerId, grants: own })
-  const error = await errorOf(() => startPeer({ ...asClient, ticket, join: [addressOf(old)] }))
-  expect(error).toMatchObject({
-    code: 'ERR_WIRE_UNSUPPORTED',
-    message: expect.stringMatching(/0\.4\.0.*author.*'own'.*Upgrade/)
-  })
-})
-
-test('a server and a client of 0.2.0 work beside a new server and a new client', async () => {
-  const old = await startRelease('71fb5254', {
-    ...asServer,
-    weight: 4,
-    durable: true,
-    listen: ['/ip4/127.0.0.1/tcp/0']
-  })
-  const server = await startPeer({ ...asServer, join: [addressOf(old)] })
+test('a server and a client of 0.9.0 work beside a server and a client of today', async () => {
+  const old = await start(release090, asServer)
+  const server = await start(today, { ...asServer, join: [addressOf(old)] })
   await until(() => server.status().state === 'up')
-  const oldClient = await startRelease('71fb5254', { ...asClient, join: [addressOf(server)] })
-  const client = await startPeer({ ...asClient, join: [addressOf(old)] })
+  const oldClient = await start(release090, { ...asClient, join: [addressOf(server)] })
+  const client = await start(today, { ...asClient, join: [addressOf(old)] })
   await oldClient.put(['cart', 'a'], null, 'bread', { w: 2 })
   await client.put(['cart', 'b'], null, 'milk', { w: 2 })
   for (const peer of [old, server, oldClient, client]) {
@@ -110,4 +110,23 @@ test('a server and a client of 0.2.0 work beside a new server and a new client',
     expect(entries.flatMap(({ texts }) => texts)).toEqual(['bread', 'milk'])
     expect(peer.metrics()['wire.malformed']).toBeUndefined()
   }
+})
+
+test("a group's members of 0.9.0 and of today exchange their edits", async () => {
+  const invite = await newGroup()
+  const [ada, oldBen] = [await start(today, invite), await start(release090, invite)]
+  await ada.put('ada', null, 'tea')
+  await oldBen.put('ben', null, 'jam')
+  await until(async () => (await textOf(oldBen, 'ada')) === 'tea')
+  await until(async () => (await textOf(ada, 'ben')) === 'jam')
+})
+
+test('a stored ticket whose signature covers the retired field 9 is still admitted', async () => {
+  const labelled = [{ prefix: 'cart', read: true, label: 'editor' }]
+  const ticket: PeerOptions['ticket'] = ({ peerId }) =>
+    release090.issueTicket(key, { cluster: 'test', peerId, grants: labelled })
+  const server = await start(today, asServer)
+  await server.put('cart', null, 'milk')
+  const client = await start(today, { ...asClient, ticket, join: [addressOf(server)] })
+  expect(await textOf(client, 'cart')).toBe('milk')
 })

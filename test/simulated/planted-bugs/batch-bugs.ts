@@ -81,8 +81,8 @@ export const batchBugs: readonly PlantedBug[] = [
     name: 'two-lists-go-in-single-file',
     breaks: 'a backlog that alternates between two lists takes a round trip for each write',
     file: 'store/engine/driver/protocol.ts',
-    find: 'with(owner) >= orderedPutsSince',
-    replace: 'with(owner) < orderedPutsSince',
+    find: '.filter(owner => peer.wireVersions.has(owner))',
+    replace: '.filter(() => false)',
     foundBy: 'simulated/store/outbox/backlog-order.test.ts'
   },
   {

@@ -44,12 +44,11 @@ export interface TicketTerms {
    * When the ticket was issued, in milliseconds since 1970. It is 0 if a peer has issued it itself.
    */
   readonly issuedMs: number
-  /** The limits that the issuer has set. Release 0.1.0 reads only tickets without any. */
+  /** The limits that the issuer has set. */
   readonly limits?: Partial<Limits>
   /**
-   * Makes the ticket unreadable for peers of 0.5.0. A server of that release would ignore the
-   * labels of the grants, which ask for validation, and take every write unchecked. Pages of 0.5.0
-   * cannot read such a ticket either.
+   * Has no effect, and no new ticket has it. Tickets up to release 0.10.0 can, and their signature
+   * covers it. So it is read, and written again to check that signature.
    */
   readonly barsOlderPeers?: true
 }
@@ -239,12 +238,10 @@ function writeGrant(out: Writer, grant: Grant, lastSuffix: Uint8Array): void {
   out.bool(2, write)
   out.bool(3, read)
   out.uint(4, itemsMax)
-  // Earlier releases refuse a ticket with this field, so none takes the key for a prefix.
   out.bool(5, exact)
   const suffix = suffixOf(grant)
   if (suffix === undefined) return
   // A suffix that repeats the previous suffix is left empty, so a long user name is encoded once.
-  // Earlier releases refuse this field too, but 0.5.0 ignores it in a grant without `write`.
   out.bytes(6, equalBytes(suffix, lastSuffix) ? new Uint8Array() : suffix, true)
 }
 

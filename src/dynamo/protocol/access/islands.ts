@@ -20,7 +20,7 @@ import { termsOf, type TicketTerms } from '../../core/members/ticket.ts'
 import { islandGrantPrefix, type IslandMode } from '../../core/members/island.ts'
 import { Machine, Timer } from '../machine/io.ts'
 import type { MessageOf } from '../wire/messages.ts'
-import { islandsSince, type WireVersions } from '../wire/versions.ts'
+import type { WireVersions } from '../wire/versions.ts'
 import type { Gate, GateDependencies } from './gate.ts'
 
 const islandGrantStart = encodeUtf8(islandGrantPrefix(''))
@@ -99,7 +99,7 @@ export class Islands extends Machine<IslandsDependencies> {
   }
 
   #notify(client: PeerId): void {
-    if (this.dependencies.wireVersions.with(client) >= islandsSince)
+    if (this.dependencies.wireVersions.has(client))
       this.io.send(client, { type: 'island', island: this.#mode.id })
   }
 }

@@ -15,7 +15,7 @@ import { digestOfBoth } from '../membership/rings.ts'
 import { storingMembers } from '../membership/wanted-peers.ts'
 import { waits } from '../partition/routing.ts'
 import type { MessageOf } from '../wire/messages.ts'
-import { formerPlacementsSince, type WireVersions } from '../wire/versions.ts'
+import type { WireVersions } from '../wire/versions.ts'
 import type { CompletionDependencies } from './completion.ts'
 
 /**
@@ -67,11 +67,8 @@ export class PlacementChange extends Machine<PlacementDependencies> {
    * True if this server may give up its former placement, because no pending owner still receives.
    */
   *#mayEnd(): Task<boolean> {
-    const { routing, membership, wireVersions } = this.dependencies
+    const { routing, membership } = this.dependencies
     const others = storingMembers(membership.view, routing.self)
-    // An owner of an earlier release knows only the next ring, and drops the copies that it loses.
-    if (others.some(peer => (wireVersions.get(peer) ?? Infinity) < formerPlacementsSince))
-      return true
     const rings = digestOfBoth(routing.rings())
     const pending = this.#pendingOwners()
     if (pending.length === 0) return true
@@ -98,7 +95,7 @@ export class PlacementChange extends Machine<PlacementDependencies> {
     const { routing, detector, rpc, wireVersions } = this.dependencies
     if (owner === routing.self || !routing.isReachable(owner)) return true
     if (!wireVersions.has(owner)) {
-      // A distant owner is dialled first, because it may be too old for the query.
+      // A distant owner is dialled first, so that a slow dial does not count as a missed reply.
       detector.ping(owner)
       return false
     }

@@ -22,7 +22,7 @@ import {
   type MemberRecord
 } from '../../core/members/member-record.ts'
 import { codecOf, list, needed, nested, text, uint, type Field } from '../wire/fields.ts'
-import { helloMembersSince, protocolVersions } from '../wire/versions.ts'
+import { protocolVersions } from '../wire/versions.ts'
 import { replicasOfAll, replicasOption } from '../../core/ring/full-replication.ts'
 
 /**
@@ -87,12 +87,9 @@ export const helloCodec = codecOf('a hello', {
  * The records that a server adds to its hello, once it has admitted the peer with this greeting. A
  * new client makes no request before it knows the members, and asking takes it two round trips.
  */
-export function membersFor(
-  { member, version = 0 }: Greeting,
-  view: MembershipView
-): readonly MemberRecord[] {
+export function membersFor({ member }: Greeting, view: MembershipView): readonly MemberRecord[] {
   const isNewClient = member.status === 'joining' && termsOf(member.ticket)?.role === 'client'
-  if (!isNewClient || version < helloMembersSince || view.size > helloMembersMax) return []
+  if (!isNewClient || view.size > helloMembersMax) return []
   const bytes = view.all().reduce((sum, record) => sum + encodeMember(record).length, 0)
   // The hello also has the server's own record, and may be sealed for two secrets.
   return bytes <= helloBytesMax / 8 ? view.all() : []
@@ -181,20 +178,25 @@ export function validateHello(
   }
 }
 
-/** Both peers log this message, so it does not say which of the two is "this" one. */
-export const adviceForVersion1: string =
-  'The older peer runs release 0.1.0 (817c4ac) of dynamesh. Upgrade it, and start it again on ' +
-  'the same storage: its data and its unsent writes are kept. See docs/upgrading.md.'
+/** Both peers show this advice, so it does not say which of the two is "this" one. */
+export const upgradeAdvice: string =
+  'Upgrade dynamesh on the older peer, and start it again on the same storage. For a page, deploy ' +
+  'the upgraded app, and reload. Its data and its unsent writes are kept. See docs/upgrading.md.'
 
 function versionRefusal({ versionMin, versionMax }: Hello): Refusal | undefined {
   const { min, max } = protocolVersions
   if (versionMin <= max && versionMax >= min) return undefined
-  const ranges =
+  const message =
     `Protocol versions do not meet: the refusing peer speaks ${min}..${max}, ` +
-    `the refused one ${versionMin}..${versionMax}.`
-  const advice =
-    versionMax === 1 ? adviceForVersion1 : 'Upgrade the older one, a release at a time.'
-  return { code: 'ERR_WIRE_UNSUPPORTED', message: `${ranges} ${advice}` }
+    `the refused one ${versionMin}..${versionMax}. ` +
+    `So the ${versionMax < min ? 'refused' : 'refusing'} peer is too old. ${upgradeAdvice}`
+  return { code: 'ERR_WIRE_UNSUPPORTED', message }
+}
+
+/** True for a refusal of {@link versionRefusal} that comes from a peer which is too old. */
+export function isFromOlderPeer({ message }: Refusal): boolean {
+  const [, itsMax] = /the refusing peer speaks \d+\.\.(\d+),/.exec(message) ?? []
+  return itsMax !== undefined && Number(itsMax) < protocolVersions.min
 }
 
 function configurationRefusal(

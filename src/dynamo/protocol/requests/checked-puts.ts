@@ -33,7 +33,6 @@ import { Machine } from '../machine/io.ts'
 import { ownersOf } from '../partition/routing.ts'
 import type { Admits } from '../replica/replica-operation.ts'
 import { type PutCall, nothingWritten } from '../wire/messages.ts'
-import { verdictsSince, type WireVersions } from '../wire/versions.ts'
 import type { OpenReads } from './open-reads.ts'
 import type { OpenPutsDependencies } from './open-puts.ts'
 import type { PutAnswer } from './put-coordinator.ts'
@@ -42,7 +41,6 @@ export interface CheckedPutsDependencies extends OpenPutsDependencies {
   readonly writeCheck: WriteCheck
   readonly reads: OpenReads
   readonly islands: Islands
-  readonly wireVersions: WireVersions
 }
 
 interface ClientPut {
@@ -88,11 +86,6 @@ const noValidatorVerdict = deferred(
   "A server lacks the app's model, so it cannot check this write. Start it with --model."
 )
 const noQuorumVerdict = deferred('Too few servers answer to check this write.')
-/**
- * The statuses for devices of 0.5.0. They list a write as refused after `forbidden`, and retry it
- * after `overloaded`.
- */
-const legacyStatuses = { rejected: 'forbidden', deferred: 'overloaded' } as const
 
 export class CheckedPuts extends Machine<CheckedPutsDependencies> {
   /**
@@ -109,7 +102,7 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
     const validator = grants && writeCheck.validator
     const capture = writeCheck.capture?.covers(put.key) === true ? writeCheck.capture : undefined
     if (validator === undefined && grants !== undefined && hasLabels(grants))
-      reply(this.#answerOf(client, noValidatorVerdict))
+      reply(this.#answerOf(noValidatorVerdict))
     else if (validator !== undefined || capture !== undefined) {
       const deadlineMs = this.nowMs + put.timeoutMs
       this.#coordinate({ client, grants, put, validator, capture, deadlineMs, reply }, noRead)
@@ -196,7 +189,7 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
 
   #onAnswer(attempt: Attempt, answer: PutAnswer): void {
     const { call, read, owners, verdict, ownersToRead } = attempt
-    const { client, put, reply } = call
+    const { put, reply } = call
     // The status `rejected` means that `#admits` has returned false.
     if (answer.status !== 'rejected') return reply(answer)
     if (attempt.needsReadForCapture) return this.#readForCapture(call, this.#quorumOf(owners))
@@ -205,7 +198,7 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
     const isRetry = verdict === undefined || writeOf(read.record, put.request) !== undefined
     if (isRetry) return reply({ ...nothingWritten, status: 'overloaded' })
     if (ownersToRead > read.owners) return this.#readAndCoordinate(call, ownersToRead)
-    reply(this.#answerOf(client, verdict))
+    reply(this.#answerOf(verdict))
   }
 
   /**
@@ -237,7 +230,7 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
       outcome => {
         if (outcome.status === 'ok' && !this.dependencies.routing.isClosed())
           this.#coordinate(call, { record: outcome.record, owners })
-        else call.reply(this.#answerOf(call.client, noQuorumVerdict))
+        else call.reply(this.#answerOf(noQuorumVerdict))
       }
     )
   }
@@ -246,10 +239,8 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
     return Math.max(Math.floor(deadlineMs - this.nowMs), 1)
   }
 
-  #answerOf(client: PeerId, { status, reason }: Verdict): PutAnswer {
+  #answerOf({ status, reason }: Verdict): PutAnswer {
     this.io.count(`writes.${status}`)
-    if (this.dependencies.wireVersions.with(client) < verdictsSince)
-      return { ...nothingWritten, status: legacyStatuses[status] }
     return { ...nothingWritten, status, reason: encodeUtf8(reason) }
   }
 }

@@ -32,7 +32,7 @@ import {
   waits
 } from '../partition/routing.ts'
 import { type PutCall, nothingWritten } from '../wire/messages.ts'
-import { hedgesSince, orderedPutsSince, type WireVersions } from '../wire/versions.ts'
+import type { WireVersions } from '../wire/versions.ts'
 import type { CheckedPuts } from './checked-puts.ts'
 import type { OpenPuts } from './open-puts.ts'
 import type { PutAnswer } from './put-coordinator.ts'
@@ -295,9 +295,8 @@ export class PutRequest extends Machine<PutRequestDependencies> {
    */
   #forwardInOrder(via: PeerId): void {
     if (this.#attempts.length > 0 && this.dependencies.routing.isReachable(via)) return
-    // For a peer that is older or not connected, the order would be left out of the message.
-    if (this.#tried.has(via) || this.dependencies.wireVersions.with(via) < orderedPutsSince)
-      return this.#fail()
+    // Without a connection, the puts that this one must follow may never have arrived.
+    if (this.#tried.has(via) || !this.dependencies.wireVersions.has(via)) return this.#fail()
     this.#tried.add(via)
     this.#forward(via)
   }
@@ -345,16 +344,15 @@ export class PutRequest extends Machine<PutRequestDependencies> {
 
   /** Sends the put to a second owner as well. `'not yet'` asks the hedge timer to try again. */
   #hedge(): 'done' | 'not yet' {
-    const { health, hedges, detector, wireVersions } = this.dependencies
+    const { health, hedges, detector } = this.dependencies
     const to = health.bestOf(this.#alternatives(), this.#owners)
     if (to === undefined || this.#decisiveRefusal !== undefined) return 'done'
     if (this.#wouldOvertake) return 'not yet'
-    // Only the hello of a connection says whether that owner knows a hedge from a first attempt.
+    // A hedge that waits for a dial is not quick, and would use up the budget of hedges.
     if (!detector.isConnected(to)) {
       detector.ping(to)
       return 'not yet'
     }
-    if (wireVersions.with(to) < hedgesSince) return 'done'
     if (!hedges.take(health.hasOutrun(to, this.#startedMs))) return 'not yet'
     this.io.count('put.hedged')
     this.#tried.add(to)

@@ -10,7 +10,7 @@ import type { RequestId } from '../../core/identifiers.ts'
 import type { Io } from '../machine/io.ts'
 import { ownersInBoth } from '../membership/rings.ts'
 import { isFullReplica, partitionOfKey, type Routing } from '../partition/routing.ts'
-import { deadlinesSince, type WireVersions } from '../wire/versions.ts'
+import type { WireVersions } from '../wire/versions.ts'
 
 interface StrayDependencies {
   readonly io: Io
@@ -25,6 +25,6 @@ export function announceStray(
   // A full replica coordinates all its own puts, so none of them gets a second dot.
   if (isFullReplica(routing)) return
   for (const owner of ownersInBoth(routing.rings(), partitionOfKey(routing.ring(), key)))
-    if (owner === routing.self || wireVersions.with(owner) >= deadlinesSince)
+    if (owner === routing.self || wireVersions.has(owner))
       io.send(owner, { type: 'stray-put', key, request })
 }

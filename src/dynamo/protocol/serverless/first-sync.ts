@@ -29,9 +29,6 @@ import { earlierOrigin, hasBeenWhole, syncedRow, type Synced } from './sync-rows
 
 const awaitedRow = rowCodec('an unfinished download', { origin: hex(1, 8), keys: uint(2) })
 
-/** Stands for a member of an earlier release, which tells no origin. */
-const legacySource: SyncSource = { origin: earlierOrigin, keys: 0, awaited: undefined }
-
 /** Members who stay online together agree every few seconds, which is not worth a commit each. */
 const storeEveryMs = 60_000
 
@@ -133,14 +130,8 @@ export class FirstSync extends Machine<FirstSyncDependencies> {
   }
 
   /** Call when a member compares its copies with those here. It will send what is missing. */
-  offered(from: PeerId, { source, prefixes }: MessageOf<'compare'>): void {
-    if (!this.#storesAllWith(from)) return
-    if (source !== undefined) return this.awaitIfLarger(source)
-    // A member of 0.7.0 tells nothing. It has at least the keys that it compares, and may have the
-    // same origin as any replica that has synced before.
-    const keys = prefixes.reduce((total, { sum }) => total + sum.count, 0)
-    if (this.state === 'none' || this.#announcedKeys === 0)
-      this.awaitIfLarger({ ...legacySource, keys })
+  offered(from: PeerId, { source }: MessageOf<'compare'>): void {
+    if (source !== undefined && this.#storesAllWith(from)) this.awaitIfLarger(source)
   }
 
   /** Call when a member hands copies over. It may have them as hints, which follow no exchange. */
@@ -148,9 +139,9 @@ export class FirstSync extends Machine<FirstSyncDependencies> {
     if (this.#storesAllWith(from)) this.awaitIfLarger(source)
   }
 
-  /** Call when this peer has all that the member had. */
-  received(from: PeerId, source: SyncSource = legacySource): void {
-    if (this.#storesAllWith(from)) this.receivedAll(source)
+  /** Call when this peer has all that the member had. Only a full replica tells a `source`. */
+  received(from: PeerId, source: SyncSource | undefined): void {
+    if (source !== undefined && this.#storesAllWith(from)) this.receivedAll(source)
   }
 
   /** Call when this peer has all that a member or a mailbox had. */

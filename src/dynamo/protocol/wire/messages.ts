@@ -5,7 +5,7 @@
  * Each has a type number, its allowed senders, and fields. `npm run tables` copies the comments
  * into `wire.proto`.
  *
- * Released names stay, also where the usual term is another. A `sum` is an additive hash, a `turn`
+ * Some names differ from the usual term. A `sum` is an additive hash, a `turn`
  * is a sequence id, and a `Grave` is the record of a garbage-collected tombstone. In presence, a
  * `room` is a channel, a `Stay` is one participant's session, and `said` is its published state.
  */
@@ -80,14 +80,6 @@ import {
   type ValuesOf
 } from './fields.ts'
 import { digestBytes, entryBytes, packPrefixes, prefixBytes, unpackPrefixes } from './trie-lists.ts'
-import {
-  orphansSince,
-  deadlinesSince,
-  hedgesSince,
-  orderedPutsSince,
-  syncSourcesSince,
-  verdictsSince
-} from './versions.ts'
 import { replicasOfAll } from '../../core/ring/full-replication.ts'
 
 const replicaStatuses = [
@@ -343,32 +335,32 @@ export const messages = {
      * Wall time of a write that its device accepted earlier, without an owner. It keeps that date,
      * and may exceed `siblingsMax`.
      */
-    madeAtMs: { ...uint(11), since: 2 },
+    madeAtMs: uint(11),
     /**
      * The series of offline edits that such a write ends, and then those of earlier runs that it
      * has replaced.
      */
-    series: { ...list(hex<RequestId>(12, identifierBytes.request), seriesMax), since: 2 },
+    series: list(hex<RequestId>(12, identifierBytes.request), seriesMax),
     /** The sequence id by which later puts of the sender follow this one; absent if none will. */
-    turn: { ...optionalHex(13, 8), since: orderedPutsSince },
+    turn: optionalHex(13, 8),
     /** The put is tried only when the puts with these sequence ids have been acknowledged here. */
-    after: { ...list(hex(14, 8), turnsBeforeMax), since: orderedPutsSince },
+    after: list(hex(14, 8), turnsBeforeMax),
     /**
      * On whose behalf a member writes, for the application's change events and history. A client's
      * is ignored.
      */
-    author: { ...optionalBytes(15, authorBytesMax), since: verdictsSince },
+    author: optionalBytes(15, authorBytesMax),
     /**
      * The caller has another owner to ask. The put is `declined` at once if the disk here is likely
      * to take longer than this. 0 if it must be taken however long that is.
      */
-    patienceMs: { ...uint(16, timeoutMsMax), since: hedgesSince },
+    patienceMs: uint(16, timeoutMsMax),
     /** Another coordinator has this put too. It is `declined` if it could count twice. */
-    isHedge: { ...bool(17), since: hedgesSince },
+    isHedge: bool(17),
     /** The hybrid time of the caller's last put of the key, which this owner may still lack. */
-    timeToExceed: { ...uint(18), since: hedgesSince },
+    timeToExceed: uint(18),
     /** By the receiver's wall clock. A put that arrives later is `expired`. 0 for no such time. */
-    arriveByMs: { ...uint(19), since: deadlinesSince }
+    arriveByMs: uint(19)
   }),
   /** A late copy of this put may still turn up, so an owner remembers the request. It has no reply. */
   'stray-put': message(170, 'anyone', {
@@ -393,9 +385,9 @@ export const messages = {
     /** Hybrid time of the write; 0 for a retry of a write that was already made. */
     wallTime: uint(9),
     /** Why the application's check has rejected or deferred the write, in UTF-8. */
-    reason: { ...optionalBytes(10, 3 * reasonLengthMax), since: verdictsSince },
+    reason: optionalBytes(10, 3 * reasonLengthMax),
     /** True if the quorum was missed because owners are overloaded, and not because they are away. */
-    isOverload: { ...bool(11), since: deadlinesSince }
+    isOverload: bool(11)
   }),
   /**
    * A record to merge, and to acknowledge once durable. A large value that the receiver forwarded
@@ -410,7 +402,7 @@ export const messages = {
     /** The sender has just minted this write for a caller of its own, and so answers for it. */
     isOwn: bool(5),
     /** The time that the put has left. A disk that needs longer is `overloaded`. 0 for no limit. */
-    timeoutMs: { ...uint(6, timeoutMsMax), since: deadlinesSince }
+    timeoutMs: uint(6, timeoutMsMax)
   }),
   replicated: message(4, 'asked', { id: id(), status: word(2, replicaStatuses) }),
   fetch: message(5, 'anyone', {
@@ -479,7 +471,7 @@ export const messages = {
     /** The replica has not been given all copies of the list's partition yet. */
     hasGaps: bool(5),
     /** The earlier owners of the partition were evicted before they had handed it over. */
-    isOrphaned: { ...bool(6), since: orphansSince }
+    isOrphaned: bool(6)
   }),
   /** Asks for the next page of a list's feed. */
   'follow-list': message(
@@ -528,7 +520,7 @@ export const messages = {
     /** The checksum over the list's visible values. */
     check: uint(10),
     /** The earlier owners of the partition were evicted before they had handed it over. */
-    isOrphaned: { ...bool(11), since: orphansSince }
+    isOrphaned: bool(11)
   }),
   /**
    * A live page, for the holder of a lease. It has no id, so that it is the same for all of them.
@@ -556,7 +548,7 @@ export const messages = {
       id: id(),
       entries: list(keyCopy(2)),
       /** Only with full replication. Hints may arrive before any `compare`. */
-      source: { ...syncSource, since: syncSourcesSince }
+      source: syncSource
     },
     hasEntries
   ),
@@ -584,7 +576,7 @@ export const messages = {
        */
       prefixes: packed(3, comparedPrefixesMax * prefixBytes, packPrefixes, unpackPrefixes),
       /** Only with full replication. */
-      source: { ...syncSource, since: syncSourcesSince }
+      source: syncSource
     },
     ({ prefixes }) => prefixes.length > 0
   ),
@@ -612,7 +604,7 @@ export const messages = {
     /** Changes with each long absence, after which the sender may have dropped copies. */
     refill: uint(2)
   }),
-  /** From version 6 on. A member that changes its weight or zone asks a pending owner. */
+  /** A member that changes its weight or zone asks a pending owner. */
   'gaps-query': message(160, 'member', { id: id(), rings: bothRings(2) }),
   'gaps-state': message(161, 'asked', {
     id: id(),
@@ -628,9 +620,9 @@ export const messages = {
      */
     lacking: peers(2),
     /** In a ring without servers: the partitions that the sender has not received, or has dropped. */
-    unreceived: { ...partitionSet(3), since: orphansSince },
+    unreceived: partitionSet(3),
     /** Only with full replication. */
-    source: { ...syncSource, since: syncSourcesSince }
+    source: syncSource
   }),
   /**
    * The first owner asks the other owners whether they hold exactly these tombstones. If all do, it
@@ -686,7 +678,7 @@ export const messages = {
     /** Partitions of which the sender may lack copies. It cannot vouch for these. */
     gaps: partitionSet(5),
     /** The sender has the graves of all tombstones that it reaped in this much cluster time. */
-    gravesMs: { ...uint(6), since: 2 }
+    gravesMs: uint(6)
   }),
   /** The versions of the sender's member records, or only the digests of the view's branches. */
   'view-summary': message(
@@ -731,7 +723,7 @@ export const messages = {
     /** The sender is a server that is up, or is connected to one. */
     hasServer: bool(3)
   }),
-  /** From version 5 on. A device is about to delete its copies of acknowledged writes. */
+  /** A device is about to delete its copies of acknowledged writes. */
   'flush-backup': message(150, 'anyone', { id: id() }),
   /** The sender's continuous backup has all its commits, or counts as away, or it has none. */
   'flushed-backup': message(151, 'asked', { id: id() }),
@@ -757,7 +749,7 @@ export const messages = {
     digests: bytes(2, 4 * revocationBranches, 4 * revocationBranches),
     isAnswer: bool(3)
   }),
-  /** From version 5 on. Tells a client that the sender's island mode has begun or ended. */
+  /** Tells a client that the sender's island mode has begun or ended. */
   island: message(141, 'member', {
     /** The id that the island's tickets name. It is absent once the mode has ended. */
     island: optionalHex(1, 8)
@@ -790,13 +782,10 @@ export const messages = {
     /** Hints that still wait for the co-owner. */
     hints: uint(7),
     /** The heaviest clients, with the most requested keys. */
-    clients: {
-      ...list(
-        part(8, 'ClientStats', codecOf('the figures of a client', parts.ClientStats)),
-        topKeysMax
-      ),
-      since: 2
-    }
+    clients: list(
+      part(8, 'ClientStats', codecOf('the figures of a client', parts.ClientStats)),
+      topKeysMax
+    )
   }),
   /**
    * A durable peer tells its wall time when a connection opens, and when asked by

@@ -3,7 +3,6 @@ import { StoreError } from '../../../dynamo/core/errors.ts'
 import { sha256 } from '../../../dynamo/core/bytes/hash.ts'
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import { clientTicketMsMax, grantsMax, nameBytesMax } from '../../../dynamo/core/limits.ts'
-import { hasLabels } from '../../../dynamo/core/members/grants.ts'
 import { issueTicket, roles, ticketBytesMax } from '../../../dynamo/core/members/ticket.ts'
 import type { Identity } from '../../../dynamo/ports/identity.ts'
 import { grantOf, limitsIn } from '../../support/grant-input.ts'
@@ -26,8 +25,7 @@ export function issuedTicket(
     'role',
     'grants',
     'limits',
-    'lifetimeMs',
-    'fitsOlderPages'
+    'lifetimeMs'
   ])
   const check = (holds: boolean, problem: string): void =>
     holds ? undefined : reader.problem('ERR_OPTIONS', problem)
@@ -59,16 +57,11 @@ export function issuedTicket(
     1000,
     isClient ? clientTicketMsMax : 2 ** 42
   )
-  const fitsOlderPages = reader.boolean('fitsOlderPages', false)
   reader.finish()
-  const checked = Array.from(grants as unknown[], grantOf)
   const issuedMs = Math.floor(wallMs)
   const terms = {
     role,
-    grants: checked,
-    // A grant's label asks the servers to validate writes. Those of 0.5.0 would not, so such a
-    // ticket is made unreadable for that release, unless the caller needs its pages to read it.
-    ...(hasLabels(checked) && !fitsOlderPages && { barsOlderPeers: true as const }),
+    grants: Array.from(grants as unknown[], grantOf),
     limits: limitsIn(reader.get('limits')),
     issuedMs,
     // 0 means that the ticket never expires.

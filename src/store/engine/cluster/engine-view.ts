@@ -2,7 +2,6 @@
  * What extensions, such as the app framework, may see of a running engine.
  * `store/extension/hooks.ts` declares it.
  */
-import { verdictsSince } from '../../../dynamo/protocol/wire/versions.ts'
 import { valueBytesMax } from '../../../dynamo/core/limits.ts'
 import type { EngineView } from '../../extension/hooks.ts'
 import type { Run } from '../driver/run.ts'
@@ -16,19 +15,6 @@ export function engineView(currentRun: () => Run): EngineView {
       const { bytes, bytesMax = Infinity, isDiskLow } = currentRun().storage.status()
       // Nearly full means that one more value of the largest size would pass 7/8 of the limit.
       return isDiskLow === true || bytes > 0.875 * bytesMax - valueBytesMax
-    },
-    validatingMembers: () => {
-      const { ringPeer } = currentRun()
-      const { serving, next } = ringPeer.rings()
-      const others = [...serving.members, ...next.members].filter(
-        ({ peerId }) => peerId !== ringPeer.self
-      )
-      return new Map(
-        others.map(({ peerId }) => {
-          const version = ringPeer.wireVersions.get(peerId)
-          return [peerId, version === undefined ? undefined : version >= verdictsSince]
-        })
-      )
     }
   }
 }

@@ -318,8 +318,8 @@ export class Connectivity {
    * refusal.
    */
   refused(peer: PeerId | undefined, refusal: Refusal): boolean {
-    const { options, ringPeer } = this.#dependencies
-    const persistent = joinRefusalOf(options, peer, refusal, ringPeer.membership.record?.ticket)
+    const { options } = this.#dependencies
+    const persistent = joinRefusalOf(options, peer, refusal)
     if (persistent === undefined) return false
     this.#refusal = persistent
     // The user's rights have changed since her ticket was issued. A start waits for the next one.

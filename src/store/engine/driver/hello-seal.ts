@@ -5,15 +5,13 @@
  * another, a hello is sealed for both.
  *
  * A sealed hello is the number of keys (1 byte), then for each key: nonce (24) | XChaCha20-Poly1305
- * of the hello, bound to the sender's peer id. 0 stands for a plain hello. The preview release sent
- * its hello without this wrapping, and is recognised by its first bytes.
+ * of the hello, bound to the sender's peer id. 0 stands for a plain hello.
  */
 import { xchacha20poly1305 } from '@noble/ciphers/chacha.js'
 import { concatBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { encodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
 import { hmacSha256 } from '../../../dynamo/core/bytes/hmac.ts'
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
-import { clusterKeysMax } from '../../../dynamo/core/limits.ts'
 import type { Identity } from '../../../dynamo/ports/identity.ts'
 import type { Random } from '../../../dynamo/ports/random.ts'
 import { keysOfHello, noSeal, refused, type HelloSeal } from './plain-hello.ts'
@@ -39,7 +37,7 @@ export function helloSeal(issuers: readonly Identity[], random: Random): HelloSe
         throw refused(
           'the peer shows no ticket: this cluster has a secret, and that peer was given none'
         )
-      const length = count > clusterKeysMax ? Number.NaN : (sealed.length - 1) / count
+      const length = (sealed.length - 1) / count
       for (let number = 0; number < count && Number.isInteger(length); number++) {
         const part = sealed.subarray(1 + number * length, 1 + (number + 1) * length)
         for (const key of keys) {

@@ -21,7 +21,6 @@ import {
   type Greeting,
   type Refusal
 } from '../../../dynamo/protocol/membership/hello.ts'
-import { restoresSince } from '../../../dynamo/protocol/wire/versions.ts'
 import type { PeerHandlers } from './forwarding/role.ts'
 import type { HelloSeal } from './plain-hello.ts'
 import type { Run } from './run.ts'
@@ -98,7 +97,7 @@ export function handlers(
   }
   /** The fields of a hello that tell of a restore. The backup's times are sent as ages. */
   const restoreFor = (dialler: Greeting | undefined): Partial<Greeting> => {
-    if (connectivity.ownRestore === undefined || (dialler?.version ?? 0) < restoresSince) return {}
+    if (connectivity.ownRestore === undefined || dialler === undefined) return {}
     const { atMs, backupAtMs, lostSpansMs = [] } = connectivity.ownRestore
     const ageOf = (timeMs: number): number =>
       Math.max(Math.ceil(platform.clock.wallMs() - timeMs), 1)

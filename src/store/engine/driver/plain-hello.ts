@@ -3,15 +3,11 @@
  * message on a connection, by which a peer is admitted. `hello-seal.ts` has the format, and the
  * encrypted (*sealed*) kind.
  */
-import { concatBytes, equalBytes } from '../../../dynamo/core/bytes/bytes.ts'
+import { concatBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
-
-/**
- * How every hello of the preview release begins: versions 1 to 1, then the cluster's name. A sealed
- * hello cannot, for it never has 8 keys.
- */
-const previewHelloStart = Uint8Array.of(0x08, 0x01, 0x10, 0x01, 0x1a)
+import { clusterKeysMax } from '../../../dynamo/core/limits.ts'
+import { upgradeAdvice } from '../../../dynamo/protocol/membership/hello.ts'
 
 export interface HelloSeal {
   /** Encrypts the hello of `self`. */
@@ -20,7 +16,7 @@ export interface HelloSeal {
    * Decrypts the hello of `peer`.
    *
    * @throws `ERR_NOT_ADMITTED` when it was sealed with no key of this cluster;
-   * `ERR_WIRE_UNSUPPORTED` when it is of the preview release
+   * `ERR_WIRE_UNSUPPORTED` when it has an unknown format
    */
   open(peer: PeerId, sealed: Uint8Array): Uint8Array
 }
@@ -33,30 +29,16 @@ export const noSeal: HelloSeal = {
   }
 }
 
-/**
- * For how many keys a hello is sealed. Throws `ERR_WIRE_UNSUPPORTED` for one of the preview
- * release.
- */
+/** For how many keys a hello is sealed. Throws `ERR_WIRE_UNSUPPORTED` for an unknown format. */
 export function keysOfHello(sealed: Uint8Array): number {
-  if (equalBytes(sealed.subarray(0, previewHelloStart.length), previewHelloStart))
-    throw previewReleaseError()
-  return sealed[0] ?? 0
+  const count = sealed[0] ?? 0
+  if (count <= clusterKeysMax) return count
+  throw new StoreError(
+    'ERR_WIRE_UNSUPPORTED',
+    `The two peers run releases that cannot read each other's hello. ${upgradeAdvice}`
+  )
 }
 
 export function refused(why: string): StoreError {
   return new StoreError('ERR_NOT_ADMITTED', `Not admitted: ${why}.`)
-}
-
-/**
- * Both peers log this message, so it does not say which of the two is "this" one. It tells an
- * unauthenticated peer nothing about the cluster.
- */
-function previewReleaseError(): StoreError {
-  return new StoreError(
-    'ERR_WIRE_UNSUPPORTED',
-    'One of the two peers runs release ab2b810 of dynamesh, ' +
-      'which cannot talk to later releases. ' +
-      'Stop that peer, upgrade it, and start it again on the same storage: its data is kept. ' +
-      'See docs/upgrading.md.'
-  )
 }

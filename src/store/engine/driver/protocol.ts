@@ -16,7 +16,6 @@ import type { Position } from '../../../dynamo/protocol/feed/cursor.ts'
 import { Follower } from '../../../dynamo/protocol/feed/follower.ts'
 import { spawn } from '../../../dynamo/protocol/machine/task.ts'
 import { takeMintingId } from '../../../dynamo/protocol/membership/minting-id.ts'
-import { backupFlushesSince, orderedPutsSince } from '../../../dynamo/protocol/wire/versions.ts'
 import {
   isFullReplica,
   fitCoordinators,
@@ -243,13 +242,13 @@ export class Protocol {
     return reliedOnAmong(this.#peer, this.owners(key))
   }
 
-  /** The servers that can be asked to keep the order of puts of this key, the nearest first. */
+  /** The connected servers that can keep the order of puts of this key, the nearest first. */
   orderingCoordinators(key: Uint8Array): readonly PeerId[] {
     const peer = this.#peer
     const isFar = (owner: PeerId): number => Number(peer.neighbourhood.isBehindGateway(owner))
     const owners = this.ownersReliedOn(key)
     const able = fitCoordinators(peer, owners)
-      .filter(owner => peer.wireVersions.with(owner) >= orderedPutsSince)
+      .filter(owner => peer.wireVersions.has(owner))
       .toSorted((a, b) => isFar(a) - isFar(b))
     const quick = able.filter(owner => !peer.health.isAvoided(owner, owners))
     return quick.length > 0 ? quick : able
@@ -354,9 +353,7 @@ export class Protocol {
   flushBackups(): () => boolean {
     const peer = this.#peer
     const servers = new Set(
-      this.onlineMembers.filter(
-        other => peer.isDurable(other) && peer.wireVersions.with(other) >= backupFlushesSince
-      )
+      this.onlineMembers.filter(other => peer.isDurable(other) && peer.wireVersions.has(other))
     )
     this.#driver.step(() => {
       for (const server of servers)

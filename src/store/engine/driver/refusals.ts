@@ -4,10 +4,9 @@
  */
 import { StoreError, type ErrorCode } from '../../../dynamo/core/errors.ts'
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
-import { termsOf } from '../../../dynamo/core/members/ticket.ts'
 import type { Refusal } from '../../../dynamo/ports/network.ts'
 import { refusalMessages } from '../../../dynamo/protocol/access/gate.ts'
-import { adviceForVersion1 } from '../../../dynamo/protocol/membership/hello.ts'
+import { isFromOlderPeer, upgradeAdvice } from '../../../dynamo/protocol/membership/hello.ts'
 import type { JoinRefusal } from '../../api/status.ts'
 import type { CheckedPeerOptions } from '../input/options.ts'
 
@@ -18,49 +17,26 @@ const transientCodes: ReadonlySet<string> = new Set(['ERR_OVERLOADED', 'ERR_WIRE
 export function joinRefusalOf(
   options: CheckedPeerOptions,
   peer: PeerId | undefined,
-  refusal: Refusal,
-  ownTicket: Uint8Array | undefined
+  refusal: Refusal
 ): JoinRefusal | undefined {
-  const newer = newerGrantOf(refusal, ownTicket)
-  if (newer !== undefined)
-    return {
-      peer,
-      code: 'ERR_WIRE_UNSUPPORTED',
-      message: `The peer ${peer ?? 'at an address to join by'} ${newer}`
-    }
-  return transientCodes.has(refusal.code)
-    ? undefined
-    : { peer, code: codeOf(refusal), message: explanationOf(options, peer, refusal) }
+  if (transientCodes.has(refusal.code)) return undefined
+  if (!isByOutdatedPeer(refusal))
+    return { peer, code: codeOf(refusal), message: explanationOf(options, peer, refusal) }
+  const message = `${nameOf(peer)} runs a release that is too old for this one. ${upgradeAdvice}`
+  return { peer, code: 'ERR_WIRE_UNSUPPORTED', message }
 }
 
 /**
- * Explains a refusal by an older release that cannot read this peer's ticket. Such a release says
- * only which field number it does not know, so the cause is inferred from that and from the ticket.
+ * An outdated peer cannot know what to advise, so its own words are not shown. It reads this peer's
+ * ticket before it compares the wire versions, and so may fail at a field of that ticket instead.
  */
-function newerGrantOf(
-  { by, message }: Refusal,
-  ownTicket: Uint8Array | undefined
-): string | undefined {
-  const terms = by === 'other' ? termsOf(ownTicket) : undefined
-  const grants = terms?.grants ?? []
-  // Field 9 of a ticket is `barsOlderPeers`, and field 6 of a grant is its suffix.
-  if (/field [69] is unknown/.test(message) && terms?.barsOlderPeers === true)
-    return (
-      "is of dynamesh 0.5.0 or earlier, which cannot check writes against the app's model. " +
-      'Upgrade that peer, and start it with --model.'
-    )
-  if (message.includes('field 6 is unknown') && grants.some(({ ending }) => ending))
-    return (
-      "is of dynamesh 0.4.0 or earlier, which cannot read the grant with an author in this peer's " +
-      "ticket. A role with 'own' makes such a grant too. Upgrade that peer."
-    )
-  if (message.includes('field 5 is unknown') && grants.some(({ exact }) => exact))
-    return (
-      "is of dynamesh 0.2.0, which cannot read the exact grant in this peer's ticket. " +
-      'actionGrants makes such a grant too. ' +
-      'Upgrade that peer, or issue a ticket without exact grants until then.'
-    )
-  return undefined
+function isByOutdatedPeer(refusal: Refusal): boolean {
+  const hasMetUnknownField = /field \d+ is unknown/.test(refusal.message)
+  return refusal.by === 'other' && (isFromOlderPeer(refusal) || hasMetUnknownField)
+}
+
+function nameOf(peer: PeerId | undefined): string {
+  return `The peer ${peer ?? 'at an address to join by'}`
 }
 
 function explanationOf(
@@ -68,10 +44,7 @@ function explanationOf(
   peer: PeerId | undefined,
   { code, message, by }: Refusal
 ): string {
-  const name = `The peer ${peer ?? 'at an address to join by'}`
-  // A server of 0.1.0 refuses a new peer before it says hello, and names only its wire version.
-  if (by === 'other' && message.includes('the refusing peer speaks 1..1,'))
-    return `${name} refused this one. ${adviceForVersion1}`
+  const name = nameOf(peer)
   if (code !== 'ERR_NOT_ADMITTED') return `${name} and this one cannot connect: ${message}`
   if (authorities.length > 0 || /revoked|no ticket\.$/.test(message))
     return `${name} ${by === 'self' ? 'was refused here' : 'refused this one'}. ${message}`

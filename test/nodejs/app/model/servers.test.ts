@@ -1,4 +1,4 @@
-/** A model on several servers, and beside peers of 0.5.0, whose own sources run in this process. */
+/** A model on several servers. */
 import { expect, onTestFinished, test } from 'vitest'
 import { modelValidatorOf } from '../../../../src/app/validation/server-check.ts'
 import { grantsFor } from '../../../../src/app/members/grants.ts'
@@ -7,7 +7,6 @@ import * as today from '../../../../src/entry/nodejs.ts'
 import type { Peer, PeerOptions } from '../../../../src/entry/nodejs.ts'
 import { checkWrites } from '../../../../src/app/runtime/write-check.ts'
 import { addressOf, errorOf, startPeer, temporaryFolder } from '../../../setup/peers.ts'
-import { entryOfRelease } from '../../../setup/release-sources.ts'
 import { until } from '../../../setup/until.ts'
 import { smallRing } from '../server/app.ts'
 import { boiler, job, model, modelOf, outcomeOf, type Job } from './plumbers.ts'
@@ -95,38 +94,4 @@ test('while a role is being changed, a write that only one of the two allows wai
   })
   expect(await outcomeOf(edit(ben, '1', { hours: 3 }))).toBe('You may not change the field hours.')
   expect((await jobsOf(server).get('1')).value).toEqual(boiler)
-})
-
-test('a server of 0.5.0 takes no page of an app with a model, and both sides name the cause', async () => {
-  const earlier = await entryOfRelease<typeof today>('1176e240', 'nodejs')
-  const old = await earlier.createPeer({ ...asServer, storage: await temporaryFolder() })
-  onTestFinished(() => old.stop())
-  const warnings: string[] = []
-  const logger = { debug() {}, info() {}, warn: (text: string) => void warnings.push(text) }
-  const { client } = await realApp({
-    key,
-    join: [addressOf(old)],
-    startAnew: false,
-    peer: { logger, listen: ['/ip4/127.0.0.1/tcp/0'] }
-  })
-  expect(await errorOf(() => client('ben', { join: addressOf(old) }))).toMatchObject({
-    code: 'ERR_WIRE_UNSUPPORTED',
-    message: expect.stringMatching(/0\.5\.0.*model.*Upgrade/)
-  })
-  expect(warnings).toContainEqual(expect.stringMatching(/runs 0\.5\.0.*upgrade it/))
-})
-
-test('a page of 0.5.0 edits within its role, and lists what the server refuses', async () => {
-  const earlier = await entryOfRelease<typeof today>('1176e240', 'nodejs')
-  const { mesh, client } = await realApp()
-  await jobsOf(mesh.peer).put('1', boiler)
-  const ben = await client('ben', {}, earlier.createPeer)
-  const jobs = ben
-    .collection('jobs', { of: earlier.record({ address: earlier.text(), notes: earlier.text() }) })
-    .in('firm')
-  const refused = ben.refused()
-  await jobs.update('1', old => old && { ...old, notes: 'tap' })
-  await jobs.update('1', old => old && { ...old, address: 'Oak 2' }, { until: 'saved here' })
-  expect((await until(() => refused.snapshot()[0])).error.code).toBe('ERR_FORBIDDEN')
-  expect((await jobsOf(mesh.peer).get('1')).value).toEqual({ ...boiler, notes: 'tap' })
 })

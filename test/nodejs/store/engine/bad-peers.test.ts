@@ -126,7 +126,7 @@ const beforeAdmission: readonly BadPeer[] = [
     'a newer version only',
     'ERR_WIRE_UNSUPPORTED',
     visit => altered(visit, [8, 8, 16, 9]),
-    /speaks 2\.\.7, the refused one 8\.\.9/
+    /speaks 7\.\.7, the refused one 8\.\.9/
   ],
   ['a frame of an unknown kind', 'ERR_WIRE_UNEXPECTED', () => frame(99)],
   [

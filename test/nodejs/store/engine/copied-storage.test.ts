@@ -9,9 +9,8 @@ import {
   type Peer,
   type PeerOptions
 } from '../../../../src/entry/nodejs.ts'
-import * as today from '../../../../src/entry/relay.ts'
+import { startRelay } from '../../../../src/entry/relay.ts'
 import { temporaryFolder } from '../../../setup/peers.ts'
-import { entryOfRelease } from '../../../setup/release-sources.ts'
 import { until } from '../../../setup/until.ts'
 
 const votesOf = (peer: Peer) => peer.collection('votes', { of: counter() })
@@ -23,7 +22,7 @@ async function expectVotes(count: number, ...peers: readonly Peer[]): Promise<vo
 }
 
 /** The folders `old` and `new` have one identity, and one vote. */
-async function copied(given: Partial<PeerOptions> = {}, { startRelay } = today) {
+async function copied(given: Partial<PeerOptions> = {}) {
   const [relay, folder] = [await startRelay({ port: 0 }), await temporaryFolder()]
   onTestFinished(() => relay.stop())
   const warnings: string[] = []
@@ -44,11 +43,8 @@ async function copied(given: Partial<PeerOptions> = {}, { startRelay } = today) 
 
 const untilRegistered = (peer: Peer) => until(() => peer.status().relays?.[0]?.connected === true)
 
-test.each([
-  ['today', async () => today],
-  ['0.7.0', () => entryOfRelease<typeof today>('983afb33', 'relay')]
-])('at a relay of %s, one takes a new identity for good, and no call fails', async (_, relay) => {
-  const { open, id } = await copied({}, await relay())
+test('one takes a new identity for good, and no call fails', async () => {
+  const { open, id } = await copied()
   const [friend, old] = [await open('friend'), await open('old')]
   await untilRegistered(old)
   const screen = votesOf(old).live()

@@ -41,6 +41,16 @@ describe('a sealed hello', () => {
     }
   })
 
+  test('in an unknown format is refused with the advice to upgrade, and not as a wrong secret', async () => {
+    // A hello without the count of its keys, as the preview sent it.
+    const bare = Uint8Array.of(0x08, 0x01, 0x10, 0x01, 0x1a)
+    for (const seal of [sealed(newer), sealed()])
+      expect(await errorOf(() => seal.open(ada, bare))).toMatchObject({
+        code: 'ERR_WIRE_UNSUPPORTED',
+        message: expect.stringMatching(/^(?!.*secret).*Upgrade dynamesh/)
+      })
+  })
+
   test('is plain in an open cluster', () => {
     expect(sealed().open(ada, sealed().close(ada, hello))).toEqual(hello)
   })

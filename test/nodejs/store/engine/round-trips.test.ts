@@ -8,25 +8,17 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import * as today from '../../../../src/entry/nodejs.ts'
 import { runOf } from '../../../../src/store/peer/service/direct-link.ts'
 import { addressOf, temporaryFolder } from '../../../setup/peers.ts'
-import { entryOfRelease } from '../../../setup/release-sources.ts'
 import { until } from '../../../setup/until.ts'
 
-type Release = Pick<typeof today, 'createPeer'>
-
 const key = today.createKey()
-const earlier = await entryOfRelease<Release>('30c5d839', 'nodejs')
 /** The server's agreement to Noise. */
 const agreementBytes = 28
 /** A hello is longer than all that yamux and the agreement to a protocol send before it. */
 const helloBytesMin = 400
 
-async function start(
-  release: Release,
-  role: 'replica' | 'client',
-  join: readonly string[]
-): Promise<today.Peer> {
+async function start(role: 'replica' | 'client', join: readonly string[]): Promise<today.Peer> {
   const terms = role === 'client' ? { grants: [{ prefix: 'cart', read: true, write: true }] } : {}
-  const peer = await release.createPeer({
+  const peer = await today.createPeer({
     cluster: 'test',
     storage: await temporaryFolder(),
     listen: ['/ip4/127.0.0.1/tcp/0'],
@@ -68,7 +60,7 @@ async function afterTwoTrips(target: today.Peer): Promise<Connected> {
   const proxy = createServer().listen(0, '127.0.0.1')
   await once(proxy, 'listening')
   const { port } = proxy.address() as AddressInfo
-  const starting = start(today, 'client', [`/ip4/127.0.0.1/tcp/${port}/p2p/${target.peerId}`])
+  const starting = start('client', [`/ip4/127.0.0.1/tcp/${port}/p2p/${target.peerId}`])
   const [client] = (await once(proxy, 'connection')) as [Socket]
   proxy.close()
   const server = connect(Number(addressOf(target).split('/')[4]), '127.0.0.1')
@@ -84,15 +76,15 @@ async function afterTwoTrips(target: today.Peer): Promise<Connected> {
 }
 
 test('two round trips after its socket opens, a new client is let in and knows all servers', async () => {
-  const first = await start(today, 'replica', [])
-  const second = await start(today, 'replica', [addressOf(first)])
+  const first = await start('replica', [])
+  const second = await start('replica', [addressOf(first)])
   const { client } = await afterTwoTrips(first)
   expect(client.status().connections.map(({ peer }) => peer)).toContain(first.peerId)
   expect(client.members().map(({ peerId }) => peerId)).toContain(second.peerId)
 })
 
 test('the third round trip asks for the feed of a list', async () => {
-  const server = await start(today, 'replica', [])
+  const server = await start('replica', [])
   const { client, sendOnly } = await afterTwoTrips(server)
   const received = vi.spyOn(runOf(server).ringPeer, 'receive')
   sendOnly()
@@ -106,17 +98,4 @@ test('the third round trip asks for the feed of a list', async () => {
   await until(() => types().includes('follow-list'))
   // Another connection would have had round trips of its own.
   expect(client.status().connections.map(({ address }) => address)).not.toContain(addressOf(server))
-})
-
-test.each([
-  ['a server of 0.3.0 serves a new client of today', earlier, today],
-  ['a server of today serves a new client of 0.3.0', today, earlier]
-])('%s', async (_title, ofServer, ofClient) => {
-  const server = await start(ofServer, 'replica', [])
-  const client = await start(ofClient, 'client', [addressOf(server)])
-  await client.put('cart', null, 'milk')
-  expect((await server.get('cart')).texts).toEqual(['milk'])
-  await server.put(['cart', 'tea'], null, 'green')
-  for await (const { entries, from } of client.watchRange('cart'))
-    if (from === 'owners' && entries.length === 1) break
 })

@@ -103,13 +103,6 @@ test('the keys of a read-only link open neither the ring nor the mailbox for wri
   )
 })
 
-test('0.7.0 refuses a read-only link, and joins by a replaced one', async () => {
-  const { readInvite } = await release070()
-  const next = replaceInvite(today.createInvite({ relays: 'https://relay.example' }))
-  expect(() => readInvite(inviteLink('', readOnlyInvite(next)))).toThrow('cannot be used')
-  expect(readInvite(inviteLink('', next))?.cluster).toBe(next.cluster)
-})
-
 test('offline edits reach the new link once, only by moveGroup, and never the old one', async () => {
   const { invite, mailbox } = await newGroup()
   const [adaOld, benOld] = [await device(invite), await device(invite)]

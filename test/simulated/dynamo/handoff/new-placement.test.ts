@@ -5,10 +5,7 @@ import { prefixes } from '../../../../src/dynamo/protocol/machine/storage-layout
 import { divergences } from '../../../../src/simulation/checks/convergence.ts'
 import type { Cluster } from '../../../../src/simulation/cluster/cluster.ts'
 import type { PeerProfile } from '../../../../src/simulation/cluster/peer-dependencies.ts'
-import type * as work from '../../../../src/simulation/cluster/shared-work.ts'
-import type * as simulated from '../../../../src/simulation/cluster/simulated-peer.ts'
 import { ada, ben, clusterOf, cyd, dee } from '../../../setup/dynamo/cast.ts'
-import { entryOfRelease } from '../../../setup/release-sources.ts'
 
 const keys = Array.from({ length: 40 }, (_, index) => `key-${index}`)
 
@@ -119,25 +116,6 @@ test('a dead server does not hold a change up', async () => {
   cluster.start(cyd)
   await expectMoved(cluster)
 })
-
-test('a server of 0.7.0 accepts the record of a change, which then takes effect at once', async () => {
-  const ofRelease = <Module>(name: string) =>
-    entryOfRelease<Module>('983afb33', `../simulation/cluster/${name}`)
-  const { SimulatedPeer } = await ofRelease<typeof simulated>('simulated-peer')
-  const { sharedWork } = await ofRelease<typeof work>('shared-work')
-  const { cluster, release } = await filledCluster(3)
-  await restartWith(cluster, ben, { weight: 16 })
-  await cluster.stop(cyd)
-  const old = new SimulatedPeer({ ...cluster.peer(cyd).parts, shared: sharedWork() }, () => [ada])
-  old.start()
-  await cluster.run(8000)
-  expect(await stateOf(cluster, ben)).toBe('up')
-  release()
-  await cluster.run(20_000)
-  expect(old.ringPeer?.view.digest).toBe(cluster.peer(ben).ringPeer?.view.digest)
-  expect(old.ringPeer?.isMoving).toBe(false)
-  await expectPromptReads(cluster, 3)
-}, 60_000)
 
 test("N is changed by restoring each server's backup into a new cluster", async () => {
   const { cluster: old } = await filledCluster(1)

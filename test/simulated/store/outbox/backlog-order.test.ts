@@ -59,14 +59,6 @@ test('with six servers, the writes go to one that owns both lists', async () => 
   expect(shared).toEqual(expect.arrayContaining([...new Set(sent.slice(5).map(({ to }) => to))]))
 })
 
-test('a server of wire version 2 gets each write when the one before is acknowledged', async () => {
-  const { cluster, device, sent, deliveredInOrder } = await backlog(1, 10)
-  const { wireVersions } = cluster.inside(device)
-  wireVersions.with = () => 2
-  expect(await deliveredInOrder()).toBeGreaterThanOrEqual(9)
-  expect(sent.filter(({ isEarly }) => isEarly)).toEqual([])
-})
-
 test.each(['crashes', 'has a failing disk', 'misses a write'] as const)(
   'the order holds if the coordinator %s halfway',
   async fault => {

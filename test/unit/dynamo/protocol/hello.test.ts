@@ -97,11 +97,14 @@ describe('a hello', () => {
     expect(message).toContain(`${protocolVersions.max + 1}..${protocolVersions.max + 3}`)
   })
 
-  test('of wire version 1 is refused with the name of its release', () => {
+  test('of an older wire version is refused with the advice to upgrade', () => {
     const out = new Writer()
     const untold = { members: [], restoredAtMs: 0, backupAgeMs: 0, lostAgesMs: [] }
-    helloCodec.write(out, { versionMin: 1, versionMax: 1, ...untold, ...shop, ...greeting(ben) })
-    expect(refusal(shop, out.finish())).toMatch(/^ERR_WIRE_UNSUPPORTED.*release 0\.1\.0.*Upgrade/)
+    const versions = { versionMin: 2, versionMax: protocolVersions.min - 1 }
+    helloCodec.write(out, { ...versions, ...untold, ...shop, ...greeting(ben) })
+    expect(refusal(shop, out.finish())).toMatch(
+      /^ERR_WIRE_UNSUPPORTED.*refused peer is too old.*Upgrade/
+    )
   })
 
   test("with another peer's member record is refused", () => {
@@ -148,7 +151,7 @@ describe('a hello', () => {
 
   test('is read back as it was written', () => {
     expect(decodeHello(encodeHello(shop, greeting(ben)))).toEqual({
-      versionMin: 2,
+      versionMin: 7,
       versionMax: 7,
       configuration: shop,
       greeting: greeting(ben)
