@@ -78,20 +78,6 @@ export interface PeerEvents {
    * are sent to that owner.
    */
   'difference:found': { readonly peer: string; readonly partition: number; readonly copies: number }
-  /**
-   * Comes just before each `difference:found`.
-   * @deprecated Listen to `difference:found`.
-   */
-  'exchange:started': { readonly peer: string; readonly partition: number }
-  /**
-   * Follows each `difference:found`. `repaired` counts the copies that are now on their way.
-   * @deprecated Listen to `difference:found`.
-   */
-  'exchange:finished': {
-    readonly peer: string
-    readonly partition: number
-    readonly repaired: number
-  }
   /** This peer is now connected to another peer, and each has admitted the other. */
   'connection:opened': ConnectionInfo
   /** This peer is no longer connected to `peer`. */

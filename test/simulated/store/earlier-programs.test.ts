@@ -4,7 +4,6 @@
  */
 import { describe, expect, expectTypeOf, test } from 'vitest'
 import { toBase64Url } from '../../../src/dynamo/core/bytes/bytes.ts'
-import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import { keyBytesMax } from '../../../src/dynamo/core/limits.ts'
 import {
   counter,
@@ -18,7 +17,6 @@ import {
   type PeerStatus,
   type PutResult
 } from '../../../src/entry/public.ts'
-import { prefixes } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import { ada, ben, clusterOf } from '../../setup/dynamo/cast.ts'
 
 type Cart = readonly string[]
@@ -102,45 +100,6 @@ test('an id that fits into no key is refused', async () => {
     peer.collection('cart', cartOptions).get('x'.repeat(keyBytesMax - 'cart'.length))
   )
   await expect(read).rejects.toMatchObject({ code: 'ERR_KEY_TOO_LARGE' })
-})
-
-test('a repair in the background is told by the former events and counters too', async () => {
-  const cluster = await clusterOf(2)
-  await cluster.put(ada, 'k', 'old')
-  const stale = cluster.peer(ben).storage.snapshot()
-  await cluster.put(ada, 'k', 'new', { context: (await cluster.get(ada, 'k')).context })
-  await cluster.stop(ben)
-  for (const [, { key, value }] of stale)
-    if (key[0] === prefixes.row[0] || key[0] === prefixes.index[0])
-      cluster.peer(ben).storage.tamper({ type: 'put', key, value })
-  cluster.start(ben)
-  // Either of the two may find the difference first.
-  const heard: unknown[] = []
-  let finder: PeerId | undefined
-  for (const name of ['exchange:started', 'difference:found', 'exchange:finished'] as const)
-    for (const at of [ada, ben])
-      await cluster.ask(at, async peer =>
-        peer.addEventListener(name, ({ detail }) => {
-          finder = at
-          heard.push([name, detail])
-        })
-      )
-  await cluster.runUntil(() => finder !== undefined)
-  const found = {
-    peer: finder === ada ? ben : ada,
-    partition: await cluster.ask(ada, async peer => peer.place('k').partition)
-  }
-  expect(heard).toEqual([
-    ['exchange:started', found],
-    ['difference:found', { ...found, copies: 1 }],
-    ['exchange:finished', { ...found, repaired: 1 }]
-  ])
-  const metrics = await cluster.ask(finder ?? ada, async peer => peer.metrics())
-  expect(metrics).toMatchObject({
-    'exchange.repaired': 1,
-    'comparison.repaired': 1,
-    'exchange.opened': metrics['comparison.opened']
-  })
 })
 
 test('a state can be compared with starting', () => {

@@ -66,18 +66,6 @@ export class PeerEventEmitter {
   }
 
   emit<Name extends keyof PeerEvents>(name: Name, detail: PeerEvents[Name]): void {
-    if (name === 'difference:found') this.#emitDifference(detail as PeerEvents['difference:found'])
-    else this.#emit(name, detail)
-  }
-
-  /** The event was two events once, and programs may still listen to those. */
-  #emitDifference({ peer, partition, copies }: PeerEvents['difference:found']): void {
-    this.#emit('exchange:started', { peer, partition })
-    this.#emit('difference:found', { peer, partition, copies })
-    this.#emit('exchange:finished', { peer, partition, repaired: copies })
-  }
-
-  #emit<Name extends keyof PeerEvents>(name: Name, detail: PeerEvents[Name]): void {
     if (this.hears(name)) this.dispatch(new CustomEvent(name, { detail }))
   }
 

@@ -53,8 +53,7 @@ export type LeaderMessage =
       readonly call: number
       readonly question: unknown
     }
-  /** The leader's `stateCopy`. Tabs of earlier releases know it by this name. */
-  | { readonly type: 'mirror'; readonly mirror: PeerStateCopy }
+  | { readonly type: 'state'; readonly stateCopy: PeerStateCopy }
   /** `alive` says only that the leader runs. */
   | { readonly type: 'close' | 'alive' }
   | Settled

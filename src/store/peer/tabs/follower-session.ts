@@ -95,8 +95,8 @@ export class FollowerSession {
   #receive(message: LeaderMessage): void {
     this.#events.heard()
     switch (message.type) {
-      case 'mirror':
-        return this.#takeStateCopy(message.mirror)
+      case 'state':
+        return this.#takeStateCopy(message.stateCopy)
       case 'back':
         return void reply(this.#channel, message.id, () =>
           answer(this.#calls.get(message.call), message.question)

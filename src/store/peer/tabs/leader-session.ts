@@ -127,7 +127,7 @@ export class LeaderSession {
   #sendStateCopy(): Promise<void> {
     this.#sendingStateCopy ??= Promise.resolve().then(() => {
       this.#sendingStateCopy = undefined
-      this.#channel.post({ type: 'mirror', mirror: this.#route.stateCopy })
+      this.#channel.post({ type: 'state', stateCopy: this.#route.stateCopy })
     })
     return this.#sendingStateCopy
   }
