@@ -30,9 +30,10 @@ rowMigration.provide(async () => (await importMigrations()).migration)
  * continues in the background, and `member:up` signals completion. Data already in `storage` can be
  * read at once.
  *
- * A new peer that the cluster refuses does not start: the call rejects with `ERR_NOT_ADMITTED`. A
- * peer that has data starts, and reports the refusal in `status().refusal` and by the event
- * `join:refused`. A durable peer that has never had a ticket does not start without one.
+ * A new peer that the cluster refuses does not start: the call rejects with `ERR_NOT_ADMITTED`,
+ * `ERR_REVOKED` or `ERR_WIRE_UNSUPPORTED`. A peer that has data starts, and reports the refusal in
+ * `status().refusal` and by the event `join:refused`. A durable peer that has never had a ticket
+ * does not start without one.
  *
  * @throws StoreError `ERR_OPTIONS`, `ERR_QUORUM_RANGE`, `ERR_TIMEOUT_RANGE`, `ERR_BOOTSTRAP_ADDR`
  * for bad options (all problems in one); `ERR_INSECURE_CONTEXT`, `ERR_IDB_UNAVAILABLE`,

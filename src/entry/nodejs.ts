@@ -24,9 +24,10 @@ export { filesystemStorage } from '../adapters/filesystem/filesystem-storage.ts'
  * continues in the background, and `member:up` signals completion. Data already in `storage` can be
  * read at once.
  *
- * A new peer that the cluster refuses does not start: the call rejects with `ERR_NOT_ADMITTED`. A
- * peer that has data starts, and reports the refusal in `status().refusal` and by the event
- * `join:refused`. A durable peer that has never had a ticket does not start without one.
+ * A new peer that the cluster refuses does not start: the call rejects with `ERR_NOT_ADMITTED`,
+ * `ERR_REVOKED` or `ERR_WIRE_UNSUPPORTED`. A peer that has data starts, and reports the refusal in
+ * `status().refusal` and by the event `join:refused`. A durable peer that has never had a ticket
+ * does not start without one.
  *
  * @throws StoreError `ERR_OPTIONS`, `ERR_QUORUM_RANGE`, `ERR_TIMEOUT_RANGE`, `ERR_BOOTSTRAP_ADDR`
  * for bad options (all problems in one); `ERR_STORE_LOCKED`, `ERR_STORE_VERSION`,

@@ -368,14 +368,14 @@ export interface ErrorTable {
    */
   ERR_DUPLICATE_IDENTITY: 'ProtocolError'
   /**
-   * The peer is not let in: the secrets differ, its ticket is missing, invalid or expired, or it
-   * was revoked. Over HTTP, the request has no valid login.
+   * The peer is not let in: the secrets differ, or its ticket is missing, invalid or expired.
+   * Over HTTP, the request has no valid login.
    * @remedy Give it the cluster's secret or a new ticket. The message says who refused, and why.
    */
   ERR_NOT_ADMITTED: 'NotAdmittedError'
   /**
-   * An operator has revoked this peer. It is the code of `status().refusal`, and the `cause` of the
-   * `ERR_NOT_ADMITTED` of `createPeer`.
+   * An operator has revoked this peer. It is the code of `status().refusal`, and of `createPeer`
+   * for a peer without data.
    * @remedy Save the unsent writes (`peer.outbox()`), and sign the user out. No ticket lets this
    * peer id in again.
    */

@@ -229,9 +229,13 @@ test("a damaged field of a replaced link does not pass for the app's own", () =>
   for (const name of ['first=', 'replaces=']) expectRefused(whole.replace(name, `${name}G`))
 })
 
+test("an app's own roster does no harm in a link", () => {
+  expect(readInvite(`${inviteLink(page, invite)}&roster=juniors`)).toEqual(invite)
+})
+
 test.each<object>([{ roster: ['Ada', 'Ben'] }, { roster: 'seniors' }])(
-  "an app's own roster does no harm in a link, or beside an invite: %j",
+  'an invite whose roster is no id of an owner is refused: %j',
   team => {
-    expect(readInvite(`${inviteLink(page, { ...invite, ...team })}&roster=juniors`)).toEqual(invite)
+    expect(() => inviteLink(page, { ...invite, ...team })).toThrow(/roster.*another name/)
   }
 )

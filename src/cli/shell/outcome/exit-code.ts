@@ -84,8 +84,8 @@ export function interruptedCode(interrupted: AbortSignal): number {
  * it means that there is no value.
  */
 export function exitCodeOf(error: unknown, command: string): number {
-  if (isStoreError(error) && error.code === 'ERR_NOT_ADMITTED' && command === 'dynamesh start')
-    return exitCode.notFound
-  if (isStoreError(error)) return BY_CODE[error.code] ?? BY_CLASS[error.class]
-  return exitCode.internal
+  if (!isStoreError(error)) return exitCode.internal
+  const isRefusal = error.code === 'ERR_NOT_ADMITTED' || error.code === 'ERR_REVOKED'
+  if (isRefusal && command === 'dynamesh start') return exitCode.notFound
+  return BY_CODE[error.code] ?? BY_CLASS[error.class]
 }

@@ -2,7 +2,7 @@
  * What a peer says when another one does not let it in. A wrong secret must not look like an empty
  * network.
  */
-import { StoreError, type ErrorCode } from '../../../dynamo/core/errors.ts'
+import type { ErrorCode } from '../../../dynamo/core/errors.ts'
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import type { Refusal } from '../../../dynamo/ports/network.ts'
 import { refusalMessages } from '../../../dynamo/protocol/access/gate.ts'
@@ -59,17 +59,6 @@ function explanationOf(
     : `${name} does not know the secret that was given here: ` +
         `it has none, or another one, or its cluster is not called ${JSON.stringify(cluster)}. ` +
         'Give both the same secret and the same name.'
-}
-
-/**
- * What `createPeer` rejects with. Programs expect `ERR_NOT_ADMITTED` for a revoked peer too, so
- * there its own code is the cause.
- */
-export function notAdmitted({ code, message, peer }: JoinRefusal): StoreError {
-  const error = new StoreError(code, message, { details: { peer } })
-  return code === 'ERR_REVOKED'
-    ? new StoreError('ERR_NOT_ADMITTED', message, { details: { peer }, cause: error })
-    : error
 }
 
 /** A remote peer can send any code. Unexpected ones become `ERR_CLUSTER_CONFIG_MISMATCH`. */

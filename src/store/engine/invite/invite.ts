@@ -131,9 +131,12 @@ export function inviteLink(page: string | URL, invite: Invite | NamedInvite): st
 export function checkedInvite(call: string, given: Invite): Invite {
   if (typeof given !== 'object' || given === null)
     throw new StoreError('ERR_OPTIONS', `${call} takes an invite, got ${kindOf(given)}.`)
-  const { secret, relays, replicas, replaces, firstCluster } = given
-  // An app of 0.8.0 may keep its own `roster` beside the fields of an invite, such as a team's name.
-  const roster = isOwnerId(given.roster) ? given.roster : undefined
+  const { secret, relays, replicas, replaces, firstCluster, roster } = given
+  if (roster !== undefined && !isOwnerId(roster))
+    throw new StoreError(
+      'ERR_OPTIONS',
+      "roster must be as a group's invite has it. Give a field of your own another name."
+    )
   if (firstCluster !== undefined && !INVITE_CLUSTER.test(firstCluster))
     throw new StoreError('ERR_OPTIONS', 'firstCluster must be the cluster of an invite.')
   const invite = {
@@ -183,8 +186,8 @@ function hasValidChecksum(fields: URLSearchParams): boolean {
 }
 
 /**
- * Writes a field that later releases have added. The field has a checksum of its own, so that a
- * page of 0.7.0 can still join by the link.
+ * Writes a field that not every link has. It has a checksum of its own, because the `check` of a
+ * link covers only the secret, the replicas and the relays.
  */
 function optionalField(name: string, parts: readonly string[] | undefined): readonly Field[] {
   return parts === undefined ? [] : [[name, [...parts, checksumOf(parts)].join('-')]]

@@ -7,7 +7,7 @@
  * group, and so has nothing to download.
  */
 import { contextSeal } from '../../../dynamo/core/versions/context-token.ts'
-import type { StoreError } from '../../../dynamo/core/errors.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { Identity } from '../../../dynamo/ports/identity.ts'
 import type { Storage } from '../../../dynamo/ports/storage.ts'
 import type { ProtocolEvent } from '../../../dynamo/protocol/machine/effect.ts'
@@ -26,7 +26,6 @@ import { clientRole } from '../../engine/driver/forwarding/client-role.ts'
 import { Connectivity, meetsAtRelays } from '../../engine/driver/connectivity.ts'
 import { firstCaughtUp, firstMet, firstReadable } from '../../engine/driver/first-contact.ts'
 import { withLanPeers } from '../../engine/driver/lan.ts'
-import { notAdmitted } from '../../engine/driver/refusals.ts'
 import { noSeal, type HelloSeal } from '../../engine/driver/plain-hello.ts'
 import { handlers } from '../../engine/driver/network-handlers.ts'
 import { cacheLimit } from '../../sync/local/cache-limit.ts'
@@ -201,7 +200,7 @@ async function startLifecycle(
   } finally {
     await peer.stop()
   }
-  throw notAdmitted(refusal)
+  throw new StoreError(refusal.code, refusal.message, { details: { peer: refusal.peer } })
 }
 
 /** Waits, for a bounded time, for the members that this peer's first read needs. */

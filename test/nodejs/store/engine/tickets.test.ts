@@ -213,3 +213,24 @@ test('a new device that gets no other than its ended ticket does not start', asy
   const starting = startPeer({ ...options, ticket: asked => (first ??= options.ticket(asked)) })
   await expect(starting).rejects.toMatchObject({ code: 'ERR_NOT_ADMITTED' })
 })
+
+test('a revoked peer without data fails to start with ERR_REVOKED', async () => {
+  const server = await startPeer({
+    authority,
+    ticket: ({ peerId }) => ticketOf({ peerId, role: 'operator' })
+  })
+  const starting = (): Promise<unknown> =>
+    startPeer({
+      authority,
+      listen: [],
+      join: [addressOf(server)],
+      ticket: async ({ peerId }) => {
+        await server.revoke(peerId)
+        return ticketOf({ peerId })
+      }
+    })
+  expect(await errorOf(starting)).toMatchObject({
+    code: 'ERR_REVOKED',
+    details: { peer: server.peerId }
+  })
+})
