@@ -187,12 +187,15 @@ export interface ErrorTable {
    */
   ERR_QUOTA: 'QuotaError'
   /**
-   * The reachable peers hold as many writes as they may for owners that are away, or the outbox of
-   * this device is full.
-   * @remedy Bring those owners back, or evict them. On a device, let it go online, and retry or
-   * discard what `refused()` lists.
+   * The reachable peers hold as many writes as they may for owners that are away.
+   * @remedy Bring those owners back, or evict them.
    */
   ERR_HINTS_FULL: 'LimitError'
+  /**
+   * The outbox of this device holds as many unsent writes as it may, so this write was not saved.
+   * @remedy Let the device go online, and retry or discard what `refused()` lists.
+   */
+  ERR_OUTBOX_FULL: 'LimitError'
   /**
    * Reading or writing a storage or a file failed.
    * @remedy Check the disk and the rights to the file that the message names. In a browser, reload
@@ -300,7 +303,7 @@ export interface ErrorTable {
    */
   ERR_WIRE_TRAILING_BYTES: 'ProtocolError'
   /**
-   * The other peer shares no wire version with this one, as one of an old release does. Or it
+   * The other peer shares no wire version with this one, because one of the two is too old. Or it
    * does not know a message or a command.
    * @remedy Upgrade the older of the two. Both keep their data.
    */

@@ -54,6 +54,7 @@ const CODES: {
   ERR_CLOSED: ['ClosedError', false],
   ERR_QUOTA: ['QuotaError', true],
   ERR_HINTS_FULL: ['LimitError', true],
+  ERR_OUTBOX_FULL: ['LimitError', true],
   ERR_IO: ['StorageError', true],
   ERR_NO_TAB: ['StorageError', true],
   ERR_STORE_LOCKED: ['StorageError', true],

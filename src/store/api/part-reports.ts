@@ -8,12 +8,14 @@ import type { PartWork } from './parts.ts'
 export const noWork: PartWork = { state: 'on the server', unsent: 0, refused: 0, problems: [] }
 
 const tooMany = 'There is no room for more.'
+const tooManyWaiting = 'Too many changes wait for the network.'
 const reasons: { readonly [Code in ErrorCode]?: string } = {
   ERR_FORBIDDEN: 'You do not have the permission.',
   ERR_LIST_FULL: tooMany,
   ERR_MAX_KEYS: tooMany,
   ERR_QUOTA: tooMany,
-  ERR_HINTS_FULL: 'Too many changes wait for the network.',
+  ERR_HINTS_FULL: tooManyWaiting,
+  ERR_OUTBOX_FULL: tooManyWaiting,
   ERR_VALUE_TOO_LARGE: 'It is too large.',
   ERR_TOO_MANY_SIBLINGS: 'Too many others have changed it at the same time.',
   ERR_NOT_FOUND: 'It has been deleted.',

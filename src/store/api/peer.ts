@@ -81,8 +81,8 @@ export interface Peer
   range(list: KeyPart, options?: RangeOptions): Promise<RangeResult>
   /**
    * Writes a value that supersedes what `context` has seen. Fails with `ERR_WRITE_QUORUM`,
-   * `ERR_QUOTA` or `ERR_TOO_MANY_SIBLINGS`; the error's `outcome` says whether it may have been
-   * written.
+   * `ERR_QUOTA`, `ERR_OUTBOX_FULL` or `ERR_TOO_MANY_SIBLINGS`; the error's `outcome` says whether it
+   * may have been written.
    *
    * @example await peer.put('cart:42', context, 'milk')
    */

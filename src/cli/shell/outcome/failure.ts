@@ -21,6 +21,7 @@ const ADVICE: { readonly [Code in ErrorCode]?: string } = {
   ERR_NOT_KNOWN_YET: 'try again when the owners of the key can be reached',
   ERR_OVERLOADED: 'try again in a moment',
   ERR_HINTS_FULL: 'try again when the owners of the key are back',
+  ERR_OUTBOX_FULL: 'try again when a server can be reached',
   ERR_STORE_LOCKED: 'stop the peer that runs on this folder, or name another folder with --data',
   ERR_NOT_ADMITTED:
     'a peer gets the secret by --secret-file FILE or in DYNAMESH_SECRET; with an authority, "dynamesh ticket" issues its ticket',

@@ -88,10 +88,10 @@ export const cachedRowsMax = 1_000_000
 export const offlineListsMax = 1024
 /**
  * Writes in a device's outbox that no server has, refused ones included; past it a write fails with
- * `ERR_HINTS_FULL`.
+ * `ERR_OUTBOX_FULL`.
  */
 export const outboxWritesMax = 100_000
-/** Bytes of the keys and values of those writes; past it a write fails with `ERR_HINTS_FULL`. */
+/** Bytes of the keys and values of those writes; past it a write fails with `ERR_OUTBOX_FULL`. */
 export const outboxBytesMax: number = 64 * 1024 * 1024
 /** Writes of the outbox that are being sent at the same time; further ones wait. */
 export const outboxInFlightMax = 256

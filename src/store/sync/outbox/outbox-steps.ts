@@ -35,7 +35,7 @@ export interface OutboxSteps {
   isEnding(): boolean
   /** Why the outbox takes no more writes; `undefined` while it runs. */
   stopReason(): StoreError | undefined
-  /** @throws `ERR_HINTS_FULL` unless one more write of this size fits */
+  /** @throws `ERR_OUTBOX_FULL` unless one more write of this size fits */
   mustHaveCapacity(bytes: number): void
   /** Drops the oldest delivered entries that are past their bound. */
   forgetOldest(): void

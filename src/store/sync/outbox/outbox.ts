@@ -279,7 +279,7 @@ export class Outbox implements Overlay, SendingOutbox {
   /**
    * Enters a write at once, and resolves as `callers.ts` says.
    *
-   * @throws `ERR_HINTS_FULL` if the outbox is full
+   * @throws `ERR_OUTBOX_FULL` if the outbox is full
    */
   put(
     write: Write,
@@ -332,7 +332,7 @@ export class Outbox implements Overlay, SendingOutbox {
    * before that. They are accepted from the start, because a refusal of one cannot take back the
    * others. Returns the outcomes that {@link put} would.
    *
-   * @throws `ERR_HINTS_FULL`, `ERR_TOO_MANY_SIBLINGS`; then nothing has entered
+   * @throws `ERR_OUTBOX_FULL`, `ERR_TOO_MANY_SIBLINGS`; then nothing has entered
    */
   putAll(writes: readonly Write[], options: CheckedRequestOptions): readonly Promise<PutOutcome>[] {
     if (this.#stopReason !== undefined) throw this.#stopReason
@@ -415,7 +415,7 @@ export class Outbox implements Overlay, SendingOutbox {
   }
 
   /**
-   * @throws `ERR_HINTS_FULL` unless writes of `moreBytes` have room in place of `replaced`
+   * @throws `ERR_OUTBOX_FULL` unless writes of `moreBytes` have room in place of `replaced`
    */
   mustHaveCapacity(moreBytes: number, replaced: readonly OutboxEntry[] = [], moreWrites = 1): void {
     const { waiting, held, refused } = this.entries.at

@@ -120,7 +120,7 @@ export function outboxFull(writes: number, bytes: number, refused: number): Stor
     `it has ${counted(writes, 'unsent write')} of ${bytes} bytes, and holds ` +
     `${outboxWritesMax} writes or ${outboxBytesMax} bytes. ` +
     `${advice} peer.outbox() lists them.`
-  return new StoreError('ERR_HINTS_FULL', message, { details: { writes, bytes, refused } })
+  return new StoreError('ERR_OUTBOX_FULL', message, { details: { writes, bytes, refused } })
 }
 
 export function tooManyUnsentSiblings(): StoreError {

@@ -526,7 +526,8 @@ test(
       /outbox of this device is full.*go online.*peer\.outbox\(\)/
     )
     await expect(put(room)).rejects.toMatchObject({
-      code: 'ERR_HINTS_FULL',
+      code: 'ERR_OUTBOX_FULL',
+      retryable: true,
       outcome: 'none',
       message
     })
