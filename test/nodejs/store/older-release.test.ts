@@ -14,17 +14,17 @@ const release080 = await entryOfRelease<typeof today>('a9ec7d02', 'nodejs')
 const release090 = await entryOfRelease<typeof today>('717d55c1', 'nodejs')
 
 const key = today.createKey()
-const shared = { cluster: 'test', authority: today.authorityOf(key) }
-const asServer: PeerOptions = {
-  ...shared,
+const authority = today.authorityOf(key)
+const asServer: Partial<PeerOptions> = {
+  authority,
   weight: 4,
   durable: true,
   listen: ['/ip4/127.0.0.1/tcp/0'],
   ticket: ({ peerId }) => today.issueTicket(key, { cluster: 'test', peerId, role: 'operator' })
 }
 const grants = [{ prefix: 'cart', read: true, write: true }]
-const asClient: PeerOptions = {
-  ...shared,
+const asClient: Partial<PeerOptions> = {
+  authority,
   ticket: ({ peerId }) => today.issueTicket(key, { cluster: 'test', peerId, grants })
 }
 const toldToUpgrade = {
@@ -34,8 +34,8 @@ const toldToUpgrade = {
   )
 }
 
-async function start({ createPeer }: typeof today, options: PeerOptions): Promise<Peer> {
-  const peer = await createPeer({ storage: 'memory', listen: [], ...options })
+async function start({ createPeer }: typeof today, options: Partial<PeerOptions>): Promise<Peer> {
+  const peer = await createPeer({ cluster: 'test', storage: 'memory', listen: [], ...options })
   onTestFinished(() => peer.stop())
   return peer
 }

@@ -17,7 +17,7 @@ import {
   type PeerStatus,
   type PutResult
 } from '../../../src/entry/public.ts'
-import { ada, ben, clusterOf } from '../../setup/dynamo/cast.ts'
+import { ada, clusterOf } from '../../setup/dynamo/cast.ts'
 
 type Cart = readonly string[]
 const merge = (carts: readonly Cart[]): Cart => [...new Set(carts.flat())].toSorted()

@@ -3,11 +3,12 @@ import { joinRefusalOf } from '../../../src/store/engine/driver/refusals.ts'
 import type { CheckedPeerOptions } from '../../../src/store/engine/input/options.ts'
 
 const options = { cluster: 'shop' } as CheckedPeerOptions
+const byOther = { by: 'other', isGuest: false } as const
 
 test('a peer that cannot read a field of the ticket is reported as too old', () => {
   const message = 'The bytes are not a valid message: field 6 is unknown.'
   expect(
-    joinRefusalOf(options, undefined, { by: 'other', code: 'ERR_WIRE_MALFORMED', message })
+    joinRefusalOf(options, undefined, { ...byOther, code: 'ERR_WIRE_MALFORMED', message })
   ).toMatchObject({
     code: 'ERR_WIRE_UNSUPPORTED',
     message: expect.stringMatching(/too old for this one\. Upgrade dynamesh/)
@@ -17,6 +18,6 @@ test('a peer that cannot read a field of the ticket is reported as too old', () 
 test('the refusal of a newer peer is shown in its own words', () => {
   const message = 'Protocol versions do not meet: the refusing peer speaks 90..91, and so on.'
   expect(
-    joinRefusalOf(options, undefined, { by: 'other', code: 'ERR_WIRE_UNSUPPORTED', message })
+    joinRefusalOf(options, undefined, { ...byOther, code: 'ERR_WIRE_UNSUPPORTED', message })
   ).toMatchObject({ code: 'ERR_WIRE_UNSUPPORTED', message: expect.stringContaining(message) })
 })

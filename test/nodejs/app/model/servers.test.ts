@@ -1,16 +1,16 @@
 /** A model on several servers. */
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { modelValidatorOf } from '../../../../src/app/validation/server-check.ts'
 import { grantsFor } from '../../../../src/app/members/grants.ts'
 import { checkedRules } from '../../../../src/app/model/rules.ts'
 import * as today from '../../../../src/entry/nodejs.ts'
 import type { Peer, PeerOptions } from '../../../../src/entry/nodejs.ts'
 import { checkWrites } from '../../../../src/app/runtime/write-check.ts'
-import { addressOf, errorOf, startPeer, temporaryFolder } from '../../../setup/peers.ts'
+import { addressOf, errorOf, startPeer } from '../../../setup/peers.ts'
 import { until } from '../../../setup/until.ts'
 import { smallRing } from '../server/app.ts'
 import { boiler, job, model, modelOf, outcomeOf, type Job } from './plumbers.ts'
-import { cluster, realApp } from './real-app.ts'
+import { cluster } from './real-app.ts'
 
 const key = today.createKey()
 const shared = { ...smallRing, cluster, authority: today.authorityOf(key) }
