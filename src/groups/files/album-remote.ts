@@ -33,7 +33,10 @@ export class AlbumRemote implements Remote {
     this.#uploads = dependencies.albums.map(album => new PacedUpload(album))
   }
 
-  /** An upload starts again if the group gets a new link, because a removed person has the old one. */
+  /**
+   * Uploads a file. If the group gets a new link meanwhile, the upload starts again at the new
+   * albums, because a removed person can read the old ones.
+   */
   async upload(
     row: Row,
     blob: Blob,

@@ -15,8 +15,8 @@ import {
 } from '../../relay-formats/album.ts'
 
 /**
- * Limits the statements of one sync. It is high, because a relay takes over only one batch of files
- * for each statement.
+ * Limits the statements of one sync. It is high, because a relay copies only one batch of files
+ * from the earlier albums for each statement.
  */
 const attemptsMax = 1000
 const conflictsMax = 8
@@ -35,8 +35,10 @@ export interface Needs {
 }
 
 /**
- * Resolves to the needed files that the relay lacks. Call it only while this device has all that the
- * mailbox has: a device that is behind would mark the files of the entries that it has yet to get.
+ * Sends the statement, and resolves to the needed files that the relay lacks.
+ *
+ * Call it only while this device has read the whole mailbox. If Ben's device lacked the entry with
+ * Ada's new photo, his statement would mark that photo for deletion.
  */
 export async function syncAlbum(
   album: StatedAlbum,

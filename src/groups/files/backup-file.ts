@@ -1,7 +1,12 @@
 /**
- * A group's backup with its files, in format 1: the line `dynamesh group backup 1`, then for each
- * file a line with its name and its encrypted bytes, then an empty line, and then the bytes of
- * `peer.export()`. Blobs are only sliced and joined, so the backup need not fit into memory.
+ * Joins and splits the backup file of a group with photos. Format 1 is:
+ *
+ * 1. The line `dynamesh group backup 1`.
+ * 2. For each file, a line with its name, and then its encrypted bytes. The name has the size.
+ * 3. An empty line.
+ * 4. The bytes of `peer.export()`, which are the group's entries.
+ *
+ * Blobs are only sliced and joined, so the backup need not fit into memory.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { bytesOfName, isFileName } from '../../relay-formats/album.ts'

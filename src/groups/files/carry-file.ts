@@ -1,6 +1,7 @@
 /**
- * *Carries* a file from one relay's file store (its *album*) to another's, because relays do not
- * talk to each other. The bytes pass through this device's memory, and are not cached.
+ * Copies a file of a group from one relay to another. Relays do not talk to each other, so a
+ * member's device *carries* the file: it downloads it from one *album*, which is the group's file
+ * store at a relay, and uploads it to the other. The bytes pass through memory, and are not cached.
  */
 import { hashOf } from '../../files/chunks.ts'
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
@@ -22,7 +23,8 @@ export class FileCarrier {
 
   /**
    * Resolves when the target has the file, or when each source has said that it lacks the file. The
-   * target is asked first, so no device downloads what another has carried or what a quota refuses.
+   * target is asked first. So Ben downloads nothing that Ada has carried already, or that the
+   * target's quota would refuse.
    */
   async carry(name: string, sources: readonly Album[], signal: AbortSignal): Promise<void> {
     if ((await this.#target.uploadState(name, signal)).isStored) return

@@ -1,7 +1,9 @@
 /**
- * What a device remembers of an invite link that its group has replaced. Each link has its own
- * *album* of files at a relay, and the current album must *take over* the files of the earlier
- * ones.
+ * What a device remembers of an invite link that its group has replaced.
+ *
+ * Each link has its own *album*, which is a store of files at a relay. When Ada removes Ben, the
+ * group gets a new link, whose album is empty. That album must *take over* the photos of the old
+ * one, so her device keeps the old link, whose secret opens them.
  */
 import type { Invite } from '../../store/api/invite.ts'
 

@@ -1,12 +1,18 @@
-/** Chooses the files that travel with a person's unsent edits (`groups/people/edits/edit-calls.ts`). */
+/**
+ * Finds the files that belong to a person's unsent edits. Ben adds an entry with a photo while
+ * offline, and is removed from the group before it is sent. He can still hand his edits to an owner
+ * as a file (`groups/people/edits/edit-calls.ts`), and the photo must travel with them.
+ *
+ * No schema is known here, so the values are searched for a reference's path, `group/BYTES/HASH`.
+ */
 import type { Device } from '../../files/device.ts'
 import { fileName } from '../../relay-formats/album.ts'
 import { textOf } from '../../store/support/text.ts'
 import { nameOfPath } from './paths.ts'
 
 /**
- * Returns a test of whether one of the values may refer to a file. A value that is no text, such as
- * an encrypted one, may refer to any file that `isUnsent`.
+ * Returns a test of whether the values may refer to the file of this name. A value that is no text,
+ * such as an encrypted one, cannot be searched. It is assumed to refer to every unsent file.
  */
 export function referenceTest(
   values: readonly Uint8Array[]
@@ -28,8 +34,8 @@ export async function* filesOfValues(
 ): AsyncGenerator<{ readonly name: string } & NonNullable<Awaited<ReturnType<Device['read']>>>> {
   const isReferredTo = referenceTest(values)
   for (const { path, kind, isSent } of await device.rows()) {
-    // Only the parts of an unfinished download have a `kind`.
-    if (kind !== undefined || !isReferredTo(nameOfPath(path), !isSent)) continue
+    const isPartOfDownload = kind !== undefined
+    if (isPartOfDownload || !isReferredTo(nameOfPath(path), !isSent)) continue
     const found = await device.read(path)
     if (found !== undefined) yield { name: nameOfPath(path), ...found }
   }

@@ -1,11 +1,15 @@
 /**
- * What a device remembers of its group's files between two garbage collections (`kept-files.ts`). A
- * reference that this device once saw and no longer sees is evidence that its file can go. A
- * reference that it never saw may be in an entry that has yet to arrive. An *album* is the group's
- * file store at one relay.
+ * What a device remembers between two garbage collections of its group's files (`kept-files.ts`).
+ *
+ * A relay has a photo, and no entry on Ada's device refers to it. If her device has once seen a
+ * reference, the entry was deleted, and the photo can go. If it never has, the entry may be Ben's
+ * and still on its way, so the photo must stay. This memory tells the two cases apart.
+ *
+ * An *album* is the group's file store at one relay. `needed` is the app's function that lists the
+ * files which its entries refer to.
  */
 
-/** Files that one call of the option `needed` has named, and no later call. */
+/** The files that were last named by one and the same call of `needed`. */
 export interface NamedFiles {
   readonly files: readonly string[]
   /** The lists and keys that the call has read (`stored-references.ts`). */
@@ -15,13 +19,13 @@ export interface NamedFiles {
 export interface FileMemory {
   /** The replica that this memory is about. A storage that was emptied begins with no memory. */
   readonly replicaId: string
-  /** The relays whose album this replica has looked at. */
+  /** The relays whose album this replica has listed at least once. */
   readonly relays: readonly string[]
   /** The files that the option `needed` has named on this device, while an album has them. */
   readonly named: readonly NamedFiles[]
   /**
-   * The files that an album had at this replica's first look, and to which the replica has never had
-   * a reference. Their entries may be with members whom this device has yet to hear from.
+   * The files that an album already had when this replica first listed it, and to which the replica
+   * has never had a reference. Their entries may be with members whom it has yet to hear from.
    */
   readonly unexplained: readonly string[]
   /** The files that the last search has found in the records of a history, and when that was. */

@@ -1,17 +1,18 @@
 /**
- * The mark phase of a group's file garbage collection. It computes the list for a *statement*, by
- * which a member tells a relay which files to keep in the group's *album* there. A file that is
- * left out is *released*, and the relay later deletes it. The list has:
- * 1. the files that the app's option `needed` names;
+ * The mark phase of the garbage collection of a group's files. A relay cannot read the entries, so
+ * a member sends it a *statement*: the list of files to keep in the group's *album*, which is its
+ * file store there. A file that is left out is *released*, and the relay later deletes it.
+ *
+ * The app's function `needed` names the files that its entries refer to, but that is not enough.
+ * Ada's app is a version behind, and does not know the collection in which Ben has just stored a
+ * receipt. Her statement must not release it. So the list has:
+ * 1. the files that `needed` names;
  * 2. the files that a search of all stored values finds (`stored-references.ts`);
- * 3. the albums' other files, unless there is evidence that their reference has gone.
+ * 3. the albums' other files, unless there is evidence that their reference has gone
+ *    (`releaseTest`).
  *
- * As evidence, the device remembers the files that `needed` has ever *named*. A file is
- * *unexplained* if an album had it at the device's first look, and the device has never seen a
- * reference to it. A *source* is a list or a key, and is *opaque* if it cannot be searched.
- *
- * `needed` alone is not trusted. It may be that of an old version of the app, may lack a key, or
- * may read a replica that has never had the group. `relay/albums/README.md` has the rules.
+ * That evidence is in the device's memory (`file-memory.ts`). `relay/albums/README.md` has the
+ * rules.
  */
 import type { Album } from '../../relay-formats/album-port.ts'
 import { digestOfNames, type AlbumState } from '../../relay-formats/album.ts'
@@ -26,7 +27,9 @@ import type { GroupFilesOptions } from './types.ts'
 export interface KeptFilesDependencies {
   readonly peer: Peer
   readonly needed: GroupFilesOptions['needed']
-  /** True if the group began on this device, whose replica so has had all of it. */
+  /**
+   * True if the group began on this device, so that its replica has seen the group from the start.
+   */
   readonly isFounder: boolean
   readonly changeMemory: ChangeMemory
   readonly warn: (message: string, error: unknown) => void
@@ -37,17 +40,21 @@ export interface RelayAlbum {
   readonly album: Album
 }
 
+/** An album that has answered, with its state. */
 export interface SeenAlbum extends RelayAlbum {
   readonly state: AlbumState
 }
 
 export interface KeptFiles {
   readonly names: readonly string[]
-  /** True if the entries may refer to further files, which only an album could name. */
+  /** True if some values could not be searched, so they may refer to files that `names` lacks. */
   readonly mayLackNames: boolean
 }
 
-/** A record expires unnoticed, so the files that only records refer to are looked for each week. */
+/**
+ * The files that only a history refers to are searched for again after this time, because nothing
+ * announces that a history record has expired.
+ */
 const recordedMsMax = 7 * 86_400_000
 
 /**
@@ -88,25 +95,40 @@ export async function keptFiles(
     contents,
     found
   })
-  // An old version of the app does not read a collection that a newer one has added. If that
-  // collection cannot be searched either, the files once named from it must stay.
-  const isUnseen = (source: string): boolean =>
-    found?.opaqueSources.has(source) === true && !sources.has(source)
-  const named = new Set(filesOf(memory.named.filter(earlier => !earlier.sources.some(isUnseen))))
-  const unexplained = new Set(memory.unexplained)
-  const isReleased = (name: string): boolean => {
-    if (!isComplete || found === undefined) return false
-    if (mode === 'trust needed') return true
-    if (found.hasOpaqueRecords) return false
-    // An encrypted value may hide a reference, so only a file that `needed` once named can go.
-    if (found.opaqueSources.size > 0) return named.has(name)
-    return !unexplained.has(name)
-  }
+  let isReleased: (name: string) => boolean = () => false
+  if (isComplete && found !== undefined)
+    isReleased = mode === 'trust needed' ? () => true : releaseTest(memory, found, sources)
   const inDoubt = contents.flatMap(({ unreleased }) => unreleased).filter(name => !isReleased(name))
   return {
     names: [...new Set([...needed, ...(found?.names ?? []), ...inDoubt])],
     mayLackNames: found === undefined || found.opaqueSources.size > 0
   }
+}
+
+/**
+ * Returns the test of whether a file may go, given that neither `needed` nor the search has found a
+ * reference to it. A *source* is a list or a key, and is *opaque* if it cannot be searched, as when
+ * its values are encrypted.
+ */
+function releaseTest(
+  memory: FileMemory,
+  { opaqueSources, hasOpaqueRecords }: StoredReferences,
+  sourcesOfNeeded: ReadonlySet<string>
+): (name: string) => boolean {
+  // `needed` does not cover a history, so a record that cannot be read may refer to any file.
+  if (hasOpaqueRecords) return () => false
+  if (opaqueSources.size === 0) {
+    // Every value was searched. Only a file whose entry may have yet to arrive must stay.
+    const unexplained = new Set(memory.unexplained)
+    return name => !unexplained.has(name)
+  }
+  // An opaque value may hide a reference, so a file can go only if `needed` once named it, and no
+  // longer does. That proves nothing if the file came from an opaque source which `needed` has not
+  // read this time, as after a return to an older version of the app.
+  const isUnread = (source: string): boolean =>
+    opaqueSources.has(source) && !sourcesOfNeeded.has(source)
+  const onceNamed = new Set(filesOf(memory.named.filter(({ sources }) => !sources.some(isUnread))))
+  return name => onceNamed.has(name)
 }
 
 /** Returns the files that the albums keep, if all of those are accounted for without a search. */
@@ -183,10 +205,12 @@ interface AlbumContent {
 const namesIn = ({ listed, unreleased }: AlbumContent): string[] => [...listed, ...unreleased]
 
 /**
- * Reads which files an album has, and which of them are still unreleased. The relay also lists the
- * files that it has marked for deletion, and a new statement must not revive those. The album's
- * digest covers only unmarked files. So it shows whether the files beyond the last statement and
- * `needed` are all marked, or may be new uploads.
+ * Reads which files an album has, and which of them are still unreleased.
+ *
+ * The relay lists a file that the last statement has left out in two cases: Ben has released it,
+ * and it is marked for deletion, or Ada has uploaded it since. A new statement must keep her file,
+ * and should not revive his. The album's digest covers only unmarked files, so it shows whether all
+ * such files are marked. If not, they all count as unreleased.
  */
 async function contentOf(
   { relay, album, state }: SeenAlbum,
@@ -235,6 +259,7 @@ async function remember(
       }))
     ].filter(({ files }) => files.length > 0)
     const everNamed = new Set(filesOf(named))
+    // What an album has at this device's first listing is unexplained, until a reference turns up.
     const firstSeen = (contents ?? [])
       .filter(({ relay }) => !isFounder && before?.relays.includes(relay) !== true)
       .flatMap(namesIn)

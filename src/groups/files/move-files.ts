@@ -1,4 +1,10 @@
-/** Moves a device's files from a second storage of a group into the storage that the group keeps. */
+/**
+ * Merges two file storages of one group on one device.
+ *
+ * A device can have a group twice: Ada opens its new link as a group of its own, before her device
+ * learns that this link replaces the old one. The two are then merged, and the photos of the
+ * storage that goes must not be lost, least of all those that no relay has yet.
+ */
 import type { Device } from '../../files/device.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 
@@ -14,10 +20,11 @@ export async function moveFiles(from: Device, to: Device): Promise<boolean> {
       if (copied.has(path)) continue
       // The parts of an unfinished download are not worth a copy.
       const found = kind === undefined ? await from.read(path) : undefined
-      await (found && to.add(found.row, found.blob))?.catch((error: unknown) => {
-        // On a full disk a cached file may go, because the relay has it.
-        if (!isSent) throw error
-      })
+      if (found !== undefined)
+        await to.add(found.row, found.blob).catch((error: unknown) => {
+          // On a full disk a cached file may go, because the relay has it.
+          if (!isSent) throw error
+        })
       hasUnsent ||= !isSent
       copied.add(path)
     }

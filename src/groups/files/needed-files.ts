@@ -1,4 +1,9 @@
-/** Asks the app which files a group needs. Any member can write any value, so each one is checked. */
+/**
+ * Calls the app's function `needed`, which lists the references to files in a group's entries.
+ *
+ * Any member can write any value into an entry, so what the app passes on may be no reference at
+ * all. Each one is checked, and a bad one does not hide the others.
+ */
 import { checkedReference, type FileReference } from '../../files/reference.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { nameOfPath } from './paths.ts'

@@ -1,16 +1,17 @@
 /**
- * Uploads a file to an album in parts. A request that has left cannot be overtaken, so an edit waits
- * for the part that is under way. Each part is therefore sized to take about three round trips.
+ * Uploads a file in parts to an *album*, which is a group's file store at one relay, so that the
+ * upload does not delay edits.
+ *
+ * Ada sends a photo over a slow link, and ticks an item meanwhile. Her tick cannot overtake the
+ * bytes that have left, so it waits for the part that is under way. The size of a part therefore
+ * adapts to the link, until a part takes about three round trips.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Album } from '../../relay-formats/album-port.ts'
 
 /** The largest part is hashed and signed within a few milliseconds, also on a phone. */
 const partBytes = { least: 8 * 1024, first: 16 * 1024, most: 256 * 1024 } as const
-/**
- * A part may take this much longer, because parts of three round trips would not fill a fast
- * network.
- */
+/** A part may take this much longer than three round trips, or it would not fill a fast network. */
 const extraMs = 100
 
 export interface UploadSteps {
@@ -52,6 +53,7 @@ export class PacedUpload {
         throw new StoreError('ERR_NETWORK', 'The relay has lost a part of the upload.')
       const tookMs = performance.now() - sentMs
       roundTripMs = Math.min(roundTripMs, tookMs)
+      // The file's last part is shorter, so its time says nothing about the size.
       if (part.length === this.#partBytes) this.#resize((3 * roundTripMs + extraMs) / tookMs)
     }
   }

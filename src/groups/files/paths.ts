@@ -1,6 +1,7 @@
 /**
- * Converts between a file's name at a relay and the path in its reference. Both consist of the
- * file's hash and size, so a path stays valid under every later link of the group.
+ * Converts between a file's name at a relay, `HASH-BYTES`, and the path in the reference that an
+ * entry stores, `group/BYTES/HASH`. Neither names the group's link, so a reference stays valid when
+ * the link is replaced.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { fileName, isFileName } from '../../relay-formats/album.ts'

@@ -49,7 +49,10 @@ export interface RunningFilesDependencies extends Pick<
   readonly missingOfPeople: (relay: string) => Promise<readonly MissingPart[]>
 }
 
-/** Lets a home screen know of unsent files without opening the files of each group. */
+/**
+ * A flag in the group's stored record, which says that some file has not reached a relay. So a home
+ * screen can show that without opening the files of each group.
+ */
 export interface UnsentFlag {
   /** Sets the flag durably, and then runs `add`. No tab clears the flag meanwhile. */
   whileAdding<Result>(add: () => Promise<Result>): Promise<Result>
@@ -119,7 +122,10 @@ export class RunningFiles {
     }
   }
 
-  /** Sweeps, and waits for the uploads. Resolves to the problem, if a file stays behind. */
+  /**
+   * Sweeps, and waits for the uploads. If a file stays unsent, it resolves to a sentence that says
+   * why.
+   */
   async flush(signal: AbortSignal): Promise<string | undefined> {
     if (isReadOnly(this.#link.invite) || this.#closed.signal.aborted) return undefined
     const ended = AbortSignal.any([signal, this.#closed.signal])
@@ -135,8 +141,8 @@ export class RunningFiles {
   }
 
   /**
-   * Lets the new link's album take the files over now. A removed person can erase the old album, so
-   * this must not wait for a later visit.
+   * Lets the new link's album take the files over now. Ada has just removed Ben, who still has the
+   * old link and can erase its album. So this must not wait for her next visit.
    */
   async takeOver(signal: AbortSignal): Promise<void> {
     if (this.#sweeper.isTakeoverPending && !isReadOnly(this.#link.invite))
@@ -175,7 +181,7 @@ export class RunningFiles {
   }
 
   async #openDevice(): Promise<FileInternals> {
-    const { peer, openDevice, storage, fileBytesMax, cacheBytesMax } = this.#dependencies
+    const { openDevice, storage, fileBytesMax, cacheBytesMax } = this.#dependencies
     const opened = await openDeviceFiles(
       openDevice,
       { storage, fileBytesMax, cacheBytesMax },
@@ -185,30 +191,42 @@ export class RunningFiles {
       })
     )
     if (this.#closed.signal.aborted) return opened
-    // The relay's operator may have switched files on since the last visit.
-    for (const file of opened.files.uploads().snapshot().unsent)
-      if (file.refusal?.code === 'ERR_FORBIDDEN')
-        opened.files
-          .retry(file)
-          .catch((error: unknown) => this.#warn('a file stays refused', error))
-    let hadUnsent: boolean | undefined
-    let couldSend = false
-    const unsubscribes = [
-      opened.files.uploads().subscribe(uploads => {
-        this.#uploads.set(uploads)
-        const hasUnsent = uploads.unsent.length > 0
-        if (hasUnsent !== hadUnsent) void this.#updateFlag(opened)
-        hadUnsent = hasUnsent
-      }),
-      // The sender's backoff ends when the mailbox works again. A relay also takes no file until it
-      // has the mailbox.
-      peer.group().subscribe(state => {
-        if (hasSentEdits(state) && !couldSend) opened.wake()
-        couldSend = hasSentEdits(state)
-      })
-    ]
+    this.#retryForbiddenUploads(opened)
+    const unsubscribes = [this.#mirrorUploads(opened), this.#wakeSenderWithMailbox(opened)]
     this.#closed.signal.addEventListener('abort', () => unsubscribes.forEach(end => end()))
     return opened
+  }
+
+  /** A relay without files has refused these. Its operator may have switched files on since. */
+  #retryForbiddenUploads({ files }: FileInternals): void {
+    for (const file of files.uploads().snapshot().unsent)
+      if (file.refusal?.code === 'ERR_FORBIDDEN')
+        files.retry(file).catch((error: unknown) => this.#warn('a file stays refused', error))
+  }
+
+  /**
+   * Keeps `uploads()` and the unsent flag in step with the queue. Returns the function that stops.
+   */
+  #mirrorUploads(opened: FileInternals): () => void {
+    let hadUnsent: boolean | undefined
+    return opened.files.uploads().subscribe(uploads => {
+      this.#uploads.set(uploads)
+      const hasUnsent = uploads.unsent.length > 0
+      if (hasUnsent !== hadUnsent) void this.#updateFlag(opened)
+      hadUnsent = hasUnsent
+    })
+  }
+
+  /**
+   * Ends the backoff of the uploads whenever the mailbox begins to work, because a relay takes no
+   * file until it has the mailbox. Returns the function that stops.
+   */
+  #wakeSenderWithMailbox(opened: FileInternals): () => void {
+    let couldSend = false
+    return this.#dependencies.peer.group().subscribe(state => {
+      if (hasSentEdits(state) && !couldSend) opened.wake()
+      couldSend = hasSentEdits(state)
+    })
   }
 
   #close(): void {
@@ -218,9 +236,10 @@ export class RunningFiles {
   }
 
   /**
-   * Waits until the mailbox has this device's edits, so that no upload delays an edit. With people,
-   * a synced mailbox also shows that the roster was checked, so no file goes to the album of a link
-   * that a removed person has.
+   * Waits until the mailbox has this device's edits, so that no upload delays an edit.
+   *
+   * With the option `people`, a mailbox syncs only after a check for a newer link. So if Ada has
+   * removed Ben, no photo goes to the album of the old link, which he can still read.
    */
   async #waitForEdits(signal: AbortSignal): Promise<void> {
     const group = this.#dependencies.peer.group()

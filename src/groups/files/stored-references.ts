@@ -1,8 +1,12 @@
 /**
- * Searches all stored values of a group for references to files, as a conservative garbage collector
- * does. The search needs no schema, so it also covers the collections of a newer version of the app.
+ * Searches all stored values of a group for references to files, as a conservative garbage
+ * collector does: whatever looks like a reference counts as one. The search needs no schema, so
+ * Ada's old version of the app also finds the photos in a collection that only Ben's newer version
+ * knows.
  *
- * A *source* is a list, or a key that is in no list. Its name here is its bytes in hexadecimal.
+ * A *source* is a list, or a key that is in no list. Its name here is its bytes in hexadecimal. A
+ * *record* is an item of a signed history (`groups/history/`), which may refer to the photo of a
+ * deleted entry.
  */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
@@ -15,7 +19,10 @@ import { textOf } from '../../store/support/text.ts'
 const pageItemsMax = 250
 /** A file's name begins with this many digits of its hash. */
 const hashDigits = 32
-/** No text has a byte below that of the tab, and each `encrypted` value or Yjs update has one. */
+/**
+ * Tells text from binary data: no text has a byte below the tab's, and each `encrypted` value or
+ * Yjs update has one.
+ */
 const tabByte = 9
 
 export interface StoredReferences {
@@ -31,12 +38,14 @@ export interface StoredReferences {
 
 const sourceOfKey = (key: Uint8Array): string => toHex(partsOf(key)?.[0] ?? key)
 
+/** The sources that a logged function has read. */
 export const sourcesIn = ({ keys, lists }: ReadLog): ReadonlySet<string> =>
   new Set([...keys.map(sourceOfKey), ...lists.map(list => toHex(list))])
 
 /**
- * Finds the files whose paths, `group/BYTES/HASH`, occur in a stored value. For the files in
- * `suspects`, the hash alone counts too.
+ * Finds the files whose paths, `group/BYTES/HASH`, occur in a stored value. `suspects` are the
+ * names of files that a relay has. For those, the hash alone counts too, since an app may store a
+ * reference in a form of its own.
  */
 export async function storedReferences(
   peer: Peer,
@@ -76,10 +85,8 @@ interface StoredValue {
   readonly isRecord?: boolean
 }
 
+/** Yields each sibling of each key on this device: first the plain keys, and then list by list. */
 async function* storedValues(peer: Peer, signal: AbortSignal): AsyncGenerator<StoredValue> {
-  // The app's `needed` function lists a group's files, and its reads are logged to see which
-  // sources it covers. This search may run at the same time, so its own reads are kept out of that
-  // log.
   const options = { r: 1, signal }
   const lists = new Map<string, Uint8Array>()
   for await (const { key, deleted } of peer.keys()) {

@@ -57,8 +57,11 @@ export function relayAlbumsOf({ secret, cluster, relays }: Invite): readonly Rel
 export const albumsOf = (invite: Invite): readonly Album[] =>
   relayAlbumsOf(invite).map(({ album }) => album)
 
-/** Asks albums for their state. A relay that keeps no files is neither seen nor a failure. */
-export async function look(
+/**
+ * Asks albums for their state. Those that answer are `seen`, and the errors of the others are
+ * `failures`. A relay that keeps no files is in neither.
+ */
+export async function askAlbums(
   albums: readonly RelayAlbum[],
   signal: AbortSignal
 ): Promise<{ readonly seen: readonly SeenAlbum[]; readonly failures: readonly unknown[] }> {
@@ -106,7 +109,10 @@ export class Sweeper {
       .filter(({ relay }) => isOld(relay))
   }
 
-  /** Sweeps once in a visit, and after changes. It never rejects. */
+  /**
+   * Sweeps at the start, after changes, and now and then, until the files are closed. If the
+   * group's mailbox is erased, it erases the albums instead. It never rejects.
+   */
   async run(hasRefusedFiles: () => boolean): Promise<void> {
     const { peer, closed } = this.#dependencies
     const group = peer.group({ progress: true })
@@ -170,6 +176,7 @@ export class Sweeper {
     })
   }
 
+  /** Sweeps the albums at all relays, and ends a pending takeover if nothing has failed. */
   async #sweep(trustsNeeded: boolean, signal: AbortSignal): Promise<void> {
     const { invite, earlierLinks, internals, onTakenOver, onCarried } = this.#dependencies
     const results = await Promise.allSettled(
@@ -207,7 +214,7 @@ export class Sweeper {
     trustsNeeded: boolean,
     signal: AbortSignal
   ): Promise<readonly unknown[]> {
-    const { invite, earlierLinks, beforePart } = this.#dependencies
+    const { invite, earlierLinks } = this.#dependencies
     const pendingAlbums = earlierLinks
       .filter(({ isPending }) => isPending && this.#isTakeoverPending)
       .flatMap(link => relayAlbumsOf(link.invite))
@@ -220,8 +227,8 @@ export class Sweeper {
     // `syncAlbum` calls this for each attempt. The variables above keep what the last call found.
     const needed = async (state: AlbumState): Promise<readonly string[]> => {
       const [others, earlier] = await Promise.all([
-        look(atOtherRelays, signal),
-        look(pendingAlbums, signal)
+        askAlbums(atOtherRelays, signal),
+        askAlbums(pendingAlbums, signal)
       ])
       sources = [...others.seen, ...earlier.seen]
       unreachableErrors = earlier.failures
@@ -235,11 +242,28 @@ export class Sweeper {
     // A former relay may be gone for good, which matters only while it may have a needed file.
     const failures = missing.length > 0 || mayLackNames ? [...unreachableErrors] : []
     if (missing.length === 0) return failures
-    // A relay takes files over only from its own albums. From another relay, a member carries them.
+    const former =
+      pendingAlbums.length > 0 ? [] : (await askAlbums(this.#formerAlbums, signal)).seen
+    return this.#supply(target, missing, [...sources, ...former], failures, signal)
+  }
+
+  /**
+   * Gets the missing files to an album. A relay copies files only among its own albums, so this
+   * device carries them over from the `sources`, or else uploads its own copies. Resolves to
+   * `earlierFailures` with the errors of this step.
+   */
+  async #supply(
+    target: RelayAlbum,
+    missing: readonly string[],
+    sources: readonly RelayAlbum[],
+    earlierFailures: readonly unknown[],
+    signal: AbortSignal
+  ): Promise<readonly unknown[]> {
+    const { beforePart } = this.#dependencies
+    const failures = [...earlierFailures]
     const carrier = new FileCarrier(target.album, beforePart)
-    const former = pendingAlbums.length > 0 ? [] : (await look(this.#formerAlbums, signal)).seen
     const offers = await Promise.all(
-      [...sources, ...former].map(async ({ album }) => ({
+      sources.map(async ({ album }) => ({
         album,
         names: new Set(await album.names(signal))
       }))

@@ -1,8 +1,10 @@
 /**
- * Finds what a group would lose of its entries and files, if one relay were switched off now.
+ * Implements `files.checkSwitchOff(relay)`. Ada has moved her app to a new relay, and wants to know
+ * whether her group would lose anything if she switched the `old` one off now.
  *
- * This serves `files.checkSwitchOff(relay)`, and `old` is that relay. At each relay, a group has a
- * *mailbox* with its entries, and for each invite link an *album* with its files.
+ * At each relay, a group has a *mailbox* with its entries, and for each of its invite links an
+ * *album* with its files. Both are checked: `missingEntries` and `missingFiles` return what only
+ * the old relay may have.
  */
 import type { Invite } from '../../store/api/invite.ts'
 import type { MailboxState } from '../../store/api/mailbox.ts'
@@ -10,7 +12,7 @@ import type { Peer } from '../../store/api/peer.ts'
 import { reasonOf } from '../../store/support/text.ts'
 import type { EarlierLink } from './earlier-links.ts'
 import { keptFiles, type KeptFilesDependencies, type RelayAlbum } from './kept-files.ts'
-import { look, relayAlbumsOf } from './sweeper.ts'
+import { askAlbums, relayAlbumsOf } from './sweeper.ts'
 import type { MissingPart } from './types.ts'
 
 export const isSameRelay = (one: string, other: string): boolean =>
@@ -19,9 +21,12 @@ export const isSameRelay = (one: string, other: string): boolean =>
 /** In these states, a mailbox has no entry that this device lacks. */
 const fetchedStates: ReadonlySet<MailboxState> = new Set(['synced', 'full', 'erased'])
 
+/**
+ * The entries are safe if this device has read the old mailbox, and has synced with another one.
+ */
 export function missingEntries(peer: Peer, old: string): readonly MissingPart[] {
   const { mailboxes = [] } = peer.status()
-  // Members with an earlier version of the app may write to the old relay alone.
+  // A member whose app does not know the new relay yet writes to the old one alone.
   const unread = mailboxes.find(
     ({ url, state }) => isSameRelay(url, old) && !fetchedStates.has(state)
   )
@@ -61,10 +66,9 @@ export async function missingFiles(
 ): Promise<readonly MissingPart[]> {
   const { oldAlbums, otherAlbums, replacedAlbums } = classifyAlbums(links, old)
   try {
-    // `look` returns the albums that have answered as `seen`, and the errors as `failures`.
     const [atOld, atOthers] = await Promise.all([
-      look(oldAlbums, signal),
-      look(otherAlbums, signal)
+      askAlbums(oldAlbums, signal),
+      askAlbums(otherAlbums, signal)
     ])
     // A replaced album has no say in what is needed: it still lists files that were dropped since.
     const liveAlbums = [...atOld.seen, ...atOthers.seen].filter(

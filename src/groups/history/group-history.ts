@@ -1,4 +1,13 @@
-/** The calls of `groups.history`, for any platform that tells it which peers belong to groups. */
+/**
+ * Implements `groups.history`: who has changed an entry, when, and from what to what.
+ *
+ * `keep(collection)` returns a wrapper of the collection. Each write through the wrapper also
+ * stores a signed *record* of its change (`recorder.ts`). The wrapper's `history` reads those
+ * records as *lines*, lists the deleted entries as the *bin* (`queries.ts`), and undoes a change
+ * (`restore.ts`).
+ *
+ * This file uses no API of a browser, so the simulator runs it too.
+ */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { rangeLimitMax } from '../../dynamo/core/limits.ts'
 import type { DataTypeCollection } from '../../store/api/collections.ts'
@@ -31,7 +40,7 @@ const unknownFields = { fields: [], isKnown: false, error: undefined }
 
 export class GroupHistory implements GroupHistoryCalls {
   readonly #peers = new WeakMap<Peer, PeerHistory>()
-  /** The plain collection behind each one that `keep` has returned, so that none records twice. */
+  /** The original collection behind each wrapper, so that `keep(keep(items))` records once. */
   readonly #plainOf = new WeakMap<object, object>()
 
   /** The platform calls this for each peer of a group, before the app gets that peer. */
@@ -59,8 +68,7 @@ export class GroupHistory implements GroupHistoryCalls {
     reader.finish()
     const plain = (this.#plainOf.get(collection) ?? collection) as DataTypeCollection<unknown>
     const list = new RecordedList(plain, keepMs)
-    const openers = recordOpeners.get(list.peer) ?? new Map<string, OpenRecord>()
-    recordOpeners.set(list.peer, openers.set(list.name.replace(/:.*/s, ''), list.openRecord))
+    shareDecryption(list)
     const write = async <Result>(
       call: (observed: DataTypeCollection<unknown>) => Promise<Result>
     ): Promise<Result> =>
@@ -73,7 +81,7 @@ export class GroupHistory implements GroupHistoryCalls {
     const kept: CollectionWithHistory<unknown> = {
       ...plain,
       history: this.#callsOf(list),
-      in: group => this.#keep(plain.in(group), { keepMs }),
+      in: scope => this.#keep(plain.in(scope), { keepMs }),
       put: (id, value, given) => write(observed => observed.put(id, value, given)),
       update: update as DataTypeCollection<unknown>['update'],
       delete: (id, given) => write(observed => observed.delete(id, given)),
@@ -83,7 +91,11 @@ export class GroupHistory implements GroupHistoryCalls {
     return kept
   }
 
-  /** `keep` itself takes any peer, so that the option `needed` can read a copy of a group. */
+  /**
+   * Returns the peer's reader and recorder. Only a use of the history fails for a foreign peer, and
+   * `keep` does not: an app's `needed` function may call `keep` on a copy of a group, just to read
+   * its entries.
+   */
   #historyOf({ peer }: RecordedList): PeerHistory {
     const history = this.#peers.get(peer)
     if (history !== undefined) return history
@@ -121,6 +133,16 @@ export class GroupHistory implements GroupHistoryCalls {
       }
     }
   }
+}
+
+/**
+ * Lets the garbage collection of files decrypt this collection's records, so that it keeps the
+ * photos which only a record still refers to (`../files/stored-references.ts`).
+ */
+function shareDecryption(list: RecordedList): void {
+  const collectionName = list.name.replace(/:.*/s, '')
+  const openers = recordOpeners.get(list.peer) ?? new Map<string, OpenRecord>()
+  recordOpeners.set(list.peer, openers.set(collectionName, list.openRecord))
 }
 
 function checkedQuery(

@@ -1,7 +1,10 @@
 /**
- * Keeps the answer to a query up to date. It watches the records and the entries that the last
- * answer depends on, and asks again when one of them changes. A new watch reports at once, so a change
- * between an answer and its watch is not missed.
+ * Turns a query of a history (`queries.ts`) into a live value.
+ *
+ * Each `Answer` says what it was computed from: a range of history records, and some entries. Those
+ * are watched, and the query runs again when one of them changes. Only one query runs at a time,
+ * and the changes that arrive meanwhile share the next run. A new watch reports at once, so a
+ * change between an answer and the start of its watch is not missed.
  */
 import type { StoreError } from '../../dynamo/core/errors.ts'
 import { rangeLimitMax } from '../../dynamo/core/limits.ts'
@@ -12,6 +15,12 @@ import type { Answer } from './queries.ts'
 import { endOf } from './reader.ts'
 import type { RecordedList } from './recorded-list.ts'
 
+/** Starts a watch, and returns the function that stops it. */
+type StartWatch = () => () => void
+
+/**
+ * The value is `unknown` until `ask` has answered. `stateOf` puts a result into its public form.
+ */
 export function liveAnswer<Result, State extends Known>(
   list: RecordedList,
   unknown: State,
@@ -19,12 +28,17 @@ export function liveAnswer<Result, State extends Known>(
   stateOf: (result: Result) => Omit<State, keyof Known>
 ): Live<State> {
   const value: Live<State> = live(unknown, (set, signal) => {
+    // The function that stops each running watch, by the watch's name.
     const watches = new Map<string, () => void>()
     let isAsking = false
     let isStale = false
     const fail = (error: unknown): void => set({ ...value.snapshot(), error: error as StoreError })
-    const keepWatching = (wanted: ReadonlyMap<string, () => () => void>): void => {
-      for (const [name, stop] of watches) if (!wanted.has(name) && watches.delete(name)) stop()
+    const keepWatching = (wanted: ReadonlyMap<string, StartWatch>): void => {
+      for (const [name, stop] of watches) {
+        if (wanted.has(name)) continue
+        watches.delete(name)
+        stop()
+      }
       for (const [name, start] of wanted) if (!watches.has(name)) watches.set(name, start())
     }
     const show = (answer: Answer<Result>): void => {
@@ -41,7 +55,7 @@ export function liveAnswer<Result, State extends Known>(
         .then(answer => signal.aborted || show(answer))
         .catch((error: unknown) => {
           fail(error)
-          // Without a watch nothing would ask again, so the next change of the list does.
+          // The first query has failed, so nothing is watched. The list's next change tries again.
           if (watches.size === 0 && !signal.aborted)
             watches.set('', list.plain.live({ limit: 1 }).subscribe(refresh))
         })
@@ -56,14 +70,15 @@ export function liveAnswer<Result, State extends Known>(
   return value
 }
 
-/** For each watch, by its name, a function that starts it and returns the function that stops it. */
+/** The watches that an answer needs. A running watch of the same name is kept. */
 function watchesOf(
   list: RecordedList,
   { scan: { recordList, prefix, items }, entries }: Answer<unknown>,
   changed: () => void,
   fail: (error: unknown) => void
-): ReadonlyMap<string, () => () => void> {
-  // A power of two, so that the watch is seldom replaced.
+): ReadonlyMap<string, StartWatch> {
+  // The watch covers the records that the query has read. Its limit is rounded up to a power of
+  // two, so that a growing history seldom needs a new watch.
   const limit = Math.min(2 ** Math.ceil(Math.log2(items + 1)), rangeLimitMax)
   const watchRecords = (): (() => void) => {
     const stopping = new AbortController()

@@ -1,4 +1,10 @@
-/** The three questions that a page asks of a history: its lines, its bin, and unconfirmed fields. */
+/**
+ * The three queries of a list's history. Each scans the signed *records* of changes, newest first
+ * (`reader.ts`).
+ * - `readLines` gives the changes. A *line* is a verified record, as a page gets it.
+ * - `readBin` gives the last delete of each entry that is still deleted.
+ * - `readUnconfirmed` names the fields of an entry whose present value nobody has signed.
+ */
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import type { SignedLine } from '../api/history.ts'
 import { entryKey } from '../../store/peer/collections/collection-reads.ts'
@@ -9,9 +15,11 @@ import { scanOf, type Reader, type Scan, type Verified } from './reader.ts'
 import type { RecordedList } from './recorded-list.ts'
 import type { Recorder } from './recorder.ts'
 
-/** A query passes over at most this many records that add nothing to its result. */
+/** A query gives up after it has skipped this many records that add nothing to its result. */
 const passedRecordsMax = 10_000
-/** An entry with more records than this stays in the bin, so that each line of the bin is cheap. */
+/**
+ * `wasUndone` reads at most this many records of an entry. In doubt, the entry stays in the bin.
+ */
 const undoRecordsMax = 200
 
 /** The history of one peer. */
@@ -20,7 +28,7 @@ export interface PeerHistory {
   readonly recorder: Recorder
 }
 
-/** A result, and what it depends on. */
+/** A result, and what it was computed from, so that `live-answer.ts` can watch that. */
 export interface Answer<Result> {
   readonly result: Result
   readonly scan: Scan
@@ -50,7 +58,8 @@ export async function readBin(
   const scan = scanOf(list, range)
   const result: SignedLine[] = []
   const seen = new Set<string>()
-  /** A record can arrive before its delete, so the newest entries that still exist are watched. */
+  // The record of a delete can arrive before the delete itself. Such an entry still exists, and is
+  // watched, so that it appears in the bin when it goes.
   const existing: string[] = []
   for await (const { id, body } of reader.records(list, range, scan, limit)) {
     if (scan.items - result.length > passedRecordsMax) break
@@ -67,21 +76,24 @@ export async function readBin(
 }
 
 /**
- * True if the entry came back after this delete. It has then gone without a record, as in a move, and
- * a restore would double it. An add by a clock that is ahead also sorts after a delete, so the adds
- * must outnumber the deletes too.
+ * True if the entry came back after this delete, although it is absent now. Ada deletes "milk", Ben
+ * restores it, and then moves it to another list. A move leaves no record, so Ada's delete is still
+ * the last one. But the bin must not offer it, or a restore would double the milk.
+ *
+ * A later add alone proves nothing: if the author's clock was ahead, the original add sorts after
+ * the delete too. So the entry's adds must also outnumber its deletes.
  */
 async function wasUndone(reader: Reader, list: RecordedList, deleted: Verified): Promise<boolean> {
   const range = { order: 'entry', entry: deleted.body.entry } as const
   const scan = scanOf(list, range)
-  let balance = 0
+  let addsMinusDeletes = 0
   let isAddedLater = false
   for await (const { id, body } of reader.records(list, range, scan, 1)) {
     if (body.type === 'added' && id > deleted.id) isAddedLater = true
     if ((id <= deleted.id && !isAddedLater) || scan.items > undoRecordsMax) return false
-    balance += Number(body.type === 'added') - Number(body.type === 'deleted')
+    addsMinusDeletes += Number(body.type === 'added') - Number(body.type === 'deleted')
   }
-  return balance > 0
+  return addsMinusDeletes > 0
 }
 
 async function isDeleted(list: RecordedList, entry: string): Promise<boolean> {
@@ -94,10 +106,24 @@ async function isDeleted(list: RecordedList, entry: string): Promise<boolean> {
   }
 }
 
+/** What the records that were read so far say of one field's present value. */
+interface Tally {
+  readonly present: unknown
+  /** True until a record of this field has been read. */
+  isNewest: boolean
+  /** How often the records have set the present value, minus how often they have replaced it. */
+  balance: number
+}
+
 /**
- * A field is confirmed if its newest record states its value. Clocks differ, and a concurrent edit
- * may win with an older record. So it is also confirmed if the records have set that value more often
- * than they have replaced it. An old value that somebody has put back without a record is neither.
+ * Names the fields whose present value no record confirms. A field is confirmed in two cases:
+ * 1. Its newest record sets the present value.
+ * 2. Its records set that value more often than they replace it. Ada and Ben rename an entry at
+ *    once, and Ada's title wins although Ben's record has the later time. Her title was set once
+ *    and never replaced.
+ *
+ * If Ben puts an old price back without a record, that price was set once and replaced once, so it
+ * is unconfirmed.
  */
 export async function readUnconfirmed(
   { reader, recorder }: PeerHistory,
@@ -106,38 +132,43 @@ export async function readUnconfirmed(
 ): Promise<Answer<readonly string[]>> {
   const range = { order: 'entry', entry } as const
   const scan = scanOf(list, range)
-  const earlier = recorder.unrecorded(list, entry)
+  // This page's own changes count although their records are not stored yet. A change may begin or
+  // end during the read of the entry, so they are collected before and after it.
+  const ownBeforeRead = recorder.unrecorded(list, entry)
   const { value } = await list.plain.get(entry, { r: 1 })
-  const own = [...earlier, ...recorder.unrecorded(list, entry)]
-  const open = new Map(
-    [...statedBy(value)]
-      .filter(([field, present]) => !own.some(({ after }) => states(after, field, present)))
+  const own = [...ownBeforeRead, ...recorder.unrecorded(list, entry)]
+  const inDoubt = new Map<string, Tally>(
+    [...fieldsOrWhole(value)]
+      .filter(([field, present]) => !own.some(({ after }) => hasField(after, field, present)))
       .map(([field, present]) => [field, { present, isNewest: true, balance: 0 }])
   )
-  const weigh = ({ before, after, fields }: Difference): void => {
-    for (const [field, tally] of open) {
-      // A line without fields has whole values.
-      if (field !== '' && fields.length > 0 && !fields.includes(field)) continue
-      const isSet = states(after, field, tally.present)
-      if (isSet && tally.isNewest) open.delete(field)
-      tally.isNewest = false
-      tally.balance += Number(isSet) - Number(states(before, field, tally.present))
-    }
-  }
-  if (open.size > 0)
+  if (inDoubt.size > 0)
     for await (const { id, body } of reader.records(list, range, scan, 10)) {
-      weigh(lineOf(list, id, body))
-      if (open.size === 0 || scan.items >= passedRecordsMax) break
+      tallyChange(inDoubt, lineOf(list, id, body))
+      if (inDoubt.size === 0 || scan.items >= passedRecordsMax) break
     }
-  const result = [...open].filter(([, { balance }]) => balance <= 0).map(([field]) => field)
+  const result = [...inDoubt].filter(([, { balance }]) => balance <= 0).map(([field]) => field)
   return { result, scan, entries: [entry] }
 }
 
+/** Counts the next older change, and removes from `inDoubt` the fields that it confirms. */
+function tallyChange(inDoubt: Map<string, Tally>, { before, after, fields }: Difference): void {
+  for (const [field, tally] of inDoubt) {
+    // A change without `fields` has whole values, so it concerns every field.
+    const isChanged = field === '' || fields.length === 0 || fields.includes(field)
+    if (!isChanged) continue
+    const isSet = hasField(after, field, tally.present)
+    if (isSet && tally.isNewest) inDoubt.delete(field)
+    tally.isNewest = false
+    tally.balance += Number(isSet) - Number(hasField(before, field, tally.present))
+  }
+}
+
 /** The fields of a value. A value without fields has the one name `''`. */
-function statedBy(value: unknown): ReadonlyMap<string, unknown> {
+function fieldsOrWhole(value: unknown): ReadonlyMap<string, unknown> {
   return fieldsOf(value) ?? new Map([['', value]])
 }
 
-function states(value: unknown, field: string, present: unknown): boolean {
-  return isSameValue(statedBy(value).get(field), present)
+function hasField(value: unknown, field: string, present: unknown): boolean {
+  return isSameValue(fieldsOrWhole(value).get(field), present)
 }

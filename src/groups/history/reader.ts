@@ -1,4 +1,11 @@
-/** Reads and verifies the records of one peer. Any member can write anything into their lists. */
+/**
+ * Reads the *records* of a list's history, each of which is the signed account of one change
+ * (`record.ts`).
+ *
+ * The records lie in ordinary lists of the group, so any member can write anything there. A reader
+ * therefore verifies each item, and skips *junk*: an item that is malformed, forged, or copied from
+ * another list or entry.
+ */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import type { RangeEntry, RangeResult } from '../../store/api/requests.ts'
 import type { GroupSigning } from '../people/cards/signing.ts'
@@ -15,7 +22,9 @@ import type { RecordedList } from './recorded-list.ts'
 
 const pageItemsMax = 100
 const pageBytesMax = 500_000
-/** A read ends after this many items that are no records, so junk cannot keep it busy. */
+/**
+ * A read ends after this many items of junk, so that a member cannot keep the others' pages busy.
+ */
 const junkItemsMax = 2000
 const verdictsMax = 20_000
 
@@ -24,16 +33,18 @@ export interface Verified {
   readonly body: RecordBody
 }
 
-/** The records of a list in one order, or with the order `'entry'` those of one entry. */
+/** Which records are read: all of a list (`'time'`), its deletes (`'bin'`), or one entry's. */
 export interface RecordRange {
   readonly order: RecordOrder
   readonly entry?: string | undefined
 }
 
-/** The items that a read has covered, so that a live value can watch them. */
+/** How far a read has come, so that a live value can watch the same items. */
 export interface Scan {
+  /** The list that holds the records, and the prefix of their keys in it. */
   readonly recordList: string
   readonly prefix: string
+  /** How many items have been read, junk included. `Reader.records` counts it up. */
   items: number
 }
 
@@ -46,14 +57,16 @@ export const endOf = (prefix: string): string => `${prefix}g`
 
 export class Reader {
   readonly #signing: GroupSigning
-  /** A record's id names its bytes, so the verdict on its signature holds for good. */
+  /**
+   * A cache of signature checks. A record's id has the hash of its bytes, so no result gets stale.
+   */
   readonly #verdicts = new RecentMap<string, Promise<boolean>>(verdictsMax)
 
   constructor(signing: GroupSigning) {
     this.#signing = signing
   }
 
-  /** Yields the verified records, newest first. `expected` is how many the caller may take. */
+  /** Yields the verified records, newest first. `expected` sizes the first page of the read. */
   async *records(
     list: RecordedList,
     range: RecordRange,
@@ -61,7 +74,8 @@ export class Reader {
     expected: number
   ): AsyncGenerator<Verified> {
     const { recordList, prefix } = scan
-    // The lower bound also ends a record that somebody has written again after its expiry.
+    // Records older than `keepMs` have expired. Ben could write one of Ada's again, with her valid
+    // signature, so the read does not go back that far.
     const from = prefix + timePrefixOf(list.nowMs - list.keepMs)
     let to: string | Uint8Array | undefined = endOf(prefix)
     let limit = Math.min(expected, pageItemsMax)
@@ -92,6 +106,7 @@ export class Reader {
     return record?.body.entry === entry ? record : undefined
   }
 
+  /** An item may have several siblings. At most one of them fits the item's id. */
   async #verified(
     list: RecordedList,
     { recordList, prefix }: Scan,

@@ -1,9 +1,12 @@
 /**
- * The stored form of a signed record, format 1. `README.md` describes it, and
+ * The stored form of a history *record*, which says who has changed one entry, when, and from what
+ * to what. Its value is the author's signature, followed by a JSON *body*. Its id is the time, a
+ * sequence number, and a hash of that value. `README.md` has format 1 in full, and
  * `test/unit/groups/history/record.test.ts` has its test vector.
  *
- * A record's id is derived from its bytes, the signature included. So only one value fits an id, and
- * a reader rejects a sibling or a replay by a hash, before it spends time on a signature.
+ * Because of that hash, only one value fits an id. If Ben writes other bytes under the id of Ada's
+ * record, or her bytes under a new id, a reader rejects them without the cost of checking a
+ * signature.
  */
 import { concatBytes, fromHex, toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../dynamo/core/bytes/hash.ts'
@@ -39,7 +42,7 @@ export interface SignedRecord {
   readonly bytes: Uint8Array
 }
 
-/** Where a record is valid. */
+/** The group and the list in which a record is valid. The signature covers both. */
 export interface RecordPlace {
   readonly origin: string
   readonly list: string
@@ -47,7 +50,11 @@ export interface RecordPlace {
 
 export const sequenceMax: number = 16 ** sequenceDigits
 
-/** The `salt` keeps the id of an encrypted record from confirming a guess of its content. */
+/**
+ * Encodes and signs a change. A change that is too large loses its values, and then the names of
+ * its fields too. Without the random `salt`, the hash in the id of an encrypted record would let
+ * somebody confirm a guess of its content.
+ */
 export async function signRecord(
   change: Change,
   place: RecordPlace,
@@ -62,7 +69,7 @@ export async function signRecord(
     jsonCodec.encode({ ...facts, ...signed, fields: [], lacksValues: true })
   const signature = await signer.sign(statementOf(place, body))
   const bytes = concatBytes(utf8(toHex(signature)), body)
-  return { id: stampOf(change) + digestOf(bytes), bytes }
+  return { id: timeAndSequenceOf(change) + digestOf(bytes), bytes }
 }
 
 /** True if these are the one value that a record with this id can have. */
@@ -80,11 +87,11 @@ export async function verifyRecord(
   const encoded = bytes.subarray(signatureDigits)
   const body = decoded(encoded)
   if (signature === undefined || body === undefined) return undefined
-  if (id.slice(0, -hashDigits) !== stampOf(body)) return undefined
+  if (id.slice(0, -hashDigits) !== timeAndSequenceOf(body)) return undefined
   return (await verify(body.user, statementOf(place, encoded), signature)) ? body : undefined
 }
 
-/** The orders under which a record is stored. */
+/** A record is stored once for each order in which it is queried: by entry, by time, in the bin. */
 export function ordersOf({ type }: Pick<Change, 'type'>): readonly RecordOrder[] {
   return type === 'deleted' ? ['entry', 'time', 'bin'] : ['entry', 'time']
 }
@@ -99,7 +106,7 @@ export function timePrefixOf(atMs: number): string {
   return Math.max(Math.floor(atMs), 0).toString(16).padStart(timeDigits, '0')
 }
 
-function stampOf({ at, sequence }: Change): string {
+function timeAndSequenceOf({ at, sequence }: Change): string {
   return timePrefixOf(at) + sequence.toString(16).padStart(sequenceDigits, '0')
 }
 
@@ -107,6 +114,7 @@ function digestOf(bytes: Uint8Array): string {
   return toHex(sha256(bytes)).slice(0, hashDigits)
 }
 
+/** The bytes that are signed. */
 function statementOf({ origin, list }: RecordPlace, body: Uint8Array): Uint8Array {
   return concatBytes(utf8(`dynamesh history record 1\n${JSON.stringify([origin, list])}\n`), body)
 }
@@ -116,7 +124,7 @@ function encodedIfFitting(body: unknown): Uint8Array | undefined {
     const bytes = jsonCodec.encode(body)
     return signatureDigits + bytes.length <= recordBytesMax ? bytes : undefined
   } catch {
-    // The record nests its values one level deeper than the entry does.
+    // The encoder refuses deep nesting, and a record nests a value one level deeper than its entry.
     return undefined
   }
 }

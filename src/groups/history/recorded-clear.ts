@@ -1,6 +1,9 @@
 /**
- * `clear` of a collection with a history. The running peer shows this tab each page of entries before
- * it deletes them, and waits until their records are stored.
+ * Implements `clear` for a collection with a history, so that each cleared entry can be restored
+ * from the bin.
+ *
+ * The peer deletes a list page by page, and may run in another tab. Before it deletes a page, it
+ * calls `recordPage` here, and waits until a signed record of each entry's delete is stored.
  */
 import type { ClearCollectionOptions, ClearResult } from '../../store/api/clearing.ts'
 import type { Recording } from '../../store/peer/collections/collection.ts'
@@ -14,20 +17,23 @@ export async function clearWithRecords(
   options: ClearCollectionOptions | undefined
 ): Promise<ClearResult> {
   const recordings: Recording[] = []
+  // The result of the whole `clear`. If that fails, the recorder withdraws the records.
   const outcome = Promise.withResolvers<ClearResult>()
   const recordPage = async ({ listIndex, items }: ClearedPage): Promise<void> => {
-    // The collection's own list comes before its groups.
-    const group = options?.groups?.[listIndex - 1]
-    const cleared = group === undefined ? list : new RecordedList(list.plain.in(group), list.keepMs)
+    // Index 0 is the collection's own list. The scopes that the option `groups` names follow it.
+    const scope = options?.groups?.[listIndex - 1]
+    const cleared = scope === undefined ? list : new RecordedList(list.plain.in(scope), list.keepMs)
     const deletes = items.map(async ({ itemText, siblings }) => {
       if (itemText === undefined) return
       const recording = recorder.recordPart(cleared, itemText, outcome.promise)
       recordings.push(recording)
+      // A write without a value is a delete. This resolves when its record is stored.
       await recording.observe(siblings, undefined)
     })
     await Promise.all(deletes)
   }
   outcome.resolve(list.clear(options, recordPage))
+  // Also a `clear` that has failed waits until its records are stored or withdrawn.
   await Promise.allSettled([outcome.promise])
   await Promise.all(recordings.map(({ stored }) => stored))
   return outcome.promise

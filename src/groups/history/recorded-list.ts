@@ -1,6 +1,9 @@
 /**
- * One list of a collection that keeps a history. This file has all that the history needs of a
- * collection beyond its public calls: its options, its encryption, and a write of a CRDT state.
+ * One list of a collection that keeps a history, as the rest of this folder sees it.
+ *
+ * A history needs more than a collection's public calls give. It must see the bytes of each write,
+ * read and write an entry's raw CRDT state (a `DotStore`), and encrypt its *records* of changes
+ * with the collection's keys. This class is the only one here that reaches into the store for that.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { ClearCollectionOptions, ClearResult } from '../../store/api/clearing.ts'
@@ -27,6 +30,7 @@ import {
 import { PublicPeer } from '../../store/peer/peer.ts'
 import type { BeforeDeletes } from '../../store/peer/service/clear.ts'
 
+/** Stores bytes as they are. Wrapped in a collection's encryption, it encrypts a record. */
 const bytesFormat = codecFormat<Uint8Array>({
   codec: { encode: bytes => bytes, decode: bytes => bytes },
   merge: 'last-write-wins'
@@ -34,9 +38,10 @@ const bytesFormat = codecFormat<Uint8Array>({
 
 export class RecordedList {
   readonly peer: Peer
-  /** The collection whose writes leave no record. */
+  /** The collection as the app has opened it. Its writes leave no record. */
   readonly plain: DataTypeCollection<unknown>
   readonly name: string
+  /** How long a record is kept. */
   readonly keepMs: number
   readonly type: DataType<unknown>
   readonly options: DataTypeCollectionOptions<unknown>
@@ -72,8 +77,8 @@ export class RecordedList {
   }
 
   /**
-   * Lets a batch and a move take a collection with this `update` for the plain collection. A batch
-   * calls `record` for each of its writes.
+   * Lets `peer.batch` and `moveEntry` accept the wrapper that `keep` returns. They recognise a
+   * collection by its `update` function. A batch then calls `record` for each of its writes.
    */
   admitToBatches(update: object, record: NonNullable<EntryWriting['record']>): void {
     this.#internals.collections.writings.set(update, { ...this.#writing, record })
@@ -89,13 +94,15 @@ export class RecordedList {
     )
   }
 
-  /** The same list, whose writes `observe` sees. The option `check` gets the bytes of each write. */
+  /**
+   * Opens the same list again, so that `observe` sees the bytes of each write before it is made.
+   */
   observed(observe: EntryCheck): DataTypeCollection<unknown> {
-    // A list's name is that of its collection, and then its groups, in which colons are escaped.
+    // A list's name is `COLLECTION:SCOPE:SCOPE`, with a backslash before a colon inside a scope.
     const [name = ''] = this.name.split(':')
-    const groups: readonly string[] = this.name.slice(name.length).match(/:(?:\\.|[^\\:])*/gs) ?? []
-    return groups.reduce(
-      (collection, group) => collection.in(group.slice(1).replaceAll(/\\(.)/gs, '$1')),
+    const scopes: readonly string[] = this.name.slice(name.length).match(/:(?:\\.|[^\\:])*/gs) ?? []
+    return scopes.reduce(
+      (collection, scope) => collection.in(scope.slice(1).replaceAll(/\\(.)/gs, '$1')),
       this.peer.collection(name, this.#optionsWith(observe))
     )
   }
@@ -133,6 +140,7 @@ export class RecordedList {
     return this.#recordFormat(recordList, item).sealed?.(bytes) ?? bytes
   }
 
+  /** Reverses `sealRecord`. Returns `undefined` if the record cannot be decrypted. */
   readonly openRecord = (
     recordList: string,
     item: string,
@@ -142,6 +150,7 @@ export class RecordedList {
       ? this.#recordFormat(recordList, item).read([this.siblingOf(stored)]).value
       : stored
 
+  /** Wraps bytes as a sibling, which is the form that a collection decodes. */
   siblingOf(value: Uint8Array): SiblingInfo {
     return this.#internals.editor.sibling(value, [])
   }
@@ -151,6 +160,7 @@ export class RecordedList {
     return this.#internals.collections.formats(recordList, { of }, () => bytesFormat)(item)
   }
 
+  /** The collection's options, with a `check` that runs the app's own check and then `observe`. */
   #optionsWith(observe: EntryCheck): DataTypeCollectionOptions<unknown> {
     const check: EntryCheck = write => {
       const answer = this.options.check?.(write)

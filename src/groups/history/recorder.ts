@@ -1,9 +1,13 @@
 /**
- * Writes the records of one peer. A change is made by the collection's ordinary call, so it shows at
- * once and keeps its place among other writes. Its record follows, and the call waits for both.
+ * Writes the history of one peer: a signed *record* for each change of an entry (`record.ts`).
  *
- * The first keystroke of a *burst* of typing is recorded like any edit, so the earlier text is safe
- * if the page closes. The others are held until a pause, and one record then replaces the first.
+ * Signing is asynchronous, and an edit must show at once. So the change is made by the collection's
+ * ordinary call, which this class only observes. The record follows, and the app's call waits for
+ * both. `README.md` says why they are not one batch.
+ *
+ * Typing is debounced. Ada types "oat " before "milk", which is four writes, and one *burst*. The
+ * first keystroke is recorded like any edit, so the earlier text is safe if her page closes. The
+ * others are held until she pauses. One record, from "milk" to "oat milk", then replaces the first.
  */
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import type { Batch } from '../../store/api/batch.ts'
@@ -39,11 +43,13 @@ export interface RecorderDependencies {
   readonly warn: (message: string, error: unknown) => void
 }
 
+/** Keystrokes in one field of one entry, with no pause between them. */
 interface Burst {
   readonly list: RecordedList
   readonly first: Change
   /** The id of the first keystroke's record, or `undefined` if that was not stored. */
   readonly firstId: Promise<string | undefined>
+  /** The change from before the first keystroke to after the latest. */
   whole: Change
   cancelTimer: () => void
 }
@@ -53,10 +59,10 @@ const nameOf = (list: RecordedList, entry: string): string => JSON.stringify([li
 export class Recorder {
   readonly #dependencies: RecorderDependencies
   readonly #bursts = new Map<string, Burst>()
-  /** The changes that are made or shown, and whose records are not stored yet. */
+  /** The changes whose records are not stored yet, each with the `nameOf` its entry. */
   readonly #unrecorded = new Map<Change, string>()
   readonly #storing = new Set<Promise<unknown>>()
-  /** A batch can have more records than the peer takes calls at once, so they take turns. */
+  /** A semaphore, because a batch can have more records than the peer takes calls at once. */
   readonly #parts = new Semaphore(requestsAtOnce)
   /** All records of a batch fail alike, so only the first failure in a row is logged. */
   #isFailing = false
@@ -73,8 +79,9 @@ export class Recorder {
   }
 
   /**
-   * Runs a write of one entry, and records the change that `observe` has seen. Once that is a
-   * delete, `deleteRecorded` gives the promise of its record.
+   * Runs a write of one entry, and records its change. `write` must pass each value that it
+   * computes to `observe`. If that is a delete, `deleteRecorded` then gives a promise that resolves
+   * when the record is stored.
    */
   async record<Result>(
     list: RecordedList,
@@ -86,35 +93,40 @@ export class Recorder {
     let change: Change | undefined
     let recordOfDelete: Promise<string | undefined> | undefined
     const forget = (): void => void (change && this.#unrecorded.delete(change))
-    // A write may be computed several times, and the last counts. But a put that is computed on top
-    // of its own draft finds no difference.
+    // A write may be computed several times, and its last difference counts. A put that is computed
+    // again on top of its own draft finds no difference, so the earlier one stays.
     const observe: EntryCheck = observed => {
       const latest = recordOfDelete === undefined ? this.#changeOf(list, observed) : undefined
       if (latest === undefined) return
       forget()
       change = latest
-      // The record of a delete is the only copy of its entry, so it does not wait for the outcome.
+      // After a delete, its record is the only copy of the entry. So that record is written at
+      // once, and is withdrawn below if the delete fails.
       if (latest.type === 'deleted') recordOfDelete = this.#store(list, latest)
       else this.#unrecorded.set(latest, nameOf(list, latest.entry))
     }
     try {
       const result = await write(observe, () => recordOfDelete)
-      // An update resolves to `undefined` if its function has run again, and has then left the entry.
+      // An update resolves to `undefined` if its function has run again, and has then chosen to
+      // write nothing.
       if (change !== undefined && result !== undefined)
-        await (recordOfDelete ?? this.#add(list, change))
+        await (recordOfDelete ?? this.#storeOrExtendBurst(list, change))
       return result
     } catch (error) {
-      const id = await recordOfDelete
+      const idToWithdraw = await recordOfDelete
       const mayBeMade = isStoreError(error) && error.outcome === 'indeterminate'
-      if (change !== undefined && id !== undefined && !mayBeMade)
-        await this.#write(list, change, undefined, id).catch(this.#warn)
+      if (change !== undefined && idToWithdraw !== undefined && !mayBeMade)
+        await this.#write(list, change, undefined, idToWithdraw).catch(this.#warn)
       throw error
     } finally {
       forget()
     }
   }
 
-  /** Records one write of a batch or of `clear`. The caller reports a failure of `outcome`. */
+  /**
+   * Records one write of a batch or of `clear`. The caller makes the write, shows it to the
+   * result's `observe`, and reports a failure. `outcome` settles when the whole batch has.
+   */
   recordPart(list: RecordedList, id: string, outcome: Promise<unknown>): Recording {
     let observeWrite: Recording['observe'] | undefined
     let release: Release | undefined
@@ -149,6 +161,9 @@ export class Recorder {
     await Promise.all(this.#storing)
   }
 
+  /**
+   * Compares the stored siblings with the value to be written. Is `undefined` if they are equal.
+   */
   #changeOf(
     list: RecordedList,
     { id: entry, siblings = [], value }: EntryWrite
@@ -166,10 +181,10 @@ export class Recorder {
     return { ...facts, fields: difference.fields, ...(state !== undefined && { state }) }
   }
 
-  async #add(list: RecordedList, change: Change): Promise<void> {
+  async #storeOrExtendBurst(list: RecordedList, change: Change): Promise<void> {
     const name = nameOf(list, change.entry)
     const burst = this.#bursts.get(name)
-    if (burst !== undefined && continues(burst.whole, change)) {
+    if (burst !== undefined && continuesBurst(burst.whole, change)) {
       burst.whole = { ...change, before: burst.first.before }
       burst.cancelTimer()
       burst.cancelTimer = this.#endAfterPause(name)
@@ -265,7 +280,11 @@ export class Recorder {
   }
 }
 
-/** An unreadable sibling must neither keep the others out of the bin, nor make the delete fail. */
+/**
+ * The entry's CRDT state as text, for the record of its delete. If the siblings cannot be merged,
+ * the readable ones are: an unreadable sibling must neither keep the others out of the bin, nor
+ * make the delete fail.
+ */
 function stateOf(
   list: RecordedList,
   entry: string,
@@ -284,8 +303,9 @@ function stateOf(
   return undefined
 }
 
-function continues(burst: Change, next: Change): boolean {
-  // "unpaid", "paid" and "unpaid" again looks like typing, and must not hide the payment.
+function continuesBurst(burst: Change, next: Change): boolean {
+  // Ada changes "unpaid" to "paid", and back. That looks like typing, but one record for both edits
+  // would hide the payment. So a return to the first value ends the burst.
   if (next.type !== 'edited' || isSameValue(burst.before, next.after)) return false
   return isKeystroke(next) && isSameValue(burst.after, next.before)
 }

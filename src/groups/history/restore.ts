@@ -1,9 +1,13 @@
 /**
- * Brings back what was before a line, so that two people's restores of one line count once.
+ * Undoes one change of an entry, for `history.restore(line)`. A *line* is the verified history
+ * record of that change. An add is undone by a delete, an edit by writing the earlier fields, and a
+ * delete by writing the entry's stored CRDT state back.
  *
- * A deleted entry gets its CRDT state back, with its dots, times and unknown fields. Two copies of a
- * state merge like two replicas. The restore of an edit is an update, which counts under an actor
- * that is derived from the line (`../../store/crdt/actors.ts`).
+ * The hard part is that an undo must count once. Ada lowers a counter from 5 to 2, and she and Ben
+ * both undo that while offline. Two ordinary updates would each add 3, and merge to 8. So both
+ * undos count under the same *actor*, which is derived from the line's id, and a merge keeps one
+ * count for each actor (`../../store/crdt/actors.ts`). Two undos of a delete need no such help:
+ * they write the same state, and equal states merge into one.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { DotNode } from '../../store/api/data-types.ts'
@@ -25,12 +29,14 @@ import { isFieldOrKey } from '../../store/crdt/moves.ts'
 import { validated } from '../../store/crdt/schema.ts'
 import { fieldsOf } from '../../store/support/difference.ts'
 import { isSameValue } from '../../store/support/same-value.ts'
+import { hasFixedFields } from './line.ts'
 import type { PeerHistory } from './queries.ts'
 import type { RecordedList } from './recorded-list.ts'
 
-/** Ends a restore that has nothing to change. */
-class AsBefore extends Error {}
+/** Is thrown inside a write to cancel it, if the entry already is as it was before the change. */
+class NothingToRestore extends Error {}
 
+/** Resolves to false if there was nothing to undo. The undo leaves a history record of its own. */
 export async function restore(
   { reader, recorder }: PeerHistory,
   list: RecordedList,
@@ -42,22 +48,32 @@ export async function restore(
   if (type === 'added')
     return (await recorder.record(list, observe => list.observed(observe).delete(entry))).existed
   if (line.lacksValues === true) throw cannotRestore('Its record lacks the earlier value.')
-  const state = type === 'deleted' ? (await reader.record(list, line))?.body.state : undefined
-  const next = (store: DotStore | undefined, writer: Writer): DotStore => {
-    if (type !== 'deleted') return withEarlierFields(list, line, store, writer)
-    if (store !== undefined) throw new AsBefore()
-    if (state === undefined) throw cannotRestore('Its record has expired, or is of another list.')
-    return decodeStoreText(state)
-  }
+  const deletedState =
+    type === 'deleted' ? (await reader.record(list, line))?.body.state : undefined
+  const restored = (present: DotStore | undefined, writer: Writer): DotStore =>
+    type === 'deleted'
+      ? undeleted(deletedState, present)
+      : withEarlierFields(list, line, present, writer)
   try {
-    await recorder.record(list, observe => list.writeStore(entry, observe, next))
+    await recorder.record(list, observe => list.writeStore(entry, observe, restored))
     return true
   } catch (error) {
-    if (error instanceof AsBefore) return false
+    if (error instanceof NothingToRestore) return false
     throw error
   }
 }
 
+/**
+ * Returns the CRDT state that the record of a delete has kept, unless the entry is back already.
+ */
+function undeleted(deletedState: string | undefined, present: DotStore | undefined): DotStore {
+  if (present !== undefined) throw new NothingToRestore()
+  if (deletedState === undefined)
+    throw cannotRestore('Its record has expired, or is of another list.')
+  return decodeStoreText(deletedState)
+}
+
+/** Returns the entry's CRDT state after an edit that sets the line's fields to their old values. */
 function withEarlierFields(
   { type, options }: RecordedList,
   { id, fields, before }: SignedLine,
@@ -66,33 +82,41 @@ function withEarlierFields(
 ): DotStore {
   if (store === undefined) throw cannotRestore('Its entry is deleted. Restore that from the bin.')
   const present = type.read(store.root)
-  // A record keeps a field that the line lacks, and a map loses the key that the change has added.
-  const isKept = (field: string): boolean =>
-    type.fallbackOf !== undefined || !fields.includes(field)
+  // The change may have added a key to a map. `before` lacks that key, so it is removed here. A
+  // value with fixed fields loses none.
+  const isKept = (field: string): boolean => hasFixedFields(type) || !fields.includes(field)
   const kept = [...(fieldsOf(present) ?? [])].filter(([field]) => isKept(field))
+  // A line without fields has the whole value, such as a text.
   const earlier = fields.length === 0 ? before : { ...Object.fromEntries(kept), ...before }
-  if (isSameValue(earlier, present)) throw new AsBefore()
+  if (isSameValue(earlier, present)) throw new NothingToRestore()
   const value = validated(options.schema, earlier, 'ERR_VALUE_TYPE')
+  const actorOfUndo = `<${id.slice(-12)}`
   return edited(type, store, store.version, value, writer, after => ({
     ...after,
-    root: countedBy(`<${id.slice(-12)}`, store.root, after.root)
+    root: countedBy(actorOfUndo, store.root, after.root)
   }))
 }
 
 /**
- * Moves what an edit has added to each counter to this actor. A merge keeps one count of an actor, so
- * it keeps one of two concurrent restores, also if they have added different amounts.
+ * Returns the tree `after`, in which all that the edit has added to a counter is credited to
+ * `actor`. A merge keeps one count for each actor, so it keeps one of two concurrent undos, also if
+ * they have added different amounts.
  */
 function countedBy(actor: string, before: DotNode, after: DotNode): DotNode {
   return withEachChild(after, (child, name) => {
     const old = childOf(before, name)
     if (child === old) return child
-    if (name !== COUNTER_NODE) return isFieldOrKey(name) ? countedBy(actor, old, child) : child
-    if (sumOf(child.values) === sumOf(old.values)) return child
-    const times = (old.values.find(count => count[ACTOR] === actor)?.[COUNTER] ?? 0) + 1
-    const others = old.values.filter(count => count[ACTOR] !== actor)
-    return leafOf(...others, [actor, times, 0, JSON.stringify(sumOf(child.values) - sumOf(others))])
+    if (name === COUNTER_NODE) return counterWithSum(actor, old, sumOf(child.values)) ?? child
+    return isFieldOrKey(name) ? countedBy(actor, old, child) : child
   })
+}
+
+/** Brings a counter to `sum` by a new count of `actor` alone. Is `undefined` if it has that sum. */
+function counterWithSum(actor: string, { values }: DotNode, sum: number): DotNode | undefined {
+  if (sum === sumOf(values)) return undefined
+  const sequence = (values.find(count => count[ACTOR] === actor)?.[COUNTER] ?? 0) + 1
+  const others = values.filter(count => count[ACTOR] !== actor)
+  return leafOf(...others, [actor, sequence, 0, JSON.stringify(sum - sumOf(others))])
 }
 
 function cannotRestore(reason: string): StoreError {

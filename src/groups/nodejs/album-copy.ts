@@ -1,11 +1,12 @@
 /**
  * Keeps a group's files on an *always-on copy*, which is a server that has joined the group by its
- * link. An *album* is the group's file store at one relay, and a *statement* is a list of the
- * needed files that a member has signed.
+ * link. The copy does not know the app's entries. So it downloads whatever the group's *albums*,
+ * its file stores at the relays, list, and puts back what a relay loses.
  *
- * The copy does not know the app's entries, so it keeps whatever the albums list, and puts back
- * what a relay loses. A relay is not trusted, so a file is deleted only if two statements, at least
- * `graceMs` apart, both omit it. The copy's folder has each file under its name, and `album.json`.
+ * It learns what may go from *statements*, which are lists of the needed files that a member has
+ * signed. Ada deletes a photo, and her next statement omits it. The copy deletes its own file only
+ * if a statement at least `graceMs` later still omits it, so that neither one mistake nor a
+ * dishonest relay can empty it. The copy's folder has each file under its name, and `album.json`.
  */
 import { readFile, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -48,6 +49,7 @@ const graceMs = 30 * 86_400_000
 const storedBytesMax = 64 * 2 ** 30
 const fileBytesMax = 2 ** 30
 
+/** The content of `album.json`. */
 interface Records {
   readonly format: 1
   /** The ids of the group's mailboxes, newest first. */
@@ -97,6 +99,21 @@ export async function keepAlbumCopy(peer: Peer, options: AlbumCopyOptions): Prom
   }
 }
 
+/**
+ * Asks the album of a new link to copy the needed files from the albums of the `earlier` mailboxes,
+ * which saves their upload. The date 0 makes this statement older than every file, so no always-on
+ * copy deletes a file because of it.
+ */
+async function requestTakeover(
+  album: Album,
+  needed: readonly string[],
+  earlier: readonly string[],
+  signal: AbortSignal
+): Promise<void> {
+  const names = [...needed, ...(await album.names(signal))]
+  await syncAlbum(album, { needed: async () => names, from: earlier, wallMs: () => 0 }, signal)
+}
+
 export class AlbumCopy {
   readonly #folder: string
   readonly #invite: Invite
@@ -131,30 +148,34 @@ export class AlbumCopy {
     const storedNames = await this.#storedNames()
     const needed = storedNames.filter(name => unneededSinceMs[name] === undefined)
     const isNewLink = statement === undefined && mailboxes.length > 1
-    // A copy that is a viewer cannot sign a statement, and must still download.
-    if (isNewLink && !isReadOnlySecret(this.#invite.secret)) {
-      // The relay takes the files over from the earlier albums, without an upload. The date 0 makes
-      // this statement older than every file, so no copy deletes a file because of it.
-      const listed = await album.names(signal)
-      const all = async (): Promise<readonly string[]> => [...needed, ...listed]
-      await syncAlbum(album, { needed: all, from: mailboxes.slice(1), wallMs: () => 0 }, signal)
-    }
+    // A copy with a read-only link cannot sign a statement, and must still download.
+    if (isNewLink && !isReadOnlySecret(this.#invite.secret))
+      await requestTakeover(album, needed, mailboxes.slice(1), signal)
     const listed = new Set(await album.names(signal))
-    // Upload the needed files that the relay lacks.
-    const upload = new PacedUpload(album)
-    const steps = { beforePart: async (): Promise<void> => {}, onProgress: (): void => {} }
-    for (const name of needed.filter(each => !listed.has(each))) {
-      const blob = new Blob([await readFile(join(this.#folder, name))])
-      await upload.send(name, blob, steps, signal).catch(onFailure)
-    }
-    // Download the files that this copy lacks.
-    let storedBytes = storedNames.reduce((sum, name) => sum + bytesOfName(name), 0)
     const stored = new Set(storedNames)
-    for (const name of [...listed].filter(each => !stored.has(each))) {
+    const lackingThere = needed.filter(name => !listed.has(name))
+    await this.#uploadAll(album, lackingThere, onFailure, signal)
+    let storedBytes = storedNames.reduce((sum, name) => sum + bytesOfName(name), 0)
+    const lackingHere = [...listed].filter(name => !stored.has(name))
+    for (const name of lackingHere) {
       storedBytes += bytesOfName(name)
       if (storedBytes > storedBytesMax)
         throw new StoreError('ERR_QUOTA', 'An always-on copy keeps at most 64 GiB of files.')
       await this.#download(album, name, signal).catch(onFailure)
+    }
+  }
+
+  async #uploadAll(
+    album: Album,
+    names: readonly string[],
+    onFailure: (error: unknown) => void,
+    signal: AbortSignal
+  ): Promise<void> {
+    const upload = new PacedUpload(album)
+    const steps = { beforePart: async (): Promise<void> => {}, onProgress: (): void => {} }
+    for (const name of names) {
+      const blob = new Blob([await readFile(join(this.#folder, name))])
+      await upload.send(name, blob, steps, signal).catch(onFailure)
     }
   }
 

@@ -1,8 +1,11 @@
 /**
- * Runs an *always-on copy*, which is a server that keeps a group's data, as one of the group's
- * people (`groups/people/`). So it follows the group when the owner replaces the invite link. Its
- * folder has `people.json`, with its key and the newest link, and one storage, which is named after
- * the cluster of the link that it began with.
+ * Runs an *always-on copy*, which is a server that keeps a group's data, so that it follows the
+ * group to a new invite link.
+ *
+ * When Ada removes Ben, the group gets a new link, and only its people are told. So the copy joins
+ * as a person of its own, named "Always-on copy", with the same code as a browser
+ * (`groups/people/`). Its folder has `people.json`, with its key and the newest link, and one
+ * storage, which keeps the name of the link that it began with.
  */
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -96,8 +99,9 @@ export async function followingCopy({
 }
 
 /**
- * Reconciles the operator's link with the stored group. She may still give an earlier link, which
- * changes nothing. A later link counts as her confirmation of that move.
+ * Reconciles the link on the command line with the stored group. The operator's script may still
+ * have a link that the group has left, which changes nothing. A later link counts as her
+ * confirmation that the group has moved.
  */
 function groupFor(invite: Invite, known: KnownGroup | undefined, folder: string): KnownGroup {
   if (known === undefined) return { id, name: '', invite, movingFrom: [] }

@@ -268,8 +268,8 @@ export class DeviceGroups implements InnerGroups {
     // `record` is now either at this very link (`known`), or at a link that `invite` claims to
     // replace.
     const known = hasSameLink(record, { invite }) ? group : undefined
-    // Even a known link may replace another group here: a newcomer may have opened the old link
-    // after the new link, and have made edits there.
+    // Even a known link may replace another group here. Ada has opened the new link first and the
+    // old link later, so she has the group twice, and may have edits under the old link.
     const old = known ? replacedBy(await this.#records.read(), invite) : record
     if (old === undefined || typeof confirm !== 'function') {
       if (known) return known
@@ -357,6 +357,9 @@ export class DeviceGroups implements InnerGroups {
   }
 }
 
+/**
+ * Reports an option such as `files` that is not its module's export, or lacks an option it needs.
+ */
 function checkFeature(
   reader: OptionReader,
   name: (typeof featureNames)[number],
@@ -380,8 +383,8 @@ function checkFeature(
 function recordFor(records: readonly GroupRecord[], invite: Invite): GroupRecord {
   const same = records.find(record => hasSameLink(record, { invite }))
   if (same?.invite.relays.join(' ') === invite.relays.join(' ')) return same
-  // A group with a roster ignores a link's relays. A removed person could send the old secret with
-  // relays of her own, which hide the roster.
+  // A group with a roster ignores a link's relays. After his removal, Ben could send Ada the old
+  // link with a relay of his own, which hides from her that the link was replaced.
   if (same?.invite.roster !== undefined) return same
   // A group without a roster moves to the relays that the link names.
   if (same !== undefined) return { ...same, invite: { ...same.invite, relays: invite.relays } }
@@ -403,8 +406,10 @@ function replacedBy(records: readonly GroupRecord[], invite: Invite): GroupRecor
 
 /**
  * True if the record's link supersedes the link `opened`, so that `join` returns this group.
- * Anybody who has had a link can make up its successor, and send that forgery to a newcomer first.
- * So a link's claim to replace another counts only if the user has confirmed it.
+ *
+ * Anybody who has had a link can make up its successor. Ben could send such a forgery to the
+ * newcomer Ada first, and the real link would then only lead her back to his. So a link's claim to
+ * replace another counts only if the user has confirmed it (`hasMoved`).
  */
 function makesObsolete(record: GroupRecord, opened: Invite): boolean {
   const { invite, hasMoved } = record

@@ -1,7 +1,10 @@
 /**
- * Defines the hooks by which the options `files`, `notifications` and `history` plug into
- * `dynamesh/groups`. This file has only types, so a page loads the code of a feature only if it
- * imports that feature.
+ * Defines the hooks by which a *feature*, which is one of the options `files`, `notifications` and
+ * `history`, plugs into `dynamesh/groups`. This file has only types, so a page loads the code of a
+ * feature only if it imports that feature.
+ *
+ * A *record* is what the browser stores of one group, such as its invite *link*. A device has a
+ * *second storage* of a group if it had opened the group's new link as a group of its own.
  */
 import type { GroupsOptions } from '../../api/groups.ts'
 import type { Invite } from '../../../store/api/invite.ts'
@@ -26,6 +29,10 @@ export interface FeatureDependencies {
 }
 
 export interface FeatureHooks {
+  /**
+   * Only `files` has this. It lets `people` hand over the photos of a removed person's unsent
+   * edits.
+   */
   readonly ofEdits?: FilesOfEdits
   /**
    * Merges the feature's own data of a second storage, which is named after the link `old`. The hook

@@ -1,7 +1,10 @@
 /**
- * Implements `groups.live()`. Tabs tell each other of changes over a BroadcastChannel. A running
- * peer reports its group's progress over that channel too, so a database is read only for a group
- * that is not open.
+ * Implements `groups.live()`, the list of this browser's groups that a home screen shows.
+ *
+ * Each group has a stored *record*, with its name and link, and a *progress*: whether its first
+ * download has ended, and whether it has unsent edits. Tabs tell each other of changes over a
+ * BroadcastChannel. A running peer sends its progress along, so a group's own database is read only
+ * if the group is not open.
  */
 import { webOrigin } from '../../../adapters/system/web-origin.ts'
 import type { Channel } from '../../../dynamo/ports/origin.ts'
@@ -94,6 +97,7 @@ export class GroupList {
     receive({})
   }
 
+  /** Updates the cached progress, reads the records again, and shows the list if it differs. */
   #apply(subscription: Subscription, { cluster = '', progress }: Change): Promise<void> {
     if (progress === undefined) subscription.progressByCluster.delete(cluster)
     else subscription.progressByCluster.set(cluster, Promise.resolve(progress))

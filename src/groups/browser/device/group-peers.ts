@@ -152,6 +152,9 @@ export class GroupPeers {
     return recordWithId(await this.#records.read(), id)
   }
 
+  /**
+   * The options of a peer that joins by `link`, and opens the storage named after `storageLink`.
+   */
   #optionsOf(record: GroupRecord, link: Invite, storageLink: Invite): PeerOptions {
     const storage = this.#records.storageOf(storageLink)
     return { ...this.#options, ...this.inviteOf(link), storage, ...relabelOptions(record) }
@@ -171,18 +174,15 @@ export class GroupPeers {
     }
   }
 
-  /**
-   * Runs `work` under a Web Lock for the move of one group. A tab of release 0.9.0 takes the same
-   * lock, from reading a record until it has moved that record's data.
-   */
+  /** Runs `work` under a Web Lock, so that only one tab at a time merges a group's storages. */
   #whileMoving<Result>({ id }: GroupRecord, work: () => Promise<Result>): Promise<Result> {
     return navigator.locks.request(`${this.#records.name}:moving:${id}`, work)
   }
 
   /** Completes the record after a change of its link, before any peer of the new link runs. */
   async #completeMove(record: GroupRecord): Promise<GroupRecord> {
-    // `withKeptStorage` takes over a move that release 0.9.0 has begun, and leaves any other record
-    // as it is. Each feature then records which links the group has left.
+    // `withKeptStorage` brings a stored record of a half-done move into today's form, and leaves
+    // any other as it is. Each feature then records which links the group has left.
     const completed = (latest: GroupRecord): GroupRecord =>
       this.#features.reduce(
         (updated, feature) => feature.noteLeftLinks?.(updated) ?? updated,
@@ -241,12 +241,13 @@ export class GroupPeers {
     const { peer } = open
     const found = (await this.#records.read()).find(({ id }) => id === open.record.id)
     if (found === undefined || hasSameLink(found, open.record)) return
-    // This does not take the lock of `#whileMoving`, because the lock's holder may be waiting for
-    // this tab. No page of release 0.9.0 can use the storage now.
+    // This does not take the lock of `#whileMoving`, because its holder may be waiting for this
+    // tab.
     const record = await this.#completeMove(found)
     if (!this.#open.has(open)) return
     const { relinking } = PublicPeer.internalsOf(peer).engineLink
-    // Any further edit in a storage that is being set aside would not reach the group either.
+    // Ben was removed and invited again, so this storage is *set aside*: its unsent edits are kept
+    // for an owner, and never sent. A further edit in it would be stranded too, so the peer stops.
     const isSetAside = storagesToMerge(record).some(
       left => left.setAsideByNewerRelease && left.cluster === storageLinkOf(open.record).cluster
     )
@@ -275,14 +276,31 @@ export class GroupPeers {
     })
   }
 
-  /** Reports the peer's progress to the list of groups and to the record, until the peer stops. */
+  /** Keeps a started peer and its record in step, until the peer stops. */
   #track(open: OpenGroup): void {
-    const { peer, record } = open
+    const { peer } = open
     const stopped = new AbortController()
     const check = (): void => void this.#checkLinks(each => each === open)
     this.#open.add(open)
     this.#list.onRecordsChanged(check, stopped.signal)
     check()
+    this.#reportProgress(open)
+    peer.stopped().subscribe(reason => {
+      if (reason === undefined) return
+      this.#open.delete(open)
+      stopped.abort()
+      // A failure to close is ignored here, because the caller of `stop` gets that error.
+      this.#stop(peer).catch(() => undefined)
+    })
+    // A peer keeps running after the site's data was cleared. The record is then stored again,
+    // because the peer's next edits are useless without the secret.
+    peer.addEventListener('storage:reopened', () => void this.#onEmptied(open.record, open.record))
+    peer.addEventListener('storage:forgotten', () => void this.#onEmptied(open.record, undefined))
+  }
+
+  /** Tells the list of groups of unsent edits, and stores which relays have all edits. */
+  #reportProgress(open: OpenGroup): void {
+    const { peer, record } = open
     const group = peer.group({ progress: true })
     const sync = peer.sync()
     let savedRelays = record.syncedRelays?.join()
@@ -310,17 +328,6 @@ export class GroupPeers {
     sync.subscribe(state => {
       if (state === 'saving' && !group.snapshot().isKnown) void reportEarlyEdit()
     })
-    peer.stopped().subscribe(reason => {
-      if (reason === undefined) return
-      this.#open.delete(open)
-      stopped.abort()
-      // A failure to close is ignored here, because the caller of `stop` gets that error.
-      this.#stop(peer).catch(() => undefined)
-    })
-    // A peer keeps running after the site's data was cleared. The record is then stored again,
-    // because the peer's next edits are useless without the secret.
-    peer.addEventListener('storage:reopened', () => void this.#onEmptied(open.record, open.record))
-    peer.addEventListener('storage:forgotten', () => void this.#onEmptied(open.record, undefined))
   }
 
   /**

@@ -96,8 +96,8 @@ export class GroupSync {
   }
 
   async #runPeer(id: string): Promise<string | undefined> {
-    // The link that a tab is joining may replace this group's link. The offline edits must then not
-    // go to the old link.
+    // Ada may just be opening the link that replaces this group's. Her offline edits must then not
+    // go to the old link, which a removed person can read.
     if (await isLocked(this.#records.joiningLock)) return problems.joining
     const record = (await this.#records.read()).find(each => each.id === id)
     if (record === undefined || (await isRunning(databaseOf(this.#records, record))))

@@ -1,4 +1,8 @@
-/** Finds out what the other tabs of this site are doing. */
+/**
+ * Finds out whether another tab of this site runs a group's peer, so that `groups.sync()` leaves
+ * that group to it. The tab that runs a peer holds a Web Lock with the name of the peer's database,
+ * and listens on a BroadcastChannel of that name.
+ */
 import { webOrigin } from '../../../adapters/system/web-origin.ts'
 import { realEnvironment } from '../../../store/support/environment.ts'
 import { pause } from '../../../store/support/pause.ts'
@@ -10,8 +14,8 @@ import { pause } from '../../../store/support/pause.ts'
 const answerMsMax = 2000
 
 /**
- * The ping is a `hello` with a very old version. The tabs of every release answer an older version,
- * and no tab gives up its peer for it (`election.ts`).
+ * Tabs greet each other with their release's version. A tab answers a `hello` with an older version
+ * than its own, and keeps its peer (`election.ts`). So the oldest version works as a ping.
  */
 const ping = { type: 'hello', version: '0.0.0' } as const
 

@@ -1,6 +1,11 @@
 /**
  * Defines the hooks by which the option `people` plugs into `dynamesh/groups`. This file has only
  * types, so a page without that option loads none of its code. `../people` implements the hooks.
+ *
+ * A *record* is what the browser stores of one group. A *roster* is an owner's signed announcement
+ * of the group's members and its new link. A *card* names a device's person inside the group. A
+ * *keyring* shares a person's groups among her devices. Edits are *set aside* if she made them
+ * before her removal, and the group never got them.
  */
 import type { Group, GroupsOptions } from '../../api/groups.ts'
 import type { Invite } from '../../../store/api/invite.ts'

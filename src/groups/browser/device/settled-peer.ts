@@ -1,6 +1,7 @@
 /**
- * Waits until a peer has finished its exchange with its mailboxes. `groups.sync()` and `forget`
- * start a peer only for that exchange.
+ * Waits until a peer has finished its exchange with its *mailboxes*, which are the group's
+ * encrypted logs at its relays. `groups.sync()` and `forget` start a peer only for that exchange,
+ * and stop it afterwards.
  */
 import type { Peer } from '../../../store/api/peer.ts'
 import { realEnvironment } from '../../../store/support/environment.ts'
@@ -28,5 +29,6 @@ function isSettled(peer: Peer): boolean {
   // The group's state and `status()` can lag behind each other, so both must be at rest.
   const states = new Set([mailbox, ...mailboxes.map(({ state }) => state)])
   if (states.has('checking') || states.has('syncing')) return false
+  // If no mailbox works, waiting does not help. If one does, it must have this device's edits.
   return !states.has('synced') || (mailbox === 'synced' && isInMailbox === true)
 }

@@ -1,7 +1,7 @@
 /**
  * Implements the option `files` of `openGroups`. It starts a `RunningFiles`
  * (`groups/files`) beside each group's peer, and keeps the files' state in the group's
- * stored *record*. `groups/features.ts` says when each hook is called.
+ * stored *record*. `../device/features.ts` says when each hook is called.
  *
  * An *album* holds a group's files at one relay, under one invite link. When the group gets a new
  * link, the new album *takes over* the files of the earlier albums. Between two relays, a device
@@ -67,14 +67,14 @@ export function browserFiles(options: GroupFilesOptions): GroupsFeature<'files',
 }
 
 /** Names the storage that has the files of a group's set-aside edits. It is no real link. */
-const asideLinkOf = ({ id, invite }: GroupRecord): Invite => ({
+const setAsideLinkOf = ({ id, invite }: GroupRecord): Invite => ({
   ...invite,
   cluster: `set-aside-${id}`
 })
 
 const isSameCluster = (one: Invite, other: Invite): boolean => one.cluster === other.cluster
 
-/** Notes that the current album has yet to take over the files of these links, newest first. */
+/** Adds links whose files the current album has yet to take over. The newest comes first. */
 function withEarlierLinks(record: GroupRecord, links: readonly Invite[]): GroupRecord {
   const added = links.map(invite => ({
     invite,
@@ -95,13 +95,18 @@ class BrowserFiles implements FeatureHooks {
       throw new StoreError('ERR_OPTIONS', 'files.of takes a peer from groups.open.')
     }
   }
+  /**
+   * The files of edits that the group never got. Ben adds a photo offline, and is removed. If he is
+   * invited again, his old storage is deleted, and those edits are *set aside* with their photos,
+   * so that he can still hand them to an owner.
+   */
   readonly ofEdits: FilesOfEdits = {
     setAside: async (record, old) => {
       const edits = record.setAsideEdits ?? []
       const values = edits.flatMap(({ value = '' }) => fromBase64Url(value) ?? [])
       await this.#withDevice(old, async from => {
         for await (const { row, blob } of filesOfValues(from, values))
-          await this.#withDevice(asideLinkOf(record), to =>
+          await this.#withDevice(setAsideLinkOf(record), to =>
             to.add({ ...row, isSent: false }, blob)
           ).catch((error: unknown) => {
             // On a full disk a cached file may go, because the relay has it.
@@ -116,7 +121,7 @@ class BrowserFiles implements FeatureHooks {
       const files = new Map<string, Blob>()
       for (const link of [
         storageLinkOf(record),
-        ...(record.setAsideEdits ? [asideLinkOf(record)] : [])
+        ...(record.setAsideEdits ? [setAsideLinkOf(record)] : [])
       ])
         await this.#withDevice(link, async device => {
           // The bytes are copied, because the caller may discard the stored file before she saves it.
@@ -132,7 +137,7 @@ class BrowserFiles implements FeatureHooks {
     },
     discard: async record => {
       if (record.setAsideEdits === undefined) return
-      await this.#withDevice(asideLinkOf(record), device => device.clear(() => undefined))
+      await this.#withDevice(setAsideLinkOf(record), device => device.clear(() => undefined))
     }
   }
   readonly #settings: Settings
@@ -216,6 +221,7 @@ class BrowserFiles implements FeatureHooks {
     }
   }
 
+  /** Stores which relays have all files, so that `needsPeer` knows when to carry some. */
   #saveCarriedRelays(record: GroupRecord, relays: readonly string[]): Promise<void> {
     const carriedRelays = relays.length > 1 ? relays : []
     return this.#change(record, latest => {

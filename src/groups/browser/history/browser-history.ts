@@ -1,4 +1,11 @@
-/** Implements the option `history` of `openGroups`. `../device/features.ts` says what each hook does. */
+/**
+ * Implements the option `history` of `openGroups`. It plugs the signed history (`groups/history/`)
+ * into a browser's groups: each peer that starts gets a recorder, which signs with the key of this
+ * device's person.
+ *
+ * A recorder holds the record of typing back until the user pauses. To *flush* it is to store that
+ * record now. `../device/features.ts` says when each hook is called.
+ */
 import { assert } from '../../../dynamo/core/errors.ts'
 import type { GroupHistoryCalls } from '../../api/history.ts'
 import type { Peer } from '../../../store/api/peer.ts'

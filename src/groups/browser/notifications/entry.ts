@@ -1,6 +1,9 @@
 /**
- * An *entry* is what a browser stores for the notices of one group. Pages and the service worker
- * both read entries, so this file imports no code.
+ * An *entry* is the row that a browser stores for the push notifications (*notices*) of one group.
+ * It has three parts: the notice that this device has yet to send, the key with which its service
+ * worker reads the others' notices, and the state of its subscription at the group's relays.
+ *
+ * Pages and the service worker both read entries, so this file imports no code.
  */
 export const databaseName = 'dynamesh-notifications'
 export const entryStore = 'entries'

@@ -1,7 +1,10 @@
 /**
- * Holds a group's *notice*, a push notification for its other members, on this device until the
- * relay's mailbox has the edits that were made before the notice. Otherwise a tap on the notice
- * could open a list that lacks the announced item. Each group has at most one waiting notice.
+ * Holds a group's *notice*, a push notification for its other members, until it may be sent.
+ *
+ * Ada adds "milk" in a tunnel, and her app notifies the group. If that notice overtook her edit,
+ * Ben would tap it and find no milk. So it is stored on her device, and leaves only when a relay's
+ * *mailbox*, which is the group's log of edits, has all edits that came before it. Each group has
+ * at most one waiting notice, which lies in its `Entry` (`entry.ts`).
  */
 import { noticeKeys, pseudonymOf } from '../../notices/keys.ts'
 import { encodeRequest } from '../../../relay-formats/push.ts'
@@ -41,8 +44,8 @@ export class NoticeOutbox {
 
   /**
    * Sends the notice to the first of `relays` that accepts it. One relay is enough, since each
-   * device subscribes at all relays. If the notice still waits afterwards, this resolves to the
-   * reason.
+   * device subscribes at all relays. `cluster` names the link at which the caller's peer runs. If
+   * the notice still waits afterwards, this resolves to the reason.
    */
   async send(
     group: string,
@@ -61,6 +64,7 @@ export class NoticeOutbox {
     // it shows each edit that came before the notice.
     if (!(await storedProgress(this.#records, record)).isInMailbox) return behindEditsProblem
     const keys = noticeKeys(record.invite.secret, cluster)
+    // The link has become read-only, and a viewer cannot notify.
     if (keys === undefined) return this.#remove(group, notice.number)
     const device = pseudonymOf(keys, entry.device)
     const request = encodeRequest(keys, {

@@ -32,8 +32,9 @@ export class PeerCompanion {
   readonly #sending: RepeatedTask
   readonly #renewing: RepeatedTask
   /**
-   * The relays whose mailboxes work. With the option `people`, a mailbox works only after a fresh
-   * check of the roster. So no notice goes to a link that a removal has replaced.
+   * The relays whose mailboxes work. With the option `people`, a mailbox works only after a check
+   * for a newer link. So once Ada has removed Ben, no notice goes to the old link, which he can
+   * read.
    */
   #relays: readonly string[] = []
   /** The value of `#relays` at the last renewal, sorted and joined into one text. */
@@ -152,8 +153,8 @@ export class PeerCompanion {
 
   /**
    * Creates the mailbox of a group that has no data yet, by writing a placeholder. A relay keeps
-   * subscriptions only beside a mailbox, so the founder would otherwise miss the notice of the
-   * group's very first item.
+   * subscriptions only beside a mailbox. Ada creates an empty list and subscribes, and would
+   * otherwise miss the notice of Ben's first item.
    */
   async #makeMailbox(): Promise<void> {
     const peer = this.#peer

@@ -1,13 +1,12 @@
 /**
- * Pure functions that compute a group's next `Entry` when its subscription, its link or its relays
- * change. `subscriptions.ts` stores the results, and sends the requests in them.
+ * Pure functions that compute a group's next `Entry`, which is what this device stores about the
+ * group's push notifications. `subscriptions.ts` stores the results, and sends the requests in
+ * them.
  *
- * A *registration* is this device's signed request to subscribe at the group's relays. A
- * *withdrawal* is the signed request that ends a registration at one relay.
- *
- * An `Entry` is what this device stores about one group's push notifications. Its field `reader`
- * has what the service worker needs to decrypt a notice. Each request has a sequence number, and a
- * registration takes two: its own, and the next for its withdrawal, which is signed in advance.
+ * A *registration* is this device's signed request to subscribe at the group's relays, and a
+ * *withdrawal* is the signed request that ends it at one relay. Both are signed together, with
+ * consecutive sequence numbers. So if Ada leaves a group while offline, her device can delete the
+ * group's secret at once, and still unsubscribe later.
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../../dynamo/core/bytes/hash.ts'

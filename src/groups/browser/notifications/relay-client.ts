@@ -1,6 +1,7 @@
 /**
- * Sends one signed push request to a relay, and classifies the answer. The relay is not trusted, so
- * the size of its answer is limited, and its message is sanitised.
+ * Sends one signed request about push notifications to a relay: to subscribe, to unsubscribe, or to
+ * notify the group. It sorts the answer by what the caller should do next. The relay is not
+ * trusted, so the size of its answer is limited, and its message is sanitised.
  */
 import { boundedFetch } from '../../../adapters/mailbox/bounded-fetch.ts'
 import { markHeader } from '../../../relay-formats/mailbox-http.ts'
@@ -20,7 +21,7 @@ export type Outcome =
     }
 
 const answerBytesMax = 2048
-/** A relay of a release without push answers with this status, as for a malformed request. */
+/** The relay cannot read the request, so a repetition would fail too. */
 const malformedStatus = 400
 
 /**
@@ -37,6 +38,7 @@ export async function askRelay(
   const url = `${base}/mailboxes/${mailbox}/push?action=${action}`
   const request = { url, body, answerBytesMax, signal: undefined }
   const answer = await boundedFetch(request, systemClock()).catch(() => undefined)
+  // An answer without the relay's header comes from something in between, such as a Wi-Fi login.
   if (typeof answer !== 'object' || !answer.headers.has(markHeader))
     return { result: 'away', problem: `The relay ${base} cannot be reached. Check the connection.` }
   if (answer.status === 200) return { result: 'done' }

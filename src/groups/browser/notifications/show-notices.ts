@@ -55,6 +55,7 @@ export function listenForNotices(options: ShowNoticesOptions): void {
 /** A push does not name its group, so this tries the notice key of each group. */
 async function receive(sealed: string, { icon, badge }: ShowNoticesOptions): Promise<void> {
   for (const entry of await readEntries()) {
+    // The entry has no key, or belongs to another service worker of this origin.
     if (entry.reader?.scope !== self.registration.scope) continue
     const notice = await openNotice(entry.reader.noticeKey, sealed)
     if (notice === undefined || !(await hasLink(entry))) continue
@@ -79,9 +80,10 @@ function groupOf(notification: Notification | undefined): string | undefined {
 }
 
 /**
- * Tells the relays of the groups that the user has switched off while she was offline. Their pushes
- * show nothing, and Safari ends the subscription of all groups at the third such push. The next
- * page sends these requests again, and removes them.
+ * Sends the waiting requests to unsubscribe. Ada has switched a group off while offline, so its
+ * relay still pushes. Those pushes show nothing, and at the third such push Safari ends the
+ * subscription of all her groups. So this cannot wait for her next visit, which sends the requests
+ * again and removes them.
  */
 async function sendWithdrawals(): Promise<void> {
   const pending = (await readEntries()).flatMap(({ withdrawals }) => withdrawals)
@@ -98,8 +100,9 @@ async function readEntries(): Promise<readonly Entry[]> {
 }
 
 /**
- * True if the group is still at the link of the entry's key. The group's own record decides, so an
- * old key stops counting in the same transaction that moves the group.
+ * True if the group is still at the link of the entry's key. After his removal Ben still has the
+ * old key, and must not write to Ada's screen with it. The group's own record decides, so that key
+ * stops counting in the same transaction that moves the group.
  */
 async function hasLink({ database, group, reader }: Entry): Promise<boolean> {
   const record = await withStore(database, 'groups', 'readonly', store =>

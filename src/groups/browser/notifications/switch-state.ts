@@ -1,4 +1,8 @@
-/** Derives the `NotificationsState` of one group, which an app shows as an on/off switch. */
+/**
+ * Derives the state of one group's push notifications, which an app shows as an on/off switch. It
+ * combines the browser's permission, the group's stored `record`, and its `entry`, which has the
+ * user's wish and says which relays have confirmed the subscription (`entry.ts`).
+ */
 import type { NotificationsState } from '../../api/notifications.ts'
 import { isReadOnly } from '../../../store/peer/derived-invites.ts'
 import type { GroupRecord } from '../device/group-records.ts'

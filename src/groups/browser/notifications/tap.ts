@@ -1,8 +1,12 @@
 /**
- * Brings up the page of a notification that the user has tapped, and reloads no open page.
+ * Brings up the right page when the user taps a notification, without reloading an open page, which
+ * would lose what she is typing. It tries three things in order:
+ * 1. Focus a window that already shows the address.
+ * 2. Change the fragment of a window that has the same page.
+ * 3. Open a new window.
  *
  * A service worker knows only the address at which a window was loaded, and a router may have led
- * the window elsewhere since. So the service worker asks the page for its address.
+ * the window elsewhere since. So the service worker asks each page for its address.
  */
 
 interface AppWindow {
@@ -47,8 +51,9 @@ async function showInOpenWindow(href: string, windows: Windows): Promise<boolean
     await showing.client.focus()
     return true
   }
-  // Only a change of the fragment keeps the page, and with it the text that somebody is typing.
+  // Only a change of the fragment keeps the page loaded.
   if (!href.includes('#')) return false
+  // A service worker can navigate only the windows that it controls.
   const controlled = await windows.matchAll({ type: 'window' })
   const movable = candidates.find(
     ({ client, address }) =>

@@ -6,7 +6,7 @@
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError } from '../../../dynamo/core/errors.ts'
 import { position } from '../../../dynamo/core/ring/position.ts'
-import { lengthened } from '../../../dynamo/core/versions/context-room.ts'
+import { lengthened } from '../../../dynamo/core/versions/context-capacity.ts'
 import { isWhole } from '../../../dynamo/core/versions/record-values.ts'
 import {
   mergeRecords,

@@ -17,7 +17,7 @@ import { concatBytes, fromMapKey, toHex, toMapKey } from '../../../dynamo/core/b
 import { encodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
 import { sha256 } from '../../../dynamo/core/bytes/hash.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
-import { lengthened } from '../../../dynamo/core/versions/context-room.ts'
+import { lengthened } from '../../../dynamo/core/versions/context-capacity.ts'
 import { isWhole } from '../../../dynamo/core/versions/record-values.ts'
 import { mergeRecords, type StoredRecord } from '../../../dynamo/core/versions/record.ts'
 import type { StorageRow } from '../../../dynamo/ports/storage.ts'

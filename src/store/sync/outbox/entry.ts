@@ -19,7 +19,7 @@ import { seenWritesMax, seriesMax } from '../../../dynamo/core/limits.ts'
 import { beginningFirst } from '../../../dynamo/core/versions/put-beginning.ts'
 import { covers, joinContexts } from '../../../dynamo/core/versions/causal-context.ts'
 import { unknownDot, type Dot } from '../../../dynamo/core/versions/dot.ts'
-import { isTooOldFor } from '../../../dynamo/core/versions/context-room.ts'
+import { isTooOldFor } from '../../../dynamo/core/versions/context-capacity.ts'
 import { hybridTime } from '../../../dynamo/core/versions/hybrid-clock.ts'
 import {
   expiring,

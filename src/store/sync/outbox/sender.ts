@@ -22,7 +22,7 @@
 import { backoffMs } from '../../../dynamo/core/backoff.ts'
 import { isStoreError } from '../../../dynamo/core/errors.ts'
 import { outboxInFlightMax, timeoutMsMax } from '../../../dynamo/core/limits.ts'
-import { actorsMaxOf } from '../../../dynamo/core/versions/context-room.ts'
+import { actorsMaxOf } from '../../../dynamo/core/versions/context-capacity.ts'
 import { DeadlineQueue } from '../../../dynamo/core/containers/deadline-queue.ts'
 import { none } from '../../../dynamo/core/containers/short-list.ts'
 import { emptyRecord, type WholeRecord } from '../../../dynamo/core/versions/record.ts'

@@ -5,7 +5,7 @@ import type { Actor, RequestId } from '../../../../src/dynamo/core/identifiers.t
 import { longContextActorsMax } from '../../../../src/dynamo/core/limits.ts'
 import { truncated } from '../../../../src/dynamo/core/versions/causal-context.ts'
 import { isLong } from '../../../../src/dynamo/core/versions/long-contexts.ts'
-import { lengthened } from '../../../../src/dynamo/core/versions/context-room.ts'
+import { lengthened } from '../../../../src/dynamo/core/versions/context-capacity.ts'
 import { recordHash } from '../../../../src/dynamo/core/versions/record-hash.ts'
 import { mergeRecords, type StoredRecord } from '../../../../src/dynamo/core/versions/record.ts'
 import { vectorOf } from '../../../../src/dynamo/core/versions/version-vector.ts'
