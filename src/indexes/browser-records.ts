@@ -1,4 +1,10 @@
-/** Keeps the indexes of one storage in an IndexedDB database of their own, which all tabs share. */
+/**
+ * Implements `IndexRecords`, the small key-value store that holds a device's indexes, on IndexedDB.
+ *
+ * The indexes of one peer's storage have a database of their own, which all tabs share. It is only
+ * a cache of what the peer stores. So its writes need not be durable, and a sign-out or a full disk
+ * can delete it at any time.
+ */
 import { connectIfThere } from '../adapters/indexeddb/existing-database.ts'
 import { indexDatabaseOf } from '../adapters/indexeddb/index-databases.ts'
 import { reading, resultOf } from '../adapters/indexeddb/requests.ts'
@@ -13,18 +19,17 @@ const rangeOf = (prefix: string): IDBKeyRange => IDBKeyRange.bound(prefix, `${pr
 
 export function browserRecords(location: string): IndexRecords {
   const name = indexDatabaseOf(location)
-  // A closed connection is not replaced. Otherwise a sign-out's deletion could be undone.
-  const yielding = <Database extends IDBDatabase | undefined>(database: Database): Database => {
-    database?.addEventListener('versionchange', () => database.close())
-    return database
-  }
   let connection: Promise<IDBDatabase | undefined> | undefined
   let isClosed = false
-  /** Only a write creates the database, so it never exists before that of its storage. */
+  /**
+   * Only a write creates the database, so it never exists before the peer's own. A connection that
+   * was closed is not replaced: if Ada signs out in another tab, this tab must not create her
+   * indexes anew.
+   */
   const connect = (mayCreate: boolean): Promise<IDBDatabase | undefined> =>
     (connection = Promise.resolve(connection).then(async database => {
       if (database !== undefined || isClosed) return database
-      return yielding(await (mayCreate ? create(name) : connectIfThere(name)))
+      return closingOnRequest(await (mayCreate ? create(name) : connectIfThere(name)))
     }))
   const read = async <Result>(
     ask: (store: IDBObjectStore) => Promise<Result[]>
@@ -47,17 +52,27 @@ export function browserRecords(location: string): IndexRecords {
   }
 }
 
+/** Closes the connection when another tab wants to delete the database, which would else wait. */
+function closingOnRequest(database: IDBDatabase | undefined): IDBDatabase | undefined {
+  database?.addEventListener('versionchange', () => database.close())
+  return database
+}
+
 function create(name: string): Promise<IDBDatabase> {
   const opening = indexedDB.open(name, 1)
   opening.onupgradeneeded = () => opening.result.createObjectStore(storeName)
   return resultOf(opening)
 }
 
+/**
+ * Makes all changes in one transaction. Resolves to false, and writes nothing, if the record that
+ * `expected` names has another value. That is a compare-and-swap.
+ */
 async function write(
   database: IDBDatabase,
   { expected, clearedPrefix, records }: RecordChange
 ): Promise<boolean> {
-  // A commit that a power cut takes is made again from the feed.
+  // If a power cut loses this write, the index catches up from the list's change feed again.
   const transaction = database.transaction(storeName, 'readwrite', { durability: 'relaxed' })
   const done = unwatched(completion(transaction))
   const store = transaction.objectStore(storeName)

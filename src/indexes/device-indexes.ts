@@ -1,4 +1,10 @@
-/** What the indexes of one peer share: their records, and the news of this tab's writes. */
+/**
+ * What all indexes of one peer share. That is the key-value store in which they lie (`records`),
+ * and one subscription to the peer's writes, which is passed on to the indexes of the written list.
+ * An index needs that to show Ada's own edit before the list's change feed brings it.
+ *
+ * This file also deletes the indexes that nobody uses any more.
+ */
 import { isStoreError, StoreError } from '../dynamo/core/errors.ts'
 import { isFullyReplicated } from '../dynamo/core/ring/full-replication.ts'
 import { partsOf } from '../dynamo/core/ring/two-part-key.ts'
@@ -13,17 +19,21 @@ import { browserRecords } from './browser-records.ts'
 /** The number of the stored format (`README.md`). */
 const format = 1
 const dayMs = 86_400_000
-/** An index that no page has opened for so long is deleted, as that of an earlier version is. */
+/**
+ * An unused index is deleted after this time. An app leaves one behind when it raises a `version`.
+ */
 const unusedMsMax = 30 * dayMs
 /** Begins the key of the record that says when an index was last opened. Its prefix follows. */
 const usedMark = 'used '
 
-/** A running index, as its peer's writes and events reach it. */
+/** How a running index hears of changes to its list. */
 export interface ListListener {
   readonly list: string
+  /** This tab has written the entry. `dot` is the id of that write, if it is known. */
   written(id: string, dot: string | undefined): void
   /** The peer has reported a change of its own copy, or of its outbox. */
   changed(id: string): void
+  /** This tab has cleared the list. */
   cleared(): void
   /** Commits what is in memory only. It never rejects. */
   flush(): Promise<void>
@@ -59,18 +69,20 @@ export class DeviceIndexes {
         await close()
       })
     followOwnWrites(engineLink, {
-      written: (key, dot) => this.#tell(key, (listener, id) => listener.written(id, dot)),
+      written: (key, dot) => this.#notifyList(key, (listener, id) => listener.written(id, dot)),
       cleared: list => {
         for (const listener of this.listeners)
           if (listener.list === textOf(list)) listener.cleared()
       }
     })
-    // A full replica takes writes at once, so its feed has all that `key:changed` would say.
+    // A full replica applies each write at once, so its change feed has all that `key:changed`
+    // would say. Only a refused write is news to it.
     peer.addEventListener(this.isFullReplica ? 'write:refused' : 'key:changed', ({ detail }) =>
-      this.#tell(detail.key, (listener, id) => listener.changed(id))
+      this.#notifyList(detail.key, (listener, id) => listener.changed(id))
     )
   }
 
+  /** True if this peer stores every key itself, as a member of a group does. */
   get isFullReplica(): boolean {
     const { peer } = this
     return (
@@ -85,15 +97,18 @@ export class DeviceIndexes {
   }
 
   /**
-   * What the keys of an index's records begin with. It has the peer's id, so that nobody is shown the
-   * rows of an earlier user of the storage's name.
+   * What the keys of an index's records begin with. It has the peer's id. So if Ben signs in under
+   * the same storage name after Ada, he is never shown the rows of her index.
    */
   prefixOf(identity: string): string {
     return `${this.peer.peerId} ${format} ${identity} `
   }
 
-  /** Notes that an index is in use, and deletes those that are not. Once a day is enough. */
-  async noteUse(records: IndexRecords, prefix: string): Promise<void> {
+  /**
+   * Stores that this index is in use, at most once a day. It then deletes the indexes that are
+   * unused, or that belong to another peer.
+   */
+  async recordUse(records: IndexRecords, prefix: string): Promise<void> {
     const { nowMs } = this
     const [usedAt] = await records.read([usedMark + prefix])
     if (typeof usedAt === 'number' && Math.abs(nowMs - usedAt) < dayMs) return
@@ -102,12 +117,14 @@ export class DeviceIndexes {
     const times = await records.read(keys)
     for (const [at, key] of keys.entries()) {
       const other = key.slice(usedMark.length)
-      if (!other.startsWith(this.peer.peerId) || nowMs - Number(times[at]) > unusedMsMax)
+      const isOfOtherPeer = !other.startsWith(this.peer.peerId)
+      const isUnused = nowMs - Number(times[at]) > unusedMsMax
+      if (isOfOtherPeer || isUnused)
         await records.write({ clearedPrefix: other, records: [[key, undefined]] })
     }
   }
 
-  #tell(key: Uint8Array, tell: (listener: ListListener, id: string) => void): void {
+  #notifyList(key: Uint8Array, tell: (listener: ListListener, id: string) => void): void {
     const [list, id] = partsOf(key)?.map(part => textOf(part)) ?? []
     if (id === undefined) return
     for (const listener of this.listeners) if (listener.list === list) tell(listener, id)

@@ -1,30 +1,42 @@
-/** Computes what one entry contributes to an index. */
+/**
+ * Computes the *rows* that one entry contributes to an index. It decodes the entry, calls the app's
+ * function `keys`, and encodes each key together with the entry's id as one sortable text
+ * (`key-order.ts`).
+ *
+ * An entry that cannot be decoded, or for which `keys` throws, gets an error in place of rows. So
+ * one bad entry, which any member can write, does not stop the index.
+ */
 import { isStoreError, StoreError } from '../dynamo/core/errors.ts'
 import type { Collection } from '../store/api/collections.ts'
 import type { RangeEntry, SiblingInfo } from '../store/api/requests.ts'
 import { kindOf, reasonOf } from '../store/support/text.ts'
 import { encodeKey, rowEndOf } from './key-order.ts'
-import type { Breathe } from './sorted-rows.ts'
+import type { MaybeYield } from './sorted-rows.ts'
 import type { IndexDefinition, IndexKey } from './types.ts'
 
 const keysPerEntryMax = 10_000
-/** A text takes its length and two more, and a number nine. */
+/** The limit of an encoded key. A text part takes its length plus two, and a number takes nine. */
 const keyCharactersMax = 2048
 
 export interface EntryRows {
   readonly id: string
   readonly rows: readonly string[]
-  /** The writes that the rows were computed from. */
+  /** The ids of the writes that the rows were computed from. Equal dots mean an equal value. */
   readonly dots: readonly string[]
   readonly error: StoreError | undefined
-  /** When the first of its values expires while another one stays, or else `Infinity`. */
+  /**
+   * When an expiry will change the rows or the error, or else `Infinity`. An entry that expires as
+   * a whole needs no such time, because each of its rows has the expiry.
+   */
   readonly changesAt: number
 }
 
+/** The rows of an entry, with its decoded value. */
 export interface IndexedItem<Value> extends EntryRows {
   readonly item: ReturnType<Collection<Value>['decode']>
 }
 
+/** Computes an entry's rows from its *siblings*, which are its concurrent stored values. */
 export type Indexer<Value> = (id: string, siblings: readonly SiblingInfo[]) => IndexedItem<Value>
 
 export function indexer<Value>(
@@ -34,13 +46,9 @@ export function indexer<Value>(
   return (id, siblings) => {
     const item = collection.decode(id, siblings)
     const { value, error: readError, ...rest } = item
-    let [firstExpiry, lastExpiry] = [Infinity, 0]
-    for (const { value: bytes, expiresAt = Infinity } of siblings) {
-      if (bytes === undefined) continue
-      firstExpiry = Math.min(firstExpiry, expiresAt)
-      lastExpiry = Math.max(lastExpiry, expiresAt)
-    }
-    let [rows, error]: [readonly string[], StoreError | undefined] = [[], readError]
+    const { firstExpiry, lastExpiry } = expiriesOf(siblings)
+    let rows: readonly string[] = []
+    let error = readError
     try {
       if (value !== undefined)
         rows = rowsOf(keys(value, { id, siblings, ...rest }), rowEndOf(id, lastExpiry))
@@ -51,22 +59,34 @@ export function indexer<Value>(
         { cause }
       )
     }
-    // The error of an entry ends with its expiry too, and has no row that could say so.
+    // If one sibling expires before another, the merged value changes then. An error may end at
+    // that time too, and has no row that could carry its expiry.
     const changesAt = firstExpiry < lastExpiry || error !== undefined ? firstExpiry : Infinity
     return { id, rows, dots: siblings.map(({ dot }) => dot), error, changesAt, item }
   }
 }
 
-/** An item whose name is no text is no entry of a collection. */
+/** When the first and the last of an entry's values expire. Deletes do not count. */
+function expiriesOf(siblings: readonly SiblingInfo[]): { firstExpiry: number; lastExpiry: number } {
+  let [firstExpiry, lastExpiry] = [Infinity, 0]
+  for (const { value, expiresAt = Infinity } of siblings) {
+    if (value === undefined) continue
+    firstExpiry = Math.min(firstExpiry, expiresAt)
+    lastExpiry = Math.max(lastExpiry, expiresAt)
+  }
+  return { firstExpiry, lastExpiry }
+}
+
+/** Indexes a page of a list. An item whose name is no text is no entry, and is skipped. */
 export async function indexAll<Value>(
   index: Indexer<Value>,
   items: readonly RangeEntry[],
-  breathe: Breathe
+  maybeYield: MaybeYield
 ): Promise<readonly EntryRows[]> {
   const entries: EntryRows[] = []
   for (const { itemText, siblings } of items) {
     if (itemText !== undefined) entries.push(index(itemText, siblings))
-    const paused = breathe()
+    const paused = maybeYield()
     if (paused !== undefined) await paused
   }
   return entries
@@ -91,9 +111,12 @@ function rowsOf(keys: unknown, rowEnd: string): readonly string[] {
   return [...rows]
 }
 
-/** True if stored rows could not stand for the entry in a later visit, which must read it again. */
-export const needsReading = ({ error, changesAt }: EntryRows): boolean =>
+/**
+ * True if the entry's rows cannot be stored, because it has an error or will change by an expiry.
+ * Each visit then reads the entry again.
+ */
+export const mustBeReread = ({ error, changesAt }: EntryRows): boolean =>
   error !== undefined || changesAt !== Infinity
 
-export const isSameTexts = (a: readonly string[], b: readonly string[]): boolean =>
+export const hasSameItems = (a: readonly string[], b: readonly string[]): boolean =>
   a.length === b.length && a.every(text => b.includes(text))

@@ -1,4 +1,12 @@
-/** `indexOf`: the public calls of an index. `README.md` says how they work. */
+/**
+ * Implements `indexOf`, a secondary index of one list on this device. This file has its public
+ * calls. Each checks its options, and runs a query (`queries.ts`) on the `RunningIndex`, which the
+ * first call starts.
+ *
+ * A call that returns a promise waits until the index is *whole*, so that it has been through the
+ * entire list, and *settled*, so that it has all that the device can know now. A live value does
+ * not wait, and shows what there is. `README.md` has the design.
+ */
 import { StoreError } from '../dynamo/core/errors.ts'
 import type { Collection } from '../store/api/collections.ts'
 import { PublicPeer } from '../store/peer/peer.ts'
@@ -21,10 +29,13 @@ import type {
   IndexProgress
 } from './types.ts'
 
-/** Each index that is in use follows a feed until its peer stops. */
+/** Indexes are limited, because each one in use follows its list's changes until its peer stops. */
 const indexesMax = 1024
 
 const devices = new WeakMap<object, DeviceIndexes>()
+/**
+ * The indexes that each peer has handed out, so that a component can call `indexOf` in each render.
+ */
 const indexesOfPeers = new WeakMap<object, Map<string, unknown>>()
 
 /**
@@ -70,12 +81,13 @@ function deviceOf(peer: PublicPeer): DeviceIndexes {
   return device
 }
 
+/** The public object. `start` returns the running index, and starts it if need be. */
 function callsOf<Value>(
   collection: Pick<Collection<Value>, 'liveEntry'>,
   start: () => RunningIndex<Value>
 ): Index<Value> {
-  const listing = ['reverse', 'limit']
-  /** Runs a query on a whole and settled index. It runs again if a reset has come in between. */
+  const listOptions = ['reverse', 'limit']
+  /** Runs a query on a whole and settled index, and again if the index has restarted meanwhile. */
   const whenWhole = async <Result>(
     signal: AbortSignal | undefined,
     query: (running: RunningIndex<Value>) => Promise<Result>
@@ -84,9 +96,9 @@ function callsOf<Value>(
     const isReady = (): boolean => running.isWhole && running.isSettled
     for (;;) {
       await until(running, isReady, signal)
-      const { unsettlings } = running
+      const { generation } = running
       const result = await untilAborted([signal], () => query(running))
-      if (result !== undefined && isReady() && running.unsettlings === unsettlings) return result
+      if (result !== undefined && isReady() && running.generation === generation) return result
     }
   }
   const noEntries: IndexEntries<Value> = {
@@ -103,16 +115,16 @@ function callsOf<Value>(
   }
   return {
     entries: async options => {
-      const query = checkQuery('entries', options, [...listing, 'signal'])
+      const query = checkQuery('entries', options, [...listOptions, 'signal'])
       const { changesAt: _, ...result } = await whenWhole(query.signal, running =>
         findEntries(running, query)
       )
       return result
     },
     keys: async options => {
-      const query = checkQuery('keys', options, [...listing, 'signal'])
+      const query = checkQuery('keys', options, [...listOptions, 'signal'])
       const { rows, isWhole, hasMore, unreadable } = await whenWhole(query.signal, running =>
-        findRows(running, query, false)
+        findRows(running, query, 'each key')
       )
       return {
         keys: rows.map(({ id, row }) => ({ key: keyOfRow(row), id })),
@@ -123,10 +135,11 @@ function callsOf<Value>(
     },
     count: async options => {
       const query = checkQuery('count', options, ['signal'])
-      return (await whenWhole(query.signal, running => findRows(running, query, true))).rows.length
+      return (await whenWhole(query.signal, running => findRows(running, query, 'each entry'))).rows
+        .length
     },
     live: options => {
-      const query = checkQuery('live', options, listing)
+      const query = checkQuery('live', options, listOptions)
       const indexed = liveQuery(start, noEntries, (running, read, { entries }) =>
         findEntries(running, query, read, entries)
       )
@@ -138,7 +151,7 @@ function callsOf<Value>(
         start,
         { count: 0, isWhole: false },
         async running => {
-          const { rows, isWhole, changesAt } = await findRows(running, query, true)
+          const { rows, isWhole, changesAt } = await findRows(running, query, 'each entry')
           return { count: rows.length, isWhole, changesAt }
         }
       )

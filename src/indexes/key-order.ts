@@ -1,7 +1,9 @@
 /**
- * Encodes keys as texts that sort like the keys, so that rows need no comparator and a range is two
- * texts. `README.md` has the format. A *row* is an encoded key, a NUL, the encoded id of its
- * entry, and the entry's expiry if it has one.
+ * An order-preserving encoding of index keys. A key such as `['dose', 7]` becomes a text that sorts
+ * as the key does. So an index is just a sorted set of texts, and a query is a range of them.
+ *
+ * Each part of a key is a tag for its type, and then its value. A *row* is an encoded key, a NUL,
+ * the encoded id of its entry, and the entry's expiry if it has one. `README.md` has the format.
  */
 import { StoreError } from '../dynamo/core/errors.ts'
 import { kindOf } from '../store/support/text.ts'
@@ -17,13 +19,18 @@ export interface Span {
 const tags = { null: 'a', false: 'b', true: 'c', number: 'd', string: 'e' } as const
 /** It sorts after the first character of every part. */
 const afterTags = 'f'
+/** Ends a text. It sorts below all characters of one, so "ab" comes before "abc". */
 const textEnd = '\x01'
 const escape = '\x02'
+/** Ends the key in a row. It sorts below all tags, so a key comes before those that extend it. */
 const idMark = '\0'
 
 const float = new DataView(new ArrayBuffer(8))
 
-/** The bytes of a double sort like its value once the sign, or all of a negative one, is flipped. */
+/**
+ * Writes the eight bytes of a double so that they sort like its value. A positive number gets its
+ * sign bit flipped, and a negative number all of its bits.
+ */
 function encodeNumber(number: number): string {
   // Adding zero turns -0 into 0.
   float.setFloat64(0, number + 0)
@@ -40,13 +47,16 @@ function decodeNumber(row: string, start: number): number {
   return float.getFloat64(0)
 }
 
-/** A text without its end, in which the three lowest characters are escaped. */
-function openText(text: string): string {
+/**
+ * A text without `textEnd`, which so is a prefix of all texts that begin with it. The three lowest
+ * characters have a meaning here, and are escaped.
+ */
+function unterminatedText(text: string): string {
   return tags.string + text.replaceAll(/[\0-\x02]/g, low => escape + String(low.charCodeAt(0)))
 }
 
 function encodePart(part: unknown): string {
-  if (typeof part === 'string') return openText(part) + textEnd
+  if (typeof part === 'string') return unterminatedText(part) + textEnd
   if (typeof part === 'number' && !Number.isNaN(part)) return encodeNumber(part)
   if (typeof part === 'boolean') return part ? tags.true : tags.false
   if (part === null) return tags.null
@@ -105,7 +115,7 @@ function after(start: string): string {
   return kept.slice(0, -1) + String.fromCharCode(kept.charCodeAt(kept.length - 1) + 1)
 }
 
-/** The rows whose keys are in a range. */
+/** The span of the rows that a query matches: those with its prefix, within `from` and `to`. */
 export function spanOf(range: {
   readonly prefix?: unknown
   readonly startsWith?: string | undefined
@@ -113,7 +123,8 @@ export function spanOf(range: {
   readonly to?: unknown
 }): Span {
   const prefix = encodeKey(range.prefix ?? [])
-  const start = range.startsWith === undefined ? prefix : prefix + openText(range.startsWith)
+  const start =
+    range.startsWith === undefined ? prefix : prefix + unterminatedText(range.startsWith)
   const end = range.startsWith === undefined ? prefix + afterTags : after(start)
   const from = encodeKey(range.from ?? [])
   const to = range.to === undefined ? end : encodeKey(range.to)

@@ -1,10 +1,16 @@
-/** Indexes the cached copies of a list in memory, for a client that reaches no server. */
+/**
+ * Builds an index in memory from the device's cached copies of a list.
+ *
+ * An index normally follows the list's change *feed*, which comes from a server. Ada opens the app
+ * on a train, so there is no feed. Her stored index may be older than her cached copies, because it
+ * is only updated while a page uses it. This scan then stands in for it (`running-index.ts`).
+ */
 import { isStoreError } from '../dynamo/core/errors.ts'
 import type { RangeResult } from '../store/api/requests.ts'
 import type { DeviceIndexes } from './device-indexes.ts'
 import { indexAll, type Indexer } from './entry-rows.ts'
 import { memoryRecords } from './memory-records.ts'
-import type { Breathe } from './sorted-rows.ts'
+import type { MaybeYield } from './sorted-rows.ts'
 import { StoredIndex } from './stored-index.ts'
 
 const pageEntries = 500
@@ -17,11 +23,13 @@ interface ScannedList<Value> {
   readonly isCurrent: boolean
 }
 
-/** Resolves to `undefined` if the device lacks a part of the list, or the feed is quicker. */
+/**
+ * Resolves to `undefined` if the device lacks a part of the list, or if the feed catches up first.
+ */
 export async function scanList<Value>(
   source: ScannedList<Value>,
   signal: AbortSignal,
-  breathe: Breathe
+  maybeYield: MaybeYield
 ): Promise<StoredIndex | undefined> {
   const scanned = new StoredIndex(memoryRecords(), '')
   let from: Uint8Array | undefined
@@ -32,13 +40,15 @@ export async function scanList<Value>(
     if (page?.isWhole !== true || source.isCurrent) return undefined
     from = page.next
     const state = { cursor: '', reset: false, isCurrent: from === undefined }
-    await scanned.apply(state, await indexAll(source.index, page.entries, breathe), breathe)
-    // A commit splits the pages, so that no sort holds the thread for long.
-    await scanned.commit(String(scanned.state.entries), breathe)
+    await scanned.apply(state, await indexAll(source.index, page.entries, maybeYield), maybeYield)
+    // A commit splits the index's pages, so that no later sort holds the thread for long. Its
+    // revision only has to differ from the last one.
+    await scanned.commit(String(scanned.state.entries), maybeYield)
   } while (from !== undefined)
   return scanned
 }
 
+/** Turns the error of an offline device that has no copy into `undefined`, and throws any other. */
 export function unlessUnknown(error: unknown): undefined {
   if (isStoreError(error) && error.code === 'ERR_NOT_KNOWN_YET') return undefined
   throw error

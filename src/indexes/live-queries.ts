@@ -1,4 +1,10 @@
-/** Runs a query again whenever its index has changed, as a live value. */
+/**
+ * Turns a query of an index into a live value. While it has a subscriber, one loop runs the query,
+ * shows the result if it differs, and sleeps until the index changes or an entry expires.
+ *
+ * An index is *whole* once it has been through its entire list, and *settled* while it has all that
+ * the device can know (`running-index.ts`).
+ */
 import { isStoreError } from '../dynamo/core/errors.ts'
 import type { Known } from '../store/api/collections.ts'
 import { isForgotten } from '../store/engine/runtime/stop-reason.ts'
@@ -9,11 +15,15 @@ import type { ReadEntries } from './queries.ts'
 import type { RunningIndex } from './running-index.ts'
 
 const retryMs = 1000
-/** A query during a build would otherwise run after each page of the feed. */
+/** Throttles a query while the index is being built, or it would run after each page of entries. */
 const buildPauseMs = 250
 /** Timers overflow after 24 days. */
 const sleepMsMax = 3_600_000
 
+/**
+ * `read` caches entries from one run to the next, and `before` is the state that is shown. The
+ * result's `changesAt` is the time at which an expiry may change it.
+ */
 export type LiveQuery<Value, State> = (
   running: RunningIndex<Value>,
   read: ReadEntries<Value>,
@@ -46,7 +56,8 @@ export function liveQuery<Value, State extends { readonly isWhole: boolean }>(
     }
     running.watchers.add(watcher)
     signal.addEventListener('abort', () => woken.abort())
-    // Stored rows may be outdated. They are better than none, but not than what was shown since.
+    // An unsettled index may be outdated. At the start its rows are better than nothing. But once
+    // Ada has seen a settled result, a restart of the index must not show her an older one.
     let hasSettled = false
     while (!signal.aborted && !stopped.aborted) {
       woken = new AbortController()
@@ -54,8 +65,9 @@ export function liveQuery<Value, State extends { readonly isWhole: boolean }>(
       try {
         const { changesAt = Infinity, ...state } = await query(running, read, shown)
         const { isSettled, isWhole, error } = running
+        const mayBeStepBack = hasSettled && !isSettled && isWhole
         if (error !== undefined) show({ ...shown, error })
-        else if (isSettled || !hasSettled || !isWhole)
+        else if (!mayBeStepBack)
           show({ ...(state as unknown as State), isKnown: true, error: undefined })
         hasSettled ||= isSettled
         sleepMs = Math.min(sleepMs, Math.max(changesAt - running.device.nowMs, 1))
@@ -70,12 +82,16 @@ export function liveQuery<Value, State extends { readonly isWhole: boolean }>(
     }
     running.watchers.delete(watcher)
     const reason = running.device.peer.stopped().snapshot()
+    // The peer has stopped. Its last result stays on the screen, unless its data was deleted.
     if (reason !== undefined) show({ ...(isForgotten(reason) ? unknown : shown), error: reason })
   }
   return live(unknown, (set, signal) => void follow(set, signal))
 }
 
-/** Errors are compared by their messages, because each read of an entry makes a new one. */
+/**
+ * Compares two results. The errors of unreadable entries are compared by their messages, because
+ * each read makes a new error object.
+ */
 function isSameState(a: object, b: object): boolean {
   const comparable = (state: object): unknown =>
     Object.values(state).map((field: unknown) =>
@@ -85,5 +101,6 @@ function isSameState(a: object, b: object): boolean {
           )
         : field
     )
+  // The spread gives the fields of `a` the order that they have in `b`.
   return isSameData(comparable({ ...b, ...a }), comparable(b))
 }

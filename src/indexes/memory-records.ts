@@ -1,4 +1,8 @@
-/** Keeps an index in memory: for a peer without a disk, for encrypted values, and on a full disk. */
+/**
+ * Implements `IndexRecords`, the key-value store that holds an index, in memory. It serves a peer
+ * without a disk, an index whose disk has failed, and an encrypted collection, whose index keys
+ * must not reach the disk as plain text.
+ */
 import type { IndexRecords } from '../store/extension/index-records.ts'
 
 export function memoryRecords(): IndexRecords {

@@ -1,7 +1,10 @@
 /**
- * Shows this tab's edits in a live result within their calls. An index learns of an edit only when
- * its call ends, and a text field that is bound to such a late value loses letters. So each shown
- * entry takes its value from `liveEntry`, and the index decides only the order and the members.
+ * Makes a live result of an index show this tab's edits at once.
+ *
+ * An index learns of an edit only when its call ends. If Ada types into a field that is bound to
+ * such a late value, the field jumps back and loses letters. The collection's `liveEntry` shows an
+ * edit within its call. So the index decides only which entries are shown and in which order, and
+ * each of them takes its value from `liveEntry`.
  */
 import type { Collection, LiveEntry } from '../store/api/collections.ts'
 import { live, type Live } from '../store/support/live.ts'
@@ -23,6 +26,7 @@ export function withOptimisticEntries<Value>(
   const shown: Live<LiveIndexEntries<Value>> = live(indexed.snapshot(), (set, signal) => {
     const followed = new Map<string, Followed<Value>>()
     let lastResult: LiveIndexEntries<Value> | undefined
+    /** An unchanged entry stays the same object, and so does an unchanged array, as React needs. */
     const show = (): void => {
       const [result, before] = [indexed.snapshot(), shown.snapshot().entries]
       const earlier = new Map(before.map(entry => [entry.id, entry]))
@@ -38,7 +42,11 @@ export function withOptimisticEntries<Value>(
       set({ ...result, entries: isSame ? before : entries })
     }
     const followOnly = (ids: ReadonlySet<string>): void => {
-      for (const [id, { stop }] of followed) if (!ids.has(id) && followed.delete(id)) stop()
+      for (const [id, { stop }] of followed) {
+        if (ids.has(id)) continue
+        followed.delete(id)
+        stop()
+      }
       for (const id of ids) {
         if (followed.has(id)) continue
         const entry = collection.liveEntry(id)
@@ -57,7 +65,9 @@ export function withOptimisticEntries<Value>(
   return shown
 }
 
-/** Returns `undefined` for an entry that is deleted. */
+/**
+ * The indexed entry with its live value, if that is known. Is `undefined` if the entry is deleted.
+ */
 function latestOf<Value>(
   indexed: IndexEntry<Value>,
   latest: LiveEntry<Value> | undefined

@@ -1,4 +1,11 @@
-/** Answers a query from an index as it is now: its stored rows, with the overlay on top. */
+/**
+ * Answers a query from an index as it is now.
+ *
+ * An index is a sorted set of *rows*, each of which is a key with its entry's id (`key-order.ts`).
+ * Most rows are stored. Those of the entries that this device has just edited are in the in-memory
+ * *overlay* (`overlay.ts`), and hide the stored ones. `findRows` merges both in order.
+ * `findEntries` then reads the value of each entry that was found.
+ */
 import { isSameData } from '../store/support/same-data.ts'
 import type { IndexedItem } from './entry-rows.ts'
 import { entryOfRow, keyOfRow, type Span } from './key-order.ts'
@@ -6,13 +13,14 @@ import { unlessUnknown } from './list-scan.ts'
 import type { Overlay } from './overlay.ts'
 import type { CheckedQuery } from './query-input.ts'
 import type { RunningIndex } from './running-index.ts'
-import { countWhile } from './sorted-rows.ts'
+import { countWhile, type MaybeYield } from './sorted-rows.ts'
 import type { StoredIndex } from './stored-index.ts'
 import type { IndexEntries, IndexEntry, IndexResult } from './types.ts'
 
 /** Far below the number of requests that a peer takes at a time. */
 const readsAtOnce = 32
 
+/** The matching rows in order, each with the id of its entry. */
 interface Found extends IndexResult {
   readonly rows: readonly { readonly id: string; readonly row: string }[]
   /** When an expiry may change the result. */
@@ -39,6 +47,7 @@ async function inBatches<Item>(
     await Promise.all(items.slice(at, at + readsAtOnce).map(work))
 }
 
+/** Reads the entries that the overlay has marked as stale, and those that an expiry has changed. */
 async function refreshOverlay<Value>(running: RunningIndex<Value>): Promise<void> {
   const { overlay, device } = running
   const { nowMs } = device
@@ -51,55 +60,79 @@ async function refreshOverlay<Value>(running: RunningIndex<Value>): Promise<void
     // The feed or another query has brought the entry meanwhile.
     if (!overlay.stale.has(id)) return
     if (entry !== undefined) overlay.setShown(entry)
+    // A write during the read has left a new mark, which must stay.
     if (overlay.stale.get(id) === mark) overlay.stale.delete(id)
   })
 }
 
-/** Finds the matching rows. With `isByEntry`, only the first row of each entry counts. */
+/** A copy of the overlay, which another query cannot change while this one waits for a page. */
+interface OverlaySnapshot {
+  readonly entries: Overlay['entries']
+  readonly rows: readonly string[]
+}
+
+/** Finds the matching rows: one for each matching key, or only the first of each entry. */
 export async function findRows<Value>(
   running: RunningIndex<Value>,
   { span, and, isReverse, limit }: CheckedQuery,
-  isByEntry: boolean
+  oneRowFor: 'each key' | 'each entry'
 ): Promise<Found> {
-  // Loading the stored index can mark entries as stale.
+  // An empty read loads the stored index. That can mark entries as stale, so it comes first.
   await running.reading(async () => undefined)
   await refreshOverlay(running)
-  return running.reading(async (stored, breathe) => {
+  return running.reading(async (stored, maybeYield) => {
     const { nowMs } = running.device
-    // Another query may change the overlay while this one waits for a page.
-    const shown = { entries: new Map(running.overlay.entries), rows: running.overlay.sortedRows() }
-    let changesAt = Infinity
-    const unreadable: IndexResult['unreadable'][number][] = []
-    for (const { id, error, changesAt: time } of shown.entries.values()) {
-      if (error !== undefined) unreadable.push({ id, error })
-      changesAt = Math.min(changesAt, time)
+    const overlay = {
+      entries: new Map(running.overlay.entries),
+      rows: running.overlay.sortedRows()
     }
+    // The option `and`: an entry must also have a key in each of these ranges.
     let allowed: ReadonlySet<string> | undefined
-    for (const other of and) {
-      const ids = new Set<string>()
-      for await (const page of merged(stored, shown, other, false)) {
-        for (const { id } of page) if (allowed?.has(id) !== false) ids.add(id)
-        await breathe()
-      }
-      allowed = ids
-    }
+    for (const other of and)
+      allowed = await idsIn(merged(stored, overlay, other, false), allowed, maybeYield)
+    let changesAt = nextChangeOf(overlay)
     const rows: Found['rows'][number][] = []
     const seen = new Set<string>()
-    for await (const page of merged(stored, shown, span, isReverse)) {
+    // One row beyond the limit is read, which tells whether there are more.
+    for await (const page of merged(stored, overlay, span, isReverse)) {
       for (const { id, row, expiresAt } of page) {
         if (expiresAt <= nowMs || allowed?.has(id) === false || seen.has(id)) continue
-        if (isByEntry) seen.add(id)
+        if (oneRowFor === 'each entry') seen.add(id)
         changesAt = Math.min(changesAt, expiresAt)
         if (rows.push({ id, row }) > limit) break
       }
       if (rows.length > limit) break
-      await breathe()
+      await maybeYield()
     }
     const hasMore = rows.length > limit
     if (hasMore) rows.pop()
-    unreadable.sort((a, b) => (a.id < b.id ? -1 : 1))
-    return { rows, hasMore, unreadable, changesAt, isWhole: running.isWhole }
+    return { rows, hasMore, unreadable: unreadableOf(overlay), changesAt, isWhole: running.isWhole }
   })
+}
+
+/** The ids of the entries that have one of these rows. With `among`, only those ids count. */
+async function idsIn(
+  pages: AsyncIterable<readonly ParsedRow[]>,
+  among: ReadonlySet<string> | undefined,
+  maybeYield: MaybeYield
+): Promise<ReadonlySet<string>> {
+  const ids = new Set<string>()
+  for await (const page of pages) {
+    for (const { id } of page) if (among === undefined || among.has(id)) ids.add(id)
+    await maybeYield()
+  }
+  return ids
+}
+
+function nextChangeOf({ entries }: OverlaySnapshot): number {
+  return [...entries.values()].reduce((first, each) => Math.min(first, each.changesAt), Infinity)
+}
+
+/** An unreadable entry has no stored rows, so each one is in the overlay. */
+function unreadableOf({ entries }: OverlaySnapshot): IndexResult['unreadable'] {
+  return [...entries.values()]
+    .flatMap(({ id, error }) => (error === undefined ? [] : [{ id, error }]))
+    .sort((a, b) => (a.id < b.id ? -1 : 1))
 }
 
 type ParsedRow = ReturnType<typeof entryOfRow> & { readonly row: string }
@@ -109,13 +142,13 @@ const parsed = (row: string): ParsedRow => ({ row, ...entryOfRow(row) })
 /** Yields the rows of a span in order, with those of the overlay in place of the stored ones. */
 async function* merged(
   stored: StoredIndex,
-  shown: { readonly entries: Overlay['entries']; readonly rows: readonly string[] },
+  overlay: OverlaySnapshot,
   span: Span,
   isReverse: boolean
 ): AsyncGenerator<readonly ParsedRow[]> {
-  const own = shown.rows.slice(
-    countWhile(shown.rows, row => row < span.from),
-    countWhile(shown.rows, row => row < span.to)
+  const own = overlay.rows.slice(
+    countWhile(overlay.rows, row => row < span.from),
+    countWhile(overlay.rows, row => row < span.to)
   )
   if (isReverse) own.reverse()
   const isBefore = (a: string, b: string): boolean => (isReverse ? a > b : a < b)
@@ -126,7 +159,7 @@ async function* merged(
       while (at < own.length && isBefore(own[at] as string, row))
         page.push(parsed(own[at++] as string))
       const found = parsed(row)
-      if (!shown.entries.has(found.id)) page.push(found)
+      if (!overlay.entries.has(found.id)) page.push(found)
     }
     yield page
   }
@@ -134,8 +167,12 @@ async function* merged(
 }
 
 /**
- * Finds the matching entries and reads them. An entry that no longer has the row by which it was
- * found goes into the overlay, and the query runs again. So a value never stands under a wrong key.
+ * Finds the matching entries, and reads their values. An entry that is equal to one in `before`
+ * stays the same object.
+ *
+ * A value must never stand under a wrong key. Ben renames "apples" to "pears", and Ada's device has
+ * the new value before her index does. Her search for "apples" finds the old row, which the value
+ * no longer has. So the entry goes into the overlay, and the query runs again.
  */
 export async function findEntries<Value>(
   running: RunningIndex<Value>,
@@ -146,7 +183,7 @@ export async function findEntries<Value>(
   const earlier = new Map(before.map(entry => [entry.id, entry]))
   const corrected = new Set<string>()
   for (;;) {
-    const { rows, ...result } = await findRows(running, query, true)
+    const { rows, ...result } = await findRows(running, query, 'each entry')
     const entries = new Map<string, IndexEntry<Value>>()
     const correctedBefore = corrected.size
     await inBatches(rows, async ({ id, row }) => {
@@ -154,6 +191,7 @@ export async function findEntries<Value>(
       read.set(id, reading)
       const found = await reading
       const { value, newerVersion, lastChange } = found?.item ?? {}
+      // An offline device has no copy of this entry, so the result lacks it.
       if (found === undefined) result.isWhole = false
       else if (value !== undefined && found.rows.includes(row)) {
         const entry = {
@@ -172,6 +210,7 @@ export async function findEntries<Value>(
       }
     })
     if (corrected.size > correctedBefore) continue
+    // The cache keeps only the entries that are shown, and that the overlay does not govern.
     for (const id of read.keys())
       if (!entries.has(id) || running.overlay.entries.has(id)) read.delete(id)
     return { ...result, entries: rows.flatMap(({ id }) => entries.get(id) ?? []) }

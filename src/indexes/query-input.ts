@@ -1,4 +1,7 @@
-/** Checks the arguments of `indexOf` and of its queries. */
+/**
+ * Checks the arguments of `indexOf` and of its queries. A query's range of keys becomes a *span*,
+ * which is the same range as two encoded texts (`key-order.ts`).
+ */
 import { OptionReader } from '../store/support/option-reader.ts'
 import { kindOf } from '../store/support/text.ts'
 import { spanOf, type Span } from './key-order.ts'
@@ -9,6 +12,7 @@ const rangeOptions = ['prefix', 'startsWith', 'from', 'to']
 
 export interface CheckedQuery {
   readonly span: Span
+  /** An entry must also have a key in each of these spans. */
   readonly and: readonly Span[]
   readonly isReverse: boolean
   readonly limit: number
@@ -25,6 +29,7 @@ export function checkDefinition(definition: unknown): { name: string; version: n
   return { name, version }
 }
 
+/** `call` names the public call in errors. `options` are those that it takes besides a range. */
 export function checkQuery(call: string, query: unknown, options: readonly string[]): CheckedQuery {
   const reader = new OptionReader(`${call} options`, query, [...rangeOptions, 'and', ...options])
   const given = reader.get('and') ?? []

@@ -1,7 +1,15 @@
 /**
- * Keeps one index equal to what a scan of its list would give (`README.md`). The *stored index*
- * follows the list's feed, and the *overlay* has the entries for which this device shows something
- * else. A client that reaches no server has no feed, and scans its cached copies instead.
+ * Keeps one index equal to what a scan of its list would give. Its rows come from three places:
+ * - The *stored index* follows the list's change *feed*, and is committed with the feed's cursor.
+ * - The *overlay* has the entries that the device shows otherwise, as after its own edit.
+ * - A *scan* of the cached copies replaces the stored index on a client that reaches no server.
+ *
+ * The work goes in *rounds* (`#run`). A round follows the feed (`#follow`), and meanwhile finds out
+ * when the index can answer (`#settle`). Three flags tell how far it is:
+ * - *whole*: the index has been through the entire list, now or in an earlier visit.
+ * - *current*: the feed has caught up with the list's owners.
+ * - *settled*: the index has all that the device can know. Online, that needs a current feed. On a
+ *   train, Ada's index is settled once it has her unsent edits and her cached copies.
  */
 import { isStoreError, type StoreError } from '../dynamo/core/errors.ts'
 import { toHex } from '../dynamo/core/bytes/bytes.ts'
@@ -16,20 +24,22 @@ import { indexAll, type EntryRows, type Indexer } from './entry-rows.ts'
 import { scanList, unlessUnknown } from './list-scan.ts'
 import { memoryRecords } from './memory-records.ts'
 import { Overlay } from './overlay.ts'
-import { Superseded, type Breathe } from './sorted-rows.ts'
+import { Superseded, type MaybeYield } from './sorted-rows.ts'
 import { StoredIndex } from './stored-index.ts'
 
-/** Changes are committed together. What a crash takes before that comes again from the feed. */
+/** Changes are committed in batches. What a crash loses before that comes again from the feed. */
 const commitDelayMs = 1000
 /** A catch-up of so many entries is committed at once, because a visit may end before the delay. */
 const urgentEntriesMin = 32
-/** Beyond so many own writes, a full replica's feed is quicker than reading each entry. */
+/** After so many own writes, a full replica asks its feed again, instead of reading each entry. */
 const staleEntriesMax = 512
 const retryMs = 500
 
 export interface IndexSource<Value> {
   readonly list: string
-  /** Differs whenever the rows could. */
+  /**
+   * Names the list, the index and their versions. Indexes with other rows have another identity.
+   */
   readonly identity: string
   readonly isEncrypted: boolean
   readonly index: Indexer<Value>
@@ -46,10 +56,14 @@ export class RunningIndex<Value> implements ListListener {
   isCurrent = false
   /** True once the index has all that the device can know now. Until then it may be outdated. */
   isSettled = false
-  /** Counts the restarts and resets. A query that has run through one may have seen outdated rows. */
-  unsettlings = 0
+  /**
+   * Rises at each restart, and when the feed begins anew. A query that has run across that may have
+   * seen outdated rows.
+   */
+  generation = 0
   /** Why the feed has failed. It is tried again. */
   error: StoreError | undefined
+  /** Why the index is kept in memory only. */
   storageError: StoreError | undefined
   readonly #mutex = new Mutex()
   readonly #prefix: string
@@ -57,9 +71,13 @@ export class RunningIndex<Value> implements ListListener {
   #stored: StoredIndex | undefined
   /** The rows of a scan, which stand in for the stored ones until the feed has caught up. */
   #scanned: StoredIndex | undefined
-  /** True during a full replica's download, when its feed is current and lacks entries. */
+  /**
+   * True while a new member of a group still downloads the list. Her feed comes from her own
+   * replica, so it is current although entries are missing.
+   */
   #isListPartial = false
   #round = new AbortController()
+  /** Is set while a commit is scheduled. */
   #cancelCommit: (() => void) | undefined
 
   constructor(device: DeviceIndexes, { list, identity, isEncrypted, index }: IndexSource<Value>) {
@@ -85,10 +103,12 @@ export class RunningIndex<Value> implements ListListener {
     return (this.#scanned ?? this.#stored)?.state.entries ?? 0
   }
 
-  /** Asks the owners again. The index is unsettled until they have answered, or are found absent. */
+  /**
+   * Begins a new round. The index is unsettled until the owners answer, or are found to be away.
+   */
   restart(): void {
     this.#round.abort()
-    this.unsettlings++
+    this.generation++
     this.isCurrent = this.isSettled = false
     this.#notify([])
   }
@@ -100,7 +120,9 @@ export class RunningIndex<Value> implements ListListener {
   }
 
   changed(id: string): void {
-    if (this.overlay.has(id) || (this.isSettled && !this.isCurrent)) this.#markStale(id)
+    // A feed that works brings this change by itself.
+    const isWithoutFeed = this.isSettled && !this.isCurrent
+    if (this.overlay.has(id) || isWithoutFeed) this.#markStale(id)
   }
 
   cleared(): void {
@@ -114,8 +136,10 @@ export class RunningIndex<Value> implements ListListener {
   }
 
   /** Runs `read` on the rows, while nothing changes them. */
-  reading<Result>(read: (rows: StoredIndex, breathe: Breathe) => Promise<Result>): Promise<Result> {
-    return this.#withStored((stored, breathe) => read(this.#scanned ?? stored, breathe))
+  reading<Result>(
+    read: (rows: StoredIndex, maybeYield: MaybeYield) => Promise<Result>
+  ): Promise<Result> {
+    return this.#withStored((stored, maybeYield) => read(this.#scanned ?? stored, maybeYield))
   }
 
   #markStale(id: string, dot?: string): void {
@@ -127,29 +151,30 @@ export class RunningIndex<Value> implements ListListener {
     for (const watcher of this.watchers) watcher(changed)
   }
 
-  #breathing(): Breathe {
+  #timeSlice(): MaybeYield {
     const slice = new TimeSlice(this.device.engineLink.clock)
     return () => slice.pauseIfOver()
   }
 
   /**
-   * Runs `work` exclusively. If another tab has committed, or the disk fails, it replaces the stored
-   * index, begins another round, and runs `work` again.
+   * Runs `work` on the stored index, under the mutex. If another tab has committed first, the
+   * stored index is loaded again. If the disk fails, it is replaced by one in memory. In both cases
+   * a new round begins, and `work` runs again.
    */
   #withStored<Result>(
-    work: (stored: StoredIndex, breathe: Breathe) => Promise<Result>
+    work: (stored: StoredIndex, maybeYield: MaybeYield) => Promise<Result>
   ): Promise<Result> {
     return this.#mutex.run(async () => {
       for (;;) {
         this.device.stopped.throwIfAborted()
         try {
           const stored = (this.#stored ??= await this.#load())
-          const result = await work(stored, this.#breathing())
+          const result = await work(stored, this.#timeSlice())
           if (stored.state.isWhole) stored.trim()
           return result
         } catch (error) {
           this.device.stopped.throwIfAborted()
-          if (!(error instanceof Superseded)) this.#leaveDisk(error)
+          if (!(error instanceof Superseded)) this.#fallBackToMemory(error)
           this.#stored = undefined
           this.overlay.forgetReports()
           this.restart()
@@ -166,8 +191,8 @@ export class RunningIndex<Value> implements ListListener {
     return stored
   }
 
-  /** Goes on in memory. The records are deleted, because they may be damaged or need the space. */
-  #leaveDisk(cause: unknown): void {
+  /** The records on the disk are deleted, because they may be damaged, or their space is needed. */
+  #fallBackToMemory(cause: unknown): void {
     if (this.#records !== this.device.records) throw cause
     this.storageError = storageErrorOf(cause)
     this.#records.write({ clearedPrefix: this.#prefix, records: [] }).catch(() => undefined)
@@ -193,18 +218,20 @@ export class RunningIndex<Value> implements ListListener {
     }
   }
 
+  /** Applies each page of the feed to the stored index, and schedules its commit. */
   async #follow(cursor: string | undefined, signal: AbortSignal): Promise<void> {
     let catchUpEntries = 0
     for await (const page of this.device.peer.changes(this.list, { cursor, signal })) {
-      const entries = await indexAll(this.index, page.changes, this.#breathing())
+      const entries = await indexAll(this.index, page.changes, this.#timeSlice())
       const wasCurrent = this.isCurrent
-      await this.#withStored(async (stored, breathe) => {
-        if (!signal.aborted) await this.#apply(stored, page, entries, breathe)
+      await this.#withStored(async (stored, maybeYield) => {
+        if (!signal.aborted) await this.#apply(stored, page, entries, maybeYield)
         if (!signal.aborted) this.isCurrent = page.isCurrent
       })
       if (signal.aborted) return
       this.error = undefined
-      // Another tab's edit may have gone to the outbox just before the feed said that it is lost.
+      // The feed has lost its owners. Another tab's edit may have gone to the outbox just before,
+      // and `changed` has then left it to the feed.
       if (wasCurrent && !page.isCurrent) await this.#readOutbox()
       this.#cancelCommit ??= this.device.engineLink.clock.schedule(
         commitDelayMs,
@@ -223,15 +250,16 @@ export class RunningIndex<Value> implements ListListener {
     stored: StoredIndex,
     page: ListChanges,
     entries: readonly EntryRows[],
-    breathe: Breathe
+    maybeYield: MaybeYield
   ): Promise<void> {
-    await stored.apply(page, entries, breathe)
+    await stored.apply(page, entries, maybeYield)
     if (page.reset) {
-      this.unsettlings++
+      this.generation++
       this.overlay.forgetReports()
     }
     if (this.#scanned === undefined) for (const entry of entries) this.overlay.setReported(entry)
     else if (page.isCurrent) {
+      // The feed has caught up, so the stored index takes over from the scan.
       for (const id of await stored.idsToReread()) this.overlay.markStale(id)
       this.#scanned = undefined
       this.overlay.forgetReports()
@@ -243,15 +271,20 @@ export class RunningIndex<Value> implements ListListener {
     const { random } = this.device.engineLink
     const committed = this.#stored
     this.#cancelCommit?.()
-    return this.#withStored(async (stored, breathe) => {
+    return this.#withStored(async (stored, maybeYield) => {
       this.#cancelCommit = undefined
+      // The stored index was replaced meanwhile, and the changes to commit have gone with it.
       if (stored !== committed) return
-      await this.device.noteUse(this.#records, this.#prefix)
-      await stored.commit(toHex(random.bytes(8)), breathe)
+      await this.device.recordUse(this.#records, this.#prefix)
+      await stored.commit(toHex(random.bytes(8)), maybeYield)
     })
   }
 
-  /** Waits until the feed has caught up, or the device is known to be on its own. */
+  /**
+   * Sets `isSettled` once the feed has caught up, or the device is known to reach no owner. A read
+   * of the list's first entry tells which is the case: it says who has answered, and whether the
+   * list is whole.
+   */
   async #settle(signal: AbortSignal): Promise<void> {
     const { peer, engineLink } = this.device
     await this.#readOutbox()
@@ -260,13 +293,14 @@ export class RunningIndex<Value> implements ListListener {
       const { isFullReplica } = this.device
       const wasPartial = this.#isListPartial
       this.#isListPartial = isFullReplica && first?.isWhole !== true
-      // The feed may not have brought the end of the download yet.
+      // The download has ended, but the feed may not have brought its last entries yet.
       if (wasPartial && !this.#isListPartial) return this.restart()
       if (this.#isListPartial) await pause(engineLink.clock, retryMs, signal)
       else if (this.isCurrent) break
       else if (isFullReplica || first?.from === 'owners') {
         if (await this.#becomesCurrent(signal)) break
       } else {
+        // No owner has answered. Without cached copies, the stored index is all that there is.
         if (first !== undefined) await this.#scan(signal)
         break
       }
@@ -287,6 +321,7 @@ export class RunningIndex<Value> implements ListListener {
     return this.isCurrent
   }
 
+  /** Marks the entries with unsent edits, which no feed has, for the overlay. */
   async #readOutbox(): Promise<void> {
     for (const { list, item } of await this.device.peer.outbox())
       if (list === this.list && item !== undefined) this.#markStale(item)
@@ -297,7 +332,7 @@ export class RunningIndex<Value> implements ListListener {
    * follows while it is open. If they are not the whole list, the stored index is the better guess.
    */
   async #scan(signal: AbortSignal): Promise<void> {
-    const scanned = await scanList(this, signal, this.#breathing())
+    const scanned = await scanList(this, signal, this.#timeSlice())
     if (scanned === undefined) return
     await this.#withStored(async () => {
       if (signal.aborted || this.isCurrent) return

@@ -1,10 +1,12 @@
 /**
- * A sorted set of texts (*rows*), stored as a B+ tree of two levels: a *head* and its pages.
- * IndexedDB costs per record, so a page has hundreds of rows, and a query loads only its own pages.
+ * A sorted set of texts (*rows*), stored as a B+ tree of two levels: a *head*, which lists the
+ * pages, and the pages. IndexedDB costs per record, so a page has hundreds of rows, and a query
+ * loads only the pages of its range.
  *
- * Changes stay in memory until `commit`, which is a compare-and-swap on the *revision*. If another
- * tab has committed since this one read the head, a commit or a load throws {@link Superseded}.
- * The caller runs one call at a time.
+ * Changes stay in memory until `commit`. Several tabs share the records, so each commit replaces a
+ * random *revision* by a compare-and-swap. If Ada's second tab has committed since her first one
+ * read the head, the first tab's next commit or load of a page throws {@link Superseded}, and that
+ * tab must load the set anew. The caller runs one call at a time.
  */
 import { StoreError } from '../dynamo/core/errors.ts'
 import type { IndexRecords } from '../store/extension/index-records.ts'
@@ -14,6 +16,7 @@ import type { Span } from './key-order.ts'
 const pageCharactersMax = 32_768
 const cachedPagesMax = 64
 
+/** Another tab has committed, so this tab's copy of the head is outdated. */
 export class Superseded extends Error {}
 
 interface Head<State> {
@@ -32,8 +35,11 @@ interface Page {
   isDirty: boolean
 }
 
-/** Lets the page draw if the time slice is over. */
-export type Breathe = () => Promise<void> | undefined
+/**
+ * Long work calls this often. Once its time slice is over, it returns a pause in which the browser
+ * can draw.
+ */
+export type MaybeYield = () => Promise<void> | undefined
 
 export class SortedRows<State> {
   /** The caller's own data, which is committed with the rows. */
@@ -43,7 +49,9 @@ export class SortedRows<State> {
   #revision: string | undefined
   #pages: Page[] = []
   #nextNumber = 0
+  /** The pages that the next commit deletes. */
   #droppedNumbers: number[] = []
+  /** True if the next commit must first delete all stored records of this set. */
   #isCleared = false
   /** The loaded pages, the least recently used first. */
   readonly #cached = new Set<Page>()
@@ -99,12 +107,12 @@ export class SortedRows<State> {
   }
 
   /** `revision` must differ from that of every other commit. */
-  async commit(revision: string, breathe: Breathe): Promise<void> {
+  async commit(revision: string, maybeYield: MaybeYield): Promise<void> {
     const pages: Page[] = []
     for (const page of this.#pages) {
       if (page.isDirty) pages.push(...this.#split(page, await this.#rowsOf(page)))
       else pages.push(page)
-      await breathe()
+      await maybeYield()
     }
     this.#pages = pages
     const dirty = pages.filter(({ isDirty }) => isDirty)
@@ -129,7 +137,7 @@ export class SortedRows<State> {
     for (const page of dirty) page.isDirty = false
   }
 
-  /** Unloads the pages beyond the size of the cache. A build keeps them, as it changes most again. */
+  /** Unloads the least recently used pages beyond the size of the cache. A changed page stays. */
   trim(): void {
     for (const page of this.#cached) {
       if (this.#cached.size <= cachedPagesMax) return
@@ -143,6 +151,7 @@ export class SortedRows<State> {
     return `${this.#prefix}${part}`
   }
 
+  /** The position of the page in which this row belongs. */
   #indexOf(row: string): number {
     return countWhile(this.#pages, ({ from }) => from <= row) - 1
   }
@@ -153,6 +162,7 @@ export class SortedRows<State> {
     return page
   }
 
+  /** Loads the page if need be, applies its pending edits, and marks it as recently used. */
   async #rowsOf(page: Page): Promise<readonly string[]> {
     let rows = page.rows ?? (await this.#load(page))
     const { edits } = page

@@ -1,12 +1,19 @@
 /**
- * The rows that a list's feed has brought, with the feed's cursor. Besides the rows of keys it has
- * two kinds of its own, which sort after them (`README.md`). The caller runs one call at a time.
+ * The stored part of an index: the rows that a list's change *feed* has brought, with the feed's
+ * cursor, so that the next visit goes on from there. A *row* is a key with its entry's id, as one
+ * sortable text (`key-order.ts`).
+ *
+ * When Ben renames "apples" to "pears", the feed brings only the new value, and the row for
+ * "apples" must still be found and removed. So each entry also has a *listing*, a row that names
+ * all its other rows, as a reverse index does. An entry whose rows cannot be stored has a *reread*
+ * row in their place. Both kinds sort after all keys (`README.md`). The caller runs one call at a
+ * time.
  */
 import type { ListChanges } from '../store/api/changes.ts'
 import type { IndexRecords } from '../store/extension/index-records.ts'
-import { needsReading, type EntryRows } from './entry-rows.ts'
+import { mustBeReread, type EntryRows } from './entry-rows.ts'
 import { encodeKey, type Span } from './key-order.ts'
-import { SortedRows, type Breathe } from './sorted-rows.ts'
+import { SortedRows, type MaybeYield } from './sorted-rows.ts'
 
 /** Begins the row of an entry that each visit reads again. Its id follows. */
 const rereadMark = 'g'
@@ -15,11 +22,16 @@ const listingMark = 'h'
 
 interface FeedState {
   readonly cursor: string | undefined
-  /** False from a reset until the feed has caught up. */
+  /**
+   * False from a *reset*, with which the feed sends the whole list anew, until it has caught up.
+   */
   readonly isWhole: boolean
   /** How many entries the last build has been through. */
   readonly entries: number
-  /** The highest listing since the reset. A reset comes in order, so most entries need no lookup. */
+  /**
+   * The start of the highest listing since the reset. An entry above it is new, and needs no lookup
+   * of old rows. A reset sends the entries in order, so that saves nearly all lookups of a build.
+   */
   readonly lastListing: string
 }
 
@@ -32,24 +44,24 @@ export class StoredIndex extends SortedRows<FeedState> {
     super(records, prefix, unbuilt)
   }
 
+  /** Applies one page of the feed, whose entries the caller has turned into rows. */
   async apply(
     { cursor, reset, isCurrent }: Omit<ListChanges, 'changes'>,
     entries: readonly EntryRows[],
-    breathe: Breathe
+    maybeYield: MaybeYield
   ): Promise<void> {
     if (reset) this.clear()
     const before = reset ? unbuilt : this.state
     let { lastListing } = before
     for (const entry of entries) {
       const start = listingOf(entry.id)
-      const outdated = start > lastListing ? undefined : await this.#listedRows(start)
-      if (start > lastListing) lastListing = start
-      const rows = needsReading(entry) ? [rereadMark + entry.id] : entry.rows
-      // A row that stays is not touched, so an edit of another field loads and writes no page.
-      for (const row of rows.length > 0 ? new Set([...rows, start + packed(rows)]) : [])
-        if (outdated?.delete(row) !== true) this.set(row, true)
-      for (const row of outdated ?? []) this.set(row, false)
-      const paused = breathe()
+      const isNew = start > lastListing
+      if (isNew) lastListing = start
+      this.#replaceRows(
+        isNew ? new Set() : await this.#listedRows(start),
+        rowsToStore(entry, start)
+      )
+      const paused = maybeYield()
       if (paused !== undefined) await paused
     }
     this.state = {
@@ -66,6 +78,12 @@ export class StoredIndex extends SortedRows<FeedState> {
     return rows.map(row => row.slice(rereadMark.length))
   }
 
+  /** A row that stays is not touched, so an edit of a field without keys writes no page. */
+  #replaceRows(before: ReadonlySet<string>, after: ReadonlySet<string>): void {
+    for (const row of after) if (!before.has(row)) this.set(row, true)
+    for (const row of before) if (!after.has(row)) this.set(row, false)
+  }
+
   /** The stored rows of the entry whose listing begins with `start`, and that listing. */
   async #listedRows(start: string): Promise<Set<string>> {
     const listings = await this.#all({ from: start, to: `${start}\uffff` })
@@ -77,6 +95,14 @@ export class StoredIndex extends SortedRows<FeedState> {
     for await (const rows of this.read(span)) pages.push(rows)
     return pages.flat()
   }
+}
+
+/**
+ * An entry's rows, and its listing, which begins with `start`. An entry without keys has neither.
+ */
+function rowsToStore(entry: EntryRows, start: string): ReadonlySet<string> {
+  const rows = mustBeReread(entry) ? [rereadMark + entry.id] : entry.rows
+  return new Set(rows.length > 0 ? [...rows, start + packed(rows)] : [])
 }
 
 /** Each row follows one character whose code is the row's length. */

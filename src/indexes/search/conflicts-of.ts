@@ -1,4 +1,8 @@
-/** The entries with a conflict, as an index in which only those entries have a key. */
+/**
+ * Implements `conflictsOf`, which lists the entries that two people have changed at once in ways
+ * that did not merge. It is an ordinary index: an entry with a conflict has the one empty key, and
+ * any other entry has no key.
+ */
 import type { Collection } from '../../store/api/collections.ts'
 import type { DataType, MultiValue } from '../../store/api/data-types.ts'
 import { isSameValue } from '../../store/support/same-value.ts'
@@ -29,14 +33,20 @@ export function conflictsOf<Value>(
   })
 }
 
-/** It follows the type, because a register or a record may have its own field `conflicts`. */
+/**
+ * True if a `multiValue` anywhere in the value has several values. The walk follows the data type,
+ * because an app's own value may have a field named `conflicts` too.
+ */
 function hasConflictingField(type: DataType<unknown> | undefined, value: unknown): boolean {
   if (type === undefined || !isObject(value)) return false
-  if (type.typeOf)
+  const hasFields = type.typeOf !== undefined
+  if (hasFields)
     return Object.entries(value).some(([name, field]) =>
       hasConflictingField(type.typeOf?.(name), field)
     )
-  return type.leafFits !== undefined && (value as MultiValue<unknown>).conflicts !== undefined
+  // A `multiValue` has `leafFits`, and a plain register, whose value is the app's own, has not.
+  const mayBeMultiValue = type.leafFits !== undefined
+  return mayBeMultiValue && (value as MultiValue<unknown>).conflicts !== undefined
 }
 
 const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null

@@ -1,4 +1,8 @@
-/** The files that a collection refers to, as an index with one key for each reference. */
+/**
+ * Implements `neededFilesOf`. A group deletes the files that no entry refers to, and asks the app's
+ * function `needed` for the references. Reading every entry for that is slow in a long list. So
+ * this is an index with one key for each reference, which is the reference as JSON.
+ */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { FileReference } from '../../files/reference.ts'
 import { readLogs } from '../../store/support/read-log.ts'
@@ -47,8 +51,9 @@ export async function neededFilesOf<Value>(
   })
   await index.current()
   const { keys, unreadable } = await index.keys()
-  // A sweep learns from the read log which lists `needed` covers. An index reads no range and
-  // decrypts nothing when it answers, so the log would have neither fact.
+  // The garbage collection of files logs what `needed` reads, to learn which lists it covers and
+  // whether it could decrypt them (`groups/files/kept-files.ts`). An index answers without such
+  // reads, so both facts are added to the log here.
   const log = readLogs.get(collection.peer)
   log?.lists.push(utf8(collection.list))
   if (log !== undefined && unreadable.length > 0) log.hasUnreadable = true

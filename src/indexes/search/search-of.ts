@@ -1,6 +1,10 @@
 /**
- * Word search as an inverted index. An entry has the key `['word', word]` for each of its words,
- * and with `orderBy` also one key `['order', part]`.
+ * Implements `searchOf`, a word search, as an inverted index on top of `indexOf`.
+ *
+ * An entry has the key `['word', word]` for each of its words (`words.ts`). A search for "oat mi"
+ * asks for the entries that have a word beginning with "oat", and also one beginning with "mi".
+ * With `orderBy`, an entry has the further key `['order', part]`. The query then walks those keys,
+ * and the words only filter them.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { kindOf } from '../../store/support/text.ts'
@@ -9,7 +13,10 @@ import type { CountQuery, IndexableCollection, IndexKey } from '../types.ts'
 import type { Search, SearchOptions, SearchTexts } from './types.ts'
 import { keysOfText, prefixesOfQuery, tokenizerVersion } from './words.ts'
 
-/** The index's version has the app's version above the tokenizer's, so that either rebuilds it. */
+/**
+ * The app's version and the tokenizer's are packed into one number, so that either rebuilds the
+ * index.
+ */
 const tokenizerVersionsMax = 100
 /** A query has a bounded number of ranges, and a text that a user pastes must not be an error. */
 const wordsMax = 256
@@ -45,7 +52,8 @@ export function searchOf<Value>(
   })
   const rangesOf = (text: string): CountQuery => {
     const [first, ...and] = wordRanges(text)
-    // No key has this prefix. The index still answers, so that the result says whether it is whole.
+    // A text without words finds nothing, so it gets a prefix that no key has. The index is still
+    // asked, so that the result says whether it is whole.
     return first ? { ...first, and } : { prefix: ['nothing'] }
   }
   const orderedRangesOf = (text: string): CountQuery => {

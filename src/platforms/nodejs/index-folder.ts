@@ -14,7 +14,7 @@ export function keepIndexesIn(storageFolder: string, peer: Peer): void {
   const folder = join(resolve(storageFolder), 'dynamesh-indexes')
   // It is synchronous, so that the indexes are gone when `forget` resolves.
   const erase = (): void => rmSync(folder, { recursive: true, force: true, maxRetries: 3 })
-  // Release 0.9.0 leaves the folder behind when it forgets.
+  // Indexes beside a storage that has started empty are those of data which is gone.
   if (peer.status().startedEmpty !== undefined) erase()
   peer.addEventListener('storage:forgotten', erase)
   hooksOf(peer).openIndexRecords = () => levelRecords(folder)
