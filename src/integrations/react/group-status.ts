@@ -1,4 +1,11 @@
-/** Sums up in one word whether a group is current, and where the user's edits are. */
+/**
+ * Sums up in one word whether a group is current, and where the user's edits are. This is the pure
+ * function behind `useGroupStatus`.
+ *
+ * Several things can be true at once, so the order of the checks decides. Mostly a warning comes
+ * before work in progress, and `'synced'` is what is left. The *mailbox* is the group's log of
+ * edits at its relay, and `isShared` says that this device's edits have left it.
+ */
 import type { GroupState } from '../../store/api/group.ts'
 import type { Group } from '../../groups/api/groups.ts'
 
@@ -65,8 +72,9 @@ export function groupStatusOf({ group, state, isSaving, hasNetwork }: StatusFact
   if (ofPeer.tone === 'busy') return ofPeer
   // An idle peer asks its mailbox only now and then, so the browser knows first.
   if (!hasNetwork) return warning('offline', group.hasUnsentEdits)
-  // The peer has sent all its edits, so whatever is still unsent is a file. Edits that are set
-  // aside are never sent, and all of a viewer's edits are or will be.
+  // The peer has sent all its edits, so whatever is still unsent is a file on its way. The
+  // exception is edits that are *set aside*: the user made them before she was removed or became a
+  // viewer, and they are never sent.
   const isSetAside = group.hasOnlySetAsideEdits === true || group.isReadOnly
   return group.hasUnsentEdits && !isSetAside ? busy('sending') : ofPeer
 }

@@ -1,6 +1,9 @@
 /**
- * React's hooks for the calls that change a group's members or its link. Such a call refuses when it
- * could lose edits, and goes on with `force: true` once the user has been warned.
+ * React's hooks for the calls that change a group's members or its link.
+ *
+ * Such a call refuses if it could lose something. Ada removes Ben while a relay is down, so edits
+ * that only that relay has could be lost. The hook turns the refusal into a `risk`, which her
+ * dialog shows. If she runs the call again, the hook passes `force: true`.
  */
 import { useState } from 'react'
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
@@ -17,6 +20,9 @@ export interface ForcibleCall<Risk> {
 
 type Call = (options: { readonly force: boolean }) => Promise<unknown>
 
+/**
+ * `riskOf` names the risk that an error stands for, or returns `undefined` for any other failure.
+ */
 function useForcible<Risk>(
   call: Call,
   riskOf: (error: StoreError) => Risk | undefined
@@ -28,9 +34,10 @@ function useForcible<Risk>(
       setRisk(undefined)
       return true
     } catch (error) {
-      const refused = isStoreError(error) ? riskOf(error) : undefined
-      if (refused === undefined || risk !== undefined) throw error
-      setRisk(refused)
+      const newRisk = isStoreError(error) ? riskOf(error) : undefined
+      const wasForced = risk !== undefined
+      if (newRisk === undefined || wasForced) throw error
+      setRisk(newRisk)
       return false
     }
   }
@@ -105,6 +112,10 @@ export function useLinkReplacement(
   return { ...useForcible(replace, riskOf), effect }
 }
 
+/**
+ * A link names a `roster`, which is the owners' signed list of members, only if the group has
+ * owners.
+ */
 function effectOfReplacing({ isOwner, invite }: Group): LinkReplacement['effect'] {
   if (isOwner) return 'members follow'
   return invite.roster === undefined ? 'cuts off' : 'splits off'

@@ -1,4 +1,8 @@
-/** React's hooks that keep a browser's groups in sync, and that say how far they are. */
+/**
+ * React's hooks that keep a browser's groups in sync, and that say how far they are: a status for
+ * the open group, a warning before unsaved edits are lost, a background sync of the groups that are
+ * not open, and a name that all members share.
+ */
 import { useEffect, useState, useSyncExternalStore } from 'react'
 import type { Collection } from '../../store/api/collections.ts'
 import type { Group, Groups, UnsyncedGroup } from '../../groups/api/groups.ts'
@@ -64,7 +68,8 @@ export function useBackgroundSync(
   openId: string | undefined
 ): readonly UnsyncedGroup[] {
   const [unsynced, setUnsynced] = useState<readonly UnsyncedGroup[]>([])
-  // The page's link may replace that of a group, whose offline edits must not go to the old link.
+  // Ada may just be opening the link that replaces a group's. Her offline edits must then not go to
+  // the old link, which a removed person can read.
   const isPaused = usePageLink() !== undefined
   useEffect(
     () => (isPaused ? undefined : keepSynced(groups, openId, setUnsynced)),
@@ -73,7 +78,10 @@ export function useBackgroundSync(
   return unsynced
 }
 
-/** Returns a function that stops syncing. */
+/**
+ * Syncs when the page appears or the network changes, once a minute while the user is active, and
+ * once a minute for as long as a group has work left. Returns a function that stops.
+ */
 function keepSynced(
   groups: Groups,
   openId: string | undefined,
@@ -132,7 +140,8 @@ export function useSharedName(groups: Groups, group: Group, options: SharedNameO
   const name = value?.slice(0, lengthMax)
   const mayWrite = !isReadOnly && !isRemoved && !isWaiting
   const isUnnamed = isKnown && name === undefined && label !== '' && mayWrite
-  // A change of the label alone starts nothing, or two tabs with different data would take turns.
+  // `label` is no dependency on purpose. Tabs share the label, and if one tab's data were behind
+  // the other's, each would forever set the label back to its own name.
   useEffect(() => {
     if (name !== undefined && name !== label) groups.rename(id, name).catch(onError)
     if (isUnnamed) collection?.update('name', () => label).catch(onError)

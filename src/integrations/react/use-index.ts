@@ -1,6 +1,9 @@
 /**
- * React's hooks for indexes. All their arguments may be made anew in each render: an index is known
- * by its peer, list, name and version, and a query by its content.
+ * React's hooks for indexes, word search and the list of conflicts (`indexes/`).
+ *
+ * All their arguments may be made anew in each render: an index is known by its peer, list, name
+ * and version, and a query by its content. Each hook takes the same two steps. It memoizes a
+ * *source*, which is an index or a search, and then follows one live query of it (`useResult`).
  */
 import { useMemo, useState } from 'react'
 import { indexOf } from '../../indexes/index-of.ts'
@@ -133,6 +136,7 @@ function useIndexOf<Value, Key extends IndexKey>(
   )
 }
 
+/** Follows the entries of a query, and the progress of the index while that is being built. */
 function useShownEntries<
   Source extends Pick<Index<never>, 'progress'>,
   Value,
@@ -151,6 +155,7 @@ function useShownEntries<
   return useMemo(() => ({ ...result, isStale, progress }), [result, isStale, progress])
 }
 
+/** Adds the number of all matches to a result that a `limit` may have cut. */
 function useCounted<Source, Shown extends ShownEntries<unknown>>(
   shown: Shown,
   source: Source | undefined,
@@ -158,13 +163,18 @@ function useCounted<Source, Shown extends ShownEntries<unknown>>(
   open: (source: Source) => Live<LiveIndexCount>
 ): Shown & Pick<LiveIndexCount, 'count'> {
   const { result } = useResult(source, query, open, unknownCount)
-  // The count is read apart from the entries, and must not contradict them meanwhile.
+  // The count is a query of its own, and may lag behind the entries. A page must not say "2 found"
+  // above three rows, so the entries decide wherever they can.
   const { length } = shown.entries
   const count = shown.hasMore ? Math.max(result.count, length + 1) : length
   return useMemo(() => ({ ...shown, count }), [shown, count])
 }
 
-/** Follows a query. Until it is answered, the last answer of the same source stays. */
+/**
+ * Follows the live value that `open` returns. It is opened again when the content of `query`
+ * changes. Until the new query is answered, the last answer stays, so that the list does not blink
+ * at each letter that Ada types into a search field.
+ */
 function useResult<Source, Result extends Known>(
   source: Source | undefined,
   query: unknown,

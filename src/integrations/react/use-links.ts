@@ -61,6 +61,7 @@ export interface LinkOpening {
   readonly answer: (isAccepted: boolean) => void
 }
 
+/** Shows a question or an error, and resolves to the user's answer. */
 type Ask = (about: Omit<LinkOpening, 'answer'>) => Promise<boolean>
 
 /**
@@ -81,15 +82,17 @@ export function useLinkOpening(
   })
   useEffect(() => {
     let isShown = true
-    let answerLast = underWay.answer
+    let answerOpenQuestion = underWay.answer
+    // `openUntilDone` is a plain async function that awaits the user's answers. This turns each of
+    // its questions into React state. An unmount answers the open question with no.
     const ask: Ask = about => {
       if (!isShown) return Promise.resolve(false)
       const { promise, resolve } = Promise.withResolvers<boolean>()
-      answerLast = isAccepted => {
+      answerOpenQuestion = isAccepted => {
         setOpening(underWay)
         resolve(isAccepted)
       }
-      setOpening({ ...about, answer: answerLast })
+      setOpening({ ...about, answer: answerOpenQuestion })
       return promise
     }
     // StrictMode runs this effect twice. Only the second run opens the link, and so asks.
@@ -100,17 +103,20 @@ export function useLinkOpening(
     })
     return () => {
       isShown = false
-      answerLast(false)
+      answerOpenQuestion(false)
     }
   }, [groups, link])
   return opening
 }
 
+/** The state while there is nothing to ask. */
 const underWay: LinkOpening = { answer: () => undefined }
 
+/** Opens the link, and after each error asks whether to try again. */
 async function openUntilDone(groups: Groups, link: string, ask: Ask): Promise<Group | undefined> {
   const kind = linkKindOf(link)
-  // A messenger's preview or its own browser must not use an invitation up.
+  // An invitation works once, so a messenger's preview or its built-in browser must not use it up.
+  // A device link gives its maker all of the user's groups, so she must confirm that it is hers.
   const needsConsent = kind === 'device' || kind === 'invitation'
   if (needsConsent && !(await ask({ question: kind }))) return undefined
   const confirmReplacement = (replaced: Group): Promise<boolean> =>

@@ -1,4 +1,8 @@
-/** React's hook for the edits that a group never got, and a helper that shows such an edit. */
+/**
+ * React's hook for the edits that a group never got, and a helper that shows such an edit. Ben
+ * edits offline, and Ada removes him meanwhile, so his device can no longer send those edits. His
+ * page can list them, and save them as a file for her (`dialogs/unsent.tsx`).
+ */
 import { useEffect, useState } from 'react'
 import type { Collection } from '../../store/api/collections.ts'
 import type { Group, GroupsWithPeople } from '../../groups/api/groups.ts'
@@ -22,6 +26,7 @@ export function useUnsentEdits(
   onError: (error: unknown) => void
 ): StrandedEdits | undefined {
   const { id, isRemoved, isReadOnly, hasUnsentEdits } = group
+  // The result keeps its group's id, so that it is not shown after a switch to another group.
   const [read, setRead] = useState<{ readonly id: string; readonly unsent: UnsentEdits }>()
   const mayHaveSome = isRemoved === true || hasUnsentEdits
   useEffect(() => {
@@ -52,7 +57,8 @@ export function valueOfEdit<Value>(
 ): Value | undefined {
   const { list, item, value, text, wallTimeMs } = edit
   if (list !== collection.list || item === undefined || value === undefined) return undefined
-  // These fields only order an entry's siblings, and an edit is a single one.
+  // A collection decodes *siblings*, the concurrent values of an entry, so the edit is dressed as
+  // one. These fields only order several siblings, and can stay blank.
   const unordered = { writer: undefined, writerReplica: '', hybridTime: 0, requestId: '', dot: '' }
   const sibling = { ...unordered, value, text, wallTimeMs, expiresAt: undefined }
   return collection.decode(item, [sibling]).value

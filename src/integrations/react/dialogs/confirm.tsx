@@ -1,4 +1,10 @@
-/** Asks before a call that cannot be undone, and warns once more if the call could lose edits. */
+/**
+ * The dialog that asks before a call that cannot be undone, such as removing a member.
+ *
+ * It may ask twice. Ada confirms the removal, but the call refuses, because it could lose edits.
+ * The dialog stays open, shows that `risk`, and its button now says "anyway". Her second click
+ * forces the call (`../use-group-changes.ts`).
+ */
 /** @jsxImportSource react */
 import type { ReactNode } from 'react'
 import { useRosterChange, type ForcibleCall } from '../use-group-changes.ts'
@@ -8,8 +14,9 @@ import type { DialogWords, Question } from './words.ts'
 
 interface ConfirmProps extends Closable {
   readonly question: Question
-  /** A lockout's code, which follows the question's text. */
+  /** The code that an owner must compare before she locks a lost phone out (`lockout.tsx`). */
   readonly code?: string
+  /** Is called when the call has succeeded. By default that is `onClose`. */
   readonly onDone?: () => void
 }
 
@@ -36,6 +43,7 @@ export function Confirm(props: ConfirmProps & ForcibleCall<keyof DialogWords['ri
   )
 }
 
+/** A call of `groups.people` that takes the option `force`. */
 export type Change = Parameters<typeof useRosterChange>[0]
 
 /** For a call that changes who is in a group. */

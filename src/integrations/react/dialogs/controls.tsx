@@ -1,4 +1,8 @@
-/** The controls of the dialogs. An app's own screens can share the public ones. */
+/**
+ * The building blocks of the dialogs for groups: a modal dialog, a button for an asynchronous
+ * action, a form with one text field, and a row of choices. The package exports the first three, so
+ * that an app's own screens can look and behave alike.
+ */
 /** @jsxImportSource react */
 import { useLayoutEffect, useRef, useState, type ComponentProps, type ReactNode } from 'react'
 import { useDialogs, type Closable } from './provider.tsx'
@@ -16,11 +20,13 @@ export function Dialog({ title, onClose, children }: DialogProps): ReactNode {
   useLayoutEffect(() => {
     const shown = dialog.current
     shown?.showModal()
+    // An empty text field gets the focus, so that the user can type at once.
     shown?.querySelector<HTMLElement>('input:placeholder-shown')?.focus()
     // Closing gives the focus back to the button that has opened the dialog. Removing it would not.
     return () => shown?.close()
   }, [])
-  // StrictMode closes each dialog once, and opens it again before the event arrives.
+  // In development, React's StrictMode closes each dialog once, and opens it again before the
+  // `close` event arrives. So that event counts only if the dialog is still closed.
   const closed = () => dialog.current?.open === false && onClose()
   return (
     <dialog ref={dialog} aria-label={title} closedby='any' onClose={closed}>
@@ -89,6 +95,8 @@ interface TextFormProps {
 export function TextForm(props: TextFormProps): ReactNode {
   const { label, action, stored = '', maxLength = 200, onSubmit, onUnchanged } = props
   const { onError } = useDialogs()
+  // What the user has typed, and what was stored when she began. Ada opens the form, Ben renames
+  // the entry, and she submits it untouched. That must not write the old name back.
   const [draft, setDraft] = useState<{ before: string; text: string }>()
   const { before, text } = draft ?? { before: stored, text: stored }
   const submit: ComponentProps<'form'>['onSubmit'] = event => {
@@ -123,6 +131,7 @@ interface ChoiceProps<Value extends string> {
   readonly onChange: (value: Value) => void
 }
 
+/** A row of buttons, of which the one for `value` is pressed. */
 export function Choice<Value extends string>({
   labels,
   value,

@@ -1,4 +1,7 @@
-/** Invites one person, with a name and a role. Her link works once. */
+/**
+ * The dialog in which an owner invites one person. It has two steps: she chooses a role and types
+ * the person's name, and then gets a link to send, which works once.
+ */
 /** @jsxImportSource react */
 import { useState, type ReactNode } from 'react'
 import type { Group } from '../../../groups/api/groups.ts'
@@ -16,6 +19,7 @@ import { useDialogs, type Closable } from './provider.tsx'
 export function InviteDialog({ group, onClose }: Closable & { readonly group: Group }): ReactNode {
   const { groups, page, words } = useDialogs()
   const [role, setRole] = useState<Role>('member')
+  // It has no `link` while the invitation is being made.
   const [invited, setInvited] = useState<{ name: string; link?: string }>()
   const invite = async (name: string) => {
     setInvited({ name })

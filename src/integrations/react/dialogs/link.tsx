@@ -1,4 +1,7 @@
-/** Shows a link as a QR code and as text, to send or to copy. */
+/**
+ * Shows a link as a QR code and as text, with buttons that copy it or pass it to the phone's share
+ * sheet. The dialogs for sharing, inviting and linking a device all use it.
+ */
 /** @jsxImportSource react */
 import { useState, type ReactNode } from 'react'
 import { renderSVG } from 'uqr'
@@ -7,10 +10,11 @@ import { useDialogs } from './provider.tsx'
 
 export function Link({ link }: { readonly link: string }): ReactNode {
   const { words } = useDialogs()
+  // The link that was copied. If the dialog shows another link, the button says "Copy" again.
   const [copied, setCopied] = useState<string>()
   const code = `data:image/svg+xml,${encodeURIComponent(renderSVG(link, { border: 4 }))}`
   const copy = () => navigator.clipboard.writeText(link).then(() => setCopied(link))
-  // It rejects when the user closes the phone's share sheet.
+  // `share` rejects when the user just closes the share sheet, which is no error.
   const send = () => void navigator.share({ url: link }).catch(() => {})
   return (
     <>

@@ -1,4 +1,10 @@
-/** In a group that the user does not own, an owner has to confirm the lockout of her lost phone. */
+/**
+ * The banners of a *lockout*, by which a user shuts her lost phone out of her groups.
+ *
+ * In a group that she does not own, an owner has to confirm it. But whoever has found Ben's phone
+ * can ask for a lockout in his name too, to shut Ben himself out. So each request has a code. Ben
+ * reads his to the owner Ada, as in a call, and she confirms the request with the same code.
+ */
 /** @jsxImportSource react */
 import { useState, type ReactNode } from 'react'
 import type { Group } from '../../../groups/api/groups.ts'
@@ -19,6 +25,7 @@ export function LockoutBanners({ group, peer }: GroupProps): ReactNode {
   const [chosen, choose] = useState<Lockout>()
   const whoAsks = ({ personId }: Lockout) =>
     words.personName(personOf?.(personId) ?? { id: personId })
+  // Two requests in one person's name: one of them may come from the lost phone.
   const isDisputed = ({ id, personId }: Lockout) =>
     lockouts.some(other => other.personId === personId && other.id !== id)
   return (
@@ -44,7 +51,9 @@ export function LockoutBanners({ group, peer }: GroupProps): ReactNode {
   )
 }
 
-/** Shows while the lost phone still reads and writes in this group. */
+/**
+ * Shows the user her code until an owner has confirmed. So long, the lost phone keeps its access.
+ */
 export function LockoutCode({ group }: { readonly group: Group }): ReactNode {
   const { words } = useDialogs()
   if (group.lockoutCode === undefined) return null

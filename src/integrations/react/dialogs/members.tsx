@@ -1,4 +1,8 @@
-/** The people of a group, and who has not come yet. An owner changes roles, and removes people. */
+/**
+ * The dialog that lists a group's members. An owner also sees the open invitations, and has
+ * controls for each member. Each of her changes first replaces the list with a question
+ * (`confirm.tsx`).
+ */
 /** @jsxImportSource react */
 import { useState, type ReactNode } from 'react'
 import type { Invitation, Person, Role } from '../../../groups/api/people.ts'
@@ -25,8 +29,8 @@ export function MembersDialog({ group, peer, onClose }: GroupProps & Closable): 
   const ask = (question: Question, change: Change) => setAsked({ question, change })
   const controlsOf = (person: Person) => {
     const role = person.role ?? (person.isOwner ? 'owner' : 'member')
-    // A group keeps at least one owner.
-    const isOnlyOwner = members.every(each => each.isOwner === (each === person))
+    // A group keeps at least one owner, so the last one has no controls.
+    const isOnlyOwner = person.isOwner && !members.some(each => each !== person && each.isOwner)
     if (!group.isOwner || isOnlyOwner) return <span className='badge'>{words.roles[role]}</span>
     return <Controls {...{ groupId: group.id, person, role, isHandingOver, ask }} />
   }
@@ -65,6 +69,10 @@ interface ControlsProps {
   readonly ask: (question: Question, change: Change) => void
 }
 
+/**
+ * A member's role and a button that removes her. During a handover, a button that makes her the
+ * owner.
+ */
 function Controls({ groupId, person, role, isHandingOver, ask }: ControlsProps): ReactNode {
   const { groups, words, icons } = useDialogs()
   const name = words.personName(person)
@@ -104,6 +112,7 @@ function Controls({ groupId, person, role, isHandingOver, ask }: ControlsProps):
   )
 }
 
+/** The row of a person who is invited, and has not opened her link yet. */
 function Invited({ groupId, invitation }: { groupId: string; invitation: Invitation }): ReactNode {
   const { groups, words, Avatar } = useDialogs()
   const { id, name, role, expiresAtMs } = invitation

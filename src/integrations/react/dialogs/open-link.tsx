@@ -1,4 +1,8 @@
-/** Opens a group's link, an invitation or a device link. */
+/**
+ * The screen that a user sees when she opens a link: a group's link, a personal invitation, or a
+ * *device link*, which brings her groups to another device of hers. `useLinkOpening` does the work,
+ * and this file only draws its three states: opening, a question, or an error.
+ */
 /** @jsxImportSource react */
 import type { ReactNode } from 'react'
 import { isStoreError } from '../../../dynamo/core/errors.ts'
@@ -21,7 +25,7 @@ interface LinkOpenerProps {
 export function LinkOpener({ link, home, onDone }: LinkOpenerProps): ReactNode {
   const { groups, words, icons } = useDialogs()
   const { question, replaced, error, answer } = useLinkOpening(groups, link, onDone)
-  // A link that is damaged, used or withdrawn stays that way.
+  // A link that is damaged, used or withdrawn stays that way, so it gets no "Try again".
   const isFinal = isStoreError(error) && error.code === 'ERR_INVITE'
   if (error)
     return (
@@ -33,13 +37,12 @@ export function LinkOpener({ link, home, onDone }: LinkOpenerProps): ReactNode {
         <a href={home}>{words.home}</a>
       </section>
     )
-  const asked =
-    question &&
-    {
-      invitation: words.askInvitation,
-      device: words.askDeviceLink,
-      replacement: replaced && words.askNewLink(words.groupName(replaced))
-    }[question]
+  const questions = {
+    invitation: words.askInvitation,
+    device: words.askDeviceLink,
+    replacement: replaced && words.askNewLink(words.groupName(replaced))
+  }
+  const asked = question && questions[question]
   return (
     <section className='notice'>
       {icons.link}

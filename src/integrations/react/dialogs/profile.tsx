@@ -1,4 +1,8 @@
-/** The user's name, the link that brings her groups to another device, and a lost phone. */
+/**
+ * The dialog about the user herself, across all her groups. She can set her name, show the *device
+ * link* that brings her groups to another device of hers, and start a *lockout*, which shuts a lost
+ * phone out of them (`lockout.tsx`).
+ */
 /** @jsxImportSource react */
 import { useState, type ReactNode } from 'react'
 import { useGroups } from '../use-groups.ts'
@@ -21,18 +25,23 @@ export function ProfileDialog({ onWarning, onClose }: ProfileProps): ReactNode {
   const { groups, page, words, icons } = useDialogs()
   const all = useGroups(groups) ?? []
   const [link, setLink] = useState<string>()
-  const [isLost, setLost] = useState(false)
+  const [isConfirmingLockout, setConfirmingLockout] = useState(false)
   const [isLockedOut, setLockedOut] = useState(false)
   const showLink = () => groups.people.deviceLink(page).then(setLink)
   const lockOut: Change = async options => {
     const { unlockable } = await groups.people.lockOut(options)
-    const kept = all.filter(({ id }) => unlockable.includes(id))
-    if (kept.length > 0) onWarning(words.notLockedOut(kept.map(words.groupName)))
+    const stillOpenToPhone = all.filter(({ id }) => unlockable.includes(id))
+    if (stillOpenToPhone.length > 0)
+      onWarning(words.notLockedOut(stillOpenToPhone.map(words.groupName)))
     setLockedOut(true)
   }
-  if (isLost)
+  if (isConfirmingLockout)
     return (
-      <ConfirmChange question={words.askLockOut} change={lockOut} onClose={() => setLost(false)} />
+      <ConfirmChange
+        question={words.askLockOut}
+        change={lockOut}
+        onClose={() => setConfirmingLockout(false)}
+      />
     )
   if (link)
     return (
@@ -49,7 +58,7 @@ export function ProfileDialog({ onWarning, onClose }: ProfileProps): ReactNode {
       <ActionButton action={showLink}>
         {icons.link} {words.linkDevice}
       </ActionButton>
-      <button className='danger' onClick={() => setLost(true)}>
+      <button className='danger' onClick={() => setConfirmingLockout(true)}>
         {words.lostPhone}
       </button>
       {isLockedOut && <p role='status'>{words.lockedOut}</p>}

@@ -1,4 +1,7 @@
-/** Gives the dialogs what they need to know of an app. */
+/**
+ * The React context of `dynamesh/groups/dialogs`. An app passes its groups, its texts and its error
+ * handler once, to `DialogsProvider`, and each dialog reads them by `useDialogs`.
+ */
 /** @jsxImportSource react */
 import { createContext, use, type ComponentType, type ReactNode } from 'react'
 import { StoreError } from '../../../dynamo/core/errors.ts'

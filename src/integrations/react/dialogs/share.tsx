@@ -1,4 +1,8 @@
-/** Shares a group's own link, which anybody can use, and takes that link back. */
+/**
+ * The dialog that shares a group by its own links, one for editing and one for viewing. Anybody who
+ * has such a link can use it, so the only way to take it back is to replace it. The dialog offers
+ * that too, asks first, and then shows the new link.
+ */
 /** @jsxImportSource react */
 import { useState, type ReactNode } from 'react'
 import { useLinkReplacement } from '../use-group-changes.ts'
@@ -16,19 +20,20 @@ import { useDialogs, type Closable, type GroupProps } from './provider.tsx'
 export function ShareDialog({ group, peer, onClose }: GroupProps & Closable): ReactNode {
   const { page, words } = useDialogs()
   const { edit, view, isWithdrawn } = useShareLinks(group, peer, page)
-  const [right, setRight] = useState<'edit' | 'view'>(edit ? 'edit' : 'view')
+  const [access, setAccess] = useState<'edit' | 'view'>(edit ? 'edit' : 'view')
   const [step, setStep] = useState<'sharing' | 'replacing' | 'replaced'>('sharing')
-  const ask = () => setStep('replacing')
+  const askToReplace = () => setStep('replacing')
   if (step === 'replacing')
     return (
       <Replace group={group} peer={peer} onClose={onClose} onDone={() => setStep('replaced')} />
     )
+  // The group has gone on under a link that this device lacks, so its own links lead nowhere.
   if (isWithdrawn && step === 'sharing')
     return (
       <Dialog key='withdrawn' title={words.linkWithdrawn} onClose={onClose}>
         <p>{words.aboutWithdrawnLink}</p>
         {edit && (
-          <button className='danger' onClick={ask}>
+          <button className='danger' onClick={askToReplace}>
             {words.nobodyHasLink}
           </button>
         )}
@@ -37,13 +42,13 @@ export function ShareDialog({ group, peer, onClose }: GroupProps & Closable): Re
   return (
     <Dialog title={words.share(words.groupName(group))} onClose={onClose}>
       {step === 'replaced' && <p className='banner'>{words.isNewLink}</p>}
-      {edit && <Choice labels={words.linkRights} value={right} onChange={setRight} />}
-      <Link link={right === 'edit' && edit ? edit : view} />
+      {edit && <Choice labels={words.linkRights} value={access} onChange={setAccess} />}
+      <Link link={access === 'edit' && edit ? edit : view} />
       <p>
-        {words.aboutLink(right)} {words.aboutOwnDevice}
+        {words.aboutLink(access)} {words.aboutOwnDevice}
       </p>
       {edit && (
-        <button className='plain aside' onClick={ask}>
+        <button className='plain aside' onClick={askToReplace}>
           {group.isOwner || group.invite.roster === undefined ? words.replaceLink : words.ownerGone}
         </button>
       )}
@@ -53,6 +58,7 @@ export function ShareDialog({ group, peer, onClose }: GroupProps & Closable): Re
 
 type ReplaceProps = GroupProps & Closable & { readonly onDone: () => void }
 
+/** The question before a replacement. Its text says who will get the new link. */
 function Replace({ group, peer, ...handlers }: ReplaceProps): ReactNode {
   const { groups, words } = useDialogs()
   const { effect, ...call } = useLinkReplacement(groups, group, peer)

@@ -1,4 +1,10 @@
-/** The edits of a removed person or a new viewer that never arrived. She saves them for an owner. */
+/**
+ * The two screens for edits that never reached their group.
+ *
+ * Ben edits offline, and meanwhile Ada removes him or makes him a viewer, so his device can no
+ * longer send those edits. `UnsentEditsBanner` shows them to him, and lets him save them as a file.
+ * He sends that file to Ada, who chooses in `ReviewEditsDialog` which of them to accept.
+ */
 /** @jsxImportSource react */
 import { useState, type ReactNode } from 'react'
 import type { Group } from '../../../groups/api/groups.ts'
@@ -13,6 +19,7 @@ interface EditsProps {
   readonly describe: (edit: UnsentEdit) => string | undefined
 }
 
+/** The edits that the app can describe, each with its text. */
 const described = (edits: readonly UnsentEdit[], describe: EditsProps['describe']) =>
   edits
     .map(edit => ({ id: edit.id, text: describe(edit) }))
