@@ -50,7 +50,7 @@ export const absenceBugs: readonly PlantedBug[] = [
     name: 'up-without-graves',
     breaks: 'a joining peer is up before it has the graves of its partitions',
     file: 'dynamo/protocol/handoff/completion.ts',
-    find: 'if (graveExchange.owes(peer)) continue',
+    find: "if (graveExchange.offerTo(peer) === 'pending') continue",
     replace: 'void graveExchange',
     foundBy: graves
   },

@@ -951,8 +951,9 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'left-with-its-hints',
     breaks: 'a leaving peer stops before its hints are delivered',
     file: 'dynamo/protocol/absence/departure.ts',
-    find: '(\n        hints.waiting().length === 0 &&\n        !otherMembers(routing).some(heir => graveExchange.owes(heir))\n      )',
-    replace: 'true && !otherMembers(routing).some(heir => graveExchange.owes(heir))',
+    find: "(\n        hints.waiting().length === 0 &&\n        !otherMembers(routing).some(heir => graveExchange.offerTo(heir) === 'pending')\n      )",
+    replace:
+      "true && !otherMembers(routing).some(heir => graveExchange.offerTo(heir) === 'pending')",
     foundBy: 'simulated/dynamo/handoff/hints.test.ts'
   },
   {

@@ -1,6 +1,10 @@
 /**
- * Says how many actors a causal context has room for, and makes it long when it needs more
- * (`long-contexts.ts`). Only the engine asks that, so a page's first script does not have this file.
+ * The capacity of a causal context: how many *actors*, which are the entries of its vector clock,
+ * it can remember. A full context forgets the actors with the lowest *stamps*, which are the least
+ * recent. A *long* context has a far higher capacity, and says so by a reserved marker
+ * (`long-contexts.ts` says why).
+ *
+ * Only the engine asks these questions, so this file stays out of a page's first script.
  */
 import { contextActorsMax, longContextActorsMax } from '../limits.ts'
 import type { CausalContext } from './causal-context.ts'
@@ -9,12 +13,15 @@ import { joinVectors, vectorOf } from './version-vector.ts'
 
 const markerVector = vectorOf([[markerDot.actor, { counter: markerDot.counter, stamp: 0 }]])
 
-/** How many actors the context remembers, besides those of current siblings. */
+/** How many actors the context can remember, besides those of current siblings. */
 export function actorsMaxOf(context: CausalContext): number {
   return isLong(context) ? longContextActorsMax : contextActorsMax
 }
 
-/** Marks a received record as long, if a merge with the `held` context would forget an actor. */
+/**
+ * Returns the received record, marked as long if its merge with the context `held` would otherwise
+ * exceed the capacity, and so forget an actor.
+ */
 export function lengthened<Holder extends { readonly context: CausalContext }>(
   received: Holder,
   held: CausalContext
@@ -25,8 +32,8 @@ export function lengthened<Holder extends { readonly context: CausalContext }>(
 }
 
 /**
- * True if a merge would drop an actor of this stamp from the context. Then the context no longer
- * tells whether it has seen that actor's events.
+ * True if the context is full of actors that are more recent than `stamp`. A merge would drop an
+ * actor with that stamp, so the context cannot tell whether it has seen that actor's writes.
  */
 export function isTooOldFor(context: CausalContext, stamp: number): boolean {
   const actorsMax = actorsMaxOf(context)

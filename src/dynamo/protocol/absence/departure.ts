@@ -134,7 +134,7 @@ export class Departure extends Machine<DepartureDependencies> {
     if (otherMembers(routing).length > 0)
       return (
         hints.waiting().length === 0 &&
-        !otherMembers(routing).some(heir => graveExchange.owes(heir))
+        !otherMembers(routing).some(heir => graveExchange.offerTo(heir) === 'pending')
       )
     // The last member waits for others that are still handing their copies to it.
     if (knowsOthers && routing.ring().members.length > 0) return false

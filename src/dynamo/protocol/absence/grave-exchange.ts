@@ -109,16 +109,17 @@ export class GraveExchange extends Machine<GraveExchangeDependencies> {
   }
 
   /**
-   * True while `peer` may lack graves that are here. As a side effect, it sends that peer the
-   * unconfirmed hashes at once.
+   * Sends `peer` the hashes that it has not confirmed, without waiting for the background round.
+   * Call it again until the result is `'settled'`: the peer has confirmed all graves, or no graves
+   * can be exchanged with it now.
    */
-  owes(peer: PeerId): boolean {
-    if (!this.#canExchangeWith(peer)) return false
+  offerTo(peer: PeerId): 'pending' | 'settled' {
+    if (!this.#canExchangeWith(peer)) return 'settled'
     // After a start, the hashes are unknown until the stored graves have been counted.
-    if (!this.dependencies.graves.isCounted) return true
-    const isUnconfirmed = this.#unconfirmedBy(peer).length > 0
-    if (isUnconfirmed) this.#sendHashes(peer)
-    return isUnconfirmed
+    if (!this.dependencies.graves.isCounted) return 'pending'
+    if (this.#unconfirmedBy(peer).length === 0) return 'settled'
+    this.#sendHashes(peer)
+    return 'pending'
   }
 
   /**

@@ -48,7 +48,7 @@ export interface CompletionDependencies extends TransferDependencies {
   readonly lineage: Lineage
   readonly unshared: UnsharedWrites
   readonly absence: TransferDependencies['absence'] & { readonly count: number }
-  readonly graveExchange: { owes(peer: PeerId): boolean }
+  readonly graveExchange: { offerTo(peer: PeerId): 'pending' | 'settled' }
   /**
    * Called when all reachable members have the same rings as this peer, and have given it what it
    * owns.
@@ -125,7 +125,7 @@ export class Completion extends Machine<CompletionDependencies> {
       this.#sendMissingCopies(peer, query)
       if (transfer.owes(peer)) continue
       // *Graves*, the records of garbage-collected tombstones, are sent separately.
-      if (graveExchange.owes(peer)) continue
+      if (graveExchange.offerTo(peer) === 'pending') continue
       if (this.#mustStayForNow(peer)) continue
       this.#incomingQueries.delete(peer)
       this.io.send(peer, {

@@ -46,7 +46,7 @@ export async function gravesDelivered(
   signal: AbortSignal | undefined
 ): Promise<void> {
   const isUnconfirmed = (): boolean =>
-    otherMembers(ringPeer).some(member => ringPeer.graveExchange.owes(member))
+    otherMembers(ringPeer).some(member => ringPeer.graveExchange.offerTo(member) === 'pending')
   for (let waitedMs = 0; waitedMs < options.timeoutMs; waitedMs += pollEveryMs) {
     if (signal?.aborted === true || driver.step(isUnconfirmed) !== true) return
     await pause(clock, pollEveryMs)
