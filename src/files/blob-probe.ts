@@ -1,7 +1,10 @@
 /**
- * Finds out whether IndexedDB takes a `Blob` here. A private window of WebKit refuses each one, and
- * may never end that transaction, which then blocks its database. So the probe has a database of
- * its own. That database never comes to exist, because its creation is aborted.
+ * Finds out whether IndexedDB can store a `Blob` here, by trying it. If not, files are stored as
+ * `ArrayBuffer`s.
+ *
+ * A private window of WebKit refuses each blob, and may never end that transaction, which then
+ * blocks its database. So the probe uses a database of its own, and aborts that database's
+ * creation, which leaves nothing behind.
  */
 import { abort } from '../adapters/indexeddb/transactions.ts'
 
@@ -12,6 +15,7 @@ const probeMsMax = 10_000
 const isRefusal = (error: unknown): boolean =>
   error instanceof DOMException && ['UnknownError', 'DataCloneError'].includes(error.name)
 
+/** Resolves to false in doubt, and never rejects for a failed write. */
 export function areBlobsRefused(): Promise<boolean> {
   let timer: ReturnType<typeof setTimeout> | undefined
   return new Promise<boolean>(resolve => {

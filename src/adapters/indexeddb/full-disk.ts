@@ -1,12 +1,15 @@
 /**
- * All databases of a site share one quota, so a cache in one can keep a write out of another. This
- * hook lets the cache give way (`files/make-room.ts`). A page without files loads only the hook.
- * Indexes are a cache too, and give way last.
+ * Retries a write to IndexedDB after freeing space, if the browser has refused it for its quota.
+ *
+ * All databases of a site share one quota, so Ada's cached photos in one can keep her edit out of
+ * another. Caches must go first: cached files are evicted, and if that is not enough, the indexes
+ * are deleted, which can be built again.
  */
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import { deleteIndexes } from './index-databases.ts'
 import { isQuotaExceeded } from './indexeddb-error.ts'
 
+/** The hook that evicts cached files. A page with files sets it, and no other loads that code. */
 export const fullDisk: { retrying?: typeof withRoom } = {}
 
 /** Runs `write`, and runs it again if the disk was full and a cache has made room. */

@@ -1,13 +1,16 @@
 /**
- * Names and deletes the database that has the indexes of a storage (`indexes/README.md`). The engine
- * does the deleting, because the page that signs out may not have loaded the code of indexes.
+ * Names and deletes the IndexedDB database that has the indexes of a peer's storage
+ * (`indexes/README.md`). An index has words from its user's entries, so it must go when she signs
+ * out. The page on which she does that may never have loaded the code of indexes, so the deleting
+ * is here.
  */
 import { resultOf } from './requests.ts'
 
 const prefix = 'dynamesh-indexes:'
-/** A suspended tab can block a deletion for ever. */
+/** A suspended tab can block a deletion for ever, so nobody waits longer than this. */
 const deletionMsMax = 2000
 
+/** `location` is the name of the storage's own database. */
 export const indexDatabaseOf = (location: string): string => prefix + location
 
 /** Deletes the indexes of the chosen storages. Resolves to false if they had none. Never rejects. */

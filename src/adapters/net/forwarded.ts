@@ -1,4 +1,8 @@
-/** What `X-Forwarded-For` says about the origin of a connection. */
+/**
+ * Where a connection comes from, according to the header `X-Forwarded-For`. Behind a proxy, every
+ * connection has the proxy's address, and limits for each address need the client's. Each proxy
+ * appends the address that it has seen, but a client can send any beginning of that header.
+ */
 
 export interface Forwarded {
   /** The address of the client, as the proxy has seen it. */

@@ -1,6 +1,7 @@
 /**
- * `openFiles`: opens a device's store of files (`src/files/`), and connects it to the app's HTTP
- * routes for files (`server/handler.ts`), to which it uploads.
+ * Implements `openFiles`, which gives a page of an app its files. It opens the device's upload
+ * queue and cache (`src/files/`), and connects them to the app's HTTP routes for files
+ * (`server/handler.ts`).
  */
 import { randomHex } from '../../files/chunks.ts'
 import type { Device, OpenDevice } from '../../files/device.ts'
@@ -23,6 +24,10 @@ export async function openFilesOn(openDevice: OpenDevice, options: FilesOptions)
   return (await openDeviceFiles(openDevice, settings, destinationOf)).files
 }
 
+/**
+ * Names new files `USER/GROUP/RANDOM`. Here a *group* is a unit of access to files, such as a
+ * team's list. The group's name is checked first, and the path is drawn when the file is stored.
+ */
 const randomPaths =
   (user: string): PathOf =>
   group => {

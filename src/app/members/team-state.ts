@@ -37,15 +37,14 @@ export interface TeamState {
   readonly leaving?: readonly string[] | undefined
   readonly isDeleted?: true
   /**
-   * The time of the last restore that this state has met, or 0. It is missing in a state that
-   * release 0.5.0 has written.
+   * The time of the last restore that this state has met, or 0. An older stored state may lack it.
    */
   readonly restoredMs?: number
 }
 
 /**
- * `refusal` is what the user is told. A ban that release 0.5.0 has stored has no `refusal`, and she
- * is then told `'no invitation'`.
+ * A user may not join by an invitation that is older than `version`. `refusal` is what she is told.
+ * An older stored ban may lack it, and she is then told `'no invitation'`.
  */
 type Ban = readonly [userHash: string, version: number, refusal?: 'removed']
 
@@ -291,9 +290,9 @@ export function successorOf(
 }
 
 /**
- * Bans the users whom a change removes or gives another role. A member who leaves by her own choice
- * may come back by her link. But a removal counts also if she has just left, or she could dodge
- * each one.
+ * Bans the users whom a change removes or gives another role. A member who leaves by his own choice
+ * may come back by his link. But if Ada removes Ben just after he has left, that bans him too, or
+ * he could dodge each removal.
  */
 function withBans(
   before: ReadonlyMap<string, string>,

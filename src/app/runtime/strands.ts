@@ -1,7 +1,8 @@
 /**
  * A work queue that is partitioned into *strands*, which are serial queues as in Boost.Asio. The
- * items of one strand run in order, and strands run concurrently. So a strand that keeps failing
- * blocks no other strand.
+ * items of one strand run in order, and strands run concurrently. So if the mail to Ada keeps
+ * failing, the mail to Ben still goes out. A *group* here is a set of strands that share a limit of
+ * concurrency.
  *
  * A strand with items is in one of four states: *ready* in its group's queue, *running*, *sleeping*
  * until a timer fires, or *parked* because `mayRun` has refused it. A strand without items is

@@ -1,6 +1,9 @@
 /**
- * Tells grants and the outbox which keys belong to a document's *log* (`document-log.ts`). Only the
- * engine asks that, so a page's first script does not have this file.
+ * Maps the keys of a Yjs document's edits back to the document. The edits are the items of a list
+ * of their own, the document's *log*, whose name ends in `:@yjs` (`document-log.ts`). Permissions
+ * and the outbox must treat a write to that log as a write to the document.
+ *
+ * Only the engine needs this, so it is apart from `document-log.ts`, which a page loads at once.
  */
 import { toMapKey } from './bytes/bytes.ts'
 import { documentOf, logMarker } from './document-log.ts'

@@ -1,4 +1,8 @@
-/** Keeps a peer's indexes in a LevelDB of their own, within the folder of its storage. */
+/**
+ * Implements `IndexRecords`, the key-value store that holds a peer's indexes (`indexes/README.md`),
+ * for Node.js. It is a LevelDB of its own within the folder of the peer's storage, and opens at its
+ * first use.
+ */
 import { rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import type { ClassicLevel } from 'classic-level'
@@ -20,6 +24,7 @@ export function keepIndexesIn(storageFolder: string, peer: Peer): void {
   hooksOf(peer).openIndexRecords = () => levelRecords(folder)
 }
 
+/** One process owns a LevelDB, so a mutex is enough to make `write` a compare-and-swap. */
 function levelRecords(folder: string): IndexRecords {
   const mutex = new Mutex()
   let opening: Promise<ClassicLevel<string, unknown>> | undefined

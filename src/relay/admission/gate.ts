@@ -1,5 +1,7 @@
 /**
- * Applies the relay's allowed origins and traffic limits to the requests for mailboxes and albums.
+ * The *gate* is the view of a relay's policy that its routes for mailboxes and files get. It says
+ * which sites may use the relay, and how much traffic an IP address may cause. Node.js and a
+ * Cloudflare Worker both build it by `gateFor`.
  */
 import type { ByteQuota } from '../limits/byte-quota.ts'
 import type { RelayPolicy } from '../limits/policy.ts'

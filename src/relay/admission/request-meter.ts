@@ -1,9 +1,11 @@
 /**
- * Meters a request from its arrival to its answer: its traffic counts against the hourly limits,
- * and its bytes in memory against its address's fair share. The routes of mailboxes and the routes
- * of albums each have a meter of their own, so that large files cannot starve an append.
+ * Meters a request from its arrival (`begin`) to its answer (`finish`), against two limits. Its
+ * traffic counts against the hourly limits of its IP address (`gate.ts`). The bytes that it holds
+ * in memory count against that address's fair share (`fair-shares.ts`). A method throws a refusal
+ * when the request exceeds a limit.
  *
- * A method throws a refusal when the request exceeds a limit.
+ * The routes for edits and the routes for files each have a meter of their own, so that Ada's large
+ * photos cannot starve Ben's edit.
  */
 import { Counts } from '../../dynamo/core/containers/counts.ts'
 import type { StoreError } from '../../dynamo/core/errors.ts'

@@ -1,7 +1,10 @@
 /**
  * The dependencies of an `Album`, which holds one group's files at a relay. Node.js and a
- * Cloudflare Worker provide them in different ways. A *neighbour* is another album at the same
- * relay, from which this album borrows files or to which it lends them (`sharing.ts`).
+ * Cloudflare Worker provide them in different ways.
+ *
+ * When a group replaces its invite link, it gets a new album. That album does not copy the files,
+ * but *borrows* them from the old one, its *neighbour*, which stays their *home* and keeps their
+ * bytes (`sharing.ts`).
  */
 import type { HashFunction } from '../../dynamo/core/bytes/hash.ts'
 import type { Clock } from '../../dynamo/ports/clock.ts'

@@ -1,15 +1,16 @@
 /**
- * What the storage quotas of mailboxes and of albums have in common. The bytes of each mailbox or
- * album count for the whole relay, and for one address, which is called its *payer*.
+ * What a relay's storage quotas for edits (*mailboxes*) and for files (*albums*) have in common. A
+ * relay has no accounts, so it limits storage by IP address. The bytes of each mailbox or album
+ * count for the whole relay, and for one address, which is called its *payer*.
  */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { encodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
 import { sha256 } from '../../dynamo/core/bytes/hash.ts'
 
 /**
- * The payer is part of an object's name. eCryptfs takes file names of up to 143 characters, which
- * leaves six for the payer. Layout 1 had twelve digits. Its objects keep their names, and count for
- * the payer with the same first six digits.
+ * The hexadecimal digits of a payer. It is part of a stored object's name, and eCryptfs takes file
+ * names of up to 143 characters, which leaves six. Objects of the stored layout 1 have twelve
+ * digits, and count for the payer with the same first six.
  */
 export const payerDigits = 6
 

@@ -1,4 +1,7 @@
-/** The quotas and the expiry of mailboxes, with their defaults. */
+/**
+ * The quotas and the expiry of *mailboxes*, with their defaults. A mailbox is one group's encrypted
+ * log at a relay, and consists of *segments*. An *address* is a client's IP address.
+ */
 
 /** How much a relay keeps in mailboxes, and for how long. Past a quota, a mailbox cannot grow. */
 export interface MailboxLimits {

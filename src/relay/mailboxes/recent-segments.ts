@@ -1,7 +1,10 @@
 /**
- * Keeps new segments readable for a while, even if an append replaces them. Suppose that a score
- * changes three times a second, and a viewer's request takes longer than that. Without this cache,
- * each segment that she has listed would be gone when she asks for it.
+ * A short-lived cache of the *segments* that were appended to a relay's mailboxes, which are its
+ * groups' encrypted logs. It keeps a segment readable after a later append has replaced it.
+ *
+ * Ada changes a score three times a second, and each append replaces her last. Ben lists the
+ * segments, and then asks for the newest, which takes him half a second. Without this cache it
+ * would be gone each time, and he would never see a score.
  */
 import type { Clock } from '../../dynamo/ports/clock.ts'
 import type { SegmentHeader } from '../../relay-formats/envelope.ts'
@@ -38,6 +41,7 @@ export class RecentSegments {
     this.evict()
   }
 
+  /** Drops the oldest segments while they have expired, or the cache is too large. */
   evict(): void {
     for (const [key, { atMs }] of this.#cached) {
       const fits = this.#bytes <= cacheLimits.bytes && this.#cached.size <= cacheLimits.segments

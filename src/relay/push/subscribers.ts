@@ -1,6 +1,11 @@
 /**
- * The *push record* of one mailbox has its subscribers, and the latest request number of each
- * device. The functions here are pure. Each returns the same record if a request changes nothing.
+ * The state of a group's push notifications at a relay. Its *push record* lists the subscribed
+ * devices. The functions here are its pure transitions, and each returns the same record if a
+ * request changes nothing.
+ *
+ * Requests are signed, but can be repeated or arrive late. Ada subscribes and then unsubscribes,
+ * and a replay of her first request must not subscribe her again. So each device numbers its
+ * requests, and the record remembers the latest number, also of a subscription that has ended.
  */
 import type { PushRequest, Subscription } from '../../relay-formats/push.ts'
 
@@ -51,6 +56,7 @@ export function recordIn(text: string | undefined): PushRecord {
   }
 }
 
+/** Returns the next record, or the reason for a refusal. */
 export function subscribed(
   record: PushRecord,
   { device, number, person, subscription }: Request<'subscribe'>,

@@ -1,4 +1,7 @@
-/** Signs the tokens of RFC 8292, and reuses them, since Apple wants at most one new token an hour. */
+/**
+ * Signs the VAPID tokens (RFC 8292) by which a relay proves to a browser's push service that it may
+ * push to a subscription. Tokens are cached, since Apple wants at most one new token an hour.
+ */
 import { vapidHeaders } from '@block65/webcrypto-web-push'
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import type { Clock } from '../../dynamo/ports/clock.ts'

@@ -1,4 +1,7 @@
-/** The two interfaces of a WebSocket: what a host offers the relay's rules, and what it calls. */
+/**
+ * A WebSocket as the relay's rules see it, so that they run on both of its *hosts*, Node.js and
+ * Cloudflare. A host implements `HostSocket`, and calls a `SocketHandler`.
+ */
 
 export interface HostSocket {
   readonly isOpen: boolean

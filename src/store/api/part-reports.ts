@@ -1,6 +1,7 @@
 /**
- * Helpers for the *parts* of a device, which keep a user's unsent work outside the outbox, as files
- * do (`parts.ts`). They report that work, and word its refusals for an end user.
+ * Helpers for a device's *parts*. A part is a module that keeps unsent work of its own outside the
+ * peer's outbox, as the upload queue of files does (`parts.ts`). It reports that work to the peer,
+ * so that one status covers all of it, and words each refusal for an end user.
  */
 import type { ErrorCode, StoreError } from '../../dynamo/core/errors.ts'
 import type { PartWork } from './parts.ts'

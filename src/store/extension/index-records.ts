@@ -1,4 +1,8 @@
-/** The key-value store in which a device keeps the indexes of one peer (`indexes/README.md`). */
+/**
+ * The port for the small key-value store in which a device keeps the indexes of one peer
+ * (`indexes/README.md`). A *record* here is one key with its JSON value. IndexedDB, LevelDB and a
+ * `Map` in memory each implement it.
+ */
 
 export interface RecordChange {
   /** The change is made only if this record has this value. It is `undefined` for a missing one. */

@@ -1,9 +1,10 @@
 /**
- * Reports the writes of this tab as their calls end, before their callers hear of it. No event can
- * do that: a client's acknowledged write changes no replica here, and an event from another tab may
- * arrive after the answer.
+ * Reports each write of this tab when its call ends, before the caller hears of it. Indexes need
+ * that: Ada awaits a put and then searches, and must find her entry.
  *
- * It decorates the peer's channel to its engine, so that a page without indexes loads nothing for it.
+ * No event of the peer can do it. A client's acknowledged write changes no replica here, and an
+ * event from another tab may arrive after the answer. So this wraps `engineLink.call`, through
+ * which every call goes to the peer's engine. A page without indexes loads nothing for it.
  */
 import type { BatchKey } from '../sync/requests/batch.ts'
 import type { CallName } from './service/call-table.ts'
@@ -25,6 +26,7 @@ export function followOwnWrites(engineLink: EngineLink, listener: OwnWriteListen
   const reporting: Call = (name, caller, ...input) => {
     const answer = call(name, caller, ...input)
     if (!writeCalls.has(name)) return answer
+    // A call's first argument is its key, or the keys of a batch, or the lists of `clear`.
     const [target] = input
     const report = (result?: { readonly dot?: string }): void => {
       if (name === 'clear') for (const list of target as Uint8Array[]) listener.cleared(list)

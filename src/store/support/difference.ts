@@ -1,4 +1,9 @@
-/** Describes a change of an entry by its fields, for the histories of an app and of a group. */
+/**
+ * Describes a change of an entry by the fields that differ, for the histories of an app and of a
+ * group. If Ada ticks `{ title: 'milk', done: false }`, the difference has the one field `done`,
+ * with `{ done: false }` before and `{ done: true }` after. This file also tells typing from other
+ * edits, so that a history can merge keystrokes into one change.
+ */
 import { isSameValue } from './same-value.ts'
 
 /** An absent entry has the value `undefined`. */
@@ -52,10 +57,12 @@ export function isKeystroke(change: Difference): boolean {
   return typeof before === 'string' && typeof after === 'string' && isTyping(before, after)
 }
 
+/** True if the longer text is the shorter one with something inserted at one place. */
 function isTyping(before: string, after: string): boolean {
   const [short, long] = before.length < after.length ? [before, after] : [after, before]
   let start = 0
   while (start < short.length && short[start] === long[start]) start++
-  // To empty a field at once, as when a job is taken from its technician, is a change of its own.
-  return long.endsWith(short.slice(start)) && (after !== '' || before.length === 1)
+  // To empty a field at once, as when Ada takes Ben's name off a job, is a change of its own.
+  const isEmptiedAtOnce = after === '' && before.length !== 1
+  return long.endsWith(short.slice(start)) && !isEmptiedAtOnce
 }

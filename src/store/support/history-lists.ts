@@ -1,9 +1,11 @@
 /**
- * Names the lists that hold the records of a group's history (`../../groups/history/README.md`). The garbage
- * collector of files needs the names too, and must not load the history.
+ * Names the lists that hold a group's history. Each change of an entry leaves a signed *record*
+ * there (`../../groups/history/README.md`). The garbage collection of files must search those lists
+ * too, for the photos of deleted entries. This file is what the two share, so that a page with
+ * files need not load the history.
  */
 
-/** The orders in which the records of a list are stored. */
+/** A record is stored once for each query: by its entry, by time, and, for a delete, in the bin. */
 export type RecordOrder = 'entry' | 'time' | 'bin'
 
 /** The prefix `dynamesh.` marks the library's own lists, whose items are no user's unsent edits. */
@@ -23,5 +25,5 @@ export type OpenRecord = (
   stored: Uint8Array
 ) => Uint8Array | undefined
 
-/** For each peer, the collections for which this page has called `keep`, by their names. */
+/** For each peer, how to decrypt the records of each collection whose history this page keeps. */
 export const recordOpeners: WeakMap<object, Map<string, OpenRecord>> = new WeakMap()

@@ -1,15 +1,21 @@
 /**
- * The private options by which a group's peer uses a storage that it has kept from an earlier
- * invite link (`store/peer/left-links.ts`). No app can set them, because a link's own claim to
- * replace another link can be forged, and must never open that other link's storage.
+ * The private options by which a group's peer keeps its storage when the group's invite link is
+ * replaced (`store/peer/left-links.ts`).
+ *
+ * Their keys are symbols that the package does not export, because they must never be filled from a
+ * link. Ben could forge a link that claims to replace Ada's, and her peer would open her storage
+ * under his secret.
  */
 
-/** The key of the links that the group has left. The peer relabels a storage of any of them. */
+/**
+ * The option with the links that the group has left. The peer takes over a storage of any of them.
+ */
 export const formerLinks: unique symbol = Symbol.for('dynamesh.former-links')
 
 /**
- * The key of a function that a tab calls when it meets another link than its own. The function has
- * all tabs read the group's record again, and resolves when this tab has acted on that record.
+ * The option with a function that a tab calls when it finds another tab at a different link. The
+ * function has all tabs look up the group's current link, and resolves when this tab has acted on
+ * it.
  */
 export const checkLink: unique symbol = Symbol.for('dynamesh.check-link')
 

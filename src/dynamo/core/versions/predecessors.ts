@@ -2,10 +2,10 @@
  * Makes a tombstone for the *predecessors* of a record's values: the earlier writes that those
  * values have superseded.
  *
- * A backup leaves out a value that has expired by the device's clock, and stores this tombstone in
- * its place. Without it, a member who was away would bring a replaced value back. The tombstone
- * must not cover the expired value itself: the clock may be ahead, and the value still valid for
- * everybody else.
+ * Ada replaces "draft" by "final", which expires at noon, and exports a backup in the afternoon. It
+ * leaves "final" out. If it had nothing for that key, Ben, who was away with "draft", would bring
+ * that back after a restore. So the backup stores this tombstone. It must not cover "final" itself:
+ * Ada's clock may be ahead, and the value still valid for everybody else.
  */
 import { toHex } from '../bytes/bytes.ts'
 import { encodeUtf8 } from '../bytes/codec.ts'
@@ -34,7 +34,8 @@ export function tombstoneOfPredecessors({
   // record have the same tombstone.
   const hash = toHex(sha256(encodeUtf8(`dynamesh predecessors ${dots.map(formatDot).join()}`)))
   const dot = { actor: actorOf(hash.slice(0, 16) as ReplicaId, 1), counter: 1 }
-  // A retried write may have a second dot, which only its request id identifies.
+  // A retried write may have a second dot, which only its request id identifies. So the tombstone
+  // names the superseded requests too, apart from creation markers and the siblings' own.
   const superseded = namesOf(siblings, [], Infinity)
     .filter(
       write => !isBeginning(write) && !siblings.some(({ request }) => request === write.request)

@@ -1,27 +1,33 @@
 /**
- * Sets the creation marker of a put (`beginning.ts`). This file is apart from that one, because a page
- * reads markers before its first draw, and makes none until its engine has loaded.
+ * Decides which *creation marker* a put carries. A value that expires has such a marker, which
+ * tells a renewal of Ada's cart from a new cart under the same key. The marker is a fake entry
+ * among the writes that a context has seen (`Seen.writes`). `beginning.ts` has the story and the
+ * format.
+ *
+ * This file is apart from that one, because a page reads markers before its first draw, and makes
+ * none until its engine has loaded.
  */
 import { encodeMarker, withMarker } from './beginning.ts'
 import { beginningOf, isBeginning } from './overdue.ts'
 import type { Seen, SupersededWrite } from './record.ts'
 
 /**
- * Adds the creation marker to the context of a put. A put that gives a key its first expiry has
- * read no marker, and makes one. A page that is still starting cannot make one: where it shows no
- * value, its context has the old marker and no write (`store/peer/tabs/early-reads.ts`).
+ * Returns the context of a put with the right marker:
+ * - The writer has read a value with a marker. The put changes that value, and keeps the marker.
+ * - She has read a marker and no write, so the value is gone, and the put begins a new one. A page
+ *   that is still starting gives such a context (`store/peer/tabs/early-reads.ts`).
+ * - She has read no marker. If the put has an expiry, it makes the key's first marker.
  */
 export function seenByPut(seen: Seen, wallMs: number, expiresAtMs: number): Seen {
-  // A marker without any real write means that the value is gone, so this put begins a new one.
-  if (seen.writes.some(isBeginning))
-    return seen.writes.every(isBeginning) ? afterEnd(seen, wallMs) : seen
+  if (seen.writes.some(isBeginning)) {
+    const isValueGone = seen.writes.every(isBeginning)
+    return isValueGone ? afterEnd(seen, wallMs) : seen
+  }
   const first = { generation: 0, createdMs: wallMs }
   return expiresAtMs > 0 ? withMarker(seen, encodeMarker(first, expiresAtMs)) : seen
 }
 
-/**
- * The context of somebody who knows that the value is gone, so that a put with it begins a new one.
- */
+/** Gives a context the next generation's marker, so that a put with it begins a new value. */
 export function afterEnd(seen: Seen, wallMs: number): Seen {
   if (!seen.writes.some(isBeginning)) return seen
   const { generation } = beginningOf({ superseded: seen.writes, wallTime: 0 })

@@ -1,7 +1,8 @@
 /**
- * The Durable Object of one mailbox: the relay's routes and sockets, on the object's own database.
+ * The Durable Object of one *mailbox*, which is a group's encrypted log of *segments*. It serves
+ * the relay's ordinary routes and sockets, on the object's own database.
  *
- * The object hibernates while it is idle, and its WebSockets stay open
+ * The object hibernates while it is idle, and loses its memory, but its WebSockets stay open
  * (`runtime/socket-object.ts`). A socket's `Snapshot` is what the object needs to serve that socket
  * again.
  */
@@ -37,9 +38,10 @@ export class MailboxObject extends SocketObject<Snapshot> {
   constructor(state: ObjectState, bindings: Bindings, context: RelayContext) {
     super(state, context, heartbeat)
     const { clock, quota, admit, report } = context
-    // A member takes a pong as proof that she knows the newest segment. So the runtime must not
-    // answer pings by itself from the start of an append until each socket has been told of that
-    // append.
+    // Cloudflare answers pings by itself, and a member takes a pong as proof that she knows the
+    // newest segment. If Ada appends, and Ben gets a pong before he is told of that, he believes
+    // that he is current. So the object answers pings itself, from the start of an append until
+    // each socket has been told.
     const whileTelling = (told: Promise<void>): void => void this.answerPingsDuring(told)
     const storage: SegmentStorage = {
       has: () => this.#stored.has(),

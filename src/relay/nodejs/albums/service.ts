@@ -1,6 +1,7 @@
 /**
- * Runs the albums of a Node.js relay in the bucket of its mailboxes: their routes, their periodic
- * maintenance and their metrics.
+ * Runs the *albums* of a Node.js relay, each of which holds one group's files: their HTTP routes,
+ * their periodic maintenance and their metrics. They lie in the same *bucket*, a folder or S3, as
+ * the mailboxes with the groups' edits.
  */
 import { hash } from 'node:crypto'
 import { isUrl } from '../../../adapters/buckets/s3-location.ts'

@@ -1,4 +1,7 @@
-/** Builds the answers of the album routes, which have their own header and more refusals. */
+/**
+ * Builds the HTTP answers of the routes for *albums*, which hold the groups' files. They differ
+ * from a mailbox's answers by a header of their own, and by further reasons for a refusal.
+ */
 import { albumStatuses, filesHeader, filesVersion } from '../../../relay-formats/album.ts'
 import { markHeader } from '../../../relay-formats/mailbox-http.ts'
 import { albumRefusal } from '../../albums/refusal.ts'
@@ -10,7 +13,7 @@ export type FileRefusal = keyof typeof statuses
 
 export const fileRefusals = Object.keys(statuses) as readonly FileRefusal[]
 
-/** The header tells a device that the answer comes from a relay that knows albums. */
+/** The header tells a device that the answer is the relay's own, and not a proxy's error page. */
 export const withFilesHeader = (answer: Answer): Answer => ({
   ...answer,
   headers: {

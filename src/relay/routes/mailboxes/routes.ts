@@ -1,7 +1,10 @@
 /**
- * The HTTP routes of mailboxes: list, long poll, read, append and push. Each request is admitted
- * within the limits, and then answered by the `MailboxServer`. The calls on a mailbox's socket pass
- * the same checks, through `guard`.
+ * The HTTP routes of *mailboxes*. A mailbox is one group's encrypted log, and consists of
+ * *segments*. A member can list them, wait for a new one by a long poll, read one, append one, and
+ * send a request about push notifications.
+ *
+ * Each request is admitted within the limits (`RequestMeter`), and then answered by the
+ * `MailboxServer`. The calls on a mailbox's WebSocket pass the same checks, through `guard`.
  */
 import { Counts } from '../../../dynamo/core/containers/counts.ts'
 import type { StoreError } from '../../../dynamo/core/errors.ts'

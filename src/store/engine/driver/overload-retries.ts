@@ -31,6 +31,7 @@ export interface OverloadRetriesDependencies {
   attempt(subject: CallSubject, begin: BeginCall, onShed: () => void): Promise<CallOutcome>
 }
 
+/** A call is a `CallSubject` with the function that begins it (`call-subject.ts`). */
 export class OverloadRetries {
   /** The bytes of the calls that pause. They still count as in flight, so memory stays bounded. */
   pausedBytes = 0
@@ -44,9 +45,9 @@ export class OverloadRetries {
     this.#dependencies = dependencies
   }
 
+  /** Runs a call, and repeats it while an overload refuses it and its timeout allows. */
   async run(subject: CallSubject, begin: BeginCall): Promise<CallOutcome> {
-    // A `key` marks a write that must not overtake a refused write of that key, so it gets a
-    // number.
+    // A write with a `key` must not overtake a refused write of that key, so it gets a number.
     const { key } = subject
     if (key === undefined) return this.#retry(subject, begin, undefined)
     this.#lastSequenceNumber += 1
@@ -163,6 +164,9 @@ export class OverloadRetries {
   }
 }
 
+/**
+ * True if the owners have refused or missed the call for their load, so that a later try may work.
+ */
 function isOverload(outcome: CallOutcome): boolean {
   if (!('status' in outcome)) return false
   const { status } = outcome

@@ -1,7 +1,11 @@
 /**
- * Keeps the order of one peer's writes of a key while they wait an overload out. Suppose that a save
- * of 1 pauses, and the overload ends. A save of 2 would be stored at once, the retry of 1 would get
- * the later time, and last-write-wins would show 1. So a write waits for the paused writes before it.
+ * Keeps one peer's writes of a key in order while they wait for an overload to end
+ * (`overload-retries.ts`).
+ *
+ * Ada saves 1, an overloaded server refuses it, and the write *pauses* before its retry. The
+ * overload ends, and she saves 2, which would be stored at once. The retry of 1 would then get the
+ * later time, and last-write-wins would show Ben 1. So a write waits for the paused writes of its
+ * key that were made before it.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 
@@ -19,8 +23,8 @@ export class PausedWrites {
   readonly #byKey = new Map<string, Set<OrderedWrite>>()
 
   /**
-   * Lets later writes wait for this one, but only while its key has a refused write. Otherwise a
-   * busy key would send one write at a time long after the overload.
+   * Call when a write begins to pause. Later writes then wait for it, but only while its key has a
+   * refused write. Otherwise a busy key would send one write at a time long after the overload.
    */
   paused(write: OrderedWrite): void {
     const mapKey = toMapKey(write.key)
@@ -29,6 +33,7 @@ export class PausedWrites {
       this.#byKey.set(mapKey, writes.add(write))
   }
 
+  /** Call when a write has succeeded or finally failed. It wakes those that wait for it. */
   ended(write: OrderedWrite): void {
     if (this.#byKey.size === 0) return
     const mapKey = toMapKey(write.key)
@@ -42,12 +47,10 @@ export class PausedWrites {
   before({ key, sequenceNumber }: OrderedWrite): OrderedWrite | undefined {
     if (this.#byKey.size === 0) return undefined
     let latest: OrderedWrite | undefined
-    for (const write of this.#byKey.get(toMapKey(key)) ?? [])
-      if (
-        write.sequenceNumber < sequenceNumber &&
-        write.sequenceNumber > (latest?.sequenceNumber ?? 0)
-      )
-        latest = write
+    for (const write of this.#byKey.get(toMapKey(key)) ?? []) {
+      const isEarlier = write.sequenceNumber < sequenceNumber
+      if (isEarlier && write.sequenceNumber > (latest?.sequenceNumber ?? 0)) latest = write
+    }
     return latest
   }
 }

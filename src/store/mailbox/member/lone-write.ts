@@ -1,9 +1,11 @@
 /**
- * Appends one value to a mailbox without a replica, so that a page can do it before its engine has
- * loaded. Readers cannot tell the segment from that of a member who wrote once and never returned.
+ * Appends one value to a group's mailbox without running a peer. A page can so write at once, while
+ * its engine, the large part of the library, is still loading. To the others it looks like the
+ * write of a member who wrote once and never returned.
  *
- * A mailbox is a log of signed *segments*, and its *listing* is their names. Each segment signs the
- * listing before it, and has a *summary* of the mailbox as a whole.
+ * A *mailbox* is the group's log at a relay. It consists of signed *segments*, and its *listing* is
+ * their names. Each segment signs the listing before it, and has a *summary* of the mailbox as a
+ * whole.
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import {
@@ -58,6 +60,7 @@ export async function loneSegment(
   const { summary } = await reader.read(head)
   if (summary.isErased) return undefined
   const digest = listingDigest(names)
+  // The segment only adds: it follows the present listing, keeps all of it, and replaces nothing.
   const header = {
     number: nextSegmentNumber(names),
     previousDigest: digest,
@@ -70,7 +73,10 @@ export async function loneSegment(
   return sealSegment(cipher, header, { summary, entries }, environment.randomBytes(nonceBytes))
 }
 
-/** The write gets a random actor of its own, so that no replica can ever mint the same dot. */
+/**
+ * Versions the value as a replica would. Its *dot*, the id of the write, has a random actor of its
+ * own, so that no replica can ever give the same dot to another write.
+ */
 function firstRecordOf(value: Uint8Array, environment: Environment): WholeRecord {
   const replica = toHex(environment.randomBytes(identifierBytes.replica)) as ReplicaId
   const dot = { actor: actorOf(replica, 0), counter: 1 }

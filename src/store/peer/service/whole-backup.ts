@@ -1,6 +1,9 @@
 /**
- * Decides whether this peer's backup holds all of its group's data. Only then may a device that
- * imports the backup call its first sync complete.
+ * Decides whether this peer's backup holds all of its group's data.
+ *
+ * Ben has joined a group, and exports a backup when he has downloaded half of it. A device that
+ * imports this backup must not believe that it has everything, and so call its *first sync*
+ * complete. So a backup says whether it is whole.
  */
 import { isFullyReplicated } from '../../../dynamo/core/ring/full-replication.ts'
 import {
@@ -14,12 +17,14 @@ export async function isBackupWhole(run: Run): Promise<boolean> {
   const { options, protocol, isFrozen } = run
   const { firstSync } = protocol.syncProgress
   if (!isFullyReplicated(options) || firstSync === 'complete') return true
-  // A founder need not say `founder: true`. If she has reached the mailbox and found nobody else's
-  // data there, her segments pass for the whole group (`wholeness.ts`), and so does her backup.
+  // The founder of a group has nobody to sync with, and need not have passed `founder: true`. If
+  // she has reached the group's mailbox at the relay and found nobody else's data there, her data
+  // counts as the whole group (`wholeness.ts`), and so does her backup.
   const mayBeFounder = firstSync === 'none' && !options.invited && !isFrozen
   return mayBeFounder && hasReachedMailbox(run)
 }
 
+/** A device stores a checkpoint for each mailbox that it has read. */
 async function hasReachedMailbox({ storage }: Run): Promise<boolean> {
   const checkpoints = intactRows(
     storage,

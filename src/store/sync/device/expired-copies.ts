@@ -1,7 +1,10 @@
 /**
- * Handles the copies that a device's backup leaves out because they have expired by its clock
- * (`hidden-values.ts`). The app gets a warning. The backup gets a *grave*, a record of deleted
- * writes, for what each copy had superseded, so that a restore does not bring that back.
+ * Handles the values that a device's backup leaves out, because they have expired by its clock
+ * (`hidden-values.ts`). The app gets a warning, since that clock may be wrong.
+ *
+ * An expired value may have replaced an older one, which an absent member still has and would bring
+ * back. So the backup gets a *grave* in its place, which is a record of deleted writes
+ * (`predecessors.ts` has the story).
  */
 import { position } from '../../../dynamo/core/ring/position.ts'
 import { tombstoneOfPredecessors } from '../../../dynamo/core/versions/predecessors.ts'
