@@ -25,7 +25,7 @@ export const pushWindowBytes: number = 16 * 1024
  * reader can have a copy to replay.
  */
 export const proofNumber = 0
-/** No request has this id. An answer with it only tells the head, and earlier members ignore it. */
+/** No request has this id. An answer with it only tells the head. */
 export const unaskedId = 0
 
 export type SocketRequest =
@@ -59,10 +59,11 @@ export interface ListingChange {
 /**
  * A `head` is the name of the newest segment, or `''` for an empty mailbox. With `confirmsHead`, the
  * relay promises that each pong comes after a frame with the head that the mailbox had when the ping
- * arrived, or with a later head. A relay of 0.9.0 makes no such promise, and its answers have no head.
+ * arrived, or with a later head. Members rely on that, so they close a socket whose `hello` makes no
+ * such promise, and go on by HTTP.
  */
 export type RelayEvent =
-  | { readonly type: 'hello'; readonly head: string; readonly confirmsHead?: boolean }
+  | { readonly type: 'hello'; readonly head: string; readonly confirmsHead: true }
   | ({ readonly type: 'answer'; readonly id: number; readonly head?: string } & SocketAnswer)
   | ({ readonly type: 'appended'; readonly segment?: string | undefined } & ListingChange)
   | { readonly type: 'turn' }
@@ -101,7 +102,7 @@ const memberShapes: Readonly<Record<MemberFrame['type'], Shape>> = {
 }
 
 const relayShapes: Readonly<Record<RelayFrame['type'], Shape>> = {
-  hello: { head: isText, confirmsHead: optional(value => typeof value === 'boolean') },
+  hello: { head: isText, confirmsHead: value => value === true },
   answer: {
     id: isCount,
     head: optional(isText),

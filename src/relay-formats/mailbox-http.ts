@@ -8,10 +8,7 @@
  * also answers with a success, which must not pass for an acknowledgement.
  */
 export const markHeader = 'dynamesh-mailbox'
-/**
- * The value of `markHeader`. A relay that sends 1 has no socket for mailboxes, and ignores
- * `?from=`.
- */
+/** The value of `markHeader`. A member refuses a relay that sends a lower one. */
 export const routesVersion = 2
 
 /** Any other status is a refusal, with a `message` in JSON. */

@@ -59,7 +59,10 @@ export interface Challenge {
   readonly type: 'challenge'
   readonly version: number
   readonly nonce: string
-  /** True if the relay sizes its chunks for the speed of the link. A relay of 0.7.0 does not. */
+  /**
+   * Says that the relay sizes its chunks for the speed of the link, which it always does. Only pages
+   * of 0.10.0 read it, and without it they wait longer for a dead relay.
+   */
   readonly isPaced?: unknown
 }
 

@@ -44,10 +44,7 @@ export function httpAlbum(relayUrl: string, keys: RequestKeys): Album {
 
   function refusalIn(answer: Answer): StoreError {
     const { reason, message } = jsonOf(answer)
-    // A relay of 0.8.0 has no albums. It takes `files` for the name of a segment, and answers 400
-    // or 410 without the albums' header.
-    const isOlderRelay = !answer.headers.has(filesHeader) && [400, 410].includes(answer.status)
-    if (reason === 'off' || isOlderRelay)
+    if (reason === 'off')
       return failure('ERR_FORBIDDEN', 'keeps no files. Its operator can start it with --files.')
     if (reason === 'missing')
       return new StoreError(

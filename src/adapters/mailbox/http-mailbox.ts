@@ -36,6 +36,7 @@ const problems = {
   stalled: 'has stopped answering. Check the connection.',
   noMailboxes:
     'keeps no mailboxes. Check its URL. Its operator can update it, and start it with --mailboxes.',
+  outdated: 'runs a release that is too old for this one. Its operator must upgrade it.',
   tooLarge: `is behind a proxy that refuses a large upload. ${bodyLimitRemedy}`,
   brokenUpload: `runs, but an upload has broken off, perhaps at a proxy's limit. ${bodyLimitRemedy}`,
   throttled: 'is behind a proxy that limits the rate of requests. Try later.',
@@ -47,10 +48,6 @@ export function httpMailbox(relayUrl: string, mailboxId: string, clock: Clock): 
   const url = `${relay}/mailboxes/${mailboxId}`
   /** The relay's clock as of its last answer, or 0 if that is not known. */
   let relayWallMs = 0
-  /**
-   * Whether the relay is new enough to have a WebSocket. It is `undefined` until the first answer.
-   */
-  let offersSocket: boolean | undefined
 
   function failure(
     problem: string,
@@ -87,7 +84,7 @@ export function httpMailbox(relayUrl: string, mailboxId: string, clock: Clock): 
     // An answer without the relay's own header comes from a proxy or from another server.
     if (!answer.headers.has(markHeader))
       throw failure(foreignProblem(answer.status), undefined, answer.status >= 500)
-    offersSocket = hasCurrentRoutes(answer)
+    if (!hasCurrentRoutes(answer)) throw failure(problems.outdated)
     relayWallMs = Date.parse(answer.headers.get('date') ?? '') || 0
     return answer
   }
@@ -105,7 +102,6 @@ export function httpMailbox(relayUrl: string, mailboxId: string, clock: Clock): 
 
   return {
     relayWallMs: () => relayWallMs,
-    offersSocket: () => offersSocket,
     openSocket: (listener, purpose) =>
       openWebSocket(purpose === 'waiting' ? `${url}?wait` : url, listener),
     list: async (knownDigest, signal) => {
@@ -138,15 +134,14 @@ export function httpMailbox(relayUrl: string, mailboxId: string, clock: Clock): 
       const offset = resume?.offset ?? 0
       const answer = await ask({
         url: `${url}/${encodeURIComponent(name)}?from=${offset}`,
-        progressed: answerSoFar =>
-          resume?.progressed(bytesFrom(offset, answerSoFar) ?? new Uint8Array()),
+        progressed: answerSoFar => resume?.progressed(segmentIn(answerSoFar) ?? new Uint8Array()),
         answerBytesMax,
-        ...(resume && offersSocket === true && { pauseMsMax: resumablePauseMsMax }),
+        ...(resume && { pauseMsMax: resumablePauseMsMax }),
         isHedged: bytes <= hedgedBytesMax,
         signal
       })
       if (answer.status === statuses.gone) return undefined
-      const rest = bytesFrom(offset, answer)
+      const rest = segmentIn(answer)
       if (rest !== undefined) return rest
       throw refusalIn(answer)
     },
@@ -179,10 +174,9 @@ function hasCurrentRoutes({ headers }: Answer): boolean {
   return Number(headers.get(markHeader)) >= routesVersion
 }
 
-/** `undefined` unless the answer has a segment. An earlier relay sends all of it, whatever is asked. */
-function bytesFrom(offset: number, answer: Answer): Uint8Array | undefined {
-  if (answer.status !== statuses.found || !answer.headers.has(markHeader)) return undefined
-  return answer.body?.subarray(hasCurrentRoutes(answer) ? 0 : offset)
+/** `undefined` unless the answer has the bytes of a segment. */
+function segmentIn(answer: Answer): Uint8Array | undefined {
+  return answer.status === statuses.found && hasCurrentRoutes(answer) ? answer.body : undefined
 }
 
 /** Explains an answer that is not from the routes of the mailboxes. */

@@ -22,8 +22,6 @@ export interface MailboxPort {
 export interface RemoteMailbox extends MailboxPort {
   /** With `resume`, it resolves to the segment's bytes from that offset. */
   read(name: string, signal?: AbortSignal, resume?: ResumedRead): Promise<Uint8Array | undefined>
-  /** What the relay's last answer has said, or `undefined` before the first. */
-  offersSocket(): boolean | undefined
   /**
    * Calls the listener only after it has returned. A relay counts a socket for `'waiting'` against
    * its limit of long polls.

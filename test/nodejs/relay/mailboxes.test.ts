@@ -275,7 +275,7 @@ describe('a relay with mailboxes', () => {
 })
 
 describe('a member', () => {
-  const marked = { [markHeader]: '1' }
+  const marked = { [markHeader]: '2' }
   const mailboxAt = async (listener: RequestListener, clock = systemClock()) =>
     httpMailbox(await listen(createServer(listener)), anyId, clock)
 
@@ -300,13 +300,14 @@ describe('a member', () => {
     await expect(mailbox.append(new Uint8Array(9))).rejects.toMatchObject(failure(text))
   })
 
-  test('skips the bytes that it has, if the relay ignores an offset', async () => {
+  test('asks for an upgrade of a relay with older routes, and takes none of its bytes', async () => {
     const mailbox = await mailboxAt((_, response) =>
-      response.writeHead(200, marked).end(Uint8Array.of(1, 2, 3))
+      response.writeHead(200, { [markHeader]: '1' }).end(Uint8Array.of(1, 2, 3))
     )
-    const resume = { offset: 2, progressed: () => {} }
-    expect(await mailbox.read('1-a-3', undefined, resume)).toEqual(Uint8Array.of(3))
-    expect(mailbox.offersSocket()).toBe(false)
+    const received: number[] = []
+    const resume = { offset: 2, progressed: (bytes: Uint8Array) => void received.push(...bytes) }
+    await expect(mailbox.read('1-a-3', undefined, resume)).rejects.toMatchObject(failure('upgrade'))
+    expect(received).toEqual([])
   })
 
   test('stops reading an answer that is too long', async () => {

@@ -19,10 +19,12 @@ export function mailboxGroup(urls = ['https://relay.example'], clusterOptions?: 
   /** By member. The others have a good line. */
   const lines = new Map<string, LineQuality>()
   const connect = (peer: string, url: string, id: string): RemoteMailbox => {
-    const port = (relays[urls.indexOf(url)] as SimulatedRelay).mailbox(id, lines.get(peer))
+    const relay = relays[urls.indexOf(url)] as SimulatedRelay
+    const port = relay.mailbox(id, lines.get(peer))
     const tampered = link.tamper(port)
     // A socket would go around the calls that a test has replaced.
-    return tampered === port ? port : { ...port, ...tampered, offersSocket: () => false }
+    if (tampered === port) return port
+    return { ...port, ...tampered, openSocket: listener => relay.refuseSocket(listener) }
   }
   const invite = (own = options) => group.invite({ mailboxes: { options: own, connect } })
   const [ada, ben, cy] = [invite(), invite(), invite()]

@@ -51,10 +51,8 @@ export class SimulatedRelay {
   openedSockets = 0
   uploadedBytes = 0
   isAway = false
-  /** False stands for a relay of 0.8.0. */
+  /** False stands for a proxy that refuses WebSockets. */
   offersSocket = true
-  /** False stands for a relay of 0.9.0, whose pongs promise nothing. */
-  confirmsHead = true
   /** The time of a request, and that of its answer. */
   delayMs = 20
   /** The limits of the mailbox store. A change counts from the next {@link restart}. */
@@ -128,8 +126,8 @@ export class SimulatedRelay {
     }
     return {
       relayWallMs: () => this.#store.mailbox(id).relayWallMs(),
-      offersSocket: () => this.offersSocket,
-      openSocket: listener => this.#openSocket(id, line, listener),
+      openSocket: listener =>
+        this.offersSocket ? this.#openSocket(id, line, listener) : this.refuseSocket(listener),
       list: knownDigest => serve('list', mailbox => mailbox.list(knownDigest)),
       wait: knownDigest =>
         serve('wait', mailbox => {
@@ -155,6 +153,13 @@ export class SimulatedRelay {
     }
   }
 
+  /** A socket that closes before it has opened. */
+  refuseSocket(listener: SocketListener): MailboxSocket {
+    let isClosed = false
+    this.#time.after(2 * this.delayMs, () => (isClosed ? undefined : listener.closed()))
+    return { send: () => undefined, close: () => void (isClosed = true) }
+  }
+
   #openSocket(id: string, line: RelayLine, listener: SocketListener): MailboxSocket {
     let session: SocketSession | undefined
     const close = (): void => {
@@ -165,7 +170,7 @@ export class SimulatedRelay {
     const socket: OpenSocket = { close }
     const deliver = (text: string): void => {
       if (socket.fault === 'dead') return
-      listener.received(this.confirmsHead ? text : text.replace(',"confirmsHead":true', ''))
+      listener.received(text)
     }
     const [up, down] = [line.stream('up', close), line.stream('down', close)]
     const host: SocketHost = {

@@ -20,7 +20,6 @@ import type { Credentials } from './credentials.ts'
 import { FairQueue } from '../../net/fair-queue.ts'
 import { SpareSocket, type OpenedSocket } from './spare-socket.ts'
 import {
-  chunkBytesMax,
   headerBytes,
   isCut,
   parseMessage,
@@ -101,7 +100,6 @@ export class RelaySocket {
   #spare: SpareSocket | undefined
   #cancelSpareTimeout: (() => void) | undefined
   #cancelProbe: (() => void) | undefined
-  #isRelayPaced = false
   /** The size of the last chunk that has arrived, if another is to follow. */
   #nextChunkBytes = 0
   /** The circuits that this end opens are numbered 1, 3, 5 and so on. */
@@ -234,10 +232,9 @@ export class RelaySocket {
     for (const circuit of this.#circuits.values()) circuit.queueAdvanced()
   }
 
-  #register({ version, nonce, isPaced }: Challenge): void {
+  #register({ version, nonce }: Challenge): void {
     if (this.#state !== 'opening' || version !== relayVersion) return this.close(notARelay)
     this.#state = 'registering'
-    this.#isRelayPaced = isPaced === true
     const { credentials, offersWebRtc, topic } = this.#options
     this.#send(credentials.registration(nonce, this.#url, offersWebRtc, topic))
   }
@@ -275,7 +272,7 @@ export class RelaySocket {
 
   get #pongTimeoutMs(): number {
     const { roundTripMs, awaitedBytes } = this.#queue.window
-    const aheadBytes = awaitedBytes + (this.#isRelayPaced ? this.#nextChunkBytes : chunkBytesMax)
+    const aheadBytes = awaitedBytes + this.#nextChunkBytes
     return pongTimeout.waitMs + 2 * roundTripMs + aheadBytes / pongTimeout.bytesPerMs
   }
 

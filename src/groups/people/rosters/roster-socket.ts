@@ -98,24 +98,18 @@ export class RosterSocket {
   #dial(remote: RemoteMailbox): void {
     const nowMs = this.#clock.monotonicMs()
     if (this.#socket !== undefined || nowMs < this.#nextDialMs) return
-    if (!this.#mayDial() || remote.offersSocket() === false) return
+    if (!this.#mayDial()) return
     this.#nextDialMs = nowMs + backoffMs(++this.#uselessDials, redialBackoff)
-    const socket = new SocketClient({
+    this.#socket = new SocketClient({
       clock: this.#clock,
       remote: { openSocket: listener => remote.openSocket(listener, 'waiting') },
       // A hidden page syncs too, so it must notice a dead link as quickly as a visible page.
       isHidden: () => false,
-      received: () => {
-        if (socket.head !== undefined) return this.#onEvent()
-        // The pongs of this relay confirm nothing, and only an update of the relay changes that.
-        this.#nextDialMs = nowMs + redialBackoff.longestMs
-        socket.close()
-      },
+      received: () => this.#onEvent(),
       closed: () => {
         this.#socket = undefined
         this.#onEvent()
       }
     })
-    this.#socket = socket
   }
 }

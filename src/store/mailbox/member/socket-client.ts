@@ -61,7 +61,6 @@ export class SocketClient {
   #state: 'opening' | 'open' | 'pinged' | 'closed' = 'opening'
   #handshakeMs = 0
   #lastId = 0
-  #confirmsHead = false
   #head: string | undefined
   #lastFrameMs = 0
   /** For each ping that has no pong yet, oldest first: the function that ends the wait for it. */
@@ -88,9 +87,9 @@ export class SocketClient {
     return this.#state === 'open' || this.#state === 'pinged'
   }
 
-  /** The head that the relay has told last. It is `undefined` unless the relay's pongs confirm it. */
+  /** The head that the relay has told last. Each of its pongs confirms that head. */
   get head(): string | undefined {
-    return this.isOpen && this.#confirmsHead ? this.#head : undefined
+    return this.isOpen ? this.#head : undefined
   }
 
   /**
@@ -153,7 +152,6 @@ export class SocketClient {
     this.#head = headIn(frame) ?? this.#head
     this.#lastFrameMs = this.#options.clock.monotonicMs()
     if (frame.type === 'hello') {
-      this.#confirmsHead = frame.confirmsHead === true
       this.#handshakeMs = this.#options.clock.monotonicMs() - this.#startMs
       this.#opened.resolve()
     } else if (frame.type === 'answer') {

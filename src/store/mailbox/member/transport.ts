@@ -60,7 +60,7 @@ export class Transport {
     const result = await withChildSignal(signal, race =>
       Promise.race([request.byHttp(race.signal), this.#repeatOnSocket(request, race.signal)])
     )
-    if (!signal.aborted && this.#options.remote.offersSocket() === true) this.#scheduleDial()
+    if (!signal.aborted) this.#scheduleDial()
     return result
   }
 
@@ -80,12 +80,10 @@ export class Transport {
     request: SmallRequest<Result>,
     signal: AbortSignal
   ): Promise<Result> {
-    const { clock, remote } = this.#options
+    const { clock } = this.#options
     for (;;) {
       await pause(clock, httpSilenceMs, signal)
       signal.throwIfAborted()
-      // Before the relay's first answer this is `undefined`, and a socket is worth a try.
-      if (remote.offersSocket() === false) continue
       const answer = await this.#dial('after silence').ask(request.frame, request.bytes)
       if (answer !== undefined) return request.resultOf(answer)
     }

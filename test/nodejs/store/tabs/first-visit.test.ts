@@ -231,7 +231,7 @@ test.each(['leaves out a segment', 'has a head with a wrong signature'])(
       }
       return Response.json({ names }, { headers })
     }
-    const headers = { 'dynamesh-mailbox': '1' }
+    const headers = { 'dynamesh-mailbox': '2' }
     interceptFetch((url, ask) => {
       if (url.includes('?known=')) return listing(url, ask)
       return forged.has(url)

@@ -44,20 +44,17 @@ test('the idle page of a removed person makes no request', async () => {
   expect(isRemoved(group.cy)).toBe(true)
 })
 
-test.each(['confirmsHead', 'offersSocket'] as const)(
-  'a page polls a relay without %s, and follows a removal as quickly',
-  async feature => {
-    const group = await flat()
-    const { world, relay, ada, ben, cy, remove } = group
-    relay[feature] = false
-    const requests = await idle(group)
-    expect(requests).toBeGreaterThan(idleMs / gateMs.lease)
-    expect(requests).toBeLessThan(40)
-    await remove(cy)
-    await world.cluster.run(gateMs.beforeLongPoll)
-    expect(ben.group.invite).toEqual(ada.group.invite)
-  }
-)
+test('a page that gets no socket polls the relay, and follows a removal as quickly', async () => {
+  const group = await flat()
+  const { world, relay, ada, ben, cy, remove } = group
+  relay.offersSocket = false
+  const requests = await idle(group)
+  expect(requests).toBeGreaterThan(idleMs / gateMs.lease)
+  expect(requests).toBeLessThan(40)
+  await remove(cy)
+  await world.cluster.run(gateMs.beforeLongPoll)
+  expect(ben.group.invite).toEqual(ada.group.invite)
+})
 
 test('an idle page puts the roster and the data back into a bucket that was emptied', async () => {
   const { world, relay, ada, ben, cy, remove } = await flat()
