@@ -6,9 +6,6 @@
  * last 8 are XOR-folded into the name. Two kinds of ids have their name already, and must not be
  * folded again: a stored id that comes back with the same value, and a *retry id*, which stands for
  * a name whatever the value is.
- *
- * Peers of release 0.1.0 take the first 24 digits of every id as its name. So they understand both
- * kinds too.
  */
 import { wordAsHex } from './bytes/bytes.ts'
 import { requestOf, withoutValue, type RequestId } from './identifiers.ts'

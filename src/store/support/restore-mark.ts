@@ -8,8 +8,8 @@ import { restoresToldMax, retainedWriteMsMin } from '../../dynamo/core/limits.ts
 
 export const restoredKey = '@restored'
 /**
- * Release 0.5.0 writes only `restoredKey`, so `detailsKey` counts only while both keys name the
- * same time.
+ * A restore by 0.5.0 has stored only `restoredKey`. So `detailsKey` may be of another restore, and
+ * counts only while both keys name the same time.
  */
 const detailsKey = '@restored-from'
 

@@ -2,9 +2,8 @@
  * A member's *placement* is its weight and its zone. While copies move to a new placement, the
  * member's record also names the former one, which still serves.
  *
- * Records are signed, and earlier releases refuse a field that they do not know. So the former
- * placement is encoded as the last address, like `/former/4/6575`. Those releases verify it, pass it
- * on, and skip it when they dial.
+ * A member record is signed and stored, so it cannot gain a field: a peer refuses one that it does
+ * not know. So the former placement is encoded as the record's last address, like `/former/4/6575`.
  */
 import { fromHex, toHex } from '../bytes/bytes.ts'
 import { decodeUtf8, encodeUtf8 } from '../bytes/codec.ts'

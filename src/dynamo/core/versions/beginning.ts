@@ -8,8 +8,8 @@
  * value makes a new marker.
  *
  * The marker is a creation time that is disguised as a request id. A stored record has no field for
- * it, but each sibling lists the request ids of the writes that it has superseded, and peers of
- * every release store and forward that list. So the marker is a fake entry of the list:
+ * it, but each sibling lists the request ids of the writes that it has superseded, and every
+ * peer stores and forwards that list. So the marker is a fake entry of the list:
  *
  * | part of the "request id" | holds |
  * | --- | --- |

@@ -6,7 +6,7 @@
  *
  * So a replica drops such a *duplicate* as soon as it recognises it. The dot stays in the context,
  * which is how any superseded write is stored. Every other replica then drops it in an ordinary
- * merge, also one of an earlier release.
+ * merge.
  */
 import { covers } from './causal-context.ts'
 import { writeOf } from './order.ts'

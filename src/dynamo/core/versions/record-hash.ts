@@ -27,9 +27,11 @@ interface Hashed {
 const state = new Int32Array(2)
 
 /**
- * The hash as 8 bytes. Of a long context (`long-contexts.ts`) it covers only the newest actors,
- * because a member of release 0.7.0 stores no others. Its copy would otherwise differ for ever, and
- * be sent in each Merkle exchange. The older actors travel with each write and each copy.
+ * The hash as 8 bytes. Of a long context (`long-contexts.ts`) it covers only the newest actors.
+ * The older actors travel with each write and each copy.
+ *
+ * The hash is stored, and peers compare it in each Merkle exchange. So it must not come to cover more:
+ * during a rolling upgrade, equal copies would then differ, and be sent again and again.
  */
 export function recordHashBytes(record: Hashed): Uint8Array {
   return hashOfVersions(shortContextOf(record), record.siblings)

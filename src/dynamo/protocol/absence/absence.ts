@@ -294,7 +294,7 @@ export class Absence extends Machine<AbsenceDependencies> {
       key: contactKey,
       value: encodeCheckpoint(this.#checkpoint)
     }
-    // After a downgrade, an earlier release must not resume a discard (`discard.ts`) of long ago.
+    // A storage of an early release may have the row of a discard (`discard.ts`), which nothing reads.
     this.io.emit({
       kind: 'write',
       batch: [checkpoint, { type: 'delete', key: discardKey }],

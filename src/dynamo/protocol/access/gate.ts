@@ -36,8 +36,8 @@ import { ticketsOf } from '../wire/messages.ts'
 const gateMs = { clockCheck: 5000, renewal: 100, repeats: [500, 3000, 10_000] } as const
 
 /**
- * Earlier releases act on the code `ERR_NOT_ADMITTED`, so these refusals keep it. The refused peer
- * tells them apart by their message texts.
+ * On the wire, these refusals all have the code `ERR_NOT_ADMITTED`. The refused peer tells them apart
+ * by their message texts, so a text cannot change without a new wire version.
  */
 export const refusalMessages = {
   revoked: 'Not admitted: the peer was revoked.',

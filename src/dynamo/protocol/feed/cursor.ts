@@ -77,8 +77,8 @@ export function decodeCursor(prefix: Uint8Array, bytes: Uint8Array): Cursor {
 
 /**
  * Encodes where a reader resumes. During a reset, the last item stands between a cursor of one
- * state and a second checksum. Release 0.2.0 takes that for a damaged cursor, and not for a reader
- * that has the whole list.
+ * state and a second checksum. So it cannot be mistaken for the cursor of a reader that has the whole
+ * list.
  */
 export function encodePosition(prefix: Uint8Array, { cursor, last }: Position): Uint8Array {
   if (last === undefined) return encodeCursor(prefix, cursor)

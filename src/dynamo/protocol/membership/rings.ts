@@ -20,8 +20,8 @@ export interface Rings {
 
 export interface ViewRings extends Rings {
   /**
-   * The serving ring by the members' present weights and zones, and not their `former` ones. That
-   * is how releases up to 0.7.0 compute it.
+   * The serving ring by the members' present weights and zones, and not their `former` ones. It
+   * serves no request. Peers compare its digest on the wire ({@link digestOfBoth}).
    */
   readonly announced: Ring
 }
@@ -54,8 +54,8 @@ export function ringsOf(
 
 /**
  * Returns one digest for both rings. The next ring's digest alone stays the same when an owner
- * joins again, for example after losing its disk. Peers of all releases must compute the same
- * digest from the same view.
+ * joins again, for example after losing its disk. The digest is part of the wire protocol: a peer
+ * of the previous release must compute the same from the same view.
  */
 export function digestOfBoth({ announced, next }: ViewRings): string {
   return announced.digest + next.digest

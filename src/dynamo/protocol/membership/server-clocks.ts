@@ -56,7 +56,7 @@ export class ServerClocks extends Machine<{
   readonly detector: Pick<FailureDetector, 'isConnected'>
 }> {
   readonly #samples = new Map<PeerId, ClockSample>()
-  /** Browsers tell their time only on request. Those of release 0.7.0 never answer. */
+  /** Browsers tell their time only on request. */
   readonly #askedBrowsers = new Set<PeerId>()
   #leadMs: number | undefined
   #mailboxWallMs = 0

@@ -8,7 +8,7 @@
  * never a wrong hash. The next start recounts the index rows of marked partitions.
  *
  * A *trailer* may follow the hash in its row, with other totals that hold until the partition's
- * next write. Releases up to 0.6.0 take such a row for a mark.
+ * next write.
  *
  * Batches may fail, but must become durable in the order in which they were issued.
  */

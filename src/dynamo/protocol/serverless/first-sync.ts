@@ -12,7 +12,7 @@
  * 4. After a finished exchange with that origin, it adopts the origin, and is `complete`.
  *
  * Replicas of one origin never await each other. If their exchange is cut short, they are merely
- * stale. `earlierOrigin` stands for the data of a release that had no origins.
+ * stale. `earlierOrigin` stands for a storage that was written before there were origins.
  */
 import { none } from '../../core/containers/short-list.ts'
 import type { PeerId, ReplicaId } from '../../core/identifiers.ts'

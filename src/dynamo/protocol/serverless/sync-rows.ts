@@ -12,8 +12,8 @@ export const syncedRow = rowCodec('the last sync', {
 })
 
 /**
- * Stands for the origin of a member from 0.7.0, which stored no origin. Such members have called
- * their lists whole since they met, and still do.
+ * Stands for the origin of a storage that 0.7.0 wrote, which has none. Its lists counted as whole once
+ * it had met another member, and still do.
  */
 export const earlierOrigin: string = '0'.repeat(16)
 

@@ -1,6 +1,6 @@
 /**
  * Push in a Node.js relay. The record of a mailbox is the object `push/ID` in the bucket of the
- * mailboxes. A relay of 0.8.0 lists only other prefixes, so it starts on the same storage.
+ * mailboxes.
  */
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import { pushActions, pushStatuses } from '../../../relay-formats/push.ts'

@@ -117,7 +117,7 @@ function encryptedFormat<Value>(
       }
     } catch (error) {
       if (entryPath[0] === peer.cluster) throw error
-      // A page of release 0.7.0 knows no `firstCluster`, and binds its values to the current link.
+      // A value that 0.7.0 stored is bound to the link of its time, and not to `firstCluster`.
       return { value: open(keyring, [peer.cluster, ...key], bytes), isOutdated: true }
     }
   }

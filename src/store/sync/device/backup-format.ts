@@ -44,7 +44,7 @@ export interface BackupHead {
 
 /**
  * The estimate of a member that has not finished its first sync, and so may lack most of its group's
- * data. The head has no field for that, because earlier releases refuse an unknown field.
+ * data. The head has no field for that, because a new field would need a new format of backups.
  */
 export const unknownCopies = 0
 

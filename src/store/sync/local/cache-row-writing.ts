@@ -37,8 +37,8 @@ export function spanMarkKey({ list, from, to }: Bounds): Uint8Array {
 }
 
 /**
- * The span mark that stands beside a cursor. Its span is empty. Release 0.1.0 knows no cursors, but
- * deletes this row when it evicts an item of the list.
+ * The span mark that stands beside a cursor. Its span is empty. A cursor without it does not count:
+ * in a storage that 0.1.0 has used, an item of the list may have been evicted behind that cursor.
  */
 export function cursorMarkKey(list: Uint8Array): Uint8Array {
   return spanMarkKey({ list, from: Uint8Array.of(0), to: Uint8Array.of(0) })

@@ -1,7 +1,6 @@
 /**
  * The stored form of an entry's own change (`own-changes.ts`), which a rebase needs. It is a
- * separate row, because earlier releases treat an entry's row with an unknown field as damaged. If
- * this row is lost, the write is still sent.
+ * separate row, so the write is still sent if this row is lost.
  */
 import { concatBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { metaKey } from '../../../dynamo/protocol/machine/storage-layout.ts'
@@ -26,8 +25,8 @@ export function encodeChangeRow(entry: OutboxEntry): Uint8Array | undefined {
 }
 
 /**
- * Reads the row into the entry. Returns false for a row of another write: an earlier release leaves
- * the row behind, and uses its number again.
+ * Reads the row into the entry. Returns false for a row of another write: a release that knew no
+ * such rows may have left it behind, and used its number again.
  */
 export function readChangeRow(entry: OutboxEntry, bytes: Uint8Array): boolean {
   const isRead = ofDataTypes(() => {

@@ -60,8 +60,8 @@ const fields = {
   /** The index in `refusalReasons`, counted from 1. */
   reason: uint(11, refusalReasons.length),
   dot: nested(12, 'Dot', writeDot, readDot),
-  // An entry has either a receipt, or a rank and a batch, so they share two fields. Release 0.2.0
-  // treats a row with an unknown field as damaged, and ignores these two in a row without a dot.
+  // An entry has either a receipt, or a rank and a batch, so they share two fields. A row with a
+  // dot has the receipt.
   stampOrRank: uint(13),
   wallTimeOrBatch: uint(14),
   wallMs: uint(15),
@@ -69,10 +69,7 @@ const fields = {
   echo: nested(17, 'Dot', writeDot, readDot),
   isUnreadRepetition: bool(18),
   series: list(hex<RequestId>(19, identifierBytes.request)),
-  /**
-   * The validation error. It is only in the row of a write that a model has rejected, which no
-   * earlier release stores.
-   */
+  /** The validation error. It is only in the row of a write that a model has rejected. */
   words: optionalBytes(20, frameBytesMax)
 }
 const entryRow = rowCodec('an entry of the outbox', fields)

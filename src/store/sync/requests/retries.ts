@@ -29,7 +29,7 @@ interface Writers {
 }
 
 /**
- * True if a peer of release 0.1.0 may have made the first attempt with this id. It stored only the
+ * True if the first attempt with this id may be stored as release 0.1.0 did it. That stored only the
  * first 24 digits, which callers had to keep unique. So a write with those digits is the first
  * attempt, unless the id shows that they are not unique: it ends in a counter, or a peer has chosen
  * them. Then the write is made, since losing one is worse than making it twice.

@@ -3,8 +3,8 @@
  * (`forwarding-network.ts`), with failover.
  *
  * Any connected durable member is a gateway, and the client then dials no other. Without one it
- * dials the servers round-robin, two at a time, beside its `join` addresses. If it finds only
- * earlier releases, it connects to all members, as they expect.
+ * dials the servers round-robin, two at a time, beside its `join` addresses. If it is connected,
+ * but to no gateway, it connects to all members.
  *
  * Beside a gateway that is silent or slow (`gateway-trial.ts`), it dials one other server, the *rival*.
  *
