@@ -12,7 +12,7 @@ import { newFolder } from '../../setup/folders.ts'
 import { startBrowser } from '../../setup/launch.ts'
 import type { DatabaseDump } from '../../setup/releases/database-dump.ts'
 import { Device, serveDevicePage } from '../../setup/releases/device.ts'
-import { rollbackReleases, triedReleases, type Release } from '../../setup/releases/fixtures.ts'
+import { Release, rollbackReleases, triedReleases } from '../../setup/releases/fixtures.ts'
 import {
   hintsOf,
   keysOf,
@@ -22,6 +22,7 @@ import {
   stopAll
 } from '../../setup/releases/servers.ts'
 import { collectionOf, keyOf, writeOn } from '../../setup/releases/stored-data.ts'
+import { long } from '../../setup/sample.ts'
 import type { TabPage } from '../../setup/tab-page.ts'
 import { eventually, until } from '../../setup/until.ts'
 import { caughtUp } from './feed-reader.ts'
@@ -213,6 +214,22 @@ describe.each(triedReleases)('release $name', release => {
       )
       await eventually(async () => expect(await serverLosses(peers[0], offline)).toEqual([]))
     })
+})
+
+// In the preview each tab had a database of its own. Today tabs share the first one.
+test('what a second tab of the preview wrote alone reaches the server', long, async () => {
+  const release = new Release('ab2b810')
+  const { options, data } = release.expected.device
+  const [database] = release.json<readonly [DatabaseDump]>('device.json.gz')
+  const device = await Device.open(browser, page)
+  onTestFinished(() => device.close())
+  await device.call('loadDatabases', [{ ...database, name: `${database.name}~2` }])
+  const server = await start({ cluster: options.cluster, storage: 'memory' })
+  await device.call('start', {
+    ...options,
+    join: server.status().addresses.filter(address => address.includes('/ws/'))
+  })
+  await eventually(async () => expect(await serverLosses(server, data)).toEqual([]), 1000)
 })
 
 // This belongs with `formats.test.ts`, and stands here to share the browser.

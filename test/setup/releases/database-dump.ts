@@ -7,12 +7,19 @@ import { openDB } from 'idb'
 export interface DatabaseDump {
   readonly name: string
   readonly version: number
+  /** The key path of each object store that has one. */
+  readonly keyPaths?: Readonly<Record<string, string>>
   readonly stores: Readonly<Record<string, readonly (readonly [key: unknown, value: unknown])[]>>
 }
 
-interface DumpedBytes {
-  readonly $: 'ArrayBuffer' | 'Uint8Array'
-  readonly base64: string
+/** A value that JSON cannot hold. */
+interface Tagged {
+  readonly $: 'ArrayBuffer' | 'Uint8Array' | 'Blob' | 'undefined'
+  readonly base64?: string
+  /** In place of `base64`, the length of bytes that only hold room on the disk. */
+  readonly random?: number
+  /** The media type of a blob. */
+  readonly type?: string
 }
 
 const mapFields = (record: object, change: (field: unknown) => unknown): object =>
@@ -26,7 +33,7 @@ function dumped(value: unknown): unknown {
     return {
       $: value instanceof ArrayBuffer ? 'ArrayBuffer' : 'Uint8Array',
       base64: btoa(letters.join(''))
-    } satisfies DumpedBytes
+    } satisfies Tagged
   }
   if (Array.isArray(value)) return value.map(dumped)
   if (
@@ -44,9 +51,12 @@ function restored(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(restored)
   if (typeof value !== 'object' || value === null) return value
   if (!('$' in value)) return mapFields(value, restored)
-  const letters = atob((value as DumpedBytes).base64)
-  const bytes = new Uint8Array(letters.length).map((_zero, at) => letters.charCodeAt(at))
-  return value.$ === 'ArrayBuffer' ? bytes.buffer : bytes
+  const { $: tag, base64 = '', random, type = '' } = value as Tagged
+  if (tag === 'undefined') return undefined
+  const letters = atob(base64)
+  const bytes = new Uint8Array(random ?? letters.length).map((_zero, at) => letters.charCodeAt(at))
+  if (tag === 'Blob') return new Blob([bytes], { type })
+  return tag === 'ArrayBuffer' ? bytes.buffer : bytes
 }
 
 export async function dumpDatabases(): Promise<readonly DatabaseDump[]> {
@@ -68,13 +78,17 @@ export async function dumpDatabases(): Promise<readonly DatabaseDump[]> {
 }
 
 export async function loadDatabases(dumps: readonly DatabaseDump[]): Promise<void> {
-  for (const { name, version, stores } of dumps) {
+  for (const { name, version, keyPaths = {}, stores } of dumps) {
     const database = await openDB(name, version, {
       upgrade: created => {
         for (const [storeName, records] of Object.entries(stores)) {
-          const store = created.createObjectStore(storeName)
+          const keyPath = keyPaths[storeName] ?? null
+          const store = created.createObjectStore(storeName, { keyPath })
           for (const [key, value] of records)
-            void store.put(restored(value), restored(key) as IDBValidKey)
+            void store.put(
+              restored(value),
+              keyPath === null ? (restored(key) as IDBValidKey) : undefined
+            )
         }
       }
     })

@@ -1,13 +1,12 @@
-/** Declared derived lists with subgroups and with hooks, and beside release 0.6.0. */
+/** Declared derived lists with subgroups and with hooks. */
 import { expect, onTestFinished, test } from 'vitest'
 import { logOf } from '../../../../src/dynamo/core/document-log.ts'
-import * as today from '../../../../src/entry/derive.ts'
+import { derive } from '../../../../src/entry/derive.ts'
 import { text } from '../../../../src/entry/public.ts'
 import { collectionsOf, defineModel, historyOf } from '../../../../src/entry/teams.ts'
 import { eraseEntry, type BackgroundOptions } from '../../../../src/entry/server.ts'
 import { testApp, testCluster } from '../../../../src/entry/testing.ts'
 import { keyBytes } from '../../../../src/store/support/key-input.ts'
-import { entryOfRelease } from '../../../setup/release-sources.ts'
 import { until } from '../../../setup/until.ts'
 
 const model = defineModel({
@@ -115,12 +114,12 @@ test('a cycle of a hook and two derived lists ends after ten calls', async () =>
   expect([calls, errors[0]]).toMatchObject([10, { error: { code: 'ERR_USAGE' } }])
 })
 
-async function moving(grants?: readonly string[]) {
+async function moving(grants: readonly string[]) {
   const testing = await testCluster()
   onTestFinished(() => testing.stop())
-  const peer = grants
-    ? await testing.device({ grants: grants.map(prefix => ({ prefix, read: true, write: true })) })
-    : testing.server
+  const peer = await testing.device({
+    grants: grants.map(prefix => ({ prefix, read: true, write: true }))
+  })
   const from = peer.collection('visits', { of: text() })
   const into = peer.collection('rota', { of: text() })
   const intoGroups = ['ada', 'ben', 'eve']
@@ -133,26 +132,9 @@ async function moving(grants?: readonly string[]) {
   return { peer, options, moveTo }
 }
 
-test('rows move on after release 0.6.0 has written them, before, beside and in place of this one', async () => {
-  const earlier = await entryOfRelease<typeof today>('50090660', 'derive')
-  const { peer, options, moveTo } = await moving()
-  const old = earlier.derive(peer, options)
-  await moveTo('ada')
-  const first = today.derive(peer, { ...options, version: 1 })
-  await first.settled()
-  expect(first.metrics()['derive.writes']).toBe(0)
-  await moveTo('ben')
-  await first.stop()
-  await moveTo('eve')
-  await old.stop()
-  await options.from.put('1', 'ada')
-  await today.derive(peer, { ...options, version: 1 }).settled()
-  expect(await options.into.in('eve').keys()).toEqual([])
-})
-
 test("a back end whose ticket covers only the app's lists needs no index", async () => {
   const { peer, options, moveTo } = await moving(['visits', 'rota'])
-  const derivation = today.derive(peer, options)
+  const derivation = derive(peer, options)
   for (const user of ['ada', 'ben']) await moveTo(user)
   await derivation.settled()
   expect(derivation.metrics()['derive.errors']).toBe(0)

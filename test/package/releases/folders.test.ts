@@ -1,0 +1,52 @@
+/** Folders that each have one earlier form of stored data. */
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { derive } from '../../../src/entry/derive.ts'
+import { authorityOf, issueTicket, text } from '../../../src/entry/nodejs.ts'
+import { addressOf, startPeer, temporaryFolder } from '../../setup/peers.ts'
+import { Release } from '../../setup/releases/fixtures.ts'
+
+test('the unsent write of a client of 0.1.0, which it stored as a hint, arrives', async () => {
+  const release = new Release('817c4ac')
+  const { key } = release.json<{ readonly key: string }>('client.json')
+  const folder = release.unpack('client.tar.gz', await temporaryFolder())
+  const [cluster, authority] = ['test', authorityOf(key)]
+  const server = await startPeer({
+    authority,
+    storage: join(folder, 'server'),
+    ticket: ({ peerId }) => issueTicket(key, { cluster, peerId, role: 'operator' })
+  })
+  expect((await server.get('cart/sent')).texts).toEqual(['bread'])
+  expect((await server.get('cart/unsent')).texts).toEqual([])
+
+  const grants = [{ prefix: 'cart', read: true, write: true }]
+  await startPeer({
+    authority,
+    storage: join(folder, 'client'),
+    listen: [],
+    join: [addressOf(server)],
+    ticket: ({ peerId }) => issueTicket(key, { cluster, peerId, role: 'client', grants })
+  })
+  await expect.poll(async () => (await server.get('cart/unsent')).texts).toEqual(['milk'])
+})
+
+test('derived rows of 0.6.0, which have no reverse index, are kept and move on', async () => {
+  const folder = new Release('5009066').unpack('derived.tar.gz', await temporaryFolder())
+  const peer = await startPeer({ storage: join(folder, 'server') })
+  const from = peer.collection('visits', { of: text() })
+  const into = peer.collection('rota', { of: text() })
+  const intoGroups = ['ada', 'ben', 'eve']
+  const rowsOfGroups = () => Promise.all(intoGroups.map(group => into.in(group).keys()))
+  expect(await rowsOfGroups()).toEqual([['1'], [], ['2']])
+
+  // One source moves before today's code has seen its row, and the other afterwards.
+  await from.put('2', 'ben')
+  const rows = (group: string) => [{ group, value: 'Tea' }]
+  const derivation = derive(peer, { from, into, intoGroups, rows })
+  onTestFinished(() => derivation.stop())
+  await derivation.settled()
+  expect(await rowsOfGroups()).toEqual([['1'], ['2'], []])
+  expect(derivation.metrics()['derive.writes']).toBe(2)
+  await from.put('1', 'eve')
+  await expect.poll(rowsOfGroups).toEqual([[], ['2'], ['1']])
+})
