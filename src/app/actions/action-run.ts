@@ -13,7 +13,7 @@
  * (`claims.ts`), and may list the claims to release once it is applied.
  */
 import { assert, isStoreError, StoreError } from '../../dynamo/core/errors.ts'
-import { actionRecordMsMax, actionStepMsMax } from '../../dynamo/core/limits.ts'
+import { actionStepMsMax } from '../../dynamo/core/limits.ts'
 import type { Context } from '../../store/api/keys.ts'
 import { answersList, decisionKey } from '../keys/action-keys.ts'
 import { backedUp } from '../../store/extension/hooks.ts'
@@ -120,8 +120,7 @@ export class ActionRun implements Attempt {
     this.name = `${sender.name}:${action.id}`
     this.retryState = retryState
     this.expiresAt = recordExpiry(environment, inbox?.writtenMs ?? 0)
-    this.mayBeForgotten =
-      inbox?.isOfOldPage === true && environment.wallMs() - inbox.writtenMs > actionRecordMsMax
+    this.mayBeForgotten = environment.wallMs() > (inbox?.forgottenAfterMs ?? Infinity)
     this.claims = new Claims(dependencies, this.expiresAt)
     this.#proposer = new Proposer(dependencies, decisionKey(this.name), this.expiresAt)
     this.#proposer.prepareEarly(isNew)

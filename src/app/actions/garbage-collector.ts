@@ -221,8 +221,7 @@ export class GarbageCollector {
     const read = await readAnswers(this.#dependencies, sender.name, ids)
     const answered = answeredActionsOf(inbox, read)
     const isYoung = environment.wallMs() - inbox.writtenMs < retainedMs
-    const mustKeepRefusals =
-      (inbox.isOfOldPage || isYoung) && answered.some(({ isMoving }) => isMoving)
+    const mustKeepRefusals = isYoung && answered.some(({ isMoving }) => isMoving)
     const areAllAnswered = inbox.actions.every(({ id, stub }) => stub !== undefined || read.has(id))
     const mayCompact =
       inbox.isWhole &&

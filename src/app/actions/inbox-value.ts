@@ -8,8 +8,8 @@
  * marker.
  *
  * Three fields of an action matter here (`stored.ts`). `waitsFor` names the device's other work,
- * such as uploads, that must be sent first. `held` keeps back ends from running the action. `lost`
- * marks an action whose answer a restore has lost.
+ * such as uploads, that must be sent first. `isBlocked` keeps back ends from running the action.
+ * `lost` marks an action whose answer a restore has lost.
  */
 import type { PeerId, RequestId } from '../../dynamo/core/identifiers.ts'
 import { actionsMax, valueBytesMax } from '../../dynamo/core/limits.ts'
@@ -19,7 +19,8 @@ import type { Codec } from '../../store/api/collections.ts'
 import type { Context } from '../../store/api/keys.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
 import { removalMark } from '../keys/removal-keys.ts'
-import { actionOf, anyJson, elementsIn, inOrder, withoutHeld, type StoredAction } from './stored.ts'
+import { forgottenAfterMs } from './earlier-releases/inboxes.ts'
+import { actionOf, anyJson, elementsIn, inOrder, unblocked, type StoredAction } from './stored.ts'
 
 type List = readonly StoredAction[]
 
@@ -29,8 +30,8 @@ export interface InboxValue {
   readonly actions: List
   /** False if a modified client has written more than that. */
   readonly isWhole: boolean
-  /** True if a page of 0.3.0 has written it. */
-  readonly isOfOldPage: boolean
+  /** After this time, an action that has no decision may have been done all the same. */
+  readonly forgottenAfterMs: number
   /**
    * When the inbox was written. A sender can make that earlier than its server's clock, but not
    * later.
@@ -42,7 +43,8 @@ export interface InboxValue {
 const pageMark = { page: 1 }
 
 const codecEndingIn = (mark: object): Codec<List> => ({
-  encode: list => anyJson.encode([...list.map(each => (each.stub ? stubOf(each) : each)), mark]),
+  encode: list =>
+    anyJson.encode([...list.map(each => (each.stub ? stubOf(each) : unblocked(each))), mark]),
   decode: bytes => decoded(bytes).list
 })
 
@@ -88,7 +90,7 @@ export function inboxIn({ values, siblings, context }: RangeEntry, peerId: strin
     bytes += value.length
     if (bytes > valueBytesMax) return []
     const { list, isMarked } = decoded(value)
-    const hasWaitingAction = list.some(({ held, waitsFor }) => held ?? waitsFor)
+    const hasWaitingAction = list.some(({ isBlocked, waitsFor }) => isBlocked ?? waitsFor)
     // A value that was imported from the device's backup has a dot that derives from its request
     // id.
     const isRestored =
@@ -96,25 +98,26 @@ export function inboxIn({ values, siblings, context }: RangeEntry, peerId: strin
     return { list: isRestored ? list.map(afterRestore) : list, isMarked }
   })
   const actions = mergedInbox(read.map(({ list }) => list))
+  const writtenMs = Math.max(0, ...siblings.map(({ wallTimeMs }) => Math.floor(wallTimeMs)))
   return {
     actions: actions.slice(0, actionsMax),
     isWhole: read.length === values.length && actions.length <= actionsMax,
-    isOfOldPage: !read.some(({ isMarked }) => isMarked),
-    writtenMs: Math.max(0, ...siblings.map(({ wallTimeMs }) => Math.floor(wallTimeMs))),
+    forgottenAfterMs: forgottenAfterMs(
+      writtenMs,
+      read.some(({ isMarked }) => isMarked)
+    ),
+    writtenMs,
     context
   }
 }
 
 /**
  * Adjusts an action that was imported from a device's backup. The backup has the writes that the
- * action waits for, and an import merges those first. So an empty flag `held` is cleared here,
- * since the device may be gone. But no backup has the files, so an action with `waitsFor` is held
- * back.
+ * action waits for, and an import merges those first. So the action may run, and must not wait for
+ * a device that may be gone. But no backup has the files, so an action with `waitsFor` is blocked.
  */
 function afterRestore(action: StoredAction): StoredAction {
-  const { held, waitsFor } = action
-  if (held?.length === 0) return withoutHeld(action)
-  return waitsFor === undefined ? action : { ...action, held: waitsFor }
+  return action.waitsFor === undefined ? unblocked(action) : { ...action, isBlocked: true }
 }
 
 function stubOf({ id, order, name, retries, lost }: StoredAction): unknown {

@@ -23,7 +23,7 @@ import { until, type Live } from '../../store/support/live.ts'
 import type { Environment } from '../../store/support/environment.ts'
 import { EarlierWork } from './earlier-work.ts'
 import { mergedInbox, pageCodec, removalCodec } from './inbox-value.ts'
-import { anyJson, withoutHeld, retriesMax, type StoredAction } from './stored.ts'
+import { anyJson, retriesMax, unblocked, type StoredAction } from './stored.ts'
 
 type List = readonly StoredAction[]
 
@@ -91,17 +91,14 @@ export class Inbox {
   }
 
   /**
-   * Converts the flags `held` into `waitsFor`. A page of 0.4.0 sends an action at once with that
-   * flag, which keeps back ends from running it, and clears the flag later. The conversion waits
-   * until the device is online, because until then a tab of 0.4.0 may be the one that sends the
-   * action.
+   * Writes the inbox again once the device is online. The outbox sends that write behind the work
+   * that the blocked actions wait for, and so back ends may run them.
    */
-  async clearHeldFlags(): Promise<void> {
+  async unblock(): Promise<void> {
     const isConnected = (state: SyncState): boolean =>
       state === 'saved here' || state === 'on the server'
     await until(this.#sync, isConnected, this.#signal)
-    const held = this.#currentActions.filter(isHeld).map(heldToWaitsFor)
-    await this.#change(held, list => (list.some(isHeld) ? list.map(heldToWaitsFor) : list))
+    await this.#change([], list => (list.some(isBlocked) ? list.map(unblocked) : list))
   }
 
   get #currentActions(): List {
@@ -150,7 +147,7 @@ export class Inbox {
    */
   async #change(added: List, change: (list: List) => List, entries = this.#entries): Promise<void> {
     const sent = new Set(
-      this.isSent ? this.#currentActions.filter(waitsForEarlierWork).map(({ id }) => id) : []
+      this.isSent ? this.#currentActions.filter(hasWaited).map(({ id }) => id) : []
     )
     const unsent = [...this.#currentActions.filter(({ id }) => !sent.has(id)), ...added]
     const write = (list: List = []): List | undefined => {
@@ -162,14 +159,12 @@ export class Inbox {
   }
 }
 
-export const isHeld = ({ held }: StoredAction): boolean => held !== undefined
+export const isBlocked = (action: StoredAction): boolean => action.isBlocked === true
 const waitsForEarlierWork = ({ waitsFor }: StoredAction): boolean => waitsFor !== undefined
+/** A blocked action has reached the server ahead of its work, so it must go on waiting. */
+const hasWaited = (action: StoredAction): boolean =>
+  waitsForEarlierWork(action) && !isBlocked(action)
 const withoutWait = ({ waitsFor: _kinds, ...action }: StoredAction): StoredAction => action
-
-function heldToWaitsFor(action: StoredAction): StoredAction {
-  const { held = [] } = action
-  return { ...withoutHeld(action), ...(held.length > 0 && { waitsFor: held }) }
-}
 
 /** An upload can take an hour, so no call waits for the acknowledgement of a write behind it. */
 function optionsFor(list: List): { readonly until: 'saved here' } | undefined {

@@ -2,7 +2,7 @@
  * The client side of actions: adds them to the device's inbox, shows their state, and removes the
  * accepted ones. An *action* is a command for a back end, and the *inbox* is the entry that queues
  * them. An *answer* is a back end's result, and a *stub* is an answered action without its input
- * (`inbox-value.ts`). The flag `held` is how a page of 0.4.0 made an action wait (`stored.ts`).
+ * (`inbox-value.ts`).
  *
  * Each change of the inbox or of the answers runs `#update`, which computes the whole shown state
  * again. An action without an answer is *waiting*, and a refused one stays until it is dismissed or
@@ -24,7 +24,7 @@ import { following } from '../runtime/work.ts'
 import { workOfActions } from './actions-part.ts'
 import { Answers } from './answers.ts'
 import { foundingsAmong } from './earlier-work.ts'
-import { Inbox, isHeld } from './inbox.ts'
+import { Inbox, isBlocked } from './inbox.ts'
 import {
   anyJson,
   isId,
@@ -38,7 +38,7 @@ import {
 } from './stored.ts'
 import type { ActionAnswer, Actions, ActionsState, SendOptions } from './types.ts'
 
-/** The delay after a failed attempt to clear the flags `held`, or to remove actions. */
+/** The delay after a failed attempt to unblock or to remove actions. */
 const retryMs = 1000
 /** Accepted actions of this size together may stay in the inbox until the last answer. */
 const lingeringBytesMax = 1024
@@ -59,7 +59,7 @@ export class PageActions implements Actions {
   readonly #isSaving = cell(false)
   readonly #sync: Live<SyncState>
   readonly #signal: AbortSignal
-  #isClearingHeldFlags = false
+  #isUnblocking = false
   /** The time in the newest action's id. It rises with each action, also if the clock does not. */
   #newestActionMs = 0
   #isRemoving = false
@@ -241,7 +241,7 @@ export class PageActions implements Actions {
     this.#isSaving.set(this.#sending.size > 0)
     this.#isKnown.set(isKnown || error !== undefined)
     this.#removeAccepted(stored)
-    if (!this.#isClearingHeldFlags && stored.some(isHeld)) void this.#clearHeldFlags()
+    if (!this.#isUnblocking && stored.some(isBlocked)) void this.#unblock()
   }
 
   /**
@@ -256,16 +256,15 @@ export class PageActions implements Actions {
     return this.#seenWithInputs.get(action.id) ?? (moved && { ...rest, input: moved.input })
   }
 
-  /** A page of 0.4.0 may have left actions that wait for a second write. */
-  async #clearHeldFlags(): Promise<void> {
-    const hasFlags = (): boolean => this.#inbox.live.snapshot().value?.some(isHeld) === true
-    this.#isClearingHeldFlags = true
-    while (hasFlags() && !this.#signal.aborted) {
-      // The state has the inbox's errors, and an action that stays held has lost nothing.
-      await this.#inbox.clearHeldFlags().catch(() => undefined)
-      if (hasFlags()) await pause(this.#environment, retryMs, this.#signal)
+  async #unblock(): Promise<void> {
+    const hasBlocked = (): boolean => this.#inbox.live.snapshot().value?.some(isBlocked) === true
+    this.#isUnblocking = true
+    while (hasBlocked() && !this.#signal.aborted) {
+      // The state has the inbox's errors, and an action that stays blocked has lost nothing.
+      await this.#inbox.unblock().catch(() => undefined)
+      if (hasBlocked()) await pause(this.#environment, retryMs, this.#signal)
     }
-    this.#isClearingHeldFlags = false
+    this.#isUnblocking = false
   }
 
   /** Actions run in order, so only the first can block the others. */

@@ -29,7 +29,7 @@ import { ActionRun, runnerLeftMs, type WrittenAnswer } from './action-run.ts'
 import type { RetryState, RunDependencies, Sender } from './attempt.ts'
 import type { InboxValue } from './inbox-value.ts'
 import { readAnswers } from './read-answers.ts'
-import { actionsIn, anyJson, beforeHeld, bytesOf, inOrder, type StoredAction } from './stored.ts'
+import { actionsIn, anyJson, beforeBlocked, bytesOf, inOrder, type StoredAction } from './stored.ts'
 import type { Permit, FairSemaphore } from './fair-semaphore.ts'
 
 export interface QueueDependencies extends RunDependencies {
@@ -101,8 +101,8 @@ export class SenderQueue {
 
   /**
    * Returns the unanswered actions. Those that have begun come first, whatever the device puts in
-   * front of them. The list ends before the first *held* action, which a page of 0.4.0 has sent
-   * ahead of the writes that it depends on. The page clears that flag once they are sent.
+   * front of them. The list ends before the first blocked action, whose earlier work the servers
+   * may lack (`stored.ts`).
    */
   waiting(): readonly StoredAction[] {
     const begun = this.#unanswered(
@@ -110,7 +110,7 @@ export class SenderQueue {
     )
     const ids = new Set(begun.map(({ id }) => id))
     const listed = this.#unanswered(this.#inbox?.actions ?? [])
-    return [...begun, ...beforeHeld(listed.filter(({ id }) => !ids.has(id)))]
+    return [...begun, ...beforeBlocked(listed.filter(({ id }) => !ids.has(id)))]
   }
 
   /** Takes a new value of the inbox, and forgets the answered ids that are listed nowhere now. */

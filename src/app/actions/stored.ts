@@ -11,6 +11,7 @@ import { actionsBytesMax } from '../../dynamo/core/limits.ts'
 import type { Codec } from '../../store/api/collections.ts'
 import { json } from '../../store/peer/collections/json-codec.ts'
 import { utf8 } from '../../store/support/text.ts'
+import { fromHeld } from './earlier-releases/inboxes.ts'
 import type { RefusalCode } from './types.ts'
 
 export interface StoredAction {
@@ -27,10 +28,11 @@ export interface StoredAction {
    */
   readonly waitsFor?: readonly string[]
   /**
-   * Back ends do not run an action with this flag. A page of 0.4.0 sends the action before its
-   * earlier writes and the work of these kinds, and clears the flag with a second write.
+   * Is set if the servers may have the action without the work that it waits for, as after the
+   * import of a device's backup. Back ends then run neither it nor those behind it, until its page
+   * has written the inbox again. The flag is set when an inbox is read, and is never stored.
    */
-  readonly held?: readonly string[]
+  readonly isBlocked?: true
   /**
    * The ids of the refused actions that this one tries again, the latest last. A restore can take
    * their refusals away, and then only one of them all may be accepted (`deciding.ts`).
@@ -148,20 +150,19 @@ export function refused(code: RefusalCode, reason: string): Refused {
 export function inOrder(lists: readonly (readonly StoredAction[])[]): readonly StoredAction[] {
   const sorted = lists.flat().toSorted((a, b) => a.order - b.order || (a.id < b.id ? -1 : 1))
   const byId = new Map<string, StoredAction>()
-  // Once the flag `held` is cleared, it stays cleared.
+  // If one list has the action unblocked, its page has sent the work that it waited for.
   for (const action of sorted)
-    if (action.held === undefined || !byId.has(action.id)) byId.set(action.id, action)
+    if (!action.isBlocked || !byId.has(action.id)) byId.set(action.id, action)
   return [...byId.values()]
 }
 
-/** The action without its flag `held`. */
-export function withoutHeld({ held: _held, ...action }: StoredAction): StoredAction {
+export function unblocked({ isBlocked: _isBlocked, ...action }: StoredAction): StoredAction {
   return action
 }
 
-/** The actions that may run now. Those behind a held action keep their order. */
-export function beforeHeld(actions: readonly StoredAction[]): readonly StoredAction[] {
-  const at = actions.findIndex(({ held }) => held !== undefined)
+/** The actions that may run now. Those behind a blocked action keep their order. */
+export function beforeBlocked(actions: readonly StoredAction[]): readonly StoredAction[] {
+  const at = actions.findIndex(({ isBlocked }) => isBlocked)
   return at < 0 ? actions : actions.slice(0, at)
 }
 
@@ -187,10 +188,7 @@ export function actionOf(element: Readonly<Record<string, unknown>>): StoredActi
   if (!isId(id) || typeof order !== 'number' || !Number.isSafeInteger(order) || order < 1)
     return undefined
   const shortName = typeof name === 'string' ? name.slice(0, nameLengthMax) : ''
-  const textsIn = (list: unknown): string[] | false =>
-    Array.isArray(list) && list.filter(kind => typeof kind === 'string')
-  const awaitedKinds = textsIn(waitsFor)
-  const heldKinds = textsIn(held)
+  const awaitedKinds = Array.isArray(waitsFor) && waitsFor.filter(kind => typeof kind === 'string')
   const retriedIds = Array.isArray(retries) && retries.slice(-retriesMax).filter(isId)
   return {
     id,
@@ -198,7 +196,7 @@ export function actionOf(element: Readonly<Record<string, unknown>>): StoredActi
     name: shortName,
     input,
     ...(awaitedKinds && { waitsFor: awaitedKinds }),
-    ...(heldKinds && { held: heldKinds }),
+    ...fromHeld(held),
     ...(retriedIds && { retries: retriedIds }),
     ...(typeof lost === 'string' && { lost: lost.slice(0, nameLengthMax) })
   }

@@ -43,8 +43,7 @@ describe('the family of 0.10.0', () => {
   }>('family.json')
   const dumps = release.json<Dumps>('family.json.gz')
   const site = 'https://family.example/app/?lang=de'
-  const base64Of = (file: string): string =>
-    release.bytes(file).toString('base64')
+  const base64Of = (file: string): string => release.bytes(file).toString('base64')
 
   /** Each person has added another power of ten to the milk. */
   const shared = { jam: 1, milk: 111, tea: 1 }

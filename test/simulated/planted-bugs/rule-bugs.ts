@@ -12,8 +12,8 @@ export const ruleBugs: readonly PlantedBug[] = [
     name: 'restored-action-stays-held',
     breaks: "an action from a lost device's backup waits for that device for ever",
     file: 'app/actions/inbox-value.ts',
-    find: 'held?.length === 0',
-    replace: 'held?.length === -1',
+    find: 'undefined ? unblocked(action) :',
+    replace: 'undefined ? action :',
     foundBy: 'simulated/app/rules/order.test.ts'
   },
   {

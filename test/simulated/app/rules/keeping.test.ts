@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { z } from 'zod'
 import { defineAction, refuse } from '../../../../src/app/actions/definition.ts'
-import { actionsIn, anyJson, newId } from '../../../../src/app/actions/stored.ts'
+import { anyJson, newId } from '../../../../src/app/actions/stored.ts'
 import { actionsMax } from '../../../../src/dynamo/core/limits.ts'
 import {
   answersList,
@@ -39,14 +39,13 @@ async function paying() {
     sentAt,
     start: () => shop.serve(definitionsFor),
     inboxText: async () => (await onServer(peer => peer.get(inbox))).texts.join(),
-    /** As a page of 0.3.0 does, or a changed one. */
+    /** Without a version marker, as 0.3.0 stored an inbox, or as a changed page may. */
     writeInbox: (actions: readonly { id: string; name: string }[]) =>
       cluster.ask(device, peer =>
         peer.update(inbox, () =>
           anyJson.encode(actions.map((action, at) => ({ ...action, order: at + 1 })))
         )
       ),
-    inboxOfOldPage: async () => (await onServer(peer => peer.get(inbox))).values.flatMap(actionsIn),
     answers: async () =>
       (await onServer(peer => peer.range(answersList(sender), { limit: 2000 }))).entries,
     newId: (at = 0) => newId(cluster.peer(device).clock.wallMs() + at, new Uint8Array(8))
@@ -171,18 +170,6 @@ test('a refused action keeps its input when the servers are restored to a backup
   for (const peer of [...servers, backEnd, device]) cluster.start(peer)
   await cluster.run(60_000)
   expect(state()).toMatchObject({ waiting: [], refused: [{ input: 'my form' }] })
-})
-
-test('a page of 0.3.0 keeps its refusals, and never meets an action without its input', async () => {
-  const { cluster, start, writeInbox, inboxOfOldPage, newId } = await paying()
-  start()
-  const [paid, refused] = [newId(), newId(1)]
-  await writeInbox([{ id: paid, name: 'pay' }])
-  await cluster.run(10_000)
-  expect(await inboxOfOldPage()).toEqual([])
-  await writeInbox([{ id: refused, name: 'no' }])
-  await cluster.run(10_000)
-  expect(await inboxOfOldPage()).toMatchObject([{ id: refused }])
 })
 
 test('an action whose answer 0.3.0 may have let expire is not run again', async () => {
