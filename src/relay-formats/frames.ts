@@ -10,6 +10,7 @@
  * A mailbox is a log of *segments*. Its *listing* is their names, and its *head* is the newest
  * name.
  */
+import { fits, isCount, listOf, optional, parsed, unionOf } from '../dynamo/core/json-shapes.ts'
 import type { AppendResult } from '../dynamo/ports/mailbox.ts'
 import { isSegmentName } from './listing.ts'
 
@@ -70,21 +71,9 @@ export type RelayEvent =
 
 export type RelayFrame = RelayEvent & { readonly wallMs: number }
 
-type Check = (value: unknown) => boolean
-type Shape = Readonly<Record<string, Check>>
-
-const isText: Check = value => typeof value === 'string'
-const isName: Check = value => typeof value === 'string' && isSegmentName(value)
-const isCount: Check = value => Number.isSafeInteger(value) && Number(value) >= 0
-const optional =
-  (check: Check): Check =>
-  value =>
-    value === undefined || check(value)
-const listOf =
-  (check: Check): Check =>
-  value =>
-    Array.isArray(value) && value.every(check)
-const isResult: Check = value =>
+const isText = (value: unknown): value is string => typeof value === 'string'
+const isName = (value: unknown): boolean => isText(value) && isSegmentName(value)
+const isResult = (value: unknown): value is AppendResult =>
   fits(value, { status: status => status === 'stored' || status === 'conflict' }) ||
   fits(value, {
     status: status => status === 'full',
@@ -92,16 +81,16 @@ const isResult: Check = value =>
     message: isText
   })
 
-const memberShapes: Readonly<Record<MemberFrame['type'], Shape>> = {
+const isMemberFrame = unionOf<MemberFrame>({
   list: { id: isCount, known: isText },
   read: { id: isCount, name: isName },
   append: { id: isCount, segment: isText },
   queue: { proof: isText },
   release: {},
   ack: { bytes: isCount }
-}
+})
 
-const relayShapes: Readonly<Record<RelayFrame['type'], Shape>> = {
+const isRelayEvent = unionOf<RelayEvent>({
   hello: { head: isText, confirmsHead: value => value === true },
   answer: {
     id: isCount,
@@ -117,7 +106,7 @@ const relayShapes: Readonly<Record<RelayFrame['type'], Shape>> = {
     segment: optional(isText)
   },
   turn: {}
-}
+})
 
 /** Returns the head that a frame tells, if it tells one. */
 export function headIn(event: RelayEvent): string | undefined {
@@ -127,26 +116,11 @@ export function headIn(event: RelayEvent): string | undefined {
 
 /** Returns `undefined` for a malformed frame. */
 export function parseMemberFrame(text: string): MemberFrame | undefined {
-  return parse(text, memberShapes) as MemberFrame | undefined
+  return parsed(text, isMemberFrame)
 }
 
 /** Returns `undefined` for a malformed frame. */
 export function parseRelayFrame(text: string): RelayFrame | undefined {
-  const frame = parse(text, relayShapes)
+  const frame = parsed(text, isRelayEvent)
   return fits(frame, { wallMs: Number.isFinite }) ? (frame as RelayFrame) : undefined
-}
-
-function parse(text: string, shapes: Readonly<Record<string, Shape>>): unknown {
-  try {
-    const frame = JSON.parse(text) as { readonly type: unknown }
-    const shape = Object.entries(shapes).find(([type]) => type === frame.type)?.[1]
-    return shape !== undefined && fits(frame, shape) ? frame : undefined
-  } catch {
-    return undefined
-  }
-}
-
-function fits(value: unknown, shape: Shape): boolean {
-  const fields = value as Readonly<Record<string, unknown>> | null | undefined
-  return Object.entries(shape).every(([name, check]) => check(fields?.[name]))
 }

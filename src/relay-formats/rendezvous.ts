@@ -8,6 +8,7 @@
  */
 import { encodeUtf8 } from '../dynamo/core/bytes/codec.ts'
 import { isKeyId, type PeerId } from '../dynamo/core/identifiers.ts'
+import { fits, isBoolean, parsed, textUpTo, unionOf } from '../dynamo/core/json-shapes.ts'
 import { addressBytesMax, clusterKeysMax } from '../dynamo/core/limits.ts'
 
 export const relayVersion = 1
@@ -82,22 +83,19 @@ export type RelayMessage =
   | { readonly type: 'ping' }
   | { readonly type: 'pong' }
 
-type Check = (value: unknown) => boolean
-type Shape = Readonly<Record<string, Check>>
-
-const isId: Check = value => typeof value === 'string' && isKeyId(value)
-const isText: Check = value => typeof value === 'string' && value.length <= addressBytesMax
+const isId = (value: unknown): boolean => typeof value === 'string' && isKeyId(value)
+const isText = textUpTo(addressBytesMax)
 /** Accepts 16 to 64 bytes as hexadecimal text. */
-const isHex: Check = value => typeof value === 'string' && /^([\da-f]{2}){16,64}$/.test(value)
-const isUint32: Check = value => typeof value === 'number' && value >>> 0 === value
-const isBoolean: Check = value => typeof value === 'boolean'
-const areProofs: Check = value =>
+const isHex = (value: unknown): boolean =>
+  typeof value === 'string' && /^([\da-f]{2}){16,64}$/.test(value)
+const isUint32 = (value: unknown): boolean => typeof value === 'number' && value >>> 0 === value
+const areProofs = (value: unknown): boolean =>
   Array.isArray(value) &&
   value.length > 0 &&
   value.length <= clusterKeysMax &&
   value.every(proof => fits(proof, { topic: isId, signature: isHex, voucher: isHex }))
 
-const shapes: Readonly<Record<RelayMessage['type'], Shape>> = {
+const isMessage = unionOf<RelayMessage>({
   challenge: { version: isUint32, nonce: isHex },
   register: {
     peer: isId,
@@ -115,22 +113,11 @@ const shapes: Readonly<Record<RelayMessage['type'], Shape>> = {
   close: { circuit: isUint32 },
   ping: {},
   pong: {}
-}
-
-function fits(value: unknown, shape: Shape): boolean {
-  const fields = value as Readonly<Record<string, unknown>> | null
-  return Object.entries(shape).every(([name, check]) => check(fields?.[name]))
-}
+})
 
 /** Returns `undefined` for a malformed message. */
 export function parseMessage(text: string): RelayMessage | undefined {
-  try {
-    const message = JSON.parse(text) as RelayMessage
-    const isKnown = typeof message.type === 'string' && Object.hasOwn(shapes, message.type)
-    return isKnown && fits(message, shapes[message.type]) ? message : undefined
-  } catch {
-    return undefined
-  }
+  return parsed(text, isMessage)
 }
 
 /** The bytes that a peer signs to register. The relay's nonce prevents a replay. */

@@ -31,7 +31,7 @@ import {
   type Statement
 } from '../../relay-formats/album.ts'
 import { mailboxKeys } from '../../store/mailbox/format/keys.ts'
-import { isFormatOne, objectOf, parsed } from '../people/formats/shapes.ts'
+import { isFormatOne, objectOf, parsed } from '../../dynamo/core/json-shapes.ts'
 import { realEnvironment } from '../../store/support/environment.ts'
 import { until } from '../../store/support/live.ts'
 import { pause } from '../../store/support/pause.ts'

@@ -80,7 +80,7 @@ import { checkRoster } from './rosters/roster-sync.ts'
 import { handingOver, removing, settingRole } from './owners/roles.ts'
 import { hasMakerSteppedDown } from './rosters/roster-plan.ts'
 import { linkIdOf, nameLengthMax } from './formats/roster.ts'
-import { isSameJson } from './formats/shapes.ts'
+import { isSameJson } from '../../dynamo/core/json-shapes.ts'
 import {
   eraseOldMailboxes,
   hasUploaded,

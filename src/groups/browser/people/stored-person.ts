@@ -5,7 +5,7 @@
 import { reading, resultOf } from '../../../adapters/indexeddb/requests.ts'
 import { newPerson, type OwnPerson, type Stored } from '../../people/records/host.ts'
 import { personFrom, storedFormOf, type StoredPerson } from '../../people/keyrings/new-keyring.ts'
-import { isSameJson } from '../../people/formats/shapes.ts'
+import { isSameJson } from '../../../dynamo/core/json-shapes.ts'
 import { withDatabase, writing } from '../device/record-database.ts'
 
 const store = 'person'

@@ -39,7 +39,7 @@ import {
   optional,
   parsed,
   textUpTo
-} from '../formats/shapes.ts'
+} from '../../../dynamo/core/json-shapes.ts'
 
 export const directoryList = 'dynamesh.people'
 export const directoryEntriesMax = 10_000

@@ -25,7 +25,7 @@ import { membershipOf } from '../records/membership.ts'
 import { isKey } from '../keys/person-key.ts'
 import { listedIn } from '../formats/roster.ts'
 import { sameAsStatement } from '../keys/same-person.ts'
-import { isSameJson, parsed } from '../formats/shapes.ts'
+import { isSameJson, parsed } from '../../../dynamo/core/json-shapes.ts'
 import { originOf, type Signatures } from './signing.ts'
 
 /**

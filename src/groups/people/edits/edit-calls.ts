@@ -11,7 +11,7 @@ import { encodeEdits, shownEdit } from '../formats/edits-file.ts'
 import type { PeopleHost } from '../records/host.ts'
 import { memberDotTest } from './member-dots.ts'
 import { groupWithId } from '../records/membership.ts'
-import { listOf, optional, textUpTo } from '../formats/shapes.ts'
+import { listOf, optional, textUpTo } from '../../../dynamo/core/json-shapes.ts'
 import { discardEdits, unsentEditsOf } from './unsent-edits.ts'
 import { hasUploaded } from '../rosters/link-cleanup.ts'
 

@@ -9,7 +9,7 @@ import type { Peer } from '../../../store/api/peer.ts'
 import { allEntries, isCard, peopleOf } from '../cards/directory.ts'
 import type { KnownGroup } from '../records/host.ts'
 import { acrossLeaders, replicaEntries } from './replica-entries.ts'
-import { parsed } from '../formats/shapes.ts'
+import { parsed } from '../../../dynamo/core/json-shapes.ts'
 
 /** Resolves to a test for the dots of those runs in which the replica has seen a member write. */
 export async function memberDotTest(peer: Peer, group: KnownGroup): Promise<(dot: Dot) => boolean> {

@@ -12,7 +12,15 @@ import { partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
 import type { Invite } from '../../../store/api/invite.ts'
 import type { UnsentEdit } from '../../api/people.ts'
 import { textOf, utf8 } from '../../../store/support/text.ts'
-import { isCount, isFormatOne, listOf, objectOf, optional, parsed, type Check } from './shapes.ts'
+import {
+  isCount,
+  isFormatOne,
+  listOf,
+  objectOf,
+  optional,
+  parsed,
+  type Check
+} from '../../../dynamo/core/json-shapes.ts'
 
 export interface StoredEdit {
   /** The key's position on the ring, in hexadecimal. */

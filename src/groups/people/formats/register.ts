@@ -35,7 +35,7 @@ import { isSignedFor } from '../../../relay-formats/signature.ts'
 import type { Environment } from '../../../store/support/environment.ts'
 import { textOf, utf8 } from '../../../store/support/text.ts'
 import type { Randomness } from '../keys/person-key.ts'
-import { parsed, type Check } from './shapes.ts'
+import { parsed, type Check } from '../../../dynamo/core/json-shapes.ts'
 
 /** A caller gives up after losing this many races in a row, which points to a faulty relay. */
 export const attemptsMax = 8

@@ -27,7 +27,15 @@ import {
   type Randomness
 } from '../keys/person-key.ts'
 import { hiddenLengthMax, namesKeyOf, reveal } from '../keys/hidden-text.ts'
-import { isCount, isFormatOne, listOf, objectOf, optional, textUpTo, type Check } from './shapes.ts'
+import {
+  isCount,
+  isFormatOne,
+  listOf,
+  objectOf,
+  optional,
+  textUpTo,
+  type Check
+} from '../../../dynamo/core/json-shapes.ts'
 
 export const peopleMax = 1000
 /**

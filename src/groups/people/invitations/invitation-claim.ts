@@ -42,7 +42,7 @@ import { newestRoster } from '../rosters/roster-chain.ts'
 import { checkRoster } from '../rosters/roster-sync.ts'
 import { linkIdOf, rankIn, roleRanks, type Ending } from '../formats/roster.ts'
 import { movedAside } from '../records/set-aside.ts'
-import { isSameJson } from '../formats/shapes.ts'
+import { isSameJson } from '../../../dynamo/core/json-shapes.ts'
 
 const pendingClaimsMax = 16
 const groupsMax = 1000

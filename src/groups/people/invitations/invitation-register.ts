@@ -35,7 +35,13 @@ import {
 } from '../keys/person-key.ts'
 import { listingAt, Register, type Reading } from '../formats/register.ts'
 import { isEnding, isRole, linkIdOf, nameLengthMax, type Ending } from '../formats/roster.ts'
-import { isCount, isFormatOne, objectOf, parsed, textUpTo } from '../formats/shapes.ts'
+import {
+  isCount,
+  isFormatOne,
+  objectOf,
+  parsed,
+  textUpTo
+} from '../../../dynamo/core/json-shapes.ts'
 
 export interface Offer {
   readonly format: 1

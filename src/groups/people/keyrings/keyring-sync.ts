@@ -29,7 +29,7 @@ import { membershipOf, withSomeKey } from '../records/membership.ts'
 import { finishMove, mustHold, mustPrecedeNoMove } from './new-keyring.ts'
 import { keyBytesOf } from '../keys/person-key.ts'
 import { attemptsMax, busyError, fromAnyRelay, Register } from '../formats/register.ts'
-import { isSameJson } from '../formats/shapes.ts'
+import { isSameJson } from '../../../dynamo/core/json-shapes.ts'
 
 /** Each sync asks all relays of a keyring, so the groups add at most this many. */
 const groupRelaysMax = 4

@@ -63,7 +63,7 @@ import {
   optional,
   textUpTo,
   type Check
-} from '../formats/shapes.ts'
+} from '../../../dynamo/core/json-shapes.ts'
 
 export const keyringsMax = 8
 export const forgottenMax = 4000

@@ -17,7 +17,7 @@ import { isLockoutRequest, isSignedByAll, knownRequests } from '../records/locko
 import { membershipOf, updateGroup, withMembership } from '../records/membership.ts'
 import { keyPairOf } from '../keys/person-key.ts'
 import { attemptsMax, busyError, fromAnyRelay, listingAt, Register } from '../formats/register.ts'
-import { isFormatOne, isSameJson, listOf, objectOf } from '../formats/shapes.ts'
+import { isFormatOne, isSameJson, listOf, objectOf } from '../../../dynamo/core/json-shapes.ts'
 
 type Requests = readonly LockoutRequest[]
 

@@ -15,7 +15,7 @@ import type { KnownGroup, LockoutRequest } from './host.ts'
 import { isOwner, membershipOf, rosterOf } from './membership.ts'
 import { isKey, keyBytesOf, type KeyPair } from '../keys/person-key.ts'
 import { linkIdOf, peopleIn, rankIn, roleIn } from '../formats/roster.ts'
-import { listOf, objectOf, textUpTo, type Check } from '../formats/shapes.ts'
+import { listOf, objectOf, textUpTo, type Check } from '../../../dynamo/core/json-shapes.ts'
 
 /** What this file needs of the directory's cards. */
 type Cards = readonly { readonly person: string; readonly link: string }[]

@@ -28,7 +28,7 @@ import {
   roleIn,
   type Roster
 } from '../formats/roster.ts'
-import { isSameJson } from '../formats/shapes.ts'
+import { isSameJson } from '../../../dynamo/core/json-shapes.ts'
 import { isReadOnlySecret } from '../../../store/engine/input/read-only.ts'
 
 export const keysMax = 64

@@ -27,7 +27,7 @@ import {
 import { attemptsMax, busyError, isAppended, listingAt, replacingAll } from '../formats/register.ts'
 import { logOf, rosterRegisters } from './roster-log.ts'
 import { isBehind, repair } from './roster-sync.ts'
-import { isSameJson } from '../formats/shapes.ts'
+import { isSameJson } from '../../../dynamo/core/json-shapes.ts'
 
 const forwardVisitEveryMs = 7 * 86_400_000
 const uploadMsMax = 60_000

@@ -54,7 +54,7 @@ import {
   type RosterTwo
 } from '../formats/roster.ts'
 import { draftOf, mergedPlan, type Draft } from './roster-plan.ts'
-import { isSameJson } from '../formats/shapes.ts'
+import { isSameJson } from '../../../dynamo/core/json-shapes.ts'
 
 export interface RosterCheck {
   /** The group after the check. It has its newest link, unless this person was removed. */

@@ -14,7 +14,7 @@ import {
   nextRoster,
   rosterKeys
 } from '../../../../src/groups/people/formats/roster.ts'
-import { isCount } from '../../../../src/groups/people/formats/shapes.ts'
+import { isCount } from '../../../../src/dynamo/core/json-shapes.ts'
 import { long } from '../../../setup/sample.ts'
 import { dayMs } from '../../../setup/groups/visiting-group.ts'
 import { flat, idOf, isRemoved, namesAt, relayUrl } from './flat.ts'

@@ -1,5 +1,5 @@
 /**
- * Validators for the JSON that other devices have written. Unknown fields pass, so that a later
+ * Validators for the JSON that another device or a relay has written. Unknown fields pass, so that a later
  * release can add fields.
  */
 export type Check<Value> = (value: unknown) => value is Value
@@ -7,13 +7,18 @@ export type Check<Value> = (value: unknown) => value is Value
 export const isCount = (value: unknown): value is number =>
   Number.isSafeInteger(value) && Number(value) >= 0
 
+export const isBoolean = (value: unknown): value is boolean => typeof value === 'boolean'
+
 export const isFormatOne = (value: unknown): value is 1 => value === 1
 
 export function textUpTo(lengthMax: number): Check<string> {
   return (value): value is string => typeof value === 'string' && value.length <= lengthMax
 }
 
-export function listOf<Item>(isItem: Check<Item>, lengthMax: number): Check<readonly Item[]> {
+export function listOf<Item>(
+  isItem: Check<Item>,
+  lengthMax: number = Infinity
+): Check<readonly Item[]> {
   return (value): value is readonly Item[] =>
     Array.isArray(value) && value.length <= lengthMax && value.every(isItem)
 }
@@ -25,10 +30,29 @@ export function optional<Value>(isValue: Check<Value>): Check<Value | undefined>
 export function objectOf<Value>(fields: {
   readonly [Name in keyof Required<Value>]: Check<Value[Name]>
 }): Check<Value> {
-  return (value): value is Value =>
+  return (value): value is Value => fits(value, fields)
+}
+
+/** A check for each field of an object. */
+export type Shape = Readonly<Record<string, (value: unknown) => boolean>>
+
+export function fits(value: unknown, shape: Shape): boolean {
+  return (
     typeof value === 'object' &&
     value !== null &&
-    Object.entries<Check<unknown>>(fields).every(([name, holds]) => holds(Reflect.get(value, name)))
+    Object.entries(shape).every(([name, holds]) => holds(Reflect.get(value, name)))
+  )
+}
+
+/** Checks a discriminated union: the field `type` says which of the shapes a value must have. */
+export function unionOf<Value extends { readonly type: string }>(
+  shapes: Readonly<Record<Value['type'], Shape>>
+): Check<Value> {
+  const shapeByType = new Map<unknown, Shape>(Object.entries(shapes))
+  return (value): value is Value => {
+    const shape = shapeByType.get(Reflect.get(Object(value), 'type'))
+    return shape !== undefined && fits(value, shape)
+  }
 }
 
 /** Parses and validates a text. Returns `undefined` if it is no JSON, or has another shape. */
