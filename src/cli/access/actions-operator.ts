@@ -2,11 +2,10 @@
  * Adapts a command's `Access` (its connection to a peer) to `operateActions`, the admin API that
  * lists, retries and abandons an app's stuck actions.
  */
-import { encodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
+import { decodeUtf8, encodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
 import { itemKey } from '../../dynamo/core/ring/two-part-key.ts'
 import { operateActions, type ActionsOperator } from '../../entry/actions.ts'
 import type { ListItem } from '../../platforms/nodejs/control/list-pages.ts'
-import { decodeUtf8 } from '../../store/support/escape.ts'
 import type { Access } from './access.ts'
 
 export async function operatorOf(access: Access): Promise<ActionsOperator> {

@@ -1,4 +1,5 @@
 /** `dynamesh list`: the items of a list with their values, from whichever peers own it. */
+import { decodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
 import { withAccess } from '../access/open-access.ts'
 import { adviceFor } from '../data/entries/team-names.ts'
 import type { Command } from '../shell/invocation/command.ts'
@@ -6,7 +7,7 @@ import { accessFlags, commonFlags, listHelp, readFlags } from '../shell/invocati
 import { exitCode } from '../shell/outcome/exit-code.ts'
 import { itemJson, itemLines } from '../shell/report/item-lines.ts'
 import { getOptions, listArgument, typedKey } from '../data/requests/request-options.ts'
-import { decodeUtf8, printableJson } from '../../store/support/escape.ts'
+import { printableJson } from '../../store/support/escape.ts'
 
 export const listCommand: Command = {
   name: 'list',

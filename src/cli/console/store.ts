@@ -1,7 +1,8 @@
 /** The data that the console shows: access to the cluster, and the app's model if one is named. */
+import { decodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
 import { toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
-import { decodeUtf8, keyText } from '../../store/support/escape.ts'
+import { keyText } from '../../store/support/escape.ts'
 import type { Access } from '../access/access.ts'
 import { EntryFormat, entryNameOf, type ClusterNames } from '../data/entries/entry-format.ts'
 import type { Model } from '../data/model/model.ts'

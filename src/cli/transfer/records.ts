@@ -10,11 +10,12 @@
  * A value that is no entry has a `kind`, as in `dynamesh list --json`, and comes back byte for byte.
  * A key that is not two texts is given as `key`, in the form that `dynamesh keys` prints.
  */
+import { decodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
 import { keptExpiryMs } from '../../dynamo/core/versions/overdue.ts'
 import { json } from '../../store/peer/collections/json-codec.ts'
 import { readableValues } from '../../store/peer/operations/readable-values.ts'
-import { decodeUtf8, keyText } from '../../store/support/escape.ts'
+import { keyText } from '../../store/support/escape.ts'
 import { keyBytes, valueBytes } from '../../store/support/key-input.ts'
 import { kindOf } from '../../store/support/text.ts'
 import {

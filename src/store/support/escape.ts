@@ -4,6 +4,7 @@
  * right-to-left override) make a key look like another. All that is printed passes through
  * {@link printable}; only raw values that were asked for as bytes do not.
  */
+import { decodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
 
@@ -18,7 +19,6 @@ const UNSAFE_BUT_NEWLINE = /(?!\n)[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu
  * or has an unsafe character or U+FFFD.
  */
 const NEEDS_QUOTES = /^$|^["[\s]|^hex:|\s$|[\uFFFD\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/u
-const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
 /** `text` with every unsafe character as a JSON escape, line ends included. */
 export function printable(text: string): string {
@@ -44,15 +44,6 @@ export function keyText(key: Uint8Array): string {
 /** U+FFFD is escaped, too: typed as it is, it may stand for invalid UTF-8. */
 function quoted(text: unknown): string {
   return printable(JSON.stringify(text)).replaceAll('\uFFFD', String.raw`\ufffd`)
-}
-
-/** The text of `bytes`, or `undefined` when they are not valid UTF-8. */
-export function decodeUtf8(bytes: Uint8Array): string | undefined {
-  try {
-    return decoder.decode(bytes)
-  } catch {
-    return undefined
-  }
 }
 
 /** JSON of plain data that is safe to print and still the same JSON. */

@@ -2,10 +2,9 @@
  * Text helpers: UTF-8 by the platform's own coder, and descriptions of values and errors for
  * messages.
  */
-import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
-import { encodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
+import { decodeUtf8, encodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
+
 const encoder = new TextEncoder()
-const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
 /** UTF-8 bytes of a well-formed text. */
 export function utf8(text: string): Uint8Array {
@@ -23,15 +22,7 @@ export function ownBytes(bytes: Uint8Array): Uint8Array {
 }
 
 /** Text of valid UTF-8, or `undefined`. */
-export function textOf(bytes: Uint8Array): string | undefined {
-  // Short ASCII, such as the id of an entry, is decoded faster without a call of the platform.
-  if (bytes.length <= 64 && bytes.every(byte => byte < 0x80)) return toMapKey(bytes)
-  try {
-    return decoder.decode(bytes)
-  } catch {
-    return undefined
-  }
-}
+export const textOf: (bytes: Uint8Array) => string | undefined = decodeUtf8
 
 /** Number of UTF-8 bytes of a text, counted without encoding it. */
 export function utf8Bytes(text: string): number {

@@ -4,12 +4,12 @@
  * use real peers.
  */
 import assert from 'node:assert'
+import { decodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
 import { compareBytes, toHex } from '../../../src/dynamo/core/bytes/bytes.ts'
 import type { ControlledPeer } from '../../../src/platforms/nodejs/control/controlled-peer.ts'
 import { keyBytes } from '../../../src/store/support/key-input.ts'
 import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import { StoreError } from '../../../src/dynamo/core/errors.ts'
-import { decodeUtf8 } from '../../../src/store/support/escape.ts'
 import type { MoveProgress } from '../../../src/dynamo/protocol/machine/move-progress.ts'
 import type { ChangePlan, MemberInfo } from '../../../src/store/api/members.ts'
 import type { RingHealth } from '../../../src/dynamo/core/ring/change-plan.ts'

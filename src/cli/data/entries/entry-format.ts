@@ -3,9 +3,9 @@
  * the bytes is that of a collection, so an edit merges with a user's like any other. *Siblings* are
  * an entry's concurrent values, and an *actor* is a writer's id inside a CRDT value.
  */
+import { decodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
 import type { PeerStatus } from '../../../store/api/status.ts'
 import { hash, randomBytes } from 'node:crypto'
-import { decodeUtf8 } from '../../../store/support/escape.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
 import type {

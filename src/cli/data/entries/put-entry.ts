@@ -1,8 +1,9 @@
 /** `dynamesh put` with a model: edits the fields of an entry that the given JSON names. */
+import { decodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
 import { toBase64Url } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { keptExpiryMs } from '../../../dynamo/core/versions/overdue.ts'
-import { decodeUtf8, keyText, printableJson } from '../../../store/support/escape.ts'
+import { keyText, printableJson } from '../../../store/support/escape.ts'
 import { placeOf } from '../../../app/runtime/json-faults.ts'
 import type { Access } from '../../access/access.ts'
 import { usageError } from '../../shell/invocation/arguments.ts'

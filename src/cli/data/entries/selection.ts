@@ -3,11 +3,11 @@
  * and `import`. A *scope* is one list of a collection: `tasks:firm` has the tasks of the team
  * `firm`.
  */
+import { decodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
 import { authorOf, isChosenId, userGroup } from '../../../app/model/ids.ts'
 import { documentOf } from '../../../dynamo/core/document-log.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { itemKey, partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
-import { decodeUtf8 } from '../../../store/support/escape.ts'
 import { utf8 } from '../../../store/support/text.ts'
 import type { Access } from '../../access/access.ts'
 import { usageError } from '../../shell/invocation/arguments.ts'

@@ -2,11 +2,12 @@
  * Writes a value to standard output. A file or pipe gets the exact bytes. A person gets a
  * collection's entry as JSON, escaped text, or the beginning of a binary value.
  */
+import { decodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
 import { counted } from '../../../dynamo/core/text/counted.ts'
 import { concatBytes, toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import type { SiblingInfo } from '../../../store/api/requests.ts'
 import { readableValues } from '../../../store/peer/operations/readable-values.ts'
-import { decodeUtf8, printableJson, printableLines } from '../../../store/support/escape.ts'
+import { printableJson, printableLines } from '../../../store/support/escape.ts'
 import type { Terminal } from '../../shell/terminal/terminal.ts'
 
 /** Bytes of a binary value shown on a terminal. */

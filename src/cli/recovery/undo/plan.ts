@@ -6,6 +6,7 @@
  * A shared Yjs *document* is a key and a *log*, which is a list of its edits. Only a deleted
  * document comes back.
  */
+import { decodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
 import { restoredKey } from '../../../store/support/restore-mark.ts'
 import { reservedKeys, reservedNameOf } from '../../../app/keys/reserved-keys.ts'
 import { equalBytes, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
@@ -14,7 +15,6 @@ import { partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
 import { keptExpiryMs } from '../../../dynamo/core/versions/overdue.ts'
 import type { KeyWrite } from '../../../platforms/nodejs/control/many-keys.ts'
 import type { GetOptions } from '../../../store/api/requests.ts'
-import { decodeUtf8 } from '../../../store/support/escape.ts'
 import { isKeyOfRights } from '../../../app/keys/rights-keys.ts'
 import { utf8 } from '../../../store/support/text.ts'
 import type { Access } from '../../access/access.ts'

@@ -2,6 +2,7 @@
  * Reads the selected keys out of backups, for `dynamesh undo`: from the backup files of servers,
  * the archives of apps, or a restore point of the continuous backup.
  */
+import { decodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
 import type { ClusterNames } from '../../data/entries/entry-format.ts'
 import { getHeapStatistics } from 'node:v8'
 import { aboutId } from '../../../app/members/stored.ts'
@@ -24,7 +25,6 @@ import type { SavedFile } from '../../../platforms/nodejs/backup/file-chunks.ts'
 import type { FoundBackup } from '../../../platforms/nodejs/backup/restoring.ts'
 import type { BackupEntry } from '../../../store/sync/device/backup-format.ts'
 import { readBackup } from '../../../store/sync/device/backup-reader.ts'
-import { decodeUtf8 } from '../../../store/support/escape.ts'
 import { reasonOf } from '../../../store/support/text.ts'
 import { damaged, entriesOf, noAppError } from '../app-backup/unpack.ts'
 import { valuesOf, type Siblings } from '../../data/entries/entry-format.ts'

@@ -1,4 +1,5 @@
 /** The items of a list for people and for programs, with a collection's entries as their values. */
+import { decodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
 import { toBase64Url, toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { counted } from '../../../dynamo/core/text/counted.ts'
 import type { SiblingInfo } from '../../../store/api/requests.ts'
@@ -7,7 +8,7 @@ import {
   type ReadableValue
 } from '../../../store/peer/operations/readable-values.ts'
 import type { ListItem } from '../../../platforms/nodejs/control/list-pages.ts'
-import { decodeUtf8, keyText, printable } from '../../../store/support/escape.ts'
+import { keyText, printable } from '../../../store/support/escape.ts'
 
 /**
  * One line for each value, each beginning with `mark`. Stored text cannot begin a line of its own.

@@ -1,9 +1,10 @@
 /**
  * Byte strings: comparison, joining and the two text forms (hexadecimal, base64url).
  *
- * `core` is compiled without DOM or Node.js types, so `TextEncoder`, `Buffer` and `atob` do not
- * exist here.
+ * Identifiers are converted on every request, so the encoders are written by hand: for 16 bytes they
+ * are several times as fast as those of `@noble/hashes` and `@scure/base`.
  */
+import { hexToBytes } from '@noble/hashes/utils.js'
 
 const HEX_CHARACTERS: readonly number[] = Array.from('0123456789abcdef', digit =>
   digit.charCodeAt(0)
@@ -87,11 +88,11 @@ function digit(byte: number): number {
 
 /** Bytes of a hexadecimal text (either case), or `undefined` when the text is not hexadecimal. */
 export function fromHex(text: string): Uint8Array | undefined {
-  if (text.length % 2 !== 0 || !/^[0-9a-f]*$/i.test(text)) return undefined
-  const bytes = new Uint8Array(text.length / 2)
-  for (let index = 0; index < bytes.length; index++)
-    bytes[index] = Number.parseInt(text.slice(index * 2, index * 2 + 2), 16)
-  return bytes
+  try {
+    return hexToBytes(text)
+  } catch {
+    return undefined
+  }
 }
 
 /** Base64url text (RFC 4648 section 5) without padding. */

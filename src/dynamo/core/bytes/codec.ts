@@ -10,7 +10,8 @@
  * Each field begins with a *tag*: its number times 8, plus its wire type. A *varint* has seven bits
  * of an integer in each byte, lowest first, and the bit 0x80 says that another byte follows.
  *
- * UTF-8 is coded by hand here, because `core` has no `TextEncoder` or `TextDecoder`.
+ * UTF-8 is encoded by hand. For a short key that is several times as fast as `TextEncoder`, which
+ * would also change the stored bytes of a lone surrogate to those of U+FFFD.
  */
 import { partAsHex, toMapKey } from './bytes.ts'
 import { StoreError } from '../errors.ts'
@@ -359,56 +360,35 @@ export class Reader {
   }
 }
 
+/** Every runtime has this global, but `core` is compiled without the types of any runtime. */
+declare const TextDecoder: new (
+  encoding: 'utf-8',
+  options: { readonly fatal: boolean; readonly ignoreBOM: boolean }
+) => { decode(bytes: Uint8Array): string }
+
+/** With `ignoreBOM`, a byte order mark stays in the text, so that no two keys have the same text. */
+const decoder = /* @__PURE__ */ new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
+
 /**
  * Text of UTF-8 bytes, or `undefined` when they are not well formed (overlong forms and surrogates
  * included).
  */
 export function decodeUtf8(bytes: Uint8Array): string | undefined {
-  let ascii = 0
-  while (ascii < bytes.length && (bytes[ascii] as number) < 0x80) ascii++
-  return ascii === bytes.length ? toMapKey(bytes) : decodeBeyondAscii(bytes)
-}
-
-function decodeBeyondAscii(bytes: Uint8Array): string | undefined {
-  let text = ''
-  // Appending single characters to a string takes seconds per megabyte.
-  const points: number[] = []
-  let index = 0
-  while (index < bytes.length) {
-    if (points.length >= pointsMax) text += String.fromCodePoint(...points.splice(0))
-    const lead = bytes[index++] as number
-    if (lead < 0x80) {
-      points.push(lead)
-      continue
-    }
-    const continuations = continuationBytesAfter(lead)
-    if (continuations === 0 || index + continuations > bytes.length) return undefined
-    let point = lead & (0x3f >> continuations)
-    for (let left = continuations; left > 0; left--) {
-      const byte = bytes[index++] as number
-      if ((byte & 0xc0) !== 0x80) return undefined
-      point = (point << 6) | (byte & 0x3f)
-    }
-    const isOverlong = point < (smallestPoints[continuations] as number)
-    const isSurrogate = point >= 0xd800 && point < 0xe000
-    if (isOverlong || isSurrogate || point > 0x10ffff) return undefined
-    points.push(point)
+  if (isShortAscii(bytes)) return toMapKey(bytes)
+  try {
+    return decoder.decode(bytes)
+  } catch {
+    return undefined
   }
-  return text + String.fromCodePoint(...points)
 }
 
-/** 0 for a byte that cannot begin a multi-byte sequence (RFC 3629, section 4). */
-function continuationBytesAfter(lead: number): number {
-  if (lead < 0xc2 || lead >= 0xf5) return 0
-  if (lead < 0xe0) return 1
-  return lead < 0xf0 ? 2 : 3
+/** Such a text, like the id of an entry, is decoded faster without a call of the platform. */
+function isShortAscii(bytes: Uint8Array): boolean {
+  if (bytes.length > 64) return false
+  let index = 0
+  while (index < bytes.length && (bytes[index] as number) < 0x80) index++
+  return index === bytes.length
 }
-
-/** By the number of continuation bytes. A smaller code point is an overlong encoding. */
-const smallestPoints = [0, 0x80, 0x800, 0x10000]
-
-/** Code points that are converted to a string in one call. */
-const pointsMax = 2048
 
 /** UTF-8 bytes of a well-formed text. */
 export function encodeUtf8(text: string): Uint8Array {

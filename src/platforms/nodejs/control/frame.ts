@@ -6,9 +6,9 @@
  * context can be larger than what HTTP allows in a header, and base64 would cost a third more for
  * values; hence not headers and not JSON alone.
  */
+import { decodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
 import { concatBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
-import { decodeUtf8 } from '../../../store/support/escape.ts'
 
 /** Longest head in bytes; a longer one is refused. */
 export const headBytesMax: number = 4 * 1024 * 1024

@@ -2,6 +2,7 @@
  * Converts a peer's results and options to plain JSON and back, for the control socket
  * (`server.ts`). Bytes become base64url, and an absent value is `null` or left out.
  */
+import { decodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
 import { fromBase64Url, toBase64Url } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type {
@@ -11,7 +12,6 @@ import type {
   SiblingInfo
 } from '../../../store/api/requests.ts'
 import type { KeyInfo, KeyPlacement } from '../../../store/api/status.ts'
-import { decodeUtf8 } from '../../../store/support/escape.ts'
 import { decodeFrame, encodeFrame } from './frame.ts'
 
 /** A JSON object whose fields are not known yet. */
