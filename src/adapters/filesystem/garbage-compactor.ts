@@ -10,6 +10,7 @@
  * have left much garbage.
  */
 import { setTimeout as pause } from 'node:timers/promises'
+import { backoffMs } from '../../dynamo/core/backoff.ts'
 import { reclaimStretchRows } from '../../dynamo/core/limits.ts'
 import { GarbageSamples, type Sample } from './garbage-samples.ts'
 import type { LevelEngine } from './level-engine.ts'
@@ -32,7 +33,7 @@ const reviewAfterBytes = mebibyte / 2
 const pauseMsMax = 10_000
 /** How many samples are located in the tables at a time. */
 const lookupsMax = 128
-const retryMs = { first: 500, max: 60_000 } as const
+const retryBackoff = { firstMs: 500, longestMs: 60_000 } as const
 
 /**
  * A range is compacted if that rewrites at most `rewrittenPerFreed` bytes for each freed byte. A
@@ -122,7 +123,7 @@ export class GarbageCompactor {
     } catch {
       // The storage has closed, or its writes report the same failure.
       this.#lastReviewPolicy = undefined
-      const pauseMs = Math.min(retryMs.first * 2 ** this.#failures++, retryMs.max)
+      const pauseMs = backoffMs(++this.#failures, retryBackoff)
       await this.#pause(pauseMs).catch(() => undefined)
     }
     this.#isRunning = false

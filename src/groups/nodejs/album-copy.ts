@@ -10,6 +10,7 @@
  */
 import { readFile, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
+import { backoffMs } from '../../dynamo/core/backoff.ts'
 import {
   atomicWriteIn,
   deleteOldDrafts,
@@ -42,8 +43,7 @@ import { albumsOf } from '../files/sweeper.ts'
  * The shortest pause between two syncs. A file is uploaded after its entry is written, so syncs are
  * frequent after a change, and then back off.
  */
-const pauseMsMin = 3000
-const pauseMsMax = 600_000
+const syncBackoff = { firstMs: 3000, longestMs: 600_000 } as const
 const graceMs = 30 * 86_400_000
 /** These bounds are needed because a relay can list files that no member has sent. */
 const storedBytesMax = 64 * 2 ** 30
@@ -80,7 +80,7 @@ export async function keepAlbumCopy(peer: Peer, options: AlbumCopyOptions): Prom
   signal.addEventListener('abort', unsubscribe)
   const copy = new AlbumCopy(options)
   let lastFailure = ''
-  let pauseMs = pauseMsMin
+  let quietRounds = 0
   while (!signal.aborted) {
     await until(peer.group(), ({ mailbox }) => mailbox === 'synced' || mailbox === 'full', signal)
     changed = new AbortController()
@@ -92,10 +92,11 @@ export async function keepAlbumCopy(peer: Peer, options: AlbumCopyOptions): Prom
         lastFailure = String(error)
       }
     )
+    const pauseMs = backoffMs(++quietRounds, syncBackoff)
     await pause(realEnvironment, pauseMs, AbortSignal.any([signal, changed.signal]))
-    pauseMs = changed.signal.aborted ? pauseMsMin : Math.min(2 * pauseMs, pauseMsMax)
+    if (changed.signal.aborted) quietRounds = 0
     // The file of a changed entry is still being uploaded, so the sync does not follow at once.
-    if (changed.signal.aborted) await pause(realEnvironment, pauseMsMin, signal)
+    if (changed.signal.aborted) await pause(realEnvironment, syncBackoff.firstMs, signal)
   }
 }
 

@@ -10,6 +10,7 @@
  * they bury. A peer that no longer owns a partition drops its graves once all owners have confirmed
  * them.
  */
+import { backoffMs } from '../../core/backoff.ts'
 import { compareBytes, concatBytes, toMapKey } from '../../core/bytes/bytes.ts'
 import { ceilingAt } from '../../core/ceiling.ts'
 import type { PeerId } from '../../core/identifiers.ts'
@@ -325,18 +326,15 @@ export class GraveExchange extends Machine<GraveExchangeDependencies> {
 
   /** An owner confirms a hash only after it has fetched the graves, so this polls with backoff. */
   *#sendUntilConfirmed(owner: PeerId): Task {
-    for (
-      let pauseMs: number = exchangeMs.soon;
-      this.#canExchangeWith(owner);
-      pauseMs = Math.min(2 * pauseMs, exchangeMs.tick)
-    ) {
+    const backoff = { firstMs: exchangeMs.soon, longestMs: exchangeMs.tick }
+    for (let round = 1; this.#canExchangeWith(owner); round++) {
       const confirmed = this.#confirmedBy(owner)
       const sums = this.#unconfirmedBy(owner)
       const reply = yield* this.#compare(owner, sums)
       for (const { partition, sum } of sums)
         if (reply?.lacking.has(partition) === false) confirmed.set(partition, sum)
       if (this.#unconfirmedBy(owner).length === 0) return
-      yield* this.io.sleep(pauseMs)
+      yield* this.io.sleep(backoffMs(round, backoff))
     }
   }
 

@@ -15,6 +15,7 @@
  * may have missed writes. An owner is *unproven* if it is this browser's own replica, which may be
  * stale without knowing.
  */
+import { backoffMs } from '../../core/backoff.ts'
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { feedItemsMax, feedLeaseBytes, watchMsMax } from '../../core/limits.ts'
@@ -43,11 +44,10 @@ const followMs = {
    */
   asking: 2000,
   /** Time until a reader without a lease asks again. */
-  poll: 1000,
-  /** Limits of the backoff after no owner has answered. It doubles each time. */
-  retryMin: 50,
-  retryMax: 5000
+  poll: 1000
 } as const
+/** The pauses after no owner has answered. */
+const retryBackoff = { firstMs: 50, longestMs: 5000 } as const
 
 /** `store/sync/feed/feed-page.ts` says what the fields mean. */
 export interface FollowedPage extends Position {
@@ -167,7 +167,7 @@ export class Follower extends Machine<FollowerDependencies> {
   }
 
   *#run(): Task {
-    for (let retryMs: number = followMs.retryMin; ;) {
+    for (let failures = 0; ;) {
       this.#mustAsk = false
       if (this.#currentOwner !== undefined) this.#staleTimer.after(followMs.asking)
       let answer = yield* this.#askOwners()
@@ -175,11 +175,12 @@ export class Follower extends Machine<FollowerDependencies> {
       if (answer === undefined) {
         this.owner = undefined
         yield* this.#deliver({})
-        const wasNotified = yield* this.#untilNotified(this.nowMs + retryMs)
-        retryMs = wasNotified ? followMs.retryMin : Math.min(2 * retryMs, followMs.retryMax)
+        const retryAtMs = this.nowMs + backoffMs(++failures, retryBackoff)
+        const wasNotified = yield* this.#untilNotified(retryAtMs)
+        if (wasNotified) failures = 0
         continue
       }
-      retryMs = followMs.retryMin
+      failures = 0
       this.dependencies.orphans.record(this.#owners.partition, answer.isOrphaned)
       // A browser, or an owner that may lag, is followed only until a better owner answers.
       const isReliable = !answer.mayLag && this.dependencies.routing.isDurable(answer.owner)

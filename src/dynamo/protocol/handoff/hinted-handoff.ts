@@ -11,6 +11,7 @@
  * the rest one part at a time. A hint's `held` remembers that reply: the target's record, or
  * `'some-version'` if the target probably has one, or `undefined` if nothing is known.
  */
+import { backoffMs } from '../../core/backoff.ts'
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { handoffBytesMax, hintBatchMax, transferHintsMax } from '../../core/limits.ts'
@@ -47,10 +48,9 @@ const storingMs = 2000
 const pauseMs = {
   silent: 2000,
   failed: 2000,
-  unsent: 200,
-  refused: 25,
-  refusedMax: 15_000
+  unsent: 200
 } as const
+const refusalBackoff = { firstMs: 50, longestMs: 15_000 } as const
 /** Refusals in a row after which they are reported. That takes about six seconds. */
 const refusalsBeforeReport = 8
 /**
@@ -246,7 +246,7 @@ export class HintedHandoff extends HintIndex<HintedHandoffDependencies> {
   *#pauseAfterRefusal(target: PeerId, refusals: number): Task {
     if (refusals === refusalsBeforeReport)
       this.io.report({ type: 'hints-refused', target, count: this.count(target) })
-    yield* this.io.sleep(Math.min(pauseMs.refused * 2 ** refusals, pauseMs.refusedMax))
+    yield* this.io.sleep(backoffMs(refusals, refusalBackoff))
   }
 
   /** The next hints to deliver, and strays: hints for keys that the target is no longer owed. */

@@ -5,6 +5,7 @@
  * The pauses are an exponential backoff with jitter. Each attempt carries only the time that is
  * left, so an overloaded server prefers new calls, and stores nothing that nobody waits for.
  */
+import { backoffMs } from '../../../dynamo/core/backoff.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import { requestBytesInFlightMax } from '../../../dynamo/core/limits.ts'
 import type { Clock } from '../../../dynamo/ports/clock.ts'
@@ -15,8 +16,8 @@ import { within } from '../../support/wait.ts'
 import type { BeginCall, CallSubject } from './call-subject.ts'
 import { PausedWrites, type OrderedWrite } from './paused-writes.ts'
 
-/** A pause takes between half and all of a limit, which doubles from `first` to `longest`. */
-const pauseLimitMs = { first: 400, longest: 3200 } as const
+/** A pause takes between half and all of the delay of this backoff. */
+const pauseBackoff = { firstMs: 400, longestMs: 3200 } as const
 /** The last attempt gets this part of the timeout, because a shorter attempt would only be late. */
 const lastAttempt = { share: 0.2, msMax: 1000 } as const
 
@@ -137,7 +138,7 @@ export class OverloadRetries {
   }
 
   #pauseMs(retries: number): number {
-    const limitMs = Math.min(pauseLimitMs.first * 2 ** retries, pauseLimitMs.longest)
+    const limitMs = backoffMs(retries + 1, pauseBackoff)
     const [jitter = 0] = this.#dependencies.random.bytes(1)
     return Math.ceil((limitMs / 2) * (1 + jitter / 255))
   }
