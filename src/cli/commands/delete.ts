@@ -11,7 +11,7 @@ import type { Command, Invocation } from '../shell/invocation/command.ts'
 import { keyText, printableJson } from '../../store/support/escape.ts'
 import { exitCode } from '../shell/outcome/exit-code.ts'
 import { withAccess } from '../access/open-access.ts'
-import { keyArgument, keyFlags, putOptions } from '../data/requests/request-options.ts'
+import { keyArgument, putOptions } from '../data/requests/request-options.ts'
 import { accessFlags, commonFlags, keyHelp, writeFlags } from '../shell/invocation/shared-flags.ts'
 import type { Terminal } from '../shell/terminal/terminal.ts'
 import { writeContext } from '../data/requests/write-context.ts'
@@ -28,7 +28,6 @@ export const deleteCommand: Command = {
   arguments: [{ name: 'KEY', required: true }],
   flags: {
     resolve: { kind: 'switch', help: 'Delete all siblings that the key has now.' },
-    ...keyFlags,
     ...writeFlags,
     ...accessFlags,
     ...commonFlags

@@ -14,7 +14,7 @@ import type { Command, Invocation } from '../shell/invocation/command.ts'
 import { keyText, printableJson } from '../../store/support/escape.ts'
 import { exitCode } from '../shell/outcome/exit-code.ts'
 import { withAccess } from '../access/open-access.ts'
-import { getOptions, keyArgument, keyFlags } from '../data/requests/request-options.ts'
+import { getOptions, keyArgument } from '../data/requests/request-options.ts'
 import { reason } from '../shell/terminal/named-file.ts'
 import { accessFlags, commonFlags, keyHelp, readFlags } from '../shell/invocation/shared-flags.ts'
 import { getJson, siblingTable } from '../shell/report/sibling-list.ts'
@@ -50,7 +50,6 @@ export const getCommand: Command = {
       value: 'FILE',
       help: 'Write the context to FILE, for put --context-file.'
     },
-    ...keyFlags,
     ...readFlags,
     ...accessFlags,
     ...commonFlags

@@ -34,7 +34,7 @@ export const importCommand: Command = {
   description: [
     'FILE has CSV with a header, JSON lines or a JSON array, and may be compressed with gzip; - is standard input. A record is one that `dynamesh export` has written, or a plain row like {"id":"milk","title":"Milk"} for the list that the flags name. Entries need --model.',
     'All of the file is checked before anything is written, and up to ten bad records are named with their lines. The command asks before it changes an entry that exists, and deletes none. After a crash, run it again: nothing counts twice.',
-    'With a flag that selects data, the records of other data are left out. The list of a team that does not exist is refused, unless you add --any-team. In JSON, such a list is refused only if the model comes from defineModel.',
+    'With a flag that selects data, the records of other data are left out. The list of a team that does not exist is refused, unless you add --any-team.',
     'An id may occur only once in a file. With --new-ids, importing the same file again adds nothing, but a row that you have edited or moved becomes a new entry.',
     'A column goes into the field of its name, where "Due date", due_date and dueDate are the same. A field that a row leaves out keeps its value.',
     'Each value gets the type of its field. An empty cell or null gives the default, but a null stays if the schema allows it, or if an export has written it.',

@@ -8,7 +8,7 @@ import type { Command, Invocation } from '../shell/invocation/command.ts'
 import { keyText, printableJson } from '../../store/support/escape.ts'
 import { exitCode, interruptedCode } from '../shell/outcome/exit-code.ts'
 import { withAccess } from '../access/open-access.ts'
-import { givenKey, keyFlags } from '../data/requests/request-options.ts'
+import { typedKey } from '../data/requests/request-options.ts'
 import { commonFlags, localFlags } from '../shell/invocation/shared-flags.ts'
 
 export const keysCommand: Command = {
@@ -33,7 +33,6 @@ export const keysCommand: Command = {
       help: 'Also siblings, bytes, and whether the peer owns the key.'
     },
     deleted: { kind: 'switch', help: 'Include deleted keys whose tombstone is still stored.' },
-    ...keyFlags,
     ...localFlags,
     ...commonFlags
   },
@@ -79,7 +78,7 @@ function range(invocation: Invocation): KeyRange {
 function bytes(invocation: Invocation, name: string): Uint8Array | undefined {
   const text = invocation.text(name)
   if (text === undefined) return undefined
-  return givenKey(invocation, text, `--${name}`, name === 'prefix')
+  return typedKey(text, `--${name}`, name === 'prefix')
 }
 
 function longLine(info: KeyInfo): string {

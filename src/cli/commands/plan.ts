@@ -62,13 +62,7 @@ export const planCommand: Command = {
           ...placementOf(index, invocation)
         }))
       )
-      // A peer of an earlier release refuses a change that has the field `update`.
-      return access.planChange({
-        join,
-        leave,
-        evict: words.evict,
-        ...(update.length > 0 && { update })
-      })
+      return access.planChange({ join, leave, evict: words.evict, update })
     })
     await terminal.print(invocation.switch('json') ? printableJson(plan, 2) : planText(plan))
     return exitCode.ok

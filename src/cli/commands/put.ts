@@ -15,7 +15,7 @@ import type { Command, Invocation } from '../shell/invocation/command.ts'
 import { keyText, printableJson } from '../../store/support/escape.ts'
 import { exitCode } from '../shell/outcome/exit-code.ts'
 import { withAccess } from '../access/open-access.ts'
-import { keyArgument, keyFlags, putOptions } from '../data/requests/request-options.ts'
+import { keyArgument, putOptions } from '../data/requests/request-options.ts'
 import { accessFlags, commonFlags, keyHelp, writeFlags } from '../shell/invocation/shared-flags.ts'
 import type { Terminal } from '../shell/terminal/terminal.ts'
 import { readValue } from '../data/requests/value-input.ts'
@@ -49,7 +49,6 @@ export const putCommand: Command = {
       help: "Write the bytes as they are, also where the app expects a collection's entry."
     },
     ...modelFlags,
-    ...keyFlags,
     ...writeFlags,
     ...accessFlags,
     ...commonFlags

@@ -6,7 +6,7 @@ import type { Command } from '../shell/invocation/command.ts'
 import { keyText, printableJson } from '../../store/support/escape.ts'
 import { exitCode } from '../shell/outcome/exit-code.ts'
 import { withAccess } from '../access/open-access.ts'
-import { keyArgument, keyFlags } from '../data/requests/request-options.ts'
+import { keyArgument } from '../data/requests/request-options.ts'
 import { accessFlags, commonFlags, keyHelp } from '../shell/invocation/shared-flags.ts'
 import { shortPeer } from '../shell/report/short-peer.ts'
 import { bar, pairs, table } from '../shell/terminal/table.ts'
@@ -21,7 +21,7 @@ export const ringCommand: Command = {
     keyHelp
   ],
   arguments: [{ name: 'KEY', required: false }],
-  flags: { ...keyFlags, ...accessFlags, ...commonFlags },
+  flags: { ...accessFlags, ...commonFlags },
   examples: [
     ['dynamesh ring', 'partitions of each peer'],
     ['dynamesh ring cart:42', 'where a key lives'],

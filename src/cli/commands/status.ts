@@ -93,19 +93,16 @@ function warningRows(
     : 'Backups are the only other copy: set DYNAMESH_BACKUP, or run "dynamesh backup".'
   return [
     ['copies', `one, on this machine. ${advice}`],
-    ...rows.filter((_, index) => warningCodes?.[index] !== 'WARN_FEW_MEMBERS')
+    ...rows.filter((_, index) => warningCodes[index] !== 'WARN_FEW_MEMBERS')
   ]
 }
 
-/**
- * Adds a warning to a status. A server of 0.5.0 sends no `warningCodes`, which then stay missing.
- */
 function withWarning(status: ServerStatus, code: string, text: string): ServerStatus {
   const { warnings, warningCodes } = status
   return {
     ...status,
     warnings: [...warnings, text],
-    warningCodes: warningCodes && [...warningCodes, code]
+    warningCodes: [...warningCodes, code]
   }
 }
 

@@ -69,15 +69,13 @@ export const topCommand: Command = {
     })
 }
 
-/** A running peer of release 0.1.0 reports no clients. */
-type Shown = Omit<TopReport, 'clients'> &
-  Partial<Pick<TopReport, 'clients'>> & { readonly teams?: readonly LargeTeam[] }
+type Shown = TopReport & { readonly teams?: readonly LargeTeam[] }
 
 function topText({
   hottest,
   largest,
   conflicting,
-  clients = [],
+  clients,
   teams = [],
   copies,
   partitions,

@@ -52,11 +52,6 @@ export class ImportFile {
     this.#reader = new RowReader(source.rules, source.choices)
   }
 
-  /** True for CSV. That is known once the first record has been read. */
-  get isCsv(): boolean {
-    return this.#header !== undefined
-  }
-
   /** What was assumed, or left out, in the records that have been read. */
   get warnings(): readonly string[] {
     const { unknown, values } = this.#reader

@@ -78,10 +78,7 @@ export async function checkFile(importing: ImportContext): Promise<Pass> {
     problems,
     count => `checking: ${count} records`,
     async (batch, writes) => {
-      await importing.teams?.mustHave(
-        writes.map(({ key }) => key),
-        importing.file.isCsv
-      )
+      await importing.teams?.mustHave(writes.map(({ key }) => key))
       for (const { record } of batch) fingerprints.add(record.key)
       await importing.checked?.add(writes)
       // This pass writes nothing, so no write lacks durability.

@@ -20,10 +20,8 @@ export class KnownTeams {
     this.#model = model
   }
 
-  async mustHave(keys: readonly Uint8Array[], isCsv: boolean): Promise<void> {
-    const { teamCollections = [], isDefined } = this.#model
-    // A script of 0.5.0, which had neither CSV nor `defineModel`, may create its teams afterwards.
-    if (!isCsv && !isDefined) return
+  async mustHave(keys: readonly Uint8Array[]): Promise<void> {
+    const { teamCollections = [] } = this.#model
     if (teamCollections.length === 0) return
     for (const list of new Set(keys.map(key => listAndIdOf(key)[0] ?? ''))) {
       const [name, scope] = partsOfList(list)

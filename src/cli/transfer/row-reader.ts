@@ -73,7 +73,7 @@ export class RowReader {
 
   /**
    * Converts a record only if the model refuses it as it is, or if a flag reshapes it. So an export
-   * comes back exactly, and so does each row that release 0.5.0 has accepted.
+   * comes back exactly.
    */
   #convertedIfNeeded(record: Extract<ImportedRecord, { readonly entry: unknown }>): ImportedRecord {
     const { key, entry: input } = record
@@ -154,19 +154,9 @@ export class RowReader {
     // An integer keeps all its digits as an id, also one that JavaScript would round.
     const integerText = /^-?\d+$/.exec(digitsOf(input) ?? '')?.[0]
     const key = keyOf(list, integerText ?? input, column ?? idField)
-    if (column !== undefined && !this.#keepsId(column, fieldOf(list ?? ''))) fields.delete(column)
+    if (column !== undefined && !this.#isField(column, fieldOf(list ?? ''), true))
+      fields.delete(column)
     return { key, expiresAt: undefined, entry: Object.fromEntries(fields) }
-  }
-
-  /**
-   * True if the id's column of a plain JSON row also stays in the entry. Without `defineModel`, the
-   * field's name must match exactly, as in release 0.5.0: `--id task_id` alone does not fill a
-   * field `taskId`.
-   */
-  #keepsId(column: string, entry: Field): boolean {
-    const { isDefined, idField } = this.#rules
-    const isExact = entry.isRecord && !isDefined && !this.#isReshaping && column === idField
-    return isExact ? entry.names.includes(column) : this.#isField(column, entry, true)
   }
 
   /**

@@ -131,7 +131,7 @@ export interface PeerStatus {
    * A stable code for each of the `warnings`, in their order: `WARN_FEW_MEMBERS`, `WARN_FEW_DURABLE`,
    * `WARN_ZONES` or `WARN_MANY_KEYS`. `dynamesh status` adds `WARN_TWO_SERVERS` and `WARN_DISK_FULL`.
    */
-  readonly warningCodes?: readonly string[] | undefined
+  readonly warningCodes: readonly string[]
   /** How many members this peer knows, itself included. */
   readonly members: number
   /** Progress of the last ring change at this peer. */

@@ -32,7 +32,6 @@ const usageMistakes: [words: string[], ...mentioned: string[]][] = [
   [['get', 'a', '--timeout', '5'], '--timeout', "'5'", '5s'],
   [['get', 'a', '--timeout', '-1s'], '--timeout', "'-1s'"],
   [['get', 'a', '--sibling', '1', '--all'], '--sibling', '--all'],
-  [['get', 'xyz', '--key-hex'], "'xyz'", 'hexadecimal'],
   [['get', 'a', '--join', '/ip4/1.2.3.4/tcp/1'], '--join needs --cluster'],
   [['get', 'a', '--cluster', 'shop'], '--cluster', '--join ADDR'],
   [

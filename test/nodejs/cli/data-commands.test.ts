@@ -151,16 +151,16 @@ describe('put and get', () => {
     }
   )
 
-  test('--key-hex takes keys in hexadecimal digits, in every command that had it', async () => {
+  test('every command takes a key in hexadecimal digits after hex:', async () => {
     for (const key of ['00fe', '00ff', '41'])
-      expect((await run(['put', key, '--key-hex', '--value', key])).code).toBe(0)
+      expect((await run(['put', `hex:${key}`, '--value', key])).code).toBe(0)
     expect((await store.peer.get(Uint8Array.of(0, 255))).texts).toEqual(['00ff'])
-    expect((await run(['get', '--key-hex', '00FE'])).text).toBe('00fe')
-    expect((await run(['keys', '--key-hex', '--prefix', '00ff'])).text).toBe('hex:00ff\n')
-    expect((await run(['ring', '--key-hex', '41', '--json'])).text).toBe(
+    expect((await run(['get', 'hex:00FE'])).text).toBe('00fe')
+    expect((await run(['keys', '--prefix', 'hex:00ff'])).text).toBe('hex:00ff\n')
+    expect((await run(['ring', 'hex:41', '--json'])).text).toBe(
       (await run(['ring', 'A', '--json'])).text
     )
-    expect((await run(['delete', '--key-hex', '41'])).code).toBe(0)
+    expect((await run(['delete', 'hex:41'])).code).toBe(0)
     expect((await run(['get', 'A'])).code).toBe(1)
   })
 

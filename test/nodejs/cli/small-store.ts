@@ -277,6 +277,7 @@ const status: PeerStatus = {
   hints: [{ target: WRITER, count: 2, bytes: 10 }],
   ringDigest: '0123456789abcdef',
   warnings: ['Only 1 peer.'],
+  warningCodes: ['WARN_FEW_MEMBERS'],
   moves: noMoves,
   backgroundRecordsPerSecond: 20_000,
   members: 1,

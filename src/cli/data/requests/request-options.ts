@@ -8,7 +8,7 @@ import { contextTokenBytesMax } from '../../../dynamo/core/limits.ts'
 import type { GetOptions, PutOptions } from '../../../store/api/requests.ts'
 import { itemKey, partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
 import { usageError } from '../../shell/invocation/arguments.ts'
-import type { Flags, Invocation } from '../../shell/invocation/command.ts'
+import type { Invocation } from '../../shell/invocation/command.ts'
 import { readTextFile } from '../../shell/terminal/text-file.ts'
 import type { Terminal } from '../../shell/terminal/terminal.ts'
 
@@ -17,17 +17,9 @@ const contextTextBytesMax: number = 4 * contextTokenBytesMax
 
 const encoder = new TextEncoder()
 
-/** The flag of commands that take keys. */
-export const keyFlags: Flags = {
-  'key-hex': {
-    kind: 'switch',
-    help: 'Deprecated: write hex:00ff instead. Keys are given in hexadecimal digits.'
-  }
-}
-
 /** The bytes of the argument KEY. */
 export function keyArgument(invocation: Invocation): Uint8Array {
-  return givenKey(invocation, invocation.argument('KEY') ?? '', 'KEY')
+  return typedKey(invocation.argument('KEY') ?? '', 'KEY')
 }
 
 /**
@@ -41,23 +33,6 @@ export function listArgument(invocation: Invocation): Uint8Array {
   if (item !== undefined && item.length > 1)
     throw usageError('LIST is the name of a list, without an item. `dynamesh get` reads one item.')
   return list
-}
-
-/** The bytes of a key in an argument or a flag: see {@link typedKey}, unless --key-hex is given. */
-export function givenKey(
-  invocation: Invocation,
-  text: string,
-  what: string,
-  isPrefix = false
-): Uint8Array {
-  if (!invocation.has('key-hex') || !invocation.switch('key-hex'))
-    return typedKey(text, what, isPrefix)
-  const bytes = fromHex(text)
-  if (bytes === undefined)
-    throw usageError(
-      `${what} '${text}' is not hexadecimal: --key-hex takes an even number of the digits 0-9 and a-f.`
-    )
-  return bytes
 }
 
 /**

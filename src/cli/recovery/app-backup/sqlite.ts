@@ -78,7 +78,7 @@ async function copyBetweenWrites(
       // The app's users get their answers between two attempts.
       await pause(Math.max(heldUntilMs - performance.now(), 0) + lastCopyMs)
       const holdMs = backoffMs(attempt, { firstMs: lastCopyMs, longestMs: holdStillMsMax })
-      // An app of an earlier release cannot delay its writes, so the copy is tried without.
+      // An app that has stopped meanwhile cannot be asked, but then it writes nothing either.
       await app.holdStill(holdMs).catch(() => undefined)
       heldUntilMs = performance.now() + holdMs
     }

@@ -2,8 +2,8 @@
  * Rewrites the library's messages for the command line. They name options and calls, where the
  * user of a terminal needs flags and commands.
  *
- * This file works on the text, and not on fields of an error. A message may come from a running
- * peer of an earlier release, or from a warning that has only a text.
+ * This file works on the text, and not on fields of an error. A message may come from a warning,
+ * which has only a text.
  * `test/nodejs/cli/error-words.test.ts` passes the library's real errors through it.
  */
 

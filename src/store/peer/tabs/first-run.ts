@@ -71,6 +71,7 @@ function startingStatus(
     hints: [],
     ringDigest: '',
     warnings: [],
+    warningCodes: [],
     misconduct: [],
     moves: { give: nothingMoves, take: nothingMoves },
     backgroundRecordsPerSecond: 0,

@@ -258,7 +258,7 @@ test('a team that does not exist is refused, however it is named', async () => {
   expect(await jobs.keys()).toEqual(['a'])
 })
 
-test('without defineModel, the id of a JSON row fills no field of a similar name', async () => {
+test('without defineModel, the id of a JSON row fills the field of its name too', async () => {
   const { data, folder } = await firm()
   await writeFile(
     join(folder, 'old.mjs'),
@@ -266,11 +266,11 @@ test('without defineModel, the id of a JSON row fills no field of a similar name
     export const collections = { old: { of: record({ id: text() }) } }`
   )
   const { run } = commands(folder, ['--data', data, '--model', 'old.mjs', '--list', 'old'])
-  await run(['import', '-', '--id', 'ID'], { stdin: '{"ID":"a","id":"b"}\n{"ID":"c"}' })
-  expect((await run(['export'])).text).toMatch(/"value":\{"id":"b"\}.*"value":\{"id":""\}/s)
+  await run(['import', '-', '--id', 'ID'], { stdin: '{"ID":"c"}' })
+  expect(JSON.parse((await run(['export'])).text)).toMatchObject({ id: 'c', value: { id: 'c' } })
 })
 
-test('a script of 0.5.0 fills a team before it founds it, and exports JSON under any name', async () => {
+test('without defineModel, a missing team is refused too, and an export is JSON under any name', async () => {
   const { data, folder } = await firm()
   await writeFile(
     join(folder, 'old.mjs'),
@@ -280,7 +280,9 @@ test('a script of 0.5.0 fills a team before it founds it, and exports JSON under
   )
   const { run } = commands(folder, ['--data', data, '--model', 'old.mjs', '--list', 'old:later'])
   expect((await run(['import', '-'], { stdin: 'id,title\na,b' })).stderr).toContain('No team has')
-  expect((await run(['import', '-'], { stdin: '{"id":"a","title":"b"}' })).code).toBe(0)
+  const stdin = '{"id":"a","title":"b"}'
+  expect((await run(['import', '-'], { stdin })).stderr).toContain('No team has')
+  expect((await run(['import', '-', '--any-team'], { stdin })).code).toBe(0)
   expect((await run(['export', 'old.csv'])).stderr).toContain('--format csv')
   expect(JSON.parse(await readFile(join(folder, 'old.csv'), 'utf8'))).toMatchObject({ id: 'a' })
 })
