@@ -42,10 +42,7 @@ export async function openBrowserDevice(
   })
   const lock = new SendingLock(webOrigin, name)
   const channel = new BroadcastChannel(name)
-  channel.onmessage = ({ data }: MessageEvent<TabMessage>) => {
-    if (data.kind === 'progress') lock.heard()
-    receive(data)
-  }
+  channel.onmessage = ({ data }: MessageEvent<TabMessage>) => receive(data)
   const onOnline = (): void => onMessage({ kind: 'changed' })
   addEventListener('online', onOnline)
   return {

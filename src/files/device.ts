@@ -15,7 +15,7 @@ export interface Row {
   /** When the file was added. Once the file is sent, this is when it was last read. */
   readonly usedAt: number
   readonly isSent: boolean
-  /** When this device sent the file. Release 0.3.0 neither writes nor reads this field. */
+  /** When this device sent the file. A row that 0.3.0 has stored lacks this field. */
   readonly sentAt?: number | undefined
   /**
    * True if `sentAt` may be far too late: the answer to an earlier upload was lost, so the remote
@@ -32,7 +32,7 @@ export interface Row {
   /**
    * Is set if the row's blob is not a whole file.
    * - A `'copy'` has an empty blob, because the device lacked the bytes of its source.
-   * - A `'delete'` has an empty blob. Its empty hash keeps release 0.3.0 from uploading it.
+   * - A `'delete'` has an empty blob and an empty hash.
    * - A `'part'` has some bytes of an unfinished download.
    */
   readonly kind?: 'copy' | 'delete' | 'part' | undefined

@@ -85,10 +85,7 @@ export class LostGrants {
   }
 }
 
-/**
- * Ignores a 403, because another login, or a handler of release 0.4.0, may refuse one group and
- * answer for the next.
- */
+/** Ignores a 403, because another login may be refused one group and get an answer for the next. */
 function throwUnlessRefused(error: unknown): void {
   if (diskError(error).code !== 'ERR_FORBIDDEN') throw error
 }

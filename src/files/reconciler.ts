@@ -158,8 +158,8 @@ export class Reconciler {
     const all = await rows.current()
     const withoutGrant = new Set<string>()
     for (const refused of all) {
-      // A row for a server-side copy has no bytes on the device. A tab of release 0.3.0 takes it
-      // for a file whose bytes are lost, and refuses it by mistake.
+      // A row for a server-side copy has no bytes on the device. Release 0.3.0 took it for a
+      // file whose bytes are lost, and has stored that mistaken refusal.
       const isMistaken = refused.kind === 'copy' && refused.refusal?.code === 'ERR_IO'
       if (refused.refusal?.code !== 'ERR_FORBIDDEN' && !isMistaken) continue
       if (isDelete(refused) && all.some(row => isUnsentCopyOf(refused, row))) continue
@@ -211,9 +211,7 @@ export class Reconciler {
       await this.#dependencies.deletions.recordDelete(row.path)
       return 'deleted'
     } catch (error) {
-      const { code, details } = diskError(error)
-      // A handler of release 0.3.0 does not support deletes, and answers a delete with 400.
-      if (isDelete(row) && details['status'] === 400) return 'unknown'
+      const { code } = diskError(error)
       // The handler checks the user's quota, and a source, only for a file that it lacks.
       if (code === 'ERR_QUOTA' || code === 'ERR_NOT_FOUND') return 'missing'
       if (code === 'ERR_VALUE_TOO_LARGE' || code === 'ERR_VALUE_MALFORMED') return 'unknown'

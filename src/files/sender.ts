@@ -245,7 +245,10 @@ export class Sender {
       if (!hasBytes || isErased || !isSourceUnavailable) throw error
     }
     if (hasBytes) return undefined
-    throw new StoreError('ERR_NOT_FOUND', 'The handler makes no copies. Upgrade it.')
+    throw new StoreError(
+      'ERR_NOT_FOUND',
+      'The handler has not made the copy, and this device lacks its bytes.'
+    )
   }
 
   #upload(row: Row, blob: Blob, ended: AbortSignal): Promise<UploadResult> {

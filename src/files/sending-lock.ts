@@ -28,17 +28,9 @@ export class SendingLock {
     this.#name = name
     // The holder answers a message, because the timers of a hidden tab may run once a minute.
     this.#channel = origin.openChannel<Message, Message>(`sending ${name}`, message => {
-      if (message === 'I do') this.heard()
+      if (message === 'I do') this.#unansweredPings = 0
       else if (this.#isSending) this.#channel.post('I do')
     })
-  }
-
-  /**
-   * Notes that the lock's holder is alive. A holder of release 0.4.0 answers no ping, but
-   * broadcasts its progress.
-   */
-  heard(): void {
-    this.#unansweredPings = 0
   }
 
   /** Runs `send` with the lock, and again if the lock was stolen from it. */

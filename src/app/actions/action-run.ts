@@ -83,9 +83,9 @@ export function runnerLeftMs(
   { group, environment }: RunDependencies,
   { otherRunner }: RetryState
 ): number {
-  if (otherRunner === undefined) return 0
+  if (otherRunner?.runner === undefined) return 0
   const leftMs = otherRunner.sinceMs + runnerMsMax - environment.monotonicMs()
-  return Math.max(Math.min(group.goneInMs(otherRunner.runner?.id), leftMs), 0)
+  return Math.max(Math.min(group.goneInMs(otherRunner.runner.id), leftMs), 0)
 }
 
 export class ActionRun implements Attempt {

@@ -15,7 +15,7 @@ import { actionsName } from '../keys/action-keys.ts'
 import { utf8 } from '../../store/support/text.ts'
 import type { ProposerDependencies } from '../agree/paxos.ts'
 
-/** What a back end publishes. A back end of 0.3.0 publishes no state. */
+/** What a back end publishes. */
 interface MemberState {
   readonly id: string
   readonly isStopping: boolean
@@ -28,8 +28,6 @@ interface MemberState {
  */
 const absenceMs = { heard: 1500, unheard: 8000 } as const
 const name = 'back end'
-/** Stands for every back end of 0.3.0, since those publish no id. */
-const legacyId = ''
 
 /** `Extra` is what a back end publishes beside its id. */
 export class BackEndGroup<Extra extends object = object> {
@@ -98,11 +96,8 @@ export class BackEndGroup<Extra extends object = object> {
     )
   }
 
-  /**
-   * The time until a back end counts as gone, which is `Infinity` while it is here. Without an id,
-   * the question is about all back ends of 0.3.0.
-   */
-  goneInMs(id = legacyId): number {
+  /** The time until a back end counts as gone, which is `Infinity` while it is here. */
+  goneInMs(id: string): number {
     if (this.#present.has(id)) return Infinity
     const nowMs = this.#dependencies.environment.monotonicMs()
     const sinceMs = this.#absentSinceMs.get(id) ?? nowMs
@@ -116,7 +111,7 @@ export class BackEndGroup<Extra extends object = object> {
 
   #onVisitors(visitors: Visitors<MemberState>): void {
     const nowMs = this.#dependencies.environment.monotonicMs()
-    const present = new Set(visitors.map(({ state }) => state?.id ?? legacyId))
+    const present = new Set(visitors.flatMap(({ state }) => state?.id ?? []))
     for (const id of this.#present) if (!present.has(id)) this.#absentSinceMs.set(id, nowMs)
     this.#heardSinceMs = present.has(this.id) ? (this.#heardSinceMs ?? nowMs) : undefined
     this.#visitors = visitors

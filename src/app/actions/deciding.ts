@@ -204,8 +204,7 @@ function nameOf({
   const { environment } = dependencies
   const isRecent = Math.abs(environment.wallMs() - sentAtMs(id)) < actionRecordMsMax / 2
   if (isRecent) return { name }
-  // The empty name makes a back end of 0.3.0, which knows no salt, leave the action alone.
-  return { name: '', salted: { name, salt: toHex(environment.randomBytes(8)) } }
+  return { name, salted: { name, salt: toHex(environment.randomBytes(8)) } }
 }
 
 function reasonFor(issues: readonly StandardSchemaV1.Issue[]): string {

@@ -27,5 +27,5 @@ export async function dropPayloads(attempt: Attempt, decision: Decision): Promis
 function withoutPlan(decision: Decision | undefined): Decision | undefined {
   if (decision === undefined || decision.refusal !== undefined) return decision
   const { plan: _plan, salted: _salted, ...rest } = decision
-  return { ...rest, name: '', isDone: true }
+  return { ...rest, isDone: true }
 }

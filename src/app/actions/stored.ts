@@ -39,8 +39,8 @@ export interface StoredAction {
    */
   readonly retries?: readonly string[]
   /**
-   * The name of an action whose answer a restore has lost (`app/policy/action-journal.ts`). Its
-   * `name` is empty, so that a back end of 0.5.0 refuses it too, and does not run it again.
+   * The name of an action whose answer a restore has lost (`app/policy/action-journal.ts`). Where
+   * 0.10.0 or earlier has stored the action, its `name` is empty.
    */
   readonly lost?: string
   /**
@@ -64,20 +64,17 @@ export interface Accepted {
   readonly plan?: unknown
   readonly claims: readonly string[]
   readonly releases: readonly (readonly [claim: string, holder: string])[]
-  /** The back end that may call `apply`. A back end of 0.3.0 names none, and ignores it. */
+  /** The back end that may call `apply`. A decision that 0.3.0 has stored names none. */
   readonly runner?: Runner
   /** Is set once an operator has given the action up. */
   readonly isAbandoned?: true
-  /**
-   * Is set when the plan has been dropped after the answer (`payloads.ts`). The name is then empty,
-   * so that a back end of 0.6.0 does not apply the action without its plan.
-   */
+  /** Is set when the plan has been dropped after the answer (`payloads.ts`). */
   readonly isDone?: true
   /**
    * Is set for an action whose id is far from today's date. A modified client can send an old id
    * again, after its records have expired. The entries may still remember that id's steps, and
-   * would skip the new ones. So the steps get ids with this `salt`. The action's name then stands
-   * here, so that a back end of 0.3.0 leaves the action alone.
+   * would skip the new ones. So the steps get ids with this `salt`. Where 0.10.0 or earlier has
+   * stored the decision, the action's name stands only here.
    */
   readonly salted?: { readonly name: string; readonly salt: string }
 }

@@ -21,7 +21,7 @@ export function errorOf(status: number, text: string): StoreError {
     new StoreError(CODES[status] ?? 'ERR_NETWORK', words, { details: { status, ...more } })
   if (status === 404 && isDeleted === true) return missingError(true)
   if (status === 405)
-    return error('The handler does not take this call. Upgrade it, and pass all methods on to it.')
+    return error('The handler does not take this call. Pass all HTTP methods on to it.')
   if (typeof message === 'string') return error(message.slice(0, 500))
   if (status === 413)
     return error(

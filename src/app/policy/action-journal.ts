@@ -150,7 +150,7 @@ function inboxOfLost(latestToOldest: readonly Action[]): Uint8Array {
   const marked = latestToOldest.map(({ id, order, name, input, retries }) => ({
     id,
     order,
-    name: '',
+    name,
     lost: name,
     input,
     retries

@@ -394,7 +394,8 @@ function answerKnownError({ url }: Request, thrown: unknown): Response {
   // limit, and then sends smaller parts.
   if (!isStoreError(thrown) && Reflect.get(Object(thrown), 'status') === 413)
     return new Response(null, { status: 413 })
-  // A device of an earlier release knows only 404.
+  // The URL of a file has a `type`, and tells browsers and caches by 410 that it is gone for good.
+  // A device's own request has none, and reads `isDeleted` in the body of a 404.
   return deletedAnswer(thrown, new URL(url).searchParams.has('type') ? 410 : 404)
 }
 

@@ -2,12 +2,22 @@
 import { once } from 'node:events'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { webOrigin } from '../../../../src/adapters/system/web-origin.ts'
+import type { Origin } from '../../../../src/dynamo/ports/origin.ts'
 import { SendingLock } from '../../../../src/files/sending-lock.ts'
 
 test('a tab keeps the lock while it answers, and sends again after it has lost it', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
   const [name, closed] = [crypto.randomUUID(), new AbortController().signal]
-  const [first, second] = [new SendingLock(webOrigin, name), new SendingLock(webOrigin, name)]
+  let answered = Promise.withResolvers<void>()
+  const overheard: Origin = {
+    ...webOrigin,
+    openChannel: (channel, onMessage) =>
+      webOrigin.openChannel(channel, (message: Parameters<typeof onMessage>[0]) => {
+        onMessage(message)
+        answered.resolve()
+      })
+  }
+  const [first, second] = [new SendingLock(webOrigin, name), new SendingLock(overheard, name)]
   onTestFinished(() => {
     second.close()
     vi.useRealTimers()
@@ -22,10 +32,8 @@ test('a tab keeps the lock while it answers, and sends again after it has lost i
   await begun.promise
   const ofSecond = second.hold(async () => void steps.push('second sends'), closed)
 
-  const heard = second.heard.bind(second)
   for (let question = 0; question < 20; question++) {
-    const answered = Promise.withResolvers<void>()
-    second.heard = () => answered.resolve(heard())
+    answered = Promise.withResolvers<void>()
     // Not to the next timer, which may be one that an earlier file of this process has left.
     await vi.advanceTimersByTimeAsync(1000)
     await answered.promise
