@@ -22,7 +22,7 @@ const entries = Number(values.entries)
 const folder = newFolder('json-lines')
 const model = `import { counter, flag, record, text } from 'dynamesh'
 const task = record({ title: text(), done: flag(), likes: counter() })
-export const tasksOf = peer => peer.collection('tasks', { of: task })`
+export const collections = { tasks: { of: task } }`
 const tellUsage = `data:text/javascript,process.on('exit', () => process.stderr.write(JSON.stringify(process.resourceUsage())))`
 const taskOf = (id: number) => ({ title: `Task number ${id}`, done: id % 2 === 0, likes: id % 7 })
 

@@ -6,7 +6,7 @@ import type { Questions } from '../../../src/cli/console/questions.ts'
 import { consoleAnswer, type Change } from '../../../src/cli/console/routes.ts'
 import { pageServer } from '../../../src/cli/dev/demo/page-server.ts'
 import { requireToken } from '../../../src/cli/console/bearer-token.ts'
-import { openedIn } from '../../../src/cli/data/model/earlier-releases/earlier-models.ts'
+import { listedIn } from '../../../src/cli/data/model/declarations.ts'
 import { Model } from '../../../src/cli/data/model/model.ts'
 import { number, record } from '../../../src/entry/public.ts'
 import { serveTeams } from '../../../src/entry/teams-server.ts'
@@ -28,7 +28,7 @@ async function openConsole(mayEdit = true) {
   const answer = consoleAnswer({
     access: await controlClient(folder),
     cluster: peer.cluster,
-    model: new Model('model.ts', openedIn(exports)),
+    model: new Model('model.ts', listedIn(exports)),
     mayEdit,
     onChange: change => changes.push(change)
   })

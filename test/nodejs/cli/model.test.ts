@@ -10,7 +10,6 @@ import type { Terminal } from '../../../src/cli/shell/terminal/terminal.ts'
 import { emptyNode } from '../../../src/store/crdt/dot-store.ts'
 import { plain } from '../../../src/store/peer/collections/formats.ts'
 import { startPeer, temporaryFolder } from '../../setup/peers.ts'
-import { textOfRelease } from '../../setup/release-sources.ts'
 
 async function load(file: string): Promise<Model> {
   const invocation = new Invocation({ flags: modelFlags } as Command, new Map(), [])
@@ -30,16 +29,12 @@ const blankOf = (model: Model, list: string): unknown =>
   plain(model.optionsOf(list)?.of)?.read(emptyNode)
 
 describe('a model', () => {
-  test('of the team board of 0.5.0 gives each list the type that the app opens it with', async () => {
-    const text = textOfRelease('1176e240', 'web/examples/team-board/model.ts')
-    const model = await loadFiles({ 'model.ts': text })
-    expect(blankOf(model, 'board:7')).toMatchObject({ title: '', assignee: '' })
-    expect(blankOf(model, 'records:7')).toBe(0)
-    expect(blankOf(model, 'board:7:12:attachments')).toMatchObject({ name: '' })
-    expect(blankOf(model, 'comments:7:12')).toMatchObject({ writtenAt: '' })
-    expect(blankOf(model, String.raw`records:7\:12`)).toBe(0)
-    expect(model.optionsOf('records')).toBeUndefined()
-    expect(() => model.mustHave('bored')).toThrow(/no collection for the list "bored".*records:\*/)
+  test('gives the scopes of a team its types, and names its collections for an unknown list', async () => {
+    const model = await load('web/starter/model.ts')
+    expect(blankOf(model, 'tasks:7')).toMatchObject({ title: '' })
+    expect(blankOf(model, String.raw`tasks:7\:12:old`)).toMatchObject({ title: '' })
+    expect(model.optionsOf('tasks')).toBeUndefined()
+    expect(() => model.mustHave('bored')).toThrow(/no collection for the list "bored".*tasks:\*/)
   })
 
   test('opens a group whose name has colons and backslashes', async () => {
@@ -50,27 +45,20 @@ describe('a model', () => {
     expect(model.open(peer, list).list).toBe(list)
   })
 
-  test('may import as for a bundler, and none of its other functions is called', async () => {
+  test('may import as for a bundler, and none of its functions is called', async () => {
     const model = await loadFiles({
       'note.ts': `import { text } from 'dynamesh'\nexport const note = text('blank')`,
       'model.ts': `
-        import { encrypted, number } from 'dynamesh'
         import { note } from './note'
-        const all = store => store.collection('notes', { of: note })
-        let calls = 0
-        export const dropTables = name => calls++
-        export async function fill(peer) { calls++; peer.collection('filled', { of: note }) }
-        export function notesOf(peer, user) { return all(peer).in(user) }
-        export const secretsOf = (peer, key) => peer.collection('secrets', { of: encrypted(note, [{ id: 'a', key }]) })
-        export const years = (store, year) => store.collection('year-' + year, { of: number(calls) })
-        export const collections = { old: { of: note } }`
+        export const draftsOf = peer => peer.collection('drafts', { of: note })
+        export const collections = { notes: { of: note } }`
     })
-    expect(model.patterns).toEqual(['notes:*', 'old', 'year-*'])
-    expect([blankOf(model, 'notes:ada'), blankOf(model, 'year-2026')]).toEqual(['blank', 0])
+    expect(model.patterns).toEqual(['notes'])
+    expect([blankOf(model, 'notes'), blankOf(model, 'notes:ada')]).toEqual(['blank', 'blank'])
   })
 
   test.for([
-    ['export const a = 1', /opens no collection/],
+    ["export const all = peer => peer.collection('a')", /declares no.*export const collections/],
     ['import "./missing"', /cannot be loaded: Cannot find module/],
     ['document.title = "a"', /cannot be loaded: document is not defined/]
   ] as const)('that is %s is refused with the cause', async ([text, message]) => {

@@ -11,11 +11,15 @@ const expense = record({
   shares: map(number())
 })
 
-export const expensesOf = (peer: Peer, team: string) =>
-  peer.collection('expenses', { of: expense }).in(team)
+export const collections = {
+  expenses: { of: expense },
+  settings: { codec: json<unknown>(), merge: 'last-write-wins' }
+} as const
 
-export const settingsOf = (peer: Peer) =>
-  peer.collection('settings', { codec: json<unknown>(), merge: 'last-write-wins' })
+export const expensesOf = (peer: Peer, team: string) =>
+  peer.collection('expenses', collections.expenses).in(team)
+
+export const settingsOf = (peer: Peer) => peer.collection('settings', collections.settings)
 
 export const paint = {
   title: 'Paint',

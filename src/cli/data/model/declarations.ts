@@ -2,20 +2,21 @@
  * Extracts the collections that an app's module declares, for `--model`: from a result of
  * `defineModel`, or from an export `collections`.
  */
-import { checkedKey, type CheckedRules } from '../../../app/model/rules.ts'
+import {
+  checkedKey,
+  checkedRules,
+  type AppRules,
+  type CheckedRules
+} from '../../../app/model/rules.ts'
 import type { CollectionOptions } from '../../../store/api/collections.ts'
 
-/** A collection, or some of its scopes, with the options that the app opens it with. */
+/** A collection, with the options that the app opens it with. They hold for all its scopes. */
 export interface Declaration {
-  /** The name of the export, for messages. */
-  readonly source: string
-  /** The collection's name and its scopes. `anyText` stands for any scope. */
-  readonly parts: readonly string[]
+  readonly name: string
+  /** True if all its entries lie in scopes, as with a collection that each team has. */
+  readonly hasOnlyScopes: boolean
   readonly options: CollectionOptions<unknown>
 }
-
-/** The wildcard for any scope. No name of an app has this character. */
-export const anyText = '\u{10FFFF}'
 
 /** The results of `defineModel`, under any names. */
 export function modelsIn(exports: object): readonly CheckedRules[] {
@@ -27,8 +28,8 @@ export function modelsIn(exports: object): readonly CheckedRules[] {
 
 export function declaredBy({ model }: CheckedRules): readonly Declaration[] {
   return [...(model?.plainOptions() ?? [])].map(([name, options]) => ({
-    source: 'model',
-    parts: model?.collections.get(name)?.audience === 'public' ? [name] : [name, anyText],
+    name,
+    hasOnlyScopes: model?.collections.get(name)?.audience !== 'public',
     options
   }))
 }
@@ -37,10 +38,25 @@ export function declaredBy({ model }: CheckedRules): readonly Declaration[] {
 export function listedIn(exports: object): readonly Declaration[] {
   const collections = Object(Reflect.get(exports, 'collections')) as object
   return Object.entries(collections).flatMap(([name, options]: [string, unknown]) =>
-    isOptions(options) ? { source: 'collections', parts: [name], options } : []
+    isOptions(options) ? { name, hasOnlyScopes: false, options } : []
   )
 }
 
-export function isOptions(options: unknown): options is CollectionOptions<unknown> {
+/**
+ * The result of `defineTeams`, under any name. It is a plain object without a mark, so each export
+ * with one of its sections is checked, and one with roles comes first.
+ */
+export function rulesIn(exports: object): CheckedRules | undefined {
+  for (const section of ['roles', 'private', 'public'])
+    for (const value of Object.values(exports))
+      try {
+        if (section in Object(value)) return checkedRules(value as AppRules)
+      } catch {
+        // The export has a field of that name, but is something else.
+      }
+  return undefined
+}
+
+function isOptions(options: unknown): options is CollectionOptions<unknown> {
   return 'of' in Object(options) || 'codec' in Object(options)
 }

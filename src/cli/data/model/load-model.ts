@@ -11,7 +11,7 @@ import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { Flags, Invocation } from '../../shell/invocation/command.ts'
 import { namedPath, reason } from '../../shell/terminal/named-file.ts'
 import type { Terminal } from '../../shell/terminal/terminal.ts'
-import { declaredBy, listedIn, modelsIn } from './declarations.ts'
+import { declaredBy, listedIn, modelsIn, rulesIn } from './declarations.ts'
 import { Model } from './model.ts'
 
 export const modelFlags: Flags = {
@@ -34,16 +34,15 @@ export async function modelOf(
   if (rules !== undefined) {
     // A model has no keys, so the module may add its encrypted collections.
     const withKeys = listedIn(exports).filter(
-      ({ parts: [name = ''] }) => rules.model?.collections.get(name)?.encrypted !== undefined
+      ({ name }) => rules.model?.collections.get(name)?.encrypted !== undefined
     )
     return new Model(file, [...declaredBy(rules), ...withKeys], rules)
   }
-  const { openedIn, rulesIn } = await import('./earlier-releases/earlier-models.ts')
-  const declarations = [...listedIn(exports), ...openedIn(exports)]
+  const declarations = listedIn(exports)
   if (declarations.length > 0) return new Model(file, declarations, rulesIn(exports))
   throw new StoreError(
     'ERR_CONFIG',
-    `${file} opens no collection. It should export a model, like: export const model = defineModel({ collections, roles }).`
+    `${file} declares no collection. Export the result of defineModel, or name the types like this: export const collections = { tasks: { of: task } }.`
   )
 }
 

@@ -9,7 +9,7 @@ import type { CheckedRules } from '../../../app/model/rules.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { Collection, CollectionOptions } from '../../../store/api/collections.ts'
 import type { Peer } from '../../../store/api/peer.ts'
-import { anyText, type Declaration } from './declarations.ts'
+import type { Declaration } from './declarations.ts'
 import { listOfParts, partsOfList } from './list-name.ts'
 
 export class Model {
@@ -47,30 +47,22 @@ export class Model {
     return schema ?? this.#definition?.collections.get(partsOfList(list)[0])?.schema
   }
 
-  /** The lists that it declares, such as `tasks` and `records:*:*`. */
+  /** The lists that it declares, such as `tasks` and `records:*`. */
   get patterns(): readonly string[] {
-    const patterns = this.#declarations.map(({ parts }) => parts.join(':').replaceAll(anyText, '*'))
+    const patterns = this.#declarations.map(({ name, hasOnlyScopes }) =>
+      hasOnlyScopes ? `${name}:*` : name
+    )
     return [...new Set(patterns)].toSorted()
   }
 
-  /**
-   * `undefined` for a list that the model does not declare. A scope has the type of its collection,
-   * unless a declaration names it more closely: of `records:*` and `records:*:*`, the second one
-   * counts for `records:7:12`. Of two that are equally close, the higher `version` counts.
-   */
+  /** `undefined` for a list that the model does not declare. A scope has the type of its collection. */
   optionsOf(list: string): CollectionOptions<unknown> | undefined {
     const parts = partsOfList(list)
     // No collection makes a name like `a:b\c`.
     if (listOfParts(parts) !== list) return undefined
-    const [closest] = this.#declarations
-      .filter(declaration => covers(declaration.parts, parts))
-      .toSorted(
-        (a, b) =>
-          b.parts.length - a.parts.length ||
-          wildcardCount(a) - wildcardCount(b) ||
-          (b.options.version ?? 1) - (a.options.version ?? 1)
-      )
-    return closest?.options
+    const [name, scope] = parts
+    const declared = this.#declarations.find(each => each.name === name)
+    return declared?.hasOnlyScopes === true && scope === undefined ? undefined : declared?.options
   }
 
   /** Throws `ERR_USAGE` for a list that the model does not declare. */
@@ -89,17 +81,4 @@ export class Model {
     const whole: Collection<unknown> = peer.collection(name, this.mustHave(list))
     return scopes.reduce((outer, scope) => outer.in(scope), whole)
   }
-}
-
-const wildcardCount = ({ parts }: Declaration): number =>
-  parts.filter(part => part.includes(anyText)).length
-
-/** True if a declared name, whose parts may have wildcards, matches the start of a list's parts. */
-function covers(declared: readonly string[], parts: readonly string[]): boolean {
-  return declared.every((pattern, index) => {
-    const part = parts[index]
-    const [start = '', ...rest] = pattern.split(anyText)
-    if (part === undefined || rest.length === 0) return part === pattern
-    return part.startsWith(start) && part.slice(start.length).endsWith(rest.at(-1) ?? '')
-  })
 }

@@ -1,6 +1,6 @@
 /** An app that has only private and public collections. */
 import { expect, test } from 'vitest'
-import { rulesIn } from '../../../../src/cli/data/model/earlier-releases/earlier-models.ts'
+import { rulesIn } from '../../../../src/cli/data/model/declarations.ts'
 import { text } from '../../../../src/entry/nodejs.ts'
 import { defineTeams, userGroup } from '../../../../src/entry/teams.ts'
 import { outcomeOf, rules, started } from './app.ts'

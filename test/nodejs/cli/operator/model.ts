@@ -38,8 +38,12 @@ export const paint = {
   photo: null
 }
 
-export const expensesOf = (peer: Peer) => peer.collection('expenses', { of: expense })
-export const secretsOf = (peer: Peer) =>
-  peer.collection('secrets', { of: encrypted(record({ pin: text() }), keys) })
-export const settingsOf = (peer: Peer) =>
-  peer.collection('settings', { codec: json(), merge: 'last-write-wins' })
+export const collections = {
+  expenses: { of: expense },
+  secrets: { of: encrypted(record({ pin: text() }), keys) },
+  settings: { codec: json(), merge: 'last-write-wins' }
+} as const
+
+export const expensesOf = (peer: Peer) => peer.collection('expenses', collections.expenses)
+export const secretsOf = (peer: Peer) => peer.collection('secrets', collections.secrets)
+export const settingsOf = (peer: Peer) => peer.collection('settings', collections.settings)

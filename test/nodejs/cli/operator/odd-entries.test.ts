@@ -7,7 +7,7 @@ import { openEntry } from '../../../../src/cli/console/entries.ts'
 import { Fields } from '../../../../src/cli/console/fields.ts'
 import { find } from '../../../../src/cli/console/lists.ts'
 import { tableOf } from '../../../../src/cli/console/table.ts'
-import { openedIn } from '../../../../src/cli/data/model/earlier-releases/earlier-models.ts'
+import { listedIn } from '../../../../src/cli/data/model/declarations.ts'
 import { Model } from '../../../../src/cli/data/model/model.ts'
 import { fromBase64Url } from '../../../../src/dynamo/core/bytes/bytes.ts'
 import type { Collection, Peer } from '../../../../src/entry/nodejs.ts'
@@ -90,7 +90,7 @@ test('the console shows every row, and opens it', async () => {
   const { peer, data } = await book()
   await writeOddEntries(peer)
   const [access, { signal }] = [await controlClient(data), new AbortController()]
-  for (const model of [new Model('model.ts', openedIn(exports)), undefined])
+  for (const model of [new Model('model.ts', listedIn(exports)), undefined])
     for (const list of lists) {
       const store = { access, cluster: peer.cluster, model }
       const { rows } = await tableOf(store, new Fields({ list }), signal)
