@@ -22,6 +22,7 @@ import {
 } from './reference/declarations.ts'
 import { referencePages, regenerated } from './reference/generated-parts.ts'
 import { allLimitsTable, shownLimits } from './reference/limit-tables.ts'
+import { shownOptionsOf } from './reference/option-tables.ts'
 
 test.each(referencePages)('%s says what the sources say', page => {
   expect(readText(page), 'run npm run tables').toBe(regenerated(readText(page)))
@@ -46,7 +47,7 @@ test('every call, option, event, error code and command is in the reference, and
   expect(
     [
       ...missing('calls/*', [...calls, 'createPeer(', 'peer.forget(', 'useEntries(', 'syncDoc(']),
-      ...missing('options', rowsOf(allMembersOf('PeerOptions').map(nameOf))),
+      ...missing('options', rowsOf(shownOptionsOf('PeerOptions').map(nameOf))),
       ...missing('events', rowsOf(allMembersOf('PeerEvents').map(nameOf))),
       ...missing('errors', codes),
       ...missing('limits', rowsOf(shownLimits)),

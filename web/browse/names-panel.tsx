@@ -52,9 +52,7 @@ export function NamesPanel({ kind, open, onOpen }: NamesPanelProps) {
         </button>
       )}
       {page?.isWhole === false && (
-        <p class='fine'>
-          Some may be missing: their servers did not answer, or are of release 0.1.0.
-        </p>
+        <p class='fine'>Some may be missing: their servers did not answer.</p>
       )}
       <PageButtons paging={paging} next={page?.next} />
     </section>

@@ -4,8 +4,8 @@
  *
  * When all actions of an inbox are answered and its device does not remove them, a back end
  * replaces each by a *stub*, which has no input. A stub has its id in the field `answered`, so
- * pages and back ends of 0.3.0 read past it. A page that knows stubs ends its list with a version
- * marker.
+ * nobody takes it for an action. A page ends its list with a version marker, which a list that
+ * 0.3.0 has stored lacks.
  *
  * Three fields of an action matter here (`stored.ts`). `waitsFor` names the device's other work,
  * such as uploads, that must be sent first. `isBlocked` keeps back ends from running the action.

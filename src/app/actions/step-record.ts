@@ -3,8 +3,8 @@
  * the same value.
  *
  * A result that is JSON is stored as `result`. Any other is stored as `exact`, a tagged encoding,
- * and `result` then has what `JSON.stringify` makes of it, which is all that a back end of 0.4.0
- * reads.
+ * and `result` then has what `JSON.stringify` makes of it. A record that 0.4.0 has stored has only
+ * `result`.
  *
  * Some things cannot be stored, such as the methods of a mailer's response. Most apps never look at
  * them, so a later run gets a placeholder there, and fails only if it uses that.

@@ -26,7 +26,7 @@ export interface State {
   readonly promised: Ballot
   readonly accepted: Ballot
   readonly value?: unknown
-  /** This field may be missing: a back end of 0.3.0 ignores it, and leaves it out of its writes. */
+  /** A value that 0.3.0 has stored lacks this field. */
   readonly lineage?: Lineage | undefined
 }
 

@@ -240,8 +240,8 @@ function editErrorOf(limited: LimitedWrite): string | undefined {
 }
 
 /**
- * Offline, Ben deletes an entry and undoes that. A page of 0.5.0 sends both steps as one write,
- * which is allowed if he may delete the entry and add it.
+ * Offline, Ben deletes an entry and undoes that. An outbox that 0.5.0 has stored has both steps as
+ * one write, which is allowed if he may delete the entry and add it.
  */
 function isUndoneDelete(limited: LimitedWrite): boolean {
   const { write, before, after } = limited

@@ -56,7 +56,7 @@ export interface PeerOptions {
    * @default false
    */
   readonly mailbox?: boolean | undefined
-  /** A field of an invite. It has no effect here, since only `moveGroup` moves data. @default none */
+  /** @hidden A field of an invite, so that `...invite` fits. Only `moveGroup` acts on it. */
   readonly replaces?: readonly string[] | undefined
   /**
    * A field of an invite. `encrypted` values and backups are bound to this name, so that they open
@@ -64,7 +64,7 @@ export interface PeerOptions {
    * @default the name in `cluster`
    */
   readonly firstCluster?: string | undefined
-  /** A field of an invite. It has no effect here, since a bare peer follows no roster. @default none */
+  /** @hidden A field of an invite, so that `...invite` fits. Only `dynamesh/groups` acts on it. */
   readonly roster?: string | undefined
   /**
    * Says that this device has created the group, so that no data can be missing. The peer starts

@@ -68,15 +68,13 @@ function sections(calls: readonly Call[], called = (name: string): string => nam
 
 function described(name: string, call: Call): string {
   const throws = tagOf(call, 'throws')?.replace(/^StoreError /, '')
-  const example =
-    tagOf(call, 'deprecated') === undefined ? requiredTagOf(call, 'example') : undefined
   return paragraphs([
     code(
       `${name}(${parametersOf(call).join(', ')}): ${typeOnOneLine(call.type?.getText() ?? 'void')}`
     ),
     meaningOf(call),
     throws === undefined ? '' : `It fails with ${throws}.`,
-    example === undefined ? '' : fenced('tsx', example)
+    fenced('tsx', requiredTagOf(call, 'example'))
   ])
 }
 

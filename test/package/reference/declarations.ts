@@ -114,11 +114,7 @@ export function nameOf(declaration: ts.Declaration): string {
  */
 export function meaningOf(declaration: ts.Declaration): string {
   const comments = ts.getJSDocCommentsAndTags(declaration).filter(ts.isJSDoc)
-  const deprecated = tagOf(declaration, 'deprecated')
-  const meaning = paragraphs([
-    textOf(comments.at(-1)?.comment),
-    deprecated === undefined ? '' : `Deprecated. ${deprecated}`
-  ])
+  const meaning = textOf(comments.at(-1)?.comment)
   if (meaning === '') throw lacking(declaration, 'a comment that says what it means')
   return meaning
 }

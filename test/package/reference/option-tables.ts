@@ -3,10 +3,14 @@ import ts from 'typescript'
 import { allMembersOf, meaningOf, nameOf, ownMembersOf, tagOf } from './declarations.ts'
 import { code, table, typeOnOneLine } from './markdown.ts'
 
+/** An option with the tag `@hidden` is accepted and has no effect, so nobody needs to look it up. */
+export const shownOptionsOf = (type: string): readonly ts.TypeElement[] =>
+  allMembersOf(type).filter(option => tagOf(option, 'hidden') === undefined)
+
 export function optionsTable(type: string): string {
   return table(
     ['option', 'default', 'means'],
-    allMembersOf(type).map(option => [code(nameOf(option)), defaultOf(option), meaningOf(option)])
+    shownOptionsOf(type).map(option => [code(nameOf(option)), defaultOf(option), meaningOf(option)])
   )
 }
 

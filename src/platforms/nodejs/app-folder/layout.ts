@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { unlessMissing } from '../../../adapters/filesystem/filesystem-error.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 
-/** The first three names are those of the starter of 0.4.0, so its folder opens unchanged. */
+/** The names in an app's folder. They are a stored format, so none may change. */
 export const appNames = {
   key: 'key',
   store: 'server',
