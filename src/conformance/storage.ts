@@ -30,7 +30,12 @@ export interface StorageConformanceOptions {
   readonly create: (options: { readonly bytesMax?: number }) => Promise<StorageUnderTest>
 }
 
-/** Registers all tests. */
+/**
+ * Registers the tests of a storage with your test framework. They cannot cut the power, so test
+ * yourself that a resolved write survives a killed process.
+ *
+ * @example storageConformance({ test, create: async limits => { const storage = memoryStorage(limits); return { storage: () => storage, dispose: async () => {} } } })
+ */
 export function storageConformance(options: StorageConformanceOptions): void {
   const check: RegisterCase = (name, run, settings = {}) => {
     options.test(name, async () => {

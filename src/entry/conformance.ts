@@ -1,22 +1,10 @@
 /**
- * `dynamesh/conformance`: what every implementation of a port must pass. The test framework is a
- * parameter, so that authors of other adapters run it under their own.
+ * `dynamesh/conformance`: the tests that a `Storage` of your own must pass, under any test framework.
+ *
+ * @packageDocumentation
  */
-export {
-  networkConformance,
-  type NetworkConformanceOptions,
-  type NetworkPlace
-} from '../conformance/network.ts'
 export { storageConformance, type StorageConformanceOptions } from '../conformance/storage.ts'
-export { type StorageUnderTest } from '../conformance/storage-case.ts'
-export type {
-  Admission,
-  ConnectionInfo,
-  Lane,
-  Network,
-  NetworkHandlers,
-  WantedPeer
-} from '../dynamo/ports/network.ts'
+export type { StorageUnderTest } from '../conformance/storage-case.ts'
 export type {
   ScanRange,
   Storage,

@@ -107,6 +107,8 @@ const surroundings = `
   import { notifications } from './entry/groups-notifications.ts'
   declare const log: DataTypeCollection<{ kind: string; at: number; title: string; note: string; photo: typeof photo }>, logOf: (peer: Peer) => typeof log, typed: string
   declare const byTime: import('./entry/indexes.ts').Index<unknown, [string, number]>, notes: import('./entry/indexes.ts').Search<unknown>
+  declare const clock: import('./entry/core.ts').CausalContext, dot: import('./entry/core.ts').Dot, stored: import('./entry/core.ts').StoredRecord, members: import('./entry/core.ts').RingMember[]
+  declare function test(name: string, run: () => Promise<void>): void
   declare function retry(): void
   declare const part: import('./entry/nodejs.ts').DevicePart, session: import('./entry/session.ts').Session
   import type { ActionDefinition, ActionDefinitions, Actions, ActionServer, ActionsOperator, Applying, Deciding } from './entry/actions.ts'
@@ -127,7 +129,6 @@ test('the examples of the calls and data types compile', () => {
       if ((flags & ts.SymbolFlags.Function) !== 0) imported.set(name, module)
   const text = [
     ...[...imported].map(([name, module]) => `import { ${name} } from './${module}.ts'`),
-    "import { partsOf } from './entry/core.ts'",
     surroundings,
     ...examples.map(example => `{\n${example}}`)
   ].join('\n')

@@ -129,7 +129,11 @@ const reference: Section = {
       ['dynamesh/derive', 'docs/reference/calls/derive.md'],
       ['dynamesh/http', 'docs/reference/calls/http.md'],
       ['dynamesh/relay', 'docs/reference/calls/relay.md'],
-      ['dynamesh/testing', 'docs/reference/calls/testing.md']
+      ['dynamesh/testing', 'docs/reference/calls/testing.md'],
+      ['dynamesh/level', 'docs/reference/calls/level.md'],
+      ['dynamesh/inspect', 'docs/reference/calls/inspect.md'],
+      ['dynamesh/core', 'docs/reference/calls/core.md'],
+      ['dynamesh/conformance', 'docs/reference/calls/conformance.md']
     ]
   }
 }

@@ -165,7 +165,11 @@ export function isStoreError(error: unknown): error is StoreError {
   )
 }
 
-/** Every code with its class, for documentation and tests. */
+/**
+ * Lists every error code with its class, and whether a retry can help.
+ *
+ * @example const retryable = errorCodes().filter(each => each.retryable)
+ */
 export function errorCodes(): readonly {
   readonly code: ErrorCode
   readonly class: ErrorClass

@@ -53,7 +53,11 @@ export function actorOf(replica: ReplicaId, epoch: number): Actor {
   return withHexWord(replica, epoch) as Actor
 }
 
-/** The storage incarnation that an actor belongs to. */
+/**
+ * The id of the storage that an actor belongs to. A peer gets a new one when its storage is emptied.
+ *
+ * @example const isOwnWrite = replicaOf(dot.actor) === peer.replicaId
+ */
 export function replicaOf(actor: Actor): ReplicaId {
   return actor.slice(0, 16) as ReplicaId
 }

@@ -1,5 +1,5 @@
 import { describe, test } from 'vitest'
-import { networkConformance, type NetworkPlace } from '../../../src/conformance/network.ts'
+import { networkConformance, type NetworkPlace } from '../../setup/network/conformance.ts'
 import { sha256 } from '../../../src/dynamo/core/bytes/hash.ts'
 import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
 import type { Network } from '../../../src/dynamo/ports/network.ts'

@@ -2,7 +2,7 @@ import { spawn, type ChildProcess } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { NetworkRecorder } from '../../../src/conformance/network-recorder.ts'
+import { NetworkRecorder } from '../../setup/network/network-recorder.ts'
 import { long } from '../../setup/sample.ts'
 import { testNetwork } from '../../setup/network-peers.ts'
 

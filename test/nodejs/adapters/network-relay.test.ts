@@ -8,7 +8,7 @@ import { certificateOf } from '../../../src/adapters/libp2p/certificate.nodejs.t
 import { relayServer } from '../../../src/adapters/libp2p/relay-server.ts'
 import { relayGrantsMax } from '../../../src/dynamo/core/limits.ts'
 import type { Libp2pNetwork, Libp2pNetworkOptions } from '../../../src/adapters/libp2p/network.ts'
-import { NetworkRecorder } from '../../../src/conformance/network-recorder.ts'
+import { NetworkRecorder } from '../../setup/network/network-recorder.ts'
 import type { NetworkHandlers } from '../../../src/dynamo/ports/network.ts'
 import { testNetwork, testRandom } from '../../setup/network-peers.ts'
 import { until } from '../../setup/until.ts'

@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { createServer, type AddressInfo, type Socket } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
-import { NetworkRecorder } from '../../../src/conformance/network-recorder.ts'
+import { NetworkRecorder } from '../../setup/network/network-recorder.ts'
 import { testNetwork } from '../../setup/network-peers.ts'
 
 test('an aborted dial closes its socket', async () => {

@@ -44,7 +44,10 @@ export const entries = [
   'entry/http',
   'entry/relay',
   'entry/relay-cloudflare',
-  'entry/testing'
+  'entry/testing',
+  'entry/core',
+  'entry/inspect',
+  'entry/conformance'
 ] as const
 
 /** The modules below `src/` whose exports the reference describes. */

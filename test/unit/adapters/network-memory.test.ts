@@ -1,6 +1,6 @@
 import { describe, test } from 'vitest'
 import { memoryHub } from '../../../src/adapters/memory/memory-network.ts'
-import { networkConformance } from '../../../src/conformance/network.ts'
+import { networkConformance } from '../../setup/network/conformance.ts'
 import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 
 describe('the memory network passes the conformance suite', () => {

@@ -27,8 +27,10 @@ export const positionBytes = 16
 const sharedBytes = 2
 
 /**
- * The position of `key`. The items of a list (`two-part-key.ts`) share a partition and are spread
- * within it.
+ * The position of `key` on the ring: a hash of 16 bytes. The items of a list share a partition, and
+ * are spread within it.
+ *
+ * @example const at = position(new TextEncoder().encode('cart:42'))
  */
 export function position(key: Uint8Array): Position {
   const parts = partsOf(key)
@@ -45,7 +47,8 @@ export function position(key: Uint8Array): Position {
  * The partition, `0 .. partitions - 1`, that `position` lies in: its first log2(partitions) bits.
  *
  * @throws `ERR_OPTIONS` when `partitions` is not a power of two up to 65,536, or the position is
- * not 16 bytes.
+ * not 16 bytes
+ * @example const partition = partitionOf(position(key), 1024)
  */
 export function partitionOf(position: Position, partitions: number): number {
   if (!isPartitionCount(partitions))

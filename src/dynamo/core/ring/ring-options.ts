@@ -18,6 +18,7 @@ import { isFullyReplicated } from './full-replication.ts'
 
 /** A peer as the ring sees it. */
 export interface RingMember {
+  /** The id of the peer. */
   readonly peerId: PeerId
   /** Share of the ring relative to other peers, an integer `0 .. 64`; 0 stores nothing. */
   readonly weight: number

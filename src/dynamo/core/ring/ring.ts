@@ -76,11 +76,12 @@ export interface Ring {
 }
 
 /**
- * The ring of `members`, in whatever order they are given.
+ * The ring of `members`, in whatever order they are given. Its methods throw `ERR_OPTIONS` for a
+ * partition that does not exist.
  *
- * @throws `ERR_OPTIONS` for options or members out of range or a peer given twice,
- * `ERR_MEMBERS_FULL` for too many members. The methods throw `ERR_OPTIONS` for a partition that
- * does not exist.
+ * @throws `ERR_OPTIONS` for options or members out of range or a peer given twice, and
+ * `ERR_MEMBERS_FULL` for too many members
+ * @example const owners = createRing(members, { cluster: 'shop', partitions: 1024, replicas: 3 }).owners(0)
  */
 export function createRing(members: Iterable<RingMember>, options: RingOptions): Ring {
   const Kind = isFullyReplicated(options) ? FullRing : ComputedRing

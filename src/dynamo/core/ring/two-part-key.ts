@@ -26,7 +26,12 @@ export function itemKey(list: Uint8Array, item: Uint8Array): Uint8Array {
   return concatBytes(listPrefix(list), item)
 }
 
-/** The two parts of such a key; `undefined` for any other. */
+/**
+ * Splits the key of a list's item into the name of the list and the item. Any other key gives
+ * `undefined`.
+ *
+ * @example const [list, item] = partsOf(key) ?? []
+ */
 export function partsOf(
   key: Uint8Array
 ): readonly [list: Uint8Array, item: Uint8Array] | undefined {

@@ -55,7 +55,11 @@ export function stampOf(context: CausalContext, actor: Actor): number {
   return context.vector.get(actor)?.stamp ?? 0
 }
 
-/** True when the event is in the context. */
+/**
+ * True if the context includes the write that `dot` names.
+ *
+ * @example const hasSeen = covers(clock, dot)
+ */
 export function covers(context: CausalContext, dot: Dot): boolean {
   return (
     counterOf(context, dot.actor) >= dot.counter ||
@@ -103,9 +107,10 @@ export function highestStamp({ vector }: CausalContext): number {
 }
 
 /**
- * Adds events, in any order, to `context` and stamps their actors.
+ * Returns `context` with these dots added, in any order. Their actors get the `stamp`, a logical time
+ * by which a context that is too large drops its oldest actors. The default is that of the next write.
  *
- * @param stamp by default, the stamp of the next write
+ * @example const later = withDots(clock, [dot])
  */
 export function withDots(
   context: CausalContext,

@@ -23,7 +23,11 @@ export function compareDots(a: Dot, b: Dot): number {
   return a.actor < b.actor ? -1 : 1
 }
 
-/** Text of a dot for people and traces: `actor:counter`. */
+/**
+ * The text of a dot, for people and traces: `actor:counter`.
+ *
+ * @example console.log(formatDot(dot))
+ */
 export function formatDot(dot: Dot): string {
   return `${dot.actor}:${dot.counter}`
 }

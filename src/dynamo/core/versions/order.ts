@@ -13,7 +13,12 @@ import {
   type ValueSize
 } from './record.ts'
 
-/** True when `a` covers everything that `b` covers. */
+/**
+ * True if the context `a` covers every write that `b` covers. If neither descends from the other,
+ * the two are concurrent.
+ *
+ * @example const isNewer = descends(withDots(clock, [dot]), clock)
+ */
 export function descends(a: CausalContext, b: CausalContext): boolean {
   if (a === b) return true
   // Comparing vectors is enough: a higher counter in `b` includes the first event that `a` lacks,

@@ -162,8 +162,10 @@ function isCompact({ context }: StoredRecord, actorsMax: number): boolean {
 }
 
 /**
- * The siblings that callers see: one per request (the lowest dot), and none that another sibling's
- * writer had seen.
+ * The siblings of a record that callers see: one per request (the lowest dot), and none that another
+ * sibling's writer had seen.
+ *
+ * @example const dots = maximalSiblings(stored).map(({ dot }) => formatDot(dot))
  */
 export function maximalSiblings<Value extends ValueSize>(
   record: StoredRecord<Value>

@@ -19,9 +19,11 @@ import { InspectorRoom } from './inspector-room.ts'
 
 /** What one member has of a key. */
 export interface ReplicaInfo {
+  /** The id of the member. */
   readonly peerId: string
   /** False for a fallback. */
   readonly isOwner: boolean
+  /** False if the member has not answered within two seconds. */
   readonly hasAnswered: boolean
   /** `undefined` if it has no copy, or has not answered. A large value has only its `length`. */
   readonly record: StoredRecord | undefined
@@ -58,10 +60,7 @@ const replyMs = 2000
  *
  * Throws `ERR_USAGE` for a peer that tabs share: start it with `tabs: 'each'`.
  *
- * @example
- * const inspector = inspectPeer(peer)
- * const { context } = await peer.put('cart', null, 'milk')
- * console.log(inspector.clock('cart', context).vector, await inspector.replicas('cart'))
+ * @example const replicas = await inspectPeer(peer).replicas('cart')
  */
 export function inspectPeer(peer: Peer, { saved }: InspectOptions = {}): PeerInspector {
   const room = new InspectorRoom(peer, saved ?? '')

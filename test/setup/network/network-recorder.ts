@@ -1,7 +1,12 @@
 /** Handlers for the network suite: they record a network's events and can wait for them. */
-import { toHex } from '../dynamo/core/bytes/bytes.ts'
-import type { PeerId } from '../dynamo/core/identifiers.ts'
-import type { Admission, Lane, NetworkHandlers, Refusal } from '../dynamo/ports/network.ts'
+import { toHex } from '../../../src/dynamo/core/bytes/bytes.ts'
+import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
+import type {
+  Admission,
+  Lane,
+  NetworkHandlers,
+  Refusal
+} from '../../../src/dynamo/ports/network.ts'
 
 export type NetworkEvent =
   | { readonly type: 'connected'; readonly peer: PeerId }

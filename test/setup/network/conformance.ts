@@ -1,23 +1,15 @@
 /**
- * The suite that every network passes. Authors of other adapters run it under their own test
- * framework:
- *
- * ```ts
- * import { networkConformance } from 'dynamesh/conformance'
- * import { test } from 'node:test'
- *
- * networkConformance({ test, create: async () => ({ network: (name, join) => myNetwork(name, join), dispose: async () => {} }) })
- * ```
+ * The suite that every network passes.
  *
  * The port allows a network to lose messages. On the quiet connections of this suite none may be
  * lost, or nothing could be checked.
  */
-import { prng } from '../dynamo/core/prng.ts'
-import { equalBytes } from '../dynamo/core/bytes/bytes.ts'
-import { frameBytesMax } from '../dynamo/core/limits.ts'
-import { isStoreError } from '../dynamo/core/errors.ts'
-import type { Lane, Network } from '../dynamo/ports/network.ts'
-import { expectSame, expectTrue } from './assertions.ts'
+import { prng } from '../../../src/dynamo/core/prng.ts'
+import { equalBytes } from '../../../src/dynamo/core/bytes/bytes.ts'
+import { frameBytesMax } from '../../../src/dynamo/core/limits.ts'
+import { isStoreError } from '../../../src/dynamo/core/errors.ts'
+import type { Lane, Network } from '../../../src/dynamo/ports/network.ts'
+import { expectSame, expectTrue } from '../../../src/conformance/assertions.ts'
 import { NetworkRecorder, type RecorderOptions } from './network-recorder.ts'
 
 /** What the suite needs of a test framework and of the network under test. */
