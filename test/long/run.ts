@@ -19,10 +19,6 @@ const runs: Readonly<Record<string, LongRun>> = {
     script: '../simulated/planted-bugs/run.ts',
     shows: 'the simulator finds each bug that is planted in a copy of the sources'
   },
-  roles: {
-    script: '../simulated/simulation/roles.ts',
-    shows: 'roles, invitations and lockouts let nobody in and lose no edit, beside pages of 0.9.0'
-  },
   stories: {
     script: 'stories/run.ts',
     shows: 'long outages during ring changes lose no acknowledged write'

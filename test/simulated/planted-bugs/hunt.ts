@@ -9,7 +9,6 @@
  */
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import type * as roles from '../../stories/people/roles-run.ts'
 
 /** Sent to the parent after each seed. A seed that passed has no problems. */
 export interface HuntMessage {
@@ -35,13 +34,14 @@ const operations = 300
 
 type Simulate = (options: {
   readonly seed: number
-  readonly operations: number
+  readonly operations?: number
   readonly devices: boolean
   readonly tabs: boolean
   readonly visits: boolean
   readonly mailboxes: boolean
   readonly links: boolean
   readonly people: boolean
+  readonly roles: boolean
   readonly faults?: readonly string[]
 }) => Promise<{ readonly problems: readonly string[] }>
 
@@ -71,24 +71,21 @@ async function problemsOf(seed: number): Promise<readonly string[]> {
       }
       return (await runRules(seed, given)).problems
     }
-    if (kind === 'roles') {
-      const { loadOldRelease } = await import('../simulation/old-page.ts')
-      const { simulateRoles } = (await load('test/stories/people/roles-run.ts')) as typeof roles
-      return (await simulateRoles({ seed, roles: true }, await loadOldRelease())).problems
-    }
     const { simulateStory } = (await load('test/stories/simulate.ts')) as {
       simulateStory: Simulate
     }
     return (
       await simulateStory({
         seed,
-        operations,
+        // A run with roles takes long, so it keeps its default of 200.
+        ...(kind === 'roles' ? {} : { operations }),
         devices: kind === 'devices',
         tabs: kind === 'tabs',
         visits: kind === 'visits',
         mailboxes: kind === 'mailboxes',
         links: kind === 'links',
         people: kind === 'people',
+        roles: kind === 'roles',
         ...given
       })
     ).problems

@@ -14,11 +14,6 @@ import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import type { MailboxAccess } from '../../../src/simulation/cluster/peer-dependencies.ts'
 import type { PeerRun } from '../../../src/simulation/cluster/peer-run.ts'
 
-export type PeerStarter = (run: PeerRun, options: PeerOptions) => Promise<Peer>
-
-const startCurrentPeer: PeerStarter = (run, options) =>
-  startPeer(run.platform(), options).then(link => new PublicPeer(link))
-
 export class LinkDevice {
   readonly #cluster: Cluster
   readonly #mailboxes: MailboxAccess
@@ -56,11 +51,11 @@ export class LinkDevice {
   }
 
   /** Starts a peer that nobody shares. The storage's last peer must have stopped. */
-  restart({ storage, ...options }: PeerOptions, start?: PeerStarter): Promise<Peer> {
+  restart({ storage, ...options }: PeerOptions): Promise<Peer> {
     assert(typeof storage === 'string', 'a simulated storage has no name')
     const named = { cluster: storage }
     if (this.#peers.delete(storage)) this.#cluster.crash(this.hostOf(named))
-    return this.#createPeer({ ...this.#runOf(named).options(), ...options }, storage, start)
+    return this.#createPeer({ ...this.#runOf(named).options(), ...options }, storage)
   }
 
   /** Ends all its peers at once, as when a browser is closed. */
@@ -70,12 +65,12 @@ export class LinkDevice {
   }
 
   /** A peer that runs already is shared, as among tabs. */
-  readonly #createPeer = (
-    options: PeerOptions,
-    storage = options.cluster,
-    start = startCurrentPeer
-  ): Promise<Peer> => {
-    const peer = this.#peers.get(storage) ?? start(this.#runOf({ cluster: storage }), options)
+  readonly #createPeer = (options: PeerOptions, storage = options.cluster): Promise<Peer> => {
+    const peer =
+      this.#peers.get(storage) ??
+      startPeer(this.#runOf({ cluster: storage }).platform(), options).then(
+        link => new PublicPeer(link)
+      )
     this.#peers.set(storage, peer)
     return peer
   }

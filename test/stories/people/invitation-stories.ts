@@ -28,7 +28,6 @@ export async function invite(
   const made = await (isDone ? first : world.settled(call()))
   const invitation = { ...made, name, role, inviter, isOpen: true }
   model.invitations.push(invitation)
-  stage.usesRoles = true
   if (!(await device.people()).invitations?.some(({ id }) => id === made.id))
     stage.fail(`OUTDATED: ${inviter.name} does not see that ${name} is invited`)
   await world.closeAll(1000)

@@ -50,7 +50,7 @@ export class PeopleWorld {
     return device
   }
 
-  /** A page that reads no roster: a modified one, or one of release 0.8.0. */
+  /** A modified page, which reads no roster. */
   newPlainPage(): LinkDevice {
     const page = new LinkDevice(this.cluster, (_peer, url, id) => this.relayAt(url).mailbox(id))
     this.#devices.push(page)

@@ -29,19 +29,13 @@ import { StandaloneDevice } from '../../../src/groups/people/standalone-device.t
 import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { PeerClock, throttled } from '../../../src/simulation/cluster/peer-clock.ts'
 import type { SimulatedRelay } from '../relay/simulated-relay.ts'
-import { LinkDevice, settled, type PeerStarter } from '../links/link-device.ts'
+import { LinkDevice, settled } from '../links/link-device.ts'
 
 const diskMs = 3
 /** A timer that is due during a sleep fires within this time after it. */
 const wakeMs = 100
 
 export type RelayAt = (url: string) => SimulatedRelay
-
-/** The code of an earlier release. Only a test can load it, from the project's history. */
-export interface Release {
-  readonly StandaloneDevice: typeof StandaloneDevice
-  readonly startPeer: PeerStarter
-}
 
 interface Records {
   groups: readonly KnownGroup[]
@@ -56,8 +50,6 @@ export class PersonDevice {
   isAsleep = false
   /** The device's timers fire at multiples of this time, as in a hidden tab. Its disk is not slowed. */
   timerGrainMs = 0
-  /** The release that the device runs from its next start on, if that is not the current one. */
-  release: Release | undefined
   /** If this is set, the device has the option `history` from its next start on. */
   signedCards: PeopleHost['signedCards']
   readonly #cluster: Cluster
@@ -135,8 +127,7 @@ export class PersonDevice {
       update: change =>
         waitUnlessCrashed(diskMs).then(() => (this.records[name] = change(this.records[name])))
     })
-    const { release } = this
-    const device: StandaloneDevice = new (release?.StandaloneDevice ?? StandaloneDevice)({
+    const device: StandaloneDevice = new StandaloneDevice({
       environment: {
         schedule: (delayMs, act) =>
           schedule(throttled(this.#cluster.time.nowMs, delayMs, this.timerGrainMs), act),
@@ -154,8 +145,7 @@ export class PersonDevice {
       },
       warn: message => this.#cluster.trace.add(this.#cluster.time.nowMs, '', `APP ${message}`),
       optionsOf: invite => ({ ...invite, storage: invite.cluster }),
-      createPeer: options =>
-        waitUnlessCrashed(0).then(() => this.storages.restart(options, release?.startPeer))
+      createPeer: options => waitUnlessCrashed(0).then(() => this.storages.restart(options))
     })
     return device
   }

@@ -1,7 +1,7 @@
 /**
  * A run in which a group has several owners and viewers, invites people, and locks thieves out. The
  * seed draws one story after the other. Devices crash within the stories' calls, relays go back in
- * time, and some pages are modified or are of release 0.9.0.
+ * time, and some pages are modified.
  *
  * `roles-model.ts` says what must come of the stories, and `roles-stage.ts` has their common steps.
  */
@@ -40,10 +40,10 @@ import {
 import { checkStolenKeyrings, lockOutThief, raceThief } from './lockout-stories.ts'
 import { resultOf, sizeOf } from './people-result.ts'
 import { PeopleWorld } from './people-world.ts'
-import type { PersonDevice, Release } from './person-device.ts'
+import type { PersonDevice } from './person-device.ts'
 import { canWrite, type Person } from './roles-model.ts'
 import { idOf, isRemoved, RolesStage } from './roles-stage.ts'
-import { visitAndEdit, visitWithOldPage } from './visit-stories.ts'
+import { visitAndEdit, visitOffline } from './visit-stories.ts'
 
 /** A step is one visit and one story. */
 const operationsPerStep = 30
@@ -69,20 +69,16 @@ const stories: readonly Story[] = [
   lockOutThief,
   lockOutThief,
   raceThief,
-  visitWithOldPage
+  visitOffline
 ]
 
 /** These stories take up what earlier ones have left, and do nothing if that is nothing. */
-const sequels: readonly Story[] = [inviteAgain, handInEdits, tryOldInvitations, visitWithOldPage]
+const sequels: readonly Story[] = [inviteAgain, handInEdits, tryOldInvitations, visitOffline]
 
-/** Without `oldRelease`, a page of release 0.9.0 is modelled as a page that reaches no relay. */
-export async function simulateRoles(
-  options: StoryOptions,
-  oldRelease?: Release
-): Promise<SimulationResult> {
+export async function simulateRoles(options: StoryOptions): Promise<SimulationResult> {
   const { operations, peers } = sizeOf(options)
   const world = new PeopleWorld(`roles ${options.seed}`, options.trace)
-  const stage = new RolesStage(world, oldRelease)
+  const stage = new RolesStage(world)
   const { model } = stage
   const play = async (story: Story): Promise<void> => {
     await story(stage)
@@ -107,7 +103,7 @@ export async function simulateRoles(
   return resultOf(world, options, model.problems, stage.outcomes)
 }
 
-/** The group begins as in release 0.9.0, and its last member still runs that release. */
+/** The group begins with one owner, and with members who have come by its link. */
 async function found(stage: RolesStage, size: number): Promise<void> {
   const { world, model } = stage
   const relays = Array.from(
@@ -118,10 +114,6 @@ async function found(stage: RolesStage, size: number): Promise<void> {
   for (let count = 1; count <= size; count++) {
     const [name, device] = [stage.newName(), world.newDevice()]
     const role = count === 1 ? 'owner' : 'member'
-    if (count === size) {
-      device.release = stage.oldRelease
-      stage.notUpdated.add(device)
-    }
     await world.settled(device.person.setName(name))
     device.add(link, role)
     link = device.group.invite
@@ -183,7 +175,7 @@ async function checkOutsiders(stage: RolesStage, { group }: PersonDevice): Promi
       stage.fail(`UNWANTED: whoever has seen the invitation of ${name} gets each new link`)
   for (const outsider of model.outsiders) {
     const { name, device } = outsider
-    const peer = await world.arrive(stage.update(device))
+    const peer = await world.arrive(device)
     if (!isReadOnly(device.group.invite)) await world.add(peer, `forged by ${name}`)
     await world.cluster.run(1000)
     model.checkOutsider(outsider, await world.itemsOf(peer))

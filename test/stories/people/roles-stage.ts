@@ -6,11 +6,11 @@ import { isStoreError } from '../../../src/dynamo/core/errors.ts'
 import type { Invite } from '../../../src/store/api/invite.ts'
 import type { Peer } from '../../../src/store/api/peer.ts'
 import { isReadOnly } from '../../../src/store/peer/derived-invites.ts'
-import { membershipOf, ownIdIn, rosterOf } from '../../../src/groups/people/records/membership.ts'
+import { membershipOf, ownIdIn } from '../../../src/groups/people/records/membership.ts'
 import { oneOf } from '../devices/habits.ts'
 import { isRefusedByMove } from '../links/link-device.ts'
 import { visitMs, type PeopleWorld } from './people-world.ts'
-import type { PersonDevice, Release } from './person-device.ts'
+import type { PersonDevice } from './person-device.ts'
 import {
   canWrite,
   RolesModel,
@@ -33,12 +33,8 @@ export const isRemoved = ({ group }: PersonDevice): boolean =>
 
 export class RolesStage {
   readonly world: PeopleWorld
-  /** The code of release 0.9.0. Without it, a page of that release is a page that reaches no relay. */
-  readonly oldRelease: Release | undefined
   readonly model: RolesModel = new RolesModel()
   readonly outcomes: Record<string, number> = {}
-  /** The devices that have only ever run release 0.9.0. */
-  readonly notUpdated = new Set<PersonDevice>()
   /**
    * The links that somebody has had who must not write any more, by their clusters. Each has the
    * number of items that there were when it was replaced.
@@ -46,16 +42,13 @@ export class RolesStage {
   readonly leakedLinks = new Map<string, number>()
   /** The device links that a thief may have found on a phone. */
   readonly stolenLinks: string[] = []
-  /** True once the group has a roster of format 2. */
-  usesRoles = false
   /** True if an invitation may offer a replaced link, because no owner has finished the change. */
   mayOfferOldLink = false
   readonly #links: Invite[] = []
   #names = 0
 
-  constructor(world: PeopleWorld, oldRelease: Release | undefined) {
+  constructor(world: PeopleWorld) {
     this.world = world
-    this.oldRelease = oldRelease
   }
 
   pick<Choice>(choices: readonly Choice[]): Choice {
@@ -80,16 +73,9 @@ export class RolesStage {
     this.model.problems.push(problem)
   }
 
-  /** Gives a device the current release. */
-  update(device: PersonDevice): PersonDevice {
-    if (this.notUpdated.delete(device)) device.crash()
-    device.release = undefined
-    return device
-  }
-
   /** Opens the app on one of a person's devices, as far as the keyring. Her group is not open yet. */
   async deviceOf(person: Person): Promise<PersonDevice> {
-    const device = this.update(this.pick(person.devices))
+    const device = this.pick(person.devices)
     await this.world.settled(device.person.syncKeyring('always'))
     return device
   }
@@ -97,7 +83,7 @@ export class RolesStage {
   /** A whole visit, after which the page stays open. */
   async arrive(person: Person, device: PersonDevice): Promise<Peer> {
     const { world, model } = this
-    const peer = await world.arrive(this.update(device))
+    const peer = await world.arrive(device)
     if (!model.roles.has(person) || isRemoved(device)) return peer
     model.uninformed.delete(device)
     model.checkInsider(person, device, await world.itemsOf(peer))
@@ -206,7 +192,6 @@ export class RolesStage {
         this.leakedLinks.set(cluster, model.items.length)
     model.adopt(shown)
     model.unseenGuests.clear()
-    this.usesRoles ||= rosterOf(device.group)?.format === 2
     this.#links.push(device.group.invite)
   }
 

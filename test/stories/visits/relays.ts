@@ -53,7 +53,7 @@ export class Relays {
     return this.all.reduce((sum, { requests }) => sum + (requests.get('append') ?? 0), 0)
   }
 
-  /** What a member's profile needs. One without `mailbox` stands for a member of 0.7.0. */
+  /** What a member's profile needs. With `mailbox` false, the member syncs only with other members. */
   profileOf(
     mailbox: boolean,
     line?: LineQuality,
