@@ -1,6 +1,6 @@
 /** The simulator in a page: the same seed gives the same run as in Node.js, event by event. */
 import { expect, inject, test } from 'vitest'
-import { simulate } from 'dynamesh/simulation'
+import { simulate } from '../../src/simulation/simulate.ts'
 
 test.each(inject('simulatedRuns'))(
   'seed %i gives the trace in Chromium that it gives in Node.js',

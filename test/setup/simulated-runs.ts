@@ -1,6 +1,6 @@
 /** A few simulated runs in Node.js, for the browser tests to compare theirs with. */
 import type { TestProject } from 'vitest/node'
-import { simulate } from '../../src/entry/simulation.ts'
+import { simulate } from '../../src/simulation/simulate.ts'
 import { inTurn } from './in-turn.ts'
 import { sampleOf } from './sample.ts'
 

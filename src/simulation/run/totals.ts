@@ -49,11 +49,6 @@ export function addTotals(a: SimulationTotals, b: SimulationTotals): SimulationT
   }
 }
 
-/** Kinds of faults that never happened. */
-export function neverHappened({ faults }: SimulationTotals): readonly string[] {
-  return Object.keys(faults).filter(kind => faults[kind] === 0)
-}
-
 function addCounts(
   a: Readonly<Record<string, number>>,
   b: Readonly<Record<string, number>>
