@@ -1,28 +1,34 @@
 /**
- * Faults that hit a member's open page just before somebody is removed from the group. The page
- * learns of a removal from the *roster*, the signed document at a relay that gives each member the
- * group's newest link. It syncs only while it holds a *lease* from its last check of that roster.
+ * Faults that hit a member's open page just before somebody else is removed (`people-run.ts`).
  *
- * Each fault leaves the roster's socket open, and keeps the new roster from arriving on it. The
- * lease must run out all the same.
+ * Cy's page is open when Ada removes Ben. It should hear of that on the socket on which it watches the
+ * *roster*, the signed document at a relay that gives each member the group's newest link. Each fault
+ * here keeps that news from arriving. If the page then went on syncing under the old link, Ben could
+ * read Cy's edits and send her his own.
+ *
+ * What prevents that is a *lease*: a page syncs only for a short time after its last check of the
+ * roster. The run checks that the lease runs out under each of these faults.
  */
 import type { Peer } from '../../../src/store/api/peer.ts'
 import type { SimulatedRelay } from '../relay/simulated-relay.ts'
 import type { PersonDevice } from './person-device.ts'
 
-interface Stage {
+interface OpenPage {
   readonly relays: readonly SimulatedRelay[]
   readonly device: PersonDevice
   readonly peer: Peer
 }
 
 /** A fault may return a function that ends it. */
-type OpenPageFault = (stage: Stage) => (() => void) | void
+type OpenPageFault = (page: OpenPage) => (() => void) | void
 
+/** The keys are the words of the trace. */
 export const openPageFaults: Readonly<Record<string, OpenPageFault>> = {
   'a link that dies silently': ({ relays }) => relays.forEach(relay => relay.breakSockets('dead')),
+  // `admit` is the callback in which an app checks a member for the relay. It never answers.
   'an admit that hangs': ({ relays }) => relays.forEach(relay => relay.breakSockets('held')),
   'a restarted relay': ({ relays }) => relays.forEach(relay => relay.restart()),
+  // A second process has taken over the relay's bucket, and the page is still connected to the first.
   'a superseded relay': ({ relays }) => relays.forEach(relay => relay.supersede()),
   'a sleeping phone': ({ relays, device, peer }) => {
     const setAsleep = (isAsleep: boolean): void => {

@@ -5,10 +5,15 @@ import type { PeopleWorld } from './people-world.ts'
 
 type Size = Pick<SimulationResult, 'operations' | 'peers'>
 
+/** `peers` is the number of people in the group, and `operations` scales the number of steps. */
 export function sizeOf({ operations = 200, peers = 4 }: StoryOptions): Size {
   return { peers, operations }
 }
 
+/**
+ * These runs draw their faults within their steps, so they have no `schedule` from which `--only`
+ * could choose. Shrinking can only reduce their people and their steps.
+ */
 export function resultOf(
   { cluster: { trace, time, network } }: PeopleWorld,
   options: StoryOptions,

@@ -1,7 +1,10 @@
 /**
- * The reference model of a simulation with roles, invitations and lockouts (`roles-run.ts`). It says
- * who has which role, who must have which item, and who must not read or write. It knows nothing of
- * rosters or keys.
+ * The reference model of a run with roles, invitations and lockouts (`roles-run.ts`). It says who has
+ * which role, who must have which item, and who must not read or write. It knows nothing of rosters or
+ * keys, so it cannot share a mistake with the code that it checks.
+ *
+ * An *item* is one edit: a text that is put once, under a key of its own. A check that fails adds a
+ * line to `problems`, which begins with a word of `../README.md`, such as `VANISHED`.
  */
 import type { GroupPeople, InvitationLink, Role } from '../../../src/groups/api/people.ts'
 import type { PersonDevice } from './person-device.ts'
@@ -24,15 +27,21 @@ export interface Change {
 }
 
 /**
- * What must become of an item. An item is *listed* if `unsentEdits` has it on the device that made
- * it. The last two fates are those of a stolen phone's items that no mailbox has had.
+ * What must have become of an item at the end of the run. An item is *listed* if `unsentEdits` reports
+ * it on the device that made it, so that its author can hand it to an owner.
  */
 export type Fate =
+  /** Everybody in the group must have it. */
   | 'arrives'
+  /** Somebody has deleted it, and it must not come back. */
   | 'is deleted'
+  /** Ben made it at about the time at which Ada removed him. It may have got through, or be listed. */
   | 'arrives or is listed'
+  /** It had not left Ben's device when Ada removed him. It must be listed, and reach nobody else. */
   | 'is only listed'
+  /** It was on a stolen phone, and perhaps in no mailbox. Nothing is demanded of it. */
   | 'may be lost'
+  /** It was only listed, on a phone that was then stolen. It must reach nobody else. */
   | 'is lost'
 
 export interface Item {
@@ -41,9 +50,9 @@ export interface Item {
   readonly device: PersonDevice
   readonly peerId: string
   fate: Fate
-  /** True once a mailbox has had the item, which must then outlast its author's removal. */
+  /** True once a mailbox has had the item. It must then arrive even if its author is removed. */
   isInMailbox: boolean
-  /** True once an owner has accepted the item as an unsent edit, and so has written it herself. */
+  /** True once an owner has accepted the item as an unsent edit. That owner is then its writer. */
   isAccepted?: true
 }
 
@@ -51,24 +60,33 @@ export interface Invitation extends InvitationLink {
   readonly name: string
   readonly role: Role
   readonly inviter: Person
-  /** Is false once the invitation was used or withdrawn, or has ended with its inviter's role. */
+  /** False once the invitation was used or withdrawn, or its inviter has stopped being an owner. */
   isOpen: boolean
 }
 
-/** A device of a removed person, of a thief, or of somebody with a worthless invitation. */
+/**
+ * A device of a removed person, of a thief, or of a stranger with a used or withdrawn invitation.
+ */
 export interface Outsider {
   readonly name: string
   readonly device: PersonDevice
-  /** The device must not read the items from this index on. */
-  readonly itemCount: number
+  /**
+   * The index of the first item that was added after the device was shut out. It must read none
+   * from there on.
+   */
+  readonly firstForbiddenItem: number
 }
 
 export const canWrite = (role: Role | undefined): boolean => role === 'owner' || role === 'member'
 
+/** True for an item that must never leave the device that made it. */
 const isKeptOut = ({ fate }: Item): boolean => fate === 'is only listed' || fate === 'is lost'
 
-/** Returns the roles after a change, or `undefined` if the change must be refused. */
-export function after(roles: Roles, { by, target, role }: Change): Roles | undefined {
+/**
+ * Returns the roles after a change, or `undefined` if the change must be refused. Only an owner may
+ * make a change, only somebody in the group can get a role, and one owner must remain.
+ */
+export function rolesAfter(roles: Roles, { by, target, role }: Change): Roles | undefined {
   if (roles.get(by) !== 'owner' || (role !== undefined && !roles.has(target))) return undefined
   const next = new Map(roles)
   if (role === undefined) next.delete(target)
@@ -80,10 +98,16 @@ export class RolesModel {
   readonly problems: string[] = []
   readonly items: Item[] = []
   readonly invitations: Invitation[] = []
-  /** The guests whom no owner is known to have seen, each with her inviter. */
+  /**
+   * The guests who have claimed an invitation since the last visit of an owner, each with her
+   * inviter.
+   */
   readonly unseenGuests = new Map<Person, Person>()
-  /** The devices that have not synced since their person lost the right to write. */
-  readonly uninformed = new Set<PersonDevice>()
+  /**
+   * The devices that have not synced since their person lost the right to write, and so do not know
+   * it.
+   */
+  readonly unawareDevices = new Set<PersonDevice>()
   roles: Roles = new Map()
   removed: readonly Person[] = []
   outsiders: readonly Outsider[] = []
@@ -102,23 +126,18 @@ export class RolesModel {
     this.outsiders = this.outsiders.filter(({ device }) => !person.devices.includes(device))
   }
 
-  shutOut(name: string, device: PersonDevice): void {
-    this.outsiders = [...this.outsiders, { name, device, itemCount: this.items.length }]
+  addOutsider(name: string, device: PersonDevice): void {
+    this.outsiders = [...this.outsiders, { name, device, firstForbiddenItem: this.items.length }]
   }
 
-  /** Takes the roles that a change has left, with all that follows from them. */
+  /** Takes the roles that a change has left, and updates the invitations, items and outsiders. */
   adopt(next: Roles): void {
     for (const [person, before] of this.roles) {
       const role = next.get(person)
       if (before === 'owner' && role !== 'owner') this.endInvitationsOf(person)
       if (canWrite(before) && !canWrite(role)) this.#stopWriter(person)
-      // A device that has missed her whole time as a viewer may still send its edits.
-      if (before === 'viewer' && canWrite(role))
-        for (const item of this.#itemsOf(person, 'is only listed'))
-          if (this.uninformed.has(item.device)) item.fate = 'arrives or is listed'
-      if (role !== undefined) continue
-      this.removed = [...this.removed, person]
-      for (const device of person.devices) this.shutOut(person.name, device)
+      if (before === 'viewer' && canWrite(role)) this.#resumeWriter(person)
+      if (role === undefined) this.#remove(person)
     }
     this.roles = next
   }
@@ -127,17 +146,38 @@ export class RolesModel {
     for (const each of this.invitations) each.isOpen &&= each.inviter !== inviter
   }
 
+  /**
+   * Ben loses the right to write. An item of his that no mailbox is known to have may not arrive
+   * any more.
+   */
   #stopWriter(person: Person): void {
     for (const item of this.#itemsOf(person, 'arrives'))
       if (!item.isInMailbox) item.fate = 'arrives or is listed'
-    for (const device of person.devices) this.uninformed.add(device)
+    for (const device of person.devices) this.unawareDevices.add(device)
+  }
+
+  /**
+   * Ada makes Ben a viewer, and later a member again. His tablet was off all that time, so it never
+   * learned that he could not write. It may send its old edits after all.
+   */
+  #resumeWriter(person: Person): void {
+    for (const item of this.#itemsOf(person, 'is only listed'))
+      if (this.unawareDevices.has(item.device)) item.fate = 'arrives or is listed'
+  }
+
+  #remove(person: Person): void {
+    this.removed = [...this.removed, person]
+    for (const device of person.devices) this.addOutsider(person.name, device)
   }
 
   #itemsOf(person: Person, fate: Fate): readonly Item[] {
     return this.items.filter(item => item.author === person && item.fate === fate)
   }
 
-  /** True if a device shows exactly these roles. Each id that a person has had must name her. */
+  /**
+   * True if a device shows exactly these roles. If Ada has had a second id since a lockout, her
+   * first id must still lead to her and her role.
+   */
   isShown(roles: Roles, { members, personOf }: GroupPeople): boolean {
     const roleOf = (id: string): Role | undefined => {
       const shown = members.find(member => member.id === personOf(id)?.id)
@@ -149,7 +189,10 @@ export class RolesModel {
     )
   }
 
-  /** Checks the items that a device of the group has at any time. */
+  /**
+   * Checks the items of a device in the group: none is forged, deleted or doubled. This holds at
+   * any time.
+   */
   checkInsider({ name }: Person, device: PersonDevice, texts: readonly string[]): void {
     for (const text of texts) {
       const item = this.items.find(each => each.text === text)
@@ -162,38 +205,58 @@ export class RolesModel {
       this.problems.push(`INVENTED: ${name} has an item twice`)
   }
 
+  /** Checks that an outsider has no item that others have added since it was shut out. */
   checkOutsider(
-    { name, device, itemCount }: Omit<Outsider, 'device'> & Partial<Outsider>,
+    { name, device, firstForbiddenItem }: Omit<Outsider, 'device'> & Partial<Outsider>,
     texts: readonly string[]
   ): void {
-    for (const item of this.items.slice(itemCount))
+    for (const item of this.items.slice(firstForbiddenItem))
       if (item.device !== device && texts.includes(item.text))
         this.problems.push(`UNWANTED: ${name} reads "${item.text}" from outside the group`)
   }
 
-  /** Checks a device after all devices have visited. `listed` has the unsent edits of them all. */
+  /**
+   * Checks the items (`texts`) and the `people` that one person's device shows, after all devices have
+   * visited. `listed` has the unsent edits of all devices.
+   */
   checkAtEnd(
     { name }: Person,
     texts: readonly string[],
     people: GroupPeople,
     listed: readonly string[]
   ): void {
-    for (const { text, author, peerId, fate, isAccepted } of this.items) {
-      const hasArrived = texts.includes(text)
-      if (hasArrived && !isAccepted && people.personOf(peerId)?.name !== author.name)
-        this.problems.push(`OUTDATED: ${name} does not know that ${author.name} wrote "${text}"`)
-      if (hasArrived || ['is deleted', 'may be lost', 'is lost'].includes(fate)) continue
-      if (fate === 'arrives') this.problems.push(`VANISHED: ${name} lacks "${text}"`)
-      else if (!listed.includes(text))
-        this.problems.push(`VANISHED: ${author.name} is not told that "${text}" never arrived`)
-    }
+    for (const item of this.items)
+      if (texts.includes(item.text)) this.#checkAuthor(name, item, people)
+      else this.#checkMayBeMissing(name, item, listed)
     const hasNames = this.people.every(each => people.personOf(each.ids[0])?.name === each.name)
     if (!this.isShown(this.roles, people) || !hasNames)
-      this.problems.push(`OUTDATED: ${name} lists ${shownText(people)}, not ${textOf(this.roles)}`)
+      this.problems.push(
+        `OUTDATED: ${name} lists ${shownText(people)}, not ${rolesText(this.roles)}`
+      )
+  }
+
+  #checkAuthor(
+    reader: string,
+    { text, author, peerId, isAccepted }: Item,
+    people: GroupPeople
+  ): void {
+    if (!isAccepted && people.personOf(peerId)?.name !== author.name)
+      this.problems.push(`OUTDATED: ${reader} does not know that ${author.name} wrote "${text}"`)
+  }
+
+  #checkMayBeMissing(
+    reader: string,
+    { text, author, fate }: Item,
+    listed: readonly string[]
+  ): void {
+    if (fate === 'is deleted' || fate === 'may be lost' || fate === 'is lost') return
+    if (fate === 'arrives') this.problems.push(`VANISHED: ${reader} lacks "${text}"`)
+    else if (!listed.includes(text))
+      this.problems.push(`VANISHED: ${author.name} is not told that "${text}" never arrived`)
   }
 }
 
-export function textOf(roles: Roles): string {
+export function rolesText(roles: Roles): string {
   return Array.from(roles, ([{ name }, role]) => `${name} (${role})`).join(', ')
 }
 

@@ -1,7 +1,9 @@
 /**
- * A run in which a group has several owners and viewers, invites people, and locks thieves out. The
- * seed draws one story after the other. Devices crash within the stories' calls, relays go back in
- * time, and some pages are modified.
+ * A run in which a group has several owners and viewers, invites people, and locks thieves out.
+ *
+ * The run founds a group, plays random *stories*, and then checks the final state. A story is a short
+ * script, such as "Ada removes Ben while he has an unsent edit". Devices crash in the middle of its
+ * calls, relays are restored from backups, and removed people use modified clients.
  *
  * `roles-model.ts` says what must come of the stories, and `roles-stage.ts` has their common steps.
  */
@@ -45,8 +47,10 @@ import { canWrite, type Person } from './roles-model.ts'
 import { idOf, isRemoved, RolesStage } from './roles-stage.ts'
 import { visitAndEdit, visitOffline } from './visit-stories.ts'
 
-/** A step is one visit and one story. */
+/** Each 30 of `--ops` give one step of the run: a visit with an edit, and a story. */
 const operationsPerStep = 30
+/** If removals leave fewer people than this, guests come before the next story. */
+const peopleMin = 3
 
 type Story = (stage: RolesStage) => Promise<unknown>
 
@@ -72,39 +76,45 @@ const stories: readonly Story[] = [
   visitOffline
 ]
 
-/** These stories take up what earlier ones have left, and do nothing if that is nothing. */
+/**
+ * These stories continue from earlier ones, such as by inviting a removed person again. If there is
+ * nothing to continue from, they do nothing.
+ */
 const sequels: readonly Story[] = [inviteAgain, handInEdits, tryOldInvitations, visitOffline]
 
 export async function simulateRoles(options: StoryOptions): Promise<SimulationResult> {
   const { operations, peers } = sizeOf(options)
   const world = new PeopleWorld(`roles ${options.seed}`, options.trace)
   const stage = new RolesStage(world)
-  const { model } = stage
-  const play = async (story: Story): Promise<void> => {
-    await story(stage)
-    await world.closeAll(stage.pick([1000, 1000, 1000, dayMs, 5 * dayMs]))
-  }
+  const { problems } = stage.model
   try {
-    await found(stage, Math.max(peers, 3))
-    for (
-      let done = 0;
-      done < operations && model.problems.length === 0;
-      done += operationsPerStep
-    ) {
-      while (model.people.length < 3 && model.problems.length === 0) await play(welcomeGuest)
-      await play(visitAndEdit)
-      await play(stage.pick(stories))
-      if (stage.oneIn(2)) await play(stage.pick(sequels))
-    }
-    if (model.problems.length === 0) await checkFinalState(stage)
+    await foundGroup(stage, Math.max(peers, peopleMin))
+    for (let done = 0; done < operations && problems.length === 0; done += operationsPerStep)
+      await playStep(stage)
+    if (problems.length === 0) await checkFinalState(stage)
   } catch (error) {
     stage.fail(`the run broke: ${reasonOf(error)}`)
   }
-  return resultOf(world, options, model.problems, stage.outcomes)
+  return resultOf(world, options, problems, stage.outcomes)
+}
+
+async function playStep(stage: RolesStage): Promise<void> {
+  const { model } = stage
+  while (model.people.length < peopleMin && model.problems.length === 0)
+    await play(stage, welcomeGuest)
+  await play(stage, visitAndEdit)
+  await play(stage, stage.pick(stories))
+  if (stage.oneIn(2)) await play(stage, stage.pick(sequels))
+}
+
+/** Plays a story, closes all pages, and lets a second or some days pass. */
+async function play(stage: RolesStage, story: Story): Promise<void> {
+  await story(stage)
+  await stage.world.closeAll(stage.pick([1000, 1000, 1000, dayMs, 5 * dayMs]))
 }
 
 /** The group begins with one owner, and with members who have come by its link. */
-async function found(stage: RolesStage, size: number): Promise<void> {
+async function foundGroup(stage: RolesStage, size: number): Promise<void> {
   const { world, model } = stage
   const relays = Array.from(
     { length: stage.pick([1, 1, 2]) },
@@ -118,53 +128,76 @@ async function found(stage: RolesStage, size: number): Promise<void> {
     device.add(link, role)
     link = device.group.invite
     await world.visit(device)
-    const more = count < size && stage.oneIn(2) ? [await world.link(device)] : []
-    model.admit({ name, ids: [idOf(device)], devices: [device, ...more] }, role)
+    const linked = count < size && stage.oneIn(2) ? [await world.link(device)] : []
+    model.admit({ name, ids: [idOf(device)], devices: [device, ...linked] }, role)
   }
   const [founder] = model.people as readonly [Person]
-  const device = await stage.deviceOf(founder)
+  const device = await stage.openAppOf(founder)
   await stage.arrive(founder, device)
-  await stage.learn(device, [model.roles])
+  await stage.checkAndAdoptRoles(device, [model.roles])
   await world.closeAll(1000)
 }
 
 async function checkFinalState(stage: RolesStage): Promise<void> {
-  const { world, model } = stage
+  const { model } = stage
   await tryOldInvitations(stage)
   const owner = stage.pick(model.owners)
-  const ownerDevice = await stage.deviceOf(owner)
+  const ownerDevice = await stage.openAppOf(owner)
+  // The owner's first visit finishes what crashes have left half done. Her second gets the last edits.
   await stage.visit(owner, ownerDevice)
   for (const person of model.people)
-    for (const device of person.devices) {
-      const peer = await stage.arrive(person, device)
-      if (
-        isRemoved(device) ||
-        isReadOnly(device.group.invite) === canWrite(model.roles.get(person))
-      )
-        stage.fail(`OUTDATED: a device of ${person.name} does not have her role`)
-      else if (canWrite(model.roles.get(person))) await stage.edit(person, device, peer)
-      await world.cluster.run(1000)
-      device.crash()
-    }
+    for (const device of person.devices) await checkRoleAndEdit(stage, person, device)
   await stage.visit(owner, ownerDevice)
   await checkOutsiders(stage, ownerDevice)
   const listed = await unsentTexts(stage)
-  for (const person of model.people) {
-    const device = stage.pick(person.devices)
-    const texts = await world.itemsOf(await stage.arrive(person, device))
-    model.checkAtEnd(person, texts, await device.people(), listed)
-    if (model.roles.get(person) !== 'owner') {
-      const removal = device.person.remove(device.group.id, owner.ids[0])
-      await stage.expectRefusal(removal, 'ERR_FORBIDDEN', `${person.name} removes an owner`)
-    }
-    checkSecrets(stage, person, device, ownerDevice)
-    device.crash()
-    stage.note('checked', person)
-  }
+  for (const person of model.people)
+    await checkPerson(stage, person, listed, { owner, ownerDevice })
   await checkStolenKeyrings(stage, ownerDevice)
 }
 
-/** Each outsider visits, and tries to write. No key that she may have opens the newest roster. */
+/** A viewer's device must have the read-only link. Any other must have the full link, and adds an item. */
+async function checkRoleAndEdit(
+  stage: RolesStage,
+  person: Person,
+  device: PersonDevice
+): Promise<void> {
+  const peer = await stage.arrive(person, device)
+  const mayWrite = canWrite(stage.model.roles.get(person))
+  const hasFullLink = !isReadOnly(device.group.invite)
+  if (isRemoved(device) || hasFullLink !== mayWrite)
+    stage.fail(`OUTDATED: a device of ${person.name} does not have her role`)
+  else if (mayWrite) await stage.edit(person, device, peer)
+  await stage.world.cluster.run(1000)
+  device.crash()
+}
+
+/** One of a person's devices must show what the model has, and be able to do no more than her role allows. */
+async function checkPerson(
+  stage: RolesStage,
+  person: Person,
+  listed: readonly string[],
+  { owner, ownerDevice }: { readonly owner: Person; readonly ownerDevice: PersonDevice }
+): Promise<void> {
+  const { world, model } = stage
+  const device = stage.pick(person.devices)
+  const texts = await world.itemsOf(await stage.arrive(person, device))
+  model.checkAtEnd(person, texts, await device.people(), listed)
+  if (model.roles.get(person) !== 'owner') {
+    const removal = device.person.remove(device.group.id, owner.ids[0])
+    await stage.expectRefusal(removal, 'ERR_FORBIDDEN', `${person.name} removes an owner`)
+  }
+  checkSecrets(stage, person, device, ownerDevice)
+  device.crash()
+  stage.record('checked', person)
+}
+
+/**
+ * Each outsider visits, and tries to write. She must read nothing new, and must be told that she is
+ * out.
+ *
+ * A modified client would ignore that message, so her keys are checked too. The newest roster, as
+ * the owner's device has it, must open with none of them, nor with the key in any invitation.
+ */
 async function checkOutsiders(stage: RolesStage, { group }: PersonDevice): Promise<void> {
   const { world, model } = stage
   const roster = rosterOf(group)
@@ -188,25 +221,31 @@ async function checkOutsiders(stage: RolesStage, { group }: PersonDevice): Promi
   }
 }
 
-/** A modified page can use whatever its device has stored. */
+/**
+ * A modified client can use whatever its device has stored. So a viewer's records must not contain
+ * the full link's secret, and only an owner's may contain the key that signs rosters.
+ */
 function checkSecrets(
   stage: RolesStage,
   person: Person,
   { records }: PersonDevice,
-  { group }: PersonDevice
+  { group: groupAtOwner }: PersonDevice
 ): void {
-  const [stored, role] = [JSON.stringify(records), stage.model.roles.get(person)]
-  if (role === 'viewer' && stored.includes(group.invite.secret))
+  const stored = JSON.stringify(records)
+  const role = stage.model.roles.get(person)
+  if (role === 'viewer' && stored.includes(groupAtOwner.invite.secret))
     stage.fail(`UNWANTED: ${person.name} is a viewer, and has the link that writes`)
-  if (role !== 'owner' && stored.includes(ownersKeyOf(group)?.seed ?? 'no key'))
+  if (role !== 'owner' && stored.includes(ownersKeyOf(groupAtOwner)?.seed ?? 'no key'))
     stage.fail(`UNWANTED: ${person.name} is no owner, and has the key that signs rosters`)
 }
 
 /** Resolves to the edits that the devices list as unsent. */
 async function unsentTexts({ world, model }: RolesStage): Promise<readonly string[]> {
-  const inDoubt = model.items.filter(({ fate }) => fate.endsWith('listed'))
+  const mayBeListed = model.items.filter(
+    ({ fate }) => fate === 'is only listed' || fate === 'arrives or is listed'
+  )
   const texts: string[] = []
-  for (const device of new Set(inDoubt.map(item => item.device))) {
+  for (const device of new Set(mayBeListed.map(item => item.device))) {
     const { edits } = await world.settled(editCalls(device.app.host).unsentEdits(device.group.id))
     texts.push(...edits.flatMap(({ text }) => text ?? []))
     device.crash()

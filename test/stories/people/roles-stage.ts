@@ -1,6 +1,13 @@
 /**
- * The steps that the stories of a run with roles share (`roles-run.ts`). Each step acts in the world
- * of devices and relays, and keeps the model in step.
+ * The steps that the stories of a run with roles share (`roles-run.ts`). Each step does something in
+ * the simulated `world` of devices and relays, and records the same in the reference `model`.
+ *
+ * Three words come from the product (`src/groups/people/README.md`):
+ *
+ * - A group's *link* is its invite, with the secret that opens its data. When Ada removes Ben, the
+ *   group gets a new link, and the devices of those who stay *move* to it.
+ * - The *roster* is the signed document at the relays that gives each member the newest link.
+ * - A *keyring* shares one person's keys and groups among her devices.
  */
 import { isStoreError } from '../../../src/dynamo/core/errors.ts'
 import type { Invite } from '../../../src/store/api/invite.ts'
@@ -10,41 +17,55 @@ import { membershipOf, ownIdIn } from '../../../src/groups/people/records/member
 import { oneOf } from '../devices/habits.ts'
 import { isRefusedByMove } from '../links/link-device.ts'
 import { visitMs, type PeopleWorld } from './people-world.ts'
+import type { GroupPeople } from '../../../src/groups/api/people.ts'
 import type { PersonDevice } from './person-device.ts'
 import {
   canWrite,
   RolesModel,
   shownText,
-  textOf,
+  rolesText,
   type Fate,
   type Item,
   type Person,
   type Roles
 } from './roles-model.ts'
 
-/** A crash comes within one of these times, so that it meets the steps of short and long calls. */
+/**
+ * A crash comes at a random moment within one of these times. The short time hits the steps of a
+ * quick call, and the long time reaches the last steps of a slow one.
+ */
 const crashWithinMs = [150, 700, 1500]
 
-export const page = 'https://app.example'
+/** The address of the app, which invitations and device links begin with. */
+export const pageUrl = 'https://app.example'
 
+/** The id that the person who uses this device has in the group. */
 export const idOf = ({ group }: PersonDevice): string => ownIdIn(group) ?? ''
+
+/** True once this device has learned that its person was removed from the group. */
 export const isRemoved = ({ group }: PersonDevice): boolean =>
   membershipOf(group).link.isRemoved === true
 
 export class RolesStage {
   readonly world: PeopleWorld
   readonly model: RolesModel = new RolesModel()
+  /** How often each step has happened, for the report. */
   readonly outcomes: Record<string, number> = {}
   /**
-   * The links that somebody has had who must not write any more, by their clusters. Each has the
-   * number of items that there were when it was replaced.
+   * The replaced links that somebody knows who must not write any more. The key is the link's
+   * cluster. The value is the index of the first item that was added after the link was replaced.
    */
   readonly leakedLinks = new Map<string, number>()
   /** The device links that a thief may have found on a phone. */
   readonly stolenLinks: string[] = []
-  /** True if an invitation may offer a replaced link, because no owner has finished the change. */
+  /**
+   * True while an open invitation may still offer a replaced link. Only an owner can renew an
+   * invitation. So if Ada steps down as an owner, which replaces the link, the invitations stay
+   * outdated until Ben, another owner, visits.
+   */
   mayOfferOldLink = false
-  readonly #links: Invite[] = []
+  /** The links that the group has had since somebody last lost the right to write. */
+  readonly #linksSinceLastLeak: Invite[] = []
   #names = 0
 
   constructor(world: PeopleWorld) {
@@ -63,7 +84,8 @@ export class RolesStage {
     return `person ${++this.#names}`
   }
 
-  note(what: string, { name }: Pick<Person, 'name'>, detail?: string): void {
+  /** Counts a step for the report, and writes it to the trace. */
+  record(what: string, { name }: Pick<Person, 'name'>, detail?: string): void {
     const { trace, time } = this.world.cluster
     this.outcomes[`roles: ${what}`] = (this.outcomes[`roles: ${what}`] ?? 0) + 1
     trace.add(time.nowMs, '', `APP ${name}: ${what}${detail === undefined ? '' : ` (${detail})`}`)
@@ -73,21 +95,28 @@ export class RolesStage {
     this.model.problems.push(problem)
   }
 
-  /** Opens the app on one of a person's devices, as far as the keyring. Her group is not open yet. */
-  async deviceOf(person: Person): Promise<PersonDevice> {
+  /**
+   * Opens the app on a random device of a person, and syncs her keyring. It does not open her
+   * group.
+   */
+  async openAppOf(person: Person): Promise<PersonDevice> {
     const device = this.pick(person.devices)
     await this.world.settled(device.person.syncKeyring('always'))
     return device
   }
 
-  /** A whole visit, after which the page stays open. */
+  /**
+   * Opens the group on a device, lets it sync, and checks the items that it then has. The page
+   * stays open.
+   */
   async arrive(person: Person, device: PersonDevice): Promise<Peer> {
     const { world, model } = this
     const peer = await world.arrive(device)
     if (!model.roles.has(person) || isRemoved(device)) return peer
-    model.uninformed.delete(device)
+    model.unawareDevices.delete(device)
     model.checkInsider(person, device, await world.itemsOf(peer))
     if (model.roles.get(person) === 'owner') {
+      // An owner's visit lists the guests who have come, and renews the open invitations.
       model.unseenGuests.clear()
       this.mayOfferOldLink = false
     }
@@ -97,17 +126,21 @@ export class RolesStage {
     return peer
   }
 
+  /** Does what `arrive` does, and then closes the page. */
   async visit(person: Person, device = this.pick(person.devices)): Promise<void> {
     await this.arrive(person, device)
     device.crash()
   }
 
-  /** Adds an item. Resolves to `undefined` if the peer has just stopped for a new link. */
+  /**
+   * Adds an item, and tells the model what must become of it. Resolves to `undefined` if the write
+   * was refused because the device has just moved to a new link, which stops the old link's peer.
+   */
   async edit(
     author: Person,
     device: PersonDevice,
     peer: Peer,
-    fate: Fate = this.model.uninformed.has(device) ? 'arrives or is listed' : 'arrives'
+    fate: Fate = this.model.unawareDevices.has(device) ? 'arrives or is listed' : 'arrives'
   ): Promise<Item | undefined> {
     const { items } = this.model
     const text = `item ${items.length}`
@@ -119,11 +152,14 @@ export class RolesStage {
     }
     const item = { text, author, device, peerId: peer.peerId, fate, isInMailbox: false }
     items.push(item)
-    this.note('edited', author, text)
+    this.record('edited', author, text)
     return item
   }
 
-  /** Makes an edit that reaches no relay, if the device has a link that writes. */
+  /**
+   * Adds an item while no relay answers, and closes the page. A device with a read-only link adds
+   * nothing.
+   */
   async editOffline(author: Person, device: PersonDevice, fate?: Fate): Promise<Item | undefined> {
     if (isReadOnly(device.group.invite)) return undefined
     const item = await this.edit(author, device, await this.world.offline(device), fate)
@@ -131,8 +167,11 @@ export class RolesStage {
     return item
   }
 
-  /** Lets the calls end, or in half of the cases crashes all devices. Resolves to false after a crash. */
-  async survives(calls: Promise<unknown>, what: string, who: Person): Promise<boolean> {
+  /**
+   * In half of the cases, waits for `calls` and resolves to true. Otherwise it crashes all devices
+   * at a random moment, and resolves to false. The calls may then have taken effect or not.
+   */
+  async finishOrCrash(calls: Promise<unknown>, what: string, who: Person): Promise<boolean> {
     const { world } = this
     if (this.oneIn(2)) return world.settled(calls).then(() => true)
     let failure: { readonly error: unknown } | undefined
@@ -140,19 +179,22 @@ export class RolesStage {
     await world.cluster.run(world.random.below(this.pick(crashWithinMs)))
     if (failure !== undefined) throw failure.error
     await world.closeAll(1000)
-    this.note(`crashed in ${what}`, who)
+    this.record(`crashed in ${what}`, who)
     return false
   }
 
-  /** Starts a call a little later, so that it meets each step of a call that is under way. */
-  async soon<Result>(call: () => Promise<Result>): Promise<Result> {
+  /**
+   * Starts a call after up to 400 ms. Over many seeds, two calls that race then meet at each of
+   * their steps.
+   */
+  async afterRandomDelay<Result>(call: () => Promise<Result>): Promise<Result> {
     const { cluster, random } = this.world
     const delayMs = random.below(this.pick([1, 100, 400]))
     await new Promise<void>(resolve => cluster.time.after(delayMs, resolve))
     return call()
   }
 
-  /** Fails unless the call is refused with this code. */
+  /** Reports `what` as a problem if the call succeeds. It must fail with this error code. */
   async expectRefusal(call: Promise<unknown>, code: string, what: string): Promise<void> {
     try {
       await this.world.settled(call)
@@ -163,60 +205,85 @@ export class RolesStage {
   }
 
   /**
-   * Reads the roles at a device that is up to date. They must be one of the `allowed` results, which
-   * the model then takes. `lockedOut` is a person who has just got a new id.
+   * Checks that an up-to-date device shows one of the `allowed` sets of roles, and gives that set to
+   * the model. Several sets are allowed after a crash or a race: if Ada's page crashes while she
+   * removes Ben, then Ben may be removed or not. `lockedOut` is a person who has just locked her
+   * thief out, and so has a new id.
    */
-  async learn(device: PersonDevice, allowed: readonly Roles[], lockedOut?: Person): Promise<void> {
+  async checkAndAdoptRoles(
+    device: PersonDevice,
+    allowed: readonly Roles[],
+    lockedOut?: Person
+  ): Promise<void> {
     const { model } = this
     const people = await device.people()
-    // An invitation ends with its inviter's role, even if a guest has claimed it unseen.
-    const withoutEnded = (roles: Roles): Roles =>
-      new Map(
-        [...roles].filter(([person]) => {
-          const inviter = model.unseenGuests.get(person)
-          const hasEnded = inviter && (inviter === lockedOut || roles.get(inviter) !== 'owner')
-          return !hasEnded || people.personOf(person.ids[0])?.isMember === true
-        })
-      )
-    const shown = allowed.map(withoutEnded).find(roles => model.isShown(roles, people))
+    const shown = allowed
+      .map(roles => this.#withoutDroppedGuests(roles, people, lockedOut))
+      .find(roles => model.isShown(roles, people))
     if (shown === undefined) {
-      const right = allowed.map(textOf).join(' or ')
+      const right = allowed.map(rolesText).join(' or ')
       this.fail(`OUTDATED: the group has ${shownText(people)}, not ${right}`)
       throw new Error('the model cannot follow the group')
     }
     const hasLostWriter = model.people.some(
       person => canWrite(model.roles.get(person)) && !canWrite(shown.get(person))
     )
-    if (hasLostWriter || lockedOut !== undefined)
-      for (const { cluster } of this.#links.splice(0))
-        this.leakedLinks.set(cluster, model.items.length)
+    if (hasLostWriter || lockedOut !== undefined) this.#markLinksAsLeaked()
     model.adopt(shown)
     model.unseenGuests.clear()
-    this.#links.push(device.group.invite)
+    this.#linksSinceLastLeak.push(device.group.invite)
   }
 
   /**
-   * If the device still has a leaked link, a modified page waits there, in the mailbox and as a peer,
-   * and forges an item. Resolves to a check of what that page has read.
+   * Leaves out the guests whom the group has dropped, and was allowed to drop.
+   *
+   * Ada invites Ben, and Ben claims the invitation. Before any owner has seen him, Ada stops being an
+   * owner, or locks a stolen phone out. The claim may be Ada's own or her thief's, so it need not count.
    */
-  async ambush(device: PersonDevice): Promise<() => Promise<void>> {
+  #withoutDroppedGuests(roles: Roles, people: GroupPeople, lockedOut: Person | undefined): Roles {
+    const isDropped = (guest: Person): boolean => {
+      const inviter = this.model.unseenGuests.get(guest)
+      if (inviter === undefined) return false
+      const hasInvitationEnded = inviter === lockedOut || roles.get(inviter) !== 'owner'
+      return hasInvitationEnded && people.personOf(guest.ids[0])?.isMember !== true
+    }
+    return new Map([...roles].filter(([person]) => !isDropped(person)))
+  }
+
+  #markLinksAsLeaked(): void {
+    for (const { cluster } of this.#linksSinceLastLeak.splice(0))
+      this.leakedLinks.set(cluster, this.model.items.length)
+  }
+
+  /**
+   * Sets a trap for a device that still has a leaked link. Ada has removed Ben, and Cy's device has
+   * not heard of it. Ben opens the old link in a modified client, refills its mailbox, forges an
+   * item, and waits there as a peer. Cy's device must neither take his item nor give him a new one.
+   *
+   * Resolves to a function that checks what the intruder has read. If the link has not leaked,
+   * nobody intrudes, and that function checks nothing.
+   */
+  async startIntruder(device: PersonDevice): Promise<() => Promise<void>> {
     const { world, model } = this
     const { invite } = device.group
-    const itemCount = this.leakedLinks.get(invite.cluster)
-    if (itemCount === undefined || isReadOnly(invite)) return async () => undefined
-    const intruder = { name: 'a modified page', itemCount }
+    const firstForbiddenItem = this.leakedLinks.get(invite.cluster)
+    if (firstForbiddenItem === undefined || isReadOnly(invite)) return async () => undefined
+    const intruder = { name: 'a modified page', firstForbiddenItem }
     const modified = world.newPlainPage()
     world.cluster.network.introduce([modified.hostOf(invite), device.host])
     const peer = await modified.open(invite)
     await world.settled(peer.refillMailbox())
     await world.add(peer, `forged after item ${model.items.length}`)
     await world.cluster.run(visitMs / 4)
-    this.note('waited under an old link', intruder)
+    this.record('waited under an old link', intruder)
     return async () => model.checkOutsider(intruder, await world.itemsOf(peer))
   }
 
-  /** Returns a function that takes all relays back to this moment. */
-  backUp(): () => Promise<void> {
+  /**
+   * Takes a snapshot of each relay's disk. Returns a function that closes all pages, and restores
+   * those snapshots.
+   */
+  backUpRelays(): () => Promise<void> {
     const { world } = this
     const disks = Array.from(world.relays.values(), relay => ({ relay, disk: relay.snapshot() }))
     return async () => {

@@ -1,27 +1,45 @@
-/** The stories in which somebody opens the app, of a run with roles (`roles-run.ts`). */
+/** The stories of a run with roles (`roles-run.ts`) in which somebody just opens the app and edits. */
 import { isReadOnly } from '../../../src/store/peer/derived-invites.ts'
 import { visitMs } from './people-world.ts'
+import type { PersonDevice } from './person-device.ts'
 import type { Person } from './roles-model.ts'
 import { isRemoved, type RolesStage } from './roles-stage.ts'
 
-/** A writer edits, in a visit that may be short or offline. A viewer's edit is refused. */
+/** Somebody opens the app, and adds an item. If she is a viewer, that must be refused. */
 export async function visitAndEdit(
   stage: RolesStage,
   person: Person = stage.pick(stage.model.people)
 ): Promise<void> {
-  const { world, model } = stage
   const device = stage.pick(person.devices)
-  if (model.roles.get(person) === 'viewer') {
-    const edit = (await stage.arrive(person, device)).put(['items', 'forged'], null, 'of a viewer')
-    await stage.expectRefusal(edit, 'ERR_READ_ONLY', `${person.name} writes as a viewer`)
-    return stage.note('read as a viewer', person)
-  }
-  // A device learns only online that its person may write again.
+  if (stage.model.roles.get(person) === 'viewer') await editAsViewer(stage, person, device)
+  else await editAsWriter(stage, person, device)
+}
+
+async function editAsViewer(
+  stage: RolesStage,
+  person: Person,
+  device: PersonDevice
+): Promise<void> {
+  const peer = await stage.arrive(person, device)
+  const edit = peer.put(['items', 'forged'], null, 'of a viewer')
+  await stage.expectRefusal(edit, 'ERR_READ_ONLY', `${person.name} writes as a viewer`)
+  stage.record('read as a viewer', person)
+}
+
+/** Some relays may be away, an intruder may wait, and the page may close before the item is sent. */
+async function editAsWriter(
+  stage: RolesStage,
+  person: Person,
+  device: PersonDevice
+): Promise<void> {
+  const { world } = stage
+  // Ben was a viewer or was removed, and may write again. His device must sync once to learn that.
   if (isReadOnly(device.group.invite) || isRemoved(device)) await stage.visit(person, device)
-  const checkIntruder = await stage.ambush(device)
+  const checkIntruder = await stage.startIntruder(device)
   for (const relay of world.relays.values()) relay.isAway = stage.oneIn(4)
   await stage.edit(person, device, await device.open())
-  await world.cluster.run(stage.pick([0, world.random.below(visitMs / 4), visitMs, visitMs]))
+  const staysMs = stage.pick([0, world.random.below(visitMs / 4), visitMs, visitMs])
+  await world.cluster.run(staysMs)
   await checkIntruder()
   for (const relay of world.relays.values()) relay.isAway = false
   device.crash()
