@@ -1,6 +1,9 @@
 /**
- * A simulated device in a group whose invite link gets replaced. Each link has a cluster of its
- * own, and each storage of the device is named after one such cluster.
+ * A simulated device in a group whose invite link gets replaced.
+ *
+ * Each link is a cluster of its own, so the device can have several storages, each named after one
+ * cluster. In the simulator a disk belongs to a peer of the `Cluster`. So each storage gets such a
+ * simulated peer, its *host*, on which this class starts the real peer.
  */
 import { assert, isStoreError } from '../../../src/dynamo/core/errors.ts'
 import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
@@ -18,10 +21,9 @@ export class LinkDevice {
   readonly #cluster: Cluster
   readonly #mailboxes: MailboxAccess
   readonly #isDurable: boolean
-  /**
-   * The key of both maps is the name of a storage. Each storage has a simulated host of its own.
-   */
+  /** By the name of a storage: its host. */
   readonly #hosts = new Map<string, PeerId>()
+  /** By the name of a storage: the peer that runs on it now. */
   readonly #peers = new Map<string, Promise<Peer>>()
 
   constructor(cluster: Cluster, connect: MailboxAccess['connect'], isDurable = false) {
@@ -30,6 +32,9 @@ export class LinkDevice {
     this.#isDurable = isDurable
   }
 
+  /**
+   * Returns the host of a link's storage. The first call for a link adds one, with an empty disk.
+   */
   hostOf({ cluster }: Pick<Invite, 'cluster'>): PeerId {
     const profile = { durable: this.#isDurable, isEntrance: false, hasTabs: true }
     const host =
@@ -50,7 +55,10 @@ export class LinkDevice {
     return moveGroupWith(this.#createPeer, this.#optionsOf(from), to)
   }
 
-  /** Starts a peer that nobody shares. The storage's last peer must have stopped. */
+  /**
+   * Starts a new peer on the storage that the options name. The storage's last peer must have
+   * stopped.
+   */
   restart({ storage, ...options }: PeerOptions): Promise<Peer> {
     assert(typeof storage === 'string', 'a simulated storage has no name')
     const named = { cluster: storage }
@@ -64,7 +72,10 @@ export class LinkDevice {
     this.#peers.clear()
   }
 
-  /** A peer that runs already is shared, as among tabs. */
+  /**
+   * Starts a peer on a storage. If one runs there already, the caller shares it, as a second tab
+   * does.
+   */
   readonly #createPeer = (options: PeerOptions, storage = options.cluster): Promise<Peer> => {
     const peer =
       this.#peers.get(storage) ??

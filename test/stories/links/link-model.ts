@@ -8,9 +8,15 @@ import type { Peer } from '../../../src/store/api/peer.ts'
 import { counter } from '../../../src/store/crdt/data-types.ts'
 
 const keys = 'abcdefghijklmnop'.split('')
-/** Edits drift through the keys, because a later put would hide that a delete was lost. */
+/**
+ * Edits use a window of four keys, which moves on by one key after every four puts. If all keys
+ * stayed in use, a later put of a key would hide that its delete had been lost.
+ */
 const drift = { keysInUse: 4, putsPerKey: 4 } as const
-/** A crash right after such a write finds it in the outbox. */
+/**
+ * A write resolves once it is in the device's outbox, so it also succeeds offline, and outlasts a
+ * crash.
+ */
 const savedHere = { until: 'saved here' } as const
 
 export interface Contents {
@@ -33,7 +39,11 @@ export class LinkModel {
   /** Each put has a text of its own, which stays until somebody has read and replaced it. */
   readonly #texts = new Set<string>()
 
-  /** Makes an increment, a put or a delete, and describes it. One that rejects must not count. */
+  /**
+   * Makes an increment, a put or a delete, and describes it for the trace. The model records an
+   * edit only after its call has resolved, so an edit that is refused must leave no trace in the
+   * group.
+   */
   async edit(peer: Peer, random: Prng): Promise<string> {
     if (random.below(3) === 0) {
       await countsOf(peer).update('likes', (count = 0) => count + 1, savedHere)
@@ -50,6 +60,10 @@ export class LinkModel {
     return `replaces [${texts.join()}] by ${text ?? 'nothing'}`
   }
 
+  /**
+   * Compares what somebody has with the model. `texts` is sorted, so a text that is there twice
+   * follows itself.
+   */
   problemsOf(name: string, { count, texts }: Contents): readonly string[] {
     const lost = [...this.#texts].filter(text => !texts.includes(text))
     const extra = texts.filter((text, at) => !this.#texts.has(text) || texts[at - 1] === text)

@@ -54,7 +54,7 @@ class LinkRun {
   readonly #model = new LinkModel()
   readonly #members: readonly Person[]
   readonly #viewer: Person
-  /** She has every old link, and is online while a member moves away from it. */
+  /** A removed member. She knows every old link, and is online there while a member moves away. */
   readonly #removed: Person
   /** The hosts that must send nothing now, to a peer or to a mailbox. */
   readonly #mustBeSilent = new Set<PeerId>()
@@ -126,13 +126,13 @@ class LinkRun {
     const [old] = member.links
     if (old !== undefined && old !== this.#latest && random.below(2) === 0)
       await this.#moveWithFaults(member, old)
-    // She may open the latest link without having accepted it.
-    else
-      await this.#editUnder(
-        member,
-        random.below(6) === 0 ? this.#latest : oneOf(random, member.links)
-      )
+    else await this.#editUnder(member, this.#drawLinkToEdit(member))
     await this.#closeAll(oneOf(random, [10_000, dayMs, 60 * dayMs]))
+  }
+
+  /** Mostly a link that the member has data under. Sometimes she opens the latest before she has moved. */
+  #drawLinkToEdit({ links }: Person): Invite {
+    return this.#random.below(6) === 0 ? this.#latest : oneOf(this.#random, links)
   }
 
   /** A member edits in the group of this link. If she is online, a friend or the viewer may join. */
@@ -146,15 +146,18 @@ class LinkRun {
       isOnline && member.links[0] === this.#latest ? await this.#openViewer() : undefined
     for (let left = 1 + random.below(operationsPerVisit); left > 0; left--)
       await this.#edit(member, peer)
-    // Having drawn herself as the friend, she is the only writer, so the viewer must match her.
+    // If the draw has made the member her own friend, nobody else writes. Only then must the viewer
+    // show exactly what the member has.
     const isAlone = friend === member
-    if (viewer !== undefined && isAlone) await this.#checkLive(viewer, peer)
+    if (viewer !== undefined && isAlone) await this.#checkViewerFollows(viewer, peer)
     else await this.#cluster.run(oneOf(random, [0, 0, 50, syncMs, 2 * tombstoneGraceMsMin]))
   }
 
   /**
-   * Moves a member's data to the latest link. Meanwhile another tab may go on editing under the old
-   * link, and the device may crash.
+   * Moves Ada's data from an old link to the latest. Ben, who was removed, is online under the old
+   * link, and Ada's old storage must send him nothing. In a third of the moves, a second tab of
+   * Ada's goes on editing under the old link, and so may send. Independently, a third are cut short
+   * within 150 ms.
    */
   async #moveWithFaults(member: Person, old: Invite): Promise<void> {
     const random = this.#random
@@ -175,10 +178,14 @@ class LinkRun {
     this.#recordOutcome(member, hasMoved ? 'link: moved' : 'link: crashed in a move')
   }
 
+  /**
+   * Every member moves to the latest link and syncs. Then each of them, and the viewer, must match
+   * the model.
+   */
   async #checkFinalState(): Promise<void> {
     this.#relay.isAway = false
     for (const member of this.#members) {
-      await this.#accept(member, this.#latest)
+      await this.#moveAllTo(member, this.#latest)
       await this.#cluster.run(syncMs)
       await this.#closeAll(dayMs)
     }
@@ -194,7 +201,8 @@ class LinkRun {
     }
   }
 
-  async #checkLive(viewer: Peer, member: Peer): Promise<void> {
+  /** The viewer must show a member's edits within `syncMs`, and must be unable to write. */
+  async #checkViewerFollows(viewer: Peer, member: Peer): Promise<void> {
     await this.#cluster.run(syncMs)
     const both = await settled(this.#cluster, Promise.all([viewer, member].map(contentsOf)))
     const [shown, written] = both.map(contents => JSON.stringify(contents))
@@ -203,7 +211,10 @@ class LinkRun {
     this.#recordOutcome(this.#viewer, 'checked: a live viewer')
   }
 
-  /** False if the edit is refused, which only a viewer's and one under an old link may be. */
+  /**
+   * Resolves to false if the edit is refused. That is allowed only for the viewer, and under an old
+   * link.
+   */
   async #edit(person: Person, peer: Peer): Promise<boolean> {
     try {
       const what = await settled(this.#cluster, this.#model.edit(peer, this.#random))
@@ -219,10 +230,11 @@ class LinkRun {
   #openViewer(): Promise<Peer> {
     const link = readOnlyInvite(this.#latest)
     this.#mustBeSilent.add(this.#viewer.device.hostOf(link))
-    return this.#accept(this.#viewer, link)
+    return this.#moveAllTo(this.#viewer, link)
   }
 
-  async #accept(person: Person, link: Invite): Promise<Peer> {
+  /** Moves the data of all the person's other links to this one, without faults. */
+  async #moveAllTo(person: Person, link: Invite): Promise<Peer> {
     const peer = await person.device.open(link)
     for (const old of person.links)
       if (old.cluster !== link.cluster)
@@ -236,6 +248,9 @@ class LinkRun {
     return person.device.open(link)
   }
 
+  /**
+   * Lets two people find each other as peers under a link, and opens it on the device of `other`.
+   */
   async #meet(member: Person, other: Person, link: Invite): Promise<void> {
     this.#cluster.network.introduce([member, other].map(({ device }) => device.hostOf(link)))
     await other.device.open(link)
@@ -248,7 +263,10 @@ class LinkRun {
     await this.#cluster.run(gapMs)
   }
 
-  /** Her device reaches the relay through a wrapper, which checks each attempt to send. */
+  /**
+   * The person's device reaches the relay through a wrapper, which reports each attempt to send
+   * while its host is in `#mustBeSilent`.
+   */
   #newPerson(name: string, link: Invite, isDurable = false): Person {
     const connect = (host: PeerId, _relay: string, mailboxId: string): RemoteMailbox => {
       const port = this.#relay.mailbox(mailboxId)
@@ -257,7 +275,8 @@ class LinkRun {
         return port.append(segment)
       }
       const list: RemoteMailbox['list'] = knownDigest => {
-        // A member who lists is about to append, although a quick move may end before that.
+        // A member lists a mailbox before she appends. A quick move may end between the two, so
+        // listing already counts as sending. A viewer may list, because that is how she reads.
         if (!isReadOnly(link)) this.#checkMaySend(host)
         return port.list(knownDigest)
       }

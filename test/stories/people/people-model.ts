@@ -1,6 +1,7 @@
 /**
  * The reference model of a simulation in which people join a group and are removed
- * (`people-run.ts`): who must have which item, and who must not.
+ * (`people-run.ts`): who must have which item, and who must not. An *item* is one edit: a text that
+ * is put once, under a key of its own.
  */
 import type { Invite } from '../../../src/store/api/invite.ts'
 import type { GroupPeople } from '../../../src/groups/api/people.ts'
@@ -14,9 +15,9 @@ export interface Member {
 
 export interface Removal {
   readonly member: Member
-  /** All the links that she has had. */
+  /** The links that the group had before this removal, all of which the removed member may know. */
   readonly links: readonly Invite[]
-  /** How many items had been added when she was removed. */
+  /** How many items had been added at the removal. The removed member must read no later one. */
   readonly itemCount: number
 }
 
@@ -42,6 +43,9 @@ export class PeopleModel {
     this.removals.push({ member, links: [...links], itemCount: this.items.length })
   }
 
+  /**
+   * A member has only items that the model knows. Any other text is a forgery by a removed person.
+   */
   checkMember({ name }: Member, texts: readonly string[]): void {
     for (const text of texts)
       if (!this.items.some(item => item.text === text))
@@ -54,6 +58,11 @@ export class PeopleModel {
         this.problems.push(`UNWANTED: ${member.name} reads "${text}" after her removal`)
   }
 
+  /**
+   * After all devices have visited, a member has each item once, knows its writer, and lists the
+   * right members. If Ada has removed Ben, only those items of his are demanded that had reached a
+   * mailbox.
+   */
   checkAtEnd({ name }: Member, owner: Member, texts: readonly string[], people: GroupPeople): void {
     for (const { text, author, peerId, isInMailbox } of this.items) {
       const copies = texts.filter(each => each === text).length
@@ -67,10 +76,10 @@ export class PeopleModel {
       .map(each => `${each.name}${each.isOwner ? ' (owner)' : ''}`)
       .toSorted()
       .join()
-    const right = this.members
+    const expected = this.members
       .map(each => `${each.name}${each === owner ? ' (owner)' : ''}`)
       .toSorted()
       .join()
-    if (shown !== right) this.problems.push(`OUTDATED: ${name} lists ${shown}, not ${right}`)
+    if (shown !== expected) this.problems.push(`OUTDATED: ${name} lists ${shown}, not ${expected}`)
   }
 }

@@ -4,7 +4,9 @@
  * modified pages.
  *
  * A removal gives the group a new invite *link*, to which each member's device then *moves*. The
- * owner's signed *roster* gives that link to the people who stay (`groups/people/README.md`).
+ * owner's signed *roster* gives that link to the people who stay (`src/groups/people/README.md`).
+ *
+ * The comments call the owner Ada, the removed person Ben, and a member who stays Cy.
  */
 import type { Invite } from '../../../src/store/api/invite.ts'
 import type { Peer } from '../../../src/store/api/peer.ts'
@@ -22,6 +24,7 @@ import { resultOf, sizeOf } from './people-result.ts'
 import { PeopleWorld, visitMs } from './people-world.ts'
 import type { PersonDevice } from './person-device.ts'
 
+/** Each 10 of `--ops` give one step of the run: a visit, or a change of the group. */
 const operationsPerStep = 10
 /** This is longer than a whole change of the roster, so that a crash can meet each of its steps. */
 const crashWithinMs = 700
@@ -37,7 +40,7 @@ class PeopleRun {
   readonly #world: PeopleWorld
   readonly #model = new PeopleModel()
   readonly #outcomes: Record<string, number> = {}
-  /** Newest first. */
+  /** All links that the group has had, newest first. */
   readonly #links: Invite[] = []
   #owner!: Member
   #names = 0
@@ -70,10 +73,12 @@ class PeopleRun {
     return this.#links[0] as Invite
   }
 
+  /** The members other than the owner. */
   get #others(): readonly Member[] {
     return this.#model.members.filter(member => member !== this.#owner)
   }
 
+  /** Three steps in four are a member's visit. The fourth is one of the owner's changes. */
   #step(): Promise<void> {
     const { random } = this.#world
     if (random.below(4) > 0) return this.#visit(oneOf(random, this.#model.members))
@@ -87,19 +92,23 @@ class PeopleRun {
     ])()
   }
 
+  /**
+   * A new person opens the link. An owner always gets a second device, and so does one member in
+   * three.
+   */
   async #join(invite: Invite, role?: 'owner'): Promise<Member> {
     const world = this.#world
     const name = `person ${++this.#names}`
     const first = await world.join(name, invite, role)
-    const more = role === 'owner' || world.random.below(3) === 0 ? [await world.link(first)] : []
-    const member: Member = { name, id: ownIdIn(first.group) as string, devices: [first, ...more] }
+    const linked = role === 'owner' || world.random.below(3) === 0 ? [await world.link(first)] : []
+    const member: Member = { name, id: ownIdIn(first.group) as string, devices: [first, ...linked] }
     this.#model.members = [...this.#model.members, member]
     return member
   }
 
   /**
-   * A member opens one of her devices, and edits. If a removed person knows that device's link, he
-   * waits there, in the mailbox and as a peer.
+   * Cy opens one of her devices, and edits, while some relays may be away. If that device is still
+   * at a link that Ben knew before his removal, Ben waits there. He must not get her edit.
    */
   async #visit(member: Member): Promise<void> {
     const world = this.#world
@@ -114,14 +123,22 @@ class PeopleRun {
     await this.#edit(member, await device.open())
     await cluster.run(oneOf(random, [0, random.below(crashWithinMs), visitMs, visitMs]))
     if (removal && intruder) this.#model.checkRemoved(removal, await world.itemsOf(intruder))
-    if (random.below(2) === 0) return
+    if (random.below(2) !== 0) await this.#syncAndCheck(member, device)
+  }
+
+  /** The member stays until her device has synced. The model then knows which items are in a mailbox. */
+  async #syncAndCheck(member: Member, device: PersonDevice): Promise<void> {
+    const world = this.#world
     const peer = await world.arrive(device)
     this.#model.checkMember(member, await world.itemsOf(peer))
     if (peer.group().snapshot().isInMailbox !== true) return
     for (const item of this.#model.items) item.isInMailbox ||= item.peerId === peer.peerId
   }
 
-  /** A removed person opens the device's link in a modified page, and forges an item. */
+  /**
+   * Ben opens the device's link in a modified client, refills its mailbox, forges an item, and
+   * stays online as a peer.
+   */
   async #intrude({ member }: Removal, device: PersonDevice): Promise<Peer> {
     const world = this.#world
     const page = world.newPlainPage()
@@ -142,7 +159,7 @@ class PeopleRun {
       this.#model.items.push({ text, author, peerId: peer.peerId, isInMailbox: false })
       this.#recordOutcome('edited', author)
     } catch (error) {
-      // A move stops the peer of the old link, and refuses no write before that.
+      // A write may be refused only by the peer of an old link, once a move has stopped that peer.
       const hasMoved = peer.cluster !== this.#latest.cluster && peer.stopped().snapshot()
       if (!hasMoved || !isRefusedByMove(error)) throw error
     }
@@ -154,19 +171,24 @@ class PeopleRun {
       this.#model.removed(member, this.#links.slice(1))
   }
 
-  /** A member follows a removal, and her device crashes after a drawn number of the move's steps. */
+  /**
+   * Ada removes Ben. Cy edits offline under the old link, and her device then crashes up to three
+   * times while it moves to the new one. It must keep its storage, and forget the peers of the old
+   * link.
+   */
   async #removeAndCrashInMove(): Promise<void> {
     const world = this.#world
     const { random } = world
     const member = oneOf(random, this.#others)
     const device = oneOf(random, member.devices)
     const ownerDevice = this.#owner.devices[0]
-    // The two meet, so that her storage has a member of the old link.
+    // Cy first meets Ada as a peer, so that her storage lists a member of the old link.
     world.cluster.network.introduce([device.host, ownerDevice.host])
     for (const each of [ownerDevice, device]) await world.arrive(each)
     await world.closeAll(1000)
     await this.#remove()
-    if (!this.#others.includes(member)) return
+    const wasRemovedHerself = !this.#others.includes(member)
+    if (wasRemovedHerself) return
     const before = await world.offline(device)
     if (before.cluster === this.#latest.cluster) return
     await this.#edit(member, before)
@@ -197,8 +219,9 @@ class PeopleRun {
 
   /**
    * Makes a change of the roster on one of the owner's devices, which crashes in half of the cases.
-   * Resolves to false if the crash came before the commit. After the commit, the next start must do
-   * the rest.
+   * The change *commits* when a relay stores the new roster. Resolves to false if the crash came
+   * before that. Otherwise the device's next start must finish the change, and the old link must
+   * open no data.
    */
   async #change(what: string, call: (device: PersonDevice) => Promise<void>): Promise<boolean> {
     const world = this.#world
@@ -222,10 +245,14 @@ class PeopleRun {
     return true
   }
 
-  /** A member who has moved must not go back, and her visit repairs the roster without the owner. */
+  /**
+   * Ada removes Ben, and Cy moves to the new link. The relays are then restored to a time before
+   * the removal. Cy must not go back to the old link, and her next visit must repair the roster for
+   * the other members, without Ada.
+   */
   async #removeAndRestore(): Promise<void> {
     const world = this.#world
-    const restore = this.#backUp()
+    const restore = this.#backUpRelays()
     await this.#remove()
     const member = oneOf(world.random, this.#others)
     for (const device of member.devices) await world.visit(device)
@@ -235,12 +262,15 @@ class PeopleRun {
       await world.closeAll(1000)
       await this.#visit(other)
     }
-    // The restore may have taken edits of the removed person that only the owner has fetched.
+    // The restore may have lost edits of Ben's. Only Ada's devices have them, and upload them.
     await world.closeAll(1000)
     for (const device of this.#owner.devices) await world.visit(device)
   }
 
-  /** The two calls race, or the relays forget the first, so that the roster forks. */
+  /**
+   * Ada removes one person on her phone, and another on her laptop. Either the two calls race, or
+   * the relays are restored between them, so that the roster forks. Both removals must hold.
+   */
   async #removeOnTwoDevices(): Promise<void> {
     const world = this.#world
     const [phone, laptop] = this.#owner.devices
@@ -250,7 +280,7 @@ class PeopleRun {
       await world.settled(Promise.all([removeOn(phone, one), removeOn(laptop, other)]))
       this.#recordOutcome('removed on two devices at once', this.#owner)
     } else {
-      const restore = this.#backUp()
+      const restore = this.#backUpRelays()
       await world.settled(removeOn(phone, one))
       await restore()
       await world.settled(removeOn(laptop, other))
@@ -261,7 +291,11 @@ class PeopleRun {
     this.#links.unshift(phone.group.invite)
   }
 
-  /** A member's page stays open during a removal, and meets the removed person after its lease. */
+  /**
+   * Cy's page stays open while Ada removes Ben, and a fault keeps the news from it
+   * (`open-page.ts`). Once the page's lease has run out, Ben meets it under the old link. Nothing
+   * may pass between the two.
+   */
   async #removeBesideOpenPage(): Promise<void> {
     const world = this.#world
     const model = this.#model
@@ -291,8 +325,11 @@ class PeopleRun {
     await world.closeAll(1000)
   }
 
-  /** Returns a function that takes all relays back to this moment. */
-  #backUp(): () => Promise<void> {
+  /**
+   * Takes a snapshot of each relay's disk. Returns a function that closes all pages, and restores
+   * those snapshots.
+   */
+  #backUpRelays(): () => Promise<void> {
     const disks = Array.from(this.#world.relays.values(), relay => ({
       relay,
       disk: relay.snapshot()
@@ -308,23 +345,27 @@ class PeopleRun {
     const world = this.#world
     const model = this.#model
     for (const device of model.members.flatMap(({ devices }) => devices)) await world.visit(device)
-    for (const removal of model.removals) {
-      const {
-        name,
-        devices: [device]
-      } = removal.member
-      model.checkRemoved(removal, await world.visit(device, `late edit of ${name}`))
-      if (!membershipOf(device.group).link.isRemoved)
-        model.problems.push(`UNWANTED: ${name} is not told of her removal`)
-    }
-    for (const member of model.members) {
-      const device = oneOf(world.random, member.devices)
-      const texts = await world.itemsOf(await world.arrive(device))
-      model.checkMember(member, texts)
-      model.checkAtEnd(member, this.#owner, texts, await device.people())
-      this.#recordOutcome('checked', member)
-      device.crash()
-    }
+    for (const removal of model.removals) await this.#checkRemovedPerson(removal)
+    for (const member of model.members) await this.#checkMemberAtEnd(member)
+  }
+
+  /** Ben opens his app, and edits. He must read nothing new, and must be told that he is removed. */
+  async #checkRemovedPerson(removal: Removal): Promise<void> {
+    const { name, devices } = removal.member
+    const [device] = devices
+    this.#model.checkRemoved(removal, await this.#world.visit(device, `late edit of ${name}`))
+    if (!membershipOf(device.group).link.isRemoved)
+      this.#model.problems.push(`UNWANTED: ${name} is not told of her removal`)
+  }
+
+  async #checkMemberAtEnd(member: Member): Promise<void> {
+    const world = this.#world
+    const device = oneOf(world.random, member.devices)
+    const texts = await world.itemsOf(await world.arrive(device))
+    this.#model.checkMember(member, texts)
+    this.#model.checkAtEnd(member, this.#owner, texts, await device.people())
+    this.#recordOutcome('checked', member)
+    device.crash()
   }
 
   #newRelays(): readonly string[] {

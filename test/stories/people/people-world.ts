@@ -1,6 +1,6 @@
 /**
  * The relays and devices of a simulation in which people join a group and are removed
- * (`people-run.ts`). Its methods are a user's steps, such as joining, linking a second device or
+ * (`people-run.ts`, `roles-run.ts`). Its methods are a user's steps, such as joining, linking a second device or
  * visiting. Each lets virtual time pass until the step is done. A group's *link* is its invite;
  * when the owner replaces it, each device *moves* its data to the new link.
  */
@@ -14,7 +14,10 @@ import { SimulatedRelay } from '../relay/simulated-relay.ts'
 import { LinkDevice, settled } from '../links/link-device.ts'
 import { PersonDevice, type RelayAt } from './person-device.ts'
 
-/** Enough to read the rosters, to move, and for a round with the mailbox. */
+/**
+ * The time that a device needs to read the roster, move to a new link, and sync with the mailbox
+ * once.
+ */
 export const visitMs = 4000
 
 export class PeopleWorld {
@@ -28,12 +31,14 @@ export class PeopleWorld {
     this.cluster = new Cluster({ seed, peers: 0, replicas: 'all', trace })
   }
 
+  /** Returns the relay at this URL. The first call for a URL starts one. */
   readonly relayAt: RelayAt = url => {
     const relay = this.relays.get(url) ?? new SimulatedRelay(this.cluster.time)
     this.relays.set(url, relay)
     return relay
   }
 
+  /** Lets virtual time pass until `work` has resolved or rejected. */
   settled<Result>(work: Promise<Result>): Promise<Result> {
     return settled(this.cluster, work)
   }
@@ -57,6 +62,7 @@ export class PeopleWorld {
     return page
   }
 
+  /** A new person opens the group's link on a new device, and makes her first visit. */
   async join(name: string, invite: Invite, role?: 'owner'): Promise<PersonDevice> {
     const device = this.newDevice()
     await this.settled(device.person.setName(name))
@@ -65,13 +71,17 @@ export class PeopleWorld {
     return device
   }
 
+  /** Adds `second` to the devices of the person who has `first`, by a device link. */
   async link(first: PersonDevice, second: PersonDevice = this.newDevice()): Promise<PersonDevice> {
     const link = await this.settled(first.person.deviceLink('https://app.example'))
     await this.settled(second.person.linkDevice(link, { confirm: () => true }))
     return second
   }
 
-  /** Opens the app, and resolves to the peer of the link at which the device has arrived. */
+  /**
+   * Opens the app, and lets it sync. The device may move to a newer link meanwhile, so this opens
+   * the group a second time, and resolves to the peer of that link.
+   */
   async arrive(device: PersonDevice): Promise<Peer> {
     // As in a page, a keyring that cannot be reached stops nothing.
     device.person.syncKeyring('always').catch(() => undefined)
@@ -80,14 +90,18 @@ export class PeopleWorld {
     return device.open()
   }
 
-  /** Opens the app anew while no relay answers. */
+  /** Closes all pages, makes all relays unreachable, and opens the app on this device. */
   async offline(device: PersonDevice): Promise<Peer> {
     await this.closeAll(1000)
     for (const relay of this.relays.values()) relay.isAway = true
     return device.open()
   }
 
-  /** Opens the app anew, and crashes it so many events after its record has left the link `old`. */
+  /**
+   * Opens the app, and waits until the device has stored a link other than `old`, which is a
+   * cluster's name. Its data is then still being moved. The device crashes after `events` more
+   * events of virtual time.
+   */
   async crashInMove(device: PersonDevice, old: string, events: number): Promise<void> {
     const { cluster } = this
     await this.closeAll(1000)
@@ -117,6 +131,7 @@ export class PeopleWorld {
     return entries.flatMap(({ texts }) => texts.map(String))
   }
 
+  /** Crashes all devices, makes all relays reachable again, and lets `gapMs` pass. */
   async closeAll(gapMs: number): Promise<void> {
     for (const device of this.#devices) device.crash()
     for (const relay of this.relays.values()) relay.isAway = false

@@ -1,7 +1,7 @@
 /**
  * One person's device in a simulation of groups (`people-run.ts`). It runs the real
  * `StandaloneDevice` of `groups/people` on virtual timers and simulated relays. Its `records`, which
- * are the person and her groups, outlast a crash. Its work under way never resumes.
+ * are the person and her groups, outlast a crash. Calls that are under way at a crash never end.
  */
 import { toHex } from '../../../src/dynamo/core/bytes/bytes.ts'
 import type { RemoteMailbox } from '../../../src/dynamo/ports/mailbox.ts'
@@ -43,6 +43,7 @@ interface Records {
 }
 
 export class PersonDevice {
+  /** The device's databases, and the peers that run on them. */
   readonly storages: LinkDevice
   readonly clock: PeerClock
   readonly records: Records = { groups: [], person: newPerson }
@@ -65,6 +66,7 @@ export class PersonDevice {
     this.storages = new LinkDevice(cluster, (_peer, url, id) => relayAt(url).mailbox(id))
   }
 
+  /** The running app. Reading it after a crash starts the app again, on the same `records`. */
   get app(): StandaloneDevice {
     return (this.#running ??= this.#start())
   }
@@ -85,6 +87,7 @@ export class PersonDevice {
     return this.storages.hostOf(storageLinkOf(this.group))
   }
 
+  /** Stores a group in the device's list, as opening its link does. An `owner` founds the group. */
   add(invite: Invite, role: 'owner' | 'member' = 'member'): void {
     const id = toHex(this.app.host.environment.randomBytes(8))
     const group = { id, name: '', invite, movingFrom: [] }
@@ -98,6 +101,7 @@ export class PersonDevice {
     return settled(this.#cluster, this.app.open(this.group.id))
   }
 
+  /** The members and their roles, as this device would show them. */
   async people(): Promise<GroupPeople> {
     const read = (await this.open()).range(directoryList, { limit: directoryEntriesMax })
     const { entries } = await settled(this.#cluster, read)
@@ -110,6 +114,8 @@ export class PersonDevice {
   }
 
   #start(): StandaloneDevice {
+    // Every wait of the app goes through this timer, which never fires after a crash. So the old
+    // app's work stops at its next wait, as that of a closed page does.
     const schedule = (delayMs: number, act: () => void): (() => void) => {
       let isCancelled = false
       const fire = (): void => {

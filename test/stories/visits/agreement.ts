@@ -65,6 +65,10 @@ function differingDisks({ cluster, disks }: VisitScene): readonly Blocker[] {
   return [...keys].filter(differs).map(key => ['OUTDATED', `${online.join()} differ in ${key}`])
 }
 
+/**
+ * What a friend's pages still wait for, or say wrongly, now that she has been online with the
+ * others for a while.
+ */
 function pendingWorkOf(scene: VisitScene, friend: Friend): readonly Blocker[] {
   const { name, device, openEdits, pages, sharingChecks } = friend
   const others = scene.cluster.running().filter(({ peer }) => peer !== name)
@@ -93,9 +97,9 @@ function pendingWorkOf(scene: VisitScene, friend: Friend): readonly Blocker[] {
 }
 
 /**
- * True if a device has not corrected how far it takes its clock to be ahead, although it had the
- * chance. The always-on copy tells its time once for each connection, and a fault may lose that
- * message.
+ * True if a device still subtracts a clock lead that has ended (`hasStaleLead` in
+ * `visit-scene.ts`), although it had the chance to correct that. The always-on copy tells its time
+ * only once for each connection, so a device that may have missed that message is excused.
  */
 function keepsStaleLead(scene: VisitScene, { name, host, linkChangedAtMs }: Device): boolean {
   const hadOutage = linkChangedAtMs >= (host.startedAtMs ?? 0)
@@ -103,7 +107,10 @@ function keepsStaleLead(scene: VisitScene, { name, host, linkChangedAtMs }: Devi
   return scene.hasStaleLead(name) && !mayHaveMissedTime && !scene.hadFailingDisk(name)
 }
 
-/** Newcomers who meet only each other may all still lack a part of their first download. */
+/**
+ * True if a founder is online with somebody else. Ben and Cy, two newcomers who meet only each
+ * other, may both still lack a part of their first download.
+ */
 function mustHaveSynced({ cluster, founders }: VisitScene): boolean {
   const online = cluster.running()
   return online.length > 1 && online.some(({ peer }) => founders.has(peer))

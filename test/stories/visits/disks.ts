@@ -22,11 +22,13 @@ import type { Scene } from '../devices/scene.ts'
 
 /** All that one disk has stored so far. */
 interface DiskHistory {
+  /** When this disk first had each edit. */
   readonly storedAtMs: Map<Edit, number>
   /** The edits that were made on this disk. */
   readonly own: Set<Edit>
-  /** The versions of each key that have a value now. */
+  /** By key: the versions that have a value now. A version is named by its dot and its key. */
   readonly current: Map<string, readonly string[]>
+  /** The versions that the disk had, and has since replaced or deleted. None of them may return. */
   readonly dropped: Set<string>
 }
 
@@ -92,6 +94,7 @@ export class Disks {
     return before.filter(edit => !remaining.some(({ storedAtMs }) => storedAtMs.has(edit)))
   }
 
+  /** Updates the model with a batch that has become durable on a peer's disk. */
   stored(peer: PeerId, batch: readonly BatchOperation[]): void {
     for (const operation of batch) {
       const { key } = operation
@@ -111,13 +114,17 @@ export class Disks {
     for (const edit of inRow) {
       const isNew = !this.of(peer).storedAtMs.has(edit)
       if (isNew) this.#storedEdit(peer, edit)
-      // Until an edit is written, its device may merge other tabs' edits into it. The model notes
-      // those in `mayCarry`.
+      // Ada edits one entry in two tabs. Until the first edit is written, her device may merge the
+      // second into it, so the first may then carry the second's mark. `mayCarry` records that.
       if (peer === edit.device && (isNew || edit.outcome === 'under way'))
         for (const other of inRow) if (other.tab !== edit.tab) edit.mayCarry.add(other)
     }
   }
 
+  /**
+   * Compares a key's new versions with its last ones. `record` is `undefined` if the row was
+   * deleted.
+   */
   #storedRecord(peer: PeerId, key: string, record: StoredRecord | undefined): void {
     const { current, dropped } = this.of(peer)
     const siblings = record?.siblings ?? []
@@ -135,7 +142,10 @@ export class Disks {
     if (record !== undefined) this.#storedDeletes(peer, record)
   }
 
-  /** A tombstone first appears on the disk of the device whose user has just deleted its key. */
+  /**
+   * A delete has no value, and so no mark. But its tombstone first appears on the disk of the
+   * device that made it. So a new tombstone on Ada's disk belongs to her last delete of that key.
+   */
   #sawTombstone(peer: PeerId, key: string, dot: Dot): void {
     if (this.#seenTombstones.has(formatDot(dot))) return
     this.#seenTombstones.add(formatDot(dot))
@@ -145,6 +155,10 @@ export class Disks {
     if (edit !== undefined && !this.#tombstones.has(edit)) this.#tombstones.set(edit, dot)
   }
 
+  /**
+   * A disk has a delete once the causal context of its record covers the dot of that delete's
+   * tombstone.
+   */
   #storedDeletes(peer: PeerId, { context }: StoredRecord): void {
     for (const [edit, dot] of this.#tombstones)
       if (covers(context, dot) && !this.of(peer).storedAtMs.has(edit)) this.#storedEdit(peer, edit)

@@ -34,6 +34,7 @@ export class Friend {
   }
   /** She stays away until the visit with this number. */
   returnsAtVisit = 0
+  /** A saved copy of her profile, which a later fault puts back. */
   backup: DiskImage | undefined
   readonly #scene: VisitScene
 
@@ -86,13 +87,17 @@ export class Friend {
   }
 
   /**
-   * Replaces her profile by `image`, or by an empty one. An edit that no other disk has is then
-   * lost through no fault of the store, so the reference model marks it as in doubt. Returns those
-   * lost edits that the checks would otherwise have demanded.
+   * Replaces her profile by `image`, or by an empty one.
+   *
+   * Ada edits alone, and then puts an old backup in place. Her edit was on no other disk, so it is
+   * lost through no fault of the store. The model marks such an edit as `in doubt`, and stops
+   * demanding it. Returns the lost edits that it would otherwise have demanded, because a
+   * `forget()` must lose none.
    */
   replaceProfile(image?: DiskImage): readonly Edit[] {
     const { disks, edits, values } = this.#scene
-    // An edit that a later one has replaced in the outbox is on no disk, and goes with that one.
+    // If Ada's second edit has replaced her first in the outbox, no disk ever had the first. It is
+    // lost together with the second.
     const unstored = edits.by(this.name).filter(edit => disks.arrivalsOf(edit).size === 0)
     const lost = disks.replace(this.name, image).filter(({ outcome }) => outcome === 'accepted')
     const demanded = lost.filter(edit => edit.kind === 'delete' || values.mustCount(edit))

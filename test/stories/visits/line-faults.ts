@@ -85,7 +85,7 @@ async function idlePages(stage: Stage): Promise<void> {
   removeViewer(scene, viewer)
 
   for (const relay of relays.all) relay.emptyBucket()
-  relays.waiting.clear()
+  relays.deliverable.clear()
   await cluster.run(withinMs.refill)
   const newcomer = addViewer(scene, goodLine())
   await cluster.run(withinMs.viewer)

@@ -20,7 +20,7 @@ export function pendingMailboxWork(scene: VisitScene, { name, pages }: Friend): 
     const { mailbox, isInMailbox } = peer.group().snapshot()
     if (mailbox !== 'full' && isInMailbox !== true) found.push('never says isInMailbox')
   }
-  const missing = [...relays.waiting]
+  const missing = [...relays.deliverable]
     .filter(edit => !disks.of(name).storedAtMs.has(edit))
     .filter(edit => edit.kind === 'delete' || values.mustCount(edit))
   if (missing.length > 0) found.push(`never gets ${namesOf(missing)} from a mailbox`)

@@ -8,8 +8,14 @@ import { seconds } from '../devices/edits.ts'
 import { wallMsAt } from '../devices/login.ts'
 import type { VisitScene } from './visit-scene.ts'
 
-/** The time is stored once a minute, and a halted tab gets a message that much later. */
+/**
+ * How far `syncedAt` may be off. A device stores it only once a minute, and a halted tab hears of a
+ * sync late.
+ */
 const toleranceMs = 90_000
+/**
+ * A page that has shown a `syncedAt` for this long has stored it, so a reload must not forget it.
+ */
 const storedWithinMs = 1000
 
 export class ProgressChecks {
@@ -33,10 +39,12 @@ export class ProgressChecks {
       )
   }
 
+  /** Called whenever another member or a relay has sent this device something. */
   contacted(): void {
     this.#contactAtMs = this.#scene.nowMs
   }
 
+  /** An older profile knows nothing of the later syncs, so `syncedAt` may go back. */
   profileReplaced(): void {
     this.#shownWallMs = undefined
   }

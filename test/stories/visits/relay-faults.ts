@@ -1,7 +1,7 @@
 /**
  * Faults of a relay that keeps mailboxes, in a run of short visits (`visit-run.ts`). Each fault
  * hits one relay, before or during a visit. The faults of a device's link (`line-faults.ts`) run as
- * a further visit, the `sequel` of the current one.
+ * a further visit, which follows the current one.
  */
 import type { Prng } from '../../../src/dynamo/core/prng.ts'
 import type { RelayDisk, SimulatedRelay } from '../relay/simulated-relay.ts'
@@ -37,14 +37,14 @@ function restartOn(
   scene.cluster.time.after(afterMs, () => {
     if (visit.isFaultOver) return
     relay.restart(disk)
-    scene.relays.waiting.clear()
+    scene.relays.deliverable.clear()
   })
   return `after ${afterMs} ms`
 }
 
 function inNextVisit(fault: LineFault): RelayAction {
   return ({ scene, visit, random }) => {
-    visit.sequel = async () => {
+    visit.afterwards = async () => {
       const friend = visit.friends.find(({ device }) => device.life !== 'lost')
       if (friend !== undefined) await playLineFault(scene, random, friend, fault)
     }
@@ -58,7 +58,7 @@ const actions: Readonly<Record<RelayFaultKind, RelayAction>> = {
   'long-segment': inNextVisit(longSegment),
   'no-socket': ({ visit }, relay) => {
     relay.offersSocket = false
-    visit.sequel = async () => void (relay.offersSocket = true)
+    visit.afterwards = async () => void (relay.offersSocket = true)
     return 'for one visit'
   },
   'relay-away': (_stage, relay) => {

@@ -25,10 +25,9 @@ export class Relays {
   /** The edits that a mailbox has ever stored. */
   readonly posted: Set<Edit> = new Set()
   /**
-   * The edits that were stored since the last fault that took data from a relay. Whoever syncs must
-   * get them.
+   * The edits that a mailbox has stored since a relay last lost data. Whoever syncs must get them.
    */
-  readonly waiting: Set<Edit> = new Set()
+  readonly deliverable: Set<Edit> = new Set()
   readonly backups: Map<SimulatedRelay, RelayDisk> = new Map()
   readonly #clusterName: string
 
@@ -44,7 +43,7 @@ export class Relays {
         const records = entries.flatMap(entry => decodeEntry(entry)?.record ?? [])
         for (const edit of records.flatMap(record => disks.editsIn(record))) {
           this.posted.add(edit)
-          this.waiting.add(edit)
+          this.deliverable.add(edit)
         }
       }
   }

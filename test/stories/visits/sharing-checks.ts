@@ -34,7 +34,7 @@ export class SharingChecks {
    * Checks what each page claims now. A claim that wrongly stays as it was calls no subscriber, so
    * subscribing alone would miss it.
    */
-  look(): void {
+  checkClaims(): void {
     for (const tab of this.#device.tabs) {
       const page = tab.usablePage
       if (page === undefined) continue

@@ -21,7 +21,7 @@ import {
   type VisitFaultKind
 } from '../fault-kinds.ts'
 import { archivedAt } from './first-download.ts'
-import { forget } from './forgetting.ts'
+import { forget } from './sign-out.ts'
 import type { Friend } from './friend.ts'
 import type { Group } from './group.ts'
 import { dayMs } from './visit-profile.ts'
@@ -44,7 +44,10 @@ const friendsMax = 6
 /** A follower steals the lock of a hanging leader within this time. */
 const takeoverMs = 9000
 
-/** Calls `happened` with a description if the fault is possible, which may turn out only later. */
+/**
+ * Prepares a fault for the coming visit. If the fault takes place, `happened` gets its description.
+ * For a fault of a page, that is known only once the pages are open.
+ */
 export function planFault(
   stage: Stage,
   kind: StoryFaultKind,
@@ -139,8 +142,9 @@ const switchMachine: VisitAction = (stage, visitor) => {
 }
 
 /**
- * Sometimes keeps everybody else away for many visits, because an old profile does most harm if it
- * is used for long before it learns what it has missed. Returns the end of the fault's description.
+ * Sometimes keeps everybody else away for many visits. Ada has put back an old profile. It does the
+ * most harm if she writes with it for a long time before she meets Ben, and learns what she has
+ * missed. Returns the end of the fault's description.
  */
 function mayStayAlone(stage: Stage, friend: Friend): string {
   const { scene, group, visit, random } = stage

@@ -50,7 +50,7 @@ export interface VisitProfile extends SceneProfile {
 interface Theme {
   readonly habits: Partial<Habits>
   readonly faults: readonly StoryFaultKind[]
-  /** True if all edit one entry, in far more visits than a ring's causal context has actors. */
+  /** True if all friends edit one entry, in so many visits that its vector clock would overflow in a ring. */
   readonly hasHotEntry?: boolean
 }
 

@@ -101,6 +101,10 @@ class VisitRun {
     }
   }
 
+  /**
+   * The founders meet, and write the list that newcomers will download (`first-download.ts`). In a
+   * run whose friends stay apart, one founder writes it, and the others get it from a mailbox.
+   */
   async #createGroup(): Promise<void> {
     const { cluster } = this.#scene
     const meeting = await this.#openMeetingOfAll(0)
@@ -155,7 +159,7 @@ class VisitRun {
     const kind = earlyFaults.get(number) ?? (isFaulty ? oneOf(random, kinds) : undefined)
     if (kind === undefined || this.#options.only?.includes(number) === false) return
     this.#plan(visit, kind, random)
-    // In some of these visits, a page or its link fails too.
+    // A fault of the visit may come with a second one, of a page, a link or a relay.
     const second = oneOf(random, kinds)
     if (isOfVisits(kind) && kind !== 'forget' && !isOfVisits(second))
       this.#plan(visit, second, random)
@@ -178,13 +182,18 @@ class VisitRun {
     return meeting
   }
 
+  /**
+   * All friends meet on a network without faults. They must agree, become quiet, and then upload
+   * nothing more.
+   */
   async #endWithMeeting(): Promise<void> {
     const scene = this.#scene
     const { cluster, disks, profile } = scene
     const { network } = cluster
     network.quality = { ...network.quality, lossPerMille: 0, duplicatePerMille: 0, tailPerMille: 0 }
     await this.#passGap(this.#random.fork('last gap'), profile.visits + 1)
-    // Two machines with one profile are never online together, so another member carries the edits.
+    // Ada has copied her profile to a second machine, and the two are never online together. So all
+    // meet twice, once with each machine, and Ben carries the edits from one to the other.
     const withTwin = this.#group.friends.find(({ name }) => disks.twins.has(name))
     if (withTwin !== undefined) {
       const meeting = await this.#openMeetingOfAll(profile.visits + 1)

@@ -44,14 +44,20 @@ export class VisitScene extends Scene {
     return (code === 'ERR_QUOTA' || code === 'ERR_CONFLICT') && this.fullDisks.has(device)
   }
 
+  /**
+   * Only the list `offers` has values that expire. A device with a wrong time may hide or show any
+   * of them.
+   */
   override misjudgesExpiry(device: PeerId, list: List): boolean {
     return list === 'offers' && (this.#hasWrongDate(device) || this.openedWithStaleLead.has(device))
   }
 
   /**
-   * True if a device still takes its clock to be ahead, although its date was corrected. It stores
-   * how far its clock is ahead of the always-on copy's, and then reckons with a time that is too
-   * early, until that copy tells it the time again.
+   * True if a device still takes its clock to be ahead, although its date was corrected.
+   *
+   * Ada's date is 30 days ahead. Her device compares it with the always-on copy's, stores that
+   * lead, and subtracts it from then on. Ada corrects her date. Her device now reckons with a time
+   * that is 30 days too early, until the always-on copy tells it the time again.
    */
   hasStaleLead(device: PeerId): boolean {
     const leadMs = storedLeadMs(this.cluster.peer(device).storage.get(clockLeadKey))

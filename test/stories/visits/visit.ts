@@ -15,7 +15,10 @@ const endsWithinMs = 90_000
 const pollEveryMs = 50
 /** A little more than the shortest grace period of tombstones. */
 const reapsWithinMs = 80_000
-/** The checks of a page's last moments wait for this long, and must still see the visit's fault. */
+/**
+ * Some checks run a moment after a page has closed, and look for a fault that explains what they
+ * see. So the devices are healed only after this time.
+ */
 const lateChecksMs = 200
 const editsAtOnceMax = 3
 
@@ -30,8 +33,8 @@ export class Visit {
   beforeClosing: (() => Promise<void>) | undefined
   onClosed: (() => void) | undefined
   /** Runs after the pages have closed. */
-  sequel: (() => Promise<void>) | undefined
-  /** True once its fault may do no further harm. */
+  afterwards: (() => Promise<void>) | undefined
+  /** True once the visit's fault has ended. A fault that was scheduled for later then does nothing. */
   isFaultOver = false
   readonly #scene: VisitScene
   readonly #random: Prng
@@ -44,29 +47,36 @@ export class Visit {
   }
 
   async play(): Promise<void> {
-    const random = this.#random
     await this.open()
     this.onOpen?.()
-    // The friends edit in turns, with random pauses, and then wait until their calls have ended.
-    const untilMs = this.#scene.nowMs + this.staysMs
-    const turns = this.friends.length + random.below(2) + (this.staysMs > 0 ? 2 : 0)
-    for (let turn = 0; turn < turns && !this.#wasCutShort; turn++) {
-      await this.#letTimePass(
-        random.below(oneOf(random, [50, 1000, 1000 + Math.ceil(this.staysMs / 2)]))
-      )
-      if (!this.#wasCutShort) this.#edit(oneOf(random, this.friends))
-    }
+    const staysUntilMs = this.#scene.nowMs + this.staysMs
+    await this.#editInTurns()
     await this.#awaitCalls()
     if (!this.#wasCutShort) this.#checkSharing()
-    // The friends linger, and sometimes stay until their replicas agree.
-    await this.#letTimePass(
-      Math.max(untilMs - this.#scene.nowMs, oneOf(random, [0, 200, 1000, 5000]))
-    )
-    if (!this.#wasCutShort && random.below(this.friends.length > 1 ? 2 : 6) === 0)
-      await this.#stayUntilAgreed()
+    await this.#linger(staysUntilMs)
     await this.beforeClosing?.()
     await this.close()
-    await this.sequel?.()
+    await this.afterwards?.()
+  }
+
+  /** The friends edit one after the other, with random pauses. A longer visit has more edits. */
+  async #editInTurns(): Promise<void> {
+    const random = this.#random
+    const turns = this.friends.length + random.below(2) + (this.staysMs > 0 ? 2 : 0)
+    for (let turn = 0; turn < turns && !this.#wasCutShort; turn++) {
+      const pauseMsMax = oneOf(random, [50, 1000, 1000 + Math.ceil(this.staysMs / 2)])
+      await this.#letTimePass(random.below(pauseMsMax))
+      if (!this.#wasCutShort) this.#edit(oneOf(random, this.friends))
+    }
+  }
+
+  /** The pages stay open for a while. Half of the meetings, and a sixth of the lone visits, last until the replicas agree. */
+  async #linger(atLeastUntilMs: number): Promise<void> {
+    const random = this.#random
+    const leftMs = atLeastUntilMs - this.#scene.nowMs
+    await this.#letTimePass(Math.max(leftMs, oneOf(random, [0, 200, 1000, 5000])))
+    if (!this.#wasCutShort && random.below(this.friends.length > 1 ? 2 : 6) === 0)
+      await this.#stayUntilAgreed()
   }
 
   async open(): Promise<void> {
@@ -130,7 +140,7 @@ export class Visit {
   #checkSharing(): void {
     const random = this.#random
     for (const { sharingChecks, device } of this.friends) {
-      sharingChecks.look()
+      sharingChecks.checkClaims()
       if (random.below(2) === 0) sharingChecks.awaitSent(oneOf(random, device.tabs))
     }
   }
@@ -152,7 +162,7 @@ export class Visit {
     }
     await awaitAgreement(scene, this.friends)
     if (this.#random.below(6) === 0) await scene.cluster.run(reapsWithinMs)
-    for (const { sharingChecks } of this.friends) sharingChecks.look()
+    for (const { sharingChecks } of this.friends) sharingChecks.checkClaims()
   }
 
   async #letTimePass(forMs: number): Promise<void> {
