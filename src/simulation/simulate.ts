@@ -12,7 +12,7 @@ import { emptyRecord } from '../dynamo/core/versions/record.ts'
 import type { PeerId } from '../dynamo/core/identifiers.ts'
 import { tombstoneGraceMsDefault, partBytesMaxDefault } from '../dynamo/core/limits.ts'
 import { CausalHistory } from './checks/causal-history.ts'
-import { Cluster } from './cluster/cluster.ts'
+import { Cluster, type ClusterObserver } from './cluster/cluster.ts'
 import { ConductChecks } from './checks/conduct-checks.ts'
 import { DeleteChecks } from './checks/delete-checks.ts'
 import { agreedRecord, divergences } from './checks/convergence.ts'
@@ -45,7 +45,7 @@ const restWithinMs = 300_000
  * often that is checked.
  */
 const equalWithinMs = 300_000
-const lookEveryMs = 1000
+const pollEveryMs = 1000
 /** Grace periods within which deletes must be reaped. */
 const reapingGracesMax = 4
 const problemsMax = 20
@@ -149,6 +149,10 @@ class Simulation {
     return this.#result()
   }
 
+  /**
+   * Waits for the clients, ends the faults, and checks that the cluster converges and becomes
+   * quiet.
+   */
   async #runAndCheck(): Promise<void> {
     const cluster = this.#cluster
     const areCallsDone = (): boolean =>
@@ -177,12 +181,15 @@ class Simulation {
     this.#checkFinalState()
   }
 
+  /**
+   * Waits until all owners are equal. A run that relies on read repair reads every key meanwhile.
+   */
   async #converge(): Promise<void> {
     const cluster = this.#cluster
     const untilMs = cluster.time.nowMs + equalWithinMs
     while (cluster.time.nowMs < untilMs && divergences(cluster, this.#keys).length > 0) {
       if (this.#profile.healing === 'reads') this.#readAll()
-      await cluster.run(lookEveryMs)
+      await cluster.run(pollEveryMs)
     }
   }
 
@@ -192,8 +199,9 @@ class Simulation {
     if (deletes === undefined) return
     const { time } = this.#cluster
     const untilMs = time.nowMs + this.#profile.tombstoneGraceMs * reapingGracesMax
-    while (time.nowMs < untilMs && deletes.left().length > 0) await this.#cluster.run(lookEveryMs)
-    this.#problems.push(...deletes.left())
+    while (time.nowMs < untilMs && deletes.remainingTombstones().length > 0)
+      await this.#cluster.run(pollEveryMs)
+    this.#problems.push(...deletes.remainingTombstones())
   }
 
   get #keys(): readonly string[] {
@@ -284,7 +292,13 @@ class Simulation {
       (effect.message.type === 'reap' &&
         effect.message.isOrder &&
         losses.below(1000) < orderLossPerMille)
-    cluster.observer = {
+    cluster.observer = this.#observerOfChecks(partBytesMax)
+    return cluster
+  }
+
+  /** Tells each check of the messages, events, disk writes and answers that it follows. */
+  #observerOfChecks(partBytesMax: number): ClusterObserver {
+    return {
       sent: (from, to, message) => {
         this.#conduct.sent(from, to, message)
         this.#checks.sent(from, to, message)
@@ -330,7 +344,6 @@ class Simulation {
       threw: (peer, error) =>
         this.#problems.push(`${peer} broke: ${error instanceof Error ? error.message : 'unknown'}`)
     }
-    return cluster
   }
 
   #recordEvicted(observer: PeerId, peers: readonly PeerId[]): void {

@@ -129,8 +129,8 @@ export class DeleteChecks {
     else if (event.type === 'counted' && event.name === 'graves.retried') this.#retried.add(peer)
   }
 
-  /** Tombstones that are left anywhere. */
-  left(): readonly string[] {
+  /** A sentence for each running peer that still holds tombstones. */
+  remainingTombstones(): readonly string[] {
     return this.#dependencies.cluster.running().flatMap(({ peer, storage }) => {
       const { length } = storage.rows(prefixes.tombstone)
       return length === 0 ? [] : [`${peer} still holds ${length} tombstones`]
@@ -151,9 +151,14 @@ export class DeleteChecks {
   }
 
   /**
-   * How far the cluster time of other peers is ahead of that of `peer`. To them, its delete looks
-   * older by that much. A peer that has just connected may be ahead too, by up to `silenceMsMin`:
-   * its time went on during its silence, and it may not have said so yet.
+   * How far the cluster time of other peers is ahead of that of `peer`.
+   *
+   * Ada's peer is cut off, and its cluster time is a minute behind Ben's. She deletes a key. When
+   * the two meet, her delete looks a minute older to Ben than it is, so he may reap it a minute
+   * early.
+   *
+   * A peer that has just connected may be ahead too, by up to `silenceMsMin`: its time went on
+   * while it was silent, and it may not have said so yet.
    */
   #leadOfOthers(peer: PeerId): number {
     const { cluster } = this.#dependencies

@@ -1,12 +1,14 @@
 /**
- * Checks last-write-wins: of two successive writes at one owner the second wins, whatever its clock
- * says. Concurrent writes at different coordinators are not checked.
+ * Checks last-write-wins. Ada writes a key at one owner. After her answer, Ben writes it at the same
+ * owner without having read it, so the two values are siblings. Every reader must take Ben's for the
+ * last, even if that owner's clock was set back in between.
  *
- * Nor is a write that its owner replaced after its clock was set back: a reader that lacks the
- * replacement may take it for the latest.
+ * Three cases are not checked:
  *
- * Applies only without disk faults, and within one run and ring of the owner. Otherwise the owner
- * may have lost the first write before the second.
+ * - The two writes had different coordinators, so they have no order.
+ * - The owner has since replaced Ada's write. If its clock was set back, a reader that lacks the
+ *   replacement may take her write for the latest.
+ * - The owner had a disk fault, a restart or a ring change in between, so it may have lost her write.
  */
 import { replicaOf, type PeerId } from '../../dynamo/core/identifiers.ts'
 import { formatDot } from '../../dynamo/core/versions/dot.ts'

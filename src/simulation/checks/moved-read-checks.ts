@@ -1,10 +1,10 @@
 /**
- * Checks that a ring change makes no read miss an acknowledged write. Applies in runs without other
- * faults, to reads that R owners of each ring answered, and to earlier acknowledged writes with R +
- * W > N.
+ * Checks that a ring change makes no read miss an acknowledged write. Ada's put is acknowledged by W
+ * owners. A server then joins, and the key begins to move to it. Ben's get must still show her value,
+ * if R + W > N and R owners of both the old and the new ring have answered him.
  *
- * Not checked: requests through a peer that has met no member yet, and writes held by fallbacks,
- * which reach the owners later.
+ * It applies only in runs without other faults. It leaves out requests through a peer that has met no
+ * member yet, and writes held by fallbacks, which reach the owners later.
  */
 import type { PeerId, RequestId } from '../../dynamo/core/identifiers.ts'
 import type { StoredRecord } from '../../dynamo/core/versions/record.ts'
@@ -26,7 +26,7 @@ export class MovedReadChecks {
   readonly #found: (problem: string) => void
   readonly #acknowledged = new Map<string, AcknowledgedWrite[]>()
   /** When each peer reported `members-known`, that is, first learned the cluster's members. */
-  readonly #acquaintedMs = new Map<PeerId, number>()
+  readonly #membersKnownAtMs = new Map<PeerId, number>()
 
   /** `found` is called with each problem. */
   constructor(cluster: Cluster, history: CausalHistory, found: (problem: string) => void) {
@@ -37,7 +37,7 @@ export class MovedReadChecks {
 
   /** Call when a peer reports an event. */
   reported(peer: PeerId, event: ProtocolEvent): void {
-    if (event.type === 'members-known') this.#acquaintedMs.set(peer, this.#cluster.time.nowMs)
+    if (event.type === 'members-known') this.#membersKnownAtMs.set(peer, this.#cluster.time.nowMs)
   }
 
   /** Call when a caller's put has ended. */
@@ -75,9 +75,9 @@ export class MovedReadChecks {
   }
 
   #knowsOthers(peer: PeerId, atMs: number): boolean {
-    const acquaintedMs = this.#acquaintedMs.get(peer)
-    return acquaintedMs === undefined
+    const knownAtMs = this.#membersKnownAtMs.get(peer)
+    return knownAtMs === undefined
       ? this.#cluster.peer(peer).ringPeer?.status === 'up'
-      : acquaintedMs <= atMs
+      : knownAtMs <= atMs
   }
 }

@@ -136,6 +136,8 @@ export class HandoffChecks {
       owner === damaged() || hasSeen(everHeld(owner, key), record)
     const isDurable = (owner: PeerId): boolean =>
       cluster.peer(peer).ringPeer?.isDurable(owner) === true
+    // Ada's server leaves while Ben's tab, one of the new owners, is frozen. She need not wait for
+    // that tab, as long as every durable owner has the copy, and there is at least one.
     const mayIgnoreTabs =
       cluster.peer(peer).ringPeer?.isLeaving() === true &&
       owners.some(owner => isDurable(owner) && hasAll(owner))

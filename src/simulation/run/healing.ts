@@ -20,7 +20,8 @@ const choices: readonly Healing[] = [
 
 /**
  * Faults that hinted handoff alone must repair: no hint is lost or refused. Peers may leave but not
- * join, because a write in flight may miss a new owner and need anti-entropy.
+ * join. If Ben's server joins while Ada's write is in flight, the write may miss that new owner, and
+ * only anti-entropy would bring it there.
  */
 const curedByHints: ReadonlySet<FaultKind> = new Set<FaultKind>([
   ...linkFaultKinds,

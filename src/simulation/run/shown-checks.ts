@@ -1,13 +1,14 @@
 /**
- * Checks the offline cache: once a peer has returned (*shown*) a key to a caller, it must be able
- * to serve that key again with R=1, even while it reaches no other peer.
+ * Checks the offline cache. Ada's peer has returned (*shown*) a key to her, and is then cut off from
+ * all others. It must still answer a get of that key with R=1. So whenever a peer is alone, this check
+ * asks it for each key that it has shown.
  *
- * Applies only without disk faults, and within one run: a key shown just before a crash need not be
- * on disk. A peer whose disk is unmounted begins a new run, although its process goes on.
+ * The check applies only without disk faults, and only between two starts of a peer: a key that was
+ * shown just before a crash need not be on disk. That period is a *run*, and is identified by the
+ * peer's `ringPeer` object. A peer whose disk is unmounted begins a new run, although its process goes on.
  *
- * Whenever a peer is cut off from all others, the check asks it for each key that it has shown. A
- * *run* is identified by the peer's `ringPeer` object. One failure is excused: a peer need not know
- * a deleted key whose tombstone it has dropped, as after *handing it over* to other owners.
+ * One failure is excused. Ben deletes a key, and Ada's peer *hands over* the tombstone to new owners.
+ * It keeps no cached copy of a delete, so it need not know that key any more.
  */
 import type { PeerId } from '../../dynamo/core/identifiers.ts'
 import { isDeleted } from '../../dynamo/core/versions/record.ts'
@@ -19,7 +20,7 @@ import { keyText } from '../cluster/trace.ts'
 import type { AskedCall, GetAnswer } from '../cluster/client-call.ts'
 
 /** Faults that can make a running peer lose or distrust its cached copies. */
-const harmful: readonly FaultKind[] = [
+const cacheLosingKinds: readonly FaultKind[] = [
   'disk-error-once',
   'disk-error-lasting',
   'disk-full',
@@ -49,7 +50,7 @@ export class ShownChecks {
    * copy that the replica dropped is unavailable until it is read back from its new owners.
    */
   static isFor({ kinds, partBytesMax }: Pick<RunProfile, 'kinds' | 'partBytesMax'>): boolean {
-    return partBytesMax === undefined && !kinds.some(kind => harmful.includes(kind))
+    return partBytesMax === undefined && !kinds.some(kind => cacheLosingKinds.includes(kind))
   }
 
   /** Call when a caller's get has ended. */

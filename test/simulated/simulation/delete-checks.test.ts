@@ -225,7 +225,7 @@ describe('the checks of deletes', () => {
 
   test('find tombstones that are left', async () => {
     const scene = await setUp()
-    expect(scene.checks.left()).toHaveLength(3)
-    expect(scene.checks.left()[0]).toContain('ada still holds 1 tombstones')
+    expect(scene.checks.remainingTombstones()).toHaveLength(3)
+    expect(scene.checks.remainingTombstones()[0]).toContain('ada still holds 1 tombstones')
   })
 })
