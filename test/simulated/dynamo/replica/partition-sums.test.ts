@@ -9,7 +9,7 @@ import { summedKey } from '../../../../src/dynamo/protocol/machine/meta-rows.ts'
 import { prefixes } from '../../../../src/dynamo/protocol/machine/storage-layout.ts'
 import type { Cluster } from '../../../../src/simulation/cluster/cluster.ts'
 import { divergences } from '../../../../src/simulation/checks/convergence.ts'
-import { wrongHashes } from '../../../../src/simulation/checks/stored-sums.ts'
+import { wrongHashes } from '../../../../src/simulation/checks/stored-hashes.ts'
 import { ada, ben, clusterOf } from '../../../setup/dynamo/cast.ts'
 
 const keys = Array.from({ length: 12 }, (_, index) => `key-${index}`)

@@ -4,7 +4,7 @@ import { savedItemsMin } from '../../../../src/dynamo/protocol/feed/saved-tallie
 import { prefixes, rowKey } from '../../../../src/dynamo/protocol/machine/storage-layout.ts'
 import { indexOperation } from '../../../../src/dynamo/protocol/partition/index-rows.ts'
 import { quietMs, visitQuietMs } from '../../../../src/dynamo/protocol/partition/partition-sums.ts'
-import { savedTalliesOf, wrongHashes } from '../../../../src/simulation/checks/stored-sums.ts'
+import { savedTalliesOf, wrongHashes } from '../../../../src/simulation/checks/stored-hashes.ts'
 import { distrustIndex } from '../../../../src/store/engine/disk/stored-index.ts'
 import { ada, clusterOf } from '../../../setup/dynamo/cast.ts'
 import { FeedReader, keyOf, list, manyItems, write } from '../feed/feed-reader.ts'

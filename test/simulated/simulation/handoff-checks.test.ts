@@ -13,7 +13,7 @@ import { withDot } from '../../../src/dynamo/core/versions/coordinated-puts.ts'
 import { rowKey } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
 import { encodeRow } from '../../../src/dynamo/protocol/replica/value-row-writes.ts'
 import { type Cluster, simulateCluster } from '../../../src/simulation/cluster/cluster.ts'
-import { HandoffChecks } from '../../../src/simulation/checks/parting-checks.ts'
+import { HandoffChecks } from '../../../src/simulation/checks/handoff-checks.ts'
 
 const key = encodeUtf8('cart')
 const dot: Dot = { actor: 'a'.repeat(24) as Actor, counter: 1 }
