@@ -3,7 +3,7 @@
  * so that they do not count against a peer's limits. Tabs tell each other of changes by a
  * `BroadcastChannel`.
  */
-import { withRoom } from '../adapters/indexeddb/full-disk.ts'
+import { freeingSpaceIfFull } from '../adapters/indexeddb/full-disk.ts'
 import { webOrigin } from '../adapters/system/web-origin.ts'
 import { StoreError } from '../dynamo/core/errors.ts'
 import { BrowserDatabase, databaseNameOf } from './browser-database.ts'
@@ -36,7 +36,7 @@ export async function openBrowserDevice(
     onMessage(message)
   }
   const database = new BrowserDatabase(name, () => receive({ kind: 'forgotten' }))
-  await withRoom(() => database.open()).catch((error: unknown) => {
+  await freeingSpaceIfFull(() => database.open()).catch((error: unknown) => {
     database.close()
     throw error
   })
@@ -51,9 +51,9 @@ export async function openBrowserDevice(
     add: async (row, blob) => {
       const stored = row.isSent ? blob : await copyOf(blob)
       const add = (): Promise<void> => database.add(row, stored)
-      // On a full disk, `withRoom` evicts cached files and tries again. A file that is itself only
-      // cached is not worth that.
-      return row.isSent && !row.isKept ? add() : withRoom(add)
+      // On a full disk, `freeingSpaceIfFull` evicts cached files and tries again. A file that is
+      // itself only cached is not worth that.
+      return row.isSent && !row.isKept ? add() : freeingSpaceIfFull(add)
     },
     change: (path, change) => changeRow(database, path, change),
     clear: check => {
@@ -85,17 +85,17 @@ function changeRow(
   path: string,
   change: (row: Row) => Row | undefined
 ): Promise<void> {
-  let deservesRoom = false
+  let deservesSpace = false
   const write = (): Promise<void> =>
     database.change(path, before => {
       const after = change(before)
-      deservesRoom =
+      deservesSpace =
         after !== undefined && (after.isSent !== before.isSent || after.isKept !== before.isKept)
       return after
     })
   return write().catch((error: unknown) => {
-    if (!deservesRoom || diskError(error).code !== 'ERR_QUOTA') throw error
-    return withRoom(write)
+    if (!deservesSpace || diskError(error).code !== 'ERR_QUOTA') throw error
+    return freeingSpaceIfFull(write)
   })
 }
 

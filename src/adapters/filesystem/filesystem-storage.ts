@@ -74,7 +74,7 @@ export interface FilesystemStorageOptions {
   readonly bytesMax?: number
   /**
    * Bytes to leave free on the disk; below it only deletes, a peer's own metadata and writes that
-   * do not grow the storage pass. Unless it is 0, room for a compaction is left free too.
+   * do not grow the storage pass. Unless it is 0, space for a compaction is left free too.
    * @default 32 MiB
    */
   readonly reserveBytes?: number
@@ -253,7 +253,7 @@ class FilesystemStorage implements Storage {
         if (this.#engine !== compacted)
           throw new StoreError('ERR_IO', `A compaction of the storage ${this.#location} failed.`)
       },
-      hasRoom: () => this.#reserve.mayCompact(),
+      hasSpace: () => this.#reserve.mayCompact(),
       reclaimed
     })
   }

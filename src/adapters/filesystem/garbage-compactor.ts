@@ -57,7 +57,7 @@ export interface CompactedStorage {
   reclaim(after: Uint8Array | undefined, rowsMax: number): Promise<Uint8Array | undefined>
   /** Rejects if the compaction may have failed. */
   compactRange(first: Uint8Array, last: Uint8Array): Promise<void>
-  hasRoom(): Promise<boolean>
+  hasSpace(): Promise<boolean>
   reclaimed(): void
 }
 
@@ -114,7 +114,7 @@ export class GarbageCompactor {
       const { bytes } = this.#storage.status()
       this.#inheritedBytes ??= (await this.#tableBytes()) - bytes
       do await this.#awaitQuiet()
-      while (!(await this.#storage.hasRoom()))
+      while (!(await this.#storage.hasSpace()))
       this.#unreviewedBytes = 0
       this.#lastReviewPolicy = this.#policy
       await this.#compactSampled()

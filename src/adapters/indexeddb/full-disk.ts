@@ -10,10 +10,10 @@ import { deleteIndexes } from './index-databases.ts'
 import { isQuotaExceeded } from './indexeddb-error.ts'
 
 /** The hook that evicts cached files. A page with files sets it, and no other loads that code. */
-export const fullDisk: { retrying?: typeof withRoom } = {}
+export const fullDisk: { retrying?: typeof freeingSpaceIfFull } = {}
 
-/** Runs `write`, and runs it again if the disk was full and a cache has made room. */
-export async function withRoom<Result>(write: () => Promise<Result>): Promise<Result> {
+/** Runs `write`, and runs it again if the disk was full and a cache has made space. */
+export async function freeingSpaceIfFull<Result>(write: () => Promise<Result>): Promise<Result> {
   try {
     return await (fullDisk.retrying?.(write) ?? write())
   } catch (error) {

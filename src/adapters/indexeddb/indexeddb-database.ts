@@ -8,7 +8,7 @@
  * - An *opener* is a tab's use of the storage from `open` to `close`.
  * - Its *epoch* is a fencing token: a number that each new opener raises. Say that Ada's first tab
  *   freezes, and her second takes over. When the first wakes, its commits must fail.
- * - The *reserve* is a record of filler bytes, which is deleted at the quota to make room for
+ * - The *reserve* is a record of filler bytes, which is deleted at the quota to make space for
  *   deletes.
  *
  * The object store `meta` holds the epoch, the reserve, whether the storage is open, whether rows
@@ -230,7 +230,8 @@ export class IndexedDbDatabase {
    *
    * At its quota the browser allows only transactions that delete records. That is enough to delete
    * large rows. But the deletion of a small row is a new entry in the log, so the reserve is
-   * deleted to make room for that entry. The next commit that finds space writes the reserve again.
+   * deleted to make space for that entry. The next commit that finds space writes the reserve
+   * again.
    */
   async commit(changes: ReadonlyMap<string, RowChange>, total: number): Promise<void> {
     const isDeleting = [...changes.values()].every(({ value }) => value === undefined)

@@ -42,7 +42,7 @@ import { assertIndexedDb } from './connection.ts'
 import { canAskToPersist } from './persisting.ts'
 import { mayHaveCopy } from './earlier-releases/earlier-database.ts'
 import { rebuilding } from './earlier-releases/rebuilding.ts'
-import { withRoom } from './full-disk.ts'
+import { freeingSpaceIfFull } from './full-disk.ts'
 import { deleteIndexes } from './index-databases.ts'
 import { IndexedDbDatabase, SMALL_ROW_BYTES_MAX, type RowChange } from './indexeddb-database.ts'
 import { checkedStorages } from './checked-storages.ts'
@@ -197,7 +197,7 @@ class IndexedDbStorage implements Storage {
       try {
         this.#epoch = undefined
         this.#eviction = undefined
-        const { wasLeftOpen, hasLostRows } = await withRoom(() => this.#connected(logger))
+        const { wasLeftOpen, hasLostRows } = await freeingSpaceIfFull(() => this.#connected(logger))
         this.#recovered = Number(hasLostRows)
         if (await mayHaveCopy(this.#location)) await this.#restoreFromCopy(logger)
         this.#ruleOutTornLog(wasLeftOpen)
@@ -389,7 +389,7 @@ class IndexedDbStorage implements Storage {
       })
       const refusals = batches.map(batch => plan.admit(batch))
       const changes = this.#changesOf(plan.operations, sizes)
-      if (changes.size > 0) await withRoom(() => database.commit(changes, plan.bytes))
+      if (changes.size > 0) await freeingSpaceIfFull(() => database.commit(changes, plan.bytes))
       this.#bytes = plan.bytes
       this.#sizes.committed(plan.changed)
       for (const commits of this.#commitsDuringReads) commits.push(changes)

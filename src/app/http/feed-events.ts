@@ -160,7 +160,7 @@ export class FeedEvents {
   #tryHold(bytes: number): boolean {
     // The limit is checked only when a stream turns from small to large.
     const becomesLarge = bytes > smallBytesMax && this.#call.isSmall()
-    if (becomesLarge && !this.#call.hasRoom()) return false
+    if (becomesLarge && !this.#call.hasCapacity()) return false
     this.#call.hold(bytes)
     return true
   }

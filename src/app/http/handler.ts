@@ -146,7 +146,7 @@ class Exchange {
    */
   #newCall(
     { target, login }: Pick<Call, 'target' | 'login'>,
-    { charge, hold, isSmall, hasRoom }: Admission,
+    { charge, hold, isSmall, hasCapacity }: Admission,
     writtenName: string
   ): Call {
     const { peer, settings, listQuota, heap, hidden } = this.#server
@@ -160,7 +160,7 @@ class Exchange {
       charge,
       hold,
       isSmall,
-      hasRoom,
+      hasCapacity,
       loginAgain: () => loggedIn(this.#askLogin),
       body: async () => {
         const body = await readBody(request, settings.clientTimeoutMs, hold)

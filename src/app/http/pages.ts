@@ -44,7 +44,7 @@ export async function pageReply(call: Call, listing: Listing): Promise<Reply> {
     readBytes += step.bytes
     next = step.next
     const isPageComplete = next === undefined || itemsLeft <= 0 || step.isPageFull
-    hasMore = !isPageComplete && readBytes < readBytesMax && call.hasRoom()
+    hasMore = !isPageComplete && readBytes < readBytesMax && call.hasCapacity()
   }
   const from = steps.some(step => step.from === 'kept') ? 'kept' : 'owners'
   return jsonReply({

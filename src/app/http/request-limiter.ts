@@ -40,7 +40,7 @@ export interface Admission {
   /** True while it holds no more than {@link smallBytesMax}. */
   isSmall(): boolean
   /** False while the user, or all users together, hold as many bytes as they may. */
-  hasRoom(): boolean
+  hasCapacity(): boolean
   /** Releases its permit and its bytes. It may be called twice. */
   end(): void
 }
@@ -88,11 +88,11 @@ export class RequestLimiter {
     }
     let heldBytes = 0
     let hasEnded = false
-    const hasRoom = (): boolean => !this.#isFull(user) && this.#bytesOfAll < heldBytesMax.ofAll
+    const hasCapacity = (): boolean => !this.#isFull(user) && this.#bytesOfAll < heldBytesMax.ofAll
     const isSmall = (): boolean => heldBytes <= smallBytesMax
     const hold = (bytes: number): void => {
       if (hasEnded) return
-      if (isSmall() && bytes > smallBytesMax && !hasRoom()) throw this.#memoryLimitError(user)
+      if (isSmall() && bytes > smallBytesMax && !hasCapacity()) throw this.#memoryLimitError(user)
       this.#bytesOfUsers.add(user, bytes - heldBytes)
       this.#bytesOfAll += bytes - heldBytes
       heldBytes = bytes
@@ -102,7 +102,7 @@ export class RequestLimiter {
       hasEnded = true
       free()
     }
-    return { charge, hold, isSmall, hasRoom, end }
+    return { charge, hold, isSmall, hasCapacity, end }
   }
 
   #isFull(user: string): boolean {

@@ -39,7 +39,7 @@ const damagedCharactersMax = 128
 const randomDigits = 7
 
 /**
- * What an item is sorted by: its position, and then its id. So any two items have room between
+ * What an item is sorted by: its position, and then its id. So any two items have space between
  * them, whatever their positions are.
  */
 export function rankOf(position: string, id: string): string {

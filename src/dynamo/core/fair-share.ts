@@ -9,7 +9,7 @@ export class FairShare<Holder> {
   #total = 0
 
   /** True while `holder` may take more of the total capacity `max`. */
-  hasRoom(holder: Holder, max: number): boolean {
+  hasCapacity(holder: Holder, max: number): boolean {
     return this.heldBy(holder) < max - this.#total
   }
 

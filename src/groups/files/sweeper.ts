@@ -182,8 +182,8 @@ export class Sweeper {
     const results = await Promise.allSettled(
       relayAlbumsOf(invite).map(target => this.#sweepAlbum(target, trustsNeeded, signal))
     )
-    // No refusal is final: the statement may have made room, the operator may have raised a limit, and
-    // a disk that has failed to read a file may work again.
+    // No refusal is final: the statement may have made space, the operator may have raised a limit,
+    // and a disk that has failed to read a file may work again.
     const { files } = await internals()
     for (const file of files.uploads().snapshot().unsent)
       if (file.refusal !== undefined) await files.retry(file)

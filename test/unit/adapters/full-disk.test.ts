@@ -1,9 +1,9 @@
 /** A cache gives way to a full disk, and to no other refusal. `e2e/groups/full-phone.test.ts` has real caches. */
 import { expect, onTestFinished, test } from 'vitest'
-import { fullDisk, withRoom } from '../../../src/adapters/indexeddb/full-disk.ts'
+import { fullDisk, freeingSpaceIfFull } from '../../../src/adapters/indexeddb/full-disk.ts'
 import { quotaError } from '../../../src/adapters/indexeddb/indexeddb-error.ts'
 import { StoreError } from '../../../src/dynamo/core/errors.ts'
-import { giveWayAtFullDisk } from '../../../src/files/make-room.ts'
+import { giveWayAtFullDisk } from '../../../src/files/evict-for-space.ts'
 
 const refusal = new DOMException('The disk is full.', 'QuotaExceededError')
 
@@ -20,7 +20,7 @@ test.for([
       return []
     })
     onTestFinished(() => void delete fullDisk.retrying)
-    await expect(withRoom(() => Promise.reject(error))).rejects.toBe(error)
+    await expect(freeingSpaceIfFull(() => Promise.reject(error))).rejects.toBe(error)
     expect(searches).toBe(expected)
   }
 )

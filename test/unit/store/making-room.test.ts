@@ -15,7 +15,7 @@ test('a write that waited for room does not overwrite a later write of its row',
   const key = Uint8Array.of(1)
   const results = await Promise.allSettled(
     [500, 1].map(bytes =>
-      kept.makingRoom().write([{ type: 'put', key, value: new Uint8Array(bytes) }])
+      kept.freeingSpace().write([{ type: 'put', key, value: new Uint8Array(bytes) }])
     )
   )
   expect(await disk.read([key])).toEqual([new Uint8Array(1)])

@@ -94,7 +94,7 @@ export class Circuit extends AbstractMultiaddrConnection {
       this.#unansweredBytes += sentBytes
       if (this.#unansweredBytes >= burst.bytes) this.#setMoving('burst', true, burst.lastsMs)
     }
-    return { sentBytes, canSendMore: this.#hasRoom }
+    return { sentBytes, canSendMore: this.#hasCapacity }
   }
 
   async sendClose(): Promise<void> {
@@ -117,13 +117,13 @@ export class Circuit extends AbstractMultiaddrConnection {
    * True if the circuit takes more bytes. Any more should wait in the session's lanes, where a
    * small message can still overtake them.
    */
-  get #hasRoom(): boolean {
+  get #hasCapacity(): boolean {
     const { queue } = this.#options
     return this.#creditBytes > 0 && queue.bytesOf(this.#number) < queue.window.bytes
   }
 
   #drain(): void {
-    if (this.writableNeedsDrain && this.#hasRoom) this.safeDispatchEvent('drain')
+    if (this.writableNeedsDrain && this.#hasCapacity) this.safeDispatchEvent('drain')
   }
 
   #setMoving(leg: Leg, isMoving: boolean, forMs = movingForMs): void {

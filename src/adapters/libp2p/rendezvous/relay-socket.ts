@@ -253,7 +253,7 @@ export class RelaySocket {
     this.#stallWatch = new StallWatch({
       clock: this.#options.clock,
       ping: () => this.#queue.ping(),
-      patienceMs: () => this.#pongTimeoutMs,
+      answerTimeoutMs: () => this.#pongTimeoutMs,
       stalled: () => this.#openSpare()
     })
     this.#stallWatch.heard()

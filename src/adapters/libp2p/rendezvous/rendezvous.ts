@@ -95,9 +95,9 @@ export class RelayRendezvous implements Rendezvous {
     const stalled = (): void => {
       for (const socket of this.#sockets) socket.testPath()
     }
-    const patienceMs = (isStalled: boolean): number =>
+    const answerTimeoutMs = (isStalled: boolean): number =>
       isStalled ? directPongMs.again : directPongMs.first
-    return new StallWatch({ clock: this.#clock, ping, patienceMs, stalled })
+    return new StallWatch({ clock: this.#clock, ping, answerTimeoutMs, stalled })
   }
 
   isRelay(id: PeerId | undefined): boolean {

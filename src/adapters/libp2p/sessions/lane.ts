@@ -34,7 +34,7 @@ import { packetBytes, SendWindow, windowBytesMin, type LaneWindow } from './send
 /** A batch of this size leaves at once. */
 const earlyFlushBytes = 48 * 1024
 const smallestBatchBytes = 1024
-/** Room for the usual control frames. */
+/** Space for the usual control frames. */
 const controlBytes = 64
 /** A message with a longer frame travels in parts. */
 const wholeFrameBytesMax = 32 * 1024

@@ -18,7 +18,7 @@ export interface StallWatchOptions {
   readonly clock: Clock
   ping(): void
   /** How long the answer to that ping may take, and then the time between the calls of `stalled`. */
-  patienceMs(isStalled: boolean): number
+  answerTimeoutMs(isStalled: boolean): number
   /** Called after that time, and again until something arrives. */
   stalled(): void
 }
@@ -77,10 +77,13 @@ export class StallWatch {
   }
 
   #awaitAnswer(): void {
-    this.#cancel = this.#options.clock.schedule(this.#options.patienceMs(this.isStalled), () => {
-      this.#state = 'stalled'
-      this.#awaitAnswer()
-      this.#options.stalled()
-    })
+    this.#cancel = this.#options.clock.schedule(
+      this.#options.answerTimeoutMs(this.isStalled),
+      () => {
+        this.#state = 'stalled'
+        this.#awaitAnswer()
+        this.#options.stalled()
+      }
+    )
   }
 }

@@ -48,7 +48,7 @@ export class Uplink {
   /** False if the lane must wait until it is woken. */
   takeTurn(lane: Wake): boolean {
     if (this.#turns.has(lane)) return true
-    if (!this.#hasRoom) {
+    if (!this.#hasCapacity) {
       this.#waiting.add(lane)
       return false
     }
@@ -64,13 +64,13 @@ export class Uplink {
     this.#turns.get(lane)?.()
     this.#turns.delete(lane)
     for (const wake of this.#waiting) {
-      if (!this.#hasRoom) return
+      if (!this.#hasCapacity) return
       this.#waiting.delete(wake)
       wake()
     }
   }
 
-  get #hasRoom(): boolean {
+  get #hasCapacity(): boolean {
     const mustDrain = this.clock.monotonicMs() - this.#drainedMs > drainEveryMs
     return this.#turns.size < (mustDrain ? 1 : turnsMax)
   }

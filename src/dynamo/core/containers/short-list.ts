@@ -1,6 +1,6 @@
 /**
  * Array helpers for the short lists that every request makes, tuned for V8. `push`, spread and
- * `filter` would reserve room for sixteen more items each time. The built-in `map` and `filter`
+ * `filter` would reserve space for sixteen more items each time. The built-in `map` and `filter`
  * return another kind of array once V8 has optimized them, which forces it to recompile their
  * callers.
  */

@@ -103,9 +103,9 @@ export const logMsMax: number = 30 * 86_400_000
 export const waitingPutBytesMax: number = 32 * 1024 * 1024
 /**
  * Units of work that may wait for this replica's storage: one per request and one per 16 KiB. Each
- * peer, including this one, may queue as much as is still free, so one peer's flood leaves room for
- * others. Past it requests are answered `overloaded`. New requests get half the allowance of writes
- * that another peer coordinates.
+ * peer, including this one, may queue as much as is still free, so one peer's flood leaves space
+ * for others. Past it requests are answered `overloaded`. New requests get half the allowance of
+ * writes that another peer coordinates.
  */
 export const replicaWorkMax = 8192
 /**

@@ -218,7 +218,7 @@ export interface MergedView {
   readonly view: MembershipView
   /** False if the view is unchanged. */
   readonly changed: boolean
-  /** The departed member that was forgotten to make room. */
+  /** The departed member that was forgotten to make space. */
   readonly forgotten: PeerId | undefined
 }
 
@@ -228,7 +228,7 @@ export interface MergedView {
  * @throws `ERR_MEMBERS_FULL` when a newcomer would exceed the limit, and nobody has gone
  */
 export function mergeMember(view: MembershipView, record: MemberRecord): MergedView {
-  if (!hasRoomFor(view, record)) throw full()
+  if (!hasCapacityFor(view, record)) throw full()
   const known = view.get(record.peerId)
   if (known !== undefined && compareMembers(record, known) <= 0)
     return { view, changed: false, forgotten: undefined }
@@ -243,7 +243,7 @@ export function mergeMember(view: MembershipView, record: MemberRecord): MergedV
 }
 
 /** True unless `record` is of a newcomer, and the view is full of members that have not gone. */
-export function hasRoomFor(view: MembershipView, record: MemberRecord): boolean {
+export function hasCapacityFor(view: MembershipView, record: MemberRecord): boolean {
   return view.size < membersMax || view.goneCount > 0 || view.get(record.peerId) !== undefined
 }
 

@@ -61,7 +61,7 @@ export function readRecord(reader: Reader): StoredRecord {
   }
   if (context === undefined) throw malformed('a record lacks its context')
   checkSiblings(context, siblings)
-  // `push` has reserved room for 16 more, which a watched list would keep for each of its items.
+  // `push` has reserved space for 16 more, which a watched list would keep for each of its items.
   return { context, siblings: siblings.slice() }
 }
 

@@ -27,7 +27,7 @@ export class Operator extends Machine<OperatorDependencies> {
    * False if the list is full, and the revocation that it would forget next is still needed: that
    * of a member, or of a client whose ticket may still be valid.
    */
-  hasRoomToRevoke(wallMs: number): boolean {
+  hasCapacityToRevoke(wallMs: number): boolean {
     const first = this.#revocations.list.nextForgotten
     return (
       first === undefined ||
@@ -58,7 +58,7 @@ export class Operator extends Machine<OperatorDependencies> {
     return refused
   }
 
-  hasRoomToCutOff(peer: PeerId): boolean {
+  hasCapacityToCutOff(peer: PeerId): boolean {
     return this.#cutoffs.list.size < cutoffsMax || this.#cutoffs.list.get(peer) !== undefined
   }
 

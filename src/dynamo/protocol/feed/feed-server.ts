@@ -150,7 +150,8 @@ export class FeedServer extends Machine<FeedServerDependencies> {
       } as const
       this.io.send(from, page, page.items.length > requestLaneBytesMax ? 'bulk' : 'request')
     }
-    if (!this.#requestsByPeer.hasRoom(from, feedRequestsMax)) return reply({ status: 'overloaded' })
+    if (!this.#requestsByPeer.hasCapacity(from, feedRequestsMax))
+      return reply({ status: 'overloaded' })
     this.#requestsByPeer.take(from, 1)
     spawn(this.#answer(from, request), answer => {
       this.#requestsByPeer.giveBack(from, 1)

@@ -141,7 +141,7 @@ export class LivePages extends Machine<LivePagesDependencies> {
   #mayBeginLease(peer: PeerId): boolean {
     const { routing, wireVersions, rights } = this.dependencies
     const isConnected = peer === routing.self || wireVersions.has(peer)
-    if (!isConnected || !this.#leaseQuota.hasRoom(peer, watchersMax)) return false
+    if (!isConnected || !this.#leaseQuota.hasCapacity(peer, watchersMax)) return false
     return this.#leaseQuota.heldBy(peer) < rights.leasesMax(peer)
   }
 

@@ -79,7 +79,7 @@ export class HintIndex<Dependencies> extends Machine<Dependencies> {
   }
 
   /** True if the target's hints may grow by `moreBytes`, for a hint that is not essential. */
-  hasRoom(target: PeerId, moreBytes: number = hintRowBytes): boolean {
+  hasCapacity(target: PeerId, moreBytes: number = hintRowBytes): boolean {
     const usedBytes = this.targets.get(target)?.bytes ?? 0
     return usedBytes + moreBytes <= this.bytesMax && this.count(target) < optionalHintsMax
   }

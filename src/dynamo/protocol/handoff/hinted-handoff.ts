@@ -135,7 +135,7 @@ export class HintedHandoff extends HintIndex<HintedHandoffDependencies> {
     if (owners.length === 0 || !routing.isDurable(self) || routing.isClosed()) return owners
     if (!ownersOf(routing, key).includes(self)) return owners
     return owners.filter(owner => {
-      const fits = this.hasRoom(owner, this.growth(owner, key, record).more)
+      const fits = this.hasCapacity(owner, this.growth(owner, key, record).more)
       if (!fits) absence.missedBy(owner)
       return fits
     })
@@ -155,7 +155,7 @@ export class HintedHandoff extends HintIndex<HintedHandoffDependencies> {
   }
 
   /**
-   * Returns true if this peer has room for these hints. At the limit a fallback refuses further
+   * Returns true if this peer has space for these hints. At the limit a fallback refuses further
    * writes, and never drops a hint. A stray hint, whose target does not own the key, must also fit
    * the limits of the owners that it will go to.
    */

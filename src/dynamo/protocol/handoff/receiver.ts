@@ -85,7 +85,7 @@ export function* receiveHandoff(
 
 /**
  * Stores an offered copy if its sender may hand it off, this peer owns it, and a client's list has
- * room for it.
+ * space for it.
  */
 function admit(
   dependencies: ReceiverDependencies,

@@ -238,7 +238,9 @@ class Handover extends Machine<SenderDependencies> {
   get #isAwayAndFull(): boolean {
     const { routing, hints } = this.dependencies
     const target = this.#target
-    return routing.isDurable(routing.self) && !routing.isReachable(target) && !hints.hasRoom(target)
+    return (
+      routing.isDurable(routing.self) && !routing.isReachable(target) && !hints.hasCapacity(target)
+    )
   }
 
   /**

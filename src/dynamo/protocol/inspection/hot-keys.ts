@@ -62,7 +62,7 @@ export class HotKeys {
   }
 
   /**
-   * Lowers every score by one, and drops the keys that reach 0. That makes room in a full table.
+   * Lowers every score by one, and drops the keys that reach 0. That makes space in a full table.
    */
   #decrementAll(): void {
     for (const [name, tally] of this.#current) if (--tally.score === 0) this.#current.delete(name)

@@ -28,7 +28,7 @@ export class GossipBudget extends Machine<{ readonly witness: Witness }> {
       this.#outdated = new Set()
       this.#repeats = new Counts()
     }
-    if (!this.#processed.hasRoom(from, 2 * gossipPerSecondMax)) return false
+    if (!this.#processed.hasCapacity(from, 2 * gossipPerSecondMax)) return false
     this.#processed.take(from, 1)
     return true
   }

@@ -13,7 +13,7 @@ import {
   isTransientClient,
   type MemberRecord
 } from '../../core/members/member-record.ts'
-import { hasRoomFor } from '../../core/members/membership-view.ts'
+import { hasCapacityFor } from '../../core/members/membership-view.ts'
 import { Machine } from '../machine/io.ts'
 import { compareVersions } from './view-exchange.ts'
 import { GossipBudget } from './gossip-budget.ts'
@@ -47,7 +47,7 @@ export class Gossip extends Machine<GossipDependencies> {
       // A full view here is not the sender's fault.
       if (
         isTransientClient(record) ||
-        !hasRoomFor(membership.view, record) ||
+        !hasCapacityFor(membership.view, record) ||
         this.dependencies.recognition.ignores(record)
       )
         return 'ignore'

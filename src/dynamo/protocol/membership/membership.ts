@@ -33,7 +33,11 @@ import {
 } from '../../core/members/member-record.ts'
 import { isGone, type MemberStatus } from '../../core/members/member-status.ts'
 import { branchDigestBytes } from '../../core/members/view-branches.ts'
-import { hasRoomFor, mergeMember, type MembershipView } from '../../core/members/membership-view.ts'
+import {
+  hasCapacityFor,
+  mergeMember,
+  type MembershipView
+} from '../../core/members/membership-view.ts'
 import type { Prng } from '../../core/prng.ts'
 import type { BatchOperation } from '../machine/effect.ts'
 import { Machine, type Io } from '../machine/io.ts'
@@ -473,7 +477,7 @@ export class Membership extends Machine<MembershipDependencies> {
     const forgotten: PeerId[] = []
     for (const record of records.filter(each => !isTransientClient(each))) {
       if (!this.#isRefutable(record)) continue
-      if (!hasRoomFor(this.#view, record)) {
+      if (!hasCapacityFor(this.#view, record)) {
         this.io.count('refused.ERR_MEMBERS_FULL')
         continue
       }

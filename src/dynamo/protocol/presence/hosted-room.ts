@@ -152,7 +152,7 @@ export class HostedRoom extends Machine<HostedDependencies> implements LinkHolde
     if (!this.#leases.has(name)) {
       const isWithinLimits =
         this.#leases.size < visitorsMax && (this.#guestCounts.get(peer) ?? 0) < visitorsOfPeerMax
-      if (!isWithinLimits || !this.#capacity.hasRoom(peer, roomParticipantsMax)) return false
+      if (!isWithinLimits || !this.#capacity.hasCapacity(peer, roomParticipantsMax)) return false
       this.#capacity.take(peer, 1)
       this.#guestCounts.add(peer, 1)
       this.#leases.set(name, { peer, untilMs: 0 })

@@ -33,7 +33,7 @@ export class Hosting extends Machine<HostedDependencies> {
     if (known?.knows(from, visit) !== true) {
       // The visitor continues a subscription that this host does not have.
       if (visit.version > 0) return this.io.send(from, refusalOf(visit, 'not-owner'))
-      if (!this.#resources.capacity.hasRoom(from, roomParticipantsMax))
+      if (!this.#resources.capacity.hasCapacity(from, roomParticipantsMax))
         return this.io.send(from, refusalOf(visit, 'overloaded'))
     }
     const hosted =

@@ -281,7 +281,7 @@ export class ReplicaOperations extends Machine<ReplicaOperationsDependencies> {
   /**
    * The limit that `record` would exceed in place of `row`, if any. The last part of each limit is
    * a reserve, of which one sender gets only a share. `reserves.take` charges the growth to the
-   * sender's share, and returns false if there is no room (`reserves.ts`).
+   * sender's share, and returns false if there is no space (`reserves.ts`).
    */
   #exceededLimit(
     source: Source,
@@ -300,8 +300,8 @@ export class ReplicaOperations extends Machine<ReplicaOperationsDependencies> {
     }
     if (row === undefined) {
       const keys = index.keys + this.#pendingNewKeys
-      const extraRoom = this.#isSpareKey(key) ? spareKeysMax : 0
-      const max = this.#keysMax + extraRoom
+      const extraKeys = this.#isSpareKey(key) ? spareKeysMax : 0
+      const max = this.#keysMax + extraKeys
       const demand = { kind: 'key-flood', name: '', used: keys, more: 1, max } as const
       if (!reserves.take(source, key, demand)) return 'max-keys'
     }

@@ -198,11 +198,11 @@ export class Replica extends Machine<ReplicaDependencies> {
   }
 
   /**
-   * Returns true if there is room for a peer's new request. New requests get only half of the
+   * Returns true if there is space for a peer's new request. New requests get only half of the
    * queue, so that requests under way can finish.
    */
   takesNew(from: PeerId): boolean {
-    return this.#work.hasRoom(from, replicaWorkMax / 2)
+    return this.#work.hasCapacity(from, replicaWorkMax / 2)
   }
 
   /** Reads the key's last durable row. */
@@ -553,7 +553,7 @@ export class Replica extends Machine<ReplicaDependencies> {
   }
 
   /**
-   * Most unwanted rows must go even while the cache has room. V8 decides on pretenuring by the
+   * Most unwanted rows must go even while the cache has space. V8 decides on pretenuring by the
    * first few hundred rows. If most of those stayed, it would allocate all rows in the old
    * generation, which costs a stream of puts a tenth of its rate.
    */
@@ -589,7 +589,7 @@ export class Replica extends Machine<ReplicaDependencies> {
   #admit(operation: WorkRequest, queued: number): boolean {
     const { from } = operation
     if (from === undefined) return true
-    if (queued >= keyQueueMax || !this.#work.hasRoom(from, replicaWorkMax)) return false
+    if (queued >= keyQueueMax || !this.#work.hasCapacity(from, replicaWorkMax)) return false
     this.#work.take(from, workOf(operation))
     return true
   }

@@ -31,7 +31,7 @@ export class RangeServer extends Machine<
 
   fetch(from: PeerId, fetch: MessageOf<'fetch-range'>): void {
     if (this.#open.has(`${from}/${fetch.id}`)) return
-    if (this.#requestsByPeer.hasRoom(from, rangesAskedMax)) spawn(this.#serve(from, fetch))
+    if (this.#requestsByPeer.hasCapacity(from, rangesAskedMax)) spawn(this.#serve(from, fetch))
     else this.io.send(from, refusalOf(fetch, 'overloaded'))
   }
 

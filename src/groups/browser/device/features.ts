@@ -43,7 +43,7 @@ export interface FeatureHooks {
    * Returns the record with what the feature must remember of the links that the group has left. It
    * returns the same record if there is nothing new.
    */
-  noteLeftLinks?(record: GroupRecord): GroupRecord
+  withLeftLinks?(record: GroupRecord): GroupRecord
   /**
    * Is called when this tab has started the group's peer. The feature's work ends when that peer
    * stops.

@@ -185,7 +185,7 @@ export class GroupPeers {
     // any other as it is. Each feature then records which links the group has left.
     const completed = (latest: GroupRecord): GroupRecord =>
       this.#features.reduce(
-        (updated, feature) => feature.noteLeftLinks?.(updated) ?? updated,
+        (updated, feature) => feature.withLeftLinks?.(updated) ?? updated,
         withKeptStorage(latest)
       )
     const write = (): Promise<GroupRecord> =>

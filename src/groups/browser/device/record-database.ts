@@ -2,7 +2,7 @@
  * Opens an IndexedDB database that has one object store of small records, keyed by `id`. Groups,
  * people and notifications each keep their records in such a database.
  */
-import { withRoom } from '../../../adapters/indexeddb/full-disk.ts'
+import { freeingSpaceIfFull } from '../../../adapters/indexeddb/full-disk.ts'
 import { unavailableError } from '../../../adapters/indexeddb/indexeddb-error.ts'
 import { resultOf } from '../../../adapters/indexeddb/requests.ts'
 import { abort, completion } from '../../../adapters/indexeddb/transactions.ts'
@@ -40,7 +40,7 @@ export function writing<Result>(
       throw error
     }
   }
-  return withRoom(() => withDatabase(name, store, transact))
+  return freeingSpaceIfFull(() => withDatabase(name, store, transact))
 }
 
 /**

@@ -13,7 +13,7 @@
  */
 import { openBrowserDevice } from '../../../files/browser-device.ts'
 import { diskError, type Device } from '../../../files/device.ts'
-import { giveWayAtFullDisk } from '../../../files/make-room.ts'
+import { giveWayAtFullDisk } from '../../../files/evict-for-space.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { GroupsFeature } from '../../api/groups.ts'
 import type { Invite } from '../../../store/api/invite.ts'
@@ -147,7 +147,7 @@ class BrowserFiles implements FeatureHooks {
   constructor(settings: Settings, dependencies: FeatureDependencies) {
     this.#settings = settings
     this.#dependencies = dependencies
-    // On a full disk, the cached files of all groups are evicted to make room for this page's
+    // On a full disk, the cached files of all groups are evicted to make space for this page's
     // writes. A storage that a group is leaving counts too, since leaving it takes space.
     giveWayAtFullDisk(dependencies.records.name, async () =>
       (await dependencies.records.read())
@@ -172,7 +172,7 @@ class BrowserFiles implements FeatureHooks {
   }
 
   /** Adds the links that the group has left since the last call to the record's `earlierLinks`. */
-  noteLeftLinks(record: GroupRecord): GroupRecord {
+  withLeftLinks(record: GroupRecord): GroupRecord {
     const leftLinks = leftLinksOf(record).slice(0, earlierAlbumsMax)
     const firstKnownIndex = leftLinks.findIndex(link =>
       record.earlierLinks?.some(each => isSameCluster(each.invite, link))

@@ -41,7 +41,7 @@ export async function revoke(
   if (
     changed &&
     ringPeer.view.get(peerId) === undefined &&
-    !operator.hasRoomToRevoke(clock.wallMs())
+    !operator.hasCapacityToRevoke(clock.wallMs())
   )
     throw new StoreError(
       'ERR_MEMBERS_FULL',
@@ -69,7 +69,7 @@ export async function expireTickets(
   if (!isKeyId(name))
     throw new StoreError('ERR_OPTIONS', 'expireTickets needs the whole peer id of a client.')
   const peerId = name as PeerId
-  if (!operator.hasRoomToCutOff(peerId))
+  if (!operator.hasCapacityToCutOff(peerId))
     throw new StoreError(
       'ERR_MEMBERS_FULL',
       `The tickets of ${cutoffsMax} clients were ended lately, and no more can be remembered. Pass lifetimeMs, so that they are forgotten sooner.`

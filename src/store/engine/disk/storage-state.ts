@@ -142,7 +142,7 @@ const clusterKeys = twoKeys('cluster')
  * storage gets the `remembered` key pair and members: same peer, new replica. A damaged storage
  * gets its key pair restored. One of an earlier format is migrated first.
  *
- * @throws `ERR_STORE_VERSION` for a later format; `ERR_QUOTA` without room for a migration;
+ * @throws `ERR_STORE_VERSION` for a later format; `ERR_QUOTA` without space for a migration;
  * `ERR_STORE_CLUSTER` when the storage belongs to another cluster or configuration;
  * `ERR_RECORD_CORRUPT` when both rows of its key pair or its cluster are damaged, and `remembered`
  * is not given

@@ -92,9 +92,9 @@ function* merge(
 ): Task<RefusalCode | undefined> {
   const { self, hints, operations, unshared, io } = ringPeer
   const owners = ownersOf(ringPeer, key)
-  const hasRoomForHint = (owner: PeerId): boolean =>
+  const hasCapacityForHint = (owner: PeerId): boolean =>
     (hints.targets.get(owner)?.bytes ?? 0) < hints.bytesMax
-  const targets = owners.filter(owner => owner !== self && hasRoomForHint(owner))
+  const targets = owners.filter(owner => owner !== self && hasCapacityForHint(owner))
   // One owner is enough: anti-entropy brings the copy to the others.
   const reachesAnOwner = targets.length > 0 || owners.includes(self)
   if (owners.length > 0 && !reachesAnOwner) return 'ERR_HINTS_FULL'

@@ -35,7 +35,7 @@ import {
 
 export const nonceBytes = 12
 const lengthBytes = 4
-/** Leaves room for the envelope, and for what DEFLATE adds to random bytes. */
+/** Leaves space for the envelope, and for what DEFLATE adds to random bytes. */
 export const bodyBytesMax: number = mailboxSegmentBytesMax - 64 * 1024
 /** A larger body is one big value, which is mostly compressed already and would hold up a page. */
 const compressedBytesMax = 512 * 1024

@@ -29,7 +29,7 @@ import { nextSource } from './wholeness.ts'
  */
 const capacityKnownMs = 600_000
 
-/** The mailbox has no room for a segment. */
+/** The mailbox has no space for a segment. */
 export interface Refusal {
   readonly message: string
   readonly freeBytes: number

@@ -177,7 +177,7 @@ export class Differences {
    * Handles an entry that the replica has merged and now lacks, as after a damaged row. The first
    * time, it forgets the checkpoint and ends the round, so that a new download brings the entry
    * back. An entry that is missing even then is a grave (the remains of a tombstone) that this
-   * device has no room for.
+   * device has no space for.
    */
   #recoverLost(place: string, contents: Contents): void {
     if (this.#lostPlace !== undefined) return contents.drop(place)

@@ -1,5 +1,5 @@
 /**
- * Appends the pending entries to a mailbox, compacts it, and makes room in it when it is full.
+ * Appends the pending entries to a mailbox, compacts it, and makes space in it when it is full.
  *
  * A mailbox is a log of immutable *segments* at a relay. An entry is *dirty* if it may differ from
  * the mailbox's, and *pending* once that is known (`differences.ts`).
@@ -50,7 +50,7 @@ export class Upload {
       const batch = this.#nextBatch()
       const compacted = client.hasTurn ? await this.#piggybackedEntries() : []
       const refusal = await this.#append([...batch, ...compacted], { usesReserve: false })
-      if (refusal !== undefined && !(await this.#makeRoom(batch, refusal))) return refusal
+      if (refusal !== undefined && !(await this.#freeSpace(batch, refusal))) return refusal
       if (batches > 1 && this.#differences.hasDirty) return undefined
     }
     this.#preemption.reset()
@@ -119,17 +119,21 @@ export class Upload {
   }
 
   /**
-   * Makes room in a full mailbox, but only if all pending values will fit once the garbage is gone.
-   * Otherwise the mailbox could end up with the delete of a move, and without room for its put.
+   * Makes space in a full mailbox, but only if all pending values will fit once the garbage is
+   * gone. Otherwise the mailbox could end up with the delete of a move, and without space for its
+   * put.
    */
-  async #makeRoom(batch: readonly EntryRef[], refusal: Refusal): Promise<boolean> {
+  async #freeSpace(batch: readonly EntryRef[], refusal: Refusal): Promise<boolean> {
     const { known } = this.#exchange
     const pending = [...this.#differences.pending()]
     const garbage = garbageOf(known.checkpoint.names, await known.contents(), pending)
-    const roomBytes = garbage.reduce((sum, { storedBytes }) => sum + storedBytes, refusal.freeBytes)
+    const freeableBytes = garbage.reduce(
+      (sum, { storedBytes }) => sum + storedBytes,
+      refusal.freeBytes
+    )
     const valueBytes = pending.reduce((sum, { isDelete, bytes }) => sum + (isDelete ? 0 : bytes), 0)
     const compressedBytes = valueBytes * refusal.compression
-    if (compressedBytes > Math.max(roomBytes, 0)) return false
+    if (compressedBytes > Math.max(freeableBytes, 0)) return false
     // The batch may fit into the reserve. If it does not, one segment is rid of its garbage.
     if ((await this.#append(batch, { usesReserve: true })) === undefined) return true
     return garbage[0] !== undefined && this.#rewrite([garbage[0].name])

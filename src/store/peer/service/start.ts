@@ -359,7 +359,7 @@ async function startOn(
   const driver = new Driver({
     peer: ringPeer,
     // A write through this storage evicts cached copies if the disk is full.
-    storage: cache.makingRoom(),
+    storage: cache.freeingSpace(),
     network,
     clock: platform.clock,
     metrics,
@@ -396,7 +396,7 @@ async function startOn(
     isFrozen: access.isFrozen
   }
   // Step 3: build the device's parts on top of the run.
-  const outbox: Outbox = new Outbox(run, cache.makingRoom())
+  const outbox: Outbox = new Outbox(run, cache.freeingSpace())
   const view = new LocalView(run, cache, outbox)
   outbox.view = view
   const upkeep: ReplicaUpkeep | undefined =

@@ -108,7 +108,7 @@ export class CacheWrites {
       this.#failedDeletions = new Map()
     } catch (error) {
       this.#failedDeletions = new Map([...this.#failedDeletions, ...due.filter(isDeletion)])
-      // The batch may have failed only because its puts found no room. Its deletions of claims are
+      // The batch may have failed only because its puts found no space. Its deletions of claims are
       // tried again, or a list that has lost an item would still count as complete after a reload.
       const toRetry = batch.some(({ type }) => type === 'put') ? claims : []
       for (const [name, claim] of toRetry)

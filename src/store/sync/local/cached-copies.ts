@@ -77,7 +77,7 @@ export class CachedCopies {
   /** Is called when a list has lost an item, for whatever reason. */
   onLoss: (() => void) | undefined
   /**
-   * Is called when a list that was kept whole loses an item for lack of room. For a watched list
+   * Is called when a list that was kept whole loses an item for lack of space. For a watched list
    * that was not whole, it is called at the first such loss.
    */
   onListDropped: ((list: Uint8Array) => void) | undefined
@@ -91,7 +91,7 @@ export class CachedCopies {
   readonly #cursors = new Map<string, Uint8Array>()
   readonly #index = new CacheIndex(this.#cursors)
   readonly #writes: CacheWrites
-  /** The latest change of each row among the batches that may be retried once there is room. */
+  /** The latest change of each row among the batches that may be retried once there is space. */
   readonly #latestOperations = new InFlightMap<string, StorageOperation>()
   #loading: Promise<void> | undefined
   #isLoaded = false
@@ -127,7 +127,7 @@ export class CachedCopies {
   }
 
   /**
-   * The bytes that offline lists may take. They are never evicted, so they must leave room in the
+   * The bytes that offline lists may take. They are never evicted, so they must leave space in the
    * storage for writes.
    */
   get offlineBytesMax(): number {
@@ -220,7 +220,7 @@ export class CachedCopies {
   /**
    * Returns a function that says whether the list has lost no item since this call. A reader takes
    * one before it reads a range, and marks the range as complete only if it is still true
-   * afterwards. The first items of a large page may be evicted to make room for the last ones.
+   * afterwards. The first items of a large page may be evicted to make space for the last ones.
    */
   guard(list: Uint8Array): () => boolean {
     const name = toMapKey(list)
@@ -362,13 +362,13 @@ export class CachedCopies {
   async keepDropped(key: Uint8Array, record: WholeRecord): Promise<void> {
     const known = this.#index.get(toMapKey(key))
     if (known?.content === 'absence' && wasDeletedBy(record, known.usedMs)) return
-    const isWorthKeeping = !isDeleted(record) && this.hasRoom(key, valueBytes(record))
+    const isWorthKeeping = !isDeleted(record) && this.hasSpace(key, valueBytes(record))
     if (isWorthKeeping || this.has(key)) await this.add(key, record)
     else if (!isDeleted(record)) this.invalidateListOf(key)
   }
 
   /** True if `bytes` fit without evicting a copy. For an offline list, room is made. */
-  hasRoom(key: Uint8Array, bytes: number): boolean {
+  hasSpace(key: Uint8Array, bytes: number): boolean {
     if (this.isInOfflineList(key)) return true
     return this.#index.bytes + bytes + cachedRowExtraBytes <= this.#bytesMax
   }
@@ -415,7 +415,7 @@ export class CachedCopies {
    * Wraps the storage for all other writers: when it is full, cached copies are evicted to make
    * room.
    */
-  makingRoom(): Storage {
+  freeingSpace(): Storage {
     const storage = this.#storage
     return {
       open: () => storage.open(),
@@ -423,11 +423,11 @@ export class CachedCopies {
       read: keys => storage.read(keys),
       scan: range => storage.scan(range),
       status: () => storage.status(),
-      write: batch => (this.#isEmptyAndIdle ? storage.write(batch) : this.#writeWithRoom(batch))
+      write: batch => (this.#isEmptyAndIdle ? storage.write(batch) : this.#writeFreeingSpace(batch))
     }
   }
 
-  /** True if the cache has no room to give, and no batch waits for room. */
+  /** True if the cache has no space to give, and no batch waits for space. */
   get #isEmptyAndIdle(): boolean {
     return (
       this.#isLoaded &&
@@ -454,7 +454,7 @@ export class CachedCopies {
    * Writes a batch of another writer, and tracks its rows so that a later change of one of them is
    * noticed.
    */
-  async #writeWithRoom(batch: readonly StorageOperation[]): Promise<void> {
+  async #writeFreeingSpace(batch: readonly StorageOperation[]): Promise<void> {
     const changes = new Map(batch.map(operation => [toMapKey(operation.key), operation]))
     for (const [name, operation] of changes) this.#latestOperations.set(name, operation)
     try {
@@ -485,7 +485,7 @@ export class CachedCopies {
       } catch (error) {
         if (!isFull(error)) throw error
         await this.#loading
-        // Another write may have made room already.
+        // Another write may have made space already.
         if (this.#index.size === 0 && this.#writes.writing === undefined) throw error
         this.evict(bytes)
         await this.#writes.writing
@@ -582,7 +582,7 @@ export class CachedCopies {
     for (const mark of this.#spanMarkKeys(list)) this.forget(mark)
   }
 
-  /** Call when there is no room for the value of this key. Its list is no longer whole. */
+  /** Call when there is no space for the value of this key. Its list is no longer whole. */
   #listLosesItem(key: Uint8Array): void {
     const [list] = partsOf(key) ?? []
     if (list === undefined) return
@@ -634,7 +634,7 @@ export class CachedCopies {
 
   /**
    * Forgets the copies that were not written. If the storage is full, older ones are evicted to
-   * make room for the next write.
+   * make space for the next write.
    */
   #commitFailed(
     error: unknown,

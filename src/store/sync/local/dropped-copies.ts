@@ -60,7 +60,7 @@ export class DroppedCopies {
   /** Large values have rows of their own, so `record` lacks them, and they must be read first. */
   async #keepLarge(key: Uint8Array, record: StoredRecord): Promise<void> {
     const { cache, stored } = this.#view
-    const whole = cache.hasRoom(key, valueBytes(record)) ? await stored.replica(key) : undefined
+    const whole = cache.hasSpace(key, valueBytes(record)) ? await stored.replica(key) : undefined
     if (whole?.siblings.length === record.siblings.length) await cache.keepDropped(key, whole)
     else cache.invalidateListOf(key)
   }

@@ -9,7 +9,7 @@ import type { Clock } from '../../../dynamo/ports/clock.ts'
 
 /**
  * A list that does not fit within these bytes is read again. A list that the app watches already
- * gets more room than one that it may never show.
+ * gets more space than one that it may never show.
  */
 const bytesMax = { watched: 128 * 1024 * 1024, other: 16 * 1024 * 1024 }
 /** A list that is shown later than this, after the index is complete, is read again too. */

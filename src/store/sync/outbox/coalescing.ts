@@ -45,14 +45,14 @@ export class Coalescing {
     if (earlier.value === undefined) return entry.value !== undefined && earlier.stage === 'waiting'
     // The changes of two schema versions may have different units, and are rebased one by one.
     const versions = [entry, earlier].flatMap(({ change }) => change?.version ?? [])
-    return (isStep === true || new Set(versions).size > 1) && this.#hasRoomForStep(entry)
+    return (isStep === true || new Set(versions).size > 1) && this.#hasCapacityForStep(entry)
   }
 
   /**
    * Returns false past the limits on steps. A write is then coalesced all the same, which is better
    * than refusing it.
    */
-  #hasRoomForStep({ name }: OutboxEntry): boolean {
+  #hasCapacityForStep({ name }: OutboxEntry): boolean {
     const { entries } = this.#steps
     const { size, bytes } = entries.at.waiting
     const isHalfFull = size > outboxWritesMax / 2 || bytes > outboxBytesMax / 2

@@ -299,8 +299,8 @@ export class OutboxEntry implements Write {
   }
 
   /**
-   * What the write has seen, as a put carries it to the owners. A put has room for few request
-   * ids. Writes without a dot get at most half of that room, unless the other writes leave more.
+   * What the write has seen, as a put carries it to the owners. A put has space for few request
+   * ids. Writes without a dot get at most half of that space, unless the other writes leave more.
    */
   get seenToSend(): Seen {
     const { context, writes } = this.seen

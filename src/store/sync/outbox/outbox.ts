@@ -415,7 +415,7 @@ export class Outbox implements Overlay, SendingOutbox {
   }
 
   /**
-   * @throws `ERR_OUTBOX_FULL` unless writes of `moreBytes` have room in place of `replaced`
+   * @throws `ERR_OUTBOX_FULL` unless writes of `moreBytes` have space in place of `replaced`
    */
   mustHaveCapacity(moreBytes: number, replaced: readonly OutboxEntry[] = [], moreWrites = 1): void {
     const { waiting, held, refused } = this.entries.at

@@ -140,7 +140,7 @@ export class RetriedWrites {
       .find(each => each.request === request && each.receipt !== undefined)
     if (entry === undefined || !entry.isIn(record)) return
     this.#steps.entries.setReadBack(entry, record)
-    // The row has no room for the record. So the entry takes over the request ids of the writes
+    // The row has no space for the record. So the entry takes over the request ids of the writes
     // that the first attempt superseded. The ids hide those writes after a reload or a resend.
     const own = record.siblings.find(sibling => sibling.request === request)
     if (own !== undefined)

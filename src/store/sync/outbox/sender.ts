@@ -145,7 +145,7 @@ export class Sender {
    */
   readonly #urgent = new Queue()
   readonly #backlog = new Queue()
-  /** Urgent keys whose large writes wait for room in the window. */
+  /** Urgent keys whose large writes wait for space in the window. */
   readonly #awaitingWindow = new Queue()
   /** Keys whose entries wait for lower ranks, by their own rank. */
   #awaitingRank = new DeadlineQueue<string>()
@@ -310,8 +310,8 @@ export class Sender {
       )
       if (waitMs > 0) return this.#throttle(waitMs)
       this.#enqueueDue()
-      const { hasRoom } = this.#window
-      const name = hasRoom
+      const { hasCapacity } = this.#window
+      const name = hasCapacity
         ? (this.#awaitingWindow.shift() ?? this.#urgent.shift() ?? this.#backlog.shift())
         : this.#urgent.shift()
       if (name === undefined) return
@@ -322,7 +322,7 @@ export class Sender {
         continue
       }
       if (this.#postponeIfBlocked(entry)) continue
-      if (!hasRoom && entry.bytes > smallBytesMax) this.#awaitingWindow.push(name)
+      if (!hasCapacity && entry.bytes > smallBytesMax) this.#awaitingWindow.push(name)
       else this.#beginAttempt(entry)
     }
   }
@@ -555,7 +555,7 @@ export class Sender {
     if (reason === 'rejected') return this.#dependencies.tickets?.hasNewLabels === true
     if (reason !== 'list-full' || this.#hasCaller(entry)) return false
     // Offline, a user deleted an item of a full list and added another. Different keys are sent
-    // side by side, so the addition may have overtaken the delete that makes room for it. If no
+    // side by side, so the addition may have overtaken the delete that makes space for it. If no
     // such delete waits, one may have been answered just now, so the write gets one more try.
     return this.#hasSendableDeleteIn(listOf(entry.key)) || failures === 0
   }

@@ -16,7 +16,7 @@ export class UploadWindow {
   #bytesMax = bytesMin
   #bytes = 0
 
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     return this.#bytes < this.#bytesMax
   }
 

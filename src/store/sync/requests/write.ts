@@ -288,7 +288,7 @@ export class Writes {
     // `begin` sets these two when the call leaves the queue, and `onOutcome` reads them.
     let entry: OutboxEntry
     let quorum: number
-    // A direct write stays in the outbox too if only tabs acknowledge it, so it needs room there.
+    // A direct write stays in the outbox too if only tabs acknowledge it, so it needs space there.
     if (this.#outbox.entries.at.held.size > 0)
       this.#outbox.mustHaveCapacity(key.length + valueBytes)
     const begin: BeginCall = (call, failed, leftMs) => {

@@ -81,7 +81,7 @@ export class FetchedList {
 
   /**
    * Stops fetching. The list stays safe from eviction, because while a peer stops, its last reads
-   * still need room.
+   * still need space.
    */
   stop(): void {
     this.#following?.abort()

@@ -85,7 +85,7 @@ export class OfflineLists {
       )
     // A call either adds or removes, so the number tells whether anything has changed.
     if (wanted.size !== before.length)
-      await writeOfflineLists(view.cache.makingRoom(), [...wanted.values()])
+      await writeOfflineLists(view.cache.freeingSpace(), [...wanted.values()])
     if (this.#peer.isStopped) return
     this.#hasReadRow = view === this.#peer.view
     this.#setLists(wanted)

@@ -13,7 +13,7 @@ async function nextChange(stream: Stream): Promise<unknown> {
 }
 
 /** True if another stream is let in. */
-async function hasRoom({ follow }: Served): Promise<boolean> {
+async function hasCapacity({ follow }: Served): Promise<boolean> {
   const stream = await follow('/lists/other/changes')
   await stream.cancel()
   return stream.status === 200
@@ -109,7 +109,7 @@ test('streams are bounded for each user and for all, and one whose client leaves
   const waiting = ada.next()
   leaving.abort()
   expect(await waiting).toBeUndefined()
-  expect(await hasRoom(served)).toBe(true)
+  expect(await hasCapacity(served)).toBe(true)
   await ben.cancel()
   expect((await served.send('HEAD', '/lists/a/changes')).status).toBe(200)
   expect([(await open('ada')).status, (await open('cy')).status]).toEqual([200, 200])
@@ -118,7 +118,7 @@ test('streams are bounded for each user and for all, and one whose client leaves
 test('a reader that reads nothing for too long is dropped', async () => {
   const served = await serve({ streamsMax: 1, clientTimeoutMs: 20 })
   const response = await served.handle(new Request(`${site}/lists/a/changes`))
-  await until(() => hasRoom(served))
+  await until(() => hasCapacity(served))
   await expect(response.text()).rejects.toMatchObject({ code: 'ERR_ABORTED' })
 })
 

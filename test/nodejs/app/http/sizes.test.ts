@@ -150,7 +150,7 @@ describe('bytes on their way', () => {
     expect(await errorOf(() => admit('cy').hold(smallBytesMax + 1))).toMatchObject({ status: 503 })
     ada.end()
     ada.hold(heldBytesMax.ofUser)
-    expect(admit('ada').hasRoom()).toBe(true)
+    expect(admit('ada').hasCapacity()).toBe(true)
   })
 
   test('at their bound refuse large requests and make a stream wait, and small requests go on', async () => {

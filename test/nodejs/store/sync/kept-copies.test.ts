@@ -107,7 +107,7 @@ describe('kept copies', () => {
     await kept.load()
     for (const [index, key] of five.entries()) kept.keep(bytes(key), written(index + 1))
     await kept.written()
-    const others = kept.makingRoom()
+    const others = kept.freeingSpace()
     await others.write([{ type: 'put', key: bytes('x'), value: new Uint8Array(3000) }])
     expect(await known(kept, five)).toEqual(['c', 'd', 'e'])
     await others.write([{ type: 'put', key: bytes('y'), value: new Uint8Array(7900) }])
@@ -164,7 +164,7 @@ describe('kept copies', () => {
     const large = written(1).siblings.map(sibling => ({ ...sibling, value: new Uint8Array(9000) }))
     kept.keep(bytes('a'), { context: written(1).context, siblings: large })
     await kept.written()
-    const others = kept.makingRoom()
+    const others = kept.freeingSpace()
     await Promise.all(
       ['x', 'y'].map(async key =>
         others.write([{ type: 'put', key: bytes(key), value: new Uint8Array(4000) }])

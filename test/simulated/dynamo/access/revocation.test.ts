@@ -141,8 +141,8 @@ test('a full list makes room once its oldest revocation of a client has outlived
   }
   expect(revoked.map(name => list.has(name))).toEqual([true, false, true, true])
   expect([
-    operator.hasRoomToRevoke(clientTicketMsMax),
-    operator.hasRoomToRevoke(clientTicketMsMax + 100_000)
+    operator.hasCapacityToRevoke(clientTicketMsMax),
+    operator.hasCapacityToRevoke(clientTicketMsMax + 100_000)
   ]).toEqual([false, true])
 })
 
