@@ -1,4 +1,4 @@
-/** The turns that 0.9.0 has no calls for: roles, invitations, lockouts and unsent edits. */
+/** The turns with roles, invitations, lockouts and unsent edits. */
 import type { Role } from '../../../src/groups/api/people.ts'
 import {
   daysMax,

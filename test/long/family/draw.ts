@@ -27,7 +27,7 @@ const anyDevice = (family: Family): Device | undefined => family.pick(family.wit
 function welcomeNewcomer(family: Family): void {
   const [name] = family.unusedNames()
   if (name === undefined) return
-  const app = family.chance(0.3) && !family.isFormatTwo ? 'released' : family.newApp()
+  const app = family.chance(0.3) ? 'released' : family.newApp()
   family.join(family.addDevice(`${name}'s phone`, app))
 }
 
@@ -225,11 +225,11 @@ const turns: Readonly<Record<string, Turn>> = {
 }
 
 /**
- * Two of eight seeds, one for each kind of relay, keep to the calls of 0.9.0. So do all seeds if the
- * build under test has no others.
+ * Two of eight seeds, one for each kind of relay, use no roles, invitations or lockouts. Their groups
+ * keep a roster of format 1.
  */
-export function drawStory(seed: number, buildHasRoles = true): Story {
-  const mayUseRoles = buildHasRoles && seed % 8 >= 2
+export function drawStory(seed: number): Story {
+  const mayUseRoles = seed % 8 >= 2
   const family = new Family(seed)
   const founders = family.addDevice(
     "Ada's phone",

@@ -114,7 +114,6 @@ export class Family {
   }
 
   addDevice(name: DeviceName, app: App): Device {
-    // 0.9.0 deletes the photos that its page does not see, so it runs only the newest version.
     const oldVersion = app !== 'released' && this.chance(0.3) ? this.oldVersion() : undefined
     const device: Device = {
       name,
@@ -200,11 +199,10 @@ export class Family {
 
   changeLink(change: LinkChange, device = this.ownersDevice()): void {
     this.fillMailbox()
-    if (needsFormatTwo(change)) this.updated(device)
     const isHasty = this.chance(0.3)
     this.steps.push({ kind: 'changeLink', ...tabOf(device), ...change, isHasty })
     if (isHasty) this.filler = device
-    if (needsFormatTwo(change)) this.#beginFormatTwo()
+    if (needsFormatTwo(change)) this.isFormatTwo = true
   }
 
   remove({ name }: Device, by = this.ownersDevice()): void {
@@ -222,15 +220,6 @@ export class Family {
   endInvitationsBy(inviter: string): void {
     for (const each of this.invitations) each.isOpen &&= each.inviter !== inviter
   }
-
-  #beginFormatTwo(): void {
-    this.isFormatTwo = true
-    for (const device of this.devices.filter(each => !isUpdated(each))) {
-      if (device.standing === 'member')
-        this.steps.push({ kind: 'outdatedVisit', device: device.name, edits: this.edits(device) })
-      this.updated(device)
-    }
-  }
 }
 
 export const newestTabOf = ({ name, app }: Device): InTab => ({ device: name, app })
@@ -238,7 +227,7 @@ export const tabOf = (device: Device): InTab => ({
   ...newestTabOf(device),
   oldVersion: device.oldVersion
 })
-/** The known faults of 0.9.0 cannot be mended, so only an updated device takes the steps that show them. */
+/** A release cannot be mended, so the steps that try one feature in depth go to updated devices. */
 export const isUpdated = ({ app }: Device): boolean => app !== 'released'
 
 export const isOut = ({ standing }: Device): boolean =>

@@ -5,7 +5,7 @@
 import type { Role } from '../../../src/groups/api/people.ts'
 import type { Acknowledged, HistoryView, Unsent, View } from './page.ts'
 import { People } from './people.ts'
-import { personOf, type App, type DeviceName } from './story.ts'
+import { personOf, type DeviceName } from './story.ts'
 
 type Holder = DeviceName | 'mailbox'
 
@@ -188,14 +188,14 @@ export class Ledger {
   }
 
   /** What is wrong with a device's view, once all devices have synced. */
-  problemsOf(device: DeviceName, view: View, app: App): readonly string[] {
+  problemsOf(device: DeviceName, view: View): readonly string[] {
     const role = this.people.roleOn(device)
     const problems =
       role === undefined
         ? this.#outsiderProblems(device, view)
         : [
             ...this.#entryProblems(view),
-            ...this.people.listProblems(view, app),
+            ...this.people.listProblems(view),
             ...(view.isReadOnly === (role === 'viewer') ? [] : [`has not the link of a ${role}`])
           ]
     return problems.map(problem => `${device} ${problem}`)

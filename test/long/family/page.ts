@@ -64,7 +64,6 @@ const relays = query.getAll('relay')
 const dayMs = 86_400_000
 const typingPauseMs = 40
 const typedEntriesMax = 60
-const releasedSweepMs = 3000
 const largePhotoBytes = 2_000_000
 
 const withPhoto = record({ photo: register<FileReference | null>(null) })
@@ -72,12 +71,9 @@ const oldKey = { id: 'old', key: new Uint8Array(32).fill(1) }
 const newKey = { id: 'new', key: new Uint8Array(32).fill(2) }
 const secret = encrypted(withPhoto, oldVersion === 'old key' ? [oldKey] : [newKey, oldKey])
 
-/** A build without a history has `no-history.ts` in place of the entry. */
-const hasHistory = (history as unknown) !== undefined
-
 /** "entries" keeps no history, so that the photo of a deleted entry is freed within a story. */
 const kept = <Value>(collection: DataTypeCollection<Value>) =>
-  hasHistory ? groups.history.keep(collection, { keepMs: 3650 * dayMs }) : collection
+  groups.history.keep(collection, { keepMs: 3650 * dayMs })
 
 /** The collections that this version of the app has, by the first word of their ids. */
 function collectionsOf(peer: Peer) {
@@ -108,7 +104,7 @@ const groups = openGroups({
   people,
   notifications,
   files: groupFiles({ needed }),
-  ...((hasHistory ? { history } : {}) as { history: typeof history }),
+  history,
   ...(relays.length > 0 && { relays }),
   ...(followsLinks && { followLinks: true })
 })
@@ -248,20 +244,9 @@ async function edit({ kind, id }: Edit): Promise<void> {
 /**
  * Sweeps the files, and says why the relay is still needed for entries, photos or the keyring, if it is.
  */
-async function needOf({ peer, files }: Screen, relay: string): Promise<string | false> {
-  if (Reflect.has(files, 'checkSwitchOff')) {
-    const { missing } = await files.checkSwitchOff(relay)
-    return missing.find(({ kind }) => kind !== 'members')?.message ?? false
-  }
-  // Only `--build` gets here. In 0.9.0 no call waits for a sweep, and the manual says to keep the
-  // old relay until `sync` reports no problem. That call skips a group that is open.
-  await pause(releasedSweepMs)
-  isLeaving = true
-  await peer.stop()
-  const problems = await groups.sync()
-  opened = undefined
-  isLeaving = false
-  return problems.length > 0 && 'a sync without problems'
+async function needOf({ files }: Screen, relay: string): Promise<string | false> {
+  const { missing } = await files.checkSwitchOff(relay)
+  return missing.find(({ kind }) => kind !== 'members')?.message ?? false
 }
 
 /** Resolves to the id of the request with this code, once the owner's page lists it. */
@@ -386,11 +371,6 @@ const calls = {
   untilUpToDate: () => untilNothingLacks(lackOfUpToDate),
   /** For a device whose group `hasUnsentEdits` that it cannot send. */
   untilSynced: () => untilNothingLacks(lackOfSync),
-  untilAskedToUpdate: () =>
-    untilNothingLacks(async ({ peer }) => {
-      const shown = JSON.stringify(peer.status().mailboxes)
-      return !/update the app/i.test(shown) && `"Update the app" in ${shown}`
-    }),
   untilPastLinks: (clusters: readonly string[]) =>
     untilNothingLacks(
       async () => clusters.includes(clusterOf((await group()).invite)) && 'a new link'

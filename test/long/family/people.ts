@@ -1,7 +1,7 @@
 /** The part of the ledger that says who has which role, which device is out, and who is invited. */
 import type { InvitationLink, Role } from '../../../src/groups/api/people.ts'
 import type { View } from './page.ts'
-import { personOf, type App, type DeviceName } from './story.ts'
+import { personOf, type DeviceName } from './story.ts'
 
 type Standing = Role | 'removed' | 'left'
 
@@ -17,7 +17,6 @@ export class People {
   readonly #devices = new Set<DeviceName>()
   readonly #lockedOut = new Set<DeviceName>()
   /** The people who have left at some time, and so have a former id. */
-  readonly #leavers = new Set<string>()
   /** The last invitation of each person. */
   readonly #invitations = new Map<string, Invitation>()
 
@@ -64,7 +63,6 @@ export class People {
 
   changed(person: string, standing: Standing): void {
     this.#standings.set(person, standing)
-    if (standing === 'left') this.#leavers.add(person)
     if (standing !== 'owner') this.#withdrawInvitationsBy(person)
   }
 
@@ -85,14 +83,13 @@ export class People {
 
   /**
    * Each person is listed once with her role, and a removed person is not. Somebody who has left may
-   * stay listed, and a page of 0.9.0 lists her former ids too. Only the open invitations are listed.
+   * stay listed. Only the open invitations are listed.
    */
-  listProblems({ members, invitations }: View, app: App): readonly string[] {
+  listProblems({ members, invitations }: View): readonly string[] {
     const people = new Set([...this.#standings.keys(), ...members.map(({ name }) => name)])
     const problems = [...people].flatMap(person => {
       const listed = members.flatMap(({ name, role }) => (name === person ? role : []))
-      const mayRepeat = app === 'released' && this.#leavers.has(person)
-      const roles = (mayRepeat ? [...new Set(listed)] : listed).join(' and ')
+      const roles = listed.join(' and ')
       const standing = this.#standings.get(person) ?? 'removed'
       const allowed =
         standing === 'removed' ? [''] : standing === 'left' ? ['', 'member'] : [standing]

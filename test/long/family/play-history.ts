@@ -5,7 +5,7 @@ import type { World } from './world.ts'
 export async function checkHistory(world: World): Promise<void> {
   const { ledger } = world
   const tabs = world.tabs.filter(
-    ({ app, device }) => app !== 'released' && ledger.people.mayRead(device.name)
+    ({ device }) => ledger.people.mayRead(device.name)
   )
   const forger = tabs.findLast(({ device }) => ledger.people.mayWrite(device.name))
   if (forger === undefined) return

@@ -1,18 +1,11 @@
 /**
- * Plays the steps that 0.9.0 has no calls for: invitations, lockouts and unsent edits. The calls that
+ * Plays the steps with invitations, lockouts and unsent edits. The calls that
  * change the link are played by `changeLink` in `play.ts`.
  */
 import { personOf, type Step } from './story.ts'
 import type { World } from './world.ts'
 
 export const rolePlayers = {
-  async outdatedVisit(world: World, { device, edits }: Step<'outdatedVisit'>): Promise<void> {
-    const tab = await world.openTab({ device, app: 'released' })
-    await tab.call('untilAskedToUpdate')
-    for (const edit of edits) await tab.call('edit', edit)
-    await world.closeTabs([tab])
-  },
-
   async lookAtPeople(world: World, step: Step<'lookAtPeople'>): Promise<void> {
     const tab = await world.openTab(step)
     await world.sync(tab)
@@ -87,7 +80,7 @@ export const rolePlayers = {
 
 /** Nobody loses an edit silently. All devices have synced, and each has one open tab. */
 export async function checkUnsentEdits(world: World): Promise<void> {
-  for (const tab of world.tabs.filter(({ app }) => app !== 'released')) {
+  for (const tab of world.tabs) {
     const { edits } = await tab.call('unsentEdits')
     for (const each of world.ledger.unsentProblems(tab.device.name, edits, true))
       world.problems.add(each)

@@ -4,7 +4,6 @@ import type { Tab } from './device.ts'
 import { checkHistory } from './play-history.ts'
 import { checkUnsentEdits, rolePlayers } from './play-roles.ts'
 import {
-  needsFormatTwo,
   personOf,
   type DeviceName,
   type InTab,
@@ -21,7 +20,7 @@ export interface Act {
 }
 
 const dayMs = 86_400_000
-/** A cached page of 0.9.0 may fail or wait, so its user gives up after this time. */
+/** A cached page of the last release may fail or wait, so its user gives up after this time. */
 const cachedPageMs = 1500
 /**
  * These photos are all that a full device can evict. They must make room for the rest of a story, and
@@ -115,7 +114,6 @@ const players: { [Kind in keyof Steps]: (world: World, step: Step<Kind>) => Prom
         role: step.role,
         inviter: personOf(step.device)
       })
-    world.isFormatTwo ||= needsFormatTwo(step)
     await world.takeLinkFrom(tab)
     if (step.isHasty) await world.closeTabs([tab])
     // An open page syncs with a removed person until it learns of the removal. So the ledger hears
@@ -123,10 +121,10 @@ const players: { [Kind in keyof Steps]: (world: World, step: Step<Kind>) => Prom
     if (step.call === 'setRole' && step.role !== 'viewer')
       world.ledger.roleChanged(step.person, step.role)
     const leaving = leavingBy(world, step)
-    for (const each of bystanders.filter(other => !mayBeStuck(world, other)))
+    for (const each of bystanders.filter(other => !mayBeStuck(other)))
       await (leaving.includes(each.device.name) ? each.call('untilRemoved') : world.catchUp(each))
     await Promise.all(bystanders.map(each => stopTyping(world, each)))
-    await world.closeTabs(bystanders.filter(each => mayBeStuck(world, each)))
+    await world.closeTabs(bystanders.filter(each => mayBeStuck(each)))
     noteLostRights(world, step)
     if (!step.isHasty) await world.syncAndClose(tab)
   },
@@ -305,9 +303,7 @@ export function endingOf(world: World, { lastVisits, mayUseRoles }: Story): read
           }
         ]
       : []),
-    ...(world.hasHistory
-      ? [{ title: 'a modified page forges no line or name', play: () => checkHistory(world) }]
-      : []),
+    { title: 'a modified page forges no line or name', play: () => checkHistory(world) },
     { title: 'a notice reaches those who have subscribed', play: () => checkNotice(world) },
     { title: 'a newcomer who meets nobody gets everything', play: () => checkNewcomer(world) },
     { title: 'devices can be linked without old relays', play: () => checkLinks(world, lastVisits) }
@@ -329,7 +325,7 @@ async function checkLinks(world: World, lastVisits: readonly InTab[]): Promise<v
   if (world.relays.length === 1) return
   await playStep(world, { kind: 'switchOffOldRelays' })
   for (const visit of lastVisits)
-    if (visit.app !== 'released' && world.ledger.people.mayRead(visit.device))
+    if (world.ledger.people.mayRead(visit.device))
       await playStep(world, { kind: 'saveDeviceLink', ...visit })
 }
 
@@ -339,7 +335,7 @@ async function untilLedgerHolds(world: World, tabs: readonly Tab[]): Promise<voi
     const problems: string[] = []
     for (const tab of tabs) ledger.shown(tab.device.name, await tab.call('view'))
     for (const tab of tabs)
-      problems.push(...ledger.problemsOf(tab.device.name, await tab.call('view'), tab.app))
+      problems.push(...ledger.problemsOf(tab.device.name, await tab.call('view')))
     return problems
   })
   for (const tab of tabs.filter(({ device }) => ledger.people.mayRead(device.name)))
@@ -380,17 +376,14 @@ async function syncAndSweep(world: World, tab: Tab): Promise<void> {
   await tab.call('checkSwitchOff', world.relays.at(-1)?.url ?? '')
 }
 
-/**
- * A page of 0.9.0 need not open a group that a newer page of the same browser has moved, and cannot
- * follow a group with roles.
- */
-function mayBeStuck(world: World, { app, device }: Tab): boolean {
-  return app === 'released' && (device.hasRunNewerApp || world.isFormatTwo)
+/** Tabs of two releases do not share a peer, so a cached page may wait for the newer tab's storage. */
+function mayBeStuck({ app, device }: Tab): boolean {
+  return app === 'released' && device.hasRunNewerApp
 }
 
 async function stopTyping(world: World, tab: Tab): Promise<void> {
   const stopped = tab.call('stopTyping')
-  await (mayBeStuck(world, tab)
+  await (mayBeStuck(tab)
     ? Promise.race([stopped.catch(() => undefined), setTimeout(cachedPageMs)])
     : stopped)
   await world.readJournal(tab)

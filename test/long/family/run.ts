@@ -4,7 +4,7 @@
  *   npm run long -- family --seeds 1..50      odd seeds with the Node.js relay, even ones with workerd
  *   npm run long -- family --seeds 7          one story, step by step
  *   --relay nodejs | workerd                  one relay for all seeds
- *   --build 717d55c1                          the pages of that commit in place of today's
+ *   --build 827ddbd4                          the pages of that commit in place of today's
  *   --step-seconds 20                         how long a step may take
  */
 import { parseArgs } from 'node:util'

@@ -1,12 +1,12 @@
-/** Bundles `page.ts` with the build under test and with 0.9.0, and serves both from one origin. */
+/** Bundles `page.ts` with the build under test and with the last release, and serves both from one origin. */
 import { once } from 'node:events'
-import { existsSync, readFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { build, type Rolldown } from 'vite'
 import { projectFolder } from '../../setup/project.ts'
 import { sourcesOfRelease } from '../../setup/release-sources.ts'
+import { newestRelease } from '../../setup/releases/fixtures.ts'
 import type { App, OldVersion } from './story.ts'
 
 export interface PageChoice {
@@ -20,26 +20,18 @@ export interface PageChoice {
 export interface Site {
   /** A page without scripts. A tab goes there in place of closing, which saves a new process. */
   readonly blankUrl: string
-  /** False if the build under test has no roles, invitations and lockouts. */
-  readonly hasRoles: boolean
-  readonly hasHistory: boolean
   urlOf(choice: PageChoice): string
   close(): void
 }
 
-const releaseCommit = '717d55c1'
 const slowBytesPerMs = 400
 const head = '<!doctype html><link rel="icon" href="data:,">'
-
-const hasHistory = (sources: string): boolean =>
-  existsSync(join(sources, 'entry/groups-history.ts'))
 
 /** Without a commit, the build under test is the working tree. */
 export async function startSite(commit: string | undefined): Promise<Site> {
   const sources = commit === undefined ? join(projectFolder, 'src') : sourcesOfRelease(commit)
-  const released = await bundle(sourcesOfRelease(releaseCommit))
-  const tested = commit === releaseCommit ? released : await bundle(sources)
-  const options = readFileSync(join(sources, 'groups/api/groups.ts'), 'utf8')
+  const released = await bundle(sourcesOfRelease(newestRelease().commit))
+  const tested = await bundle(sources)
   const server = createServer(({ url = '' }, response) => {
     const [, network, version, file = ''] = url.split(/[/?]/)
     const script = (version === 'released' ? released : tested).get(file)
@@ -60,13 +52,10 @@ export async function startSite(commit: string | undefined): Promise<Site> {
   const origin = `http://localhost:${(server.address() as AddressInfo).port}`
   return {
     blankUrl: `${origin}/blank`,
-    hasRoles: options.includes('lockoutCode'),
-    hasHistory: hasHistory(sources),
     urlOf: ({ app, oldVersion, relays, network }) => {
       const query = new URLSearchParams(relays.map(relay => ['relay', relay]))
       if (oldVersion !== undefined) query.set('oldVersion', oldVersion)
-      // An earlier build refuses an option that it does not know.
-      if (app === 'following' && options.includes('followLinks')) query.set('followLinks', '')
+      if (app === 'following') query.set('followLinks', '')
       return `${origin}/${network}/${app === 'released' ? 'released' : 'tested'}/?${query}`
     },
     close: () => server.close().closeAllConnections()
@@ -75,17 +64,12 @@ export async function startSite(commit: string | undefined): Promise<Site> {
 
 /** The scripts by their names. They are split as in an app, so the engine loads after the page. */
 async function bundle(sources: string): Promise<ReadonlyMap<string, string>> {
-  const noHistory = {
-    find: /^.*\/groups-history\.ts$/,
-    replacement: join(import.meta.dirname, 'no-history.ts')
-  }
   const built = await build({
     configFile: false,
     logLevel: 'error',
     base: './',
     resolve: {
       alias: [
-        ...(hasHistory(sources) ? [] : [noHistory]),
         { find: /^(\.\.\/){3}src\/entry\//, replacement: `${sources}/entry/` }
       ]
     },

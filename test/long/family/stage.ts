@@ -49,7 +49,7 @@ async function playStory(
   relay: RelayKind,
   { build, stepMsMax, log }: StageOptions
 ): Promise<string | undefined> {
-  const story = drawStory(seed, stage.site.hasRoles)
+  const story = drawStory(seed)
   const world = new World(stage, relay)
   const acts = [
     ...story.steps.map(step => ({ title: describeStep(step), play: () => playStep(world, step) })),

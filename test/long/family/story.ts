@@ -5,8 +5,8 @@ import type { Role } from '../../../src/groups/api/people.ts'
 export type DeviceName = `${string}'s ${string}`
 
 /**
- * The app that a tab runs. `'released'` is 0.9.0. The other two are the build under test, and
- * `'following'` has the option `followLinks`.
+ * The app that a tab runs. `'released'` is the last release. The other two are the build under
+ * test, and `'following'` has the option `followLinks`.
  */
 export type App = 'released' | 'plain' | 'following'
 
@@ -42,7 +42,7 @@ export type LinkChange =
       readonly lost: readonly DeviceName[]
     }
 
-/** The first of these calls gives the group a roster of format 2, which 0.9.0 cannot follow. */
+/** The first of these calls gives the group a roster of format 2. */
 export const needsFormatTwo = ({ call }: LinkChange): boolean =>
   ['setRole', 'invite', 'lockOut', 'confirmLockout'].includes(call)
 
@@ -57,7 +57,7 @@ export interface Steps {
   offlineVisit: InTab & { readonly edits: readonly Edit[] }
   /** The user types, and the tab closes after this time, whatever the page is doing. */
   brokenOffVisit: InTab & { readonly afterMs: number }
-  /** A page of 0.9.0 comes from the cache of a browser that has run the newer app. */
+  /** A page of the last release comes from the cache of a browser that has run the newer app. */
   cachedPage: Pick<InTab, 'device'> & { readonly staysOpen: boolean }
   closeTabs: Pick<InTab, 'device'>
   subscribe: InTab
@@ -82,11 +82,9 @@ export interface Steps {
   addRelayToOption: object
   /** The group's relay breaks off each download, until a device has said that it is still needed. */
   failDownloads: object
-  /** `checker` asks first whether the old relay may go. A page of 0.9.0 has no such call. */
+  /** `checker` asks first whether the old relay may go. */
   switchOffOldRelays: { readonly checker?: InTab }
   monthsPass: { readonly days: number }
-  /** A page of 0.9.0 asks for an update, since the group uses roles, and the user edits anyway. */
-  outdatedVisit: Pick<InTab, 'device'> & { readonly edits: readonly Edit[] }
   /** An owner looks at the members, their roles, and the open invitations. */
   lookAtPeople: InTab
   /** An owner's visit changes the link, because an owner has stepped down or `guest` was invited as one. */
@@ -109,7 +107,7 @@ export interface Story {
   readonly steps: readonly Step[]
   /** The devices that have the group in the end, with the app of their last visit. */
   readonly lastVisits: readonly InTab[]
-  /** False if the story makes only the calls that 0.9.0 has. */
+  /** False if the story has no roles, invitations or lockouts. */
   readonly mayUseRoles: boolean
 }
 

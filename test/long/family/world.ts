@@ -28,7 +28,6 @@ export class World {
   link = { url: '', cluster: '' }
   /** The cluster of each link so far. */
   readonly clusters: string[] = []
-  isFormatTwo = false
   /** The code of the last lockout that has asked for an owner. */
   lockoutCode = ''
   /** The subscriptions of locked-out devices. A thief's page need not cancel its own. */
@@ -52,10 +51,6 @@ export class World {
 
   get tabs(): readonly Tab[] {
     return [...this.devices.values()].flatMap(({ tabs }) => [...tabs])
-  }
-
-  get hasHistory(): boolean {
-    return this.#stage.site.hasHistory
   }
 
   async addRelay(): Promise<string> {
@@ -98,7 +93,7 @@ export class World {
     }
   }
 
-  /** That 0.9.0 refuses writes during a move is known, so only its acknowledgements count. */
+  /** A release cannot be mended, so of its page only the acknowledgements count. */
   async readJournal(tab: Tab): Promise<void> {
     const { acknowledged, disturbances } = await tab.call('takeJournal')
     for (const edit of acknowledged) this.ledger.acknowledged(tab.device.name, edit)
@@ -147,7 +142,7 @@ export class World {
   untilListed(tab: Tab): Promise<void> {
     return this.until(async () =>
       this.ledger.people
-        .listProblems(await tab.call('view'), tab.app)
+        .listProblems(await tab.call('view'))
         .map(each => `${tab.device.name} ${each}`)
     )
   }
