@@ -20,7 +20,7 @@ const KEY = Buffer.from(shutdownMarkerFile)
 /** Acknowledged bytes by the name of the log. */
 export type LogLengths = ReadonlyMap<string, number>
 
-/** A marker is a list of these. Earlier releases write and read only the first two parts. */
+/** A marker is a list of these. One that an early release has stored lacks the third part. */
 type MarkerEntry = readonly [log: string, bytes: number, files?: string]
 
 /** Writes the marker into the database at `path`. */

@@ -208,7 +208,7 @@ class IndexedDbStorage implements Storage {
       }
     })
     this.#scheduleIdleStep(IDLE_MS)
-    // A page of release 0.9.0 forgets a storage without its indexes.
+    // Where release 0.9.0 has forgotten a storage, the indexes of that storage are still there.
     void deleteIndexes((_location, isStorageThere) => !isStorageThere)
     void this.#queryPersistence('persisted')
   }

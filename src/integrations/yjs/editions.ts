@@ -7,8 +7,9 @@
  * value lists the editions that count, and each record has its own in its name. Two people who
  * begin a document at the same time make two editions, and both count.
  *
- * Earlier releases take every value of the key for an update. So the list is written as an update
- * that changes nothing: its numbers stand for clients that have deleted no ranges.
+ * Every value of the key is a Yjs update, since 0.1.0 stored the whole document there. So the list is
+ * stored as an update that changes nothing: its numbers stand for clients that have deleted no
+ * ranges.
  *
  * A document is stored as a key and a *log*, which is a list whose *records* are Yjs updates.
  */
@@ -37,7 +38,7 @@ export function editionsOf(
   const lists = siblings.flatMap(({ value }) => (value === undefined ? [] : [listIn(value)]))
   if (!lists.every(list => list !== undefined)) return allEditions
   const deletes = siblings.filter(({ value }) => value === undefined)
-  // A page of 0.2.0 writes the key after the log, and may end in between. So without a trace of a
+  // Release 0.2.0 stored the key after the log, and could end in between. So without a trace of a
   // delete, such a log is a document.
   const isDeleted =
     lists.length === 0 &&

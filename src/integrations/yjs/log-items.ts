@@ -10,7 +10,7 @@
  *   missed.
  * - `writer` has five characters for the *edition*, a random number that tells this document from
  *   an earlier one under the same key (`editions.ts`). Eight random characters for the writer
- *   follow. Release 0.2.0 writes no edition, and takes all thirteen for the writer.
+ *   follow. In a record that release 0.2.0 has stored, the writer has no edition.
  * - `number` counts that writer's records.
  */
 import { concatBytes, toBase64Url } from '../../dynamo/core/bytes/bytes.ts'

@@ -5,7 +5,7 @@
  * A deleted document may leave records behind, and a new one may get the same key. So each record
  * is tagged with an *edition*, a random number that is drawn when a document is begun
  * (`editions.ts`). The key's value is the *manifest*: the list of the editions whose records are
- * valid. If the value is no such list, as in earlier releases, all records are valid.
+ * valid. If the value is no such list, as in a document of 0.2.0, all records are valid.
  *
  * Each open `Doc` writes its records under one edition, its *own*. Three calls put that edition into
  * the key, and differ in when they write:

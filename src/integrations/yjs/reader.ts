@@ -2,7 +2,7 @@
  * Loads a stored document into its Yjs `Doc`, and applies later changes. A document is a *log* of
  * updates, and a *key* whose value is the manifest. A record of the log *counts* unless it belongs
  * to a deleted incarnation of the document (`editions.ts`). The key's own values are applied too,
- * because release 0.1.0 saves the whole document there.
+ * because release 0.1.0 saved the whole document there.
  *
  * Both are watched, so they come from the disk while the device is offline, and include its unsent
  * edits.
@@ -261,7 +261,7 @@ export class Reader {
 
   /**
    * Loads a document of which the device has cached only a part: only the key, because release
-   * 0.1.0 has read it, or only some of the log, because the document was made offline. A watch of
+   * 0.1.0 has cached it, or only some of the log, because the document was made offline. A watch of
    * the missing part stays silent while the device is offline. So this polls with plain reads. When
    * those say that nothing more can come, the cached part counts as the loaded document.
    */

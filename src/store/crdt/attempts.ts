@@ -90,8 +90,8 @@ export function hasAttempt({ root }: DotStore, request: string): boolean {
 export function writtenBy(request: string, store: DotStore): DotStore {
   const annotations = annotationsOf(store.root)
   if (request === '' || !annotations.some(lacksRequest)) return store
-  // A page of release 0.1.0 passes on the annotation of the write before its own, also when it
-  // repeats a request.
+  // A value that release 0.1.0 has edited has the annotation of the write before that edit, also
+  // where the edit repeated a request.
   if (hasAttempt(store, request))
     return withAnnotations(
       store,
@@ -223,8 +223,8 @@ function undoneIn(counter: DotNode, additions: readonly AttemptAddition[]): DotN
 
 /**
  * The count that undoes an addition. Its actor has the start time of the addition's actor, so the
- * two are retired together. Its counter is 0: a page of release 0.1.0 then rather drops it than
- * keeps it without the addition, and the next newer page makes it again.
+ * two are retired together. Its counter is 0, so a merge rather drops it than keeps it without the
+ * addition. A dropped one is made again.
  */
 function undoing({ actor, counter, amount }: AttemptAddition): Dotted {
   // Three bytes take the place of the actor's random ones, and differ for each of its edits.

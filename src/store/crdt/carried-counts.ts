@@ -5,7 +5,7 @@
  *
  * Transferred counts are stored under actor ids that are derived from the original ids. Every
  * device derives the same ids. So if two devices move the same counter, the merge has each count
- * once, also in a page of an earlier release. A derived actor keeps the start time of its source,
+ * once. A derived actor keeps the start time of its source,
  * so the two are garbage-collected together (`retirement.ts`).
  */
 import { fromBase64Url, toBase64Url } from '../../dynamo/core/bytes/bytes.ts'

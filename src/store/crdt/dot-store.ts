@@ -22,8 +22,8 @@
  * | `@`     | metadata at the root     | the latest edits, to find repeats (`attempts.ts`)    |
  * | `~`     | metadata at the root     | the requests of earlier edits (`fingerprints.ts`)    |
  *
- * An *annotation* is a metadata node, which callers never see. Release 0.1.0 knows no annotations.
- * It keeps them all the same, because it takes their values for edits that it has not seen.
+ * An *annotation* is a metadata node, which callers never see. A value that release 0.1.0 has
+ * stored has no annotations, or only those of earlier edits, which that release kept unread.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { jsonDepthMax } from '../../dynamo/core/limits.ts'

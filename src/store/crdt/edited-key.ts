@@ -30,8 +30,8 @@ export function editedKey(entry: DotNode, edit: Edit): DotNode {
 
 /**
  * Gives each register of a map entry the dot of `edit`, also in fields that only a newer client
- * knows. A page of release 0.1.0 needs that to keep the registers through a concurrent removal of
- * the entry. Each keeps its old time, so it does not win over a real concurrent change.
+ * knows. A concurrent removal of the entry has not seen that dot, so a merge keeps the registers
+ * even where it has no snapshots. Each keeps its old time, so it does not win over a real concurrent change.
  *
  * `edit.upgraders` are the actors under which schema upgrades have written (`upgrades.ts`). If an
  * upgrade wrote the register, its value stays beside the renewed copy. A merge can then tell that

@@ -53,8 +53,8 @@ type Upgraders = ReadonlyMap<string, number>
 const nothing: ReadonlyMap<string, number> = new Map()
 
 /**
- * Merges the stores. Even a single store may need that, because a page of release 0.1.0 may have
- * written it, which ignores upgrades, retired actors and repeats.
+ * Merges the stores. Even a single store may need that, because release 0.1.0 may have stored it,
+ * whose merge ignored upgrades, retired actors and repeats.
  */
 export function mergeStores(inputs: readonly DotStore[]): DotStore {
   const mayConflict =

@@ -135,7 +135,7 @@ export function converted(store: DotStore, from: Type, to: Type, version: number
   )
   const seen = new Map(store.seen)
   // Under other version numbers, past upgrades become plain edits. With the counter 1, their actors
-  // would be taken for upgrades by release 0.1.0 (`withUpgradesRecognised`).
+  // would be taken for upgrades that release 0.1.0 has stored (`withUpgradesRecognised`).
   if (isRenumbered) for (const actor of upgradersOf(store).keys()) seen.set(actor, 2)
   return { version, seen, root }
 }

@@ -139,8 +139,8 @@ export function withOriginal(store: DotStore, original?: DotStore): DotStore {
 }
 
 /**
- * A page of release 0.1.0 leaves several annotations when it merges, and one of an earlier version
- * when it upgrades.
+ * Returns the originals of a store. It has one as a rule. But a value that release 0.1.0 has merged
+ * has several annotations, and one that it has upgraded has an annotation of an earlier version.
  */
 export function originalsIn({ root, version }: DotStore): readonly DotStore[] {
   return childOf(root, ORIGINAL_NODE).values.flatMap(([, storeVersion, , text]) =>

@@ -118,8 +118,8 @@ function changedRegister(base: DotNode, written: DotNode): readonly Dotted[] | u
 
 /**
  * True if `theirs` reads as the value to which this change was made. The leaves of the change cannot
- * be compared, since their old content is gone. Nor do times tell, because an undo of 0.7.0 gives
- * every register a later one.
+ * be compared, since their old content is gone. Nor do times tell, because a stored undo of 0.7.0
+ * has given every register a later one.
  */
 export function readsAsBaseOf(change: OwnChange, written: DotStore, theirs: DotStore): boolean {
   const isSame = (own: DotNode, other: DotNode, parent: string): boolean =>

@@ -40,8 +40,8 @@ import {
 type Upgraders = Edit['upgraders']
 
 /**
- * The dot with which an edit keeps an entry alive. Its time is 1 if a page of release 0.1.0, which
- * records no removals, has ever edited it.
+ * The dot with which an edit keeps an entry alive. Its time is 1 if release 0.1.0, which recorded
+ * no removals, has ever edited it.
  */
 export function editOfEntry(entry: DotNode, { actor, counter, upgraders }: Edit): Dotted {
   return [actor, counter, hasAllRemovalAnnotations(entry, upgraders) ? 0 : 1, '0']

@@ -134,9 +134,8 @@ function retiredUntil(store: DotStore, device: string, untilMs: number): DotStor
 }
 
 /**
- * Drops the oldest idle names from `seen`. Some must stay, because a page of release 0.1.0 knows
- * nothing of retirement, and drops what a stale sibling holds of an actor only if it finds that
- * actor there.
+ * Drops the oldest idle names from `seen`. The newest stay, as they do in the values of 0.10.0:
+ * peers of both releases must make the same bytes of the same merge.
  */
 function withFewIdleNames(store: DotStore, device: string, nowMs: number): DotStore {
   const untilMs = store.seen.get(device)

@@ -27,8 +27,8 @@ import {
 } from './dot-store.ts'
 
 /**
- * Decodes the snapshots of an entry, one for each edit. Without a matching annotation, as after a
- * merge by a page of release 0.1.0, the only snapshot is the whole entry.
+ * Decodes the snapshots of an entry, one for each edit. Without a matching annotation, as in a
+ * value that release 0.1.0 has merged, the only snapshot is the whole entry.
  */
 export function snapshotsOf(entry: DotNode): readonly DotNode[] {
   const [annotation] = childOf(entry, SNAPSHOTS_NODE).values

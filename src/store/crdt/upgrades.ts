@@ -354,8 +354,8 @@ export function withUpgradesRecognised(store: DotStore): DotStore {
 }
 
 /**
- * The same upgrade on two devices has the same actor. It must be made exactly as by release 0.1.0,
- * whose pages may upgrade too.
+ * The same upgrade on two devices has the same actor. The hash is part of the stored form, because
+ * `withUpgradesRecognised` finds the upgrades of release 0.1.0 by it.
  */
 function actorOf(from: number, additions: readonly unknown[]): string {
   return hashOf(JSON.stringify([from, additions])).slice(0, 16)

@@ -5,7 +5,7 @@
  * the lost dots, which no owner takes from a client (`dynamo/protocol/access/client-writes.ts`).
  *
  * So two kinds of markers are encoded as request ids in the list of superseded writes, which peers
- * of every release store and pass on. Each has four parts of eight hex digits: a tag, the checksum
+ * store and pass on. Each has four parts of eight hex digits: a tag, the checksum
  * of an actor, a counter, and an ending. The two kinds are:
  *
  * - The *former dot* of a write that is sent again. It ends in the checksum of that write's

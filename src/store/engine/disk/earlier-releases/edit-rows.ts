@@ -8,10 +8,7 @@ import { intactRows } from '../intact-rows.ts'
 
 const batchRows = 1000
 
-/**
- * Deletes those rows. A rollback to release 0.1.0 stays safe, since that release begins a new actor
- * where a row is missing.
- */
+/** Deletes those rows. */
 export async function dropEditRows(storage: Storage): Promise<void> {
   for (;;) {
     const batch: StorageOperation[] = []
