@@ -100,8 +100,9 @@ export class Sweeper {
   }
 
   /**
-   * Makes later sweeps also fetch missing files from the earlier albums at this relay, because
-   * release 0.9.0 may have ended a takeover too early.
+   * Makes later sweeps also fetch missing files from the earlier albums at this relay, even if the
+   * group's record says that their takeover has ended. A record that release 0.9.0 has written can
+   * say so too early, and nothing in the record shows that.
    */
   carryFrom(isOld: (relay: string) => boolean): void {
     this.#formerAlbums = this.#dependencies.earlierLinks

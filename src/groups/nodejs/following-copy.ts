@@ -27,6 +27,7 @@ import { StandaloneDevice } from '../people/standalone-device.ts'
 import { realEnvironment } from '../../store/support/environment.ts'
 import { Mutex } from '../../store/support/mutex.ts'
 import { reasonOf } from '../../store/support/text.ts'
+import { groupFrom, storedGroupOf, type StoredGroup } from '../people/records/stored-form.ts'
 
 /** The id of the copy's only group. */
 const id = 'copy'
@@ -35,6 +36,11 @@ interface Records {
   readonly format: 1
   readonly person: OwnPerson
   readonly groups: readonly KnownGroup[]
+}
+
+/** The content of `people.json`. */
+interface StoredRecords extends Omit<Records, 'groups'> {
+  readonly groups: readonly StoredGroup[]
 }
 
 export interface CopyOptions {
@@ -126,19 +132,23 @@ async function openRecords(
     update: change =>
       writes.run(async () => {
         const changed = { ...records, [name]: change(records[name]) }
-        const text = JSON.stringify(changed)
-        if (text !== JSON.stringify(records)) await atomicWrite(file, text, { mode: 0o600 })
+        const text = storedTextOf(changed)
+        if (text !== storedTextOf(records)) await atomicWrite(file, text, { mode: 0o600 })
         records = changed
         return records[name]
       })
   })
 }
 
+function storedTextOf(records: Records): string {
+  return JSON.stringify({ ...records, groups: records.groups.map(storedGroupOf) })
+}
+
 async function readRecords(file: string): Promise<Records> {
   const text = await unlessMissing(readFile(file, 'utf8'))
   if (text === undefined) return { format: 1, person: newPerson, groups: [] }
-  const records = parsed(text, objectOf({ format: isFormatOne }))
-  if (records !== undefined) return records as Records
+  const stored = parsed(text, objectOf({ format: isFormatOne })) as StoredRecords | undefined
+  if (stored !== undefined) return { ...stored, groups: stored.groups.map(groupFrom<KnownGroup>) }
   throw new StoreError(
     'ERR_STORE_VERSION',
     `The file ${file} is damaged, or is of a newer release. Restore it, or upgrade dynamesh.`

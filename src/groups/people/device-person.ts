@@ -50,7 +50,7 @@ import {
   mergeIntoDevice,
   syncKeyring
 } from './keyrings/keyring-sync.ts'
-import { forgottenMax, keyringsMax, type Keyring } from './keyrings/keyring.ts'
+import { forgottenMax, keyringsMax, type Keyring } from './keyrings/keyring-format.ts'
 import { awaitedKey } from './records/lockout-keys.ts'
 import { watchRequests } from './lockouts/lockout-watch.ts'
 import { confirming, lockOut, pursueLockout } from './lockouts/lockout.ts'
@@ -490,7 +490,7 @@ function withLinkedKeyring(
   keyring: Keyring
 ): OwnPerson {
   refuseOldKeyring(person, address, keyring)
-  if (keyring.format === 2) return joiningNewKeyring(person, address, keyring)
+  if (keyring.isFromLockout) return joiningNewKeyring(person, address, keyring)
   // The link's keyring comes first, because `deviceLink` hands out the first address.
   const linked = unionById([address], keyring.keyrings, Infinity)
   const keyrings = unionById(linked, person.keyrings, Infinity)

@@ -38,7 +38,8 @@ export function isJoining(group: KnownGroup): boolean {
   const listed = peopleIn(rosterOf(group))
   if (keys.some(({ id }) => listed.includes(id))) return false
   if (link.card !== undefined) return link.card === 'unsent'
-  // Release 0.9.0 stored only that it had written a card, which it then sent as any other edit.
+  // The record has no `card` if the device wrote its card while its person was not joining, or if
+  // release 0.9.0 wrote the record. Such a card is sent like any other edit.
   return link.announced === undefined
 }
 

@@ -10,14 +10,13 @@ import {
   relabelOptions,
   storageLinkOf,
   storagesToMerge,
-  withKeptStorage,
   withoutStorage
 } from '../../store/peer/left-links.ts'
 import { mergeStorage } from '../../store/peer/move-group.ts'
 import { KeyedMutex } from '../../store/support/mutex.ts'
 import { DevicePerson } from './device-person.ts'
 import type { KnownGroup, PeopleHost } from './records/host.ts'
-import { groupWithId, updateGroup } from './records/membership.ts'
+import { groupWithId } from './records/membership.ts'
 import { setStorageAside } from './edits/unsent-edits.ts'
 
 export interface StandalonePlatform extends Omit<PeopleHost, 'during'> {
@@ -65,12 +64,8 @@ export class StandaloneDevice {
   }
 
   /** Starts a peer on the group's storage, and merges any other storage of the group into it. */
-  async #start(known: KnownGroup): Promise<Peer> {
+  async #start(group: KnownGroup): Promise<Peer> {
     const platform = this.#platform
-    // Release 0.9.0 may have left a move to a new link half done. If so, this adds that move's
-    // storage to those that are merged below.
-    const group = withKeptStorage(known)
-    if (group !== known) await updateGroup(this.host, known, withKeptStorage)
     // `start.options` keeps the peer from syncing until it has checked that its link is current.
     const start = this.person.prepareStart(group)
     const peer = await platform.createPeer({
@@ -83,7 +78,7 @@ export class StandaloneDevice {
     })
     try {
       for (const old of storagesToMerge(group)) {
-        if (old.setAsideByNewerRelease)
+        if (old.setAsideLinks)
           await setStorageAside(this.host, group.id, old, (link, storageLink, more) => {
             const { storage } = platform.optionsOf(storageLink)
             return platform.createPeer({ ...platform.optionsOf(link), storage, ...more })

@@ -9,7 +9,7 @@
  * format.
  *
  * Say that a group was created at the link A, and has moved to B and then to C. Its `invite` is C,
- * and `movingFrom` is `[{ ...A, keptByNewerRelease: [B, A] }]`. A link is identified by its
+ * and `movingFrom` is `[{ ...A, leftLinks: [B, A] }]`. A link is identified by its
  * `cluster`. A *viewer* has a read-only link, and a *roster* is the owner's announcement of a new
  * link.
  */
@@ -26,12 +26,12 @@ export interface LeftStorage extends Invite {
    * would look for the data under the new link, and find none. It passes this entry to `createPeer`
    * before it opens or forgets the group, and so fails with the name of this field.
    */
-  readonly keptByNewerRelease?: readonly Invite[]
+  readonly leftLinks?: readonly Invite[]
   /**
    * Marks a storage that must not be merged, and lists the links that it may be labelled with, newest
    * first. Its unsent edits are set aside instead. Release 0.9.0 fails at this field too.
    */
-  readonly setAsideByNewerRelease?: readonly Invite[]
+  readonly setAsideLinks?: readonly Invite[]
 }
 
 export interface MovingGroup {
@@ -41,10 +41,10 @@ export interface MovingGroup {
 
 const isWritable = ({ secret }: Invite): boolean => !isReadOnlySecret(secret)
 
-const mayBeKept = (left: LeftStorage): boolean => isWritable(left) && !left.setAsideByNewerRelease
+const mayBeKept = (left: LeftStorage): boolean => isWritable(left) && !left.setAsideLinks
 
 function keptStorageOf({ invite, movingFrom }: MovingGroup): LeftStorage | undefined {
-  return isWritable(invite) ? movingFrom.find(left => left.keptByNewerRelease) : undefined
+  return isWritable(invite) ? movingFrom.find(left => left.leftLinks) : undefined
 }
 
 /** Returns the link that the group's storage is named after. */
@@ -55,7 +55,7 @@ export function storageLinkOf(group: MovingGroup): Invite {
 
 /** Returns the links that the group has left since it has had its storage, newest first. */
 export function leftLinksOf(group: MovingGroup): readonly Invite[] {
-  return keptStorageOf(group)?.keptByNewerRelease ?? []
+  return keptStorageOf(group)?.leftLinks ?? []
 }
 
 /** Returns the names of the group's other storages, which have yet to be merged and deleted. */
@@ -88,7 +88,7 @@ export function relabelOptions(group: MovingGroup): LinkChangeOptions {
  * removed person has written there.
  */
 export function afterLeaving(group: MovingGroup): readonly LeftStorage[] {
-  const { invite, movingFrom } = withKeptStorage(group)
+  const { invite, movingFrom } = group
   if (!isWritable(invite)) return [...movingFrom, invite]
   const kept = keptStorageOf({ invite, movingFrom }) ?? invite
   return [withLeftLinks(kept, [invite]), ...movingFrom.filter(left => left !== kept)]
@@ -100,11 +100,11 @@ export function afterSettingAside(group: MovingGroup): readonly LeftStorage[] {
 }
 
 function markedAside(storages: readonly LeftStorage[]): readonly LeftStorage[] {
-  const links = storages.flatMap(left => left.keptByNewerRelease ?? [])
+  const links = storages.flatMap(left => left.leftLinks ?? [])
   return storages.map(left => {
     if (!mayBeKept(left)) return left
     const storage = plainInvite(left)
-    return { ...storage, setAsideByNewerRelease: left.keptByNewerRelease ?? [storage, ...links] }
+    return { ...storage, setAsideLinks: left.leftLinks ?? [storage, ...links] }
   })
 }
 
@@ -116,7 +116,12 @@ export function afterMeeting(arriving: MovingGroup, twin: MovingGroup): readonly
   // The twin's storage must be listed for the merge, unless it is listed already, or the arriving
   // group has no kept storage and so takes it over.
   const hasOwnEntry = keptStorageOf(twin) !== undefined || keptStorageOf(arriving) === undefined
-  return [...arriving.movingFrom, ...twin.movingFrom, ...(hasOwnEntry ? [] : [twin.invite])]
+  const movingFrom = [
+    ...arriving.movingFrom,
+    ...twin.movingFrom,
+    ...(hasOwnEntry ? [] : [twin.invite])
+  ]
+  return withKeptStorage({ invite: twin.invite, movingFrom }).movingFrom
 }
 
 /**
@@ -133,7 +138,7 @@ export function withKeptStorage<Group extends MovingGroup>(group: Group): Group 
   const others = movingFrom.filter(({ cluster }) => cluster !== kept.cluster)
   const recordedClusters = new Set([invite, ...leftLinksOf(group)].map(({ cluster }) => cluster))
   const unrecordedLinks = movingFrom
-    .flatMap(left => left.keptByNewerRelease?.toReversed() ?? [left])
+    .flatMap(left => left.leftLinks?.toReversed() ?? [left])
     .filter(link => mayBeKept(link) && !recordedClusters.has(link.cluster))
   if (unrecordedLinks.length === 0) return group
   const isListed = movingFrom.some(({ cluster }) => cluster === invite.cluster)
@@ -155,10 +160,10 @@ export function withoutStorage<Group extends MovingGroup>(group: Group, merged: 
 
 function withLeftLinks(storage: LeftStorage, newlyLeft: readonly Invite[]): LeftStorage {
   const links = newlyLeft.map(({ replaces: _claims, ...link }) => link)
-  const all = [...links, ...(storage.keptByNewerRelease ?? [])]
-  return { ...storage, keptByNewerRelease: all.slice(0, leftLinksMax) }
+  const all = [...links, ...(storage.leftLinks ?? [])]
+  return { ...storage, leftLinks: all.slice(0, leftLinksMax) }
 }
 
-function plainInvite({ keptByNewerRelease: _links, ...invite }: LeftStorage): Invite {
+function plainInvite({ leftLinks: _links, ...invite }: LeftStorage): Invite {
   return invite
 }

@@ -8,9 +8,9 @@ export const roleBugs: readonly PlantedBug[] = [
   {
     name: 'format-two-roster-is-seen',
     breaks: 'a cached page of 0.9.0 takes a roster of format 2 for read, and asks for no update',
-    file: 'groups/people/rosters/roster-sync.ts',
-    find: 'const seen = heads.filter(name => !seenTwo.includes(name))',
-    replace: 'const seen = heads',
+    file: 'groups/people/records/stored-form.ts',
+    find: '...rest, seen: [], rosterTwo',
+    replace: '...rest, seen, rosterTwo',
     foundBy: 'simulated/groups/people/roles.test.ts'
   },
   {
@@ -27,9 +27,9 @@ export const roleBugs: readonly PlantedBug[] = [
     name: 'owners-key-is-a-persons-key',
     breaks: 'all owners are one person, and a former owner keeps their key',
     file: 'groups/people/rosters/roster-sync.ts',
-    find: 'const moved = withLinkState(movedTo(renewed, invite), { ...rosterField(roster), signer })',
+    find: 'const moved = withLinkState(movedTo(renewed, invite), { roster, signer })',
     replace:
-      'const arrived = withLinkState(movedTo(renewed, invite), { ...rosterField(roster), signer })\n    const shared = roster.format === 2 ? ownersKeyOf(arrived) : undefined\n    const moved = withMembership(arrived, { keys: shared ? [...keys, shared] : keys })',
+      'const arrived = withLinkState(movedTo(renewed, invite), { roster, signer })\n    const shared = roster.format === 2 ? ownersKeyOf(arrived) : undefined\n    const moved = withMembership(arrived, { keys: shared ? [...keys, shared] : keys })',
     roles: true,
     check: 'OUTDATED'
   },

@@ -31,10 +31,10 @@ import { isReadOnly, supersedes } from '../../../store/peer/derived-invites.ts'
 import {
   afterLeaving,
   afterMeeting,
+  afterSettingAside,
   storageLinkOf,
   storagesToMerge,
   usesLink,
-  withKeptStorage,
   withoutStorage
 } from '../../../store/peer/left-links.ts'
 import { realEnvironment } from '../../../store/support/environment.ts'
@@ -46,11 +46,11 @@ import { deleteStrayDatabases, forgetData } from './forget-group.ts'
 import { GroupList } from './group-list.ts'
 import { GroupPeers, type CreatePeer } from './group-peers.ts'
 import {
+  GroupRecords,
   hasSameLink,
   nextUse,
   recordWithId,
-  type GroupRecord,
-  GroupRecords
+  type GroupRecord
 } from './group-records.ts'
 import { GroupSync } from './group-sync.ts'
 import type { AttachablePeople, PeopleHooks } from './people-hooks.ts'
@@ -303,7 +303,8 @@ export class DeviceGroups implements InnerGroups {
       if (hasSameLink(latest, { invite })) return latest
       if (!hasSameLink(latest, old)) throw replacedError()
       const atNewLink = records.find(other => hasSameLink(other, { invite }))
-      const arriving = { invite, movingFrom: afterLeaving(latest) }
+      const movingFrom = isReadOnly(invite) ? afterSettingAside(latest) : afterLeaving(latest)
+      const arriving = { invite, movingFrom }
       return adjust({
         ...latest,
         invite,
@@ -352,7 +353,7 @@ export class DeviceGroups implements InnerGroups {
       ...(hasSetAsideEdits && !isSending && { hasOnlySetAsideEdits: true }),
       ...this.#people?.describe(record)
     }
-    this.#storageClusters.set(group, storageLinkOf(withKeptStorage(record)).cluster)
+    this.#storageClusters.set(group, storageLinkOf(record).cluster)
     return group
   }
 }

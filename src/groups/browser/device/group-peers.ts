@@ -18,7 +18,6 @@ import {
   relabelOptions,
   storageLinkOf,
   storagesToMerge,
-  withKeptStorage,
   withoutStorage
 } from '../../../store/peer/left-links.ts'
 import { mergeStorage } from '../../../store/peer/move-group.ts'
@@ -86,7 +85,9 @@ export class GroupPeers {
       open => open.record.id === requested.id && !hasSameLink(open.record, requested)
     )
     const record = await (storagesToMerge(requested).length > 0
-      ? this.#whileMoving(requested, () => this.#completeMove(requested))
+      ? this.#whileMoving(requested, async () =>
+          this.#completeMove(await this.#records.rewrite(requested.id))
+        )
       : this.#completeMove(requested))
     const withPeople = this.#people?.prepareStart(record)
     let peer: Peer | undefined
@@ -181,12 +182,11 @@ export class GroupPeers {
 
   /** Completes the record after a change of its link, before any peer of the new link runs. */
   async #completeMove(record: GroupRecord): Promise<GroupRecord> {
-    // `withKeptStorage` brings a stored record of a half-done move into today's form, and leaves
-    // any other as it is. Each feature then records which links the group has left.
+    // Each feature records which links the group has left.
     const completed = (latest: GroupRecord): GroupRecord =>
       this.#features.reduce(
         (updated, feature) => feature.withLeftLinks?.(updated) ?? updated,
-        withKeptStorage(latest)
+        latest
       )
     const write = (): Promise<GroupRecord> =>
       this.#records.write(records => completed(recordWithId(records, record.id)))
@@ -202,7 +202,7 @@ export class GroupPeers {
       // The tab that had the lock before may have done the work.
       const pending = await this.#latest(record)
       for (const old of hasSameLink(pending, record) ? storagesToMerge(pending) : []) {
-        if (old.setAsideByNewerRelease) {
+        if (old.setAsideLinks) {
           // Only the option `people` can set edits aside. Without it, the storage stays as it is.
           if (this.#people === undefined) continue
           await this.#people.setAside(record.id, old, (link, storage, more) =>
@@ -249,7 +249,7 @@ export class GroupPeers {
     // Ben was removed and invited again, so this storage is *set aside*: its unsent edits are kept
     // for an owner, and never sent. A further edit in it would be stranded too, so the peer stops.
     const isSetAside = storagesToMerge(record).some(
-      left => left.setAsideByNewerRelease && left.cluster === storageLinkOf(open.record).cluster
+      left => left.setAsideLinks && left.cluster === storageLinkOf(open.record).cluster
     )
     if (isSetAside) return void peer.stop().catch(() => undefined)
     // A viewer's storage is not kept. The next start deletes it, which stops her peer.

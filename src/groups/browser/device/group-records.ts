@@ -14,6 +14,7 @@ import { utf8 } from '../../../store/support/text.ts'
 import type { EarlierLink } from '../../files/earlier-links.ts'
 import { withDatabase, writing } from './record-database.ts'
 import type { StoredEdit } from '../../people/formats/edits-file.ts'
+import { groupFrom, storedGroupOf, type StoredGroup } from '../../people/records/stored-form.ts'
 
 export interface GroupRecord {
   readonly id: string
@@ -110,8 +111,19 @@ export class GroupRecords {
       // A link has one record, so a group that moves to a known link takes the place of its record.
       const twin = records.find(other => other.id !== record.id && hasSameLink(other, record))
       if (twin !== undefined) transaction.objectStore(store).delete(twin.id)
-      transaction.objectStore(store).put(record)
+      transaction.objectStore(store).put(rowOf(record))
       return record
+    })
+  }
+
+  /**
+   * Stores a record as `groupFrom` has read it, which takes over a half-done move. Call it only
+   * under the group's lock for moves (see `movingFromOnDisk`).
+   */
+  rewrite(id: string): Promise<GroupRecord> {
+    return this.write(records => {
+      const record = recordWithId(records, id)
+      return { ...record, movingFrom: [...record.movingFrom] }
     })
   }
 
@@ -133,7 +145,7 @@ export class GroupRecords {
       const gone = before.filter(({ id }) => !after.some(record => record.id === id))
       const changed = after.filter(record => !before.includes(record))
       for (const { id } of gone) transaction.objectStore(store).delete(id)
-      for (const record of changed) transaction.objectStore(store).put(record)
+      for (const record of changed) transaction.objectStore(store).put(rowOf(record))
       return { after, isChanged: gone.length + changed.length > 0 }
     })
   }
@@ -157,7 +169,25 @@ export function nextUse(records: readonly GroupRecord[]): number {
   return (records[0]?.lastUse ?? 0) + 1
 }
 
+/**
+ * The stored form of each `movingFrom` that was read. A write that leaves this field alone puts the
+ * stored form back. A record may show a half-done move because a tab of release 0.9.0 is copying
+ * the group's data right now, and that tab would delete the wrong storage if the field changed
+ * under it.
+ */
+const movingFromOnDisk = new WeakMap<GroupRecord['movingFrom'], StoredGroup['movingFrom']>()
+
 async function recordsIn(transaction: IDBTransaction): Promise<readonly GroupRecord[]> {
-  const records = (await resultOf(transaction.objectStore(store).getAll())) as GroupRecord[]
+  const rows = await resultOf(transaction.objectStore(store).getAll())
+  const records = (rows as StoredGroup<GroupRecord>[]).map(row => {
+    const record = groupFrom<GroupRecord>(row)
+    movingFromOnDisk.set(record.movingFrom, row.movingFrom)
+    return record
+  })
   return records.sort((a, b) => b.lastUse - a.lastUse)
+}
+
+function rowOf(record: GroupRecord): StoredGroup<GroupRecord> {
+  const row = storedGroupOf(record)
+  return { ...row, movingFrom: movingFromOnDisk.get(record.movingFrom) ?? row.movingFrom }
 }

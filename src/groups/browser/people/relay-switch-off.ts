@@ -8,7 +8,7 @@ import type { Peer } from '../../../store/api/peer.ts'
 import { currentEntries, directoryOf } from '../../people/cards/directory.ts'
 import type { KnownGroup, PeopleHost } from '../../people/records/host.ts'
 import { entriesIn, isOpen } from '../../people/formats/invitation-list.ts'
-import { keyringRegisters, keyringRelays } from '../../people/keyrings/keyring-sync.ts'
+import { keyringRegisters } from '../../people/keyrings/keyring-sync.ts'
 import { ownIdIn, rosterOf } from '../../people/records/membership.ts'
 import type { MissingPart } from '../../files/types.ts'
 
@@ -48,10 +48,9 @@ async function hasKeyringsElsewhere(
 ): Promise<boolean> {
   const groups = await host.groups.read()
   for (const address of (await host.person.read()).keyrings) {
-    const relays = keyringRelays(host, address, groups)
     const readings = await Promise.allSettled(
       keyringRegisters(host, address, groups)
-        .filter((_, index) => !isOld(relays[index] ?? ''))
+        .filter(({ relay }) => !isOld(relay))
         .map(register => register.read([]))
     )
     if (!readings.some(each => each.status === 'fulfilled' && each.value.document)) return false

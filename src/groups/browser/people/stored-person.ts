@@ -4,8 +4,8 @@
  */
 import { reading, resultOf } from '../../../adapters/indexeddb/requests.ts'
 import { newPerson, type OwnPerson, type Stored } from '../../people/records/host.ts'
-import { personFrom, storedFormOf, type StoredPerson } from '../../people/keyrings/new-keyring.ts'
-import { isSameJson } from '../../../dynamo/core/json-shapes.ts'
+import { personFrom, storedPersonOf, type StoredPerson } from '../../people/records/stored-form.ts'
+import { isSameJson } from '../../people/formats/shapes.ts'
 import { withDatabase, writing } from '../device/record-database.ts'
 
 const store = 'person'
@@ -19,7 +19,7 @@ export function storedPerson(name: string, changed: () => void): Stored<OwnPerso
         const before = await personIn(transaction)
         const after = change(before)
         const isNew = !isSameJson(after, before)
-        if (isNew) transaction.objectStore(store).put({ id, person: storedFormOf(after) })
+        if (isNew) transaction.objectStore(store).put({ id, person: storedPersonOf(after) })
         return { person: after, isChanged: isNew }
       })
       if (isChanged) changed()

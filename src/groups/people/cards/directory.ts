@@ -18,7 +18,14 @@ import { farewellsPerCardMax, retiredIds, type Farewell } from '../keys/farewell
 import { laterText, noText, type Card, type KnownGroup, type PeopleHost } from '../records/host.ts'
 import { shownInvitations } from '../formats/invitation-list.ts'
 import { lockoutsField } from '../records/lockout-request.ts'
-import { highestId, membershipOf, ownIdIn, preferredId } from '../records/membership.ts'
+import {
+  highestId,
+  idsOf,
+  membershipOf,
+  ownIdIn,
+  preferredId,
+  rosterWithRolesOf
+} from '../records/membership.ts'
 import { isKey } from '../keys/person-key.ts'
 import {
   linkIdOf,
@@ -150,15 +157,15 @@ export function peopleOf(
   entries: readonly Pick<RangeEntry, 'texts'>[]
 ): GroupPeople {
   const { cards, memberIds, people, mainIdOf } = directoryOf(group, entries)
-  const { keys, link } = membershipOf(group)
-  const ownIds = keys.map(({ id }) => id)
+  const ownIds = idsOf(membershipOf(group).keys)
+  const withRoles = rosterWithRolesOf(group)
   // In format 1, the cards of all links map each further key of a person to her main id.
   const aliases = new Map(
     cards.flatMap(({ person, sameAs }) =>
       sameAs === undefined || memberIds.has(person) ? [] : [[person, sameAs]]
     )
   )
-  const aliasOf = link.rosterTwo ? mainIdOf : (id: string): string => aliases.get(id) ?? id
+  const aliasOf = withRoles ? mainIdOf : (id: string): string => aliases.get(id) ?? id
   const names = new Map(Array.from(memberIds, id => [id, noText]))
   const personByDevice = new Map<string, string>()
   for (const { person, name, device } of cards) {
@@ -174,16 +181,16 @@ export function peopleOf(
       // A viewer writes no card, so no card may rename her.
       name: (role === 'viewer' ? name : text || name) ?? text,
       isSelf: ownIds.includes(id),
-      isOwner: link.rosterTwo ? role === 'owner' : id === group.invite.roster,
+      isOwner: withRoles ? role === 'owner' : id === group.invite.roster,
       isMember: memberIds.has(id),
-      ...(link.rosterTwo && role && { role, formerIds })
+      ...(withRoles && role && { role, formerIds })
     }
   })
   const byId = new Map(all.map(person => [person.id, person]))
   return {
     members: all.filter(({ isMember }) => isMember),
     personOf: (id = '') => byId.get(aliasOf(id)) ?? byId.get(personByDevice.get(id) ?? ''),
-    ...(link.rosterTwo && { invitations: shownInvitations(link.rosterTwo, group.invite) }),
+    ...(withRoles && { invitations: shownInvitations(withRoles, group.invite) }),
     ...lockoutsField(group, cards)
   }
 }
@@ -208,35 +215,35 @@ export function directoryOf(
 ): Directory {
   const {
     keys,
-    link: { roster, rosterTwo, isRemoved }
+    link: { roster: known, isRemoved }
   } = membershipOf(group)
+  const withRoles = rosterWithRolesOf(group)
   const texts = entries.flatMap(entry => entry.texts)
   const cards = texts.flatMap(text => parsed(text, isCard) ?? [])
   const link = linkIdOf(group.invite)
   // In format 1, an invite's field `roster` is the id of the group's owner.
   const owner = group.invite.roster
-  const owners = rosterTwo ? ownersIn(rosterTwo) : [owner ?? []].flat()
-  const known = rosterTwo ?? roster
+  const owners = withRoles ? ownersIn(withRoles) : [owner ?? []].flat()
   const { current, listed } = withoutRetired(
     cards.filter(card => card.link === link),
     known ? peopleIn(known) : peopleInRosterCopy(texts, link),
     owners
   )
-  const mainIdOf = rosterTwo
-    ? signedMainIdsIn(current, rosterTwo)
+  const mainIdOf = withRoles
+    ? signedMainIdsIn(current, withRoles)
     : mainIdsIn(current, ids => preferredId(ids, owner, listed))
   // A removed person stays at the old link, under which she still has a card.
   const isRemovedSelf = (id: string): boolean =>
     isRemoved === true && keys.some(key => key.id === id)
   const others = [...listed, ...current.map(({ person }) => person)]
     .map(mainIdOf)
-    .filter(id => !isRemovedSelf(id) && (rosterTwo === undefined || id !== owner))
-  const first = rosterTwo ? owners.map(mainIdOf).filter(id => !isRemovedSelf(id)) : owners
+    .filter(id => !isRemovedSelf(id) && (withRoles === undefined || id !== owner))
+  const first = withRoles ? owners.map(mainIdOf).filter(id => !isRemovedSelf(id)) : owners
   const ids = [...new Set([...first, ...others])].slice(0, peopleMax)
   const entryById = new Map(
-    rosterTwo && listedIn(rosterTwo, group.invite).map(entry => [entry.id, entry])
+    withRoles && listedIn(withRoles, group.invite).map(entry => [entry.id, entry])
   )
-  const withFormerIds = rosterTwo?.people.filter(entry => entry.formerIds) ?? []
+  const withFormerIds = withRoles?.people.filter(entry => entry.formerIds) ?? []
   const people = ids.map((id): ListedPerson => {
     const { role = owners.includes(id) ? 'owner' : 'member', name } = entryById.get(id) ?? {}
     const formerIds = withFormerIds.flatMap(entry =>

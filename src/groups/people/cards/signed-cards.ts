@@ -21,7 +21,7 @@ import {
   type KnownGroup,
   type VersionedText
 } from '../records/host.ts'
-import { membershipOf } from '../records/membership.ts'
+import { membershipOf, rosterWithRolesOf } from '../records/membership.ts'
 import { isKey } from '../keys/person-key.ts'
 import { listedIn } from '../formats/roster.ts'
 import { sameAsStatement } from '../keys/same-person.ts'
@@ -142,7 +142,7 @@ async function believedCard(group: KnownGroup, card: Card, verify: Verify): Prom
   const { signature, sameAs, signatures = [], ...plain } = card
   const { person, device } = plain
   // A thief may have the key of an id that a lockout has replaced.
-  const isFormerId = membershipOf(group).link.rosterTwo?.people.some(({ formerIds }) =>
+  const isFormerId = rosterWithRolesOf(group)?.people.some(({ formerIds }) =>
     formerIds?.includes(person)
   )
   const isSigned = !isFormerId && (await verify(person, cardStatement(group, card), signature))
@@ -172,8 +172,8 @@ function withSignedCards(
     names.set(id, laterText(names.get(id) ?? noText, name))
     owners.set(device, owners.has(device) && owners.get(device) !== id ? undefined : id)
   }
-  const { rosterTwo } = membershipOf(group).link
-  const listed = rosterTwo ? listedIn(rosterTwo, group.invite) : []
+  const withRoles = rosterWithRolesOf(group)
+  const listed = withRoles ? listedIn(withRoles, group.invite) : []
   const nameOf = ({ id, name, role }: Person): string => {
     const own = names.get(id)?.text
     if (own === undefined || role === 'viewer') return name

@@ -87,7 +87,7 @@ async function dropArrivedEdits(host: PeopleHost, id: string, peer: Peer): Promi
 export async function setStorageAside(
   host: PeopleHost,
   id: string,
-  { setAsideByNewerRelease: links = [], ...storage }: LeftStorage,
+  { setAsideLinks: links = [], ...storage }: LeftStorage,
   open: (link: Invite, storage: Invite, more: Partial<PeerOptions>) => Promise<Peer>
 ): Promise<void> {
   const options = {

@@ -29,7 +29,13 @@ import {
   offerOf,
   type InvitationState
 } from './invitation-register.ts'
-import { groupWithId, isOwner, membershipOf, ownersKeyOf, rosterOf } from '../records/membership.ts'
+import {
+  groupWithId,
+  isOwner,
+  ownersKeyOf,
+  rosterOf,
+  rosterWithRolesOf
+} from '../records/membership.ts'
 import { attemptsMax, busyError } from '../formats/register.ts'
 import { personEntryOf, sealInSlices, type Plan } from '../rosters/roster-plan.ts'
 import { amendRoster } from '../rosters/roster-sync.ts'
@@ -116,7 +122,7 @@ export async function tendInvitations(
 /** A new owner needs a new owners' key, and an amendment cannot change the entry of a listed person. */
 function needsNewLink({ invitation, guest }: Outcome, group: KnownGroup): boolean {
   if (guest === undefined) return false
-  const listed = membershipOf(group).link.rosterTwo?.people.find(({ id }) => id === guest)
+  const listed = rosterWithRolesOf(group)?.people.find(({ id }) => id === guest)
   if (listed === undefined) return invitation.role === 'owner'
   return roleRanks[listed.role] < roleRanks[invitation.role]
 }

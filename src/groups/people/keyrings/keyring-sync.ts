@@ -16,15 +16,14 @@ import { StoreError } from '../../../dynamo/core/errors.ts'
 import { deriveKey } from '../../../store/mailbox/format/key-derivation.ts'
 import { utf8 } from '../../../store/support/text.ts'
 import type { KeyringAddress, KnownGroup, PeopleHost } from '../records/host.ts'
+import { keyringOf, mergeKeyrings, mergePerson, withKeyring } from './keyring.ts'
 import {
-  formatOf,
-  isKeyring,
-  keyringOf,
-  mergeKeyrings,
-  mergePerson,
-  withKeyring,
+  isFromLockout,
+  isStoredKeyring,
+  keyringFrom,
+  storedKeyringOf,
   type Keyring
-} from './keyring.ts'
+} from './keyring-format.ts'
 import { membershipOf, withSomeKey } from '../records/membership.ts'
 import { finishMove, mustHold, mustPrecedeNoMove } from './new-keyring.ts'
 import { keyBytesOf } from '../keys/person-key.ts'
@@ -51,20 +50,33 @@ export function keyringRelays(
   return [...new Set([...[...ofGroups].slice(0, groupRelaysMax), ...address.relays])]
 }
 
+/** A keyring's register at one relay. It reads and writes the stored form (`keyring-format.ts`). */
+export interface KeyringRegister extends Pick<Register<Keyring>, 'read' | 'write'> {
+  readonly relay: string
+}
+
 export function keyringRegisters(
   host: PeopleHost,
   address: KeyringAddress,
   groups: readonly KnownGroup[]
-): readonly Register<Keyring>[] {
+): readonly KeyringRegister[] {
   const { id, seed } = address
   const keys = {
     id,
     readKey: deriveKey(seed, 'dynamesh keyring 1', 'read'),
     signingKey: keyBytesOf(seed)
   }
-  return keyringRelays(host, address, groups).map(
-    relay => new Register(host.mailbox(relay, id), keys, isKeyring, host.isSigned)
-  )
+  return keyringRelays(host, address, groups).map(relay => {
+    const register = new Register(host.mailbox(relay, id), keys, isStoredKeyring, host.isSigned)
+    return {
+      relay,
+      read: async seen => {
+        const { document, ...reading } = await register.read(seen)
+        return document === undefined ? reading : { ...reading, document: keyringFrom(document) }
+      },
+      write: (names, keyring, random) => register.write(names, storedKeyringOf(keyring), random)
+    }
+  })
 }
 
 /**
@@ -147,7 +159,7 @@ export async function syncKeyring(
 async function syncRegister(
   host: PeopleHost,
   address: KeyringAddress,
-  register: Register<Keyring>,
+  register: KeyringRegister,
   seen: readonly string[]
 ): Promise<string> {
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
@@ -176,7 +188,7 @@ export async function mergeIntoDevice(
   address: KeyringAddress,
   keyring: Keyring | undefined
 ): Promise<Keyring> {
-  if (keyring !== undefined && (keyring.format === 2) !== (formatOf(address) === 2))
+  if (keyring !== undefined && keyring.isFromLockout !== isFromLockout(address))
     throw new StoreError('ERR_MAILBOX', 'A linked device has damaged the keyring. Lock it out.')
   // The result goes into the keyring, so it must not have the keys of a lockout that began meanwhile.
   const person = await host.person.update(own => {
@@ -192,5 +204,5 @@ export async function mergeIntoDevice(
 }
 
 function hashOf(keyring: Keyring): string {
-  return toHex(sha256(utf8(JSON.stringify(keyring))))
+  return toHex(sha256(utf8(JSON.stringify(storedKeyringOf(keyring)))))
 }

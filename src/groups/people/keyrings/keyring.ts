@@ -16,26 +16,17 @@
  * once an entry has `abandoned` links, because 0.9.0 would bring their edits along (`set-aside.ts`).
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
-import type { Invite } from '../../../store/api/invite.ts'
 import { usesLink } from '../../../store/peer/left-links.ts'
-import { checkedInvite } from '../../../store/engine/invite/invite.ts'
 import { isReadOnly } from '../../../store/peer/derived-invites.ts'
-import {
-  laterText,
-  type KeyringAddress,
-  type KeyringGroup,
-  type KnownGroup,
-  type OwnPerson
-} from '../records/host.ts'
+import { laterText, type KeyringGroup, type KnownGroup, type OwnPerson } from '../records/host.ts'
 import {
   boundedUnion,
   idsIn,
   isOwner,
   isReplacedByItsOwner,
-  keysMax,
   keyStateOf,
-  mergedKeys,
   membershipOf,
+  mergedKeys,
   movedTo,
   replacedIn,
   unionById,
@@ -45,100 +36,25 @@ import {
   withLinkState,
   withMembership
 } from '../records/membership.ts'
-import { isKey, type Randomness } from '../keys/person-key.ts'
+import type { Randomness } from '../keys/person-key.ts'
+import { linkIdOf } from '../formats/roster.ts'
+import { isSameJson } from '../formats/shapes.ts'
 import {
-  historyMax,
-  isRelays,
-  isRosterOne,
-  isRosterTwo,
-  linkIdOf,
-  nameLengthMax,
-  type RosterTwo
-} from '../formats/roster.ts'
-import {
-  isCount,
-  isSameJson,
-  listOf,
-  objectOf,
-  optional,
-  textUpTo,
-  type Check
-} from '../../../dynamo/core/json-shapes.ts'
-
-export const keyringsMax = 8
-export const forgottenMax = 4000
-export const replacedKeyringsMax = 256
-const groupsMax = 1000
-const copiesMax = 64
-
-export interface Keyring extends Pick<OwnPerson, 'name' | 'keyrings' | 'forgotten'> {
-  readonly format: 1 | 2 | 3
-  readonly groups: readonly KeyringGroup[]
-}
-
-/** Throws for an invalid invite. `parsed` catches that error, and rejects the keyring. */
-const isInvite = (value: unknown): value is Invite =>
-  checkedInvite('A keyring', value as Invite).replicas === 'all'
-
-const isKeyPairs = listOf(objectOf({ id: isKey, seed: isKey }), keysMax)
-
-const hasKeyringFields: Check<Keyring> = objectOf<Keyring>({
-  format: (value): value is 1 | 2 | 3 => value === 1 || value === 2 || value === 3,
-  name: objectOf({ text: textUpTo(nameLengthMax), version: isCount }),
-  keyrings: listOf(
-    objectOf<KeyringAddress>({
-      id: isKey,
-      seed: isKey,
-      relays: isRelays,
-      replaces: optional(listOf(isKey, replacedKeyringsMax))
-    }),
-    keyringsMax
-  ),
-  forgotten: listOf(textUpTo(64), forgottenMax),
-  groups: listOf(
-    objectOf<KeyringGroup>({
-      invite: isInvite,
-      keys: isKeyPairs,
-      lockout: optional(objectOf({ newKeys: isKeyPairs, strays: isKeyPairs })),
-      retired: optional(listOf(isKey, historyMax)),
-      former: listOf(textUpTo(64), historyMax),
-      abandoned: optional(listOf(textUpTo(64), historyMax)),
-      replaced: listOf(textUpTo(128), historyMax),
-      copies: listOf(textUpTo(64), copiesMax),
-      label: objectOf({ text: textUpTo(1000), version: isCount }),
-      isGuest: optional((value): value is true => value === true),
-      roster: optional(isRosterOne),
-      rosterTwo: optional(isRosterTwo)
-    }),
-    groupsMax
-  )
-})
-
-/** A thief can write into a keyring of format 1, so such a keyring must say nothing of lockouts. */
-export function isKeyring(value: unknown): value is Keyring {
-  if (!hasKeyringFields(value)) return false
-  if (value.format === 2) return true
-  const isPlain = ({ lockout, retired }: KeyringGroup): boolean => !lockout && !retired
-  return value.keyrings.every(address => formatOf(address) === 1) && value.groups.every(isPlain)
-}
-
-export function formatOf(address: KeyringAddress | undefined): 1 | 2 {
-  return address?.replaces === undefined ? 1 : 2
-}
-
-function withFormatThree(keyring: Keyring): Keyring {
-  const hasAbandoned = keyring.groups.some(({ abandoned }) => abandoned !== undefined)
-  return keyring.format === 1 && hasAbandoned ? { ...keyring, format: 3 } : keyring
-}
+  copiesMax,
+  forgottenMax,
+  groupsMax,
+  isFromLockout,
+  keyringsMax,
+  type Keyring
+} from './keyring-format.ts'
 
 /** Returns the keyring that this device's own records amount to. */
 export function keyringOf(
   { name, keyrings, forgotten }: OwnPerson,
   groups: readonly KnownGroup[]
 ): Keyring {
-  const ordered = groups.toSorted((a, b) => (a.id < b.id ? -1 : 1))
-  const format = formatOf(keyrings[0])
-  return withFormatThree({ format, name, keyrings, forgotten, groups: ordered.map(entryOf) })
+  const entries = groups.toSorted((a, b) => (a.id < b.id ? -1 : 1)).map(entryOf)
+  return { name, keyrings, forgotten, isFromLockout: isFromLockout(keyrings[0]), groups: entries }
 }
 
 export function entryFor(
@@ -161,8 +77,7 @@ function entryOf(group: KnownGroup): KeyringGroup {
     copies: [group.id],
     // A name that differs from the last merged label is a rename, and gets the next version.
     label: group.name === label.text ? label : { text: group.name, version: label.version + 1 },
-    roster: isOwner(group) ? link.roster : undefined,
-    rosterTwo: isOwner(group) ? link.rosterTwo : undefined
+    roster: isOwner(group) ? link.roster : undefined
   }
 }
 
@@ -170,7 +85,7 @@ function entryOf(group: KnownGroup): KeyringGroup {
  * Merges all but the groups. Like each merge in this file, it returns the same JSON as its first
  * argument if the second argument adds nothing. Callers rely on that to skip a write.
  */
-export function mergePerson<Kept extends Omit<Keyring, 'groups'>>(
+export function mergePerson<Kept extends Pick<Keyring, 'name' | 'keyrings' | 'forgotten'>>(
   kept: Kept,
   other: Keyring
 ): Kept {
@@ -197,13 +112,13 @@ export function mergeKeyrings(kept: Keyring, other: Keyring): Keyring {
       .filter(each => !twins.includes(each))
       .map(each => (each === first ? merged : each))
   }
-  return withFormatThree({
+  return {
     ...person,
     groups: groups
       .map(entry => ({ ...entry, copies: keptCopies(entry, person) }))
       .filter(({ copies }) => copies.length > 0)
       .slice(0, groupsMax)
-  })
+  }
 }
 
 /**
@@ -236,7 +151,7 @@ export function withKeyring(
 
 function withEntry(group: KnownGroup, entry: KeyringGroup): KnownGroup {
   const both = mergeEntries(entryOf(group), entry)
-  const { invite, former, abandoned, replaced, label, roster, rosterTwo } = both
+  const { invite, former, abandoned, replaced, label, roster } = both
   const told = abandoned ? withMembership(group, { abandoned }) : group
   const moved = invite.cluster === group.invite.cluster ? told : movedTo(told, invite)
   const isLed = moved !== told && group.invite.roster !== undefined
@@ -248,10 +163,7 @@ function withEntry(group: KnownGroup, entry: KeyringGroup): KnownGroup {
     label
   })
   const { link } = membershipOf(merged)
-  const changed = withLinkState(merged, {
-    roster: link.roster ?? roster,
-    ...(rosterTwo && { rosterTwo: link.rosterTwo ?? rosterTwo })
-  })
+  const changed = withLinkState(merged, { roster: link.roster ?? roster })
   return isSameJson(changed, group) ? group : changed
 }
 
@@ -281,17 +193,10 @@ function mergeEntries(kept: KeyringGroup, other: KeyringGroup): KeyringGroup {
   const [leftByKept, leftByOther] = [clustersLeftBy(kept, other), clustersLeftBy(other, kept)]
   const former = boundedUnion(leftByKept, leftByOther)
   if (kept.invite.cluster === other.invite.cluster)
-    return {
-      ...merged,
-      former,
-      roster: kept.roster ?? other.roster,
-      rosterTwo: rosterTwoOf(kept) ?? rosterTwoOf(other)
-    }
+    return { ...merged, former, roster: kept.roster ?? other.roster }
   const isOtherNewer =
     leftByOther.includes(kept.invite.cluster) && !leftByKept.includes(other.invite.cluster)
-  if (!isOtherNewer) return { ...merged, rosterTwo: rosterTwoOf(kept) }
-  const { invite, roster } = other
-  return { ...merged, former, invite, roster, rosterTwo: rosterTwoOf(other) }
+  return isOtherNewer ? { ...merged, former, invite: other.invite, roster: other.roster } : merged
 }
 
 /**
@@ -302,11 +207,6 @@ function abandonedBy(guest: KeyringGroup, old: KeyringGroup): readonly string[] 
   const { cluster } = old.invite
   const isKnown = guest.former.includes(cluster) || idsIn(old).some(id => idsIn(guest).includes(id))
   return guest.isGuest && !isKnown && isOutdated(old, guest) ? [linkIdOf(old.invite)] : []
-}
-
-/** Release 0.9.0 changes an entry's link and keeps the fields that it does not know. */
-function rosterTwoOf({ invite, rosterTwo }: KeyringGroup): RosterTwo | undefined {
-  return rosterTwo && rosterTwo.link === linkIdOf(invite) ? rosterTwo : undefined
 }
 
 /**

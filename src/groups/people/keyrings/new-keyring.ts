@@ -15,7 +15,8 @@ import type {
   OwnPerson,
   PeopleHost
 } from '../records/host.ts'
-import { entryFor, formatOf, replacedKeyringsMax, type Keyring } from './keyring.ts'
+import { entryFor } from './keyring.ts'
+import { isFromLockout, replacedKeyringsMax, type Keyring } from './keyring-format.ts'
 import { adoptedKeys, withNewKey } from '../records/lockout-keys.ts'
 import {
   membershipOf,
@@ -49,8 +50,8 @@ export function refuseOldKeyring(
   keyring: Keyring
 ): void {
   const [own] = person.keyrings
-  if (formatOf(own) === 1) return
-  if (keyring.format === 2 && !own?.replaces?.includes(address.id)) return
+  if (!isFromLockout(own)) return
+  if (keyring.isFromLockout && !own?.replaces?.includes(address.id)) return
   throw new StoreError(
     'ERR_INVITE',
     'A device that was locked out may have this link. Make a device link on this device, and open that on the other one.'
@@ -129,7 +130,7 @@ function adopting(group: KnownGroup, entry: KeyringGroup, random: Randomness): K
     ? group
     : withMembership(isAtLink ? told : move(told, invite), { former, abandoned, replaced })
   // A roster that the old keys could not open must be read again.
-  const unread = withLinkState(placed, { seen: [], seenTwo: undefined })
+  const unread = withLinkState(placed, { seen: [] })
   return withKeyState(unread, adoptedKeys(membershipOf(group), entry, random))
 }
 
@@ -157,23 +158,4 @@ export function mustPrecedeNoMove({ keyrings }: OwnPerson, groups: readonly Know
 
 function droppedError(): StoreError {
   return new StoreError('ERR_MAILBOX', 'A lockout has replaced the keyring meanwhile. Try again.')
-}
-
-/**
- * The person as a browser stores her. After a lockout she has no field `keyrings`, so a tab of release
- * 0.9.0 fails before it can join or sync a keyring that the lost device has.
- */
-export type StoredPerson =
-  | OwnPerson
-  | (Omit<OwnPerson, 'keyrings'> & { readonly keyringsOfNewerRelease: OwnPerson['keyrings'] })
-
-export function storedFormOf(person: OwnPerson): StoredPerson {
-  const { keyrings, ...rest } = person
-  return formatOf(keyrings[0]) === 1 ? person : { ...rest, keyringsOfNewerRelease: keyrings }
-}
-
-export function personFrom(stored: StoredPerson): OwnPerson {
-  if (!('keyringsOfNewerRelease' in stored)) return stored
-  const { keyringsOfNewerRelease: keyrings, ...rest } = stored
-  return { ...rest, keyrings }
 }

@@ -18,7 +18,7 @@ import type { Farewell } from '../keys/farewell.ts'
 import type { Claim, InvitationAddress } from '../formats/invitation-list.ts'
 import type { KeyPair } from '../keys/person-key.ts'
 import type { SignatureCheck, SignedSegment } from '../formats/register.ts'
-import type { Roster, RosterOne, RosterTwo } from '../formats/roster.ts'
+import type { Roster } from '../formats/roster.ts'
 import type { StoredEdit } from '../formats/edits-file.ts'
 
 export interface PeopleHost {
@@ -180,15 +180,11 @@ export interface LinkState {
    * The roster that has announced this link. A group's first link has no roster. Read it through
    * `rosterOf`.
    */
-  readonly roster?: RosterOne | undefined
-  /** A roster of format 2 is stored here, because release 0.9.0 would take it for one of format 1. */
-  readonly rosterTwo?: RosterTwo | undefined
+  readonly roster?: Roster | undefined
   /** The person in whose mailbox this device has found that roster. */
   readonly signer?: string
   /** The names of the roster segments that this device has acted on, and need not fetch again. */
   readonly seen: readonly string[]
-  /** The same for rosters of format 2. Release 0.9.0 must fetch those, and so ask for an update. */
-  readonly seenTwo?: readonly string[] | undefined
   /** Is set if a roster has replaced this link, and has no new link for this person. */
   readonly isRemoved?: true
   /**
@@ -217,9 +213,11 @@ export interface Forward {
    * The register's last roster. Only the signer's device keeps it, to sign it again for a relay
    * whose log has forked.
    */
-  readonly roster?: RosterOne
-  /** Takes the place of `roster` if that has format 2. The key is the signer's. */
-  readonly last?: { readonly roster: Roster; readonly key: KeyPair }
+  readonly roster?: Roster
+  /**
+   * The signer's key, beside a `roster` of format 2. In format 1 it is one of the person's `keys`.
+   */
+  readonly key?: KeyPair
   /** The wall time at which this device last read the register. */
   readonly visitedMs?: number
 }
@@ -252,9 +250,7 @@ export interface KeyringGroup extends Pick<
    * The current roster, if the person owns the group. Her next change builds on this roster, even
    * if the relay has lost it.
    */
-  readonly roster?: RosterOne | undefined
-  /** The same for format 2. Release 0.9.0 would refuse a keyring with such a roster in `roster`. */
-  readonly rosterTwo?: RosterTwo | undefined
+  readonly roster?: Roster | undefined
 }
 
 /**

@@ -12,7 +12,7 @@ import { sha256 } from '../../../dynamo/core/bytes/hash.ts'
 import type { GroupPeople } from '../../api/people.ts'
 import { utf8 } from '../../../store/support/text.ts'
 import type { KnownGroup, LockoutRequest } from './host.ts'
-import { isOwner, membershipOf, rosterOf } from './membership.ts'
+import { isOwner, membershipOf, rosterOf, rosterWithRolesOf } from './membership.ts'
 import { isKey, keyBytesOf, type KeyPair } from '../keys/person-key.ts'
 import { linkIdOf, peopleIn, rankIn, roleIn } from '../formats/roster.ts'
 import { listOf, objectOf, textUpTo, type Check } from '../../../dynamo/core/json-shapes.ts'
@@ -72,15 +72,15 @@ export function presentIdsOf(
   group: KnownGroup,
   cards: Cards
 ): readonly string[] {
-  const { rosterTwo } = membershipOf(group).link
+  const withRoles = rosterWithRolesOf(group)
   const [roster, link] = [rosterOf(group), linkIdOf(group.invite)]
-  const formerIds = new Set(rosterTwo?.people.flatMap(person => person.formerIds ?? []))
+  const formerIds = new Set(withRoles?.people.flatMap(person => person.formerIds ?? []))
   if (formerIds.has(newId) || oldIds.includes(newId)) return []
   const present = new Set([
     ...peopleIn(roster),
     ...cards.filter(card => card.link === link).map(({ person }) => person)
   ])
-  const isFirstOwner = (id: string): boolean => !rosterTwo && id === group.invite.roster
+  const isFirstOwner = (id: string): boolean => !withRoles && id === group.invite.roster
   const rankOf = (id: string): number => (isFirstOwner(id) ? Infinity : rankIn(roster, id))
   return oldIds
     .filter(id => (present.has(id) || isFirstOwner(id)) && !formerIds.has(id))

@@ -26,7 +26,8 @@ import {
   peopleIn,
   rankIn,
   roleIn,
-  type Roster
+  type Roster,
+  type RosterTwo
 } from '../formats/roster.ts'
 import { isSameJson } from '../../../dynamo/core/json-shapes.ts'
 import { isReadOnlySecret } from '../../../store/engine/input/read-only.ts'
@@ -115,19 +116,19 @@ export function withKeyState(group: KnownGroup, state: KeyState): KnownGroup {
   const before = membershipOf(group)
   if (isSameJson(keyStateOf(before), keyStateOf(state))) return group
   const { lockout: _lockout, retired: _retired, ...rest } = before
-  const link = { ...before.link, seen: [], ...(before.link.seenTwo && { seenTwo: [] }) }
+  const link = { ...before.link, seen: [] }
   return { ...group, membership: { ...rest, ...keyStateOf(state), link } }
 }
 
 /** Returns the roster that has announced the group's link, if this device has it. */
 export function rosterOf(group: KnownGroup): Roster | undefined {
-  const { link } = membershipOf(group)
-  return link.rosterTwo ?? link.roster
+  return membershipOf(group).link.roster
 }
 
-/** Returns the field in which a `LinkState` or a keyring stores a roster of this format. */
-export function rosterField(roster: Roster | undefined): Pick<LinkState, 'roster' | 'rosterTwo'> {
-  return roster?.format === 2 ? { rosterTwo: roster } : { roster }
+/** Returns the group's roster if it has format 2, which gives each person a role. */
+export function rosterWithRolesOf(group: KnownGroup): RosterTwo | undefined {
+  const roster = rosterOf(group)
+  return roster?.format === 2 ? roster : undefined
 }
 
 /** Gives the person a key pair in this group, unless she has one. */
@@ -239,7 +240,7 @@ export function wasInvited(group: KnownGroup): boolean {
 export function isOwner(group: KnownGroup): boolean {
   const { keys, link } = membershipOf(group)
   const isOwnerId = (id: string): boolean =>
-    link.rosterTwo ? roleIn(link.rosterTwo, id) === 'owner' : id === group.invite.roster
+    link.roster?.format === 2 ? roleIn(link.roster, id) === 'owner' : id === group.invite.roster
   return link.isRemoved !== true && keys.some(({ id }) => isOwnerId(id))
 }
 
@@ -251,8 +252,8 @@ export function mustOwn(group: KnownGroup): string {
       'This group has no owner yet. Whoever calls groups.replaceLink becomes its owner.'
     )
   if (isOwner(group)) return group.invite.roster
-  const { invitation, link } = membershipOf(group)
-  const isInvitedAsOwner = link.rosterTwo?.invitations.some(
+  const { invitation } = membershipOf(group)
+  const isInvitedAsOwner = rosterWithRolesOf(group)?.invitations.some(
     ({ id, role, ending }) => id === invitation?.id && role === 'owner' && ending === undefined
   )
   throw new StoreError(
@@ -269,7 +270,7 @@ export function mustOwn(group: KnownGroup): string {
  */
 export function ownersKeyOf(group: KnownGroup): KeyPair | undefined {
   const { keys, link } = membershipOf(group)
-  if (link.rosterTwo !== undefined) return ownersKeyIn(link.rosterTwo, keys)
+  if (link.roster?.format === 2) return ownersKeyIn(link.roster, keys)
   return keys.find(({ id }) => id === group.invite.roster)
 }
 
@@ -280,7 +281,7 @@ export function ownersKeyOf(group: KnownGroup): KeyPair | undefined {
 export function ownIdIn(group: KnownGroup): string | undefined {
   const { keys, link } = membershipOf(group)
   const ids = keys.map(({ id }) => id)
-  if (link.rosterTwo !== undefined) return highestId(ids, link.rosterTwo)
+  if (link.roster?.format === 2) return highestId(ids, link.roster)
   return preferredId(ids, group.invite.roster, peopleIn(link.roster))
 }
 

@@ -52,14 +52,12 @@ export async function visitForwards(
   const hasOwnerSigned = logOf(group, group.invite.roster).length > 0
   const everyMs = hasOwnerSigned ? forwardVisitEveryMs : 0
   const currentLink = rosterOf(group)?.link
-  const isNew = ({ visitedMs, last, roster }: Forward): boolean =>
-    visitedMs === undefined &&
-    currentLink !== undefined &&
-    (last?.roster ?? roster)?.link === currentLink
+  const isNew = ({ visitedMs, roster }: Forward): boolean =>
+    visitedMs === undefined && currentLink !== undefined && roster?.link === currentLink
   const isDue = ({ visitedMs = 0 }: Forward): boolean => Math.abs(nowMs - visitedMs) >= everyMs
   const isWanted = which === 'new' ? isNew : isDue
   const visit = async (forward: Forward): Promise<void> => {
-    const roster = forward.last?.roster ?? forward.roster
+    const { roster } = forward
     await Promise.all(
       rosterRegisters(host, group, forward).map(async register => {
         const reading = { register, ...(await register.restore(logOf(group, forward.signer))) }

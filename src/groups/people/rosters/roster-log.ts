@@ -10,7 +10,6 @@
  */
 import type { Forward, KnownGroup, PeopleHost } from '../records/host.ts'
 import { membershipOf, ownersKeyOf, updateGroup, withMembership } from '../records/membership.ts'
-import type { KeyPair } from '../keys/person-key.ts'
 import { missingFrom, Register, type Reading, type SignedSegment } from '../formats/register.ts'
 import { isRoster, rosterKeys, type Roster } from '../formats/roster.ts'
 import { withSocketFallback } from './socket-fallback.ts'
@@ -30,8 +29,7 @@ export interface RosterReading extends Reading<Roster> {
 export function rosterRegisters(
   host: PeopleHost,
   group: KnownGroup,
-  { signer, relays, last }: Forward,
-  key: KeyPair | undefined = last?.key ?? ownersKeyOf(group)
+  { signer, relays, key = ownersKeyOf(group) }: Forward
 ): readonly Register<Roster>[] {
   const keys = rosterKeys(group.invite, signer, [key ?? [], membershipOf(group).keys].flat())
   return (host.relays ?? relays).map(relay => {

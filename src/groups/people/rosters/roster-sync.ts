@@ -16,14 +16,13 @@
  */
 import { assert, StoreError } from '../../../dynamo/core/errors.ts'
 import {
+  groupWithId,
   idsIn,
   isOwner,
-  groupWithId,
   membershipOf,
   movedTo,
   mustOwn,
   ownersKeyOf,
-  rosterField,
   rosterOf,
   updateGroup,
   withLinkState,
@@ -72,7 +71,7 @@ export async function checkRoster(host: PeopleHost, id: string): Promise<RosterC
   for (let step = 0; step < historyMax; step++) {
     const { roster: signer, relays, cluster } = group.invite
     if (signer === undefined) return { group, readings: [] }
-    const seen = seenBy(group)
+    const { seen } = membershipOf(group).link
     const found = await fromAnyRelay(
       host.environment,
       rosterRegisters(host, group, { signer, relays }).map(async register => ({
@@ -121,7 +120,7 @@ async function followOrRepair(
   const known = rosterOf(group)
   const announcing = known ?? rosters.find(each => each.link === link)
   const roster = announcing && rosters.reduce(withAmendments, announcing)
-  const learned = roster === known ? {} : { ...rosterField(roster), ...(!known && { signer }) }
+  const learned = roster === known ? {} : { roster, ...(!known && { signer }) }
   // Only a roster of format 2 says who the owners are, so an owner who learns it reads again.
   if (roster?.format === 2 && roster !== known && isOwner(withLinkState(group, learned))) {
     await updateGroup(host, group, latest => withLinkState(latest, learned))
@@ -233,7 +232,7 @@ async function openRegister(
   roster: Roster,
   key: KeyPair
 ): Promise<void> {
-  const registers = rosterRegisters(host, group, { signer: key.id, relays: roster.relays }, key)
+  const registers = rosterRegisters(host, group, { signer: key.id, relays: roster.relays, key })
   await fromAnyRelay(
     host.environment,
     registers.map(async register => repair({ register, ...(await register.read([])) }, roster))
@@ -279,7 +278,7 @@ function follow(
         isRemoved: true,
         ...(invitation && { isAwaited: isOpenIn(roster, invitation.id) })
       })
-    const moved = withLinkState(movedTo(renewed, invite), { ...rosterField(roster), signer })
+    const moved = withLinkState(movedTo(renewed, invite), { roster, signer })
     const staysInSameRegister = roster.owner === signer && isSameJson(roster.relays, relays)
     if (staysInSameRegister) return moved
     const forward = { signer, relays, ...lastRosterFor(latest, roster) }
@@ -288,15 +287,10 @@ function follow(
 }
 
 /** Returns what an owner keeps in a `Forward`, so that she can sign its last roster again. */
-function lastRosterFor(group: KnownGroup, roster: Roster): Pick<Forward, 'roster' | 'last'> {
+function lastRosterFor(group: KnownGroup, roster: Roster): Pick<Forward, 'roster' | 'key'> {
   const key = isOwner(group) ? ownersKeyOf(group) : undefined
   if (key === undefined) return {}
-  return roster.format === 1 ? { roster } : { last: { roster, key } }
-}
-
-function seenBy(group: KnownGroup): readonly string[] {
-  const { seen, seenTwo = [] } = membershipOf(group).link
-  return [...seen, ...seenTwo]
+  return roster.format === 1 ? { roster } : { roster, key }
 }
 
 /** Remembers the newest segment of each relay, so that the next check need not fetch it. */
@@ -307,17 +301,12 @@ async function markSeen(
   learned: Partial<LinkState> = {}
 ): Promise<void> {
   const { link } = membershipOf(group)
-  const heads = readings.flatMap(({ names }) => names.slice(-1))
-  if (heads.every(name => seenBy(group).includes(name))) return
-  const seenTwo = readings.flatMap(({ names, document }) =>
-    names.slice(-1).filter(name => document?.format === 2 || link.seenTwo?.includes(name))
-  )
-  const seen = heads.filter(name => !seenTwo.includes(name))
-  const marks = { seen, ...(seenTwo.length > 0 && { seenTwo }) }
+  const seen = readings.flatMap(({ names }) => names.slice(-1))
+  if (seen.every(name => link.seen.includes(name))) return
   const withSeen = (latest: KnownGroup): KnownGroup => {
     // A key that has arrived meanwhile may open the roster, which must then be read again.
     const hasNewKey = !isSameJson(idsIn(membershipOf(latest)), idsIn(membershipOf(group)))
-    return hasNewKey ? latest : withLinkState(latest, { ...learned, ...marks })
+    return hasNewKey ? latest : withLinkState(latest, { ...learned, seen })
   }
   // On a full disk the group must still sync. The next check then fetches the roster again.
   await updateGroup(host, group, withSeen).catch(() => undefined)

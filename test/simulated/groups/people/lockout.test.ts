@@ -28,7 +28,7 @@ import {
   movedTo,
   ownersKeyOf
 } from '../../../../src/groups/people/records/membership.ts'
-import { personFrom, storedFormOf } from '../../../../src/groups/people/keyrings/new-keyring.ts'
+import { personFrom, storedPersonOf } from '../../../../src/groups/people/records/stored-form.ts'
 import { newKeyPair, type KeyPair } from '../../../../src/groups/people/keys/person-key.ts'
 import { Register } from '../../../../src/groups/people/formats/register.ts'
 import { inviteIn, linkIdOf } from '../../../../src/groups/people/formats/roster.ts'
@@ -36,6 +36,7 @@ import { newestRoster } from '../../../../src/groups/people/rosters/roster-chain
 import { amendRoster } from '../../../../src/groups/people/rosters/roster-sync.ts'
 import { sameAsSignatures } from '../../../../src/groups/people/keys/same-person.ts'
 import { flat, idOf, isRemoved, namesAt, relayUrl } from './flat.ts'
+import { storedKeyringOf } from '../../../../src/groups/people/keyrings/keyring-format.ts'
 
 const page = 'https://app.example'
 const codeAt = ({ group }: PersonDevice) => lockoutCodeField(group).lockoutCode
@@ -651,9 +652,9 @@ test('a thief who spoils the old keyring plants no lockout, and stops none', asy
   const registers = keyring.keyrings.flatMap(address => keyringRegisters(host, address, []))
   for (const register of registers) {
     let { names } = await world.settled(register.read([]))
-    for (const format of [1, 2] as const) {
+    for (const isFromLockout of [false, true]) {
       const name = await world.settled(
-        register.write(names, { ...keyring, format, groups }, host.environment)
+        register.write(names, { ...keyring, isFromLockout, groups }, host.environment)
       )
       names = [name ?? '']
       await expect(world.settled(tablet.person.syncKeyring('always'))).rejects.toThrow('keyring')
@@ -678,15 +679,14 @@ test.each(['owner', 'member'] as const)(
   }
 )
 
-test('release 0.9.0 can read neither the new keyring nor the keyrings of the stored person', async () => {
+test('a lockout gives the keyring format 2, and the stored person another field', async () => {
   const { world, tablet, lockOutFully } = await losing('owner')
-  expect(storedFormOf(tablet.records.person)).toBe(tablet.records.person)
+  expect(storedPersonOf(tablet.records.person)).toBe(tablet.records.person)
   await lockOutFully(tablet)
   const address = readDeviceLink(await world.settled(tablet.person.deviceLink(page)))
-  // That release takes only format 1, and reads a link's keyring before it joins.
   const keyring = await world.settled(findKeyring(tablet.app.host, address as KeyringAddress))
-  expect(keyring.format).toBe(2)
-  const stored = storedFormOf(tablet.records.person)
+  expect(storedKeyringOf(keyring).format).toBe(2)
+  const stored = storedPersonOf(tablet.records.person)
   expect(stored).not.toHaveProperty('keyrings')
   expect(personFrom(stored)).toEqual(tablet.records.person)
 })

@@ -1,8 +1,8 @@
 /** A device keeps its storage when its group gets a new link. */
 import { expect, test } from 'vitest'
 import {
-  decodeCheckpoint,
-  contactKey
+  contactKey,
+  decodeCheckpoint
 } from '../../../../src/dynamo/protocol/membership/contact-checkpoint.ts'
 import { prefixes } from '../../../../src/dynamo/protocol/machine/storage-layout.ts'
 import { sealContext } from '../../../../src/dynamo/core/versions/context-seal.ts'
@@ -13,10 +13,10 @@ import type { Invite } from '../../../../src/store/api/invite.ts'
 import { firstVisitSeal } from '../../../../src/store/mailbox/member/handover.ts'
 import { relabelOptions, storagesToMerge } from '../../../../src/store/peer/left-links.ts'
 import { readOnlyInvite } from '../../../../src/store/peer/read-only-invite.ts'
-import type { KnownGroup } from '../../../../src/groups/people/records/host.ts'
 import { movedTo } from '../../../../src/groups/people/records/membership.ts'
 import { keyBytes } from '../../../../src/store/support/key-input.ts'
 import { flat } from './flat.ts'
+import { groupFrom, type StoredGroup } from '../../../../src/groups/people/records/stored-form.ts'
 import fixture from './left-links.json' with { type: 'json' }
 
 const diskOf = (world: PeopleWorld, device: PersonDevice) => world.cluster.peer(device.host).storage
@@ -108,7 +108,7 @@ test.each(Object.entries(fixture.records))(
     // Release 0.9.0 moves the data into a storage of the new link.
     const items = release === '0.10.0' ? ['first'] : ['first', 'last']
     if (items.length > 1) await storeOffline(world, ben, last, 'last')
-    ben.records.groups = [record as unknown as KnownGroup]
+    ben.records.groups = [groupFrom(record as unknown as StoredGroup)]
     expect(await world.visit(ben)).toEqual(items)
     expect([ben.host, storagesToMerge(ben.group)]).toEqual([ben.storages.hostOf(first), []])
     expect(await world.visit(await world.join('Cy', last))).toEqual(items)

@@ -19,6 +19,8 @@ import { rosterRegisters } from '../../../../src/groups/people/rosters/roster-lo
 import { linkIdOf, nextRoster, peopleIn } from '../../../../src/groups/people/formats/roster.ts'
 import { sameAsSignatures } from '../../../../src/groups/people/keys/same-person.ts'
 import { flat, idOf, isRemoved } from './flat.ts'
+import { storedGroupOf } from '../../../../src/groups/people/records/stored-form.ts'
+import { storedKeyringOf } from '../../../../src/groups/people/keyrings/keyring-format.ts'
 
 const keyOf = ({ group }: PersonDevice) => membershipOf(group).keys[0] as KeyPair
 const rolesAt = async (device: PersonDevice) =>
@@ -44,7 +46,7 @@ async function twoOwners(relays?: string[]) {
     const plan = { owner: idOf(forger), people: [forger, victim].map(idOf), relays: invite.relays }
     const roster = nextRoster(invite, [], plan, host.environment)
     const place = { signer: key.id, relays: invite.relays }
-    for (const register of rosterRegisters(host, forger.group, place, key)) {
+    for (const register of rosterRegisters(host, forger.group, { ...place, key })) {
       const { names } = await world.settled(register.read([]))
       expect(await world.settled(register.append(names, roster))).toBeDefined()
     }
@@ -248,15 +250,15 @@ test("an owner's new device is an owner, and no keyring has the owners' key", as
   expect(await rolesAt(ada)).toEqual(['Ada owner', 'Ben owner'])
 })
 
-test('release 0.9.0 finds a roster of format 2 in no field that it acts on', async () => {
+test('a roster of format 2 is stored in no field that has rosters of format 1', async () => {
   const { world, ada, ben, cy, remove } = await twoOwners()
   await remove(cy)
   for (const device of [ada, ben, cy]) {
     await world.visit(device)
-    const { link, forwards } = membershipOf(device.group)
-    const [entry] = keyringOf(device.records.person, device.records.groups).groups
-    expect(link.seen).toEqual([])
-    expect(link.seenTwo).toHaveLength(1)
+    const { link, forwards = [] } = storedGroupOf(device.group).membership ?? {}
+    const [entry] = storedKeyringOf(keyringOf(device.records.person, device.records.groups)).groups
+    expect(link?.seen).toEqual([])
+    expect(link?.seenTwo).toHaveLength(1)
     expect([link, entry, ...forwards].flatMap(each => each?.roster ?? [])).toEqual([])
   }
 })

@@ -12,6 +12,7 @@ import {
   isSignedByAll,
   signedRequest
 } from '../../../../src/groups/people/records/lockout-request.ts'
+import { storedKeyringOf } from '../../../../src/groups/people/keyrings/keyring-format.ts'
 import * as node from './by-node-crypto.ts'
 import vectors from './lockout.json' with { type: 'json' }
 
@@ -61,6 +62,9 @@ test.for(keyrings)(
     const { person, records } = world.newDevice()
     await world.settled(person.linkDevice(deviceLink, { confirm: () => true }))
     const groups = document.groups.map(entry => ({ ...entry, copies: [records.groups[0]?.id] }))
-    expect(keyringOf(records.person, records.groups)).toMatchObject({ ...document, groups })
+    expect(storedKeyringOf(keyringOf(records.person, records.groups))).toMatchObject({
+      ...document,
+      groups
+    })
   }
 )

@@ -1,0 +1,136 @@
+/**
+ * Validates a *keyring*, the document through which a person's devices share her groups, and
+ * translates between its form at a relay and the `Keyring` that the code works with (`keyring.ts`).
+ *
+ * The stored document has a number `format`, which follows from its content:
+ *
+ * | format | the keyring                                                              |
+ * | ------ | ------------------------------------------------------------------------ |
+ * | 2      | was made by a lockout, after its person had lost a device                |
+ * | 3      | has an entry with `abandoned` links, whose edits must not be brought along |
+ * | 1      | is any other                                                             |
+ *
+ * An entry's roster is stored as `rosterTwo` if that roster has format 2. Release 0.10.0 reads
+ * these numbers and names, so they must not change. They keep release 0.9.0 from acting on what it
+ * does not understand.
+ */
+import type { Invite } from '../../../store/api/invite.ts'
+import { checkedInvite } from '../../../store/engine/invite/invite.ts'
+import type { KeyringAddress, KeyringGroup, OwnPerson } from '../records/host.ts'
+import { keysMax } from '../records/membership.ts'
+import { isKey } from '../keys/person-key.ts'
+import {
+  historyMax,
+  isRelays,
+  isRosterOne,
+  isRosterTwo,
+  linkIdOf,
+  nameLengthMax,
+  type RosterTwo
+} from '../formats/roster.ts'
+import { isCount, listOf, objectOf, optional, textUpTo, type Check } from '../formats/shapes.ts'
+
+export const keyringsMax = 8
+export const forgottenMax = 4000
+export const replacedKeyringsMax = 256
+export const groupsMax = 1000
+export const copiesMax = 64
+
+/** What a person's devices share: her name, her groups, and the addresses of her keyrings. */
+export interface Keyring extends Pick<OwnPerson, 'name' | 'keyrings' | 'forgotten'> {
+  /** True if a lockout has made this keyring, so that the lost device cannot open it. */
+  readonly isFromLockout: boolean
+  readonly groups: readonly KeyringGroup[]
+}
+
+interface StoredEntry extends KeyringGroup {
+  readonly rosterTwo?: RosterTwo | undefined
+}
+
+export interface StoredKeyring extends Omit<Keyring, 'isFromLockout' | 'groups'> {
+  readonly format: 1 | 2 | 3
+  readonly groups: readonly StoredEntry[]
+}
+
+/** Throws for an invalid invite. `parsed` catches that error, and rejects the keyring. */
+const isInvite = (value: unknown): value is Invite =>
+  checkedInvite('A keyring', value as Invite).replicas === 'all'
+
+const isKeyPairs = listOf(objectOf({ id: isKey, seed: isKey }), keysMax)
+
+const hasKeyringFields: Check<StoredKeyring> = objectOf<StoredKeyring>({
+  format: (value): value is 1 | 2 | 3 => value === 1 || value === 2 || value === 3,
+  name: objectOf({ text: textUpTo(nameLengthMax), version: isCount }),
+  keyrings: listOf(
+    objectOf<KeyringAddress>({
+      id: isKey,
+      seed: isKey,
+      relays: isRelays,
+      replaces: optional(listOf(isKey, replacedKeyringsMax))
+    }),
+    keyringsMax
+  ),
+  forgotten: listOf(textUpTo(64), forgottenMax),
+  groups: listOf(
+    objectOf<StoredEntry>({
+      invite: isInvite,
+      keys: isKeyPairs,
+      lockout: optional(objectOf({ newKeys: isKeyPairs, strays: isKeyPairs })),
+      retired: optional(listOf(isKey, historyMax)),
+      former: listOf(textUpTo(64), historyMax),
+      abandoned: optional(listOf(textUpTo(64), historyMax)),
+      replaced: listOf(textUpTo(128), historyMax),
+      copies: listOf(textUpTo(64), copiesMax),
+      label: objectOf({ text: textUpTo(1000), version: isCount }),
+      isGuest: optional((value): value is true => value === true),
+      roster: optional(isRosterOne),
+      rosterTwo: optional(isRosterTwo)
+    }),
+    groupsMax
+  )
+})
+
+/**
+ * Validates a document from a relay. Only a keyring of format 2 may speak of lockouts, because
+ * whoever has stolen a device can write into the person's earlier keyrings.
+ */
+export function isStoredKeyring(value: unknown): value is StoredKeyring {
+  if (!hasKeyringFields(value)) return false
+  if (value.format === 2) return true
+  const speaksOfLockout = ({ lockout, retired }: KeyringGroup): boolean =>
+    Boolean(lockout ?? retired)
+  return !value.keyrings.some(isFromLockout) && !value.groups.some(speaksOfLockout)
+}
+
+/** True if a lockout has made the keyring at this address. */
+export function isFromLockout(address: KeyringAddress | undefined): boolean {
+  return address?.replaces !== undefined
+}
+
+export function keyringFrom({ format, groups, ...person }: StoredKeyring): Keyring {
+  return { ...person, isFromLockout: format === 2, groups: groups.map(entryFrom) }
+}
+
+export function storedKeyringOf(keyring: Keyring): StoredKeyring {
+  const { isFromLockout: _isFromLockout, groups, ...person } = keyring
+  return { format: formatOf(keyring), ...person, groups: groups.map(storedEntryOf) }
+}
+
+function formatOf(keyring: Keyring): StoredKeyring['format'] {
+  if (keyring.isFromLockout) return 2
+  return keyring.groups.some(({ abandoned }) => abandoned !== undefined) ? 3 : 1
+}
+
+/**
+ * Drops a `rosterTwo` of another link. Release 0.9.0 leaves one behind when it changes an entry's
+ * link, because it keeps the fields that it does not know.
+ */
+function entryFrom({ rosterTwo, ...entry }: StoredEntry): KeyringGroup {
+  const isCurrent = rosterTwo !== undefined && rosterTwo.link === linkIdOf(entry.invite)
+  return isCurrent ? { ...entry, roster: rosterTwo } : entry
+}
+
+function storedEntryOf(entry: KeyringGroup): StoredEntry {
+  const { roster, ...rest } = entry
+  return roster?.format === 2 ? { ...rest, rosterTwo: roster } : entry
+}
