@@ -1,15 +1,19 @@
 /**
  * The entry point of this folder. `DevicePerson` implements the calls of `groups.people` for the
- * user of one device, and starts the background work beside the peer of each of her groups.
+ * user of one device, and starts the background work beside the peer of each of her groups. Most
+ * methods validate their arguments, take a mutex, and call into a subfolder.
  *
- * A *link* is the invite that opens a group. The owner removes a person by replacing the link, and
- * announces the new link in a signed *roster* (`roster.ts`). Each device lists its person by a
- * *card* in the group's *directory* (`directory.ts`). A *keyring* syncs a person's groups between
- * her own devices (`keyring.ts`).
+ * | word    | means                                                                       | see            |
+ * | ------- | --------------------------------------------------------------------------- | -------------- |
+ * | link    | The invite that opens a group. An owner removes somebody by replacing it.   | `owners/`      |
+ * | roster  | The owner's signed announcement of a new link.                              | `rosters/`     |
+ * | card    | A device's entry in the group's list of people. To *announce* is to write it. | `cards/`     |
+ * | keyring | The document through which a person's devices share her groups.             | `keyrings/`    |
+ * | claim   | A guest's use of an invitation, which admits one person.                    | `invitations/` |
+ * | lockout | The replacement of a person's keys after she has lost a device.             | `lockouts/`    |
  *
  * The `host` is the platform: its storage, its relays, and `during`, which runs a group's peer for
- * the time of a callback. A *farewell* is a signature that retires a person's former id
- * (`former-ids.ts`).
+ * the time of a callback.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { relaysMax } from '../../dynamo/core/limits.ts'
@@ -34,10 +38,10 @@ import { farewellsIn, releaseFormerIds, withFormerIds } from './former-ids.ts'
 import type { KeyringAddress, KnownGroup, OwnPerson, PeopleHost } from './records/host.ts'
 import { acceptInvitation, keepClaim, resumeClaims } from './invitations/invitation-claim.ts'
 import { readInvitationLink } from './invitations/invitation-link.ts'
-import { entriesIn, isOpen } from './formats/invitation-list.ts'
+import { invitationEntriesIn, isOpen } from './formats/invitation-list.ts'
 import {
   canInvite,
-  checkedWish,
+  checkedInvitationOptions,
   invite as addInvitation,
   preparingToInvite,
   watchInvitations,
@@ -53,7 +57,8 @@ import {
 import { forgottenMax, keyringsMax, type Keyring } from './keyrings/keyring-format.ts'
 import { awaitedKey } from './records/lockout-keys.ts'
 import { watchRequests } from './lockouts/lockout-watch.ts'
-import { confirming, lockOut, pursueLockout } from './lockouts/lockout.ts'
+import { confirming } from './lockouts/granting.ts'
+import { lockOut, pursueLockout } from './lockouts/lockout.ts'
 import {
   groupWithId,
   idsIn,
@@ -160,9 +165,10 @@ export class DevicePerson {
   async needsPeer(id: string): Promise<boolean> {
     const { group } = await checkRoster(this.#host, id)
     mustHaveLink(group)
-    if (isOwner(group) && entriesIn(rosterOf(group)).some(isOpen)) await this.#admitGuests(group)
+    if (isOwner(group) && invitationEntriesIn(rosterOf(group)).some(isOpen))
+      await this.#admitGuests(group)
     if (awaitedKey(group) !== undefined) await this.#pursueLockout(id)
-    // A further owner or an owner's lockout changes the link, which has run the peer already.
+    // Either step above may have changed the link, and has then run the peer already.
     if ((await groupWithId(this.#host, id)).invite.cluster !== group.invite.cluster) return false
     if (storagesToMerge(group).length > 0 || linksToErase(group).length > 0) return true
     if (isReadOnly(group.invite)) return false
@@ -214,7 +220,8 @@ export class DevicePerson {
     if (directoryOf(group, entries).memberIds.size > 1)
       throw new StoreError(
         'ERR_USAGE',
-        // An owner who left would stay listed, so the last owner could not tell that she is the last.
+        // With roles, even one of several owners must step down first. If Ada just left, she would
+        // stay listed, and Ben could not tell that he is the last owner.
         rosterOf(group)?.format === 2
           ? 'Nothing was deleted: the group would count on an owner who has left. Step down by setRole or handOver first, or say force: true.'
           : 'Nothing was deleted: the other members would have no owner. Hand the group over first, or say force: true.'
@@ -242,6 +249,8 @@ export class DevicePerson {
     const host = this.#host
     const relays = host.relays ?? (await host.groups.read())[0]?.invite.relays
     const { keyrings } = await host.person.update(person => {
+      // From now on another device may have the keyring of a failed lockout, so no retry may reuse
+      // it.
       if (person.unsharedKeyring !== undefined) return { ...person, unsharedKeyring: undefined }
       if (person.keyrings.length > 0) return person
       if (relays === undefined)
@@ -318,10 +327,10 @@ export class DevicePerson {
   }
 
   async invite(id: string, options: InvitationOptions): Promise<InvitationLink> {
-    const wish = checkedWish(options)
+    const checked = checkedInvitationOptions(options)
     if (!canInvite((await checkRoster(this.#host, id)).group))
-      await this.#change(id, { force: wish.force }, preparingToInvite)
-    return this.#changes.run(id, () => addInvitation(this.#host, id, wish))
+      await this.#change(id, { force: checked.force }, preparingToInvite)
+    return this.#changes.run(id, () => addInvitation(this.#host, id, checked))
   }
 
   withdraw(id: string, invitationId: string): Promise<void> {
@@ -380,6 +389,7 @@ export class DevicePerson {
     return this.#change(id, {}, plan => plan)
   }
 
+  /** Commits an owner's decision as the group's next roster, after any change that is under way. */
   #change(id: string, options: RosterChangeOptions | undefined, decide: Decide): Promise<void> {
     const isForced = isForcedBy(options)
     return this.#changes.run(id, () => changeRoster(this.#host, id, decide, isForced))
@@ -409,13 +419,15 @@ export class DevicePerson {
       dropArrivedEditsWhenSynced(host, group.id, peer).catch(
         warning('unsent edits are not checked')
       )
-    // A change that is under way cleans up by itself.
+    // If a change of the roster has started this peer, that change does the owner's work and the
+    // cleanup by itself.
     const isChanging = this.#changes.pending(group.id) > 0
     const afterCheck = async (): Promise<void> => {
       if (stopped.signal.aborted) return
-      if (!isChanging) await this.#pursueLockout(group.id).catch(warning('a lockout still waits'))
-      if (!isChanging)
+      if (!isChanging) {
+        await this.#pursueLockout(group.id).catch(warning('a lockout still waits'))
         await runOwnerDuties(host, group.id, decide => this.#change(group.id, {}, decide))
+      }
       watchRequests(host, group, peer, stopped.signal).catch(
         warning('the requests for lockouts are not read')
       )
@@ -464,7 +476,9 @@ export class DevicePerson {
     const cards = ownCards(group, shared, farewellsIn(group, person))
     // A storage that was emptied has a new replica id, and may have lost unsent cards.
     const announced = { name, replicaId: peer.replicaId, cards: JSON.stringify(cards) }
-    // `announced` lacks each card's `signature`, or tabs with and without it would rewrite the cards.
+    // With the option `history`, `keep` signs and writes the cards. `announced` leaves the
+    // signatures out, or a tab with that option and a tab without it would keep rewriting each
+    // other's cards.
     await host.signedCards?.keep(peer, group, invite, cards)
     if (!isSameJson(announced, membershipOf(group).link.announced)) {
       if (!host.signedCards) await Promise.all(cards.map(card => writeCard(peer, card)))
@@ -472,7 +486,8 @@ export class DevicePerson {
         withLinkState(latest, { announced, ...(isJoining(latest) && { card: 'unsent' }) })
       )
     }
-    // The first card does not wait for the keyring's relays, so a farewell may follow that card.
+    // If she has rejoined the group, her card also retires her earlier ids (`former-ids.ts`). That
+    // needs the keyring's relays, which the first card does not wait for.
     releaseFormerIds(host, group)
       .then(hasReleased => (hasReleased ? this.announce(id, peer) : undefined))
       .catch((error: unknown) => host.warn('this person may be listed twice for now', error))

@@ -1,11 +1,14 @@
 /**
- * Keeps a person from being listed twice after she forgets a group and joins it again.
+ * Keeps a person from being listed twice after she leaves a group and joins it again.
  *
- * Forgetting deletes her private key, so she returns under a new id. Her device keeps the former id
- * and a *farewell*, which is a signature that retires the id (`farewell.ts`). Her new *card*, her
- * entry in the group's list of people, publishes the farewell. But if she has linked devices, one
- * of them may still use the id. So the farewell waits until her *keyring*, which syncs her keys
- * between those devices, no longer has that key.
+ * Ben *forgets* a group, which deletes it from his phone together with his private key. When he
+ * rejoins, he gets a new id. So before the key goes, his phone signs a *farewell*, a statement that
+ * retires the old id (`keys/farewell.ts`). When he is back, his *card*, his entry in the group's
+ * list of people, publishes the farewell.
+ *
+ * But Ben's laptop may still use the old id, and would be left out of the group's next link. So the
+ * farewell is held back until his *keyring*, through which his devices share their keys, no longer
+ * has that key.
  */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../dynamo/core/bytes/hash.ts'

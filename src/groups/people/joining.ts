@@ -1,8 +1,10 @@
 /**
- * Makes a newcomer a member, by getting her *card* (her entry in the group's list of people,
- * `directory.ts`) into the group's mailbox at a relay. Until then she is *joining*. The owner knows
- * of her only by that card, so if the owner replaces the group's link before then, the newcomer
- * does not get the new link.
+ * Makes sure that a newcomer becomes a member.
+ *
+ * Ben opens the group's invite link. Ada, the owner, learns of him only by his *card*, his entry in
+ * the group's list of people (`cards/directory.ts`). If she replaces the link before that card has
+ * reached the group's mailbox at a relay, Ben does not get the new link. So until then he is
+ * *joining*, which the app can show, and his device sends the card as early as it can.
  */
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { isStoreError } from '../../dynamo/core/errors.ts'
@@ -33,6 +35,7 @@ import { linkIdOf, peopleIn } from './formats/roster.ts'
 /** True while this device cannot tell that its person would stay if the link changed. */
 export function isJoining(group: KnownGroup): boolean {
   const { keys, link } = membershipOf(group)
+  // An invited guest has missed a change of the link, and waits for an owner to list her.
   if (link.isAwaited) return true
   if (isReadOnly(group.invite) || link.isRemoved || isOwner(group)) return false
   const listed = peopleIn(rosterOf(group))
@@ -93,7 +96,8 @@ export async function sendEarlyCard(
     cipher: portableCipher(keys),
     isSigned: (segment: Uint8Array) => isSigned(keys.id, segment)
   }
-  // The random ending keeps this card from shadowing the card that the peer writes.
+  // The peer will write its own card. A random suffix gives this one another key, so they never
+  // conflict.
   const key = keyBytes([directoryList, `${cardItemOf(card)} ${toHex(environment.randomBytes(4))}`])
   const text = JSON.stringify((await host.signedCards?.sign(group, card)) ?? card)
   try {

@@ -1,7 +1,10 @@
 /**
- * Runs one peer for each group of a device that has no tabs: an always-on copy, or a device in the
- * simulator. When a group's link (its invite) is replaced, the next `open` restarts the peer under
- * the new link, with the old data. In a browser, `groups/browser/device` does this job.
+ * Runs one peer for each group of a device that has no tabs: an always-on copy, which is a server
+ * that keeps a group's data, or a device in the simulator. In a browser, `groups/browser/device`
+ * does this job.
+ *
+ * A group's owner removes somebody by replacing the group's invite *link*. The next `open` then
+ * restarts the peer under the new link, with the old data.
  */
 import type { Invite } from '../../store/api/invite.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
@@ -10,7 +13,8 @@ import {
   relabelOptions,
   storageLinkOf,
   storagesToMerge,
-  withoutStorage
+  withoutStorage,
+  type LeftStorage
 } from '../../store/peer/left-links.ts'
 import { mergeStorage } from '../../store/peer/move-group.ts'
 import { KeyedMutex } from '../../store/support/mutex.ts'
@@ -77,20 +81,7 @@ export class StandaloneDevice {
       ...start.options
     })
     try {
-      for (const old of storagesToMerge(group)) {
-        if (old.setAsideLinks)
-          await setStorageAside(this.host, group.id, old, (link, storageLink, more) => {
-            const { storage } = platform.optionsOf(storageLink)
-            return platform.createPeer({ ...platform.optionsOf(link), storage, ...more })
-          })
-        else {
-          const from = { ...platform.optionsOf(old), ...relabelOptions(group) }
-          await mergeStorage(options => platform.createPeer(options), from, peer)
-        }
-        await platform.groups.update(groups =>
-          groups.map(each => (each.id === group.id ? withoutStorage(each, old) : each))
-        )
-      }
+      for (const old of storagesToMerge(group)) await this.#retireStorage(group, old, peer)
     } catch (error) {
       await peer.stop()
       throw error
@@ -98,5 +89,25 @@ export class StandaloneDevice {
     await this.person.announce(group.id, peer)
     start.started(peer)
     return peer
+  }
+
+  /**
+   * Merges a further storage of the group into `peer`, and deletes it. The edits in a storage from
+   * before the person's removal must not reach the group, so those are set aside instead.
+   */
+  async #retireStorage(group: KnownGroup, old: LeftStorage, peer: Peer): Promise<void> {
+    const platform = this.#platform
+    if (old.setAsideLinks)
+      await setStorageAside(this.host, group.id, old, (link, storageLink, more) => {
+        const { storage } = platform.optionsOf(storageLink)
+        return platform.createPeer({ ...platform.optionsOf(link), storage, ...more })
+      })
+    else {
+      const from = { ...platform.optionsOf(old), ...relabelOptions(group) }
+      await mergeStorage(options => platform.createPeer(options), from, peer)
+    }
+    await platform.groups.update(groups =>
+      groups.map(each => (each.id === group.id ? withoutStorage(each, old) : each))
+    )
   }
 }

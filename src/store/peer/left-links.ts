@@ -1,17 +1,21 @@
 /**
  * Tracks which storage on this device has a group's data, after the group has moved to a new invite
- * link. A storage is named after the link at which it was created. A member's device goes on using
- * that storage, which is then the *kept storage*, and its next peer relabels it
- * (`service/relabel.ts`). Any second storage of the group is merged into the kept one, and deleted.
+ * link. A storage is named after the link at which it was created. Copying it at each move would be
+ * slow, so a member's device goes on using it. It is then the *kept storage*, and its next peer
+ * relabels it with the new link (`service/relabel.ts`).
  *
- * These are pure functions of the field `movingFrom` in the group's record. That field has one
- * entry for each storage: the invite that the storage is named after. `../../groups/people/README.md` has the
- * format.
+ * These are pure functions of the field `movingFrom` in the group's record, which has an entry for
+ * each storage: the invite that the storage is named after. Say that Ben has joined at link A, and
+ * the group has moved to B and then to C. His `invite` is C, and `movingFrom` is `[{ ...A,
+ * leftLinks: [B, A] }]`.
  *
- * Say that a group was created at the link A, and has moved to B and then to C. Its `invite` is C,
- * and `movingFrom` is `[{ ...A, leftLinks: [B, A] }]`. A link is identified by its
- * `cluster`. A *viewer* has a read-only link, and a *roster* is the owner's announcement of a new
- * link.
+ * | an entry with   | is                                       | and the next start               |
+ * | --------------- | ---------------------------------------- | -------------------------------- |
+ * | `leftLinks`     | the kept storage, if it is the first one | opens it                         |
+ * | `setAsideLinks` | a storage whose edits must not be sent   | saves its edits, and deletes it  |
+ * | neither         | a second copy, or a viewer's storage     | merges a copy, and deletes both  |
+ *
+ * A link is identified by its `cluster`. A *viewer* has a read-only link.
  */
 import type { Invite } from '../api/invite.ts'
 import { isReadOnlySecret } from '../engine/input/read-only.ts'
@@ -21,16 +25,9 @@ import { formerLinks, type LinkChangeOptions } from '../support/link-change.ts'
 const leftLinksMax = 256
 
 export interface LeftStorage extends Invite {
-  /**
-   * Marks a kept storage, and lists the links that the group has left, newest first. Release 0.9.0
-   * would look for the data under the new link, and find none. It passes this entry to `createPeer`
-   * before it opens or forgets the group, and so fails with the name of this field.
-   */
+  /** The links that the group has left since it has had this storage, newest first. */
   readonly leftLinks?: readonly Invite[]
-  /**
-   * Marks a storage that must not be merged, and lists the links that it may be labelled with, newest
-   * first. Its unsent edits are set aside instead. Release 0.9.0 fails at this field too.
-   */
+  /** The links that this storage may be labelled with, newest first. */
   readonly setAsideLinks?: readonly Invite[]
 }
 
@@ -61,7 +58,8 @@ export function leftLinksOf(group: MovingGroup): readonly Invite[] {
 /** Returns the names of the group's other storages, which have yet to be merged and deleted. */
 export function storagesToMerge(group: MovingGroup): readonly LeftStorage[] {
   const kept = keptStorageOf(group)
-  // A member who has become a viewer keeps her earlier storage, since it may have unsent edits.
+  // A viewer cannot take a member's storage over. It may have unsent edits, so it stays until it is
+  // marked to be set aside.
   const isMergeable = (left: Invite): boolean => isWritable(group.invite) || !mayBeKept(left)
   return group.movingFrom
     .filter(left => left.cluster !== kept?.cluster && isMergeable(left))
@@ -81,11 +79,11 @@ export function relabelOptions(group: MovingGroup): LinkChangeOptions {
 }
 
 /**
- * Returns `movingFrom` for a group that leaves its link. Call it only for a link from a roster, or
- * for a link that the user has confirmed.
+ * Returns `movingFrom` for a group that leaves its link. Call it only if the link's owner has
+ * announced the next link, or the user has confirmed it.
  *
- * A viewer's storage is not kept. She has gone on reading the old mailbox, and would keep what a
- * removed person has written there.
+ * A viewer's storage is not kept. She may have gone on reading the old mailbox, and would keep what
+ * a removed person has written there.
  */
 export function afterLeaving(group: MovingGroup): readonly LeftStorage[] {
   const { invite, movingFrom } = group
@@ -109,8 +107,9 @@ function markedAside(storages: readonly LeftStorage[]): readonly LeftStorage[] {
 }
 
 /**
- * Returns `movingFrom` for a group that arrives at the link of another group on this device, its
- * *twin*. The arriving group keeps its storage, since the app may be using it.
+ * Returns `movingFrom` for a group that arrives at the link of another record on this device, its
+ * *twin*. That happens if Ben has opened both an old link and a new link of one group. The arriving
+ * record keeps its storage, since the app may be using it.
  */
 export function afterMeeting(arriving: MovingGroup, twin: MovingGroup): readonly LeftStorage[] {
   // The twin's storage must be listed for the merge, unless it is listed already, or the arriving
@@ -125,12 +124,14 @@ export function afterMeeting(arriving: MovingGroup, twin: MovingGroup): readonly
 }
 
 /**
- * Takes over a move that release 0.9.0 has begun, and returns any other group as it is. That release
- * copies into a storage that is named after the new link, so this storage must be merged too.
+ * Makes one of a group's storages the kept one, and gives it the links of all the others, so that
+ * its peer can open and merge them. Returns `group` itself if that is so already. Two kinds of
+ * record need this: twins that have just met, and the record of a move that release 0.9.0 has left
+ * half done, which lists plain invites.
  */
 export function withKeptStorage<Group extends MovingGroup>(group: Group): Group {
   const { invite, movingFrom } = group
-  // Through a keyring, 0.9.0 can get a viewer's link. It then leaves the member's storage as it is.
+  // A viewer keeps no storage from her time as a member.
   if (!isWritable(invite) && movingFrom.some(mayBeKept))
     return { ...group, movingFrom: markedAside(movingFrom) }
   const kept = keptStorageOf(group) ?? movingFrom.find(mayBeKept)
@@ -141,6 +142,7 @@ export function withKeptStorage<Group extends MovingGroup>(group: Group): Group 
     .flatMap(left => left.leftLinks?.toReversed() ?? [left])
     .filter(link => mayBeKept(link) && !recordedClusters.has(link.cluster))
   if (unrecordedLinks.length === 0) return group
+  // There may also be a storage that is named after the current link, which must be merged too.
   const isListed = movingFrom.some(({ cluster }) => cluster === invite.cluster)
   return {
     ...group,

@@ -4,9 +4,7 @@ import type { World } from './world.ts'
 /** All devices have synced, and each has one open tab. */
 export async function checkHistory(world: World): Promise<void> {
   const { ledger } = world
-  const tabs = world.tabs.filter(
-    ({ device }) => ledger.people.mayRead(device.name)
-  )
+  const tabs = world.tabs.filter(({ device }) => ledger.people.mayRead(device.name))
   const forger = tabs.findLast(({ device }) => ledger.people.mayWrite(device.name))
   if (forger === undefined) return
   await forger.call('edit', { kind: 'add', id: 'recipe to copy' })

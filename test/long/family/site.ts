@@ -69,9 +69,7 @@ async function bundle(sources: string): Promise<ReadonlyMap<string, string>> {
     logLevel: 'error',
     base: './',
     resolve: {
-      alias: [
-        { find: /^(\.\.\/){3}src\/entry\//, replacement: `${sources}/entry/` }
-      ]
+      alias: [{ find: /^(\.\.\/){3}src\/entry\//, replacement: `${sources}/entry/` }]
     },
     build: {
       write: false,

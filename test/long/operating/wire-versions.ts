@@ -39,7 +39,11 @@ function release(min: number, since: number): string {
     /^type Table/m,
     `for (const type of ['replicate', 'fetch', 'fetched', 'put-result', 'handoff']) messages[type].fields.added = ${field}\n$&`
   )
-  patch('roles/common-peer.ts', /^ {2}receive\(.*/m, "$&\nif (message.added) this.io.count('wire.added')")
+  patch(
+    'roles/common-peer.ts',
+    /^ {2}receive\(.*/m,
+    "$&\nif (message.added) this.io.count('wire.added')"
+  )
   return join(copy, 'src', 'cli', 'main.ts')
 }
 

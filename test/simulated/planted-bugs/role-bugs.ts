@@ -96,7 +96,7 @@ export const roleBugs: readonly PlantedBug[] = [
   {
     name: 'owner-confirms-any-request',
     breaks: 'an owner who has checked the code lets the thief in',
-    file: 'groups/people/lockouts/lockout.ts',
+    file: 'groups/people/lockouts/granting.ts',
     find: 'knownRequests(context.group).find(({ newId }) => newId === lockoutId)',
     replace: 'knownRequests(context.group).at(0)',
     roles: true
@@ -114,7 +114,7 @@ export const roleBugs: readonly PlantedBug[] = [
     name: 'new-link-skips-the-claims',
     breaks: 'a guest who is removed before an owner has listed her comes back',
     file: 'groups/people/invitations/invitation-sync.ts',
-    find: '  return settle(host, group, invitation).catch(',
+    find: '  return syncRegister(host, group, invitation).catch(',
     replace: '  return Promise.resolve<Outcome>({ invitation }).catch(',
     foundBy: invitations
   },
@@ -151,7 +151,7 @@ export const roleBugs: readonly PlantedBug[] = [
     name: 'removed-person-is-told-nothing',
     breaks: "a removed person's unsent edits are not listed",
     file: 'groups/people/edits/unsent-edits.ts',
-    find: 'isRemoved ? await acrossLeaders(() => editsIn(peer)) : []',
+    find: 'isRemoved ? await retryIfLeaderCloses(() => editsIn(peer)) : []',
     replace: '[] as const',
     foundBy: 'simulated/groups/people/unsent-edits.test.ts'
   },
@@ -167,7 +167,7 @@ export const roleBugs: readonly PlantedBug[] = [
     name: 'new-viewers-edits-are-dropped',
     breaks: 'a member who becomes a viewer loses her unsent edits in silence',
     file: 'groups/people/edits/unsent-edits.ts',
-    find: 'await change(host, id, group => withEdits(group, edits))',
+    find: 'await updateRecord(host, id, group => withEdits(group, edits))',
     replace: 'void edits',
     roles: true,
     check: 'VANISHED'

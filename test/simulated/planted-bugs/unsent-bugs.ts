@@ -9,7 +9,7 @@ export const unsentBugs: readonly PlantedBug[] = [
     breaks: "an edit that was sent after the owner's last fetch is lost in silence",
     file: 'groups/people/edits/unsent-edits.ts',
     find: 'if (isSettled === true) return []',
-    replace: 'if (isSettled === true || receipts.isSettled.has(receipt)) return []',
+    replace: 'if (isSettled === true || uploaded.isSettled.has(version)) return []',
     foundBy
   },
   {

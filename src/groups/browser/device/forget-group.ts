@@ -1,7 +1,9 @@
 /**
- * Deletes a group's data from this device. `peer.forget()` alone refuses while no other member is
- * online, and among phones that is nearly always. So this file forces that call, and refuses only
- * if some of the user's own edits or files are unsent.
+ * Deletes a group's data from this device, which the API calls *forgetting* the group.
+ *
+ * `peer.forget()` alone refuses while no other member is online to take over the data, and among
+ * phones that is nearly always. So this file forces that call, and makes a check of its own: it
+ * refuses only if an edit or a file of this user exists nowhere else.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { PartWork } from '../../../store/api/parts.ts'
@@ -15,6 +17,11 @@ import { databaseOf, storedProgress } from './stored-group.ts'
 
 const sendingMsMax = 10_000
 
+/**
+ * Tries to send what is unsent, and then deletes the data. Unless `isForced`, it rejects with
+ * `ERR_UNSENT_WRITES` if something would be lost. `features` are the options that store data of
+ * their own, such as `files`.
+ */
 export async function forgetData(
   peer: Peer,
   records: GroupRecords,
@@ -29,7 +36,8 @@ export async function forgetData(
     (await records.read()).some(each => each.id === record.id && each.hasUnsentFiles === true)
   const { isShared, online } = peer.group({ progress: true }).snapshot()
   if (!isForced) {
-    // The peer's start may have set edits aside since `record` was read.
+    // The record has edits from before the user's removal that the group never got. It is read
+    // again, because the peer's start may have just put them there.
     if (recordWithId(await records.read(), record.id).setAsideEdits?.length)
       throw new StoreError(
         'ERR_UNSENT_WRITES',
@@ -37,9 +45,9 @@ export async function forgetData(
           'Save them with people.unsentEdits, and give them up with force: true.'
       )
     if (!isShared || (await hasUnsentFiles())) throw unsentError(record)
-    // Another tab may still edit, so the check is repeated at the last moment. For that this adds a
-    // dummy *part*, a component with data of its own. `peer.forget` calls a part's `erase` when no
-    // write can follow, and gives up if that throws.
+    // Another tab may still edit, so the check is repeated at the last moment. `peer.forget` calls
+    // the `erase` of each *part*, a component with data of its own, when no write can follow, and
+    // gives up if that throws. So this adds a part that only checks.
     peer.addPart({
       kind: 'group',
       work: cell<PartWork>({ state: 'on the server', unsent: 0, refused: 0, problems: [] }),
@@ -55,9 +63,10 @@ export async function forgetData(
 }
 
 /**
- * Deletes the databases that are named after the group's later links. A page of release 0.9.0
- * creates such a database, and may download into it, before it fails to open the group. It never
- * writes an edit there.
+ * Deletes the databases that are named after the group's later links. A group keeps the database of
+ * its first link. But release 0.9.0 created one for the current link, and could download the group
+ * into it, before it failed to open the group. Such a database has no edits, and no record lists
+ * it.
  */
 export async function deleteStrayDatabases(
   records: GroupRecords,

@@ -22,12 +22,11 @@ export interface GroupRecord {
   readonly invite: Invite
   /** The storages that the group has from earlier links. Read it through `left-links.ts`. */
   readonly movingFrom: readonly LeftStorage[]
-  /** This flag is set once the user has replaced the link, or has confirmed a replacement. */
+  /** Is set once the user has replaced the link, or has confirmed a replacement. */
   readonly hasMoved?: true
   /**
    * The relays that had all edits of this device at the last sync. The group's database says only
-   * whether *some* mailbox has them. The field is missing until the first sync, and in a record
-   * that release 0.8.0 has written.
+   * whether *some* mailbox has them. The field is missing until a sync has stored it.
    */
   readonly syncedRelays?: readonly string[]
   /** Only the option `people` reads and writes this field. */
@@ -47,9 +46,11 @@ export interface GroupRecord {
   /** Only the option `files` reads and writes these links. The newest link comes first. */
   readonly earlierLinks?: readonly EarlierLink[]
   /**
-   * True if the group's data under this link began on this device, which so waits for no download.
+   * True if this device has begun the group's data under this link, so that it has nothing to
+   * download first.
    */
   readonly isFounder: boolean
+  /** True if a check in the background has found changes since the group was last opened. */
   readonly hasNews: boolean
   /**
    * A logical clock that orders the list. Opening a group gives it a number above all other

@@ -1,6 +1,9 @@
 /**
- * Reads a group's sync progress from the group's own database, without running its peer. The peer
- * stores these facts in the commits of its writes, so they are also right after a tab was killed.
+ * Tells whether a group has unsent edits, and whether it still waits for its first download,
+ * without running its peer. The list of groups shows that for each group, and starting all their
+ * peers would be slow. So this file reads a few rows straight from the group's database. The peer
+ * stores those rows in the same commits as its writes, so they are also right after a tab was
+ * killed.
  */
 import { readOnlyRows } from '../../../adapters/indexeddb/read-only-rows.ts'
 import {
@@ -32,6 +35,7 @@ export interface StoredProgress extends Progress {
   readonly isInMailbox: boolean
 }
 
+/** Returns the name of the IndexedDB database that has the group's data. */
 export const databaseOf = (records: GroupRecords, group: MovingGroup): string =>
   `dynamesh:${records.storageOf(storageLinkOf(group))}`
 
@@ -50,14 +54,16 @@ export async function storedProgress(
       awaitedKey,
       metaKey('cluster')
     ])
-    // The dirty bits say whether the members and the mailbox lack an edit. After a change of the
-    // link, they are about the old link until the storage has been labelled with the new one.
-    const isOutdated =
+    // Two dirty bits say whether the other members, and whether the relay's mailbox, lack an edit.
+    // If the group has a new invite link, and the storage is still labelled with the old one, the
+    // bits are about the old link. They are then read from an empty row, which counts as all dirty.
+    const hasOldLabel =
       clusterLabel && !textOf(clusterLabel)?.includes(JSON.stringify(record.invite.cluster))
-    const dirty = dirtyBitsOf(isOutdated ? new Uint8Array(0) : unshared)
+    const dirty = dirtyBitsOf(hasOldLabel ? new Uint8Array(0) : unshared)
     const synced = syncedRow.decode(syncedBytes)
     const hasHadFullSync = record.isFounder || (synced !== undefined && hasBeenWhole(synced))
     return {
+      // The row `awaited` is there while the first download has yet to bring all of the group.
       isWaiting: awaited !== undefined || !hasHadFullSync,
       hasUnsentEdits: isInOutbox || (dirty.members && dirty.mailbox),
       isInMailbox: !isInOutbox && !dirty.mailbox

@@ -1,6 +1,7 @@
 /**
- * Builds the `PeopleHost` of a browser, which gives `groups/people` its IndexedDB records and its
- * connections to the relays.
+ * Builds the `PeopleHost` of a browser. The rules in `groups/people/`, which decide who is in a
+ * group, use no API of a browser. The host gives them IndexedDB for the user's and the groups'
+ * records, and HTTP for the relays.
  */
 import { verifySignature } from '../../../adapters/identity/web-ed25519.ts'
 import { httpMailbox } from '../../../adapters/mailbox/http-mailbox.ts'
@@ -45,8 +46,9 @@ export function browserHost(
 }
 
 /**
- * Verifies a segment with WebCrypto, because a first visit shows no rows until the roster is
- * verified. An older browser has no Ed25519 there, and falls back to the slower JavaScript.
+ * Verifies a *segment*, one signed file from a relay. It prefers WebCrypto, because a first visit
+ * shows no rows until the owner's announcement of the group's link is verified. An older browser
+ * has no Ed25519 there, and falls back to the slower JavaScript.
  */
 function isSigned(id: string, segment: Uint8Array): Promise<boolean> {
   const signature = segment.subarray(-signatureBytes)
@@ -61,7 +63,8 @@ function recordOf(group: KnownGroup, records: readonly GroupRecord[]): GroupReco
   if (before === group) return before
   if (before === undefined) return { ...group, isFounder: false, hasNews: false, lastUse: 0 }
   if (hasSameLink(before, group)) return { ...before, ...group }
-  // The user has not confirmed what the new link claims to replace.
+  // The group has a new link. `hasMoved` says that the user has confirmed a link's claim to replace
+  // another, and she has not been asked about this one.
   const { hasMoved: _confirmed, ...moved } = { ...before, ...group, isFounder: false }
   return moved
 }

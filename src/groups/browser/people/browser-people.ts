@@ -22,7 +22,7 @@ import { until, type Live } from '../../../store/support/live.ts'
 import type { GroupRecord } from '../device/group-records.ts'
 import type { AttachablePeople, PeopleDependencies, PeopleHooks } from '../device/people-hooks.ts'
 import type { MissingPart } from '../../files/types.ts'
-import { missingWithout } from './relay-switch-off.ts'
+import { partsOnlyAtRelay } from './relay-switch-off.ts'
 import { browserHost } from './browser-host.ts'
 import { liveName, livePeople, type OnChange } from './live-people.ts'
 import { editCalls } from '../../people/edits/edit-calls.ts'
@@ -89,6 +89,10 @@ class BrowserPeople implements PeopleHooks {
     return this.#person.acceptInvitation(link)
   }
 
+  /**
+   * Resolves to the id of a known group that has moved on from `invite`. Ben may tap an old link in
+   * a chat, and must get his group, and not a second copy of it.
+   */
   async successorOf(invite: Invite): Promise<string | undefined> {
     const findSuccessor = async (): Promise<string | undefined> =>
       (await this.host.groups.read()).find(group => hasLeft(group, invite))?.id
@@ -142,7 +146,7 @@ class BrowserPeople implements PeopleHooks {
 
   async missingWithout(id: string, peer: Peer, relay: string): Promise<readonly MissingPart[]> {
     await this.syncKeyring()
-    return missingWithout(this.host, await groupWithId(this.host, id), peer, relay)
+    return partsOnlyAtRelay(this.host, await groupWithId(this.host, id), peer, relay)
   }
 
   needsPeer(id: string): Promise<boolean> {
@@ -169,6 +173,9 @@ class BrowserPeople implements PeopleHooks {
     return this.#person.markForgotten(id)
   }
 
+  /**
+   * Tells all tabs, this one included, that a record has changed, and syncs the keyring if need be.
+   */
   recordsChanged(): void {
     const channel = webOrigin.openChannel(this.#channelName, () => undefined)
     channel.post({})

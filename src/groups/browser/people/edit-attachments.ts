@@ -1,7 +1,10 @@
 /**
- * Lets the files of the option `files` travel with a person's unsent edits
- * (`groups/people/edits/edit-calls.ts`). A file of edits with attachments has the format of a group's
- * backup, with the edits in place of the entries.
+ * Lets photos and other files travel with a removed person's unsent edits
+ * (`groups/people/edits/edit-calls.ts`). Cy has added an entry with a photo while offline, and was
+ * removed before it was sent. The file of edits that she hands to an owner must have the photo too.
+ *
+ * Such a file has the format of a group's backup, with the edits in place of the entries. `files()`
+ * is `undefined` in an app without the option `files`, and then no attachment is packed or added.
  */
 import type { UnsentEdit } from '../../api/people.ts'
 import type { Attachments } from '../../people/edits/edit-calls.ts'
@@ -9,6 +12,7 @@ import { joinBackup, splitBackup } from '../../files/backup-file.ts'
 import { recordWithId } from '../device/group-records.ts'
 import type { PeopleDependencies } from '../device/people-hooks.ts'
 
+/** The option `files` searches these values for references to files. */
 const valuesOf = (edits: readonly UnsentEdit[]): readonly Uint8Array[] =>
   edits.flatMap(({ value }) => value ?? [])
 

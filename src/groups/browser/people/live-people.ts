@@ -1,4 +1,7 @@
-/** Builds the live values of `groups.people`, which follow the changes that any tab makes. */
+/**
+ * Builds the two live values of `groups.people`: the user's own name, and the people of a group.
+ * Each is computed again whenever any tab changes what it derives from.
+ */
 import type { Peer } from '../../../store/api/peer.ts'
 import type { GroupPeople } from '../../api/people.ts'
 import type { RangeEntry } from '../../../store/api/requests.ts'
@@ -7,7 +10,9 @@ import type { PeopleHost } from '../../people/records/host.ts'
 import { live, type Live } from '../../../store/support/live.ts'
 import { Mutex } from '../../../store/support/mutex.ts'
 
-/** The directory can be long, because it keeps a card for each device under each link. */
+/**
+ * The *directory*, a group's list of people, keeps an entry for each device under each past link.
+ */
 const cardsMax = 100_000
 
 /** Calls `listener` whenever any tab has changed the person or a group's record. */
@@ -22,8 +27,9 @@ export function liveName(host: PeopleHost, onChange: OnChange): Live<string | un
 }
 
 /**
- * Returns the people of the peer's group. The value keeps its last state when the peer stops, or
- * stays behind at an old link.
+ * Returns the people of the peer's group. They derive from the directory in the group's data, and
+ * from the device's record of the group, which has the roles. The value keeps its last state when
+ * the peer stops, or when the group has moved to a new invite link without this peer.
  */
 export function livePeople(
   host: PeopleHost,

@@ -1,10 +1,12 @@
 /**
- * Signs and verifies as a person, by WebCrypto where it has Ed25519, and otherwise by the library.
+ * Signs and verifies with a person's Ed25519 key, for the option `history`. It uses WebCrypto where
+ * that has Ed25519, because it is faster, and otherwise the library noble.
  *
- * Implementations of Ed25519 disagree on signatures that a dishonest signer has crafted, and all
- * members must see the same history. So the library's verdict is the one that counts: the cofactored
- * equation of RFC 8032, with canonical encodings and no key of small order. WebCrypto only confirms
- * ordinary signatures, for which its acceptance implies that of the library.
+ * Implementations of Ed25519 disagree on some crafted signatures. Eve could sign a change that
+ * Ada's browser accepts and Ben's rejects, and the two would see different histories. So noble's
+ * verdict is the one that counts: the cofactored equation of RFC 8032, with canonical encodings and
+ * no key of small order. WebCrypto is asked only about *ordinary* signatures (`isOrdinary`), for
+ * which its acceptance implies noble's. If it rejects one, noble decides.
  */
 import { ed25519 } from '@noble/curves/ed25519.js'
 import { importSeed, verifySignature } from '../../../adapters/identity/web-ed25519.ts'
@@ -20,15 +22,17 @@ const yOfOrderEight = 0x5fc536d880238b13933c6d305acdfd5f098eff289f4c345b027b2c28
 const smallOrderYs = [0n, 1n, fieldOrder - 1n, yOfOrderEight, fieldOrder - yOfOrderEight]
 
 export function personSignatures(): Signatures {
-  const turns = new Mutex()
+  const mutex = new Mutex()
   /** A call of the library takes milliseconds, so each call gets a task of its own. */
   const inOwnTask = <Result>(work: () => Result): Promise<Result> =>
-    turns.run(() => nextTask().then(work))
+    mutex.run(() => nextTask().then(work))
   /** An import costs more than a signature, and a page mostly signs with one key. */
-  let last: { readonly seed: string; readonly imported: Promise<CryptoKey> } | undefined
+  let lastKey: { readonly seed: string; readonly imported: Promise<CryptoKey> } | undefined
   const signNatively = async ({ seed }: KeyPair, bytes: Uint8Array): Promise<Uint8Array> => {
-    if (last?.seed !== seed) last = { seed, imported: importSeed(keyBytesOf(seed)) }
-    return new Uint8Array(await crypto.subtle.sign('Ed25519', await last.imported, bytes.slice()))
+    if (lastKey?.seed !== seed) lastKey = { seed, imported: importSeed(keyBytesOf(seed)) }
+    return new Uint8Array(
+      await crypto.subtle.sign('Ed25519', await lastKey.imported, bytes.slice())
+    )
   }
   return {
     sign: (key, bytes) =>

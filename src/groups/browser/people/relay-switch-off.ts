@@ -1,47 +1,64 @@
 /**
- * Finds what a group's people would lose if one relay were switched off now. That is this user's
- * *keyring* (the encrypted list of her groups, which her devices share at relays), the members who
- * have not followed the group to its new relay, and the open invitations.
- * `groups/people/README.md` has the terms.
+ * Tells whether a group's people still depend on a relay that its operator wants to switch off. It
+ * is the people's part of `checkSwitchOff`.
+ *
+ * Ada has moved her group from an old relay to a new one. Three things may still exist only at the
+ * old relay, and each is reported as a `MissingPart`:
+ *
+ * - Her *keyring*, the encrypted list of her groups that her devices share.
+ * - The way for Ben, who has not opened the app since. His device learns of the move at the old
+ *   relay.
+ * - An open invitation, which is stored at the one relay that its link names.
  */
 import type { Peer } from '../../../store/api/peer.ts'
 import { currentEntries, directoryOf } from '../../people/cards/directory.ts'
 import type { KnownGroup, PeopleHost } from '../../people/records/host.ts'
-import { entriesIn, isOpen } from '../../people/formats/invitation-list.ts'
+import { invitationEntriesIn, isOpen } from '../../people/formats/invitation-list.ts'
 import { keyringRegisters } from '../../people/keyrings/keyring-sync.ts'
 import { ownIdIn, rosterOf } from '../../people/records/membership.ts'
 import type { MissingPart } from '../../files/types.ts'
 
-export async function missingWithout(
+/** Resolves to what would be lost without `oldRelay`. An empty list means that nothing would. */
+export async function partsOnlyAtRelay(
   host: PeopleHost,
   group: KnownGroup,
   peer: Peer,
-  old: string
+  oldRelay: string
 ): Promise<readonly MissingPart[]> {
-  const isOld = (relay: string): boolean => relay.replace(/\/+$/, '') === old.replace(/\/+$/, '')
+  const isOld = (relay: string): boolean => withoutFinalSlash(relay) === withoutFinalSlash(oldRelay)
   const missing: MissingPart[] = []
+
   if (!(await hasKeyringsElsewhere(host, isOld)))
     missing.push({ kind: 'keyring', message: "No other relay has this user's keyring yet." })
-  // After `moveToRelays`, a member finds the new link only at the old relay.
-  const hasLeftRelay = !(host.relays ?? group.invite.relays).some(isOld)
-  const count = hasLeftRelay ? await absentMembers(group, peer) : 0
-  const message = `Members who have yet to open the group at its new relay: ${count}.`
-  if (count > 0) missing.push({ kind: 'members', count, message })
-  // An invitation's link names its relay, unless the app's option decides for all links.
-  const open = entriesIn(rosterOf(group)).filter(entry => isOpen(entry) && isOld(entry.relay))
-  if (host.relays === undefined && open.length > 0)
+
+  const hasGroupLeftRelay = !(host.relays ?? group.invite.relays).some(isOld)
+  const absentCount = hasGroupLeftRelay ? await countAbsentMembers(group, peer) : 0
+  if (absentCount > 0)
+    missing.push({
+      kind: 'members',
+      count: absentCount,
+      message: `Members who have yet to open the group at its new relay: ${absentCount}.`
+    })
+
+  const invitations = invitationEntriesIn(rosterOf(group)).filter(
+    each => isOpen(each) && isOld(each.relay)
+  )
+  // If the app has the option `relays`, that option overrides the relay in an invitation's link.
+  const doLinksNameRelays = host.relays === undefined
+  if (doLinksNameRelays && invitations.length > 0)
     missing.push({
       kind: 'invitations',
-      count: open.length,
-      message: `Open invitations that only this relay has: ${open.length}. Withdraw them, and invite again.`
+      count: invitations.length,
+      message: `Open invitations that only this relay has: ${invitations.length}. Withdraw them, and invite again.`
     })
   return missing
 }
 
-/**
- * True if each keyring of this user can be read at a relay other than the old one. A *register* is
- * a keyring's copy at one relay, and `keyringRegisters` lists them in the order of `keyringRelays`.
- */
+function withoutFinalSlash(url: string): string {
+  return url.replace(/\/+$/, '')
+}
+
+/** True if each keyring of this user can be read at some relay other than the old one. */
 async function hasKeyringsElsewhere(
   host: PeopleHost,
   isOld: (relay: string) => boolean
@@ -59,12 +76,14 @@ async function hasKeyringsElsewhere(
 }
 
 /**
- * Counts the other members who have written no *card* under the current link. A device writes its
- * card when it first opens a link. A person can have several keys, which `mainIdOf` maps to one id.
- * A viewer writes no card, so nothing tells whether she has come, and she is not counted.
+ * Counts the other members who have not opened the group since its move. A move gives the group a
+ * new invite link, and each device writes a *card* with its person's key when it first opens a
+ * link. So a member without a card under the current link is absent. Viewers cannot write cards,
+ * and are not counted.
  */
-async function absentMembers(group: KnownGroup, peer: Peer): Promise<number> {
+async function countAbsentMembers(group: KnownGroup, peer: Peer): Promise<number> {
   const { cards, people, mainIdOf } = directoryOf(group, await currentEntries(peer, group))
+  // A person can have several keys. `mainIdOf` maps each to the id under which she is listed.
   const arrived = new Set([ownIdIn(group), ...cards.map(({ person }) => mainIdOf(person))])
   return people.filter(({ id, role }) => role !== 'viewer' && !arrived.has(id)).length
 }

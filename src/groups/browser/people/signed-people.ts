@@ -1,4 +1,7 @@
-/** The part of the option `people` that only the option `history` loads: a person's signatures. */
+/**
+ * Connects the option `history` to the option `people`, so that a page can sign as its user. It is
+ * a file of its own, so that a page without a history does not load the code for signatures.
+ */
 import { SignedCards } from '../../people/cards/signed-cards.ts'
 import { groupSigning, type GroupSigning } from '../../people/cards/signing.ts'
 import { personSignatures } from './person-signatures.ts'
@@ -6,8 +9,9 @@ import type { FeatureDependencies } from '../device/features.ts'
 import type { GroupRecord } from '../device/group-records.ts'
 
 /**
- * A feature calls this once, when it is attached. From then on cards are signed and verified. The
- * result gives the port of each group.
+ * Call this once, before any group opens. From then on the device signs its entries in each group's
+ * list of people, and verifies those of others. The returned function gives the calls that sign and
+ * verify for one group.
  */
 export function signedPeople(
   people: NonNullable<FeatureDependencies['people']>

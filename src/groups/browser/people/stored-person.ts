@@ -1,16 +1,18 @@
 /**
- * Stores the person of this browser in IndexedDB. She has a database of her own, because adding an
- * object store to the groups' database would lock out the open tabs of an earlier release.
+ * Stores what this browser knows of its user, such as her name and the keys that link her devices,
+ * as one row in IndexedDB. The row has a database of its own. Adding an object store to the groups'
+ * database would raise that database's version, which fails the tabs that still use the old one.
  */
 import { reading, resultOf } from '../../../adapters/indexeddb/requests.ts'
 import { newPerson, type OwnPerson, type Stored } from '../../people/records/host.ts'
 import { personFrom, storedPersonOf, type StoredPerson } from '../../people/records/stored-form.ts'
-import { isSameJson } from '../../people/formats/shapes.ts'
+import { isSameJson } from '../../../dynamo/core/json-shapes.ts'
 import { withDatabase, writing } from '../device/record-database.ts'
 
 const store = 'person'
 const id = 'self'
 
+/** `name` is the database's name. `changed` is called after each write that has changed the row. */
 export function storedPerson(name: string, changed: () => void): Stored<OwnPerson> {
   return {
     read: () => withDatabase(name, store, database => reading(database, store, personIn)),

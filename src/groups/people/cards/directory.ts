@@ -1,15 +1,19 @@
 /**
- * The *directory* is a list in the group's own data that says who is who. Under each link, each
- * device writes a *card* into the directory, with its peer id and its person. Cards are never
- * deleted, so they also name the writers of old edits.
+ * Works out who is in a group, from two sources.
  *
- * A person is a member if the roster lists her, or if she has a card under the current link. Nobody
- * can predict the next link, so no card that a person writes before her removal brings her back.
- * An id whose farewell is on such a card is no member, unless it is an owner's id. Roles come
- * from the roster alone, and a person whom the roster does not list is a member.
+ * - The *roster* is the owner's signed announcement of the group's current invite link, and lists
+ *   the people who were given that link (`../formats/roster.ts`). Roles come from it alone.
+ * - The *directory* is a list in the group's own data. Under each link, each device writes a *card*
+ *   into it, with its peer id, and its person's key and name. Any member can write any card.
  *
- * A *link* is the group's current invite, and a *roster* is the owner's signed announcement of a
- * link (`roster.ts`). A *farewell* is a signature by which a key retires itself (`farewell.ts`).
+ * A person is a member if the roster lists her, or if she has a card under the current link. So Ben
+ * joins by opening the link and writing a card. When Ada removes Cy, the group gets a new link,
+ * whose id Cy cannot predict, so no card that Cy wrote beforehand brings her back. Cards are never
+ * deleted, because they also name the writers of old edits.
+ *
+ * Two more rules keep a person from being listed twice. If she has several keys, their cards point
+ * to one *main id* by `sameAs`. If she has left and rejoined under a new key, her card retires the
+ * old id by a signed *farewell* (`../keys/farewell.ts`).
  */
 import type { Peer } from '../../../store/api/peer.ts'
 import type { GroupPeople, Person } from '../../api/people.ts'
@@ -24,6 +28,7 @@ import {
   membershipOf,
   ownIdIn,
   preferredId,
+  rosterOf,
   rosterWithRolesOf
 } from '../records/membership.ts'
 import { isKey } from '../keys/person-key.ts'
@@ -114,8 +119,9 @@ export async function writeCard(peer: Peer, card: Card): Promise<void> {
 }
 
 /**
- * Copies the roster's people into the directory after a handover. A newcomer finds no roster until
- * the new owner has visited, and shows this copy meanwhile.
+ * Copies the roster's people into the directory after a handover. Ada has handed the group to Ben,
+ * and a newcomer looks for the roster under Ben's key. Until Ben's next visit there is none, and
+ * the newcomer shows this copy.
  */
 export async function writeRosterCopy(peer: Peer, group: KnownGroup): Promise<void> {
   const { roster, signer } = membershipOf(group).link
@@ -142,7 +148,10 @@ export async function allEntries(peer: Peer): Promise<readonly RangeEntry[]> {
   return (await peer.range(directoryList, { limit: directoryEntriesMax })).entries
 }
 
-/** Builds the value of `groups.people.of`, by the signatures of the cards if the host reads them. */
+/**
+ * Builds the value of `groups.people.of`. With the option `history`, signed cards outrank unsigned
+ * ones (`signed-cards.ts`).
+ */
 export async function believedPeople(
   { signedCards }: PeopleHost,
   group: KnownGroup,
@@ -159,7 +168,8 @@ export function peopleOf(
   const { cards, memberIds, people, mainIdOf } = directoryOf(group, entries)
   const ownIds = idsOf(membershipOf(group).keys)
   const withRoles = rosterWithRolesOf(group)
-  // In format 1, the cards of all links map each further key of a person to her main id.
+  // Old edits may be by a person's further keys. Without roles, the cards of all links map those
+  // keys to her main id.
   const aliases = new Map(
     cards.flatMap(({ person, sameAs }) =>
       sameAs === undefined || memberIds.has(person) ? [] : [[person, sameAs]]
@@ -213,48 +223,73 @@ export function directoryOf(
   group: KnownGroup,
   entries: readonly Pick<RangeEntry, 'texts'>[]
 ): Directory {
-  const {
-    keys,
-    link: { roster: known, isRemoved }
-  } = membershipOf(group)
-  const withRoles = rosterWithRolesOf(group)
   const texts = entries.flatMap(entry => entry.texts)
   const cards = texts.flatMap(text => parsed(text, isCard) ?? [])
+  const [roster, withRoles] = [rosterOf(group), rosterWithRolesOf(group)]
   const link = linkIdOf(group.invite)
-  // In format 1, an invite's field `roster` is the id of the group's owner.
-  const owner = group.invite.roster
-  const owners = withRoles ? ownersIn(withRoles) : [owner ?? []].flat()
   const { current, listed } = withoutRetired(
     cards.filter(card => card.link === link),
-    known ? peopleIn(known) : peopleInRosterCopy(texts, link),
-    owners
+    roster ? peopleIn(roster) : peopleInRosterCopy(texts, link),
+    ownerIdsOf(group)
   )
   const mainIdOf = withRoles
     ? signedMainIdsIn(current, withRoles)
-    : mainIdsIn(current, ids => preferredId(ids, owner, listed))
-  // A removed person stays at the old link, under which she still has a card.
+    : mainIdsIn(current, ids => preferredId(ids, group.invite.roster, listed))
+  const ids = orderedMemberIds(group, [...listed, ...current.map(({ person }) => person)], mainIdOf)
+  return { cards, memberIds: new Set(ids), people: listedPeople(group, ids, mainIdOf), mainIdOf }
+}
+
+/** Until a group has roles, the field `roster` of its invite is the id of its one owner. */
+function ownerIdsOf(group: KnownGroup): readonly string[] {
+  const withRoles = rosterWithRolesOf(group)
+  return withRoles ? ownersIn(withRoles) : [group.invite.roster ?? []].flat()
+}
+
+/** Returns the main ids of the owners, and then those of the `candidates`, without duplicates. */
+function orderedMemberIds(
+  group: KnownGroup,
+  candidates: readonly string[],
+  mainIdOf: Directory['mainIdOf']
+): readonly string[] {
+  const { keys, link } = membershipOf(group)
+  const hasRoles = rosterWithRolesOf(group) !== undefined
+  // A removed person's device stays at the old link, under which she still has a card.
   const isRemovedSelf = (id: string): boolean =>
-    isRemoved === true && keys.some(key => key.id === id)
-  const others = [...listed, ...current.map(({ person }) => person)]
-    .map(mainIdOf)
-    .filter(id => !isRemovedSelf(id) && (withRoles === undefined || id !== owner))
-  const first = withRoles ? owners.map(mainIdOf).filter(id => !isRemovedSelf(id)) : owners
-  const ids = [...new Set([...first, ...others])].slice(0, peopleMax)
-  const entryById = new Map(
-    withRoles && listedIn(withRoles, group.invite).map(entry => [entry.id, entry])
-  )
-  const withFormerIds = withRoles?.people.filter(entry => entry.formerIds) ?? []
-  const people = ids.map((id): ListedPerson => {
+    link.isRemoved === true && keys.some(key => key.id === id)
+  // With roles, the invite names the key that the owners share, which is no person.
+  const isOwnersKey = (id: string): boolean => hasRoles && id === group.invite.roster
+  const owners = hasRoles
+    ? ownerIdsOf(group)
+        .map(mainIdOf)
+        .filter(id => !isRemovedSelf(id))
+    : ownerIdsOf(group)
+  const others = candidates.map(mainIdOf).filter(id => !isRemovedSelf(id) && !isOwnersKey(id))
+  return [...new Set([...owners, ...others])].slice(0, peopleMax)
+}
+
+/** Adds to each id what the roster says of that person. A newcomer, whom it lacks, is a member. */
+function listedPeople(
+  group: KnownGroup,
+  ids: readonly string[],
+  mainIdOf: Directory['mainIdOf']
+): readonly ListedPerson[] {
+  const [withRoles, owners] = [rosterWithRolesOf(group), ownerIdsOf(group)]
+  const entries = withRoles ? listedIn(withRoles, group.invite) : []
+  const entryById = new Map(entries.map(entry => [entry.id, entry]))
+  const withFormerIds = entries.filter(entry => entry.formerIds)
+  return ids.map(id => {
     const { role = owners.includes(id) ? 'owner' : 'member', name } = entryById.get(id) ?? {}
     const formerIds = withFormerIds.flatMap(entry =>
       mainIdOf(entry.id) === id ? (entry.formerIds ?? []) : []
     )
     return { id, role, name, formerIds }
   })
-  return { cards, memberIds: new Set(ids), people, mainIdOf }
 }
 
-/** Leaves out the ids that a card retires, and the cards of those ids and of their further keys. */
+/**
+ * Leaves out the ids whose farewell is on a card, with their cards and those of their further keys.
+ * An owner's id is never retired.
+ */
 function withoutRetired(
   cards: readonly Card[],
   listed: readonly string[],
@@ -283,8 +318,9 @@ function peopleInRosterCopy(
 }
 
 /**
- * Maps keys to main ids under a roster of format 2. A former id is an alias, and its signature counts
- * for nothing, because a thief may have its key.
+ * Maps keys to main ids in a group with roles, where `sameAs` counts only if both keys have signed
+ * it. An id that a lockout has replaced maps to its successor. Its signature counts for nothing,
+ * because the thief of a lost device may have its key.
  */
 function signedMainIdsIn(cards: readonly Card[], roster: RosterTwo): Directory['mainIdOf'] {
   const successors = new Map(

@@ -1,10 +1,15 @@
 /**
- * Signs and verifies *cards*, the entries by which devices say who is who (`directory.ts`). Only
- * the option `history` loads this file, and gives it to the rest of the folder as `host.signedCards`.
+ * Signs and verifies *cards*. A card is a device's entry in the group's list of people, the
+ * *directory*, and says whose device it is and what she is called (`directory.ts`). Only the option
+ * `history` loads this file, and sets it as `host.signedCards`.
  *
- * Any member can write any card. So a reader with this option believes a signed card over any
- * unsigned one, and takes two keys for one person only if both keys have signed that. An unsigned
- * card still lists its person, because pages without the option write no other kind.
+ * Any member can write any card, so Eve could rename Ada, or pass her own device off as Ada's. With
+ * this option, Ada signs her cards, and readers follow two rules:
+ *
+ * - For a person's name and for the owner of a device, a signed card outranks each unsigned one.
+ * - Two keys are one person (`sameAs`) only if both keys have signed that.
+ *
+ * An unsigned card still lists its person, because pages without the option write no other kind.
  */
 import { fromHex, toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import type { Invite } from '../../../store/api/invite.ts'
@@ -47,7 +52,7 @@ function cardStatement(group: KnownGroup, { person, name, device, sameAs }: Card
 
 export class SignedCards implements CardSigning {
   readonly #signatures: Signatures
-  /** The directory is read again at each change, so verdicts are cached, oldest first. */
+  /** Caches the results of verifications, oldest first, since each change rereads the directory. */
   readonly #verdicts = new Map<string, Promise<boolean>>()
 
   constructor(signatures: Signatures) {
@@ -79,21 +84,21 @@ export class SignedCards implements CardSigning {
       .filter(({ device }) => device === peer.peerId)
     // Safari's signatures are randomized, so a stored signature is verified, and not compared.
     const verify = this.#verifier()
-    const believed = await Promise.all(own.map(card => believedCard(group, card, verify)))
+    const stored = await Promise.all(own.map(card => verifiedCard(group, card, verify)))
     const contentOf = (card: Card): unknown => [
       cardStatement(group, card),
       card.link,
       card.farewells
     ]
     const isStored = (card: Card): boolean =>
-      believed.some(
+      stored.some(
         each => each.signature !== undefined && isSameJson(contentOf(each), contentOf(card))
       )
     for (const card of cards)
       if (!isStored(card)) await writeCard(peer, await this.sign(group, card))
   }
 
-  /** Returns the directory's entries, in which each card has only what `believedCard` leaves. */
+  /** Returns the directory's entries, with all that fails verification taken off their cards. */
   async believed(group: KnownGroup, entries: readonly RangeEntry[]): Promise<RangeEntry[]> {
     const verify = this.#verifier()
     const believed: RangeEntry[] = []
@@ -102,7 +107,7 @@ export class SignedCards implements CardSigning {
       const texts: (string | undefined)[] = []
       for (const text of entry.texts) {
         const card = parsed(text, isCard)
-        texts.push(card ? JSON.stringify(await believedCard(group, card, verify)) : text)
+        texts.push(card ? JSON.stringify(await verifiedCard(group, card, verify)) : text)
       }
       believed.push({ ...entry, texts })
     }
@@ -118,7 +123,7 @@ export class SignedCards implements CardSigning {
     return withSignedCards(group, peopleOf(group, believed), signed)
   }
 
-  /** Returns the check for one reading of the directory. */
+  /** Returns a verifier for one reading of the directory, with a budget of `signaturesMax`. */
   #verifier(): Verify {
     const seen = new Set<string>()
     return async (id, statement, signature) => {
@@ -138,10 +143,10 @@ export class SignedCards implements CardSigning {
 }
 
 /** Returns the card without a `signature` that is false, and without a `sameAs` that is unproven. */
-async function believedCard(group: KnownGroup, card: Card, verify: Verify): Promise<Card> {
+async function verifiedCard(group: KnownGroup, card: Card, verify: Verify): Promise<Card> {
   const { signature, sameAs, signatures = [], ...plain } = card
   const { person, device } = plain
-  // A thief may have the key of an id that a lockout has replaced.
+  // After a lockout, the thief of the lost device still has the old key. So its signature is void.
   const isFormerId = rosterWithRolesOf(group)?.people.some(({ formerIds }) =>
     formerIds?.includes(person)
   )
@@ -152,32 +157,36 @@ async function believedCard(group: KnownGroup, card: Card, verify: Verify): Prom
     (await verify(sameAs, sameAsStatement(person, sameAs), signatures[1]))
   return {
     ...plain,
-    // `personOf` takes both kinds of id, so a key that passes for a device would get another's name.
+    // `personOf` takes the id of a person or of a device. If Eve's card could give Ada's id as its
+    // device, Ada's edits would be shown under Eve's name.
     device: isKey(device) ? 'none' : device,
     ...(isSamePerson && { sameAs, signatures }),
     ...(isSigned && signature !== undefined && { signature })
   }
 }
 
+/** Corrects `people`, which takes each card at its word, by the cards that are `signed`. */
 function withSignedCards(
   group: KnownGroup,
   people: GroupPeople,
   signed: readonly Card[]
 ): GroupPeople {
   const names = new Map<string, VersionedText>()
-  /** A device has no signature of its own, so one that two people claim is nobody's. */
-  const owners = new Map<string, string | undefined>()
+  // A device signs nothing itself. If both Ada and Eve claim one device, it belongs to neither.
+  const personByDevice = new Map<string, string | undefined>()
   for (const { person, name, device } of signed) {
     const id = people.personOf(person)?.id ?? person
     names.set(id, laterText(names.get(id) ?? noText, name))
-    owners.set(device, owners.has(device) && owners.get(device) !== id ? undefined : id)
+    const isDisputed = personByDevice.has(device) && personByDevice.get(device) !== id
+    personByDevice.set(device, isDisputed ? undefined : id)
   }
   const withRoles = rosterWithRolesOf(group)
   const listed = withRoles ? listedIn(withRoles, group.invite) : []
   const nameOf = ({ id, name, role }: Person): string => {
-    const own = names.get(id)?.text
-    if (own === undefined || role === 'viewer') return name
-    return own || (listed.find(each => each.id === id)?.name ?? '')
+    const signedName = names.get(id)?.text
+    // A viewer writes no card, so her name comes from the roster. So does an empty name.
+    if (signedName === undefined || role === 'viewer') return name
+    return signedName || (listed.find(each => each.id === id)?.name ?? '')
   }
   // A person is made once, so that `members` and `personOf` give the same object.
   const made = new Map<string, Person>()
@@ -192,7 +201,7 @@ function withSignedCards(
     ...people,
     members: people.members.map(named),
     personOf: (id = '') => {
-      const personId = owners.has(id) ? owners.get(id) : id
+      const personId = personByDevice.has(id) ? personByDevice.get(id) : id
       const person = personId === undefined ? undefined : people.personOf(personId)
       return person && named(person)
     }

@@ -1,9 +1,10 @@
 /**
- * The port by which the option `history` signs as a person, and verifies what others have signed.
- * A person's id in a group is her public key (`person-key.ts`), so a reader needs nothing but the id.
+ * Lets the option `history` sign as this device's person, and verify what others have signed. A
+ * person's id in a group is her public key (`../keys/person-key.ts`), so a verifier needs only the
+ * id.
  *
- * The same key signs rosters and cards. So each statement must begin with a label of its own, such
- * as `dynamesh card 1`, or a signature of one kind could pass for another.
+ * The same key signs other things too, such as her entry in the group's list of people. So each
+ * signed text must begin with a label of its own, such as `dynamesh card 1` (domain separation).
  */
 import { isReadOnly } from '../../../store/peer/derived-invites.ts'
 import type { KnownGroup, PeopleHost } from '../records/host.ts'
@@ -48,7 +49,7 @@ export function originOf({ invite }: Pick<KnownGroup, 'invite'>): string {
   return invite.firstCluster ?? invite.cluster
 }
 
-/** It needs no engine, so it works in each tab, and with the `host` of a `StandaloneDevice`. */
+/** Returns the calls for one group. They need no running peer, so they work in each tab. */
 export function groupSigning(
   host: PeopleHost,
   group: Pick<KnownGroup, 'id' | 'invite'>,

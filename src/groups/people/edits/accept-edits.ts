@@ -1,13 +1,17 @@
 /**
- * Lets an owner preview and accept the edits in a removed person's file (`edits-file.ts`). The file
- * is untrusted, so nothing in it is merged as a version. Each accepted edit is a new write of the
- * owner, which replaces only the values that the edit names by their request ids. Any other value
- * stays as a sibling, and data types merge their siblings as always.
+ * Lets an owner preview and accept the edits of a removed person.
  *
- * The new write also supersedes the original write. Suppose that Cy returns by the group's link after
- * Ben has deleted her accepted entry. Her storage still has the original, which would come back.
+ * Cy edited offline, and was removed before her edits reached the group. She saves them as a file
+ * (`unsent-edits.ts`), and sends it to Ada, the owner. The file is untrusted, so its versions are
+ * never merged. Ada's device makes a new write for each edit, which supersedes:
  *
- * A *receipt* is an item in the list `dynamesh.accepted`. It says for good that an edit was accepted.
+ * - the values that Cy had seen, which the edit names by their request ids. A value that Ben has
+ *   written since stays as a sibling.
+ * - Cy's original write, which her storage still has. If Ben deletes the accepted entry and Cy
+ *   later rejoins, the original would otherwise bring the entry back.
+ *
+ * Ada then writes a *receipt*, an item in the list `dynamesh.accepted`, so that the edit is never
+ * accepted twice. A *dot* names one write in a vector clock, and a *place* is the hash of a key.
  */
 import { toBase64Url, toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
@@ -39,7 +43,7 @@ import {
 } from '../formats/edits-file.ts'
 import type { PeopleHost } from '../records/host.ts'
 import { groupWithId, isOwner } from '../records/membership.ts'
-import { acrossLeaders, replicaEntries } from './replica-entries.ts'
+import { retryIfLeaderCloses, replicaEntries } from './replica-entries.ts'
 import { hasUploaded } from '../rosters/link-cleanup.ts'
 
 export const receiptList = 'dynamesh.accepted'
@@ -63,30 +67,33 @@ export async function missingEdits(
   const receiptPlaceOf = (id: string): string => toHex(position(keyBytes([receiptList, id])))
   const named = edits.map(edit => ({ edit, id: editIdOf(edit) }))
   const places = new Set(named.flatMap(({ edit, id }) => [edit.place, receiptPlaceOf(id)]))
-  const entries = await acrossLeaders(() => replicaEntries(peer, place => places.has(place)))
+  const entries = await retryIfLeaderCloses(() => replicaEntries(peer, place => places.has(place)))
   return named.flatMap(({ edit, id }) => {
     const { key, record: current = emptyRecord } = entries.get(edit.place) ?? {}
     if (entries.has(receiptPlaceOf(id)) || hasWrite(current, edit)) return []
     const siblings = maximalSiblings(current)
-    // A delete has done its work if the entry is gone, and is harmless if it has never arrived.
-    if (edit.value === undefined && current !== emptyRecord && siblings.every(isDelete)) return []
+    const isDeletedAlready = current !== emptyRecord && siblings.every(isDelete)
+    if (edit.value === undefined && isDeletedAlready) return []
     const replaced = siblings.filter(({ request }) => edit.superseded.includes(request))
     return { id, edit: { ...edit, key: edit.key ?? (key && toBase64Url(key)) }, current, replaced }
   })
 }
 
 /** True for the delete of an entry that the replica has never had. */
-export function isIdleDelete({ edit, current }: MissingEdit): boolean {
+export function isDeleteOfUnknownEntry({ edit, current }: MissingEdit): boolean {
   return edit.value === undefined && current === emptyRecord
 }
 
 const isDelete = ({ value }: Sibling): boolean => value === undefined
 
+/** True if the original write has reached the group by itself. */
 function hasWrite({ context, siblings }: WholeRecord, edit: StoredEdit): boolean {
   const writes = siblings.flatMap(sibling => [sibling, ...sibling.superseded])
-  // An owner's write covers the dot too. If a crash has taken its receipt, `accept` must run again.
+  // An owner's `accept` covers the original's dot too, and uses the edit's id as its request id. If
+  // a crash came between that write and the receipt, `accept` must run again.
   const id = editIdOf(edit)
-  if (writes.some(({ request }) => id.startsWith(writerOf(request)))) return false
+  const isWrittenByAccept = writes.some(({ request }) => id.startsWith(writerOf(request)))
+  if (isWrittenByAccept) return false
   return (
     covers(context, parseDot(edit.dot)) || writes.some(({ request }) => request === edit.request)
   )
@@ -101,12 +108,15 @@ export async function withMissingEdits<Result>(
 ): Promise<Result> {
   const edits = await decodeEdits((await groupWithId(host, id)).invite, file)
   return host.during(id, async peer => {
-    // Another owner may have accepted the file. Offline, the request ids keep a write from doubling.
+    // The peer syncs first, since another owner may have accepted the file. If two owners accept it
+    // offline, their writes have the same request ids, and count as one.
     await hasUploaded(host, peer)
     const group = await groupWithId(host, id)
     if (!isOwner(group))
       throw new StoreError('ERR_FORBIDDEN', 'Only an owner of the group can take these edits.')
-    const missing = (await missingEdits(peer, edits)).filter(each => !isIdleDelete(each))
+    const missing = (await missingEdits(peer, edits)).filter(each => !isDeleteOfUnknownEntry(each))
+    // Each device of a member has an entry in the group's list of people, named `LINK DEVICE
+    // PERSON`.
     const cards = await currentEntries(peer, group)
     const devices = new Set(cards.map(({ itemText }) => deviceOf(itemText?.split(' ')[1] ?? '')))
     if (missing.some(each => isForged(each, devices))) throw badFile('has a forged edit')
@@ -115,8 +125,9 @@ export async function withMissingEdits<Result>(
 }
 
 /**
- * True if an edit deletes from one of the library's lists, or if its data type claims edits of a
- * member's device that the group does not have. A merge would drop that device's next edits.
+ * True if an edit touches one of the library's own lists, or lies in its CRDT's version vector. Cy
+ * could claim that her value includes 1,000 edits of Ben's phone, although the phone has made five.
+ * A merge would then drop the phone's next edits as seen already.
  */
 function isForged({ edit, current }: MissingEdit, memberDevices: ReadonlySet<string>): boolean {
   const key = bytesOf(edit.key)
@@ -125,8 +136,9 @@ function isForged({ edit, current }: MissingEdit, memberDevices: ReadonlySet<str
   return [...versionVectorOf(bytesOf(edit.value))].some(([actor, counter]) => {
     const origin = originOf(actor)
     if (!memberDevices.has(origin?.device ?? actor)) return false
-    // An actor that the group lacks may have gone with a delete. An entry under a device's bare name
-    // retires all its earlier actors, so it must be known.
+    // An *actor* is one writer in the vector. One that the group's value lacks may have gone with a
+    // delete, and is allowed. But an entry under a device's bare name, which has no `origin`,
+    // retires all earlier actors of that device, so the group must know it.
     if (origin !== undefined && !known.some(seen => seen.has(actor))) return false
     return known.every(seen => (seen.get(actor) ?? 0) < counter)
   })
@@ -141,7 +153,9 @@ function versionVectorOf(value: Uint8Array | undefined): ReadonlyMap<string, num
   }
 }
 
-/** Writes an edit, and then its receipt. The request id keeps a repeated write from doubling. */
+/**
+ * Writes an edit, and then its receipt. A repeated call has the same request id, and adds nothing.
+ */
 export async function accept(
   peer: Peer,
   { id, edit, replaced }: MissingEdit,
@@ -150,10 +164,11 @@ export async function accept(
   const [key, value] = [bytesOf(edit.key) as Uint8Array, bytesOf(edit.value)]
   const dots = replaced.map(({ dot }) => dot)
   const original = parseDot(edit.dot)
-  // A forged dot would hide a member's write that has not arrived yet.
+  // Cy could give a future dot of Ben's as her own. Superseding that dot would hide his write.
   if (!isMemberDot(original)) dots.push(original)
   const seen = { context: withDots(emptyContext, dots), writes: [] }
-  // Every peer with a mailbox accepts a context under this seal.
+  // `put` takes only a context that is sealed (authenticated) for the key. Every peer with a
+  // mailbox accepts this seal.
   const context = sealContext(
     firstVisitSeal(PublicPeer.internalsOf(peer).engineLink.options),
     key,

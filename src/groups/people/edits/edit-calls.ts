@@ -1,6 +1,10 @@
 /**
- * The calls for edits that never arrived. A removed person lists them and saves them as a file
- * (`unsent-edits.ts`), and an owner reads that file and decides (`accept-edits.ts`).
+ * Implements the four calls of `groups.people` for edits that never reached the group.
+ *
+ * Cy was removed while she had offline edits. `unsentEdits` gives them to her as a list and as a
+ * file, and `discardUnsentEdits` gives them up (`unsent-edits.ts`). She can send the file to Ada,
+ * an owner, who previews it with `readEdits` and takes it into the group with `acceptEdits`
+ * (`accept-edits.ts`).
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { Peer } from '../../../store/api/peer.ts'

@@ -1,26 +1,35 @@
 /**
- * Tells which dots belong to people who may write. A dot does not name its writer: it has the
- * *minting id* of one run of a peer. A write's request id does name the writer's replica, and each
- * replica has written a card (`directory.ts`).
+ * Tells whether a *dot*, which names one write in a vector clock, belongs to a member of the group.
+ * `accept-edits.ts` needs that, because Cy's file of edits could give a dot of Ben's as her own.
+ *
+ * A dot does not name a person. It has a *minting id*, which a peer uses for one run. So this file
+ * takes two steps through the group's data:
+ *
+ * 1. Each device has written a *card* that names its person (`../cards/directory.ts`). The cards of
+ *    members give the ids of their replicas.
+ * 2. Each stored write has both a dot and a request id, and the request id names the writer's
+ *    replica. The writes of those replicas give the members' minting ids.
  */
 import { replicaOf, writerOf } from '../../../dynamo/core/identifiers.ts'
 import type { Dot } from '../../../dynamo/core/versions/dot.ts'
 import type { Peer } from '../../../store/api/peer.ts'
 import { allEntries, isCard, peopleOf } from '../cards/directory.ts'
 import type { KnownGroup } from '../records/host.ts'
-import { acrossLeaders, replicaEntries } from './replica-entries.ts'
+import { retryIfLeaderCloses, replicaEntries } from './replica-entries.ts'
 import { parsed } from '../../../dynamo/core/json-shapes.ts'
 
-/** Resolves to a test for the dots of those runs in which the replica has seen a member write. */
+/** Resolves to a predicate for dots. It knows only the runs of which this peer has a write. */
 export async function memberDotTest(peer: Peer, group: KnownGroup): Promise<(dot: Dot) => boolean> {
   const replicas = await memberReplicas(peer, group)
   const mintingIds = new Set<string>()
-  for (const { record } of (await acrossLeaders(() => replicaEntries(peer))).values())
+  const entries = await retryIfLeaderCloses(() => replicaEntries(peer))
+  for (const { record } of entries.values())
     for (const { request, dot } of record.siblings.flatMap(each => [each, ...each.superseded]))
       if (replicas.has(writerOf(request))) mintingIds.add(replicaOf(dot.actor))
   return ({ actor }) => mintingIds.has(replicaOf(actor))
 }
 
+/** Resolves to the ids of the replicas that have written the card of a member or an owner. */
 async function memberReplicas(peer: Peer, group: KnownGroup): Promise<ReadonlySet<string>> {
   const entries = await allEntries(peer)
   const { personOf } = peopleOf(group, entries)

@@ -1,7 +1,8 @@
 /**
- * Reads a group's entries from a peer's export, which unlike `get` has their versions, the writes in
- * the outbox, and the *graves* that remain of garbage-collected deletes. A grave has no key, so an
- * entry is named by its *place*, the key's position on the ring.
+ * Reads all that a peer stores of a group's entries, by parsing the peer's own export. Unlike
+ * `get`, the export has each value's version, the writes that are still in the outbox, and the
+ * *graves*: the small rows that remain of garbage-collected deletes. A grave has no key, so an
+ * entry is named by its *place*, the hash of its key.
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError } from '../../../dynamo/core/errors.ts'
@@ -24,8 +25,11 @@ export interface ReplicaEntry {
 /** An export is aborted whenever the leading tab closes, and many tabs may close in turn. */
 const exportAttemptsMax = 16
 
-/** Runs `work`, and runs it again if the peer that led has gone in the middle of it. */
-export async function acrossLeaders<Result>(work: () => Promise<Result>): Promise<Result> {
+/**
+ * Runs `work` again if it was aborted. In a browser, one tab *leads*: it runs the peer for all
+ * tabs. If that tab closes during an export, another takes over.
+ */
+export async function retryIfLeaderCloses<Result>(work: () => Promise<Result>): Promise<Result> {
   for (let attempt = 1; ; attempt++) {
     try {
       return await work()
@@ -36,7 +40,9 @@ export async function acrossLeaders<Result>(work: () => Promise<Result>): Promis
   }
 }
 
-/** Resolves to the wanted entries, by their places in hexadecimal. Call it in `acrossLeaders`. */
+/**
+ * Resolves to the wanted entries, by their places in hexadecimal. Call it in `retryIfLeaderCloses`.
+ */
 export async function replicaEntries(
   peer: Peer,
   isWanted: (place: string) => boolean = () => true
@@ -45,7 +51,7 @@ export async function replicaEntries(
   const add = (place: string, key: Uint8Array | undefined, record: StoredRecord): void => {
     if (!isWanted(place)) return
     const before = found.get(place)
-    // The last part of a large record has no values. The merge takes those from the earlier parts.
+    // The export may have a key more than once, as when a large record is split into parts.
     const merged = before ? mergeRecords(lengthened(before.record, record.context), record) : record
     found.set(place, { key: key ?? before?.key, record: withValuesOf(before?.record, merged) })
   }
@@ -56,6 +62,10 @@ export async function replicaEntries(
   return found
 }
 
+/**
+ * The last part of a split record lists its siblings without their values. This takes the values
+ * from the `earlier` parts.
+ */
 function withValuesOf(earlier: WholeRecord | undefined, record: StoredRecord): WholeRecord {
   if (isWhole(record)) return record
   const siblings = (earlier?.siblings ?? []).filter(({ request }) =>

@@ -1,11 +1,14 @@
 /**
- * Finds and keeps the edits of this device that its group never got. A removed person has them in
- * her storage. When that storage is deleted (`set-aside.ts`), they are *set aside* in the group's
- * record, until the group has them or she discards them.
+ * Finds and keeps the edits of this device that its group never got.
  *
- * A removed person cannot ask the group, so she goes by what the old mailbox had acknowledged
- * (`uploaded-entries.ts`). In doubt an edit is listed, and the owner's preview leaves out
- * what the group has (`accept-edits.ts`).
+ * Cy edits offline, and Ada removes her meanwhile. Cy's edits are then only in her peer's storage.
+ * She cannot ask the group what it has, so this file compares her storage with what her device
+ * knows to be uploaded (`uploaded-entries.ts`). In doubt it lists an edit, since an owner who
+ * accepts the edits skips those that the group has (`accept-edits.ts`).
+ *
+ * If Cy is invited again or becomes a viewer, her device starts with an empty storage. Before it
+ * deletes the old one, it *sets the edits aside*: it copies them into its record of the group. They
+ * stay there until the group has them, or she discards them.
  */
 import { fromHex, toBase64Url, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { writerOf } from '../../../dynamo/core/identifiers.ts'
@@ -24,13 +27,18 @@ import { PublicPeer } from '../../../store/peer/peer.ts'
 import { formerLinks } from '../../../store/support/link-change.ts'
 import { startsFrozen } from '../../../store/support/starts-frozen.ts'
 import { textOf } from '../../../store/support/text.ts'
-import { isIdleDelete, missingEdits, receiptList } from './accept-edits.ts'
+import {
+  isDeleteOfUnknownEntry,
+  missingEdits,
+  receiptList,
+  type MissingEdit
+} from './accept-edits.ts'
 import { directoryList } from '../cards/directory.ts'
 import { editIdOf, isReserved, type StoredEdit } from '../formats/edits-file.ts'
 import type { KnownGroup, PeopleHost } from '../records/host.ts'
 import { groupWithId, membershipOf } from '../records/membership.ts'
-import { receiptsIn } from './uploaded-entries.ts'
-import { acrossLeaders, replicaEntries, type ReplicaEntry } from './replica-entries.ts'
+import { uploadedEntriesIn } from './uploaded-entries.ts'
+import { replicaEntries, retryIfLeaderCloses, type ReplicaEntry } from './replica-entries.ts'
 import { hasUploaded } from '../rosters/link-cleanup.ts'
 
 export const hasSetAsideEdits = ({ setAsideEdits = [] }: KnownGroup): boolean =>
@@ -42,16 +50,19 @@ export async function unsentEditsOf(host: PeopleHost, id: string): Promise<reado
   return host.during(id, async peer => {
     const isRemoved = membershipOf(await groupWithId(host, id)).link.isRemoved === true
     if (!isRemoved) await dropArrivedEdits(host, id, peer)
-    const inStorage = isRemoved ? await acrossLeaders(() => editsIn(peer)) : []
+    const inStorage = isRemoved ? await retryIfLeaderCloses(() => editsIn(peer)) : []
     return withEdits(await groupWithId(host, id), inStorage).setAsideEdits ?? []
   })
 }
 
-/** Gives up the edits. Those in a removed person's storage are only no longer listed. */
+/**
+ * Gives up the edits. A removed person's storage still has them afterwards, so their ids are stored
+ * in order to keep them off the list.
+ */
 export async function discardEdits(host: PeopleHost, id: string): Promise<void> {
   const ids = (await unsentEditsOf(host, id)).map(editIdOf)
   if (ids.length === 0) return
-  await change(host, id, group => ({
+  await updateRecord(host, id, group => ({
     ...withoutEdits(group, new Set(ids)),
     ...(membershipOf(group).link.isRemoved && {
       discardedEdits: [...(group.discardedEdits ?? []), ...ids]
@@ -71,18 +82,20 @@ export async function dropArrivedEditsWhenSynced(
 
 async function dropArrivedEdits(host: PeopleHost, id: string, peer: Peer): Promise<void> {
   const { setAsideEdits = [] } = await groupWithId(host, id)
+  // Cy may have created an entry and deleted it again. No owner is shown that delete, so it counts
+  // as arrived. But before the first sync, every entry is unknown to the replica.
+  const hasSynced = peer.group({ progress: true }).snapshot().firstSync === 'complete'
+  const isPointless = (edit: MissingEdit): boolean => hasSynced && isDeleteOfUnknownEntry(edit)
   const arrived = new Set(setAsideEdits.map(editIdOf))
-  // No owner is shown an idle delete, so it would stay listed for good. Before the first sync, though,
-  // the replica lacks every entry.
-  const hasGroup = peer.group({ progress: true }).snapshot().firstSync === 'complete'
   for (const missing of await missingEdits(peer, setAsideEdits))
-    if (!hasGroup || !isIdleDelete(missing)) arrived.delete(missing.id)
-  if (arrived.size > 0) await change(host, id, group => withoutEdits(group, arrived))
+    if (!isPointless(missing)) arrived.delete(missing.id)
+  if (arrived.size > 0) await updateRecord(host, id, group => withoutEdits(group, arrived))
 }
 
 /**
- * Freezes a storage that `movedAside` has marked, stores its unsent edits in the group's record, and
- * only then deletes it. After a crash the steps are repeated, and add no edit twice.
+ * Sets the edits of an old storage aside. It freezes the storage against further writes, copies its
+ * unsent edits into the group's record, and only then deletes it. After a crash the steps are
+ * repeated, and add no edit twice. `open` starts a peer on that storage.
  */
 export async function setStorageAside(
   host: PeopleHost,
@@ -96,14 +109,15 @@ export async function setStorageAside(
   }
   const old = await open(links[0] ?? storage, storage, options as Partial<PeerOptions>)
   try {
-    // The old mailbox of a person who comes back may be a thief's, or one that an owner has given up
-    // by force. So she keeps all her edits, until she sees them in the group.
-    const trustsReceipts = isReadOnly((await groupWithId(host, id)).invite)
-    const edits = await acrossLeaders(async () => {
+    // A member who becomes a viewer can rely on her uploads. A person who comes back cannot: her
+    // old mailbox may be a thief's, or one that an owner has skipped by `force`. So she keeps all
+    // her edits, until she sees them in the group.
+    const trustsUploads = isReadOnly((await groupWithId(host, id)).invite)
+    const edits = await retryIfLeaderCloses(async () => {
       await PublicPeer.internalsOf(old).engineLink.call('freeze', {})
-      return editsIn(old, trustsReceipts)
+      return editsIn(old, trustsUploads)
     })
-    await change(host, id, group => withEdits(group, edits))
+    await updateRecord(host, id, group => withEdits(group, edits))
     await old.forget({ force: true, timeoutMs: 0 })
   } catch (error) {
     // Another tab may have finished first.
@@ -113,10 +127,13 @@ export async function setStorageAside(
   }
 }
 
-/** Lists the current values and deletes of this device that are in no settled segment. */
-async function editsIn(peer: Peer, trustsReceipts = true): Promise<readonly StoredEdit[]> {
+/**
+ * Lists this device's current values and deletes, except those that are sure to have reached the
+ * group. Without `trustsUploads`, it lists all of them.
+ */
+async function editsIn(peer: Peer, trustsUploads = true): Promise<readonly StoredEdit[]> {
   const rows = await PublicPeer.internalsOf(peer).engineLink.call('mailboxRows', {})
-  const receipts = receiptsIn(trustsReceipts ? rows : undefined)
+  const uploaded = uploadedEntriesIn(trustsUploads ? rows : undefined)
   const entries = await replicaEntries(peer)
   const otherWriters = otherWritersIn(entries.values(), peer.peerId)
   otherWriters.delete(peer.replicaId)
@@ -125,25 +142,27 @@ async function editsIn(peer: Peer, trustsReceipts = true): Promise<readonly Stor
       ({ request }) => !otherWriters.has(writerOf(request))
     )
     if (own.length === 0 || (key !== undefined && isReserved(key))) return []
-    const receipt = toMapKey(fromHex(place) as Uint8Array) + toMapKey(recordHashBytes(record))
-    const isSettled = receipts.isSettled.get(receipt)
+    const version = toMapKey(fromHex(place) as Uint8Array) + toMapKey(recordHashBytes(record))
+    const isSettled = uploaded.isSettled.get(version)
     if (isSettled === true) return []
-    const mayHaveArrived = isSettled === false || !receipts.isKnown
+    const mayHaveArrived = isSettled === false || !uploaded.isKnown
     const shared = { place, key: key && toBase64Url(key), mayHaveArrived }
     return own.map(sibling => ({ ...shared, ...fieldsOf(sibling) }))
   })
 }
 
 /**
- * Returns the replica ids of the other devices, each of which has written its own card. Any other
- * writer may be this device, since a storage gets a new replica id when it is restored. An edit that
- * an owner has accepted has a writer of its own, which it shares with its receipt.
+ * Returns the replica ids of all writers that are not this device. The device cannot list its own
+ * ids, because a storage gets a new replica id when it is restored. But every other device has
+ * written a *card*, its entry in the group's list of people. And an edit that an owner has accepted
+ * has the same writer id as its receipt.
  */
 function otherWritersIn(entries: Iterable<ReplicaEntry>, ownDevice: string): Set<string> {
   const writers = new Set<string>()
   for (const { key, record } of entries) {
     const [list, item] = (key && partsOf(key)) ?? []
     if (list === undefined || item === undefined) continue
+    // A card's item is `LINK DEVICE PERSON`.
     const [, device = ownDevice] = textOf(item)?.split(' ') ?? []
     const isOthersCard = textOf(list) === directoryList && device !== ownDevice
     if (!isOthersCard && textOf(list) !== receiptList) continue
@@ -181,7 +200,7 @@ function withoutEdits(group: KnownGroup, ids: ReadonlySet<string>): KnownGroup {
 }
 
 /** Unlike `updateGroup`, this also changes a group that has moved to another link meanwhile. */
-async function change(
+async function updateRecord(
   host: PeopleHost,
   id: string,
   changed: (group: KnownGroup) => KnownGroup

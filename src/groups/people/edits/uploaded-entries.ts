@@ -1,30 +1,40 @@
 /**
- * Tells a removed person which of her entries the old mailbox had, from the rows that her device
- * has stored about it (`../../../store/mailbox/member/known-mailbox.ts`). The mailbox itself is erased by then.
+ * Tells which of a removed person's entries have reached the group. The group's old *mailbox*, its
+ * log of encrypted *segments* at a relay, is erased by then. So this reads what her device has
+ * stored about that mailbox: a checkpoint with the segments' names, and a manifest of each
+ * segment's entries (`store/mailbox/member/known-mailbox.ts`).
  *
- * The owner fetches the mailbox, and then announces the new link. An upload between those two steps
- * is acknowledged, and yet never reaches the group. So a segment is *settled* only if the link was
- * still the newest some minutes after the segment was written.
+ * An acknowledged upload is not enough. To remove Cy, Ada downloads the mailbox, and then announces
+ * a new link. If Cy uploads between those two steps, the relay acknowledges an edit that the group
+ * never gets. So a segment is *settled* only if the link was still the newest some minutes after
+ * the segment was written.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { checkpointRow, settledSuffix } from '../../../store/mailbox/member/checkpoint.ts'
 import { decodeManifest } from '../../../store/mailbox/member/manifest.ts'
 
-export interface Receipts {
+export interface UploadedEntries {
   /** False if the device knows no mailbox's contents, as after it has seen the erase. */
   readonly isKnown: boolean
-  /** For each entry that a mailbox had, by its place and hash: true if its segment is settled. */
+  /**
+   * Has each entry that a mailbox had, by the hash of its key followed by the hash of its record.
+   * The value is true if a settled segment had the entry.
+   */
   readonly isSettled: ReadonlyMap<string, boolean>
 }
 
-export function receiptsIn(rows: ReadonlyMap<string, Uint8Array> = new Map()): Receipts {
+export function uploadedEntriesIn(
+  rows: ReadonlyMap<string, Uint8Array> = new Map()
+): UploadedEntries {
   const isSettled = new Map<string, boolean>()
   let isKnown = false
   for (const [mailbox, row] of rows) {
-    // The rows of manifests and of the settled segment have a suffix after the mailbox's name.
-    const checkpoint = /^[\da-f]+$/.test(mailbox) ? checkpointRow.decode(row) : undefined
+    // A checkpoint's row is named after its mailbox. The names of all other rows have a suffix.
+    const isCheckpoint = /^[\da-f]+$/.test(mailbox)
+    const checkpoint = isCheckpoint ? checkpointRow.decode(row) : undefined
     if (checkpoint?.summary?.isErased !== false) continue
     isKnown = true
+    // This is the newest settled segment. Names sort in the order in which segments were written.
     const settledName = toMapKey(rows.get(mailbox + settledSuffix) ?? new Uint8Array(0))
     for (const name of checkpoint.names) {
       const manifest = rows.get(`${mailbox}/${name}`)

@@ -1,7 +1,9 @@
 /**
- * The format in which a person keeps her unsent edits, and hands them to an owner: JSON with one
- * `StoredEdit` for each write. The file has no causal context, so it cannot claim to have seen a
- * later value. Everything in it is untrusted.
+ * The file in which a removed person saves her unsent edits, and hands them to an owner
+ * (`../edits/accept-edits.ts`). It is JSON with one `StoredEdit` for each write.
+ *
+ * Everything in the file is untrusted. So an edit has no vector clock, by which it could claim to
+ * supersede values that its writer has never seen. It only lists the writes that it has replaced.
  */
 import { fromBase64Url, fromHex, toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../../dynamo/core/bytes/hash.ts'
@@ -29,12 +31,15 @@ export interface StoredEdit {
   readonly key?: string | undefined
   /** The value, in base64url. A delete has none. */
   readonly value?: string | undefined
+  /** Names the original write in the key's vector clock. */
   readonly dot: string
+  /** The request id of the original write. */
   readonly request: string
   /** The request ids of the writes that this write has replaced. */
   readonly superseded: readonly string[]
   readonly wallTimeMs: number
   readonly expiresAtMs?: number | undefined
+  /** True if the device cannot tell whether the group has got this edit. */
   readonly mayHaveArrived: boolean
 }
 
@@ -98,6 +103,7 @@ export function encodeEdits(invite: Invite, edits: readonly StoredEdit[]): Blob 
   return new Blob([JSON.stringify(file)], { type: 'application/json' })
 }
 
+/** Validates a file for the group of `invite`, and resolves to its edits without duplicates. */
 export async function decodeEdits(invite: Invite, blob: Blob): Promise<readonly StoredEdit[]> {
   const text = blob.size <= fileBytesMax ? await blob.text() : undefined
   const file = parsed(text, isEditsFile)
@@ -107,6 +113,7 @@ export async function decodeEdits(invite: Invite, blob: Blob): Promise<readonly 
   return [...new Map(file.edits.map(edit => [editIdOf(edit), edit])).values()]
 }
 
+/** True if the key hashes to the edit's `place`, and is an app's key. Only a delete may lack it. */
 function hasValidKey({ key, place, value }: StoredEdit): boolean {
   const bytes = bytesOf(key)
   if (bytes === undefined) return value === undefined && fromHex(place) !== undefined

@@ -1,8 +1,13 @@
 /**
- * The invitations that a *roster* of format 2 lists (`roster.ts`). The roster tells every member who
- * is expected, and gives every owner the secrets with which she looks after an invitation. An
- * invitation that has ended stays listed as a tombstone until it would have expired, so that a relay
- * which is restored from a backup does not open it again.
+ * Reads and writes the invitations in a *roster*, the owners' signed list of a group's people
+ * (`roster.ts`). An invitation is a link that admits one person.
+ *
+ * When Ada invites Cy, the roster gets an entry. It shows every member that Cy is expected. It also
+ * has the invitation's secrets, encrypted for the owners, so that Ben, a second owner, can admit Cy
+ * or withdraw the invitation while Ada is away.
+ *
+ * An invitation that has ended stays listed as a tombstone until it would have expired. If a relay
+ * is restored from a backup in which it was still open, an owner then ends it there again.
  */
 import type { Invite } from '../../../store/api/invite.ts'
 import type { Invitation } from '../../api/people.ts'
@@ -12,19 +17,27 @@ import type { InvitationEntry, Roster } from './roster.ts'
 
 export const openInvitationsMax = 100
 
-/** An invitation as an owner knows it. No owner keeps its link, so no owner can claim it. */
+/**
+ * An invitation with its fields decrypted, as an owner sees it. The link that the guest was sent is
+ * not among them, so an owner cannot claim the invitation by these.
+ */
 export interface OwnedInvitation extends Omit<InvitationEntry, 'hiddenName' | 'hiddenSecrets'> {
   readonly name: string
-  /** The secret from which the keys of the invitation's register derive. */
+  /**
+   * The secret that opens the invitation's *register*, its compare-and-swap document at a relay.
+   */
   readonly access: string
-  /** The secret that an offer hands out, and that a claim must know (`invitation-register.ts`). */
+  /** Authenticates what is written into that register (`../invitations/invitation-register.ts`). */
   readonly token: string
 }
 
 /** Locates an invitation's register, and opens it. */
 export type InvitationAddress = Pick<OwnedInvitation, 'access' | 'relay'>
 
-/** What a guest writes into an invitation's register, and her device stores. */
+/**
+ * What a guest writes into the invitation's register in order to use it up. Her device keeps a
+ * copy.
+ */
 export interface Claim {
   readonly format: 1
   readonly state: 'claimed'
@@ -34,7 +47,7 @@ export interface Claim {
   readonly proof: string
 }
 
-export function entriesIn(roster: Roster | undefined): readonly InvitationEntry[] {
+export function invitationEntriesIn(roster: Roster | undefined): readonly InvitationEntry[] {
   return roster?.format === 2 ? roster.invitations : []
 }
 
@@ -43,33 +56,34 @@ export function isOpen({ ending }: Pick<InvitationEntry, 'ending'>): boolean {
 }
 
 export function isOpenIn(roster: Roster | undefined, id: string | undefined): boolean {
-  return entriesIn(roster).some(entry => entry.id === id && isOpen(entry))
+  return invitationEntriesIn(roster).some(entry => entry.id === id && isOpen(entry))
 }
 
 /** Returns the field `invitations` of a group's people. `invite` is the roster's link. */
 export function shownInvitations(roster: Roster, invite: Invite): readonly Invitation[] {
   const key = namesKeyOf(invite)
-  return entriesIn(roster)
+  return invitationEntriesIn(roster)
     .filter(isOpen)
     .map(({ id, hiddenName, role, expiresAtMs }) => {
       return { id, name: reveal(key, hiddenName) ?? '', role, expiresAtMs }
     })
 }
 
+/** Decrypts the roster's invitations. An entry that `ownersKey` cannot open is left out. */
 export function ownedInvitations(
   roster: Roster | undefined,
   invite: Invite,
   ownersKey: KeyPair | undefined
 ): readonly OwnedInvitation[] {
   if (ownersKey === undefined) return []
-  return entriesIn(roster).flatMap(({ hiddenName, hiddenSecrets, ...entry }) => {
+  return invitationEntriesIn(roster).flatMap(({ hiddenName, hiddenSecrets, ...entry }) => {
     const [access, token] = reveal(secretsKeyOf(ownersKey), hiddenSecrets)?.split(' ') ?? []
     if (!isKey(access) || !isKey(token)) return []
     return { ...entry, name: reveal(namesKeyOf(invite), hiddenName) ?? '', access, token }
   })
 }
 
-/** Returns the entry for the roster that announces `invite`, and that names `ownersKey`. */
+/** Encrypts an invitation for the roster that announces `invite`, and that names `ownersKey`. */
 export function entryOf(
   { name, access, token, ...entry }: OwnedInvitation,
   invite: Invite,

@@ -1,10 +1,11 @@
 /**
- * An *amendment* is a further roster of format 2 for the same link (`roster.ts`). It adds an
- * invitation, ends one, or lists a guest who has come, and so moves nobody. It lies in the same
- * register as a change of the link, so one compare-and-swap orders the two.
+ * Merges the rosters of one invite link. A *roster* is the owners' signed list of a group's people
+ * and invitations, and usually announces a new link (`roster.ts`).
  *
- * The rosters of one link only grow. They therefore merge like a CRDT, also where a relay was restored
- * from a backup between two amendments.
+ * Inviting Cy should not move the whole group to a new link. So Ada signs an *amendment*: a further
+ * roster of format 2 for the same link. An amendment only adds people, adds invitations, or ends
+ * invitations. So the rosters of one link merge by union, like a grow-only set. If a relay loses
+ * Ada's amendment, and Ben then writes another, a device that has seen both keeps both.
  */
 import type { InvitationEntry, Roster, RosterTwo } from './roster.ts'
 

@@ -1,10 +1,16 @@
 /**
- * A *roster* announces a group's new link. It holds that link once for each person who stays,
- * *sealed* (encrypted) for her public key. A roster names all links that it replaces, so rosters
- * are ordered like commits in git: one roster descends from another, or the two have forked.
+ * Defines the *roster*, and reads and makes its fields.
  *
- * In format 1, the group's one owner signs the rosters with her own key. Format 2 gives each person
- * a role, and its owners share a key that is no person's id, the *owners' key* (`roster-plan.ts`).
+ * Whoever has a group's invite *link* can read and write the group. So to remove Cy, Ada, the
+ * owner, rotates the link. She announces the new link in a roster, a signed document at the relays,
+ * which holds that link once for each person who stays, *sealed* (encrypted) for that person's
+ * public key. Ben unseals his copy and moves on. Cy finds none.
+ *
+ * A roster names all links that it replaces, so rosters are ordered like commits in git: one roster
+ * descends from another, or the two have forked.
+ *
+ * In format 1, the group's one owner signs with her own key. Format 2 gives each person a role, and
+ * its owners sign with a shared key, the *owners' key* (`../rosters/roster-plan.ts`).
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { hmacSha256 } from '../../../dynamo/core/bytes/hmac.ts'
@@ -64,6 +70,7 @@ export interface RosterOne {
   readonly people: readonly { readonly id: string; readonly sealed: string }[]
 }
 
+/** A person as a roster lists her, with her name decrypted. */
 export interface ListedPerson {
   readonly id: string
   readonly role: Role
@@ -84,7 +91,7 @@ export interface RosterTwo extends Omit<RosterOne, 'format' | 'people'> {
 }
 
 export interface PersonEntry extends Omit<ListedPerson, 'name'> {
-  /** Her name, encrypted for those who have the link (`hidden-text.ts`). */
+  /** Her name, encrypted for those who have the link (`../keys/hidden-text.ts`). */
   readonly hiddenName?: string | undefined
   /** The new link, sealed for this person. A viewer gets its read-only form. */
   readonly sealed: string
@@ -92,6 +99,7 @@ export interface PersonEntry extends Omit<ListedPerson, 'name'> {
   readonly sealedKey?: string | undefined
 }
 
+/** How an invitation has ended. */
 export type Ending = 'used' | 'withdrawn' | 'expired'
 
 /** An invitation for one person (`invitation-list.ts`). */
@@ -169,9 +177,10 @@ export const isRoster = (value: unknown): value is Roster =>
   isRosterOne(value) || isRosterTwo(value)
 
 /**
- * Returns the id by which rosters and *cards* (the records that say whose device a peer is) name a
- * link. A link and its read-only form have the same id. The id differs from the hash in an invite's
- * `replaces`, because a removed person could use that hash to forge a successor of the new link.
+ * Returns the public id of a link, which does not give its secret away. A link and its read-only
+ * form have the same id. The id differs from the hash in an invite's `replaces`: a removed person
+ * reads this id in the roster, and with that hash she could forge a link that claims to replace the
+ * new one.
  */
 export function linkIdOf({ secret, cluster }: Invite): string {
   const hash = hmacSha256(readKeyOf(secret, cluster), utf8('dynamesh roster link 1'))

@@ -1,22 +1,30 @@
 /**
- * The guest's side of an invitation. Her device opens the *offer* in the invitation's register, and
- * replaces it by a *claim* with her own public key (`invitation-register.ts`). It takes three steps:
+ * The guest's side of an invitation, which is a link that admits one person.
+ *
+ * Ada has invited Ben. The invitation is a compare-and-swap *register* at a relay
+ * (`invitation-register.ts`), in which Ada has left an *offer* with the group's own invite link.
+ * Ben's device reads the offer, and replaces it by a *claim* with his public key. Then nobody else
+ * can use the invitation. It takes three steps:
  *
  * 1. Store the claim, its key and the offered link on the device, as a *pending claim*.
  * 2. Write the claim by a compare-and-swap. The link is used only if the register has this claim.
  * 3. Add the group to the device, and delete the pending claim.
  *
  * After a crash, the next start or the next opening of the link goes on from the pending claim. So
- * nobody is left with a used invitation and no group.
+ * Ben is never left with a used invitation and no group. His device may know the group already, for
+ * example because he was removed from it: `offered-link.ts` finds that out.
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
-import type { Invite } from '../../../store/api/invite.ts'
 import { isReadOnly } from '../../../store/peer/derived-invites.ts'
 import { usesLink } from '../../../store/peer/left-links.ts'
 import type { KnownGroup, PendingClaim, PeopleHost } from '../records/host.ts'
 import type { InvitationFields } from './invitation-link.ts'
-import { entriesIn, isOpenIn, type InvitationAddress } from '../formats/invitation-list.ts'
+import {
+  invitationEntriesIn,
+  isOpenIn,
+  type InvitationAddress
+} from '../formats/invitation-list.ts'
 import {
   claimOf,
   InvitationRegister,
@@ -27,7 +35,6 @@ import {
 } from './invitation-register.ts'
 import {
   groupWithId,
-  hasLeft,
   membershipOf,
   movedTo,
   ownIdIn,
@@ -38,11 +45,10 @@ import {
 } from '../records/membership.ts'
 import { newKeyPair, type KeyPair } from '../keys/person-key.ts'
 import { attemptsMax, busyError } from '../formats/register.ts'
-import { newestRoster } from '../rosters/roster-chain.ts'
-import { checkRoster } from '../rosters/roster-sync.ts'
-import { linkIdOf, rankIn, roleRanks, type Ending } from '../formats/roster.ts'
+import { rankIn, roleRanks, type Ending } from '../formats/roster.ts'
 import { movedAside } from '../records/set-aside.ts'
 import { isSameJson } from '../../../dynamo/core/json-shapes.ts'
+import { standingOf, type Standing } from './offered-link.ts'
 
 const pendingClaimsMax = 16
 const groupsMax = 1000
@@ -62,13 +68,18 @@ export async function acceptInvitation(
     if (found?.state !== 'open') return finishOrRefuse(host, guest.id, found)
     const terms = termsOf(found, guest)
     if (terms === undefined) throw endedError('withdrawn')
-    const known = await placeOf(host, terms.invite)
-    if (known.kind === 'present' && isForAnother(known.group, guest.id, terms))
-      return known.group.id
-    if (known.kind === 'outdated') throw notReadyError()
+    const standing = await standingOf(host, terms.invite)
+    if (standing.kind === 'present' && isForAnother(standing.group, guest.id, terms))
+      return standing.group.id
+    if (standing.kind === 'outdated') throw notReadyError()
     if (host.environment.wallMs() >= terms.expiresAtMs) throw endedError('expired')
-    const key = known.kind === 'present' ? ownKeyIn(known.group) : undefined
-    const confirmed = known.kind === 'removed' && { invite: known.invite, replaces: known.replaces }
+    // A person who is in the group claims with her present key, and anybody else with a new one.
+    const key = standing.kind === 'present' ? ownKeyIn(standing.group) : undefined
+    // A removed person takes the link as the group's signed rosters describe it.
+    const confirmed = standing.kind === 'removed' && {
+      invite: standing.invite,
+      replaces: standing.replaces
+    }
     const pending = await storePending(
       host,
       guest,
@@ -91,8 +102,9 @@ export async function resumeClaims(host: PeopleHost): Promise<void> {
 }
 
 /**
- * Puts this person's claim back if a relay has lost it before an owner saw it. Call it only while the
- * group's link is current, so that a removed person's page asks for nothing.
+ * Writes this guest's claim again if the relay has lost it, and the group's roster still lists the
+ * invitation as open. Call it only while the group's link is current, so that a removed person's
+ * page makes no request.
  */
 export async function keepClaim(host: PeopleHost, id: string): Promise<void> {
   const group = await groupWithId(host, id)
@@ -109,7 +121,10 @@ function hasJoinedBy(group: KnownGroup, invitationId: string): boolean {
   return invitation?.id === invitationId && (link.isRemoved !== true || link.isAwaited === true)
 }
 
-/** Handles a register without an offer. Its claim may be one of this person's. */
+/**
+ * Handles a register that has no offer. Resolves to the group's id if the claim there is this
+ * person's own, from before a crash or from another of her devices. Otherwise it throws.
+ */
 async function finishOrRefuse(
   host: PeopleHost,
   invitationId: string,
@@ -129,87 +144,15 @@ async function finishOrRefuse(
 }
 
 /**
- * Says how an offered link relates to the groups of this device.
- *
- * - `present`: the person is in that group already.
- * - `removed`: she was removed, and the group's rosters confirm that `invite` is its current link.
- * - `outdated`: she was removed, and an owner has yet to renew the offer.
- * - `new`: no group is known to be that of the link.
- */
-type Place =
-  | {
-      readonly kind: 'present' | 'removed'
-      readonly group: KnownGroup
-      readonly invite: Invite
-      readonly replaces?: readonly string[]
-    }
-  | { readonly kind: 'outdated' | 'new' }
-
-async function placeOf(
-  host: PeopleHost,
-  offered: Invite,
-  confirmed?: readonly string[]
-): Promise<Place> {
-  const link = linkIdOf(offered)
-  const originOf = ({ firstCluster, cluster }: Invite): string => firstCluster ?? cluster
-  const related = (await host.groups.read()).filter(
-    group => originOf(group.invite) === originOf(offered) || usesLink(group, offered)
-  )
-  for (const { id } of related) {
-    const { group, reader } = await relatedGroup(host, id, offered)
-    const isAtLink = linkIdOf(group.invite) === link
-    const hasHadLink = isAtLink || hasLeft(group, offered) || usesLink(group, offered)
-    // Anybody who has had a link can make an invitation, so only its secret is taken on trust. The
-    // owner and the relays are those that the device knows already, or that a roster names.
-    const { secret, cluster } = offered
-    if (!membershipOf(group).link.isRemoved) {
-      if (!hasHadLink) continue
-      const gainsWriting = isAtLink && isReadOnly(group.invite)
-      const invite = gainsWriting ? { ...group.invite, secret, cluster } : group.invite
-      return { kind: 'present', group, invite }
-    }
-    const { roster } = (await newestRoster(reader, group)) ?? {}
-    const isReplaced = roster?.replaces.includes(link) === true
-    // The link has changed since her claim. She waits at the claimed link, as any guest does.
-    if (isReplaced && confirmed && !hasHadLink)
-      return { kind: 'removed', group, invite: offered, replaces: confirmed }
-    if (hasHadLink || isReplaced) return { kind: 'outdated' }
-    if (roster?.link !== link) continue
-    const invite = { ...offered, roster: roster.owner, relays: roster.relays }
-    return { kind: 'removed', group, invite, replaces: roster.replaces }
-  }
-  return { kind: 'new' }
-}
-
-/**
- * Brings a group's record up to date, and says through which host its later rosters can be read.
- *
- * The group may have left the relays that this device knows, which may be off by now. Then the rosters
- * are read at the offered relays. Anybody can name those, so the record does not follow them.
- */
-async function relatedGroup(
-  host: PeopleHost,
-  id: string,
-  offered: Invite
-): Promise<{ readonly group: KnownGroup; readonly reader: PeopleHost }> {
-  try {
-    return { group: (await checkRoster(host, id)).group, reader: host }
-  } catch (error) {
-    const group = await groupWithId(host, id)
-    const knownRelays = host.relays ?? group.invite.relays
-    const offeredRelays = host.relays ?? offered.relays
-    if (offeredRelays.some(relay => knownRelays.includes(relay))) throw error
-    return { group, reader: { ...host, relays: offeredRelays } }
-  }
-}
-
-/**
- * True if a person of the group must not use this invitation up: she has made it herself and tries its
- * link, or it would lower her role. Anybody else claims it, or she could use it after her removal.
+ * True if a person who is in the group already must leave the invitation unclaimed: Ada tries the
+ * link that she has made for Ben, or it offers a lower role than she has. Any other member claims
+ * it, or she could keep it and come back by it after her removal.
  */
 function isForAnother(group: KnownGroup, invitationId: string, { role }: Terms): boolean {
   const [roster, self] = [rosterOf(group), ownIdIn(group) ?? '']
-  if (entriesIn(roster).some(({ id, inviter }) => id === invitationId && inviter === self))
+  if (
+    invitationEntriesIn(roster).some(({ id, inviter }) => id === invitationId && inviter === self)
+  )
     return true
   const byLink = roleRanks[isReadOnly(group.invite) ? 'viewer' : 'member']
   return Math.max(byLink, rankIn(roster, self)) > roleRanks[role]
@@ -219,7 +162,10 @@ function ownKeyIn(group: KnownGroup): KeyPair | undefined {
   return membershipOf(group).keys.find(({ id }) => id === ownIdIn(group))
 }
 
-/** Two tabs that open one link share one key, so whichever wins has claimed it for both. */
+/**
+ * Step 1. Two tabs that open one invitation share one pending claim and its key, so whichever tab
+ * wins the compare-and-swap has won it for both.
+ */
 async function storePending(
   host: PeopleHost,
   guest: KeyPair,
@@ -248,20 +194,21 @@ async function storePending(
   return claims[0] as PendingClaim
 }
 
+/** Step 3. It is idempotent, and resolves to the group's id on this device. */
 async function addGroup(host: PeopleHost, pending: PendingClaim): Promise<string> {
   const { key, invite, name, replaces, ...invitation } = pending
-  const place = await placeOf(host, invite, replaces)
+  const standing = await standingOf(host, invite, replaces)
   const isJoined = (group: KnownGroup): boolean =>
     membershipOf(group).invitation?.id === invitation.id
   const asGuest = (group: KnownGroup): KnownGroup =>
     withMembership(withKeys(group, [key]), { invitation })
   const groups = await host.groups.update(known => {
-    // Another tab may have added the group, or have moved it, since `placeOf` looked.
+    // Another tab may have added the group, or have moved it, since `standingOf` looked.
     if (known.some(isJoined)) return known
-    const isPlaced = (group: KnownGroup): boolean =>
-      'group' in place ? group.id === place.group.id : usesLink(group, invite)
-    const latest = known.find(isPlaced)
-    if (latest !== undefined) return withGroup(known, asGuest(atPlace(latest, place)))
+    const isSameGroup = (group: KnownGroup): boolean =>
+      'group' in standing ? group.id === standing.group.id : usesLink(group, invite)
+    const latest = known.find(isSameGroup)
+    if (latest !== undefined) return withGroup(known, asGuest(atOfferedLink(latest, standing)))
     const id = toHex(host.environment.randomBytes(8))
     return [...known, asGuest({ id, name: '', invite, movingFrom: [] })]
   })
@@ -272,14 +219,17 @@ async function addGroup(host: PeopleHost, pending: PendingClaim): Promise<string
   return (groups.find(isJoined) as KnownGroup).id
 }
 
-/** Moves a known group to the offered link. A removed person's unsent edits do not come along. */
-function atPlace(group: KnownGroup, place: Place): KnownGroup {
-  if (!('group' in place)) return group
+/**
+ * Moves a known group to the offered link, unless another tab has moved it meanwhile. A removed
+ * person's unsent edits are set aside, so that they do not reach the group unasked.
+ */
+function atOfferedLink(group: KnownGroup, standing: Standing): KnownGroup {
+  if (!('group' in standing)) return group
   const { cluster } = group.invite
-  if (cluster !== place.group.invite.cluster || cluster === place.invite.cluster) return group
-  return place.kind === 'removed'
-    ? movedAside(group, place.invite, place.replaces)
-    : movedTo(group, place.invite)
+  if (cluster !== standing.group.invite.cluster || cluster === standing.invite.cluster) return group
+  return standing.kind === 'removed'
+    ? movedAside(group, standing.invite, standing.replaces)
+    : movedTo(group, standing.invite)
 }
 
 async function dropPending(host: PeopleHost, invitationId: string): Promise<void> {

@@ -1,6 +1,7 @@
 /**
- * Writes and reads the link of an invitation. Its form is `#invitation=SECRET&relay=URL&check=SUM`,
- * and it has nothing of the group's own link.
+ * Writes and reads the link of an *invitation*, which admits one person to a group. Its form is
+ * `#invitation=SECRET&relay=URL&check=SUM`. It does not contain the group's own link: the secret
+ * opens a document at the relay, which hands that link out once (`invitation-register.ts`).
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../../dynamo/core/bytes/hash.ts'

@@ -1,16 +1,21 @@
 /**
- * Each invitation is a compare-and-swap *register* at one relay (`register.ts`). The register has an
- * *offer* with the group's link, until the guest replaces that by her *claim*, or an owner by an
- * *ending*. So of two devices that race, and of a guest and an owner who withdraws, exactly one wins.
+ * Makes an invitation usable only once. Each invitation is a *register*, a compare-and-swap
+ * document at one relay (`../formats/register.ts`).
  *
- * | secret      | who has it                         | what it is for                         |
- * | ----------- | ---------------------------------- | -------------------------------------- |
- * | guest's key | whoever has the invitation's link  | opens an offer, and signs a claim      |
- * | access      | those, and the owners              | reads and writes the register          |
- * | token       | the owners, and who opens an offer | authenticates an offer and a claim     |
+ * When Ada invites Ben, she writes an *offer* there: the group's link, encrypted for the
+ * invitation's key. Ben replaces the offer by a *claim* with his public key, or an owner replaces
+ * it by an *ending*, such as "withdrawn". If two devices open the invitation at once, or Ben claims
+ * it while Ada withdraws it, exactly one of them wins.
  *
- * A former owner lacks the guest's key. Somebody who gets the link after it was used lacks the token.
- * So neither can make a claim, and the latter cannot make an offer that an owner would renew.
+ * | secret      | who has it                             | what it is for                     |
+ * | ----------- | -------------------------------------- | ---------------------------------- |
+ * | guest's key | whoever has the invitation's link      | opens an offer, and signs a claim  |
+ * | access      | those people, and the owners           | reads and writes the register      |
+ * | token       | the owners, and whoever opens an offer | authenticates an offer and a claim |
+ *
+ * A claim needs both the guest's key and the token. A former owner, who knows the token, lacks the
+ * key. Eve, who finds Ben's link after he has used it, lacks the token. She can overwrite the
+ * register, but owners accept neither her claim nor her offer.
  */
 import { ed25519 } from '@noble/curves/ed25519.js'
 import { fromHex, toHex } from '../../../dynamo/core/bytes/bytes.ts'
@@ -114,6 +119,8 @@ export class InvitationRegister {
     const signingKey = deriveKey(access, label, 'sign')
     const { id } = keyPairOf(signingKey)
     const keys = { id, signingKey, readKey: deriveKey(access, label, 'read') }
+    // If the app has the option `relays`, and that lacks the invitation's relay, its first relay
+    // stands in.
     const [firstOfApp = relay] = host.relays ?? []
     const port = host.mailbox(host.relays?.includes(relay) ? relay : firstOfApp, id)
     this.#host = host
@@ -127,8 +134,8 @@ export class InvitationRegister {
   }
 
   /**
-   * Works like `read`, and gives names but no document for an unknown shape. Whoever has the link can
-   * write nonsense, which must not keep an owner from changing the group.
+   * Works like `read`, but takes a document of an unknown shape as no document. Whoever has the
+   * invitation's link can write nonsense, which must not keep an owner from changing the group.
    */
   readLeniently(): Promise<Reading<InvitationState>> {
     return this.read().catch(async (error: unknown) => {
@@ -143,7 +150,7 @@ export class InvitationRegister {
   }
 }
 
-/** Returns an offer of the form of `current` that the invitation's role may have. */
+/** Returns an offer of the group's `current` link. A viewer is offered its read-only form. */
 export function offerOf(invitation: OwnedInvitation, current: Invite, random: Randomness): Offer {
   const { id, name, role, expiresAtMs, token } = invitation
   const terms: Terms = { invite: linkFor(role, current), name, role, expiresAtMs, token }
@@ -156,6 +163,7 @@ function linkFor(role: Role, current: Invite): Invite {
   return role === 'viewer' ? readOnlyInvite(current) : current
 }
 
+/** Decrypts an offer. Returns `undefined` if it is not for this guest's key, or is malformed. */
 export function termsOf({ link, sealed }: Offer, guest: KeyPair): Terms | undefined {
   const terms = parsed(unseal(guest, sealed, `invitation ${link}`), isTerms)
   return terms && { ...terms, invite: checkedInvite('An offer', terms.invite) }
@@ -190,6 +198,7 @@ export function claimantOf(
   return isGenuine ? state.person : undefined
 }
 
+/** Returns a MAC of the statement, which shows that its writer knows the token. */
 function proofOf(token: string, statement: string): string {
   return toHex(hmacSha256(keyBytesOf(token), utf8(`${label} ${statement}`)))
 }

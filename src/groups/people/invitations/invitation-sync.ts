@@ -1,14 +1,21 @@
 /**
- * Keeps the two halves of each invitation in step: its register at a relay, where the guest claims it
- * (`invitation-register.ts`), and its entry in the owners' *roster* (`invitation-list.ts`). Any owner
- * does this work, and all of it is idempotent.
+ * Reconciles the two places in which an invitation is stored. Its *register* is a compare-and-swap
+ * document at a relay (`invitation-register.ts`). Its *entry* is in the *roster*, the owners'
+ * signed list of the group's people (`../formats/invitation-list.ts`).
  *
- * | the roster says | the register has      | what an owner does                                   |
- * | --------------- | --------------------- | ---------------------------------------------------- |
- * | open            | a claim               | lists the guest, and ends the entry as used          |
- * | open            | an ending             | ends the entry                                       |
- * | open            | an old offer, nothing | offers the current link, or ends an expired entry    |
- * | ended           | an offer              | writes the ending, as after a relay's restore        |
+ * Ada invites Ben by putting an *offer* of the group's link into the register. Ben replaces the
+ * offer by his *claim*, but cannot sign a roster. So the next owner who is online lists him. All of
+ * this work is idempotent:
+ *
+ * | the entry is | the register has         | what an owner does                                |
+ * | ------------ | ------------------------ | ------------------------------------------------- |
+ * | open         | a claim                  | lists the guest, and ends the entry as used       |
+ * | open         | an ending                | ends the entry                                    |
+ * | open         | an old offer, or nothing | offers the current link, or ends an expired entry |
+ * | ended        | an offer                 | writes the ending, as after a relay's restore     |
+ *
+ * `syncInvitations` does that under the current link. `withInvitations` does it as part of a change
+ * of the link.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { pause } from '../../../store/support/pause.ts'
@@ -16,7 +23,7 @@ import { reasonOf } from '../../../store/support/text.ts'
 import type { Directory } from '../cards/directory.ts'
 import type { KnownGroup, PeopleHost } from '../records/host.ts'
 import {
-  entriesIn,
+  invitationEntriesIn,
   isOpen,
   openInvitationsMax,
   ownedInvitations,
@@ -41,7 +48,7 @@ import { personEntryOf, sealInSlices, type Plan } from '../rosters/roster-plan.t
 import { amendRoster } from '../rosters/roster-sync.ts'
 import { isEnding, peopleIn, roleRanks, type Ending, type ListedPerson } from '../formats/roster.ts'
 
-/** What this file needs to know of a change of the link (`roster-change.ts`). */
+/** What this file needs to know of a change of the link (`../owners/roster-change.ts`). */
 interface LinkChange {
   readonly host: PeopleHost
   readonly group: KnownGroup
@@ -57,22 +64,23 @@ export interface Outcome {
   readonly guest?: string
 }
 
+/** Returns the group's invitations with their secrets, or none unless this person is an owner. */
 export function invitationsOf(group: KnownGroup): readonly OwnedInvitation[] {
-  if (entriesIn(rosterOf(group)).length === 0 || !isOwner(group)) return []
+  if (invitationEntriesIn(rosterOf(group)).length === 0 || !isOwner(group)) return []
   return ownedInvitations(rosterOf(group), group.invite, ownersKeyOf(group))
 }
 
 /**
- * Brings one invitation's register up to date, and resolves to what it says. `wanted` ends an open
- * invitation, unless a guest is quicker.
+ * Brings one invitation's register up to date, and resolves to what has become of the invitation.
+ * `wanted` ends an open invitation, unless a guest has claimed it first.
  */
-export async function settle(
+export async function syncRegister(
   host: PeopleHost,
   group: KnownGroup,
   invitation: OwnedInvitation,
   wanted?: Ending
 ): Promise<Outcome> {
-  // Callers settle all invitations at once, so each derives its keys in a task of its own.
+  // Callers sync all invitations at once, and deriving keys is slow. So the page gets a turn first.
   await pause(host.environment, 0)
   const register = new InvitationRegister(host, invitation)
   const hasExpired = host.environment.wallMs() >= invitation.expiresAtMs
@@ -85,7 +93,8 @@ export async function settle(
     if (guest !== undefined)
       return isOpen(invitation) ? { invitation, ending: 'used', guest } : { invitation, ending }
     if (isEnding(found?.state)) return { invitation, ending: invitation.ending ?? found.state }
-    // Only an offer of an earlier link is renewed, so that a slow owner cannot undo a renewal.
+    // An offer is renewed only if this device's roster replaces the offer's link. An owner who has
+    // missed the latest link would otherwise put an older link back.
     const isOutdated =
       reading.names.length === 0 ||
       (isGenuineOffer(found, invitation) && rosterOf(group)?.replaces.includes(found.link))
@@ -99,10 +108,10 @@ export async function settle(
 }
 
 /**
- * Settles the invitations, and notes their outcomes in the roster. Resolves to true if a guest waits
- * for a role that only a new link can give her. `'open'` skips the tombstones.
+ * Syncs the registers, and records their outcomes in the roster. `'open'` skips the invitations
+ * that have ended. Resolves to true if a guest waits for a role that only a new link can give her.
  */
-export async function tendInvitations(
+export async function syncInvitations(
   host: PeopleHost,
   id: string,
   which: 'all' | 'open'
@@ -112,14 +121,18 @@ export async function tendInvitations(
   const isDue = (each: OwnedInvitation): boolean =>
     isOpen(each) || (which === 'all' && nowMs < each.expiresAtMs)
   const due = invitationsOf(group).filter(isDue)
-  const results = await Promise.allSettled(due.map(each => settle(host, group, each)))
+  const results = await Promise.allSettled(due.map(each => syncRegister(host, group, each)))
   const outcomes = results.flatMap(result => (result.status === 'fulfilled' ? result.value : []))
-  await noteOutcomes(host, group, outcomes)
+  await recordOutcomes(host, group, outcomes)
   for (const result of results) if (result.status === 'rejected') throw result.reason
   return outcomes.some(outcome => needsNewLink(outcome, group))
 }
 
-/** A new owner needs a new owners' key, and an amendment cannot change the entry of a listed person. */
+/**
+ * True if the guest cannot be listed by an *amendment*, which adds entries to the roster of the
+ * current link. A new owner needs a new signing key for the owners. A person who is listed with a
+ * lower role needs her entry changed.
+ */
 function needsNewLink({ invitation, guest }: Outcome, group: KnownGroup): boolean {
   if (guest === undefined) return false
   const listed = rosterWithRolesOf(group)?.people.find(({ id }) => id === guest)
@@ -128,23 +141,23 @@ function needsNewLink({ invitation, guest }: Outcome, group: KnownGroup): boolea
 }
 
 /** Amends the roster by the outcomes that need no new link. */
-export async function noteOutcomes(
+export async function recordOutcomes(
   host: PeopleHost,
   { id }: KnownGroup,
   outcomes: readonly Outcome[]
 ): Promise<void> {
-  const news = outcomes.filter(({ invitation, ending }) => ending !== invitation.ending)
-  if (news.length === 0) return
+  const changed = outcomes.filter(({ invitation, ending }) => ending !== invitation.ending)
+  if (changed.length === 0) return
   await amendRoster(host, id, async (latest, roster) => {
     // Another owner may have ended an entry meanwhile, and have removed its guest.
-    const noted = news.flatMap(outcome => {
+    const recorded = changed.flatMap(outcome => {
       const entry = roster.invitations.find(each => each.id === outcome.invitation.id)
       if (entry === undefined || !isOpen(entry) || needsNewLink(outcome, latest)) return []
       return { ...outcome, entry: { ...entry, ending: outcome.ending } }
     })
-    const guests = noted.flatMap(outcome => guestOf(outcome) ?? [])
+    const guests = recorded.flatMap(outcome => guestOf(outcome) ?? [])
     return {
-      invitations: noted.map(({ entry }) => entry),
+      invitations: recorded.map(({ entry }) => entry),
       people: await sealInSlices(
         host.environment,
         guests.filter(guest => !isFormerId(guest.id, roster.people)),
@@ -163,9 +176,9 @@ function isFormerId(id: string, people: readonly ListedPerson[]): boolean {
 }
 
 /**
- * Completes the plan of a new link by the guests who have come, and by the invitations to carry over.
- * It runs after the owner's decision, because that decision ends the invitations of whoever is no
- * owner any more: she may have kept their links.
+ * Completes the *plan*, the owner's decision about who gets the next link. It adds the guests who
+ * have claimed an invitation, and the invitations that the next roster carries over. It runs after
+ * the decision, because it depends on who stays an owner.
  */
 export async function withInvitations(plan: Plan, context: LinkChange): Promise<Plan> {
   const { host, group } = context
@@ -194,13 +207,15 @@ async function outcomeFor(
   plan: Plan,
   { host, group, isForced }: LinkChange
 ): Promise<Outcome> {
+  // If Ada removes Ben, an owner, his open invitations end. He may have kept their links, and could
+  // come back by one.
   const staysOwner = plan.people.some(
     ({ id, role }) => id === invitation.inviter && role === 'owner'
   )
   if (!staysOwner) return { invitation, ending: 'withdrawn' }
-  return settle(host, group, invitation).catch((cause: unknown): Outcome => {
-    // An unread claim may be that of the very person who is being removed, so it must not be left
-    // for later.
+  return syncRegister(host, group, invitation).catch((cause: unknown): Outcome => {
+    // The invitation cannot stay open unread. The person who is being removed may have claimed it,
+    // and an owner's next visit would list her again.
     if (isForced) return { invitation, ending: 'withdrawn' }
     throw new StoreError(
       'ERR_MAILBOX',
@@ -210,7 +225,11 @@ async function outcomeFor(
   })
 }
 
-/** Lists a guest, unless the owner has just removed her or has given her a role. */
+/**
+ * Adds a guest to the planned people. She may be in the group already, since her device writes into
+ * the group's list of people, the `directory`, as soon as it has the link. She then gets the higher
+ * of her two roles, unless the owner's decision is about her.
+ */
 function withGuest(
   people: readonly ListedPerson[],
   guest: ListedPerson,
@@ -222,11 +241,13 @@ function withGuest(
   const before = directory.people.find(({ id }) => id === mainId)
   if (before === undefined) return [...people, guest]
   const planned = people.find(({ id }) => id === mainId)
-  // A decision replaces the entry of each person whom it is about, also if her role stays the same.
-  if (planned === undefined || !decided.people.includes(before)) return people
+  // A decision drops or copies the object of each person whom it is about, even if her role stays.
+  const isDecisionAboutHer = !decided.people.includes(before)
+  if (planned === undefined || isDecisionAboutHer) return people
   const role = roleRanks[guest.role] > roleRanks[planned.role] ? guest.role : planned.role
-  // A person who comes back is listed under the key of her claim. Her other devices get that key
-  // only together with the news that their unsent edits must be set aside.
+  // Ben was removed, and is invited again. He is listed under the key of his claim, and not under
+  // an older key. So his other devices get the link only through his keyring, which also tells them
+  // to set their unsent edits aside.
   const id = peopleIn(rosterOf(group)).includes(mainId) ? mainId : guest.id
   const listed = { ...planned, id, role, name: planned.name ?? guest.name }
   return people.map(each => (each === planned ? listed : each))

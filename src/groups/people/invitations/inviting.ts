@@ -1,6 +1,11 @@
 /**
- * An owner's calls for invitations, and her watch over the open ones. Each call expects a group whose
- * *roster*, the owners' signed list of its people, has format 2 (`roster.ts`).
+ * An owner's calls for *invitations*, which are links that each admit one person: `invite`,
+ * `withdraw`, and the polling by which her open page sees a guest arrive.
+ *
+ * An invitation is stored in two places. A compare-and-swap document at a relay *offers* the
+ * group's link to the guest (`invitation-register.ts`). The *roster*, the owners' signed list of
+ * the group's people, has an entry for it, which needs a roster of format 2
+ * (`../formats/roster.ts`).
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { assert, StoreError } from '../../../dynamo/core/errors.ts'
@@ -10,14 +15,14 @@ import { pause } from '../../../store/support/pause.ts'
 import type { KnownGroup, PeopleHost } from '../records/host.ts'
 import { invitationLinkOf } from './invitation-link.ts'
 import {
-  entriesIn,
+  invitationEntriesIn,
   entryOf,
   isOpen,
   openInvitationsMax,
   type OwnedInvitation
 } from '../formats/invitation-list.ts'
 import { secretsOf } from './invitation-register.ts'
-import { invitationsOf, noteOutcomes, settle } from './invitation-sync.ts'
+import { invitationsOf, recordOutcomes, syncRegister } from './invitation-sync.ts'
 import {
   groupWithId,
   isOwner,
@@ -40,13 +45,13 @@ const watchEveryMs = { min: 5000, max: 300_000, shareOfAge: 0.25 } as const
  */
 const watchMsPerInvitation = { min: 2000, max: 20_000 } as const
 
-type Wish = Pick<OwnedInvitation, 'name' | 'role'> & {
+type CheckedOptions = Pick<OwnedInvitation, 'name' | 'role'> & {
   readonly page: string | URL
   readonly expiresInMs: number
   readonly force: boolean
 }
 
-export function checkedWish(options: InvitationOptions): Wish {
+export function checkedInvitationOptions(options: InvitationOptions): CheckedOptions {
   const names = ['name', 'role', 'page', 'expiresInMs', 'force']
   const reader = new OptionReader('invite options', options, names)
   const [name, role = 'member', page] = [reader.get('name'), reader.get('role'), reader.get('page')]
@@ -61,24 +66,34 @@ export function checkedWish(options: InvitationOptions): Wish {
   return { ...options, role: options.role ?? 'member', expiresInMs, force }
 }
 
-/** True if the roster has format 2, and room for one more invitation. A new link drops tombstones. */
+/**
+ * True if the roster has format 2, and space for one more entry. Entries of ended invitations are
+ * dropped only with a new link.
+ */
 export function canInvite(group: KnownGroup): boolean {
   const roster = rosterOf(group)
   return roster?.format === 2 && roster.invitations.length < invitationEntriesMax / 2
 }
 
+/** The decision to change the group's link, if that is needed before an invitation. */
 export const preparingToInvite: Decide = (plan, { group }) =>
   canInvite(group) ? undefined : { ...plan, format: 2 }
 
 /**
- * Writes the offer, and then lists the invitation. Only the result has the link, so a crash in between
- * leaves an offer that nobody can open.
+ * Writes the offer at the relay, and then lists the invitation in the roster. The invitation's
+ * secret is stored nowhere but in the returned link, so a crash in between leaves an offer that
+ * nobody can open.
  */
-export async function invite(host: PeopleHost, id: string, wish: Wish): Promise<InvitationLink> {
+export async function invite(
+  host: PeopleHost,
+  id: string,
+  options: CheckedOptions
+): Promise<InvitationLink> {
   const { environment } = host
-  const [secret = '', token = ''] = [1, 2].map(() => toHex(environment.randomBytes(32)))
+  const secret = toHex(environment.randomBytes(32))
+  const token = toHex(environment.randomBytes(32))
   const { guest, access } = secretsOf(secret)
-  const expiresAtMs = Math.floor(environment.wallMs()) + wish.expiresInMs
+  const expiresAtMs = Math.floor(environment.wallMs()) + options.expiresInMs
   let relay = ''
   await amendRoster(host, id, async (group, roster) => {
     if (roster.invitations.filter(isOpen).length >= openInvitationsMax)
@@ -88,13 +103,13 @@ export async function invite(host: PeopleHost, id: string, wish: Wish): Promise<
       )
     const [inviter, ownersKey] = [ownIdIn(group), ownersKeyOf(group)]
     assert(inviter !== undefined && ownersKey !== undefined, 'an owner has no key')
-    ;[relay = ''] = host.relays ?? group.invite.relays
-    const { name, role } = wish
+    relay = (host.relays ?? group.invite.relays)[0] ?? ''
+    const { name, role } = options
     const invitation = { id: guest.id, name, role, expiresAtMs, inviter, relay, access, token }
-    await settle(host, group, invitation)
+    await syncRegister(host, group, invitation)
     return { people: [], invitations: [entryOf(invitation, group.invite, ownersKey, environment)] }
   })
-  return { id: guest.id, link: invitationLinkOf(wish.page, { secret, relay }), expiresAtMs }
+  return { id: guest.id, link: invitationLinkOf(options.page, { secret, relay }), expiresAtMs }
 }
 
 export async function withdraw(host: PeopleHost, id: string, invitationId: string): Promise<void> {
@@ -106,8 +121,8 @@ export async function withdraw(host: PeopleHost, id: string, invitationId: strin
       'ERR_NOT_FOUND',
       "The group has no such invitation. Take an id from the invitations of the group's people."
     )
-  const outcome = await settle(host, group, invitation, 'withdrawn')
-  await noteOutcomes(host, group, [outcome])
+  const outcome = await syncRegister(host, group, invitation, 'withdrawn')
+  await recordOutcomes(host, group, [outcome])
   if (outcome.ending === 'used')
     throw new StoreError(
       'ERR_CONFLICT',
@@ -116,37 +131,39 @@ export async function withdraw(host: PeopleHost, id: string, invitationId: strin
 }
 
 /**
- * Calls `tend` now and then while this person owns the group and an invitation is open, so that she
+ * Calls `sync` now and then while this person owns the group and an invitation is open, so that she
  * sees a guest arrive. It ends when the signal aborts, or when the group has another link.
  */
 export async function watchInvitations(
   host: PeopleHost,
   { id, invite: { cluster } }: KnownGroup,
-  tend: () => Promise<void>,
+  sync: () => Promise<void>,
   signal: AbortSignal
 ): Promise<void> {
   const { environment } = host
-  let watched = { count: 0, sinceMs: 0, tendedMs: 0 }
+  let watched = { count: 0, sinceMs: 0, syncedMs: 0 }
   while (!signal.aborted) {
     const group = await groupWithId(host, id)
     const roster = rosterOf(group)
     if (group.invite.cluster !== cluster || roster?.format !== 2 || !isOwner(group)) return
-    const [entries, nowMs] = [entriesIn(roster), environment.monotonicMs()]
+    const [entries, nowMs] = [invitationEntriesIn(roster), environment.monotonicMs()]
+    // A new invitation makes the polling fast again.
     if (entries.length !== watched.count)
-      watched = { count: entries.length, sinceMs: nowMs, tendedMs: nowMs }
+      watched = { count: entries.length, sinceMs: nowMs, syncedMs: nowMs }
     const openCount = entries.filter(isOpen).length
-    const everyMs = Math.min(
-      Math.max(
-        (nowMs - watched.sinceMs) * watchEveryMs.shareOfAge,
-        openCount * watchMsPerInvitation.min
-      ),
-      Math.max(watchEveryMs.max, openCount * watchMsPerInvitation.max)
-    )
-    if (openCount > 0 && nowMs - watched.tendedMs > everyMs) {
-      watched = { ...watched, tendedMs: nowMs }
+    const everyMs = pollingIntervalMs(nowMs - watched.sinceMs, openCount)
+    if (openCount > 0 && nowMs - watched.syncedMs > everyMs) {
+      watched = { ...watched, syncedMs: nowMs }
       // The device may be offline, which its peer reports.
-      await tend().catch(() => undefined)
+      await sync().catch(() => undefined)
     }
     await pause(environment, watchEveryMs.min, signal)
   }
+}
+
+/** The interval grows with `ageMs`, the time since the last new invitation or the watch's start. */
+function pollingIntervalMs(ageMs: number, openCount: number): number {
+  const shortestMs = openCount * watchMsPerInvitation.min
+  const longestMs = Math.max(watchEveryMs.max, openCount * watchMsPerInvitation.max)
+  return Math.min(Math.max(ageMs * watchEveryMs.shareOfAge, shortestMs), longestMs)
 }

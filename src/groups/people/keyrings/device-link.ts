@@ -1,6 +1,7 @@
 /**
- * Writes and reads *device links*, which give another device access to a person's keyring. Their
- * form is `#keyring=SEED&relay=URL&check=CHECKSUM`.
+ * Writes and reads *device links*. Ada opens such a link on her laptop in order to get the groups
+ * of her phone. The link has the key of her *keyring*, the encrypted document at the relays that
+ * lists those groups (`keyring.ts`). Its form is `#keyring=SEED&relay=URL&check=CHECKSUM`.
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../../dynamo/core/bytes/hash.ts'
@@ -44,6 +45,7 @@ export function readDeviceLink(link: string | URL): KeyringAddress | undefined {
 
 /** Validates relays by the rules for the relays of an invite, and drops duplicates. */
 export function checkedRelays(relays: string | readonly string[]): readonly string[] {
+  // Only the relays of the invite matter, so its secret is all zeros.
   const anySecret = newSecret({ bytes: count => new Uint8Array(count) })
   return [...new Set(inviteOf(anySecret, { relays }).relays)]
 }

@@ -28,7 +28,14 @@ import {
   nameLengthMax,
   type RosterTwo
 } from '../formats/roster.ts'
-import { isCount, listOf, objectOf, optional, textUpTo, type Check } from '../formats/shapes.ts'
+import {
+  isCount,
+  listOf,
+  objectOf,
+  optional,
+  textUpTo,
+  type Check
+} from '../../../dynamo/core/json-shapes.ts'
 
 export const keyringsMax = 8
 export const forgottenMax = 4000

@@ -1,14 +1,17 @@
 /**
- * Anti-entropy between a device and its person's keyring at the relays. If nothing has changed, a
- * sync takes one request to each relay.
+ * Syncs a device with its person's *keyring*, the encrypted document through which her devices
+ * share her name and her groups (`keyring.ts`). When Ada joins a group on her phone, this is how
+ * the group reaches her laptop.
  *
- * A *keyring* is the encrypted document through which a person's devices share her name and her
- * groups (`keyring.ts`). Each relay stores it in a compare-and-swap *register* (`register.ts`). A
- * sync reads each register, merges it into the device, and writes back what the register lacks.
+ * Each relay stores the keyring in a compare-and-swap *register* (`../formats/register.ts`), which
+ * is a mailbox whose newest segment, its *head*, holds the document. For each register, a sync:
  *
- * A register is a mailbox whose newest segment, its *head*, holds the document. A *device link* is
- * the URL by which a person adds a device, and carries the keyring's *address*: its keys and
- * relays.
+ * 1. reads the head, unless it has seen that head before,
+ * 2. merges the document into the device's records,
+ * 3. writes the merge back, if the device knew more.
+ *
+ * If nothing has changed, that takes one request to each relay. A keyring's *address* is its keys
+ * and relays. A person adds a device by a *device link*, a URL with that address.
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../../dynamo/core/bytes/hash.ts'
@@ -25,7 +28,7 @@ import {
   type Keyring
 } from './keyring-format.ts'
 import { membershipOf, withSomeKey } from '../records/membership.ts'
-import { finishMove, mustHold, mustPrecedeNoMove } from './new-keyring.ts'
+import { finishMove, mustHold, mustNotHaveMoved } from './new-keyring.ts'
 import { keyBytesOf } from '../keys/person-key.ts'
 import { attemptsMax, busyError, fromAnyRelay, Register } from '../formats/register.ts'
 import { isSameJson } from '../../../dynamo/core/json-shapes.ts'
@@ -188,15 +191,19 @@ export async function mergeIntoDevice(
   address: KeyringAddress,
   keyring: Keyring | undefined
 ): Promise<Keyring> {
+  // A thief could pass the old keyring off as one from a lockout, in order to plant a new key in
+  // it.
   if (keyring !== undefined && keyring.isFromLockout !== isFromLockout(address))
     throw new StoreError('ERR_MAILBOX', 'A linked device has damaged the keyring. Lock it out.')
-  // The result goes into the keyring, so it must not have the keys of a lockout that began meanwhile.
+  // The caller writes the result into this keyring. If another tab has begun a lockout meanwhile,
+  // the thief can read this keyring, and the result would have the new keys. The two checks throw
+  // then.
   const person = await host.person.update(own => {
     mustHold(own, address)
     return keyring ? mergePerson(own, keyring) : own
   })
   const groups = await host.groups.update(known => {
-    mustPrecedeNoMove(person, known)
+    mustNotHaveMoved(person, known)
     const merged = keyring ? withKeyring(known, keyring, person, host.environment) : known
     return merged.map(group => withSomeKey(group, host.environment))
   })

@@ -1,19 +1,22 @@
 /**
- * A person's *keyring* holds her name, and her groups with their links, keys and labels. Her
- * devices merge the keyring like a CRDT, so a relay that is restored from a backup takes nothing
- * away. This file has the format and the merges, which are pure functions.
+ * Merges *keyrings*. A keyring is the encrypted document through which a person's devices share her
+ * name and her groups. It has one *entry* for each group, with the group's invite link, her keys
+ * and her label for it. The merges are pure functions, and work like those of a CRDT, so a relay
+ * that is restored from a backup takes nothing away. `keyring-sync.ts` does the I/O.
  *
- * A *link* is the invite that opens a group. Its owner can replace it by a signed *roster*
- * (`roster.ts`), so two devices may know one group under different links. The merges must recognize
- * such *twins*, and keep the newer link.
+ * The hard part is that a group has no fixed id, because its owner replaces the link whenever she
+ * removes somebody. Ada's phone may have the group under link A, while her laptop has followed it
+ * to link B. A merge must see that the two entries are one group (`isSameGroup`), and keep the
+ * newer link (`mergeEntries`). It goes by these fields:
  *
- * Each link has a `cluster` name of its own. An entry's `former` has the clusters that the person
- * has left, and `replaced` has the links that a roster has declared replaced. `invite.roster` is
- * the id of the link's owner. To *forget* a group is to remove it from a device.
- *
- * A keyring that a lockout has made has format 2 (`new-keyring.ts`). Release 0.9.0 cannot read it, and
- * so cannot copy its keys into a keyring that the lost device has. Any other keyring gets format 3
- * once an entry has `abandoned` links, because 0.9.0 would bring their edits along (`set-aside.ts`).
+ * | field            | holds                                                                      |
+ * | ---------------- | -------------------------------------------------------------------------- |
+ * | `invite.cluster` | the name of the entry's link                                               |
+ * | `invite.roster`  | the id of that link's owner                                                |
+ * | `former`         | the clusters that her devices have left                                    |
+ * | `replaced`       | the links that an owner's signed *roster* has declared replaced            |
+ * | `abandoned`      | the links from before her removal, whose unsent edits must not come along  |
+ * | `copies`         | the group's id on each device that has not *forgotten* (deleted) the group |
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { usesLink } from '../../../store/peer/left-links.ts'
@@ -29,6 +32,7 @@ import {
   mergedKeys,
   movedTo,
   replacedIn,
+  rosterOf,
   unionById,
   wasInvited,
   withGroup,
@@ -38,7 +42,7 @@ import {
 } from '../records/membership.ts'
 import type { Randomness } from '../keys/person-key.ts'
 import { linkIdOf } from '../formats/roster.ts'
-import { isSameJson } from '../formats/shapes.ts'
+import { isSameJson } from '../../../dynamo/core/json-shapes.ts'
 import {
   copiesMax,
   forgottenMax,
@@ -57,6 +61,7 @@ export function keyringOf(
   return { name, keyrings, forgotten, isFromLockout: isFromLockout(keyrings[0]), groups: entries }
 }
 
+/** Finds the entry that describes this device's `group`. */
 export function entryFor(
   group: KnownGroup,
   entries: readonly KeyringGroup[]
@@ -136,7 +141,7 @@ export function withKeyring(
     const same = groups.filter(group => isSameGroup(entryOf(group), entry))
     const isLinkInUse = groups.some(group => usesLink(group, entry.invite))
     for (const { id } of same) {
-      // The group is looked up again, because an earlier pass may have merged it with its twin.
+      // An earlier pass may have merged this group with another record of the same group.
       const group = groups.find(each => each.id === id)
       if (group !== undefined) groups = withGroup(groups, withEntry(group, entry))
     }
@@ -149,21 +154,26 @@ export function withKeyring(
   return groups
 }
 
+/**
+ * Merges a keyring's entry into this device's record. Returns `group` itself if nothing changes.
+ */
 function withEntry(group: KnownGroup, entry: KeyringGroup): KnownGroup {
   const both = mergeEntries(entryOf(group), entry)
   const { invite, former, abandoned, replaced, label, roster } = both
-  const told = abandoned ? withMembership(group, { abandoned }) : group
-  const moved = invite.cluster === group.invite.cluster ? told : movedTo(told, invite)
-  const isLed = moved !== told && group.invite.roster !== undefined
+  // `movedTo` reads `abandoned`, to decide whether the device's data comes along.
+  const informed = abandoned ? withMembership(group, { abandoned }) : group
+  const hasNewLink = invite.cluster !== group.invite.cluster
+  const moved = hasNewLink ? movedTo(informed, invite) : informed
+  // No roster has proved this move, so a lockout must be able to check it (`Membership.ledFrom`).
+  const leavesOwnedLink = hasNewLink && group.invite.roster !== undefined
   const merged = withMembership(withKeyState({ ...moved, name: label.text }, both), {
-    ...(isLed && { ledFrom: membershipOf(group).ledFrom ?? group.invite }),
+    ...(leavesOwnedLink && { ledFrom: membershipOf(group).ledFrom ?? group.invite }),
     former,
     ...(both.isGuest && { isGuest: true }),
     replaced,
     label
   })
-  const { link } = membershipOf(merged)
-  const changed = withLinkState(merged, { roster: link.roster ?? roster })
+  const changed = withLinkState(merged, { roster: rosterOf(merged) ?? roster })
   return isSameJson(changed, group) ? group : changed
 }
 
@@ -200,18 +210,21 @@ function mergeEntries(kept: KeyringGroup, other: KeyringGroup): KeyringGroup {
 }
 
 /**
- * Returns the link id of `old` if `guest` was invited under a later link and other keys. The person may
- * have been removed in between, so her edits from that link must not arrive unasked.
+ * Returns the id of the link of `old` if the person may have been removed since. Say that Ben's
+ * phone has joined by an invitation (`guest`), and his laptop has the same group under an earlier
+ * link and other keys (`old`). The laptop's unsent edits must then not reach the group unasked.
  */
 function abandonedBy(guest: KeyringGroup, old: KeyringGroup): readonly string[] {
   const { cluster } = old.invite
-  const isKnown = guest.former.includes(cluster) || idsIn(old).some(id => idsIn(guest).includes(id))
-  return guest.isGuest && !isKnown && isOutdated(old, guest) ? [linkIdOf(old.invite)] : []
+  const isSameMembership =
+    guest.former.includes(cluster) || idsIn(old).some(id => idsIn(guest).includes(id))
+  return guest.isGuest && !isSameMembership && isOutdated(old, guest) ? [linkIdOf(old.invite)] : []
 }
 
 /**
- * Returns the clusters that `entry` has left. The link of an outdated `other` counts as left, and so
- * does a link from before her removal, since no roster leads on from there.
+ * Returns the clusters that `entry` has left. The link of `other` counts among them if it is
+ * outdated. It also counts if it is from before the person's removal, since no roster leads her on
+ * from there.
  */
 function clustersLeftBy(entry: KeyringGroup, other: KeyringGroup): readonly string[] {
   const isAbandoned = ({ invite }: KeyringGroup): boolean =>
@@ -222,8 +235,9 @@ function clustersLeftBy(entry: KeyringGroup, other: KeyringGroup): readonly stri
 
 /**
  * True if `old` is still at the link by which it was joined, and that link's owner has replaced it
- * on the way to `current`. An entry that has ever moved does not count: a removed person could lead
- * a group of her own to the replaced link, and so get her edits merged into the real group.
+ * on the way to `current`. An entry that has ever moved does not count. Eve, who was removed, could
+ * lead a group that she shares with Ben to the replaced link, and so get her edits merged into the
+ * real group.
  */
 function isOutdated(old: KeyringGroup, current: KeyringGroup): boolean {
   return (
@@ -234,8 +248,9 @@ function isOutdated(old: KeyringGroup, current: KeyringGroup): boolean {
 }
 
 /**
- * True if two entries describe one group. Two links with the same secret and different owners do
- * not match, because a removed person can make such a link.
+ * True if two entries describe one group: they share a key, one is outdated by the other, or they
+ * have the same link. The link's owner must match too, because Eve, who was removed, can send Ben
+ * the old secret with herself as its owner.
  */
 function isSameGroup(one: KeyringGroup, other: KeyringGroup): boolean {
   const otherIds = idsIn(other)

@@ -1,10 +1,17 @@
 /**
- * Moves a device to a *keyring* that a lost device cannot open (`keyring.ts`, `lockout.ts`). The
- * device that locks out makes that keyring, and each remaining device joins it by a device link.
+ * Replaces a person's *keyring*, the encrypted document at the relays through which her devices
+ * share her groups and her private keys (`keyring.ts`).
  *
- * The person and her groups are stored apart, so a move takes two writes. The first write drops all
- * old keyrings, and stores the rest of the work in `unfinishedMove`. The second write gives each
- * group its new keys. No keyring is synced in between, and each sync first finishes a move.
+ * Ada's phone is stolen, and can read and write her keyring. So her tablet makes a new keyring that
+ * the phone cannot open (`startNewKeyring`). Her laptop joins it later, by opening a *device link*
+ * from the tablet (`joiningNewKeyring`). Each of the two devices *moves* in two writes, because it
+ * stores the person and her groups apart:
+ *
+ * 1. The person's record drops all old keyrings, and notes the remaining work in `unfinishedMove`.
+ * 2. Each group gets its new keys (`finishMove`).
+ *
+ * A new key must never reach an old keyring. So the writes have this order, each sync first
+ * finishes a move, and a sync that a move overtakes fails (`mustHold`, `mustNotHaveMoved`).
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { isReadOnly } from '../../../store/peer/derived-invites.ts'
@@ -43,7 +50,10 @@ export async function startNewKeyring(host: PeopleHost): Promise<void> {
   await finishMove(host)
 }
 
-/** Throws if a device link would give the person's new keys to a device that she has locked out. */
+/**
+ * Throws if a person who has locked a device out opens a device link from before the lockout.
+ * Joining that keyring would give her new keys to the thief.
+ */
 export function refuseOldKeyring(
   person: OwnPerson,
   address: KeyringAddress,
@@ -51,7 +61,8 @@ export function refuseOldKeyring(
 ): void {
   const [own] = person.keyrings
   if (!isFromLockout(own)) return
-  if (keyring.isFromLockout && !own?.replaces?.includes(address.id)) return
+  const isReplaced = own?.replaces?.includes(address.id) === true
+  if (keyring.isFromLockout && !isReplaced) return
   throw new StoreError(
     'ERR_INVITE',
     'A device that was locked out may have this link. Make a device link on this device, and open that on the other one.'
@@ -67,10 +78,11 @@ export function joiningNewKeyring(
   const { replaces } = keyring.keyrings.find(({ id }) => id === address.id) ?? {}
   const moved = movingTo(person, { ...address, replaces }, keyring.groups)
   const named = keyring.name.version === 0 ? moved : { ...moved, name: keyring.name }
-  // A device that has never had a keyring has shared its keys with nobody.
+  // A device that has never had a keyring has shared its keys with nobody, so it keeps them.
   return person.keyrings.length === 0 ? { ...named, unfinishedMove: undefined } : named
 }
 
+/** Returns the person after the first write of a move. `entries` are the new keyring's groups. */
 function movingTo(
   person: OwnPerson,
   address: KeyringAddress,
@@ -82,7 +94,8 @@ function movingTo(
   return {
     ...person,
     keyrings: [{ ...address, replaces }],
-    // The thief can have written tombstones, which would keep her groups out of the new keyring.
+    // The thief may have marked her groups as forgotten, which would keep them out of the new
+    // keyring.
     forgotten: [],
     synced: undefined,
     unfinishedMove: { entries }
@@ -97,10 +110,11 @@ export async function finishMove(host: PeopleHost): Promise<void> {
   await host.groups.update(known => {
     let groups = known
     for (const { id } of known) {
-      // The group is looked up again, because an earlier pass may have merged it with its twin.
+      // An earlier pass may have merged this group with another record of the same group.
       const group = groups.find(each => each.id === id)
       if (group === undefined || membershipOf(group).movedToKeyring === keyring) continue
       const entry = entryFor(group, unfinishedMove.entries)
+      // A group that the new keyring lacks needs a lockout of its own.
       const moved = entry
         ? adopting(group, entry, host.environment)
         : withNewKey(group, host.environment)
@@ -114,29 +128,36 @@ export async function finishMove(host: PeopleHost): Promise<void> {
 }
 
 /**
- * Returns a remaining device's group as the new keyring has it. Through the old keyring, the thief
- * can have led this device to a link of his own. So the new keyring's link wins, and the rosters
- * lead on from there. The storage moves along with its unsent edits, unless the thief may have
- * written into it since the lockout.
+ * Gives the laptop's record of a group the link and the keys of the new keyring's `entry`. Through
+ * the old keyring, the thief may have led the laptop to a link of his own. So the entry's link
+ * wins, unless the laptop has provably moved on from that link.
  */
 function adopting(group: KnownGroup, entry: KeyringGroup, random: Randomness): KnownGroup {
-  const { invite, former, abandoned, replaced } = entry
-  const isAstray =
-    !former.includes(group.invite.cluster) && !membershipOf(group).former.includes(invite.cluster)
-  const move = isAstray ? movedAside : movedTo
-  const told = withMembership(group, { abandoned })
-  const isAtLink = group.invite.cluster === invite.cluster
-  const placed = hasFollowedFrom(group, entry)
-    ? group
-    : withMembership(isAtLink ? told : move(told, invite), { former, abandoned, replaced })
+  const placed = hasFollowedFrom(group, entry) ? group : atLinkOf(entry, group)
   // A roster that the old keys could not open must be read again.
   const unread = withLinkState(placed, { seen: [] })
   return withKeyState(unread, adoptedKeys(membershipOf(group), entry, random))
 }
 
 /**
- * True if the owner of the entry's link has replaced it by this device's link. A viewer needs no such
- * proof, since she has no edits to give away, and her storage cannot move back.
+ * Moves the record to the entry's link. The device's unsent edits come along if either side has had
+ * the other side's link. Otherwise the device's link may be the thief's, who may have written into
+ * its storage, so the edits are set aside (`../records/set-aside.ts`).
+ */
+function atLinkOf(entry: KeyringGroup, group: KnownGroup): KnownGroup {
+  const { invite, former, abandoned, replaced } = entry
+  const areLinksRelated =
+    former.includes(group.invite.cluster) || membershipOf(group).former.includes(invite.cluster)
+  const move = areLinksRelated ? movedTo : movedAside
+  const updated = withMembership(group, { abandoned })
+  const moved = group.invite.cluster === invite.cluster ? updated : move(updated, invite)
+  return withMembership(moved, { former, abandoned, replaced })
+}
+
+/**
+ * True if this device's link is newer than the entry's: its roster replaces the entry's link, and
+ * the owner of the entry's link has signed that roster. For a viewer any signer will do, since she
+ * has no edits to give away, and her storage cannot move back.
  */
 function hasFollowedFrom(group: KnownGroup, { invite }: KeyringGroup): boolean {
   const isTrusted = membershipOf(group).link.signer === invite.roster || isReadOnly(group.invite)
@@ -149,8 +170,11 @@ export function mustHold({ keyrings, unfinishedMove }: OwnPerson, address: Keyri
     throw droppedError()
 }
 
-/** Throws if a move has given the groups their new keys since `person` was read. */
-export function mustPrecedeNoMove({ keyrings }: OwnPerson, groups: readonly KnownGroup[]): void {
+/**
+ * Throws if another tab has given the groups new keys since `person` was read. A group is then
+ * marked with a keyring that `person` does not know.
+ */
+export function mustNotHaveMoved({ keyrings }: OwnPerson, groups: readonly KnownGroup[]): void {
   const marks = groups.flatMap(group => membershipOf(group).movedToKeyring ?? [])
   const known = new Set(keyrings.flatMap(({ id, replaces = [] }) => [id, ...replaces]))
   if (marks.some(mark => !known.has(mark))) throw droppedError()

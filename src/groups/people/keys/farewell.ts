@@ -1,10 +1,10 @@
 /**
- * Signs and verifies *farewells*. A farewell is the last signature of a person's key, and says that
- * the key is retired. A person who leaves a group and rejoins under a new key publishes it, so that
- * she is listed only once (`former-ids.ts`).
+ * Signs and verifies *farewells*. A farewell is a key's signed statement that it is retired.
  *
- * A farewell grants no access. It is signed because a member could otherwise take anybody off the
- * list of members.
+ * Ben leaves a group, which deletes his private key, and later rejoins under a new key. The group
+ * would list him twice. So his device signs a farewell before it deletes the key, and publishes it
+ * when he is back (`../former-ids.ts`). Without the signature, any member could take anybody off
+ * the list. A farewell grants no access.
  */
 import { ed25519 } from '@noble/curves/ed25519.js'
 import { fromHex, toHex } from '../../../dynamo/core/bytes/bytes.ts'

@@ -1,7 +1,11 @@
 /**
- * Encrypts single fields of a *roster*, the owners' signed list of a group's people (`roster.ts`).
- * Whoever has ever had a link of the group can read its rosters. So a name is encrypted for those
- * who have the current link, and the secrets of an invitation are encrypted for the owners.
+ * Encrypts single fields of a *roster*, the owners' signed list of a group's people
+ * (`../formats/roster.ts`).
+ *
+ * Cy can still read the group's rosters after her removal, since that is how she learns of it. But
+ * she must not learn the names of later guests. So a name is *hidden*: encrypted under a key that
+ * derives from the current invite link. An invitation's secrets are hidden under a key that only
+ * the owners have.
  *
  *     base64url( nonce (12) | AES-256-GCM( the text in UTF-8 ) )
  */
@@ -21,6 +25,10 @@ export function namesKeyOf({ secret, cluster }: Invite): Uint8Array {
   return deriveKey(toHex(readKeyOf(secret, cluster)), 'dynamesh roster names 1', 'read')
 }
 
+/**
+ * Returns the key of the invitations' secrets. `ownersKey` is the signing key that all owners
+ * share.
+ */
 export function secretsKeyOf(ownersKey: KeyPair): Uint8Array {
   return deriveKey(ownersKey.seed, 'dynamesh roster secrets 1', 'read')
 }

@@ -1,13 +1,14 @@
 /**
- * A person has an Ed25519 key pair in each group, and the public key is her id there.
+ * A person has an Ed25519 key pair in each group, and the public key is her id there. This file
+ * makes such pairs, and *seals* a text for an id: it encrypts the text so that only that person can
+ * read it.
  *
- * A group's owner removes somebody by signing a *roster*, which has a new invite *link*, encrypted
- * (*sealed*) for each person who stays. The public key names the mailbox of the rosters that she
- * signs, and links are sealed for its X25519 form. So nobody can list a key of his own under her
- * id, and a former owner never has the next owner's key.
+ * To remove Cy, Ada replaces the group's invite link, and seals the new link for each person who
+ * stays. The encryption key is the X25519 form of the id itself. So Cy cannot get Ben's copy by
+ * publishing an encryption key of her own in his name.
  *
  * The pair is random for each group. If it were derived from a name in the link, Eve could invite
- * Ada to a second group of that name, and have Ada sign a roster that counts in the first group.
+ * Ada to a second group of that name, and have Ada sign a removal that counts in the first group.
  */
 import { ed25519 } from '@noble/curves/ed25519.js'
 import { fromBase64Url, fromHex, toBase64Url, toHex } from '../../../dynamo/core/bytes/bytes.ts'

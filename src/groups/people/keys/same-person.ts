@@ -1,7 +1,11 @@
 /**
- * Signs and verifies the statement that two keys belong to one person. A person has two keys in a
- * group if two of her devices joined it before they were linked. Any member can write any *card*
- * (`directory.ts`), so with a roster of format 2 such a claim counts only if both keys have signed it.
+ * Signs and verifies the claim that two keys belong to one person.
+ *
+ * Ben has joined a group on his phone and on his laptop, and so has two keys. Once he links the two
+ * devices, they publish that one key is the `sameAs` the other, and the group lists him once. Any
+ * member can publish such a claim, so Eve could say that her key is the same as the owner's. In a
+ * group with roles, a claim therefore counts only if both keys have signed it
+ * (`../cards/directory.ts`).
  */
 import { ed25519 } from '@noble/curves/ed25519.js'
 import { fromHex, toHex } from '../../../dynamo/core/bytes/bytes.ts'

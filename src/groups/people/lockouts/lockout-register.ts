@@ -1,10 +1,13 @@
 /**
- * Transports *lockout requests* (`lockout-request.ts`) from the people who ask to a group's owners.
- * A viewer cannot write into the group, so the requests lie in a *register* of their own
- * (`register.ts`). Each link has one, whose keys derive from the link's read key.
+ * Carries *lockout requests* to a group's owners. In such a request, Ada asks to be listed under a
+ * new key because her phone was stolen (`lockout.ts`).
  *
- * Whoever has the link can overwrite that register, and so can the thief. Therefore the asking
- * device puts its request back at each visit, and an owner keeps the requests that she has read.
+ * Ada may be a viewer, who cannot write into the group. So the requests lie in a *register*, a
+ * small compare-and-swap document at each relay (`../formats/register.ts`). Its keys derive from
+ * the read key of the group's invite link, so everybody who has that link can write it.
+ *
+ * So can the thief, who may erase Ada's request. Therefore her device posts it again at each start,
+ * and the device of Ben, the owner, stores each request that it has once read.
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError } from '../../../dynamo/core/errors.ts'
@@ -26,6 +29,7 @@ interface RequestList {
   readonly requests: Requests
 }
 
+/** The most requests that the register holds, and that an owner's device stores. */
 const requestsMax = 16
 const knownRequestsMax = 64
 
@@ -50,7 +54,8 @@ export async function postRequest(
   group: KnownGroup,
   own: LockoutRequest
 ): Promise<void> {
-  // A key that was new in her earlier request is an old key after a second lockout.
+  // This replaces her earlier request. If she has locked out twice, the new key of the first
+  // request is among her `keys` by now.
   const isOwn = ({ newId }: LockoutRequest): boolean =>
     newId === own.newId || membershipOf(group).keys.some(({ id }) => id === newId)
   await changeRequests(host, group, found =>
@@ -61,25 +66,27 @@ export async function postRequest(
 /** Reads the requests for an owner, and stores those whose signatures hold. */
 export async function collectRequests(host: PeopleHost, group: KnownGroup): Promise<void> {
   const known = knownRequests(group)
-  const found = await changeRequests(host, group, there => there)
+  const found = await changeRequests(host, group, unchanged => unchanged)
   const verified: LockoutRequest[] = []
   for (const request of found) {
     if ([...verified, ...known].some(each => isSameJson(each, request))) continue
+    // Verifying takes milliseconds, so the page gets a turn before each request.
     await pause(host.environment, 0)
     if (isSignedByAll(request)) verified.push(request)
   }
-  if (
-    verified.length === 0 &&
-    isSameJson(known, membershipOf(group).lockoutRequests?.requests ?? [])
-  )
-    return
+  // `knownRequests` leaves out the stored requests that have lapsed.
+  const hasAnyLapsed = !isSameJson(known, membershipOf(group).lockoutRequests?.requests ?? [])
+  if (verified.length === 0 && !hasAnyLapsed) return
   await updateGroup(host, group, latest => {
     const requests = onePerKey([...verified, ...knownRequests(latest)]).slice(0, knownRequestsMax)
     return withMembership(latest, { lockoutRequests: { cluster: latest.invite.cluster, requests } })
   })
 }
 
-/** A person's request grows if a further device brings old keys, so the longest request counts. */
+/**
+ * Keeps one request for each new key. Ada's request grows if her laptop brings further old keys
+ * into the new keyring, so the request with the most old ids wins.
+ */
 function onePerKey(requests: Requests): Requests {
   const longest = new Map<string, LockoutRequest>()
   for (const request of requests)

@@ -1,7 +1,12 @@
 /**
- * Decides when an owner reads the *lockout requests* at the relays (`lockout-register.ts`). She reads
- * them only for a reason, so that an idle page makes no request. A member gives her that reason by the
- * *bell*, an entry in the group's own data. A viewer cannot write, so a group with viewers is polled.
+ * Decides when an owner's page reads the *lockout requests* at the relays. In such a request, a
+ * member whose device was stolen asks to be listed under a new key (`lockout.ts`).
+ *
+ * The requests lie outside the group's data (`lockout-register.ts`), so reading them costs an HTTP
+ * request, and an idle page should make none. Therefore Ada, after she has posted a request, also
+ * writes a *marker* into the group's data. The marker replicates to Ben, the owner, like any edit,
+ * and only then does his page read the requests. A viewer cannot write, so in a group with viewers
+ * his page also polls.
  */
 import type { Peer } from '../../../store/api/peer.ts'
 import type { RangeEntry } from '../../../store/api/requests.ts'
@@ -13,23 +18,30 @@ import { collectRequests } from './lockout-register.ts'
 import { groupWithId, isOwner, rosterOf } from '../records/membership.ts'
 import { linkIdOf } from '../formats/roster.ts'
 
-/** The least pause bounds the requests that a thief can cause by ringing. */
+/**
+ * `min` limits the reads that a thief can cause by writing markers. `max` is the polling interval.
+ */
 const readEveryMs = { min: 5000, max: 300_000 } as const
-const bellText = 'a lockout waits'
+const markerText = 'a lockout waits'
 
-/** Returns the bell's item in the directory, which lies among the entries of the current link. */
-function bellOf({ invite }: KnownGroup): string {
+/**
+ * Returns the marker's item in the *directory*, the list that also has the group's people. The item
+ * begins with the link's id, so the next link starts without a marker.
+ */
+function markerItemOf({ invite }: KnownGroup): string {
   return `${linkIdOf(invite)} lockouts`
 }
 
-/** Each call is a new write, which an owner's open page notices. */
-export async function ringBell(peer: Peer, group: KnownGroup): Promise<void> {
-  await peer.update([directoryList, bellOf(group)], () => bellText, { until: 'saved here' })
+/**
+ * Tells the owners that a request waits. Each call is a new write, which their open pages notice.
+ */
+export async function writeRequestMarker(peer: Peer, group: KnownGroup): Promise<void> {
+  await peer.update([directoryList, markerItemOf(group)], () => markerText, { until: 'saved here' })
 }
 
-/** `entries` are the directory's under the current link. */
+/** True if a request may wait. `entries` are the directory's entries under the current link. */
 export function mayHaveRequests(group: KnownGroup, entries: readonly RangeEntry[]): boolean {
-  return hasViewers(group) || entries.some(({ texts }) => texts.includes(bellText))
+  return hasViewers(group) || entries.some(({ texts }) => texts.includes(markerText))
 }
 
 function hasViewers(group: KnownGroup): boolean {
@@ -50,23 +62,29 @@ export async function watchRequests(
   if (!isOwner(await groupWithId(host, started.id))) return
   const ended = new AbortController()
   const end = (): void => ended.abort()
-  const rings = cell(0)
+  // Counts the marker's writes. The loop below reads the requests while `handledCount` lags behind.
+  const markerWrites = cell(0)
   stopped.addEventListener('abort', end)
-  listen(peer, started, () => rings.set(rings.snapshot() + 1), ended.signal).catch(end)
+  watchMarker(
+    peer,
+    started,
+    () => markerWrites.set(markerWrites.snapshot() + 1),
+    ended.signal
+  ).catch(end)
   try {
-    for (let answered = 0; !stopped.aborted && !ended.signal.aborted;) {
+    for (let handledCount = 0; !stopped.aborted && !ended.signal.aborted;) {
       const group = await groupWithId(host, started.id)
       if (group.invite.cluster !== started.invite.cluster) return
-      const heard = rings.snapshot()
-      if (heard > answered || hasViewers(group)) {
+      const writeCount = markerWrites.snapshot()
+      if (writeCount > handledCount || hasViewers(group)) {
         // The device may be offline, which its peer reports. The next poll then tries again.
-        answered = await collectRequests(host, group).then(
-          () => heard,
-          () => answered
+        handledCount = await collectRequests(host, group).then(
+          () => writeCount,
+          () => handledCount
         )
         await pause(host.environment, readEveryMs.min, ended.signal)
       }
-      await nextRingOrPoll(host, rings, heard, ended.signal)
+      await nextMarkerOrPoll(host, markerWrites, writeCount, ended.signal)
     }
   } finally {
     stopped.removeEventListener('abort', end)
@@ -74,29 +92,29 @@ export async function watchRequests(
   }
 }
 
-/** Calls `onRing` if the bell was rung under this link, and again at each further ring. */
-async function listen(
+/** Calls `onWrite` if the marker exists under this link, and again whenever it is rewritten. */
+async function watchMarker(
   peer: Peer,
   group: KnownGroup,
-  onRing: () => void,
+  onWrite: () => void,
   signal: AbortSignal
 ): Promise<void> {
   // A watch starts the peer's engine, which must not delay the page's stored rows.
   await until(peer.group({ progress: true }), ({ isKnown }) => isKnown, signal)
-  const from = bellOf(group)
+  const from = markerItemOf(group)
   for await (const { entries } of peer.watchRange(directoryList, { from, to: `${from}~`, signal }))
-    if (entries.length > 0) onRing()
+    if (entries.length > 0) onWrite()
 }
 
-async function nextRingOrPoll(
+async function nextMarkerOrPoll(
   host: PeopleHost,
-  rings: Live<number>,
-  heard: number,
+  markerWrites: Live<number>,
+  writeCount: number,
   signal: AbortSignal
 ): Promise<void> {
   const woken = new AbortController()
   await Promise.race([
-    until(rings, count => count > heard, woken.signal),
+    until(markerWrites, count => count > writeCount, woken.signal),
     pause(host.environment, readEveryMs.max, AbortSignal.any([woken.signal, signal]))
   ])
   woken.abort()

@@ -1,10 +1,16 @@
 /**
- * Runs the work that waits for any owner of a group with a roster of format 2 (`roster.ts`). A
- * *visit* is a start of the group's peer. Each *duty* finds out by itself whether it is due, and is
- * idempotent, since the next visit repeats a duty that has failed.
+ * Runs the work that only an owner can do, and that waits until some owner is online. Only a group
+ * with roles has such work. There are two *duties*, which run whenever an owner's device starts the
+ * group's peer:
+ *
+ * - replacing the keys that an owner who has stepped down still knows,
+ * - adding invited guests to the *roster*, the owners' signed list of the group's people.
+ *
+ * Each duty finds out by itself whether it is due. It is idempotent, since the next start repeats a
+ * duty that has failed.
  */
 import type { KnownGroup, PeopleHost } from '../records/host.ts'
-import { tendInvitations } from '../invitations/invitation-sync.ts'
+import { syncInvitations } from '../invitations/invitation-sync.ts'
 import { groupWithId, isOwner, rosterOf } from '../records/membership.ts'
 import type { Decide } from '../rosters/decision.ts'
 import { hasMakerSteppedDown } from '../rosters/roster-plan.ts'
@@ -19,24 +25,31 @@ export interface OwnerVisit {
 
 type Duty = (visit: OwnerVisit) => Promise<void>
 
-/** An owner who has stepped down knows the link and the key that she made, so both are replaced. */
-const replaceMakersKey: Duty = async ({ group, change }) => {
+/**
+ * Ada has stepped down by signing a roster without herself as an owner. Her device made that
+ * roster's link and signing key, so she knows both, until Ben, who is still an owner, commits
+ * another roster. An unchanged plan is enough for that.
+ */
+const rotateAfterStepDown: Duty = async ({ group, change }) => {
   if (!hasMakerSteppedDown(rosterOf(group))) return
   await change((plan, latest) => (hasMakerSteppedDown(rosterOf(latest.group)) ? plan : undefined))
 }
 
-/** Lists the guests who have come. Any new link gives a guest the role that needs one. */
+/**
+ * Lists the guests who have claimed their invitations. A guest who becomes an owner, or gets a
+ * higher role, needs a new link. Each change of the link admits her, so the plan is left unchanged.
+ */
 export async function admitGuests(
   { host, group, change }: OwnerVisit,
   which: 'all' | 'open' = 'all'
 ): Promise<void> {
-  if (!(await tendInvitations(host, group.id, which))) return
+  if (!(await syncInvitations(host, group.id, which))) return
   await change((plan, latest) =>
     latest.group.invite.cluster === group.invite.cluster ? plan : undefined
   )
 }
 
-const duties: readonly Duty[] = [replaceMakersKey, admitGuests]
+const duties: readonly Duty[] = [rotateAfterStepDown, admitGuests]
 
 /** Runs each duty in turn. A duty that fails is reported, and does not stop the next one. */
 export async function runOwnerDuties(

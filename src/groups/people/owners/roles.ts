@@ -1,13 +1,16 @@
 /**
- * The decisions behind `remove`, `handOver` and `setRole`. Each turns the *plan* of the group as it
- * is into the plan of the next roster (`roster-plan.ts`), and `roster-change.ts` commits that.
+ * The decisions behind `remove`, `handOver` and `setRole`. Each takes the group's *plan*, its
+ * people with their roles, and returns the next plan. `roster-change.ts` then signs that plan as a
+ * *roster*, which gives those people a new invite link.
  *
- * A person can have several keys, and is listed under her *main id* (`directory.ts`).
+ * A plan of format 1 has one owner and no other roles. The first `setRole` moves the group to
+ * format 2. A person can have several keys, and is listed under one of them, her *main id*
+ * (`../cards/directory.ts`).
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { Role } from '../../api/people.ts'
 import { allEntries, believedPeople } from '../cards/directory.ts'
-import { entriesIn, isOpen } from '../formats/invitation-list.ts'
+import { invitationEntriesIn, isOpen } from '../formats/invitation-list.ts'
 import { ownIdIn, rosterOf } from '../records/membership.ts'
 import type { ChangeContext, Decide } from '../rosters/decision.ts'
 import { withRole, type Plan } from '../rosters/roster-plan.ts'
@@ -16,9 +19,9 @@ import { isRole, roleRanks } from '../formats/roster.ts'
 export function removing(person: string): Decide {
   return (plan, { group, directory }) => {
     const self = ownIdIn(group)
-    // The person has another main id if she has linked a device since the caller read the list. In
-    // format 1, a forged card may even make the owner's id her main id. The owner then stays, and
-    // the person's own key still gets no link.
+    // Cy's main id may have changed since the caller read the list, if she has linked a device. In
+    // format 1 she can even forge a claim that her main id is Ada's, the owner's. So the filter
+    // below always keeps Ada. Cy still goes, because the plan has only main ids.
     const removed = directory.mainIdOf(person)
     if (plan.format === 1 && person === self)
       throw new StoreError('ERR_USAGE', 'The owner cannot be removed. Hand the group over first.')
@@ -43,22 +46,28 @@ export function settingRole(person: string, role: Role): Decide {
     const id = listedId(plan, context, person)
     if (id === undefined)
       throw new StoreError('ERR_NOT_FOUND', 'That person is not in the group. Invite her first.')
-    // Only the device that changes the link is sure to have all edits, and a viewer cannot upload.
+    // The device that changes the link must fill the new mailbox, and a viewer cannot upload.
     if (role === 'viewer' && id === ownIdIn(context.group))
       throw new StoreError(
         'ERR_USAGE',
         'An owner cannot make herself a viewer. Ask another owner to do that.'
       )
-    // She may have claimed a higher role already, which an owner's next visit would give her.
-    const mayRise = entriesIn(rosterOf(context.group)).some(
+    // Giving Ben the role that he has changes nothing, unless he may have claimed an open
+    // invitation to a higher role. An owner's next visit would promote him, so this decision must
+    // overrule it.
+    const mayBePromoted = invitationEntriesIn(rosterOf(context.group)).some(
       entry => isOpen(entry) && roleRanks[entry.role] > roleRanks[role]
     )
-    if (!mayRise && plan.people.some(each => each.id === id && each.role === role)) return undefined
+    if (!mayBePromoted && plan.people.some(each => each.id === id && each.role === role))
+      return undefined
     return withRole({ ...plan, format: 2 }, id, role, await nameOf(id, context))
   }
 }
 
-/** Reads the cards of all links, since the person may not have visited under the current one. */
+/**
+ * Finds the person's name, which the roster must carry if she becomes a viewer. It reads the
+ * entries of all links, since she may not have visited under the current one.
+ */
 async function nameOf(id: string, { host, group }: ChangeContext): Promise<string | undefined> {
   const entries = await host.during(group.id, allEntries)
   return (await believedPeople(host, group, entries)).personOf(id)?.name
@@ -70,8 +79,9 @@ function checkRole(role: unknown): void {
 }
 
 /**
- * Returns the id under which the plan lists a person. In format 1, any member can claim that her key
- * is somebody's main id, so such a claim passes no role on.
+ * Returns the id under which the plan lists a person. In format 1, main ids rest on unsigned
+ * claims, and Eve could make her key Ben's main id in order to get a role that is meant for him. So
+ * there only the exact id counts.
  */
 function listedId(plan: Plan, { directory }: ChangeContext, person: string): string | undefined {
   const id = plan.format === 1 ? person : directory.mainIdOf(person)

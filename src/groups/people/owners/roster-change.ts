@@ -1,19 +1,23 @@
 /**
- * Makes the owner's changes. A removal, a handover and a move to other relays take the same steps:
+ * Carries out an owner's change to a group. Whoever has the group's invite *link* can read and
+ * write it, so to remove Cy, Ada must move everybody else to a new link. A change of roles or of
+ * relays takes the same steps:
  *
- * 1. Fetch the old mailbox. It may have a newcomer's card, or the last edit of a lost phone.
- * 2. Commit a roster with a new link. Nothing changes before the commit, or is undone after it.
- * 3. Move to that link, as every member does, and clean up (`link-cleanup.ts`).
+ * 1. Download the old link's mailbox. It may have the first write of a newcomer, who would
+ *    otherwise be left out, or the last edit of a lost phone.
+ * 2. Commit a *roster*, the signed announcement of the new link, by a compare-and-swap at a relay.
+ *    Nothing changes before the commit, or is undone after it.
+ * 3. Move to the new link, as every member does, and clean up (`../rosters/link-cleanup.ts`).
  *
- * A *roster* is the owner's signed announcement of a new *link* (the group's invite), which it
- * encrypts for each person who stays. A *card* is a device's entry in the group's list of people.
+ * Who stays is up to a *decision* (`roles.ts`), which builds on the roster and on the *cards*, the
+ * devices' entries in the group's list of people.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { Peer } from '../../../store/api/peer.ts'
 import { reasonOf } from '../../../store/support/text.ts'
 import { currentEntries, directoryOf } from '../cards/directory.ts'
 import type { PeopleHost } from '../records/host.ts'
-import { tendInvitations, withInvitations } from '../invitations/invitation-sync.ts'
+import { syncInvitations, withInvitations } from '../invitations/invitation-sync.ts'
 import { mayHaveRequests } from '../lockouts/lockout-watch.ts'
 import { collectRequests } from '../lockouts/lockout-register.ts'
 import { groupWithId, isOwner, mustOwn, rosterOf } from '../records/membership.ts'
@@ -71,7 +75,8 @@ async function prepare(
   await Promise.allSettled([fetched])
   if ((await groupWithId(host, group.id)).invite.cluster !== group.invite.cluster) return 'outdated'
   const entries = await fetched
-  // The new link has another register of lockout requests. A person who is not heard posts again.
+  // Members' requests to lock out a lost device are stored for each link, so they are read now. If
+  // that fails, their devices post them again under the new link.
   if (mayHaveRequests(group, entries))
     await collectRequests(host, group).catch((error: unknown) =>
       host.warn('the requests for lockouts are not read', error)
@@ -128,12 +133,12 @@ function mustHaveSynced(peer: Peer): void {
  */
 async function finish(host: PeopleHost, id: string): Promise<void> {
   const check = await checkRoster(host, id)
-  // A *forward* is a copy of the roster at a relay that the group has left. The new one is visited
-  // while the mailboxes of the old links are erased.
+  // After a handover or a change of relays, the roster must also reach the places that the group
+  // has left, its *forwards*, where absent members will look.
   const steps = await Promise.allSettled([
     visitForwards(host, check.group, 'new'),
     // A guest who opens an offer of the old link waits until an owner's next visit lists her.
-    tendInvitations(host, id, 'all').catch((error: unknown) =>
+    syncInvitations(host, id, 'all').catch((error: unknown) =>
       host.warn('an invitation does not have the new link yet', error)
     ),
     host

@@ -1,11 +1,17 @@
 /**
- * Defines what a device stores about its person and her groups, and what else this folder needs
- * from the device. A browser, an always-on copy and a simulated device each supply a `PeopleHost`.
+ * Defines what a device stores about its user and her groups, and `PeopleHost`, through which the
+ * rules of `groups/people/` reach storage and relays. A browser, an always-on copy and a simulated
+ * device each supply a host. `stored-form.ts` has the records' spelling on disk.
  *
- * A *link* is the invite that opens a group, and names a cluster. A *roster* is the owner's signed
- * announcement of a new link. A *keyring* syncs a person's groups between her devices. Each of the
- * two is stored in a *register*, a mailbox at a relay that holds one document. A *card* is a
- * device's entry in the *directory*, the group's list of people.
+ * | word     | means                                                                               |
+ * | -------- | ----------------------------------------------------------------------------------- |
+ * | link     | The invite that opens a group. Each link has a `cluster` name of its own.           |
+ * | roster   | The owner's signed announcement of a new link, by which she removes somebody.       |
+ * | card     | A device's entry in the *directory*, the group's list of people.                    |
+ * | keyring  | The document through which one person's devices share her groups and keys.          |
+ * | register | A mailbox at a relay that holds one document, such as a roster or a keyring.        |
+ * | lockout  | The replacement of a person's keys and keyring, after she has lost a device.        |
+ * | forget   | To delete a group from one device.                                                  |
  */
 import type { RemoteMailbox } from '../../../dynamo/ports/mailbox.ts'
 import type { Invite } from '../../../store/api/invite.ts'
@@ -41,7 +47,7 @@ export interface PeopleHost {
   warn(message: string, error: unknown): void
 }
 
-/** `signed-cards.ts` implements and explains these calls. */
+/** `../cards/signed-cards.ts` implements and explains these calls. */
 export interface CardSigning {
   sign(group: KnownGroup, card: Card): Promise<Card>
   keep(peer: Peer, group: KnownGroup, link: Invite, cards: readonly Card[]): Promise<void>
@@ -60,7 +66,7 @@ export interface Card {
   readonly sameAs?: string
   /** With a roster of format 2 or the option `history`, both keys sign `sameAs`. */
   readonly signatures?: readonly string[]
-  /** With the option `history`, `person` signs the card (`signed-cards.ts`). */
+  /** With the option `history`, `person` signs the card (`../cards/signed-cards.ts`). */
   readonly signature?: string
   /** The ids that the person had before she forgot the group, which this card retires. */
   readonly farewells?: readonly Farewell[]
@@ -83,7 +89,7 @@ export interface KnownGroup {
    * Read this field through `membershipOf`, since it may be missing or describe an earlier link.
    */
   readonly membership?: Membership
-  /** The edits that the group never got, from storages that are deleted (`unsent-edits.ts`). */
+  /** The edits that the group never got, from storages that are deleted (`../edits/unsent-edits.ts`). */
   readonly setAsideEdits?: readonly StoredEdit[]
   /** The ids of the edits that a removed person has given up, and that her storage still has. */
   readonly discardedEdits?: readonly string[]
@@ -101,7 +107,7 @@ export interface Membership {
   readonly lockout?: WaitingLockout | undefined
   /** The ids of the keys that a lockout has replaced. */
   readonly retired?: readonly string[] | undefined
-  /** The id of the last new keyring for which this group has got its keys (`new-keyring.ts`). */
+  /** The id of the last new keyring for which this group has got its keys (`../keyrings/new-keyring.ts`). */
   readonly movedToKeyring?: string
   /** The lockout requests that this owner has read, and the cluster at which she last read them. */
   readonly lockoutRequests?: {
@@ -118,11 +124,12 @@ export interface Membership {
    */
   readonly replaced: readonly string[]
   /**
-   * The first link with an owner that this device has left on a keyring's word. A thief can write
-   * into the keyring, so a lockout checks that the rosters lead the same way.
+   * The link that this device had when it first took a newer link from the keyring, without a
+   * roster as proof. A thief can write into the keyring, so a lockout checks that the rosters lead
+   * from here to the current link.
    */
   readonly ledFrom?: Invite
-  /** Signed copies of the rosters of the owner and of former owners (`roster-log.ts`). */
+  /** Signed copies of the rosters of the owner and of former owners (`../rosters/roster-log.ts`). */
   readonly logs: readonly { readonly signer: string; readonly segments: readonly SignedSegment[] }[]
   /** The ids of this device's groups that have merged into this one. */
   readonly mergedIds: readonly string[]
@@ -134,7 +141,7 @@ export interface Membership {
   readonly erasing: readonly Invite[]
   /** The invitation by which this device has joined, if any. */
   readonly invitation?: ClaimedInvitation
-  /** Is set if the keyring says that a device of hers has joined by an invitation. */
+  /** Is set if the keyring says that another device of this person has joined by an invitation. */
   readonly isGuest?: true | undefined
   readonly link: LinkState
 }
@@ -160,7 +167,10 @@ export interface ClaimedInvitation extends InvitationAddress {
   readonly claim: Claim
 }
 
-/** A claim that may have reached the relay, with all that the device needs if it has. */
+/**
+ * A guest's claim of an invitation. It is stored before it is sent, with all that the device needs
+ * in order to finish the join after a crash.
+ */
 export interface PendingClaim extends ClaimedInvitation {
   readonly key: KeyPair
   readonly invite: Invite
@@ -181,15 +191,18 @@ export interface LinkState {
    * `rosterOf`.
    */
   readonly roster?: Roster | undefined
-  /** The person in whose mailbox this device has found that roster. */
+  /**
+   * The id of the key that has signed that roster. It also names the register that has the roster.
+   */
   readonly signer?: string
   /** The names of the roster segments that this device has acted on, and need not fetch again. */
   readonly seen: readonly string[]
   /** Is set if a roster has replaced this link, and has no new link for this person. */
   readonly isRemoved?: true
   /**
-   * Is set beside `isRemoved` while the newest roster has this person's invitation as open. She has
-   * claimed it just as the link changed, and an owner's next visit lists her.
+   * Is set beside `isRemoved` for a guest who has claimed her invitation just as the link changed.
+   * The newest roster has no link for her, but shows her invitation as open, so an owner's next
+   * visit lists her.
    */
   readonly isAwaited?: boolean
   /** What this device last wrote into the directory. `cards` holds the cards as JSON. */
@@ -203,8 +216,9 @@ export interface LinkState {
 }
 
 /**
- * A register that the group has left by a handover or a change of relays. Its last roster works as
- * a forwarding address for members who return late, so `link-cleanup.ts` keeps the register alive.
+ * A register that the group has left by a handover or a change of relays. Ben, who has been away
+ * for months, still looks there, and its last roster is his forwarding address. So
+ * `../rosters/link-cleanup.ts` keeps the register alive.
  */
 export interface Forward {
   readonly signer: string
@@ -280,9 +294,9 @@ export interface OwnPerson {
    * groups back from a keyring, until the user opens a device link on it.
    */
   readonly declined: readonly string[]
-  /** Her ids in the groups that this device has forgotten, oldest first (`former-ids.ts`). */
+  /** Her ids in the groups that this device has forgotten, oldest first (`../former-ids.ts`). */
   readonly formerIds?: readonly FormerId[]
-  /** The invitations that this device is claiming (`invitation-claim.ts`). */
+  /** The invitations that this device is claiming (`../invitations/invitation-claim.ts`). */
   readonly claims?: readonly PendingClaim[]
   /** Is set until her groups have the keys for a new keyring. `entries` are that keyring's. */
   readonly unfinishedMove?: { readonly entries: readonly KeyringGroup[] } | undefined

@@ -1,10 +1,18 @@
 /**
- * Replaces a person's keys in one group, after she has lost a device (`lockout.ts`). These are pure
- * functions of the group's record.
+ * Rotates a person's keys in one group, after she has lost a device (`../lockouts/lockout.ts`).
+ * These are pure functions of the device's record of the group.
  *
- * While a lockout *waits*, she goes on under her old keys, and her new key is on no card. It *takes
- * effect* when a signed roster lists the new key as the successor of an old one. The old keys are
- * then *retired*: they are deleted, and their ids are kept so that no keyring brings them back.
+ * Ada's phone is stolen, and has her key K1. Her record goes through these states:
+ *
+ * | state                                 | `keys` | `lockout.newKeys` | `retired` |
+ * | ------------------------------------- | ------ | ----------------- | --------- |
+ * | before                                | K1     |                   |           |
+ * | the lockout *waits* for an owner      | K1     | K2                |           |
+ * | an owner's roster has replaced K1     | K2     |                   | K1's id   |
+ *
+ * While the lockout waits, she goes on using K1. The retired id is kept so that no merge with her
+ * *keyring*, the document that her devices share, brings K1 back. A *stray* is a further old key
+ * that the thief may know. It signs her request to the owner, and is used for nothing else.
  */
 import type { KnownGroup } from './host.ts'
 import {
@@ -13,11 +21,11 @@ import {
   idsOf,
   isUnlistedViewer,
   keysMax,
-  type KeyState,
   membershipOf,
   unionById,
   wasInvited,
-  withMembership
+  withMembership,
+  type KeyState
 } from './membership.ts'
 import {
   keyBytesOf,
@@ -26,14 +34,20 @@ import {
   type KeyPair,
   type Randomness
 } from '../keys/person-key.ts'
-import { peopleIn, type Roster } from '../formats/roster.ts'
+import { peopleIn, type ListedPerson, type Roster } from '../formats/roster.ts'
 
-/** The thief can put any id into the old keyring. A false key would spoil the request, or oust its person. */
+/**
+ * True if the private key belongs to the id. The thief can put a made-up pair with Ben's id into
+ * Ada's old keyring. Her request would then have a bad signature, or would name Ben as herself.
+ */
 function isGenuine({ id, seed }: KeyPair): boolean {
   return keyPairOf(keyBytesOf(seed)).id === id
 }
 
-/** Begins a lockout. The new key of an earlier lockout that still waits is an old key now. */
+/**
+ * Begins a lockout. If an earlier lockout still waits, its new key counts as an old key now, since
+ * the device that was lost this time may have it.
+ */
 export function withNewKey(group: KnownGroup, random: Randomness): KnownGroup {
   const { keys, lockout } = membershipOf(group)
   return withMembership(group, {
@@ -45,8 +59,9 @@ export function withNewKey(group: KnownGroup, random: Randomness): KnownGroup {
 }
 
 /**
- * Returns the keys of a remaining device that joins the new keyring. It takes the keyring's keys.
- * The thief may know any other key that the device has, so such a key must be locked out too.
+ * Returns the keys of Ada's laptop when it joins the keyring that her tablet has made in a lockout.
+ * The laptop takes that keyring's keys, `shared`. Any further key in `own` may be known to the
+ * thief, so it becomes a stray, and a lockout waits for it.
  */
 export function adoptedKeys(own: KeyState, shared: KeyState, random: Randomness): KeyState {
   const { keys, lockout, retired } = shared
@@ -61,8 +76,10 @@ export function adoptedKeys(own: KeyState, shared: KeyState, random: Randomness)
 }
 
 /**
- * Retires the old keys if `roster` has granted the lockout. A roster that merely lists the new key
- * has not, because the thief can write a card for any id.
+ * Retires the old keys if `roster` has granted the lockout, which it shows by naming an old id
+ * among the `formerIds` of the new one. It is not enough that the roster lists the new id: the
+ * thief can add any id to the group's list of people, and the old id would then still get each
+ * link.
  */
 export function afterRoster(
   group: KnownGroup,
@@ -72,10 +89,10 @@ export function afterRoster(
   const { keys, lockout, retired = [] } = membershipOf(group)
   if (lockout === undefined || roster?.format !== 2) return group
   const old = [...keys, ...lockout.strays]
+  const replacesOldKey = ({ formerIds = [] }: ListedPerson): boolean =>
+    old.some(({ id }) => formerIds.includes(id))
   const granted = lockout.newKeys.find(key =>
-    roster.people.some(
-      ({ id, formerIds = [] }) => id === key.id && old.some(each => formerIds.includes(each.id))
-    )
+    roster.people.some(person => person.id === key.id && replacesOldKey(person))
   )
   if (granted === undefined) return group
   // An old key that is still listed was not in the request, and needs a lockout of its own.
@@ -88,15 +105,18 @@ export function afterRoster(
   })
 }
 
-/** True if a roster can give this person a link that her other devices do not get. */
+/**
+ * True if a lockout can work in this group. It needs an owner, and a roster that can list this
+ * person. Somebody who has merely opened a read-only link is in no roster.
+ */
 export function isLockable(group: KnownGroup): boolean {
   if (group.invite.roster === undefined) return false
   return !isUnlistedViewer(group) || wasInvited(group)
 }
 
 /**
- * Returns the new key of a lockout that waits for a roster. If two devices have each made one, both
- * ask for the lower id.
+ * Returns the new key of this person's waiting lockout, unless she was removed from the group. If
+ * two of her devices have each made a new key, both choose the one with the lower id.
  */
 export function awaitedKey(group: KnownGroup): KeyPair | undefined {
   const { lockout, link } = membershipOf(group)

@@ -1,10 +1,11 @@
 /**
- * A *lockout request* asks a group's owners to list a person under a new key, because a thief may
- * have her old keys (`lockout.ts`). The old keys and the new key all sign it. This file has the
- * format, and works out what a request would change. `lockout-register.ts` transports it.
+ * Signs, verifies and interprets *lockout requests*. Ada's phone was stolen, so she asks the
+ * group's owners to list her under a new key in place of her old keys (`../lockouts/lockout.ts`).
+ * The old keys and the new key all sign the request.
  *
- * The thief can sign a request too, so a signature does not tell whose request it is. The person
- * tells the owner the *code* of her new key.
+ * The thief has the old keys too, and can make an equally valid request for a new key of his own.
+ * So each request has a *code*, a fingerprint of its new key. Ada reads her code to Ben, the owner,
+ * and he confirms the request that shows that code.
  */
 import { ed25519 } from '@noble/curves/ed25519.js'
 import { fromHex, toHex } from '../../../dynamo/core/bytes/bytes.ts'
@@ -14,10 +15,13 @@ import { utf8 } from '../../../store/support/text.ts'
 import type { KnownGroup, LockoutRequest } from './host.ts'
 import { isOwner, membershipOf, rosterOf, rosterWithRolesOf } from './membership.ts'
 import { isKey, keyBytesOf, type KeyPair } from '../keys/person-key.ts'
-import { linkIdOf, peopleIn, rankIn, roleIn } from '../formats/roster.ts'
+import { linkIdOf, peopleIn, rankIn, roleIn, roleRanks } from '../formats/roster.ts'
 import { listOf, objectOf, textUpTo, type Check } from '../../../dynamo/core/json-shapes.ts'
 
-/** What this file needs of the directory's cards. */
+/**
+ * A *card* is a device's entry in the group's list of people. It names the link it was written
+ * under.
+ */
 type Cards = readonly { readonly person: string; readonly link: string }[]
 
 /** A signature takes milliseconds to verify, so one request must not hold the page. */
@@ -31,7 +35,10 @@ export const isLockoutRequest: Check<LockoutRequest> = objectOf<LockoutRequest>(
   signatures: listOf(textUpTo(128), oldIdsMax + 1)
 })
 
-/** A key serves one group, so the text names no group. It names no link, so it can be carried over. */
+/**
+ * Returns the signed text. It need not name the group, since a key serves only one group. It names
+ * no link, so that the request stays valid when the group's link changes.
+ */
 function statementOf(newId: string, oldIds: readonly string[]): Uint8Array {
   return utf8(['dynamesh lockout 1', newId, ...oldIds].join(' '))
 }
@@ -64,8 +71,9 @@ export function codeOf(newId: string): string {
 }
 
 /**
- * Returns the old ids of a request that still belong to the group, beginning with the highest role.
- * An id counts even if a card hides it, because the thief can write such a card.
+ * Returns the old ids of a request that still belong to the group, highest role first. An id
+ * belongs to it if the signed roster lists the id, or if the id has a card under the current link.
+ * A card that retires the id is ignored here, because the thief can write one.
  */
 export function presentIdsOf(
   { newId, oldIds }: Omit<LockoutRequest, 'signatures'>,
@@ -74,27 +82,31 @@ export function presentIdsOf(
 ): readonly string[] {
   const withRoles = rosterWithRolesOf(group)
   const [roster, link] = [rosterOf(group), linkIdOf(group.invite)]
-  const formerIds = new Set(withRoles?.people.flatMap(person => person.formerIds ?? []))
-  if (formerIds.has(newId) || oldIds.includes(newId)) return []
+  // These ids were replaced by earlier lockouts. A thief may have their keys, so they never return.
+  const lockedOutIds = new Set(withRoles?.people.flatMap(person => person.formerIds ?? []))
+  if (lockedOutIds.has(newId) || oldIds.includes(newId)) return []
   const present = new Set([
     ...peopleIn(roster),
     ...cards.filter(card => card.link === link).map(({ person }) => person)
   ])
-  const isFirstOwner = (id: string): boolean => !withRoles && id === group.invite.roster
-  const rankOf = (id: string): number => (isFirstOwner(id) ? Infinity : rankIn(roster, id))
+  // Until a group has roles, its link names its one owner, who needs no roster and no card.
+  const isSoleOwner = (id: string): boolean => !withRoles && id === group.invite.roster
+  const rankOf = (id: string): number =>
+    isSoleOwner(id) ? roleRanks.owner + 1 : rankIn(roster, id)
   return oldIds
-    .filter(id => (present.has(id) || isFirstOwner(id)) && !formerIds.has(id))
-    .sort((a, b) => Math.sign(rankOf(b) - rankOf(a)) || 0)
+    .filter(id => (present.has(id) || isSoleOwner(id)) && !lockedOutIds.has(id))
+    .sort((a, b) => rankOf(b) - rankOf(a))
 }
 
 /**
- * Returns the verified requests that this device has read. A request from an earlier link has lapsed
- * unless the roster still lists its person.
+ * Returns the verified requests that this owner's device has stored. A request that was read under
+ * an earlier link counts only while the roster lists one of its old ids, or a removed person could
+ * return by it.
  */
 export function knownRequests(group: KnownGroup): readonly LockoutRequest[] {
   const { lockoutRequests: known, keys } = membershipOf(group)
   const isListed = (id: string): boolean => roleIn(rosterOf(group), id) !== undefined
-  // An owner locks her own devices out by `lockOut`, so a request in her name is a thief's.
+  // An owner needs no request for her own lockout. So a request in her name comes from a thief.
   const isOwnId = (id: string): boolean => keys.some(key => key.id === id)
   return (known?.requests ?? []).filter(
     ({ oldIds }) =>

@@ -1,11 +1,13 @@
 /**
  * Reads and changes a group's `Membership`: what a device stores about its person's place in the
- * group. Only `groupWithId` and `updateGroup` touch the storage, and the other functions are pure.
+ * group (`host.ts`). Only `groupWithId` and `updateGroup` touch the storage. The rest is pure.
  *
- * A group moves from *link* to link, because its owner replaces the invite in order to remove
- * somebody. A signed *roster* announces each new link (`roster.ts`). A membership holds the
- * person's keys, the links that she has left, and a `LinkState` for the current link (`host.ts`).
- * Each link has a `cluster` name of its own, and `invite.roster` is the id of the link's owner.
+ * A group moves from one invite *link* to the next, because its owner replaces the link in order to
+ * remove somebody. A signed *roster* announces each new link. So a membership holds the person's
+ * keys, the links that she has left, and a `LinkState` for the current link.
+ *
+ * Each link has a `cluster` name of its own. Its field `roster` is the id of the key that may sign
+ * its successor. In a group without roles that is the owner's id.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { Invite } from '../../../store/api/invite.ts'
@@ -35,8 +37,8 @@ import { isReadOnlySecret } from '../../../store/engine/input/read-only.ts'
 export const keysMax = 64
 
 /**
- * Returns the group's membership for its current link. Code that knows nothing of memberships may
- * have replaced the link, and the stored `LinkState` is then dropped.
+ * Returns the group's membership for its current link. A page without the option `people` may have
+ * replaced the link and left this field alone. The stored `LinkState` is then dropped.
  */
 export function membershipOf({
   invite,
@@ -78,25 +80,32 @@ export function idsIn({ keys, lockout, retired = [] }: KeyState): readonly strin
   return [...idsOf(keys), ...idsOf(lockout?.newKeys ?? []), ...retired]
 }
 
-/** Merges what two devices know. A lockout that has taken effect on either device has ended. */
+/**
+ * Merges what two devices know of a person's keys. A key moves only forwards: from the new key of a
+ * waiting lockout, to a key in use, to retired. The later state wins, so a lockout that has ended
+ * on Ada's tablet also ends on her laptop (`lockout-keys.ts`).
+ */
 export function mergedKeys(kept: KeyState, other: KeyState): KeyState {
   const retired = boundedUnion(kept.retired ?? [], other.retired ?? [])
-  const union = (
-    of: (state: KeyState) => readonly KeyPair[] | undefined,
-    without: readonly string[]
-  ) =>
-    unionById(of(kept) ?? [], of(other) ?? [], Infinity)
-      .filter(({ id }) => !without.includes(id))
-      .slice(0, keysMax)
-  const keys = union(state => state.keys, retired)
-  const placed = [...retired, ...idsOf(keys)]
-  const newKeys = union(state => state.lockout?.newKeys, placed)
-  const strays = union(state => state.lockout?.strays, placed)
+  const keys = unionExcept(retired, kept.keys, other.keys)
+  const retiredOrInUse = [...retired, ...idsOf(keys)]
+  const newKeys = unionExcept(retiredOrInUse, kept.lockout?.newKeys, other.lockout?.newKeys)
+  const strays = unionExcept(retiredOrInUse, kept.lockout?.strays, other.lockout?.strays)
   return {
     keys,
     ...(newKeys.length > 0 && { lockout: { newKeys, strays } }),
     ...(retired.length > 0 && { retired })
   }
+}
+
+function unionExcept(
+  excludedIds: readonly string[],
+  one: readonly KeyPair[] = [],
+  other: readonly KeyPair[] = []
+): readonly KeyPair[] {
+  return unionById(one, other, Infinity)
+    .filter(({ id }) => !excludedIds.includes(id))
+    .slice(0, keysMax)
 }
 
 /** Adds key pairs of this person. */
@@ -142,8 +151,8 @@ export function withSomeKey(group: KnownGroup, random: Randomness): KnownGroup {
  * start finishes the move after a crash.
  */
 export function movedTo(group: KnownGroup, invite: Invite): KnownGroup {
-  // A viewer can send nothing, so the unsent edits of a member who becomes one are set aside.
-  // So are those of a person who was removed under this link, or later (`set-aside.ts`).
+  // The device's data usually moves along. It is set aside if the person becomes a viewer, who can
+  // send nothing, or if she was removed after this link and has come back (`set-aside.ts`).
   const isAbandoned = membershipOf(group).abandoned?.includes(linkIdOf(group.invite)) === true
   const movingFrom =
     isReadOnlySecret(invite.secret) || isAbandoned ? afterSettingAside(group) : afterLeaving(group)
@@ -156,9 +165,9 @@ export function movedTo(group: KnownGroup, invite: Invite): KnownGroup {
 }
 
 /**
- * Puts `changed` into the list of groups. A link has one storage, so a group that arrives at the
- * link of another group, its *twin*, merges with that twin. The arriving group keeps its id, since
- * the app is using that id.
+ * Puts `changed` into the list of groups. Ben's device may have one group twice, if he has opened
+ * both an old link and a new one. When the old record follows the rosters to the new link, it meets
+ * its *twin*, and the two merge. The arriving record keeps its id, since the app is using that id.
  */
 export function withGroup(
   groups: readonly KnownGroup[],
@@ -191,8 +200,8 @@ export function withGroup(
 }
 
 /**
- * Makes an entry of `Membership.replaced`. A roster counts only for the links that its signer owns,
- * so the entry names both the signer and the link.
+ * Makes an entry of `Membership.replaced`. It names the signer as well as the link, because Eve can
+ * sign a roster in a group of her own that claims to replace Ada's link.
  */
 function replacementOf(signer: string, link: string): string {
   return `${signer} ${link}`

@@ -1,7 +1,9 @@
 /**
- * Moves a group's record to a new link without its data. That is for a member who becomes a viewer,
- * and for a removed person who is invited again: her edits must not arrive unasked. The next start
- * *sets them aside* in the record (`unsent-edits.ts`), deletes the old storage, and begins empty.
+ * Moves a device's record of a group to a new invite link, and leaves the device's data behind.
+ *
+ * Ada has removed Cy, and later invites her again. Cy's storage may have edits from after her
+ * removal, which must not reach the group unasked. So the next start copies her unsent edits out of
+ * that storage (`../edits/unsent-edits.ts`), deletes it, and begins with an empty one.
  */
 import type { Invite } from '../../../store/api/invite.ts'
 import type { KnownGroup } from './host.ts'
@@ -9,9 +11,10 @@ import { boundedUnion, membershipOf, movedTo, rosterOf, withMembership } from '.
 import { linkIdOf } from '../formats/roster.ts'
 
 /**
- * Works like `movedTo`, and keeps no storage. `invite` must be a link that the group has never had.
- * The links that it `replaces` become *abandoned*, which tells the person's other devices to do the
- * same. Such a device may be at a link that this one has skipped.
+ * Works like `movedTo`, but marks the storage to be set aside. `invite` must be a link that the
+ * device has never had. The device's link, and the links that `invite` `replaces`, are recorded as
+ * *abandoned*. Cy's laptop, which may be at any of those links, learns that from her keyring, and
+ * then leaves its data behind too.
  */
 export function movedAside(
   group: KnownGroup,

@@ -1,16 +1,25 @@
-/** The types of an owner's decision about the next roster. */
+/**
+ * The types of an owner's *decision*, such as "remove Cy" or "make Ben an owner". A decision is a
+ * function from the group's present *plan*, its people with their roles, to the next plan
+ * (`roster-plan.ts`). `../owners/roster-change.ts` runs it, and signs the result as the group's
+ * next *roster*, which announces a new invite link to those people.
+ */
 import type { RangeEntry } from '../../../store/api/requests.ts'
 import type { Directory } from '../cards/directory.ts'
 import type { KnownGroup, PeopleHost } from '../records/host.ts'
 import type { Plan } from './roster-plan.ts'
 
-/** What a decision can build on. It was read after the old mailbox was fetched. */
+/** What a decision can build on. It was read after the group's latest edits were downloaded. */
 export interface ChangeContext {
   readonly host: PeopleHost
   readonly group: KnownGroup
-  /** The directory's entries under the current link. */
+  /**
+   * The entries of the group's list of people under the current link, from which `directory`
+   * derives.
+   */
   readonly entries: readonly RangeEntry[]
   readonly directory: Directory
+  /** True if the owner has said `force`, and so goes ahead without data that cannot be read. */
   readonly isForced: boolean
 }
 

@@ -1,11 +1,13 @@
 /**
- * Cleans up after the owner has replaced a group's link (its invite) by a *roster* (`roster.ts`). A
- * roster is the owner's signed announcement of the next link. This file keeps former registers
- * alive, and erases the mailboxes of replaced links. Each step is idempotent, and each start of the
- * group resumes the work.
+ * Cleans up after an owner has moved a group to a new invite link. Each step is idempotent, and
+ * each start of the group resumes it.
  *
- * A *register* is the mailbox that holds the rosters at one relay. After a handover or a change of
- * relays, the former register is a *forward*: its last roster leads to the new register.
+ * - `eraseOldMailboxes` erases the group's data under the replaced links, which a removed person
+ *   could still read.
+ * - `visitForwards` keeps old announcements alive. The owner announces each link in a signed
+ *   *roster*, which lies in a *register*, a mailbox that is named after her key. After a handover
+ *   or a change of relays, the group uses another register. The former one is a *forward*: its last
+ *   roster leads to the new one.
  */
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import type { Invite } from '../../../store/api/invite.ts'
@@ -33,9 +35,9 @@ const forwardVisitEveryMs = 7 * 86_400_000
 const uploadMsMax = 60_000
 
 /**
- * Keeps the group's former registers alive. No active member needs the roster of a former owner, or
- * the roster at a former relay, and a relay deletes a mailbox that is idle. But a member who has
- * been away for months needs that roster, so the other members read it weekly.
+ * Reads the group's forwards, and restores those that a relay has lost. A relay deletes a mailbox
+ * that is idle. But Ben, who has been away for months, knows only the former register. So the other
+ * members read it weekly.
  *
  * `'new'` visits only the forward that the owner's latest change has made. `'due'` visits each
  * forward whose week is over.
@@ -46,9 +48,9 @@ export async function visitForwards(
   which: 'new' | 'due'
 ): Promise<void> {
   const nowMs = host.environment.wallMs()
-  // A device notices that a relay has lost data when its own rosters are missing there. A new owner
-  // has signed no roster yet, so such a loss would go unnoticed. Until her first roster, each start
-  // therefore visits the forwards.
+  // A device notices that a relay was emptied when the current register lacks rosters that the
+  // device has. After a handover, that register has none to miss. Until it has one, each start
+  // visits the forwards.
   const hasOwnerSigned = logOf(group, group.invite.roster).length > 0
   const everyMs = hasOwnerSigned ? forwardVisitEveryMs : 0
   const currentLink = rosterOf(group)?.link
@@ -77,8 +79,10 @@ export async function visitForwards(
   await Promise.all(membershipOf(group).forwards.filter(isWanted).map(visit))
 }
 
+/** Returns the replaced links whose mailboxes this device has undertaken to erase. */
 export function linksToErase(group: KnownGroup): readonly Invite[] {
-  // An owner who has lost a race may be a viewer now, and cannot fill the new mailbox first.
+  // Ada notes a link before her commit. If Ben's commit wins and makes her a viewer, she cannot
+  // fill the new mailbox, and so must not erase the old one.
   if (isReadOnly(group.invite)) return []
   return membershipOf(group).erasing.filter(({ cluster }) => cluster !== group.invite.cluster)
 }

@@ -1,7 +1,11 @@
 /**
- * Reads a group's newest roster for a device that cannot follow the rosters link by link, because
- * one of them has no link for it. Each roster names the key that signs the next one, so the chain of
- * signatures is as trustworthy as the link at which the device stands.
+ * Finds a group's newest *roster*, the owner's signed announcement of its current invite link
+ * (`../formats/roster.ts`), without moving the device.
+ *
+ * A member unseals each new link and moves to it (`roster-sync.ts`). Cy, who was removed, gets no
+ * link, but may still need the newest roster: to check an invitation back into the group, for
+ * example. Each roster names the key that signs the next one, and the relays that store it. So this
+ * file walks that chain of signatures, starting from the owner whom her last link names.
  */
 import type { KnownGroup, PeopleHost } from '../records/host.ts'
 import { fromAnyRelay } from '../formats/register.ts'
@@ -31,6 +35,7 @@ export async function newestRoster(
     )
     const rosters = readings.flatMap(({ document }) => document ?? [])
     const next = latestAfter(newest?.roster.link ?? linkIdOf(group.invite), rosters)
+    // This is the end of the chain. Its register may still have additions to the newest roster.
     if (next === undefined)
       return newest && { ...newest, roster: rosters.reduce(withAmendments, newest.roster) }
     newest = { roster: next, signer }
@@ -38,7 +43,10 @@ export async function newestRoster(
   return newest
 }
 
-/** Of the rosters that replace a link, the one with the longest history is the latest. */
+/**
+ * Returns the latest of the rosters that replace a link, which is the one with the longest history.
+ * Later additions to that roster, its *amendments*, are merged in.
+ */
 export function latestAfter(link: string, rosters: readonly Roster[]): Roster | undefined {
   const [latest] = rosters
     .filter(({ replaces }) => replaces.includes(link))

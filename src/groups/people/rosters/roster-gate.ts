@@ -1,13 +1,14 @@
 /**
- * Lets a peer sync only while its *link* (the group's invite) is known to be the newest. The owner
- * removes a person by announcing a new link in a *roster* at the relays. A device that synced before
- * it read the roster would give its edits to the removed person, and would carry that person's
- * edits to the new link.
+ * Lets a peer sync only while its group's invite *link* is known to be the newest.
  *
- * Each check of the roster grants a lease, during which the gate is open. Between two checks the
- * device waits for a change of the roster. Neither takes a request while the roster's socket is open
- * (`roster-socket.ts`). The lease is measured by the wall clock, since the timers of a phone stand
- * still while it sleeps.
+ * Ada removes Cy by announcing a new link in a *roster* at the relays. Ben has been offline, and
+ * still has the old link. If his peer synced before it read the roster, it would give his edits to
+ * Cy, and would carry her later edits to the new link.
+ *
+ * So each check of the roster grants a lease, during which the gate is open. Between two checks the
+ * device waits for a change of the roster by a long poll. Neither takes a request while the
+ * roster's socket is open (`roster-socket.ts`). The lease is measured by the wall clock, since the
+ * timers of a phone stand still while it sleeps.
  */
 import { backoffMs } from '../../../dynamo/core/backoff.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
@@ -86,6 +87,9 @@ export class RosterGate implements NetworkGate {
     return this.#keepRenewing(signal).finally(end)
   }
 
+  /**
+   * Routes the requests for this link's roster through a socket, and leaves other mailboxes alone.
+   */
   #withSocket(remote: RemoteMailbox, relay: string, id: string): RemoteMailbox {
     if (id !== this.#group.invite.roster) return remote
     const socket =

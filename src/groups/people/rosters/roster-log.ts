@@ -1,12 +1,16 @@
 /**
- * Lets any member repair a relay that has lost rosters. Only the owner can sign a segment, and a
- * relay takes a segment only on top of the listing that it was signed for. So an owner's rosters
- * form an append-only log, of which each device keeps a copy. A relay that was emptied or restored
- * has a prefix of that log, and the device replays the rest.
+ * Lets any member repair a relay that has lost *rosters*, the owner's signed announcements of the
+ * group's new invite links (`../formats/roster.ts`).
  *
- * A *roster* is the owner's announcement of a group's new link (`roster.ts`). Each roster is one
- * *segment*, a signed file, in a *register* at each relay (`register.ts`). A *listing* is the names
- * of a register's segments, and a *forward* is a register that the group has left.
+ * Ada removes Cy, and then the relay is restored from an older backup. A member who has missed the
+ * removal would now go on syncing with Cy. Ben, who has seen it, cannot sign a roster, but he can
+ * replay Ada's.
+ *
+ * Each roster is one signed *segment* in a *register*, a mailbox at each relay
+ * (`../formats/register.ts`). A relay takes a segment only on top of the segments that it was
+ * signed for. So an owner's rosters form an append-only log, of which each device keeps a copy. A
+ * restored relay has a prefix of that log, and the device appends the rest. It does the same for
+ * the *forwards*, the registers of former owners and at former relays.
  */
 import type { Forward, KnownGroup, PeopleHost } from '../records/host.ts'
 import { membershipOf, ownersKeyOf, updateGroup, withMembership } from '../records/membership.ts'

@@ -1,9 +1,11 @@
 /**
- * A *plan* is what an owner decides about the next *roster*, her signed announcement of the group's
- * new link (`roster.ts`). This file turns a plan into a roster of either format.
+ * Turns a *plan* into a *roster*. The plan is what an owner has decided: who stays in the group,
+ * with which role, and at which relays. The roster is her signed announcement of a new invite link,
+ * *sealed* (encrypted) for each of those people (`../formats/roster.ts`).
  *
- * In format 2, the owners share the *owners' key*, which signs the rosters. Whoever has had that key
- * can sign with it for good, so each change of the owners makes a new key.
+ * In format 1, the one owner signs with her own key. In format 2, the owners share the *owners'
+ * key*, which the roster seals for each of them. If Ada demotes Ben, he still has that key, and
+ * could sign rosters for good. So each change of the owners makes a new key.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { Invite } from '../../../store/api/invite.ts'
@@ -12,7 +14,7 @@ import type { Environment } from '../../../store/support/environment.ts'
 import { pause } from '../../../store/support/pause.ts'
 import { hide, namesKeyOf } from '../keys/hidden-text.ts'
 import {
-  entriesIn,
+  invitationEntriesIn,
   entryOf,
   ownedInvitations,
   type OwnedInvitation
@@ -153,7 +155,10 @@ function keepsOwnersKey(current: Roster | undefined, people: readonly ListedPers
   return ownersIn(current).toSorted().join() === ownerIdsOf(people).toSorted().join()
 }
 
-/** True if the person who has made the roster's link and key, and so knows both, is no owner. */
+/**
+ * True if the owner who has made this roster is no owner in it. Her device has generated its link
+ * and its owners' key, so another owner must replace both.
+ */
 export function hasMakerSteppedDown(roster: Roster | undefined): boolean {
   return roster?.format === 2 && !ownersIn(roster).includes(roster.maker)
 }
@@ -169,7 +174,10 @@ function ownerIdsOf(people: readonly ListedPerson[]): readonly string[] {
   return people.filter(({ role }) => role === 'owner').map(({ id }) => id)
 }
 
-/** Returns the plan with another role for one person. A viewer gets `name`, since she has no card. */
+/**
+ * Returns the plan with another role for one person. A viewer cannot publish her name in the
+ * group's data, so the roster carries `name` for her.
+ */
 export function withRole(plan: Plan, id: string, role: Role, name?: string): Plan {
   const changed = (person: ListedPerson): ListedPerson => ({
     ...person,
@@ -180,31 +188,34 @@ export function withRole(plan: Plan, id: string, role: Role, name?: string): Pla
 }
 
 /**
- * Plans the merge of two rosters that have forked, which happens if a relay loses a change. What
- * either side has taken away must stay away. So only the people whom both rosters list stay, each
- * with her lower role. A person whom one side has given a new id stays under that id.
+ * Plans the merge of two rosters that have forked. Ada removes Cy on her phone, the relay loses
+ * that roster, and then she removes Ben on her laptop. Both removals must hold. So only the people
+ * whom both rosters list stay, each with her lower role. A person whom one side has given a new id,
+ * by a lockout, stays under that id.
  */
 export function mergedPlan(group: KnownGroup, own: Roster, fork: Roster): Plan {
   const others = listedIn(fork, group.invite)
   const people = listedIn(own, group.invite).flatMap(person => {
-    const other = others.find(each => succeeds(each, person) || succeeds(person, each))
+    const other = others.find(
+      each => isSameOrSuccessor(each, person) || isSameOrSuccessor(person, each)
+    )
     if (other === undefined) return []
     const role = roleRanks[other.role] < roleRanks[person.role] ? other.role : person.role
     return { ...other, ...person, ...(other.id !== person.id && newerOf(person, other)), role }
   })
   // The other side may have removed a guest, or the owner who has invited her.
   const invitations = ownedInvitations(own, group.invite, ownersKeyOf(group)).map(each => {
-    const endingInFork = entriesIn(fork).find(({ id }) => id === each.id)?.ending
-    const byInviter = ownerIdsOf(people).includes(each.inviter) ? undefined : 'withdrawn'
-    return { ...each, ending: each.ending ?? endingInFork ?? byInviter }
+    const endingInFork = invitationEntriesIn(fork).find(({ id }) => id === each.id)?.ending
+    const endingByInviter = ownerIdsOf(people).includes(each.inviter) ? undefined : 'withdrawn'
+    return { ...each, ending: each.ending ?? endingInFork ?? endingByInviter }
   })
   return { format: own.format, people, relays: own.relays, invitations }
 }
 
-function succeeds(later: ListedPerson, earlier: ListedPerson): boolean {
+function isSameOrSuccessor(later: ListedPerson, earlier: ListedPerson): boolean {
   return later.id === earlier.id || later.formerIds?.includes(earlier.id) === true
 }
 
 function newerOf(one: ListedPerson, other: ListedPerson): ListedPerson {
-  return succeeds(one, other) ? one : other
+  return isSameOrSuccessor(one, other) ? one : other
 }

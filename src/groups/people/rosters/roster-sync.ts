@@ -1,18 +1,18 @@
 /**
- * Follows a group's rosters to its newest link. There is one rule: a device leaves its link only
- * for a roster that the owner of that link has signed, and that names the link as replaced. An
- * older roster cannot name a newer link, so no relay can lead a device back.
+ * Follows a group's rosters to its newest invite link, and commits new rosters.
  *
- * Any device puts back the rosters that a relay has lost (`roster-log.ts`). Where that is not
- * enough, a device of the owner signs her roster again. A device of the owner also merges forks.
+ * To remove somebody, the owner replaces the link, and announces the new one in a signed *roster*
+ * (`../formats/roster.ts`). There is one rule: a device leaves its link only for a roster that the
+ * owner of that link has signed, and that names the link as replaced. An older roster cannot name a
+ * newer link, so a relay that is restored from a backup cannot lead a device back.
  *
- * A *link* is the group's invite, and a *roster* is the owner's signed announcement of the next
- * link (`roster.ts`). Each relay stores the rosters in a compare-and-swap *register*
- * (`register.ts`), and a *reading* is one relay's answer.
+ * Each relay stores the rosters in a compare-and-swap *register*, which is named after their
+ * `signer` (`../formats/register.ts`). A *reading* is one relay's answer: `names` are the
+ * register's segments, and `document` is the newest roster, unless the device has read it before
+ * (`isSeen`).
  *
- * A reading's `document` is the roster, and its `names` are the register's segments. `isSeen` says
- * that this device has read the newest segment before. The `signer` is the owner whose register is
- * read.
+ * Any device puts back the rosters that a relay has lost (`roster-log.ts`). An owner's device can
+ * do more: it signs her roster again, and merges rosters that have forked.
  */
 import { assert, StoreError } from '../../../dynamo/core/errors.ts'
 import {
@@ -104,7 +104,8 @@ async function followOrRepair(
   const rosters = readings.flatMap(({ document }) => document ?? [])
   const newer = latestAfter(link, rosters)
   const newestLink = newer?.link ?? link
-  // The log to copy ends with the roster of the newest link, or else is longer than the own copy.
+  // The device keeps a copy of the register's log. It copies from a relay that has the roster of
+  // the newest link, or else from one whose log is longer than the device's.
   const readingToCopy =
     readings.find(({ document }) => document?.link === newestLink) ??
     readings.find(({ isSeen, names }) => isSeen && names.length > logOf(group, signer).length)
@@ -121,7 +122,8 @@ async function followOrRepair(
   const announcing = known ?? rosters.find(each => each.link === link)
   const roster = announcing && rosters.reduce(withAmendments, announcing)
   const learned = roster === known ? {} : { roster, ...(!known && { signer }) }
-  // Only a roster of format 2 says who the owners are, so an owner who learns it reads again.
+  // A roster of format 2 may reveal that this person is an owner. She reads again, this time with
+  // the owners' signing key, so that she can repair.
   if (roster?.format === 2 && roster !== known && isOwner(withLinkState(group, learned))) {
     await updateGroup(host, group, latest => withLinkState(latest, learned))
     return undefined
@@ -131,8 +133,21 @@ async function followOrRepair(
     await markSeen(host, group, readings, learned)
     return readings
   }
-  // Only a device of the owner gets here.
   if (roster !== known) await updateGroup(host, group, latest => withLinkState(latest, learned))
+  return repairAsOwner(host, { group, readings }, signer, roster)
+}
+
+/**
+ * Merges a fork, or else signs `roster` again for each relay that is behind. Resolves as
+ * `followOrRepair` does.
+ */
+async function repairAsOwner(
+  host: PeopleHost,
+  { group, readings }: RosterCheck,
+  signer: string,
+  roster: Roster
+): Promise<readonly RosterReading[] | undefined> {
+  const rosters = readings.flatMap(({ document }) => document ?? [])
   const fork = rosters.find(other => other.owner === signer && haveForked(roster, other))
   if (fork !== undefined) {
     const merge = await draftOf(
@@ -156,7 +171,10 @@ async function followOrRepair(
   return repaired
 }
 
-/** Looks for the roster that lists a guest who has missed a change of the link. */
+/**
+ * Ben has claimed his invitation just as the link changed, so the next roster has no link for him.
+ * This looks for a later roster in which an owner has listed him.
+ */
 async function followAsGuest(host: PeopleHost, group: KnownGroup): Promise<KnownGroup> {
   const newest = await newestRoster(host, group)
   if (newest !== undefined) await follow(host, group, newest.signer, newest.roster)
@@ -164,7 +182,7 @@ async function followAsGuest(host: PeopleHost, group: KnownGroup): Promise<Known
 }
 
 /**
- * Adds entries to the roster of the current link (`roster-amendment.ts`), which must have format 2.
+ * Adds entries to the roster of the current link (`../formats/roster-amendment.ts`), which must have format 2.
  * `entriesFor` runs again if another owner commits first.
  */
 export async function amendRoster(
@@ -259,7 +277,8 @@ export async function repair(reading: RosterReading, roster: Roster): Promise<Ro
 
 /**
  * Moves the group's record to the roster's link, or marks this person as removed if the roster has
- * no link for her. After a handover or a change of relays, it also stores a `Forward`.
+ * no link for her. If the next roster will be in another register, as after a handover, the record
+ * remembers the present register as a `Forward`.
  */
 function follow(
   host: PeopleHost,
@@ -272,7 +291,8 @@ function follow(
     const { keys, former, forwards, invitation } = membershipOf(renewed)
     const { relays, cluster } = latest.invite
     const invite = inviteIn(roster, latest.invite, keys)
-    // The storage of a link that was left is deleted, so a move back to it would lose the data.
+    // A roster that leads back to an earlier link counts as having no link. That link's storage may
+    // be deleted, so a move back would lose the data.
     if (invite === undefined || [cluster, ...former].includes(invite.cluster))
       return withLinkState(latest, {
         isRemoved: true,

@@ -1,8 +1,11 @@
 /**
- * Keeps the check of a roster working after a change of network. HTTP/2 then keeps sending requests
- * into its dead connection for up to a minute. A group's mailbox falls back to a new WebSocket in
- * that case. The check of the roster must do so too, or its lease would end and stop the peer from
- * syncing.
+ * Keeps one request working after a change of network: the listing by which a device checks whether
+ * its group has a new invite link.
+ *
+ * When a phone goes from Wi-Fi to mobile data, HTTP/2 keeps sending requests into its dead
+ * connection for up to a minute. A group's mailbox falls back to a new WebSocket in that case. This
+ * check must do so too, because a peer may sync only for 30 seconds after each check
+ * (`roster-gate.ts`).
  */
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import type { MailboxPort, RemoteMailbox } from '../../../dynamo/ports/mailbox.ts'

@@ -10,7 +10,7 @@ import { documentKey, entriesOf, lists, tasksOf } from './model.ts'
 import { models, type Order, type Version } from './orders/model.ts'
 import { officeOf } from './orders/steps.ts'
 import type { Page } from './page.ts'
-import { collections, entriesIn, rules, spotOfKey } from './teams/model.ts'
+import { collections, invitationEntriesIn, rules, spotOfKey } from './teams/model.ts'
 import { runErrand, type StepName } from './work.ts'
 
 export class Screen {
@@ -130,7 +130,9 @@ export class Screen {
       for (const team of teams) {
         wanted.set(team.id, team.members)
         for (const name of collections.filter(each => showsEntries && team.can('read', each)))
-          wanted.set(team.id + name, () => entriesIn(this.session.peer, name, team.id).live())
+          wanted.set(team.id + name, () =>
+            invitationEntriesIn(this.session.peer, name, team.id).live()
+          )
       }
       const office = hasRules ? officeOf(this) : undefined
       if (office !== undefined) wanted.set('orders', () => (this.orders = office.orders.live()))

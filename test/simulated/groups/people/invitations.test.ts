@@ -1,6 +1,6 @@
 /** Personal invitations: who gets in by one, and who does not. */
 import { expect, test } from 'vitest'
-import { missingWithout } from '../../../../src/groups/browser/people/relay-switch-off.ts'
+import { partsOnlyAtRelay } from '../../../../src/groups/browser/people/relay-switch-off.ts'
 import type { PersonDevice } from '../../../stories/people/person-device.ts'
 import type { Role } from '../../../../src/groups/api/people.ts'
 import { isReadOnly } from '../../../../src/store/peer/derived-invites.ts'
@@ -308,7 +308,7 @@ test('an open invitation keeps its relay from being switched off', async () => {
   const missing = async () => {
     await world.closeAll(1000)
     const peer = await world.arrive(ada)
-    return world.settled(missingWithout(ada.app.host, ada.group, peer, relayUrl))
+    return world.settled(partsOnlyAtRelay(ada.app.host, ada.group, peer, relayUrl))
   }
   expect(await missing()).toMatchObject([{ kind: 'invitations', count: 1 }])
   expect(await world.visit(await accept(invitation))).toEqual(['tea'])

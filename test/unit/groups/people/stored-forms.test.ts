@@ -1,6 +1,7 @@
 /**
  * Each release in `stored-forms.json` has written its part of that file. With 0.10.0, Ada made Ben
- * a viewer, and then locked a device out. 0.9.0 merged her newer link into her earlier keyring.
+ * a viewer, replaced the link, and locked a device out. 0.9.0 merged her newer link into her
+ * earlier keyring.
  */
 import { expect, test } from 'vitest'
 import {
@@ -33,7 +34,7 @@ test('the records of 0.10.0 are read under plain names', () => {
   const { link, forwards } = membershipOf(owner)
   expect([isOwner(owner), link.roster?.format, link.seen.length]).toEqual([true, 2, 1])
   expect(forwards.map(({ key }) => key?.id)).toEqual(forwards.map(({ signer }) => signer))
-  expect(leftLinksOf(owner)).toHaveLength(2)
+  expect(leftLinksOf(owner)).toHaveLength(3)
   expect(storagesToMerge(viewer).map(({ setAsideLinks }) => setAsideLinks?.length)).toEqual([1])
   expect(person.keyrings).toHaveLength(1)
 })

@@ -17,7 +17,7 @@ import type { World } from '../device.ts'
 import { tokensIn, type Work } from '../ledger.ts'
 import { tokensInOrders } from '../orders/events.ts'
 import type { Screen } from '../screen.ts'
-import { collections, entriesIn, spotOfKey, users } from './model.ts'
+import { collections, invitationEntriesIn, spotOfKey, users } from './model.ts'
 import { newId, teamsIn, write } from './steps.ts'
 
 /** Longer than a back end waits before it erases, or tries that again. */
@@ -91,13 +91,13 @@ export async function tokensInTeams(
   const tokens = scene.hasRules ? [...(await tokensInOrders(peer))] : []
   for (const team of new Set(ledger.all.flatMap(work => work.team ?? []))) {
     for (const name of collections)
-      for (const { value } of (await entriesIn(peer, name, team).entries()).entries)
+      for (const { value } of (await invitationEntriesIn(peer, name, team).entries()).entries)
         for (const [token, count] of Object.entries(value))
           tokens.push(...Array.from({ length: count }, () => token))
     for (const id of users.map(user => ownId(user, 'text'))) {
       if (ledger.all.every(({ place }) => place !== `${team}/${id}`)) continue
       const doc = new Doc()
-      await syncDoc(peer, [entriesIn(peer, 'notes', team).list, id], doc).caughtUp()
+      await syncDoc(peer, [invitationEntriesIn(peer, 'notes', team).list, id], doc).caughtUp()
       tokens.push(...tokensIn(Buffer.from(doc.getText().toJSON())))
     }
   }

@@ -20,7 +20,7 @@ export const rules = defineTeams({
   }
 })
 
-export const entriesIn = (peer: Peer, name: CollectionName, team: string) =>
+export const invitationEntriesIn = (peer: Peer, name: CollectionName, team: string) =>
   peer.collection(name, { of: map(counter()) }).in(team)
 
 /** Where something lies in a team. */

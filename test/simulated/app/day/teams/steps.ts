@@ -9,7 +9,14 @@ import type { Work, WorkKind } from '../ledger.ts'
 import { marked } from '../model.ts'
 import type { Screen } from '../screen.ts'
 import { begin, taken, type Step } from '../step.ts'
-import { entriesIn, roles, users, type CollectionName, type rules, type Spot } from './model.ts'
+import {
+  invitationEntriesIn,
+  roles,
+  users,
+  type CollectionName,
+  type rules,
+  type Spot
+} from './model.ts'
 import type { Deed } from './rights.ts'
 
 export type OwnTeam = Team<typeof rules>
@@ -129,7 +136,7 @@ export const teamSteps = {
 
   /** Edits a note of any author. */
   amend: inTeam(async (screen, team) => {
-    const { entries } = entriesIn(screen.session.peer, 'notes', team.id).live().snapshot()
+    const { entries } = invitationEntriesIn(screen.session.peer, 'notes', team.id).live().snapshot()
     if (entries.length > 0)
       await write(screen, team, 'notes', screen.page.device.world.scene.pick(entries).id)
   }),
@@ -157,7 +164,7 @@ export const teamSteps = {
     const { peer, files } = screen.session
     const work = beginIn(screen, 'file', team)
     const blob = new Blob([Buffer.alloc(500, work.token)])
-    const adding = files.add(entriesIn(peer, 'notes', team.id).list, blob)
+    const adding = files.add(invitationEntriesIn(peer, 'notes', team.id).list, blob)
     await taken(screen, [work], adding.then(noting(screen, work)))
   }),
 
@@ -197,7 +204,7 @@ function openText(
 ): { doc: Doc; synced: SyncedDoc } {
   const doc = new Doc()
   doc.clientID = page.device.world.scene.random.uint32()
-  return { doc, synced: syncDoc(peer, [entriesIn(peer, 'notes', team).list, id], doc) }
+  return { doc, synced: syncDoc(peer, [invitationEntriesIn(peer, 'notes', team).list, id], doc) }
 }
 
 /** A change that only an admin may make. `call` gives `undefined` if there is nothing to change. */
@@ -229,7 +236,7 @@ export async function write(
   const isNew =
     collection === 'notes' && ledger.all.every(({ place }) => place !== `${team.id}/${id}`)
   const work = beginIn(screen, 'write', team, id, collection)
-  const entries = entriesIn(screen.session.peer, collection, team.id)
+  const entries = invitationEntriesIn(screen.session.peer, collection, team.id)
   await allowed(screen, 'write', { team: team.id, collection, author: id.split('~')[1] }, () =>
     taken(
       screen,

@@ -1,0 +1,119 @@
+/**
+ * Works out whether the invite link in an invitation belongs to a group that the guest's device
+ * knows already (`invitation-claim.ts`).
+ *
+ * Ada has removed Ben, and later invites him again. His device still has the group under its old
+ * link, and must move that record to the offered link. But an offer is no proof. Eve, who was
+ * removed too, can make an invitation to a link of her own that claims to continue the group. So
+ * the device trusts only the group's *rosters*, the owners' signed announcements of each new link.
+ */
+import type { Invite } from '../../../store/api/invite.ts'
+import type { KnownGroup, PeopleHost } from '../records/host.ts'
+import { checkRoster } from '../rosters/roster-sync.ts'
+import { groupWithId, hasLeft, membershipOf } from '../records/membership.ts'
+import { isReadOnly } from '../../../store/peer/derived-invites.ts'
+import { linkIdOf } from '../formats/roster.ts'
+import { newestRoster } from '../rosters/roster-chain.ts'
+import { usesLink } from '../../../store/peer/left-links.ts'
+
+/**
+ * The guest's standing in the group of an offered link. `invite` is the link to use.
+ *
+ * - `present`: she is in that group already.
+ * - `removed`: she was removed, and the rosters confirm the offered link. `replaces` has the ids of
+ *   the links before it.
+ * - `outdated`: she was removed, and the offered link is an old one. An owner has yet to renew the
+ *   offer.
+ * - `new`: no group on this device is known to be that of the link.
+ */
+export type Standing =
+  | {
+      readonly kind: 'present' | 'removed'
+      readonly group: KnownGroup
+      readonly invite: Invite
+      readonly replaces?: readonly string[]
+    }
+  | { readonly kind: 'outdated' | 'new' }
+
+/**
+ * `confirmedReplaces` is the `replaces` of an earlier call, if the guest has claimed the invitation
+ * since. It shows that the rosters had confirmed the offered link at that time.
+ */
+export async function standingOf(
+  host: PeopleHost,
+  offered: Invite,
+  confirmedReplaces?: readonly string[]
+): Promise<Standing> {
+  const firstClusterOf = ({ firstCluster, cluster }: Invite): string => firstCluster ?? cluster
+  const candidates = (await host.groups.read()).filter(
+    group => firstClusterOf(group.invite) === firstClusterOf(offered) || usesLink(group, offered)
+  )
+  for (const { id } of candidates) {
+    const { group, reader } = await refreshedGroup(host, id, offered)
+    const standing = membershipOf(group).link.isRemoved
+      ? await standingOfRemoved(reader, group, offered, confirmedReplaces)
+      : standingOfPresent(group, offered)
+    if (standing !== undefined) return standing
+  }
+  return { kind: 'new' }
+}
+
+/** Returns `undefined` if the offered link is none of this group's. */
+function standingOfPresent(group: KnownGroup, offered: Invite): Standing | undefined {
+  if (!hasHadLink(group, offered)) return undefined
+  // A viewer may be offered the writable form of her link. She takes only its secret, and keeps the
+  // owner and the relays that she knows, because anybody who has the link can make an offer.
+  const gainsWriting = linkIdOf(group.invite) === linkIdOf(offered) && isReadOnly(group.invite)
+  const { secret, cluster } = offered
+  const invite = gainsWriting ? { ...group.invite, secret, cluster } : group.invite
+  return { kind: 'present', group, invite }
+}
+
+/** Resolves to `undefined` if the offered link is none of this group's. */
+async function standingOfRemoved(
+  reader: PeopleHost,
+  group: KnownGroup,
+  offered: Invite,
+  confirmedReplaces: readonly string[] | undefined
+): Promise<Standing | undefined> {
+  const link = linkIdOf(offered)
+  const { roster } = (await newestRoster(reader, group)) ?? {}
+  if (hasHadLink(group, offered)) return { kind: 'outdated' }
+  if (roster?.replaces.includes(link) === true) {
+    if (confirmedReplaces === undefined) return { kind: 'outdated' }
+    // The link has changed since her claim. She waits at the claimed link until an owner lists her.
+    return { kind: 'removed', group, invite: offered, replaces: confirmedReplaces }
+  }
+  if (roster?.link !== link) return undefined
+  // The owner and the relays come from the signed roster, and not from the offer.
+  const invite = { ...offered, roster: roster.owner, relays: roster.relays }
+  return { kind: 'removed', group, invite, replaces: roster.replaces }
+}
+
+function hasHadLink(group: KnownGroup, offered: Invite): boolean {
+  const isCurrent = linkIdOf(group.invite) === linkIdOf(offered)
+  return isCurrent || hasLeft(group, offered) || usesLink(group, offered)
+}
+
+/**
+ * Follows the group's rosters, and returns its record with the host that can read later rosters.
+ *
+ * The group may have changed relays since Ben's removal, and the relays that he knows may be off.
+ * Then `reader` reads the rosters at the offered relays. Anybody can name relays in an offer, so
+ * the record itself does not move to them.
+ */
+async function refreshedGroup(
+  host: PeopleHost,
+  id: string,
+  offered: Invite
+): Promise<{ readonly group: KnownGroup; readonly reader: PeopleHost }> {
+  try {
+    return { group: (await checkRoster(host, id)).group, reader: host }
+  } catch (error) {
+    const group = await groupWithId(host, id)
+    const knownRelays = host.relays ?? group.invite.relays
+    const offeredRelays = host.relays ?? offered.relays
+    if (offeredRelays.some(relay => knownRelays.includes(relay))) throw error
+    return { group, reader: { ...host, relays: offeredRelays } }
+  }
+}

@@ -1,0 +1,130 @@
+/**
+ * The owner's side of a lockout (`lockout.ts`). Ada's phone was stolen, and she has asked to be
+ * listed under a new key. This file changes the *plan*, the list of people from which the group's
+ * next signed roster is made, so that her new id takes the place of her old ids.
+ *
+ * It has two kinds of evidence. The request is signed by each old key, so its `oldIds` are proven.
+ * A *card*, a device's entry in the group's list of people, can be written by any member, and so by
+ * the thief. So a card can get a member dropped, but never decides a role or drops an owner.
+ */
+import type { Card, KnownGroup, LockoutRequest } from '../records/host.ts'
+import type { ChangeContext, Decide } from '../rosters/decision.ts'
+import { linkIdOf, listedIn, peopleIn, roleIn, type ListedPerson } from '../formats/roster.ts'
+import type { Plan } from '../rosters/roster-plan.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { knownRequests, presentIdsOf } from '../records/lockout-request.ts'
+import { rosterOf } from '../records/membership.ts'
+
+type Request = Omit<LockoutRequest, 'signatures'>
+
+/** The decision behind `confirmLockout`. A request's id is the id of its new key. */
+export function confirming(lockoutId: string): Decide {
+  return (plan, context) => {
+    // A call that is repeated after a failure finds the request granted.
+    if (plan.people.some(({ id, formerIds = [] }) => id === lockoutId && formerIds.length > 0))
+      return undefined
+    const request = knownRequests(context.group).find(({ newId }) => newId === lockoutId)
+    const granted = request && planGranting(request, plan, context)
+    if (granted !== undefined) return granted
+    throw new StoreError(
+      'ERR_NOT_FOUND',
+      "No such request waits. Take an id from the lockouts of the group's people."
+    )
+  }
+}
+
+/**
+ * Returns the plan with the new id in place of the old ones. Returns `undefined` if no old id is in
+ * the group any more, as after Ada's removal.
+ */
+export function planGranting(
+  request: Request,
+  plan: Plan,
+  context: ChangeContext
+): Plan | undefined {
+  const { group, directory } = context
+  const presentIds = presentIdsOf(request, group, directory.cards)
+  // Of her old ids, this one has the highest role.
+  const [mainId] = presentIds
+  if (mainId === undefined) return undefined
+  const staying = peopleWhoStay(request, plan, idsLinkedByCards(presentIds, context))
+  const successor: ListedPerson = {
+    id: request.newId,
+    ...roleAndNameOf(mainId, group),
+    formerIds: formerIdsOf(request, presentIds, group, staying)
+  }
+  // She keeps her position in the list. Only a roster of format 2 can have `formerIds`.
+  const position = plan.people.findIndex(({ id }) => id === directory.mainIdOf(mainId))
+  return { ...plan, format: 2, people: staying.toSpliced(Math.max(0, position), 0, successor) }
+}
+
+/**
+ * Returns the ids under which the thief may be hiding. With Ada's old key he can write a card that
+ * makes a fresh key of his own her main id (`sameAs`), or that retires her id in favour of that key
+ * (a *farewell*). He would then get the next link under the fresh key.
+ */
+function idsLinkedByCards(
+  oldIds: readonly string[],
+  { group, directory }: ChangeContext
+): readonly string[] {
+  const link = linkIdOf(group.invite)
+  const listed = peopleIn(rosterOf(group))
+  const retiresOldId = (card: Card): boolean =>
+    card.link === link && (card.farewells ?? []).some(({ id }) => oldIds.includes(id))
+  // A farewell on the card of somebody whom the roster lists may be a forgery against that person.
+  const byFarewell = directory.cards
+    .filter(retiresOldId)
+    .map(({ person }) => person)
+    .filter(id => !listed.includes(id))
+  return [...oldIds.map(directory.mainIdOf), ...byFarewell]
+}
+
+/**
+ * Returns everybody but the person who asks. An owner goes only if her key has signed the request.
+ * Otherwise the thief could link Ada's id to Ben, the owner, and have Ben drop himself.
+ */
+function peopleWhoStay(
+  { newId, oldIds }: Request,
+  plan: Plan,
+  linkedIds: readonly string[]
+): readonly ListedPerson[] {
+  const hasSigned = (id: string): boolean => id === newId || oldIds.includes(id)
+  return plan.people.filter(
+    ({ id, role }) => !hasSigned(id) && (role === 'owner' || !linkedIds.includes(id))
+  )
+}
+
+/**
+ * Takes the role from the signed roster, and never from an id that a card links to this one.
+ * Otherwise Ada could link her id to the owner's, ask for a lockout, and become an owner. A group
+ * without a roster has one owner, whom its link names.
+ */
+function roleAndNameOf(id: string, group: KnownGroup): Pick<ListedPerson, 'role' | 'name'> {
+  return {
+    role: roleIn(rosterOf(group), id) ?? (id === group.invite.roster ? 'owner' : 'member'),
+    name: rosterEntriesOf(group).find(entry => entry.id === id)?.name
+  }
+}
+
+/**
+ * Returns the ids of her earlier lockouts and of this one, by which her old edits keep her name. A
+ * roster keeps only the last ones, so the most important id goes last. An id that is a former id of
+ * somebody else stays that person's.
+ */
+function formerIdsOf(
+  { oldIds }: Request,
+  presentIds: readonly string[],
+  group: KnownGroup,
+  staying: readonly ListedPerson[]
+): readonly string[] {
+  const earlier = rosterEntriesOf(group)
+    .filter(({ id }) => presentIds.includes(id))
+    .flatMap(({ formerIds = [] }) => formerIds)
+  const ofOthers = staying.flatMap(({ formerIds = [] }) => formerIds)
+  return [...new Set([...earlier, ...oldIds.toReversed()])].filter(id => !ofOthers.includes(id))
+}
+
+function rosterEntriesOf(group: KnownGroup): readonly ListedPerson[] {
+  const roster = rosterOf(group)
+  return roster === undefined ? [] : listedIn(roster, group.invite)
+}
