@@ -10,6 +10,7 @@ import { frameBytesMax } from '../../../src/dynamo/core/limits.ts'
 import { isStoreError } from '../../../src/dynamo/core/errors.ts'
 import type { Lane, Network } from '../../../src/dynamo/ports/network.ts'
 import { expectSame, expectTrue } from '../../../src/conformance/assertions.ts'
+import { pollEvery } from '../poll.ts'
 import { NetworkRecorder, type RecorderOptions } from './network-recorder.ts'
 
 /** What the suite needs of a test framework and of the network under test. */
@@ -95,10 +96,7 @@ async function sendWhenReady(
   bytes: Uint8Array,
   lane: Lane
 ): Promise<void> {
-  for (let tries = 0; !sendTo(from, to, bytes, lane); tries++) {
-    expectTrue(tries < 1000, `the ${lane} lane to open`)
-    await new Promise(resolve => setTimeout(resolve, 5))
-  }
+  await pollEvery(5, `the ${lane} lane to open`, () => sendTo(from, to, bytes, lane))
 }
 
 const contact: Record<string, (start: StartNetwork) => Promise<void>> = {
@@ -374,10 +372,13 @@ const messages: Record<string, (start: StartNetwork) => Promise<void>> = {
     const c = await start('c', [b])
     await Promise.all([b.recorder.seen('connected', 2), c.recorder.seen('connected')])
     const heard = c.recorder.seen('gossip')
-    for (let round = 0; c.recorder.of('gossip').length === 0 && round < 200; round++) {
-      a.network.publish(new Uint8Array([0x60, round]))
-      await new Promise(resolve => setTimeout(resolve, 100))
-    }
+    // The mesh forms with no event, and drops what is published before that.
+    let round = 0
+    await pollEvery(100, 'gossip to arrive', () => {
+      if (c.recorder.of('gossip').length > 0) return true
+      a.network.publish(new Uint8Array([0x60, round++]))
+      return false
+    })
     expectSame((await heard).bytes[0], 0x60, 'the message')
     expectSame(a.recorder.of('gossip').length, 0, 'what the author hears of its own message')
   }
