@@ -133,6 +133,7 @@ export type { Invite, InviteOptions, NamedInvite } from '../store/api/invite.ts'
 export {
   counter,
   flag,
+  lastWriteWins,
   map,
   number,
   record,
@@ -141,6 +142,8 @@ export {
   storedAs,
   text
 } from '../store/crdt/data-types.ts'
+export type { Conflict, Conflicts, WrittenValue } from '../store/api/conflicts.ts'
+export { resolveConflicts, type ResolveOptions } from '../store/peer/collections/resolve.ts'
 export { authored } from '../store/crdt/authored.ts'
 export { multiValue } from '../store/crdt/multi-value.ts'
 export type {

@@ -8,7 +8,7 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Collection, Entry } from '../../store/api/collections.ts'
 import type { DataType } from '../../store/api/data-types.ts'
 import type { PutResult, UpdateOptions } from '../../store/api/requests.ts'
-import { register } from '../../store/crdt/data-types.ts'
+import { lastWriteWins, register } from '../../store/crdt/data-types.ts'
 import { isSameData } from '../../store/support/same-data.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
 import { kindOf } from '../../store/support/text.ts'
@@ -80,9 +80,8 @@ const placeSchema: StandardSchemaV1<Place> = {
  * @example record({ title: text(), place: place('open') })
  */
 export function place(column = ''): DataType<Place> {
-  const stored = register<Place>(
-    { column: checkedText('the column', column), position: '' },
-    placeSchema
+  const stored = lastWriteWins(
+    register<Place>({ column: checkedText('the column', column), position: '' }, placeSchema)
   )
   const completed = (given: Place): Place =>
     isPlace(given) && given.column === '' ? { ...given, column } : given

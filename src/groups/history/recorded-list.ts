@@ -86,12 +86,7 @@ export class RecordedList {
 
   /** Clears as the plain collection does, and calls `before` for each page of entries. */
   clear(options: ClearCollectionOptions | undefined, before: BeforeDeletes): Promise<ClearResult> {
-    return this.#internals.collections.clearDataType(
-      this.name,
-      this.#writing.formats,
-      options,
-      before
-    )
+    return this.#internals.collections.clearDataType(this.#writing, options, before)
   }
 
   /**

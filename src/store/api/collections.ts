@@ -2,6 +2,7 @@
 import type { ClearCollectionOptions, ClearResult } from './clearing.ts'
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import type { StoreError } from '../../dynamo/core/errors.ts'
+import type { Conflicts } from './conflicts.ts'
 import type { Authorship, DataType } from './data-types.ts'
 import type { Live } from '../support/live.ts'
 import type { ChangesOptions, CollectionChanges } from './changes.ts'
@@ -75,8 +76,8 @@ export interface DataTypeCollectionOptions<Value> {
   readonly upgrade?: ((value: NoInfer<Value>, version: number) => NoInfer<Value>) | undefined
   /**
    * Is called before a write is shown or stored, and the call fails with what it throws. The
-   * collections of a model have one. If it refuses a `put` over an entry, it is asked again with
-   * only the fields that differ.
+   * collections of a model have one. If it refuses a `put` that restates an entry, it is asked
+   * again with a write that states nothing.
    * @default none
    */
   readonly check?: EntryCheck | undefined
@@ -125,12 +126,20 @@ export interface Item<Value> {
   readonly newerVersion?: number
   /** Who has changed the entry last. Only there once it was written with a type of `authored`. */
   readonly lastChange?: Authorship
+  /**
+   * Only there while concurrent edits of a field differ: the values that `value` does not show. They
+   * stay until somebody changes that field, or calls `resolveConflicts`.
+   */
+  readonly conflicts?: Conflicts<Value>
   readonly context: Context
   /** See {@link GetResult.from}. */
   readonly from: Source
 }
 
-export interface Entry<Value> extends Pick<Item<Value>, 'newerVersion' | 'lastChange'> {
+export interface Entry<Value> extends Pick<
+  Item<Value>,
+  'newerVersion' | 'lastChange' | 'conflicts'
+> {
   readonly id: string
   readonly value: Value
 }
@@ -157,7 +166,10 @@ export interface Known {
 }
 
 export type LiveEntries<Value> = Entries<Value> & Known
-export type LiveEntry<Value> = Pick<Item<Value>, 'value' | 'from' | 'newerVersion' | 'lastChange'> &
+export type LiveEntry<Value> = Pick<
+  Item<Value>,
+  'value' | 'from' | 'newerVersion' | 'lastChange' | 'conflicts'
+> &
   Known
 
 /** The reading calls of a collection. They fail like {@link Peer.get}. */
@@ -327,7 +339,7 @@ export interface Collection<Value> extends CollectionReads<Value> {
   decode(
     id: string,
     siblings: readonly SiblingInfo[]
-  ): Pick<Item<Value>, 'value' | 'values' | 'error' | 'newerVersion' | 'lastChange'>
+  ): Pick<Item<Value>, 'value' | 'values' | 'error' | 'newerVersion' | 'lastChange' | 'conflicts'>
 }
 
 /**
@@ -346,8 +358,9 @@ export interface DataTypeCollection<Value> extends Omit<
    */
   in(group: string): DataTypeCollection<Value>
   /**
-   * States the whole value, also the fields that look unchanged. Offline, it is merged later with
-   * an entry that this device has never read.
+   * Gives the entry this value. Over a record or a map, it states only what differs from the
+   * device's copy, or everything if nothing differs. Offline, it is merged later with an entry that
+   * this device has never read.
    *
    * @example await items.put('milk', { title: 'Milk', done: false })
    */

@@ -1,12 +1,12 @@
 /**
  * The interface of a data type (a CRDT), and the state that it reads and writes. An entry's state
  * is a tree of `DotNode`s. A *dot* is the id of one edit: the *actor* who made it, and that actor's
- * counter. A *register* is a field that holds one value, in which the latest write wins.
+ * counter. A *register* is a field that holds one value, and shows the latest of concurrent ones.
  */
 
 /**
- * A value as JSON text, with the edit that wrote it. A register that no map can remove needs no
- * dot: its actor is empty. Only a register has a time. Other nodes use that number for their own
+ * A value as JSON text, with the edit that wrote it. In a register, the actor is a stamp
+ * (`crdt/stamps.ts`). Only a register has a time. Other nodes use that number for their own
  * purposes, and mostly leave it 0.
  */
 export type Dotted = readonly [actor: string, counter: number, timeMs: number, json: string]
@@ -15,6 +15,13 @@ export interface DotNode {
   readonly values: readonly Dotted[]
   /** No child is empty. */
   readonly children: ReadonlyMap<string, DotNode>
+}
+
+/** A value that an edit writes into a register, in place of the `replaced` ones. */
+export interface NewValue {
+  readonly json: string
+  readonly timeMs: number
+  readonly replaced: readonly Dotted[]
 }
 
 /** One write of an entry. */
@@ -33,8 +40,10 @@ export interface Edit {
   readonly isNew: boolean
   /** For error messages. */
   readonly field?: string
+  /** Stamps a register's value. An upgrade and `lastWriteWins` write unstamped values. */
+  readonly stamp?: ((value: NewValue) => Dotted) | undefined
   /**
-   * The actor of a register's value. It is `undefined` inside a map, where the value has the edit's
+   * The actor of an unstamped value. It is `undefined` inside a map, where the value has the edit's
    * dot.
    */
   readonly registerActor: string | undefined
@@ -54,6 +63,12 @@ export interface DataType<Value> {
   typeOf?(name: string): DataType<unknown> | undefined
   /** The same for a stored node, by its name. */
   typeAt?(name: string): DataType<unknown> | undefined
+  /** Only for a record: the app's name of the field that a stored node holds. */
+  fieldAt?(name: string): string | undefined
+  /** Only for a register: true for a value of its type. */
+  accepts?(value: unknown): boolean
+  /** True if no register in this type has `conflicts`. */
+  readonly keepsNoConflicts?: true
   /** Only for a record or a map. It is equal for those that have the same fields. */
   readonly shape?: string
   /** True if a register has a value that does not fit, and shows its fallback. */

@@ -4,7 +4,7 @@
  */
 import type { LiveEntries, LiveEntry } from './collections.ts'
 
-export const unknownEntry: LiveEntry<never> = {
+export const unknownEntry: Omit<LiveEntry<never>, 'conflicts'> = {
   value: undefined,
   from: 'kept',
   isKnown: false,

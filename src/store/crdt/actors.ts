@@ -29,8 +29,11 @@ import {
 } from '../../dynamo/core/limits.ts'
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import type { Random } from '../../dynamo/ports/random.ts'
-import type { Dotted } from '../api/data-types.ts'
+import type { Resolution } from '../api/conflicts.ts'
+import type { Dotted, NewValue } from '../api/data-types.ts'
 import { utf8 } from '../support/text.ts'
+import { Runs } from './stamps.ts'
+import { tagOfPeer } from './writers.ts'
 
 export interface EditDot {
   readonly actor: string
@@ -48,8 +51,14 @@ export interface Writer {
   /** True with full replication, where actors are retired only to keep a value writeable. */
   readonly retiresLate: boolean
   readonly wallMs: number
-  /** A put states the whole value. An update states only what it changes. */
+  /** Tells this edit from the others of its page, however often it is computed. */
+  readonly number: number
+  /** True for a put, which may state the whole value. An update states only what it changes. */
   readonly isPut: boolean
+  /** The conflicts that the edit ends. */
+  readonly resolution?: Resolution | undefined
+  /** Stamps a register's value, in an entry of this schema version (`stamps.ts`). */
+  readonly stamp?: (value: NewValue, version: number) => Dotted
   /** The name of the request, if the caller has given an id. */
   readonly request: string | undefined
   /**
@@ -66,7 +75,10 @@ export interface Writer {
 }
 
 /** What the edit of a store needs of its writer. */
-export type EditWriter = Omit<Writer, 'device' | 'actorsMax' | 'retiresLate' | 'noteSuccess'>
+export type EditWriter = Omit<
+  Writer,
+  'number' | 'device' | 'actorsMax' | 'retiresLate' | 'noteSuccess'
+>
 
 /** An actor after one of its edits. */
 interface ActorState extends EditDot {
@@ -111,11 +123,14 @@ export class Actors {
   readonly #retiresLate: boolean
   readonly #lastStates = new RecentMap<string, ActorState>(editedEntriesMax)
   readonly #succeeded = new RecentMap<string, true>(editedEntriesMax)
+  readonly #runs: Runs
+  #edits = 0
 
   constructor(peer: ActingPeer, random: Random, { retiresLate = false } = {}) {
     this.#retiresLate = retiresLate
     this.#peer = peer
     this.#random = random
+    this.#runs = new Runs(random)
   }
 
   /** The writer for one edit of the entry with this key. */
@@ -159,7 +174,11 @@ export class Actors {
       if (previous !== undefined) this.#succeeded.set(previous.actor + (previous.counter + 1), true)
     }
     const actorsMax = this.#peer.hasRefused ? deviceActorsBesideRefusedMax : deviceActorsMax
+    const number = ++this.#edits
+    const tag = tagOfPeer(this.#peer.peerId)
     return {
+      number,
+      stamp: (value, version) => this.#runs.stamp(tag, number, version, value),
       peerId: this.#peer.peerId,
       device,
       actorsMax,

@@ -7,7 +7,7 @@
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Authorship, DataType, DotNode } from '../api/data-types.ts'
-import { text } from './data-types.ts'
+import { lastWriteWins, text } from './data-types.ts'
 import { isSameJson, REGISTER_NODE } from './dot-store.ts'
 
 /**
@@ -23,7 +23,7 @@ export function authored<Value>(type: DataType<Value>): DataType<Value> {
       'ERR_OPTIONS',
       'authored needs a record, as in authored(record({ title: text() })).'
     )
-  const stamp = text()
+  const stamp = lastWriteWins(text())
   const lastChange = (node: DotNode): Authorship | undefined => {
     const [, time, writer] = /^(\d{1,15}) (\S{1,128})$/.exec(stamp.read(node)) ?? []
     return writer === undefined ? undefined : { writer, wallTimeMs: Number(time) }

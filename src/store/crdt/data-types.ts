@@ -33,20 +33,20 @@ import {
   sumOf,
   TAKEN_NODE,
   TIME,
+  timeAfter,
   withChildren
 } from './dot-store.ts'
-import { withFreshDots } from './edited-key.ts'
+import { editedKey } from './edited-key.ts'
 import { mustFit } from './must-fit.ts'
-import { editOfEntry } from './removals.ts'
-import type { DotNode, Edit, DataType, ValueOf } from '../api/data-types.ts'
+import type { DotNode, Dotted, Edit, DataType, ValueOf } from '../api/data-types.ts'
 import { issuesOf } from './schema.ts'
-import { withoutSnapshots } from './snapshots.ts'
+import { isStamped, liveValues } from './stamps.ts'
 
 /**
- * A last-write-wins register: any JSON value, replaced as a whole. An edit wins over all that it
- * has seen; of concurrent edits, the later by the writers' clocks wins. `fallback` is shown while
- * the field is missing or does not fit `schema`. The stored value is then kept until the field is
- * changed.
+ * A register: any JSON value, replaced as a whole. An edit replaces all that it has seen. Of
+ * concurrent edits, the later by the writers' clocks is shown, and the others are the entry's
+ * `conflicts`. `fallback` is shown while the field is missing or does not fit `schema`. The stored
+ * value is then kept until the field is changed.
  *
  * @example register<'kg' | 'l'>('kg', z.enum(['kg', 'l']))
  */
@@ -104,27 +104,65 @@ function registerOf<Value>(
   }
   return {
     needsDots: false,
+    accepts: fits,
     read,
     write: (node, value, edit) => {
       mustFit(fits(value), expected, value, edit)
       const isChanged = !isSameJson(value, read(node))
       if (!isChanged && !edit.isNew && edit.kind !== 'put') return node
-      // Inside a map, the value has the edit's own dot. Elsewhere its time alone decides, so it has
-      // a fixed actor, with the counter 1 for an upgrade and 0 for any other edit.
-      const dot =
-        edit.registerActor === undefined
-          ? edit
-          : { actor: edit.registerActor, counter: Number(edit.kind === 'upgrade') }
-      // An edit must win over the value that it has seen, even if that value's clock was ahead.
-      const afterMs = Math.min(
-        (latest(childOf(node, REGISTER_NODE).values)?.[TIME] ?? 0) + 1,
-        Number.MAX_SAFE_INTEGER
-      )
-      // Two devices may create the same entry, and only one of them sets this field. The other
-      // fills in the default, which gets the time 0 so that it loses.
-      const timeMs = isChanged || edit.kind !== 'update' ? Math.max(edit.wallMs, afterMs) : 0
-      return withChildren(node, [[REGISTER_NODE, leaf(dot, JSON.stringify(value), timeMs)]])
+      const { values } = childOf(node, REGISTER_NODE)
+      const written = valuesAfter(values, JSON.stringify(value), isChanged, edit)
+      return withChildren(node, [[REGISTER_NODE, leafOf(...written)]])
     }
+  }
+}
+
+/** The values of a register into which an edit writes `json`. */
+function valuesAfter(
+  values: readonly Dotted[],
+  json: string,
+  isChanged: boolean,
+  edit: Edit
+): readonly Dotted[] {
+  const shown = latest(values)
+  // Two devices may create the same entry, and only one of them sets this field. The other fills in
+  // the default, which gets the time 0 so that it loses.
+  const timeMs = isChanged || edit.kind !== 'update' ? timeAfter(shown, edit.wallMs) : 0
+  if (edit.stamp !== undefined && timeMs > 0) {
+    // A put that only restates the shown value has not decided its conflicts.
+    const losers = isChanged
+      ? []
+      : liveValues(values).filter(each => each[JSON_TEXT] !== shown?.[JSON_TEXT])
+    const replaced = values.filter(each => !losers.includes(each))
+    return [...losers, edit.stamp({ json, timeMs, replaced })]
+  }
+  // Inside a map, an unstamped value has the edit's own dot. Elsewhere its time alone decides, so it
+  // has a fixed actor, with the counter 1 for an upgrade and 0 for any other edit.
+  const isUpgrade = edit.kind === 'upgrade'
+  const { actor, counter } =
+    edit.registerActor === undefined
+      ? edit
+      : { actor: edit.registerActor, counter: Number(isUpgrade) }
+  // An upgrade decides no conflict either, and a later edit must name the stamps that it replaces.
+  return [...(isUpgrade ? values.filter(isStamped) : []), [actor, counter, timeMs, json]]
+}
+
+/**
+ * Exempts a field from conflicts: of concurrent edits the later wins, and the other is dropped. Use
+ * it where the losing value is worthless, as that of a timestamp or a cursor is.
+ *
+ * @example record({ title: text(), updatedAt: lastWriteWins(number()) })
+ */
+export function lastWriteWins<Value>(type: DataType<Value>): DataType<Value> {
+  if (kindOf(type) !== 'an object' || !('write' in type))
+    throw new StoreError(
+      'ERR_OPTIONS',
+      `lastWriteWins needs a data type, as in lastWriteWins(number()), got ${kindOf(type)}.`
+    )
+  return {
+    ...type,
+    keepsNoConflicts: true,
+    write: (node, value, edit) => type.write(node, value, { ...edit, stamp: undefined })
   }
 }
 
@@ -213,7 +251,7 @@ export function set<Element extends string | number = string>(): DataType<
         .filter(name => !removed.delete(name) || edit.kind === 'put')
       return withChildren(node, [
         ...[...removed].map(name => [`+${name}`, emptyNode] as const),
-        ...added.map(name => [`+${name}`, leaf(edit)] as const)
+        ...added.map(name => [`+${name}`, leafOf([edit.actor, edit.counter, 0, '0'])] as const)
       ])
     }
   }
@@ -249,6 +287,7 @@ export function record<Fields extends Readonly<Record<string, DataType<unknown>>
     needsDots: types.some(([, type]) => type.needsDots),
     typeOf,
     typeAt: name => types[childNames.indexOf(name)]?.[1],
+    fieldAt: name => types[childNames.indexOf(name)]?.[0],
     shape: JSON.stringify(childNames.toSorted()),
     fallbackOf: name => typeOf(name)?.read(emptyNode),
     read: node =>
@@ -316,22 +355,16 @@ export function map<Value>(type: DataType<Value>): DataType<Readonly<Record<stri
       ),
     write: (node, entries, edit) => {
       mustFit(kindOf(entries) === 'an object', 'an object', entries, edit)
-      // An unchanged entry stays as it is. A changed one gets fresh dots throughout, so that all of
-      // its value survives a concurrent removal.
+      // An unchanged entry stays as it is. A changed one gets a fresh dot, so that it survives a
+      // concurrent removal.
       const written = Object.entries(entries).map(([name, value]): [string, DotNode] => {
         const stored = entryOf(node, name)
         const isNew = stored === emptyNode
         const inner = { ...edit, isNew, registerActor: undefined }
         if (!isNew && edit.kind !== 'put' && isSameJson(type.read(stored), value))
           return [`/${name}`, stored]
-        if (!isNew && edit.kind === 'upgrade') return [`/${name}`, type.write(stored, value, inner)]
-        return [
-          `/${name}`,
-          {
-            ...type.write(withFreshDots(withoutSnapshots(stored), edit), value, inner),
-            values: [editOfEntry(stored, edit)]
-          }
-        ]
+        const entry = type.write(stored, value, inner)
+        return [`/${name}`, !isNew && edit.kind === 'upgrade' ? entry : editedKey(entry, edit)]
       })
       const removed = namesIn(node, '/').filter(name => !Object.hasOwn(entries, name))
       return withChildren(node, [
@@ -349,8 +382,4 @@ export function map<Value>(type: DataType<Value>): DataType<Readonly<Record<stri
 function entryOf(map: DotNode, name: string): DotNode {
   const entry = childOf(map, `/${name}`)
   return entry.values.length > 0 ? entry : emptyNode
-}
-
-function leaf(dot: Pick<Edit, 'actor' | 'counter'>, json = '0', timeMs = 0): DotNode {
-  return leafOf([dot.actor, dot.counter, timeMs, json])
 }

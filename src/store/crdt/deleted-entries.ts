@@ -8,9 +8,11 @@
  * kinds of nodes.
  */
 import { deletedEntriesBytesMax } from '../../dynamo/core/limits.ts'
-import type { DataType, DotNode } from '../api/data-types.ts'
+import type { DataType, DotNode, Dotted } from '../api/data-types.ts'
 import type { Writer } from './actors.ts'
+import { shareHistory } from './common-history.ts'
 import {
+  ACTOR,
   childOf,
   COUNTER_NODE,
   isRemovable,
@@ -25,12 +27,19 @@ import {
   type DotStore
 } from './dot-store.ts'
 import { isRecent, topOf, type EntryContext } from './moves.ts'
+import { isStamped, liveValues } from './stamps.ts'
+import { withWriters, writersOf } from './writers.ts'
 
 /** The cache of deleted entries, as the format of one entry uses it. */
 export interface EntryUndo {
   noteDelete(store: DotStore, bytes: number): void
   /** One batch deletes the entry and writes it anew. That is deliberate, and so no undo. */
   noteReset(): void
+  /**
+   * The deleted state, if this put undoes its delete after a concurrent edit has revived the entry.
+   * Merged into `current`, it leaves that edit alone.
+   */
+  revivedIn(current: DotStore, value: unknown, writer: Writer): DotStore | undefined
   /** The store `after` an edit, with the old state if that edit undoes a delete. */
   restoredIn(before: DotStore | undefined, after: DotStore, writer: Writer): DotStore
 }
@@ -39,7 +48,8 @@ interface Deleted {
   readonly store: DotStore
   readonly bytes: number
   readonly atMs: number
-  undoneBy?: Writer
+  /** The number of this page's first edit of the entry since. Only that one can be an undo. */
+  nextEdit?: number
 }
 
 export class DeletedEntries {
@@ -48,6 +58,15 @@ export class DeletedEntries {
   #bytes = 0
 
   of(site: EntryContext, type: DataType<unknown>): EntryUndo {
+    const undoneBy = ({ number }: Writer): DotStore | undefined => {
+      // A plain register is set anew: Ada clears her status, and then chooses the same one again.
+      if (this.#byPath.size === 0 || (!type.needsDots && type.typeOf === undefined))
+        return undefined
+      const deleted = this.#byPath.get(topOf(site).path)
+      if (deleted === undefined || !isRecent(deleted.atMs, site.nowMs())) return undefined
+      deleted.nextEdit ??= number
+      return deleted.nextEdit === number ? deleted.store : undefined
+    }
     return {
       noteDelete: (store, bytes) => {
         const { path } = topOf(site)
@@ -59,10 +78,14 @@ export class DeletedEntries {
         this.#bytes += bytes
       },
       noteReset: () => this.#forget(topOf(site).path),
+      revivedIn: (current, value, writer) => {
+        const old = undoneBy(writer)
+        const isUndo = old !== undefined && writer.isPut && isSameJson(type.read(old.root), value)
+        return isUndo && shareHistory(old, current) ? old : undefined
+      },
       restoredIn: (before, after, writer) => {
-        const deleted = this.#byPath.get(topOf(site).path)
-        if (deleted === undefined || !isRecent(deleted.atMs, site.nowMs())) return after
-        const old = deleted.store
+        const old = undoneBy(writer)
+        if (old === undefined) return after
         // True if the store shows the deleted value, and has no edit of another device that the
         // deleted one lacked.
         const isUnchanged = ({ root, seen }: DotStore): boolean =>
@@ -73,16 +96,15 @@ export class DeletedEntries {
           )
         // An undo creates the entry. A put can run twice, the second time on top of its own
         // provisional write, and that still counts as the creation.
-        const isCreation =
-          before === undefined || (deleted.undoneBy === writer && isUnchanged(before))
+        const isCreation = before === undefined || isUnchanged(before)
         if (!isCreation || !isUnchanged(after)) return after
-        deleted.undoneBy = writer
         // The old dots come back only for a put, because an update may be an increment that must
         // count anew. They also do not come back for an upgraded entry, whose dots need the
         // upgrade's annotations.
         const takesDots = writer.isPut && !old.root.children.has(UPGRADES_NODE)
         const seen = takesDots ? new Map([...after.seen, ...old.seen]) : after.seen
-        return { ...after, seen, root: restored(after.root, old.root, takesDots) }
+        const root = restored(after.root, old.root, takesDots)
+        return withWriters({ ...after, seen, root }, writersOf(old))
       }
     }
   }
@@ -94,7 +116,7 @@ export class DeletedEntries {
 }
 
 /**
- * Returns `node` with the old times of its registers. With `takesDots`, its counts, elements and
+ * Returns `node` with the old stamps and times of its registers. With `takesDots`, its counts, elements and
  * keys are the old ones too.
  */
 function restored(node: DotNode, old: DotNode, takesDots: boolean): DotNode {
@@ -104,8 +126,7 @@ function restored(node: DotNode, old: DotNode, takesDots: boolean): DotNode {
     // A name with a dot is a field of a record.
     if (name.startsWith('.')) return restored(current, deleted, takesDots)
     const value = name === REGISTER_NODE ? latest(current.values) : undefined
-    if (value !== undefined)
-      return leafOf(['', 0, latest(deleted.values)?.[TIME] ?? 0, value[JSON_TEXT]])
+    if (value !== undefined) return restoredRegister(value, liveValues(deleted.values))
     const hasDots = name.startsWith(COUNTER_NODE) || isRemovable(name)
     return takesDots && hasDots ? deleted : current
   }
@@ -114,4 +135,14 @@ function restored(node: DotNode, old: DotNode, takesDots: boolean): DotNode {
     node,
     names.map(name => [name, childAfter(name)])
   )
+}
+
+/** The stamped values come back as they were, with their conflicts. */
+function restoredRegister(value: Dotted, old: readonly Dotted[]): DotNode {
+  const stamped = old.filter(isStamped)
+  const [shown] = old
+  if (shown !== undefined && isStamped(shown) && shown[JSON_TEXT] === value[JSON_TEXT])
+    return leafOf(...old.filter(each => isStamped(each) || each[ACTOR] === ''))
+  const timeMs = shown?.[TIME] ?? 0
+  return leafOf(['', 0, timeMs, value[JSON_TEXT]], ...stamped.filter(each => each[TIME] < timeMs))
 }

@@ -9,7 +9,7 @@
  * | name    | the node is              | its values are                                       |
  * | ------- | ------------------------ | ---------------------------------------------------- |
  * | `.name` | a field of a record      |                                                      |
- * | `=`     | a register               | concurrent values, of which the latest wins          |
+ * | `=`     | a register               | concurrent values (`stamps.ts`). The latest is shown |
  * | `#`     | a counter                | the count of each actor                              |
  * | `+json` | an element of a set      | the edits that added it                              |
  * | `/key`  | an entry of a map        | its last edits                                       |
@@ -20,6 +20,7 @@
  * | `^`     | metadata at the root     | the upgrades that were made (`upgrades.ts`)          |
  * | `<`     | metadata at the root     | the entry as it was before them (`originals.ts`)     |
  * | `@`     | metadata at the root     | the latest edits, to find repeats (`attempts.ts`)    |
+ * | `@w`    | metadata at the root     | the writers of the registers (`writers.ts`)          |
  * | `~`     | metadata at the root     | the requests of earlier edits (`fingerprints.ts`)    |
  *
  * An *annotation* is a metadata node, which callers never see. A value that release 0.1.0 has
@@ -45,6 +46,7 @@ export const TAKEN_NODE = '%'
 export const UPGRADES_NODE = '^'
 export const ORIGINAL_NODE = '<'
 export const ATTEMPTS_NODE = '@'
+export const WRITERS_NODE = '@w'
 export const FINGERPRINTS_NODE = '~'
 
 export interface DotStore {
@@ -93,6 +95,11 @@ export function withChildren(
 /** The value that wins in a register. */
 export function latest(values: readonly Dotted[]): Dotted | undefined {
   return sorted(values).at(-1)
+}
+
+/** The time of an edit, which must win over the value that it has seen, even if a clock was ahead. */
+export function timeAfter(seen: Dotted | undefined, wallMs: number): number {
+  return Math.max(wallMs, Math.min((seen?.[TIME] ?? 0) + 1, Number.MAX_SAFE_INTEGER))
 }
 
 export function sumOf(counts: readonly Dotted[]): number {

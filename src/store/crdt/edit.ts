@@ -7,9 +7,11 @@
 import type { DataType, Edit } from '../api/data-types.ts'
 import type { EditWriter } from './actors.ts'
 import { withAttempt } from './attempts.ts'
-import { emptyNode, type DotStore } from './dot-store.ts'
+import { withEndings, type Ending } from './conflicts.ts'
+import { emptyNode, isSameJson, type DotStore } from './dot-store.ts'
 import { traceOf, withRemovalsRecorded } from './removals.ts'
 import { upgradersOf } from './upgrades.ts'
+import { withWriters } from './writers.ts'
 
 /**
  * A dry run: a data type validates a value by writing it with this edit, and the result is
@@ -27,7 +29,8 @@ export const dryRunEdit: Edit = {
 
 /**
  * The store after the write. If nothing is `stored` yet, the new store has this `version`.
- * `withCarried` adds what goes along with a move or an undo (`moves.ts`).
+ * `withCarried` adds what goes along with a move or an undo (`moves.ts`). `endings` are the
+ * conflicts that the edit ends (`conflicts.ts`).
  */
 export function edited<Value>(
   type: DataType<Value>,
@@ -35,24 +38,26 @@ export function edited<Value>(
   version: number,
   value: Value,
   writer: EditWriter,
-  withCarried: (after: DotStore, edit: Edit) => DotStore = after => after
+  withCarried: (after: DotStore, edit: Edit) => DotStore = after => after,
+  endings: readonly Ending[] = []
 ): DotStore {
   const before = stored ?? { version, seen: new Map<string, number>(), root: emptyNode }
   const dot = type.needsDots
     ? writer.nextDot(before.seen, actor => traceOf(actor, before.root))
     : { actor: '', counter: 0 }
   const upgraders = upgradersOf(before)
-  const kind = writer.isPut ? 'put' : 'update'
+  const { stamp } = writer
   const edit: Edit = {
     ...dot,
-    kind,
+    kind: writer.isPut && statesAll(type, stored, value) ? 'put' : 'update',
     wallMs: writer.wallMs,
     peerId: writer.peerId,
     isNew: stored === undefined,
+    stamp: stamp && (written => stamp(written, before.version)),
     registerActor: '',
     upgraders
   }
-  const written = type.write(before.root, value, edit)
+  const written = withEndings(type.write(before.root, value, edit), endings, edit)
   const root = withRemovalsRecorded(before, written, upgraders)
   // The trace measures how much of the actor's work lies under map keys (`traceOf`). Here it
   // includes the keys that this edit has removed. The next edit then finds a smaller trace, and
@@ -60,5 +65,20 @@ export function edited<Value>(
   if (type.needsDots) writer.expectTrace(traceOf(dot.actor, before.root, root))
   const seen = type.needsDots ? new Map(before.seen).set(dot.actor, dot.counter) : before.seen
   const after = withCarried({ version: before.version, seen, root }, edit)
-  return withAttempt(before, after, dot, writer)
+  return withWriters(withAttempt(before, after, dot, writer), stored ? [writer.peerId] : [])
+}
+
+/**
+ * A put over a record or a map states only what differs. Otherwise Ada's tick, saved as
+ * `{ ...item, done: true }`, would restate the title that Ben has just corrected. A put that differs
+ * in nothing can only be meant to assert the whole value.
+ */
+function statesAll<Value>(
+  type: DataType<Value>,
+  stored: DotStore | undefined,
+  value: Value
+): boolean {
+  return (
+    stored === undefined || type.typeOf === undefined || isSameJson(type.read(stored.root), value)
+  )
 }

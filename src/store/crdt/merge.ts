@@ -7,7 +7,8 @@
  *   it.
  * - An entry of a map is the merge of what the writers of its remaining edits left in it
  *   (`snapshots.ts`). So an edit that wins over a removal keeps the value that its writer saw.
- * - Counts and the values of registers are never removed, only replaced by later ones.
+ * - Counts and the values of registers are never removed, only replaced by later ones. A register
+ *   keeps each value that no other has replaced (`stamps.ts`).
  * - A counter counts a request once, however many of its attempts it has (`attempts.ts`).
  *
  * A *store* is the state of one value (`dot-store.ts`). `upgraders` are the actors under which
@@ -37,6 +38,7 @@ import {
 import { hasAllRemovalAnnotations, removedAtVersion, removedInside } from './removals.ts'
 import { withoutSummed } from './retirement.ts'
 import { plus, snapshotsOf, withSnapshots } from './snapshots.ts'
+import { unreplaced } from './stamps.ts'
 import { upgradersOf, withOneUpgrade, withUpgradesRecognised } from './upgrades.ts'
 
 /** One of the stores that are merged, at the node that is being merged. */
@@ -187,13 +189,14 @@ function mergedValues(
   upgraders: Upgraders
 ): readonly Dotted[] {
   if (name === COUNTER_NODE) return lastCounts(sides.flatMap(({ node }) => node.values))
-  // What an upgrade has replaced stays, since that upgrade may yet lose to another.
+  if (name !== REGISTER_NODE) return survivors(sides, () => false)
+  // Inside a map, an unstamped value has a dot. What an upgrade has replaced stays, since that
+  // upgrade may yet lose to another.
   const hasReplaced = ({ node, removed }: Side, value: Dotted): boolean =>
-    name === REGISTER_NODE &&
     value[ACTOR] !== '' &&
     hasSeen(removed, value) &&
     node.values.some(own => own[TIME] >= value[TIME] && !upgraders.has(own[ACTOR]))
-  return survivors(sides, hasReplaced)
+  return unreplaced(survivors(sides, hasReplaced), ([actor]) => upgraders.has(actor))
 }
 
 /** The latest value of each actor, of those that no side has dropped. */

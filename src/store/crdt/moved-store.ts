@@ -7,10 +7,10 @@
  * kinds of nodes.
  *
  * An *actor* is the name under which edits are made, and `seen` is the store's version vector. A
- * *route* is the pair of keys of a move. A *register* is a last-writer-wins field.
+ * *route* is the pair of keys of a move.
  */
-import type { DataType, DotNode, Dotted } from '../api/data-types.ts'
-import { originOf, type EditWriter } from './actors.ts'
+import type { DataType, DotNode } from '../api/data-types.ts'
+import type { EditWriter } from './actors.ts'
 import {
   ATTEMPTS_NODE,
   childOf,
@@ -19,12 +19,9 @@ import {
   emptyNode,
   FINGERPRINTS_NODE,
   isSameJson,
-  JSON_TEXT,
   leafOf,
   ORIGINAL_NODE,
-  REGISTER_NODE,
   sumOf,
-  TIME,
   UPGRADES_NODE,
   withChildren,
   withEachChild,
@@ -33,6 +30,7 @@ import {
 import { edited } from './edit.ts'
 import { isFieldOrKey } from './moves.ts'
 import { withoutSnapshots } from './snapshots.ts'
+import { shareHistory } from './common-history.ts'
 import { hashOf, upgradersOf } from './upgrades.ts'
 
 type Type = DataType<unknown>
@@ -94,27 +92,8 @@ function countedByRoute(before: DotNode, after: DotNode, route: Route): DotNode 
  * has one guest after another.
  */
 export function areReplicas(source: DotStore, occupant: DotStore, { from, to }: Route): boolean {
-  if (!occupant.seen.has(actorFor(from)) && !source.seen.has(actorFor(to))) return false
-  const editors = [...source.seen].filter(
-    ([actor, counter]) => counter > 0 && originOf(actor) !== undefined
-  )
-  if (editors.length > 0) return editors.some(([actor]) => (occupant.seen.get(actor) ?? 0) > 0)
-  // A record of registers has no dots, so a write is known by its time and all its values.
-  const pairs = simultaneousValues(source.root, occupant.root)
-  return pairs.length > 0 && pairs.every(([one, other]) => one[JSON_TEXT] === other[JSON_TEXT])
-}
-
-/** The values that users have written at the same time into the same register of two records. */
-function simultaneousValues(one: DotNode, other: DotNode): (readonly [Dotted, Dotted])[] {
-  return [...one.children].flatMap(([name, child]) => {
-    // A child whose name begins with a dot is a field of a record.
-    if (name.startsWith('.')) return simultaneousValues(child, childOf(other, name))
-    // What an upgrade has written has an actor, and a default has the time 0.
-    const [own, theirs] = [child, childOf(other, name)].map(({ values }) =>
-      values.find(([actor, , timeMs]) => name === REGISTER_NODE && actor === '' && timeMs > 0)
-    )
-    return own !== undefined && own[TIME] === theirs?.[TIME] ? [[own, theirs] as const] : []
-  })
+  const hasMoved = occupant.seen.has(actorFor(from)) || source.seen.has(actorFor(to))
+  return hasMoved && shareHistory(source, occupant)
 }
 
 /**

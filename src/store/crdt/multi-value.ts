@@ -21,6 +21,7 @@ import type {
   MultiValue
 } from '../api/data-types.ts'
 import { kindOf } from '../support/text.ts'
+import { lastWriteWins } from './data-types.ts'
 import { mustFit } from './must-fit.ts'
 import {
   childOf,
@@ -52,11 +53,12 @@ export function multiValue<Value>(type: DataType<Value>): DataType<MultiValue<Va
       'ERR_OPTIONS',
       'multiValue needs text(), number(), flag() or register(), as in multiValue(number()).'
     )
+  const register = lastWriteWins(type)
   return {
-    ...type,
+    ...register,
     needsDots: true,
     read: node => read(type, node),
-    write: (node, field, edit) => write(type, node, field, edit),
+    write: (node, field, edit) => write(register, node, field, edit),
     leafFits: (node, name) => {
       if (name === REGISTER_NODE)
         return fits(type, parsed(latest(childOf(node, name).values)?.[JSON_TEXT] ?? ''))

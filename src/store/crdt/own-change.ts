@@ -25,6 +25,7 @@ import {
   TIME,
   type DotStore
 } from './dot-store.ts'
+import { isStamped, liveValues, unreplaced } from './stamps.ts'
 import { upgradersOf } from './upgrades.ts'
 
 export interface OwnChange {
@@ -102,18 +103,20 @@ export function changedLeaves(
 }
 
 /**
- * Returns the value that a user has written into the register, or `undefined` if it is unchanged.
- * Outside maps, a value that a user has written has the empty actor, and only a value of an upgrade
- * has a real one.
+ * Returns the values that a user has written into the register, or `undefined` if it is unchanged.
+ * Outside maps, such a value has a stamp or the empty actor, and only a value of an upgrade has a
+ * real one. A value that loses to a concurrent one in `base` is a change too, and so is a dismissal.
  */
 function changedRegister(base: DotNode, written: DotNode): readonly Dotted[] | undefined {
-  const before = latest(base.values)
   const after = latest(written.values)
-  if (after?.[ACTOR] !== '') return undefined
-  return before === undefined ||
-    (after[TIME] > before[TIME] && after[JSON_TEXT] !== before[JSON_TEXT])
-    ? [after]
-    : undefined
+  if (after === undefined || !(after[ACTOR] === '' || isStamped(after))) return undefined
+  const old = liveValues(base.values)
+  const merged = liveValues([...old, ...written.values])
+  const textsOf = (values: readonly Dotted[]): string =>
+    String([...new Set(values.map(value => value[JSON_TEXT]))])
+  if (textsOf(old) === textsOf(merged)) return undefined
+  const added = merged.filter(value => !old.some(each => String(each) === String(value)))
+  return added.length > 0 ? added : undefined
 }
 
 /**
@@ -160,10 +163,8 @@ export function squashed(earlier: OwnChange, later: OwnChange, earlierMax: numbe
     leaves.delete(path)
   for (const [path, values] of later.leaves) {
     const isReplaced = ([actor]: Dotted): boolean => values.some(([other]) => other === actor)
-    leaves.set(path, [
-      ...(earlier.leaves.get(path) ?? []).filter(old => !isReplaced(old)),
-      ...values
-    ])
+    const all = [...(earlier.leaves.get(path) ?? []).filter(old => !isReplaced(old)), ...values]
+    leaves.set(path, values.some(isStamped) ? unreplaced(all) : all)
   }
   return {
     version: later.version,

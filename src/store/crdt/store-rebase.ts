@@ -30,6 +30,7 @@ import {
   sumOf,
   UPGRADES_NODE,
   withChildren,
+  WRITERS_NODE,
   type DotStore
 } from './dot-store.ts'
 import { lastCounts, mergeStores } from './merge.ts'
@@ -42,6 +43,7 @@ import {
   pathTo,
   type OwnChange
 } from './own-change.ts'
+import { unreplaced } from './stamps.ts'
 import { upgradersOf } from './upgrades.ts'
 
 export interface Rebase {
@@ -108,6 +110,7 @@ function withChange(rebase: Rebase, onto: DotStore): DotStore | undefined {
       // The annotation that an upgrade's element was removed goes with that removal.
       if (name.startsWith('!'))
         return rebase.change.leaves.has(pathTo(parent, name.slice(1))) ? mergedChild : theirChild
+      if (name === WRITERS_NODE) return mergedChild
       // Any other annotation stays theirs, except that the device's own attempts join their attempts.
       const isTheirsOrOwn = (annotation: Dotted): boolean =>
         hasDot(theirChild, annotation) || isActorOf(device, actorOfAttempt(annotation))
@@ -148,18 +151,21 @@ interface MergedLeaf {
 }
 
 /**
- * One leaf of the result. A register gets the device's values beside theirs, the latest of each
- * actor. Any other leaf stays theirs, unless the device has changed it.
+ * One leaf of the result. A register gets the device's values beside those of theirs that they
+ * have not replaced. Any other leaf stays theirs, unless the device has changed it.
  */
 function leafAfter(
   { device, change, keepsRestated }: Rebase,
-  { seen }: DotStore,
+  onto: DotStore,
   { name, path, theirs, merged }: MergedLeaf
 ): DotNode {
+  const { seen } = onto
+  const isUpgrade = ([actor]: Dotted): boolean => upgradersOf(onto).has(actor)
   const ownChange = change.leaves.get(path)
   if (name === REGISTER_NODE) {
     const inOrder = [...theirs.values, ...(ownChange ?? [])].sort(byTime)
-    return leafOf(...new Map(inOrder.map(value => [value[ACTOR], value])).values())
+    const byActor = [...new Map(inOrder.map(value => [value[ACTOR], value])).values()]
+    return ownChange === undefined ? theirs : leafOf(...unreplaced(byActor, isUpgrade))
   }
   const own = merged.values.filter(([actor]) => isActorOf(device, actor))
   const isTaken = ownChange !== undefined || (keepsRestated && own.some(dot => !hasSeen(seen, dot)))

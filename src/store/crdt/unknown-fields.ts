@@ -46,6 +46,7 @@ import {
   type NodeAddress,
   type EntryContext
 } from './moves.ts'
+import { isStamped, liveValues } from './stamps.ts'
 
 type Type = DataType<unknown>
 
@@ -350,14 +351,16 @@ function copied(copying: Copying): DotNode {
 }
 
 /**
- * Copies a register. The copy keeps its time, so that a concurrent edit of the field wins over an
- * undo.
+ * Copies a register. The copy keeps its stamps and its time, so that a concurrent edit of the field
+ * wins over an undo.
  */
 function registerOf(old: DotNode, edit: Edit, earliestMs: number): DotNode {
-  const value = latest(childOf(old, REGISTER_NODE).values)
+  const [value, ...losers] = liveValues(childOf(old, REGISTER_NODE).values)
   if (value === undefined) return emptyNode
-  const { actor, counter } = edit.registerActor === undefined ? edit : { actor: '', counter: 0 }
-  return leafOf([actor, counter, Math.max(value[TIME], earliestMs), value[JSON_TEXT]])
+  const unstamped = edit.registerActor === undefined ? edit : { actor: '', counter: 0 }
+  const [actor, counter] = isStamped(value) ? value : [unstamped.actor, unstamped.counter]
+  const timeMs = Math.max(value[TIME], earliestMs)
+  return leafOf([actor, counter, timeMs, value[JSON_TEXT]], ...losers.filter(isStamped))
 }
 
 /** Roughly what a node takes in memory. */

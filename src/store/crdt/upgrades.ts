@@ -49,6 +49,7 @@ import {
   type DotStore
 } from './dot-store.ts'
 import { withRemovalsRecorded } from './removals.ts'
+import { isStamped } from './stamps.ts'
 
 interface Upgrade {
   /**
@@ -309,7 +310,10 @@ function convertsUnseenEdit(
   if (!isFromEdit || !upgradesTo(winner.to, upgrades, actor)) return false
   const hasWinnerConverted = rest.some(([other]) => other === winner.name)
   const editMs = timeMs - 1
-  return rest.every(([, , otherMs]) => otherMs < (hasWinnerConverted ? timeMs : editMs))
+  // An upgrade keeps a stamped edit beside its conversion, so that tells nothing about the winner.
+  return rest.every(
+    other => other[TIME] < (hasWinnerConverted || isStamped(other) ? timeMs : editMs)
+  )
 }
 
 /** True if `actor` belongs to an upgrade to this version. */

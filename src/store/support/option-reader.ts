@@ -11,11 +11,13 @@ import { StoreError, type ErrorCode } from '../../dynamo/core/errors.ts'
 import { kindOf, reasonOf, utf8Bytes } from './text.ts'
 import { checkLink, formerLinks } from './link-change.ts'
 import { networkGate } from './network-gate.ts'
+import { resolutionOption } from './resolution-option.ts'
 import { startsFrozen } from './starts-frozen.ts'
 
 /** Options that the library passes to itself. They are symbols, and are not reported as unknown. */
 const privateOptions: readonly symbol[] = [
   writeStep,
+  resolutionOption,
   startsFrozen,
   networkGate,
   formerLinks,

@@ -45,8 +45,8 @@ export function checkedFormat<Value>(
       try {
         return write(siblings, { ...writer, isPut })
       } catch (error) {
-        // A put writes all fields. If the user may change only some, it is retried as an update,
-        // which writes only the changed fields.
+        // A put that differs in nothing states all fields. If the user may change only some, it is
+        // retried as an update, which states none.
         if (isPut && siblings.some(each => each.value !== undefined))
           return write(siblings, { ...writer, isPut: false })
         throw error

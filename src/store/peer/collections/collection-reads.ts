@@ -292,13 +292,14 @@ function entryDecoder<Value>(
     if (known !== undefined) return known
     const id = textOf(item.item)
     if (id === undefined) return {}
-    const { value, error, newerVersion, lastChange } = formats(id).read(item.siblings)
+    const { value, error, newerVersion, lastChange, conflicts } = formats(id).read(item.siblings)
     let row: Entry<Value> | undefined
     if (value !== undefined) {
       const isUnchanged =
         before !== undefined &&
         before.newerVersion === newerVersion &&
         isSameData(before.lastChange, lastChange) &&
+        isSameData(before.conflicts, conflicts) &&
         isSameData(before.value, value)
       row = isUnchanged
         ? before
@@ -306,7 +307,8 @@ function entryDecoder<Value>(
             id,
             value,
             ...(newerVersion !== undefined && { newerVersion }),
-            ...(lastChange && { lastChange })
+            ...(lastChange && { lastChange }),
+            ...(conflicts && { conflicts })
           }
     }
     const decodedItem = { row, fault: error && { id, error } }

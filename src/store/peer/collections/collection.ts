@@ -25,6 +25,7 @@ import type {
   DataTypeCollectionOptions,
   EntryCheck
 } from '../../api/collections.ts'
+import type { Resolution } from '../../api/conflicts.ts'
 import type {
   DeleteResult,
   PutResult,
@@ -41,6 +42,7 @@ import { UnknownFields } from '../../crdt/unknown-fields.ts'
 import { decodeStore, encodeStore } from '../../crdt/dot-store.ts'
 import { validated } from '../../crdt/schema.ts'
 import { OptionReader } from '../../support/option-reader.ts'
+import { resolutionOption } from '../../support/resolution-option.ts'
 import { noContext } from '../mirror/edits.ts'
 import { isSameData } from '../../support/same-data.ts'
 import { kindOf, utf8 } from '../../support/text.ts'
@@ -163,15 +165,25 @@ export class Collections {
 
   /** `clear` of a collection with a data type. A history records the entries in `before`. */
   clearDataType(
-    list: string,
-    formats: Formats<unknown>,
+    { list, formats, options: given }: EntryWriting,
     options: ClearCollectionOptions | undefined,
     before?: BeforeDeletes
   ): Promise<ClearResult> {
+    const definition = given as DataTypeCollectionOptions<unknown>
     const { editor } = this.#dependencies
     return this.amending.after(async () => {
-      const result = await this.#clear(list, formats, options, before)
-      for (const each of [list, ...(options?.groups ?? []).map(scope => scopeOf(list, scope))])
+      const lists = (): readonly string[] => [
+        list,
+        ...(options?.groups ?? []).map(scope => scopeOf(list, scope))
+      ]
+      // An undo of the clear needs the deleted entries, as that of a delete does.
+      const result = await this.#clear(list, formats, options, async page => {
+        const cleared = this.#dataTypeFormats(lists()[page.listIndex] ?? list, definition)
+        for (const { itemText: id, siblings } of page.items)
+          if (id !== undefined) cleared(id).noteDelete?.(siblings)
+        await before?.(page)
+      })
+      for (const each of lists())
         for (const cache of [this.#counts, this.#fields]) cache.markCleared(each, editor.nowMs)
       return result
     })
@@ -215,7 +227,7 @@ export class Collections {
       type,
       version: definition.version,
       in: scope => this.#dataTypeCollection(scopeOf(list, scope), definition),
-      clear: options => this.clearDataType(list, formats, options),
+      clear: options => this.clearDataType({ list, formats, options: definition }, options),
       put: async (id, value, options) => {
         const key = this.#keyToWrite(list, id)
         const copy = editor.preparing(key, () => jsonCopy(value))
@@ -459,9 +471,15 @@ export class Collections {
       if (next === undefined) throw new Unchanged()
       return next
     }
+    const resolution = Reflect.get(Object(options), resolutionOption) as Resolution | undefined
     try {
       return await this.amending.after(() =>
-        this.#dependencies.editor.write(key, format, { isPut: false, valueAfter }, options)
+        this.#dependencies.editor.write(
+          key,
+          format,
+          { isPut: false, valueAfter, resolution },
+          options
+        )
       )
     } catch (error) {
       if (error instanceof Unchanged) return undefined

@@ -76,7 +76,9 @@ export class Editor {
     // A caller who names a read quorum wants the edit applied to that quorum's answer.
     const isOptimistic = !request.named.includes('r')
     const shown = this.#shownForEdit(edit, request, isOptimistic && !change.isPut)
-    const basis = isOptimistic ? this.#basisOf(edit, shown, change.isPut) : 'read'
+    // A put of a record that the screen shows is an edit of that record, like an update.
+    const isBlind = change.isPut && !(format.putsDifference && hasValue(shown?.siblings ?? []))
+    const basis = isOptimistic ? this.#basisOf(edit, shown, isBlind) : 'read'
     const write = new EntryWrite({
       engineLink: this.#engineLink,
       edits: this.#edits,
@@ -85,7 +87,10 @@ export class Editor {
       format,
       change,
       shown,
-      newWriter: name => this.writer(key, change.isPut, name),
+      newWriter: name => ({
+        ...this.writer(key, change.isPut, name),
+        resolution: change.resolution
+      }),
       sibling: (value, beside) => this.sibling(value, beside),
       isExpired: () => this.#msUntilExpiry(request) <= 0
     })
@@ -277,7 +282,7 @@ export class Editor {
   }
 
   /** Chooses the basis, and records in `edit.isEarly` whether it may be stale. */
-  #basisOf(edit: PendingEdit, shown: ShownEntry | undefined, isPut: boolean): Basis {
+  #basisOf(edit: PendingEdit, shown: ShownEntry | undefined, isBlind: boolean): Basis {
     if (shown === undefined) return 'read'
     if (this.#isFresh(shown)) {
       // A value that rests on an early edit may be just as stale as that edit.
@@ -285,7 +290,7 @@ export class Editor {
       return 'fresh'
     }
     const isVisibleToUser = shown.isKnown && shown.isOnScreen && !this.#isExpired(shown)
-    edit.isEarly = isVisibleToUser && !isPut
+    edit.isEarly = isVisibleToUser && !isBlind
     return edit.isEarly ? 'early' : 'read'
   }
 

@@ -17,9 +17,10 @@
 import { withoutValue } from '../../../dynamo/core/identifiers.ts'
 import { folded } from '../../../dynamo/core/request-names.ts'
 import { keptExpiryMs } from '../../../dynamo/core/versions/overdue.ts'
+import type { Resolution } from '../../api/conflicts.ts'
 import type { SiblingInfo } from '../../api/requests.ts'
 import type { CheckedRequestOptions } from '../../engine/input/options.ts'
-import type { PendingEdit, PendingEdits, ShownEntry } from '../mirror/edits.ts'
+import { hasValue, type PendingEdit, type PendingEdits, type ShownEntry } from '../mirror/edits.ts'
 import { leavingOut } from '../mirror/rendered-subject.ts'
 import type { PlannedWrite, UpdateRound } from '../../sync/requests/update.ts'
 import { within } from '../../support/wait.ts'
@@ -41,6 +42,8 @@ export interface ValueChange<Value> {
   readonly isPut: boolean
   /** True for a change that must reach the disk at once, and so waits for no owner. */
   readonly isUrgent?: boolean
+  /** The conflicts that the change ends. */
+  readonly resolution?: Resolution | undefined
   /** Makes the new value. It may throw, which ends the edit. */
   valueAfter(siblings: Siblings): Value
 }
@@ -174,12 +177,12 @@ export class EntryWrite<Value> {
   }
 
   #firstWrite({ siblings, plan, isKept, standIn }: UpdateRound): PlannedWrite {
-    const { edits, edit, format } = this.#dependencies
+    const { edits, edit, format, change } = this.#dependencies
     const stale = siblings.filter(sibling => this.#isHiddenByRenderedRows(sibling))
     const others = stale.length === 0 ? siblings : siblings.filter(each => !stale.includes(each))
     if (
       this.#applied !== undefined &&
-      mustBeReapplied(edit, format, this.#applied, others, isKept)
+      mustBeReapplied(edit, change.isPut, format, this.#applied, others, isKept)
     ) {
       edit.isReapplied = true
       this.#applied = undefined
@@ -224,8 +227,20 @@ export class EntryWrite<Value> {
   }
 
   #draftValue(siblings: Siblings): Uint8Array | undefined {
-    const { edits, edit, shown, sibling, isExpired } = this.#dependencies
+    const { edits, edit, shown, format, change, sibling, isExpired } = this.#dependencies
     if (this.#applied !== undefined) return this.#mergeWithUnseen(this.#applied, siblings)
+    // A put states what differs from the device's copy. Computed again from the owners' value, it
+    // would revert what others have changed since.
+    if (
+      change.isPut &&
+      format.putsDifference === true &&
+      hasValue(siblings) &&
+      this.#rounds === 0
+    ) {
+      this.#applied = this.#apply(siblings, true)
+      edits.show(edit)
+      return this.#applied.own.value
+    }
     this.#draftBase = siblings
     const value = this.#runChange(siblings)
     // The entry was on no screen at the call, so `applyLocally` has shown nothing. The draft is
@@ -281,12 +296,15 @@ export class EntryWrite<Value> {
  */
 function mustBeReapplied(
   { previous, isEarly }: PendingEdit,
+  isPut: boolean,
   format: Format<unknown>,
   { base, own }: AppliedChange,
   theirs: Siblings,
   isKept: boolean | undefined
 ): boolean {
   if (previous?.isReapplied === true) return true
+  // A put has no function that could take their changes into account.
+  if (isPut) return false
   // An empty cache does not mean that the entry was deleted.
   const isUnknown = isKept === true && theirs.length === 0
   return isEarly && !isUnknown && format.overwrites(base, [own], theirs)

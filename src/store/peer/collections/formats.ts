@@ -18,9 +18,11 @@ import type {
   Encrypted,
   Item
 } from '../../api/collections.ts'
+import type { Conflicts } from '../../api/conflicts.ts'
 import type { DataType } from '../../api/data-types.ts'
 import type { SiblingInfo } from '../../api/requests.ts'
 import { hasAttempt, writtenBy } from '../../crdt/attempts.ts'
+import { conflictsIn, endingsOf, mayHaveConflicts, type Convert } from '../../crdt/conflicts.ts'
 import type { EntryUndo } from '../../crdt/deleted-entries.ts'
 import {
   decodeStore,
@@ -37,6 +39,7 @@ import {
   mergeUpgraded,
   mergeWithOriginals,
   noOriginal,
+  originalsIn,
   upgradeOf,
   withOriginal
 } from '../../crdt/originals.ts'
@@ -46,6 +49,8 @@ import type { EntryFields } from '../../crdt/unknown-fields.ts'
 import { isProvisional } from '../../sync/outbox/provisional-actor.ts'
 import { validated } from '../../crdt/schema.ts'
 import type { Writer } from '../../crdt/actors.ts'
+import { withFurtherWriters } from '../../crdt/writers.ts'
+import { valueAt, withValueAt } from '../../support/value-path.ts'
 import { json } from './json-codec.ts'
 import { lastWritten } from '../../support/last-write-wins.ts'
 import { ownBytes, textOf } from '../../support/text.ts'
@@ -56,7 +61,7 @@ type Siblings = readonly SiblingInfo[]
 
 export type Decoded<Value> = Pick<
   Item<Value>,
-  'value' | 'values' | 'error' | 'newerVersion' | 'lastChange'
+  'value' | 'values' | 'error' | 'newerVersion' | 'lastChange' | 'conflicts'
 >
 
 export interface Format<Value> {
@@ -101,6 +106,8 @@ export interface Format<Value> {
    * codec may return them after the application has changed them in place.
    */
   readonly statesChanges?: true
+  /** True for a record or a map, over which a put states only what differs. */
+  readonly putsDifference?: boolean
   /** Runs the collection's `check` option, for a write whose bytes do not come from `write`. */
   readonly check?: (siblings: readonly SiblingInfo[] | undefined, value?: Uint8Array) => void
   /**
@@ -172,7 +179,9 @@ export function dataTypeFormat<Value>(
         )
   const merged = (siblings: readonly SiblingInfo[]): DotStore | undefined => {
     const stores = storesOf(siblings)
-    return stores.length === 0 ? undefined : mergeStores(stores)
+    return stores.length === 0
+      ? undefined
+      : withFurtherWriters(mergeStores(stores), writersAmong(siblings))
   }
   const valueOf = (store: DotStore): Value =>
     store.version < version && upgrade !== undefined
@@ -195,6 +204,23 @@ export function dataTypeFormat<Value>(
     return upgrade === undefined
       ? { ...store, version }
       : upgradeOf(of, store, valueOf(store), version)
+  }
+  /** A losing value of an earlier version is shown as `upgrade` would have converted it. */
+  const converter =
+    (store: DotStore): Convert =>
+    (path, value, from) => {
+      if (upgrade === undefined || store.version > version) return value
+      const base = originalsIn(store).find(each => each.version === from) ?? store
+      try {
+        return valueAt(upgrade(withValueAt(of.read(base.root), path, value), from), path) ?? value
+      } catch {
+        return value
+      }
+    }
+  const conflictsOf = (stored: DotStore, siblings: Siblings): Conflicts<Value> | undefined => {
+    if (!mayHaveConflicts(stored.root)) return undefined
+    const store = upgraded(stored) ?? stored
+    return conflictsIn(of, store, converter(store), writersAmong(siblings))
   }
   /**
    * An update that changes nothing gets the very bytes of the only sibling, by which the caller sees
@@ -228,6 +254,7 @@ export function dataTypeFormat<Value>(
   const hasMemory = (counts ?? fields ?? undo) !== undefined
   return {
     statesChanges: true,
+    putsDifference: of.typeOf !== undefined,
     store: siblings => upgraded(merged(siblings)),
     noteDelete: hasMemory ? noteDelete : undefined,
     noteReset: undo && (() => undo.noteReset()),
@@ -246,10 +273,12 @@ export function dataTypeFormat<Value>(
         fields?.track(store, 'read', value)
         const values = stores.length === 1 ? [value] : stores.map(valueOfSibling)
         const lastChange = of.lastChange?.(store.root)
+        const conflicts = conflictsOf(store, siblings)
         return {
           value,
           values,
           ...(lastChange && { lastChange }),
+          ...(conflicts && { conflicts }),
           ...(isNewer && { newerVersion: store.version })
         }
       }),
@@ -259,11 +288,17 @@ export function dataTypeFormat<Value>(
       // This throws if a newer program has written a value that this program's schema refuses.
       if (current !== undefined && current.version > version)
         validated(schema, valueOf(current), 'ERR_VALUE_MALFORMED')
-      const unchanged = writer.isPut
-        ? undefined
-        : bytesIfUnchanged(siblings, current, value, isKept)
+      const { resolution } = writer
+      const latest = resolution && upgraded(current)
+      const endings = latest ? endingsOf(of, latest, resolution, converter(latest)) : []
+      const unchanged =
+        writer.isPut || endings.length > 0
+          ? undefined
+          : bytesIfUnchanged(siblings, current, value, isKept)
       if (unchanged !== undefined) return unchanged
-      current = upgraded(current)
+      current = latest ?? upgraded(current)
+      const deleted = current && undo?.revivedIn(current, value, writer)
+      if (current && deleted) return encodeStore(mergeStores([current, deleted]))
       const { isPut, retiresLate } = writer
       const edit = { isPut, retiresLate, hybridTime: latestTimeOf(siblings) }
       // A field that this version does not know may be a set, which needs a dot.
@@ -279,7 +314,8 @@ export function dataTypeFormat<Value>(
           const counted = counts?.carriedInto(of, current, after, edit) ?? after
           const whole = fields?.carriedInto(current, counted, dotted) ?? counted
           return undo?.restoredIn(current, whole, writer) ?? whole
-        }
+        },
+        endings
       )
       // With `upgrade`, an entry notes its *original*, the older version that it was upgraded from.
       // A new entry notes that it has none.
@@ -326,6 +362,9 @@ function validatedUpgrade<Value>(
     )
   }
 }
+
+const writersAmong = (siblings: Siblings): readonly (string | undefined)[] =>
+  siblings.map(({ writer }) => writer)
 
 function latestTimeOf(siblings: readonly SiblingInfo[]): number {
   return Math.max(0, ...siblings.map(({ hybridTime }) => hybridTime))

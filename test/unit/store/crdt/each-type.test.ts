@@ -83,6 +83,7 @@ function holds<Value>(
   const write = (siblings: SiblingInfo[], value: Value, actor: string, wallMs: number) =>
     format.write(siblings, value, {
       device: 'none',
+      number: 1,
       actorsMax: Infinity,
       retiresLate: false,
       wallMs,

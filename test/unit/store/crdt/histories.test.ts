@@ -2,6 +2,7 @@
  * Random histories of four devices that edit, put, merge, repeat each other's requests, reload and
  * are restored, against what their users meant.
  */
+import { isDeepStrictEqual } from 'node:util'
 import { describe, expect, test } from 'vitest'
 import { deviceActorsMax } from '../../../../src/dynamo/core/limits.ts'
 import { prng } from '../../../../src/dynamo/core/prng.ts'
@@ -61,6 +62,8 @@ interface Story {
   readonly daysPass?: boolean
   /** True if every second update repeats an earlier one. */
   readonly repeats?: boolean
+  /** True if no stamp forgets a run. A forgotten one may stay in one grouping and not in another. */
+  readonly forgetsNothing?: boolean
 }
 
 /**
@@ -71,9 +74,9 @@ function play(
   shape: Shape,
   format: Format<unknown>,
   seed: number,
-  { steps, removesKeys, daysPass = false, repeats = false }: Story
+  { steps, removesKeys, daysPass = false, repeats = false, forgetsNothing = false }: Story
 ): readonly Copy[] {
-  const world = new World(prng(seed))
+  const world = new World(prng(seed), { forgetsNothing })
   const { random } = world
   const empty = emptyValue(shape)
   const first: Copy = {
@@ -146,7 +149,7 @@ function play(
     }
     const put = (next: unknown): Copy => ({
       bytes: device.page.put(format, siblings, next),
-      meaning: stated(shape, meaning, next, true),
+      meaning: stated(shape, meaning, next, isDeepStrictEqual(next, value)),
       requests
     })
     if (kind === 'put') device.copy = put(changed(shape, value, random, removesKeys))
@@ -188,7 +191,8 @@ describe.each(Object.entries(shapes))('%s', (_name, shape) => {
         const copies = play(shape, format, seed, {
           steps: 20,
           removesKeys,
-          repeats: seed % 2 === 0
+          repeats: seed % 2 === 0,
+          forgetsNothing: true
         })
         const world = new World(prng(seed))
         for (let round = 0; round < 5; round++) {

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto'
 import type { Prng } from '../../../../src/dynamo/core/prng.ts'
 import type { SiblingInfo } from '../../../../src/store/api/requests.ts'
-import { Actors } from '../../../../src/store/crdt/actors.ts'
+import { Actors, type Writer } from '../../../../src/store/crdt/actors.ts'
 import type { Format } from '../../../../src/store/peer/collections/formats.ts'
 
 export const dayMs = 86_400_000
@@ -24,7 +24,10 @@ export class World {
   readonly random: Prng
   wallMs = 1_800_000_000_000
 
-  constructor(random: Prng) {
+  readonly #forgetsNothing: boolean
+
+  constructor(random: Prng, { forgetsNothing = false } = {}) {
+    this.#forgetsNothing = forgetsNothing
     this.random = random
   }
 
@@ -44,7 +47,11 @@ export class World {
         if (request !== undefined && format.contains(siblings, request))
           return format.merge(siblings) as Uint8Array
         const writer = actors.writer('key', (this.wallMs += 1000), isPut, request)
-        const bytes = format.write(siblings, value, writer)
+        const bytes = format.write(
+          siblings,
+          value,
+          this.#forgetsNothing ? withLongPasts(writer) : writer
+        )
         if (!isInDoubt) writer.noteSuccess()
         return bytes
       }
@@ -54,6 +61,15 @@ export class World {
         write(false)(format, siblings, change(shown(format, siblings)), call)
     }
   }
+}
+
+/** Stamps each value as if it were a long text, whose stamp remembers 32 runs. */
+function withLongPasts(writer: Writer): Writer {
+  const stamp: Writer['stamp'] = (value, version) => {
+    const [actor, counter] = writer.stamp!({ ...value, json: ' '.repeat(1024) }, version)
+    return [actor, counter, value.timeMs, value.json]
+  }
+  return { ...writer, stamp }
 }
 
 export interface Call {

@@ -71,7 +71,8 @@ function keyOf(inner: Shape, map: Meaning, name: string): Meaning {
 }
 
 /**
- * A put says everything again. An update says only what differs. All attempts of one `request` are
+ * A put that changes nothing says everything again (`isPut`). Any other write says only what
+ * differs. All attempts of one `request` are
  * one statement about a count.
  */
 export function stated(

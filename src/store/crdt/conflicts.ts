@@ -1,0 +1,219 @@
+/**
+ * Lists and ends the conflicts of an entry. A register with concurrent values (`stamps.ts`) shows
+ * the latest, its *winner*. Each other value is a *loser*, and is a conflict if it says something
+ * else than the winner.
+ *
+ * Each value in the tree is a tuple of actor, counter, time and JSON. `dot-store.ts` lists the
+ * kinds of nodes.
+ */
+import type { Conflict, Conflicts, Resolution } from '../api/conflicts.ts'
+import type { Authorship, DataType, DotNode, Dotted, Edit } from '../api/data-types.ts'
+import {
+  ACTOR,
+  childOf,
+  emptyNode,
+  isEntry,
+  isSameJson,
+  JSON_TEXT,
+  leafOf,
+  parsed,
+  REGISTER_NODE,
+  TIME,
+  timeAfter,
+  withChildren,
+  type DotStore
+} from './dot-store.ts'
+import { editedKey } from './edited-key.ts'
+import { hasPast, isStamped, liveValues, replacing, tagOf, versionOf } from './stamps.ts'
+import { upgradersOf } from './upgrades.ts'
+import { tagOfPeer, writersOf } from './writers.ts'
+
+type Path = readonly string[]
+
+/** Converts a value of an earlier schema version, which lies at `path`, as `upgrade` would. */
+export type Convert = (path: Path, value: unknown, version: number) => unknown
+
+/** One value of a register, and all the concurrent writes that have stated it. */
+interface Candidate {
+  readonly value: unknown
+  /** The latest first. */
+  readonly writes: readonly [Dotted, ...Dotted[]]
+}
+
+/** A register, as the app's type sees it. */
+interface Register {
+  readonly type: DataType<unknown>
+  /** The node of its field. */
+  readonly node: DotNode
+  /** The names by which the app knows it, and those of its nodes. */
+  readonly path: Path
+  readonly nodeNames: Path
+}
+
+interface Contest extends Register {
+  readonly winner: Candidate
+  readonly losers: readonly Candidate[]
+}
+
+/** A quick test for every read: false if no register below `node` has more than one value. */
+export function mayHaveConflicts(node: DotNode): boolean {
+  for (const [name, child] of node.children)
+    if (name === REGISTER_NODE ? child.values.length > 1 : mayHaveConflicts(child)) return true
+  return false
+}
+
+/** The conflicts of an entry. `peerIds` may name writers that the store itself does not list. */
+export function conflictsIn<Value>(
+  type: DataType<Value>,
+  store: DotStore,
+  convert: Convert,
+  peerIds: readonly (string | undefined)[]
+): Conflicts<Value> | undefined {
+  const writers = writersOf(store, peerIds)
+  const authorshipOf = ({ writes }: Candidate): Partial<Authorship> & { wallTimeMs: number } => {
+    const tag = writes.filter(isStamped).map(tagOf)[0]
+    const [writer, namesake] = writers.filter(peerId => tagOfPeer(peerId) === tag)
+    const isKnown = writer !== undefined && namesake === undefined
+    return { ...(isKnown && { writer }), wallTimeMs: writes[0][TIME] }
+  }
+  const byField = new Map<string, Conflict[]>()
+  for (const register of registersIn({ type, node: store.root, path: [], nodeNames: [] })) {
+    const { path, winner, losers } = contestOf(register, store, convert)
+    const shown = { value: winner.value, ...authorshipOf(winner) }
+    const conflicts = losers.map(each => ({
+      path,
+      value: each.value,
+      ...authorshipOf(each),
+      shown
+    }))
+    const field = path.join('.')
+    if (conflicts.length > 0) byField.set(field, [...(byField.get(field) ?? []), ...conflicts])
+  }
+  return byField.size === 0
+    ? undefined
+    : (Object.fromEntries(byField) as Conflicts as Conflicts<Value>)
+}
+
+/** The registers below `parent` that keep their conflicts, and have several values. */
+function* registersIn(parent: Register): Iterable<Register> {
+  const { type, node, path, nodeNames } = parent
+  if (type.keepsNoConflicts === true) return
+  if (type.accepts !== undefined && childOf(node, REGISTER_NODE).values.length > 1) yield parent
+  for (const [name, child] of node.children) {
+    const inner = type.typeAt?.(name)
+    // A map's entry without a dot has been removed.
+    if (inner === undefined || (isEntry(name) && child.values.length === 0)) continue
+    yield* registersIn({
+      type: inner,
+      node: child,
+      path: [...path, type.fieldAt?.(name) ?? name.slice(1)],
+      nodeNames: [...nodeNames, name]
+    })
+  }
+}
+
+function contestOf(register: Register, store: DotStore, convert: Convert): Contest {
+  const { type, node, path } = register
+  const [latest, ...others] = liveValues(childOf(node, REGISTER_NODE).values) as Candidate['writes']
+  const upgraders = upgradersOf(store)
+  const isUpgrade = (write: Dotted): boolean => upgraders.has(write[ACTOR])
+  const versionsBehind = (write: Dotted): number =>
+    isStamped(write) ? store.version - versionOf(write) : 0
+  // An upgrade dates its result one millisecond after the value that it converts, for each version.
+  const source = isUpgrade(latest)
+    ? others.find(write => latest[TIME] - write[TIME] <= versionsBehind(write))
+    : undefined
+  const winner = { value: type.read(node), writes: [latest] as [Dotted, ...Dotted[]] }
+  const candidates = [winner]
+  for (const write of others) {
+    if (isUpgrade(write)) continue
+    const stored = parsed(write[JSON_TEXT])
+    // Whoever creates an entry states every field, also those that she has left empty.
+    const isFirst = isStamped(write) ? !hasPast(write) : write[TIME] === 0
+    const isUnset = isFirst && isSameJson(stored, type.read(emptyNode))
+    let value = stored
+    if (write === source || isUnset) value = winner.value
+    else if (versionsBehind(write) > 0) value = convert(path, stored, versionOf(write))
+    const equal = candidates.find(each => isSameJson(each.value, value))
+    if (equal !== undefined) equal.writes.push(write)
+    else if (type.accepts?.(value) === true) candidates.push({ value, writes: [write] })
+  }
+  return { ...register, winner, losers: candidates.slice(1) }
+}
+
+/** What a resolution does to one register. */
+export interface Ending {
+  readonly nodeNames: Path
+  /** The values of the register, after the edit. */
+  valuesAfter(edit: Edit): readonly Dotted[]
+}
+
+/**
+ * Plans a resolution. It ends only the writes that its caller has seen. Say that Ada chooses between
+ * "Oat milk" and "Soy milk", while Cem's "Rice milk" arrives. His value stays beside her choice.
+ */
+export function endingsOf(
+  type: DataType<unknown>,
+  store: DotStore,
+  { conflicts, choice }: Resolution,
+  convert: Convert
+): readonly Ending[] {
+  const paths = new Map(conflicts.map(({ path }) => [JSON.stringify(path), path]))
+  return [...paths.values()].flatMap(path => {
+    const register = registerAt(type, store.root, path)
+    if (register === undefined) return []
+    const { nodeNames, node } = register
+    const { winner, losers } = contestOf(register, store, convert)
+    const own = conflicts.filter(each => isSameJson(each.path, path))
+    const isKept = choice === undefined || isSameJson(choice.value, winner.value)
+    const seen = choice === undefined ? own : own.flatMap(each => [each, each.shown])
+    const ended = (isKept ? losers : [winner, ...losers]).flatMap(({ value, writes }) =>
+      seen.some(each => isSameJson(each.value, value) && writes[0][TIME] <= each.wallTimeMs)
+        ? writes
+        : []
+    )
+    if (isKept && ended.length === 0) return []
+    const [latest] = winner.writes
+    const valuesAfter = (edit: Edit): readonly Dotted[] => {
+      const isReused = isKept && isStamped(latest)
+      const replaced = isKept ? [...winner.writes, ...ended] : ended
+      const written = isReused
+        ? replacing(latest, replaced.slice(1))
+        : edit.stamp?.({
+            json: JSON.stringify(isKept ? winner.value : choice.value),
+            timeMs: timeAfter(latest, edit.wallMs),
+            replaced
+          })
+      const { values } = childOf(node, REGISTER_NODE)
+      return written ? [...values.filter(each => !replaced.includes(each)), written] : values
+    }
+    return [{ nodeNames, valuesAfter }]
+  })
+}
+
+/** The register at a path of the app's names, if the entry has a value there. */
+function registerAt(root: DataType<unknown>, rootNode: DotNode, path: Path): Register | undefined {
+  let type: DataType<unknown> | undefined = root
+  let node = rootNode
+  const nodeNames: string[] = []
+  for (const key of path) {
+    const inner: DataType<unknown> | undefined = type?.typeOf?.(key)
+    const name = type?.fieldAt === undefined ? `/${key}` : `.${inner?.storedName ?? key}`
+    nodeNames.push(name)
+    node = childOf(node, name)
+    type = inner
+  }
+  const isRegister = type?.accepts !== undefined && node.children.has(REGISTER_NODE)
+  return type && isRegister ? { type, node, path, nodeNames } : undefined
+}
+
+/** The tree with the registers that these endings leave. Each map's entry around them is edited. */
+export function withEndings(root: DotNode, endings: readonly Ending[], edit: Edit): DotNode {
+  const ended = (node: DotNode, [name, ...below]: Path, ending: Ending): DotNode => {
+    if (name === undefined)
+      return withChildren(node, [[REGISTER_NODE, leafOf(...ending.valuesAfter(edit))]])
+    const child = ended(childOf(node, name), below, ending)
+    return withChildren(node, [[name, isEntry(name) ? editedKey(child, edit) : child]])
+  }
+  return endings.reduce((node, ending) => ended(node, ending.nodeNames, ending), root)
+}

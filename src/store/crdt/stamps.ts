@@ -1,0 +1,209 @@
+/**
+ * The causal history of a register's values, by which a merge tells a replaced value from a
+ * concurrent one. Ada renames "Milk" to "Oat milk", while Ben's copy still has "Milk". Her value
+ * says that it has replaced that one, so the merge drops it. If Ben has written "Soy milk"
+ * meanwhile, neither has replaced the other, and both stay.
+ *
+ * A value's *stamp* is a dotted version vector (Preguiça et al. 2010), in the place of its actor.
+ * Its replica ids are *runs*: a run is a series of values that one page or process has written into
+ * one register, each on top of the one before. The vector, its *past*, is bounded. A forgotten run
+ * shows an old value as a conflict, and never loses one.
+ *
+ * | part of `*Qx3fk9ZbA{2}7hTq0(4)<mbc1x2k0>` | is |
+ * | --- | --- |
+ * | `*`, `Qx3f`, `k9ZbA` | the mark of a stamp, the writer's tag (`writers.ts`), and the run |
+ * | `{2}` | the entry's schema version, if that is above 1 |
+ * | `7hTq0(4)` | a run whose values it has replaced, up to the fourth. `(1)` is left out |
+ * | `<mbc1x2k0>` | the time, in base 36, up to which it has replaced *unstamped* values |
+ *
+ * Unstamped values are those of an upgrade, of `lastWriteWins`, and of releases before 0.11.0. Among
+ * themselves the latest wins.
+ */
+import { toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
+import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
+import { editedEntriesMax } from '../../dynamo/core/limits.ts'
+import type { Random } from '../../dynamo/ports/random.ts'
+import type { Dotted, NewValue } from '../api/data-types.ts'
+import { ACTOR, byTime, COUNTER, JSON_TEXT, TIME } from './dot-store.ts'
+
+/** The values that a stamp stands for. */
+interface Past {
+  /** The last counter of each run, the most recent run first. */
+  readonly runs: Map<string, number>
+  /** -1 if it has replaced no unstamped value. */
+  unstampedUntilMs: number
+}
+
+const mark = '*'
+const tagLength = 4
+/** Five characters are 30 bits. A run has to differ only from the other runs of its register. */
+const runLength = 5
+const runStart: number = mark.length + tagLength
+const runEnd = runStart + runLength
+const partOfPast = /([\w-]{5})(?:\((\d+)\))?|<([\da-z]+)>|\{\d+\}/g
+
+/**
+ * How many earlier runs a value remembers. A long text can afford more of them than a flag, and a
+ * false conflict in it is more work to review.
+ */
+const pastRunsMax = (json: string): number => Math.min(3 + Math.floor(json.length / 32), 32)
+
+export const isStamped = (value: Dotted): boolean => value[ACTOR].startsWith(mark)
+export const tagOf = (value: Dotted): string => value[ACTOR].slice(mark.length, runStart)
+const runOf = (value: Dotted): string => value[ACTOR].slice(runStart, runEnd)
+
+/** False for a value that has replaced none, as far as it tells. */
+export function hasPast(value: Dotted): boolean {
+  const past = emptyPast()
+  if (isStamped(value)) addPastOf(past, value)
+  return past.unstampedUntilMs >= 0 || [...past.runs.values()].some(counter => counter > 0)
+}
+
+/** The schema version of the entry into which a stamped value was written. */
+export function versionOf(value: Dotted): number {
+  return Number(/^\{(\d+)\}/.exec(value[ACTOR].slice(runEnd))?.[1] ?? 1)
+}
+
+const emptyPast = (): Past => ({ runs: new Map(), unstampedUntilMs: -1 })
+
+function addRun({ runs }: Past, run: string, counter: number): void {
+  runs.set(run, Math.max(counter, runs.get(run) ?? 0))
+}
+
+/** Adds what a stamped value has replaced. */
+function addPastOf(past: Past, value: Dotted): void {
+  addRun(past, runOf(value), value[COUNTER] - 1)
+  if (value[ACTOR].length === runEnd) return
+  for (const [, run, counter = 1, time] of value[ACTOR].slice(runEnd).matchAll(partOfPast)) {
+    if (run !== undefined) addRun(past, run, Number(counter))
+    if (time !== undefined)
+      past.unstampedUntilMs = Math.max(past.unstampedUntilMs, Number.parseInt(time, 36))
+  }
+}
+
+function addValues(past: Past, values: readonly Dotted[]): Past {
+  for (const value of values) {
+    if (isStamped(value)) addRun(past, runOf(value), value[COUNTER])
+    // A default that nobody has set has the time 0, and loses to every value anyway.
+    else if (value[TIME] > 0) past.unstampedUntilMs = Math.max(past.unstampedUntilMs, value[TIME])
+  }
+  return past
+}
+
+/** These values, and all that they have replaced. */
+function historyOf(values: readonly Dotted[]): Past {
+  const past = addValues(emptyPast(), values)
+  for (const value of values) if (isStamped(value)) addPastOf(past, value)
+  return past
+}
+
+function textOfPast({ runs, unstampedUntilMs }: Past, runsMax: number): string {
+  const parts = [...runs]
+    .slice(0, runsMax)
+    .map(([run, counter]) => (counter === 1 ? run : `${run}(${counter})`))
+  return parts.join('') + (unstampedUntilMs < 0 ? '' : `<${unstampedUntilMs.toString(36)}>`)
+}
+
+/**
+ * The values of a register that no later one has replaced, the latest first. The latest always
+ * stays, whatever the stamps of others claim. `isKept` names values that must stay in any case.
+ */
+export function unreplaced(
+  values: readonly Dotted[],
+  isKept: (value: Dotted) => boolean = () => false
+): readonly Dotted[] {
+  if (values.length < 2) return values
+  const past = emptyPast()
+  let later: Dotted | undefined
+  return values
+    .toSorted((a, b) => byTime(b, a))
+    .filter(value => {
+      const next = later
+      later = value
+      if (!isStamped(value))
+        return next === undefined || value[TIME] > past.unstampedUntilMs || isKept(value)
+      const isReplaced = value[COUNTER] <= (past.runs.get(runOf(value)) ?? 0)
+      // A dismissal lengthens a stamp (`replacing`), so the longer copy has all of the shorter one.
+      const isCopy = next?.[COUNTER] === value[COUNTER] && next[ACTOR].startsWith(value[ACTOR])
+      addPastOf(past, value)
+      return next === undefined || !(isReplaced || isCopy)
+    })
+}
+
+/**
+ * The values that a register stands for: the one that is shown, and those that are concurrent with
+ * it. Of the unstamped ones, only the latest counts.
+ */
+export function liveValues(values: readonly Dotted[]): readonly Dotted[] {
+  const remaining = unreplaced(values)
+  const unstamped = remaining.find(value => !isStamped(value))
+  return remaining.filter(value => isStamped(value) || value === unstamped)
+}
+
+/**
+ * A stamped `winner` that has also replaced these `losers`. It keeps its run and its time. So if Ada
+ * dismisses a conflict while Ben edits the value that both see, his edit replaces hers.
+ */
+export function replacing(winner: Dotted, losers: readonly Dotted[]): Dotted {
+  const past = textOfPast(historyOf(losers), losers.length + pastRunsMax(winner[JSON_TEXT]))
+  return [winner[ACTOR] + past, winner[COUNTER], winner[TIME], winner[JSON_TEXT]]
+}
+
+/** True if the stamps of two registers name a common run. */
+export function shareRun(one: readonly Dotted[], other: readonly Dotted[]): boolean {
+  const theirs = historyOf(other).runs
+  return [...historyOf(one).runs.keys()].some(run => theirs.has(run))
+}
+
+/** The time of the last unstamped value that a register has, or has replaced. Otherwise -1. */
+export const unstampedTimeOf = (values: readonly Dotted[]): number =>
+  historyOf(values).unstampedUntilMs
+
+/**
+ * The runs of one page or process. Like an actor (`actors.ts`), a run lives in memory, because a
+ * disk may have been restored or copied.
+ */
+export class Runs {
+  readonly #random: Random
+  /** The last value of each run, and the number of the edit that wrote it. */
+  readonly #lastValues = new RecentMap<string, { counter: number; edit: number }>(editedEntriesMax)
+  /** The ids of a page's runs count up from a random number. */
+  #lastId: number | undefined
+
+  constructor(random: Random) {
+    this.#random = random
+  }
+
+  /** Stamps a value of the edit with this number, whose writer has this tag, in this schema version. */
+  stamp(tag: string, edit: number, version: number, { json, timeMs, replaced }: NewValue): Dotted {
+    const past = historyOf(replaced)
+    const run = this.#runToContinue(past, edit) ?? this.#newRun()
+    const counter = (this.#lastValues.get(run)?.counter ?? 0) + 1
+    this.#lastValues.set(run, { counter, edit })
+    past.runs.delete(run)
+    // The values that it replaces itself come first in `past`, and none of them is left out.
+    const pastText = textOfPast(past, Math.max(replaced.length, pastRunsMax(json)))
+    const versionText = version > 1 ? `{${version}}` : ''
+    return [mark + tag + run + versionText + pastText, counter, timeMs, json]
+  }
+
+  /**
+   * A run goes on only from its last value, because a counter stands for all values before it. An
+   * edit that is computed again may go on too, since it replaces its own first result.
+   */
+  #runToContinue({ runs }: Past, edit: number): string | undefined {
+    for (const [run, counter] of runs) {
+      const last = this.#lastValues.get(run)
+      if (last !== undefined && (last.counter === counter || last.edit === edit)) return run
+    }
+    return undefined
+  }
+
+  #newRun(): string {
+    const start = this.#lastId ?? this.#random.bytes(4).reduce((sum, byte) => sum * 256 + byte)
+    // Five characters take the upper 30 of 32 bits.
+    const id = (start + 4) >>> 0
+    this.#lastId = id
+    return toBase64Url(Uint8Array.of(id >> 24, id >> 16, id >> 8, id)).slice(0, runLength)
+  }
+}

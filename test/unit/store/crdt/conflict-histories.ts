@@ -1,0 +1,307 @@
+/**
+ * Random histories of one entry, against a ledger of what its users have typed. Devices edit, put,
+ * resolve, delete and undo, in two tabs, with wrong clocks, after restores and in copied profiles.
+ * The pages are the real formats. Siblings are kept as Dynamo keeps them: a write supersedes what it
+ * has read.
+ */
+import assert from 'node:assert/strict'
+import { prng, type Prng } from '../../../../src/dynamo/core/prng.ts'
+import type { Conflict, Resolution } from '../../../../src/store/api/conflicts.ts'
+import type { SiblingInfo } from '../../../../src/store/api/requests.ts'
+import { Actors } from '../../../../src/store/crdt/actors.ts'
+import * as types from '../../../../src/store/crdt/data-types.ts'
+import { DeletedEntries } from '../../../../src/store/crdt/deleted-entries.ts'
+import {
+  dataTypeFormat,
+  type Decoded,
+  type Format
+} from '../../../../src/store/peer/collections/formats.ts'
+import { valueAt, withValueAt } from '../../../../src/store/support/value-path.ts'
+import { requestOf } from './pages.ts'
+
+/** The modules of one release. */
+export const today = { Actors, DeletedEntries, dataTypeFormat, types }
+export type Release = typeof today
+
+export interface Story {
+  readonly steps: number
+  readonly acts: readonly Act[]
+  /** The release of one of the four devices. */
+  readonly oldRelease?: Release
+  /** True if so few pages write that no stamp forgets one. Then no conflict may be false. */
+  readonly isExact?: boolean
+}
+
+export const edits = ['update', 'update', 'put', 'restate', 'tick', 'count', 'resolve'] as const
+export const removals = ['remove key', 'delete', 'undo'] as const
+export const mishaps = [
+  'reload',
+  'reload',
+  'backup',
+  'restore',
+  'copy profile',
+  'set clock'
+] as const
+type Act = (typeof edits | typeof removals | typeof mishaps)[number]
+
+const typeOf = ({ types: { counter, flag, map, record, text } }: Release) =>
+  record({
+    title: text(),
+    isDone: flag(),
+    hours: counter(),
+    address: record({ city: text() }),
+    rooms: map(record({ name: text(), isDone: flag() }))
+  })
+type Job = ReturnType<ReturnType<typeof typeOf>['read']>
+const newJob: Job = { title: '', isDone: false, hours: 0, address: { city: '' }, rooms: {} }
+const rooms = ['hall', 'a.b']
+const textPaths = [['title'], ['address', 'city'], ...rooms.map(room => ['rooms', room, 'name'])]
+const reader = dataTypeFormat({ of: typeOf(today) })
+
+interface Write {
+  readonly sibling: SiblingInfo
+  readonly superseded: ReadonlySet<Write>
+}
+
+interface Page {
+  readonly actors: Actors
+  readonly format: Format<Job>
+  deleted?: Job | undefined
+}
+
+interface Device {
+  readonly name: string
+  readonly release: Release
+  tabs: readonly Page[]
+  writes: readonly Write[]
+  backup: readonly Write[]
+  clockLeadMs: number
+}
+
+const latestOf = (writes: readonly Write[]): readonly Write[] =>
+  [...new Set(writes)].filter(write => !writes.some(other => other.superseded.has(write)))
+const reads = new WeakMap<readonly Write[], Decoded<Job>>()
+function read(writes: readonly Write[]): Decoded<Job> {
+  const decoded = reads.get(writes) ?? reader.read(writes.map(({ sibling }) => sibling))
+  reads.set(writes, decoded)
+  return decoded
+}
+const conflictsOf = (writes: readonly Write[]): readonly Conflict[] =>
+  Object.values(read(writes).conflicts ?? {}).flatMap(each => each ?? [])
+
+/** The texts that a reader finds at or below `path`, as the value or as a conflict. */
+function textsAt(writes: readonly Write[], path: readonly string[]): readonly unknown[] {
+  const isBelow = (other: readonly string[]) => path.every((name, at) => name === other[at])
+  return [
+    ...textPaths.filter(isBelow).map(each => valueAt(read(writes).value, each)),
+    ...conflictsOf(writes).flatMap(each => (isBelow(each.path) ? [each.value] : []))
+  ]
+}
+
+class History {
+  readonly #random: Prng
+  readonly #story: Story
+  readonly #devices: readonly Device[]
+  readonly #all: Write[] = []
+  /** Each text that was typed, with its writer. */
+  readonly #typed = new Map<unknown, string>()
+  /** The texts that somebody has replaced or deleted, who had them on her screen. */
+  readonly #replaced = new Set<unknown>()
+  #hours = 0
+  #wallMs = 1_800_000_000_000
+  conflictsSeen = 0
+
+  constructor(seed: number, story: Story) {
+    this.#random = prng(seed)
+    this.#story = story
+    this.#devices = ['ada', 'ben', 'cem', 'dan'].slice(0, story.isExact ? 3 : 4).map(name => {
+      const release = (name === 'dan' && story.oldRelease) || today
+      const tabs = this.#open(name, release)
+      return { name, release, tabs, writes: [], backup: [], clockLeadMs: 0 }
+    })
+  }
+
+  play(): void {
+    for (let step = 0; step < this.#story.steps; step++) {
+      const device = this.#pick(this.#devices)
+      if (this.#random.below(2) === 0) this.#sync(device)
+      // Some edits share a millisecond.
+      this.#wallMs += this.#random.below(3) * 1000
+      this.#act(device, this.#pick(device.tabs), this.#pick(this.#story.acts))
+      // Whatever was written may yet arrive, also from before a restore.
+      this.#check(latestOf(this.#all))
+    }
+  }
+
+  #sync(device: Device): void {
+    device.writes = latestOf([...device.writes, ...this.#pick(this.#devices).writes])
+  }
+
+  #pick<Each>(all: readonly Each[]): Each {
+    return all[this.#random.below(all.length)] as Each
+  }
+
+  #open(peerId: string, release: Release): readonly Page[] {
+    const bytes = (length: number) => Uint8Array.from({ length }, () => this.#random.below(256))
+    const site = { list: 'jobs', id: '7', nowMs: () => this.#wallMs, amend: () => undefined }
+    return Array.from({ length: this.#story.isExact ? 1 : 2 }, () => {
+      const of = typeOf(release)
+      const undo = new release.DeletedEntries().of(site, of)
+      return {
+        actors: new release.Actors({ peerId, hasRefused: false }, { bytes }),
+        format: release.dataTypeFormat({ of }, undefined, undefined, undefined, undo)
+      }
+    })
+  }
+
+  #act(device: Device, page: Page, act: Act): void {
+    const { value } = page.format.read(device.writes.map(({ sibling }) => sibling))
+    const job = value ?? newJob
+    const room = this.#pick(rooms)
+    const write = (next: Job, isPut = false) => this.#write(device, page, next, isPut)
+    // A page of an earlier release shows no conflict, and ends those of all that it states.
+    const isOld = device.release !== today
+    if (isOld && ['put', 'restate', 'undo'].includes(act)) this.#replace(device, [])
+    switch (act) {
+      case 'update':
+      case 'put': {
+        const path = this.#pick(textPaths)
+        const isInRoom = path[0] === 'rooms'
+        this.#replace(device, isOld && isInRoom ? path.slice(0, 2) : path)
+        const empty = { name: '', isDone: false }
+        const base = isInRoom ? { ...job, rooms: { [path[1]!]: empty, ...job.rooms } } : job
+        return write(withValueAt(base, path, this.#type(device)), act === 'put')
+      }
+      case 'restate':
+        return value && write(value, true)
+      case 'tick': {
+        if (job.rooms[room] === undefined) return write({ ...job, isDone: !job.isDone })
+        if (isOld) this.#replace(device, ['rooms', room])
+        return write(withValueAt(job, ['rooms', room, 'isDone'], !job.rooms[room].isDone))
+      }
+      case 'count':
+        this.#hours += 1
+        return write({ ...job, hours: job.hours + 1 })
+      case 'resolve':
+        return isOld ? undefined : this.#resolve(device, page)
+      case 'remove key': {
+        const { [room]: _removed, ...rest } = job.rooms
+        this.#replace(device, ['rooms', room])
+        return value && write({ ...job, rooms: rest })
+      }
+      case 'delete':
+        this.#replace(device, [])
+        page.deleted = value
+        page.format.noteDelete?.(device.writes.map(({ sibling }) => sibling))
+        return this.#store(device, undefined)
+      case 'undo':
+        return this.#undo(device, page)
+      case 'set clock':
+        device.clockLeadMs = this.#pick([0, -3_600_000, 86_400_000])
+        return
+      case 'backup':
+        device.backup = device.writes
+        return
+      case 'copy profile':
+      case 'restore':
+        device.writes = act === 'restore' ? device.backup : this.#pick(this.#devices).backup
+        device.tabs = this.#open(device.name, device.release)
+        return
+      case 'reload':
+        device.tabs = this.#open(device.name, device.release)
+    }
+  }
+
+  /** Only an entry that is still deleted, or that an edit has revived, has an undo. */
+  #undo(device: Device, page: Page): void {
+    const { deleted } = page
+    if (deleted === undefined) return
+    const { value } = read(device.writes)
+    const isRevived = deleted.title !== '' && textsAt(device.writes, []).includes(deleted.title)
+    if (value === undefined || isRevived) this.#write(device, page, deleted, true)
+  }
+
+  /** She looks at a conflict, further edits may arrive, and then she chooses or dismisses. */
+  #resolve(device: Device, page: Page): void {
+    const all = conflictsOf(device.writes).filter(({ value }) => typeof value === 'string')
+    if (all.length === 0) return
+    const conflict = this.#pick(all)
+    const hasNews = this.#random.below(2) === 0
+    if (hasNews) this.#sync(device)
+    const { value } = read(device.writes)
+    if (value === undefined || valueAt(value, conflict.path) === undefined) return
+    const choice = this.#random.below(2) === 0 ? undefined : { value: this.#type(device) }
+    this.#replaced.add(conflict.value)
+    if (choice) this.#replaced.add(conflict.shown.value)
+    const next = choice ? withValueAt(value, conflict.path, choice.value) : value
+    this.#write(device, page, next, false, { conflicts: [conflict], choice })
+    if (!hasNews)
+      assert.ok(!textsAt(device.writes, conflict.path).includes(conflict.value), 'it has not ended')
+  }
+
+  #type({ name, release }: Device): string {
+    const text = `${name} ${this.#all.length}`
+    // Among unstamped values the latest wins, as it did in their release.
+    if (release === today) this.#typed.set(text, name)
+    return text
+  }
+
+  #replace({ writes }: Device, path: readonly string[]): void {
+    for (const text of textsAt(writes, path)) this.#replaced.add(text)
+  }
+
+  #write(device: Device, page: Page, job: Job, isPut: boolean, resolution?: Resolution): void {
+    const writer = page.actors.writer('7', this.#wallMs + device.clockLeadMs, isPut)
+    const siblings = device.writes.map(({ sibling }) => sibling)
+    const compute = () => page.format.write(siblings, job, { ...writer, resolution })
+    // An edit may be computed for the screen, and again for the owners.
+    if (this.#random.below(4) === 0) compute()
+    page.deleted = undefined
+    this.#store(device, compute())
+    writer.noteSuccess()
+  }
+
+  #store(device: Device, value: Uint8Array | undefined): void {
+    const requestId = requestOf(String(this.#all.length))
+    const sibling = { value, dot: 'ab', requestId, writer: device.name } as SiblingInfo
+    const superseded = new Set(device.writes.flatMap(each => [each, ...each.superseded]))
+    device.writes = [{ sibling, superseded }]
+    this.#all.push(...device.writes)
+  }
+
+  #check(writes: readonly Write[]): void {
+    const { acts, isExact, oldRelease } = this.#story
+    const { value, error, conflicts } = read(writes)
+    assert.equal(error, undefined)
+    const found = textsAt(writes, [])
+    for (const text of this.#typed.keys())
+      assert.ok(found.includes(text) || this.#replaced.has(text), `"${String(text)}" is lost`)
+    for (const conflict of conflictsOf(writes)) {
+      this.conflictsSeen++
+      assert.notDeepEqual(conflict.value, conflict.shown.value)
+      if (isExact)
+        assert.ok(!this.#replaced.has(conflict.value), `"${String(conflict.value)}" is back`)
+      const typist = this.#typed.get(conflict.value)
+      if (isExact && typist !== undefined) assert.equal(conflict.writer, typist)
+    }
+    if (!acts.includes('delete')) assert.equal(value?.hours ?? 0, this.#hours)
+    const reversed = read(writes.toReversed())
+    assert.deepEqual([reversed.value, reversed.conflicts], [value, conflicts])
+    if (oldRelease === undefined) return
+    const oldReader = oldRelease.dataTypeFormat({ of: typeOf(oldRelease) })
+    assert.deepEqual(oldReader.read(writes.map(({ sibling }) => sibling)).value, value)
+  }
+}
+
+/** Plays these seeds, and returns how many conflicts their readers have met. */
+export function playHistories(seeds: readonly number[], story: Story): number {
+  return seeds.reduce((sum, seed) => {
+    const history = new History(seed, story)
+    try {
+      history.play()
+    } catch (cause) {
+      throw new Error(`seed ${seed}: ${String(cause)}`, { cause })
+    }
+    return sum + history.conflictsSeen
+  }, 0)
+}
