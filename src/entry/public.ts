@@ -1,5 +1,6 @@
 /** The exports that the browser's and the Node.js entry of `dynamesh` have in common. */
 export type {
+  Annotations,
   Codec,
   CodecCollection,
   CodecCollectionOptions,

@@ -6,6 +6,7 @@
  * edit within its call. So the index decides only which entries are shown and in which order, and
  * each of them takes its value from `liveEntry`.
  */
+import { annotationsOf } from '../store/api/annotations.ts'
 import type { Collection, LiveEntry } from '../store/api/collections.ts'
 import { live, type Live } from '../store/support/live.ts'
 import { isSameData } from '../store/support/same-data.ts'
@@ -73,14 +74,8 @@ function latestOf<Value>(
   latest: LiveEntry<Value> | undefined
 ): IndexEntry<Value> | undefined {
   if (latest?.isKnown !== true || latest.error !== undefined) return indexed
-  const { value, newerVersion, lastChange } = latest
+  const { value } = latest
   if (value === undefined) return undefined
   const { id, key } = indexed
-  return {
-    id,
-    key,
-    value,
-    ...(newerVersion !== undefined && { newerVersion }),
-    ...(lastChange && { lastChange })
-  }
+  return { id, key, value, ...annotationsOf(latest) }
 }

@@ -5,7 +5,9 @@
  */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
+import type { Resolution } from '../../store/api/conflicts.ts'
 import { writingAs, type Author } from '../../store/extension/write-author.ts'
+import { resolutionOption } from '../../store/support/resolution-option.ts'
 import { isSameValue } from '../../store/support/same-value.ts'
 import { digestOf } from './digest.ts'
 import type { Target } from './followed-lists.ts'
@@ -49,6 +51,13 @@ const flappingWrites = 4
 const steadyMs = 60_000
 /** The errors that the row's own key or value causes, so that no later write of it can succeed. */
 const permanentErrorCodes = /^ERR_(?:VALUE|KEY)_/
+/**
+ * Two back ends may write a row at once, from different states of its source. The losing value is
+ * then only out of date, and nothing for a user to review.
+ */
+const asComputed = {
+  [resolutionOption]: { conflicts: [], isLastWriteWins: true } satisfies Resolution
+}
 
 export class RowWriter {
   writes = 0
@@ -143,7 +152,7 @@ export class RowWriter {
       before = old
       return wanted
     }
-    const { dot } = await target.list.update(id, replace, { r: this.#reads.quorum })
+    const { dot } = await target.list.update(id, replace, { r: this.#reads.quorum, ...asComputed })
     const isFirstAttempt = attempts.count === 0
     if (isFirstAttempt) return before
     const after = await this.#reads.value(target.list, id)

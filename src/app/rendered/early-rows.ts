@@ -3,11 +3,15 @@
  * top.
  */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
+import type { Entry } from '../../store/api/collections.ts'
+import type { Conflicts } from '../../store/api/conflicts.ts'
 import { firstValue, showing, spanRead, type LiveRows } from '../../store/api/first-value.ts'
 import type { Rendered } from '../../store/api/rendered.ts'
 import { unknownEntries, unknownEntry } from '../../store/api/unknown.ts'
 import { cell, type Cell, type Live } from '../../store/support/live.ts'
+import { isSameValue } from '../../store/support/same-value.ts'
 import { utf8 } from '../../store/support/text.ts'
+import { valueAt } from '../../store/support/value-path.ts'
 import { following } from '../runtime/work.ts'
 import { isUserGone, pageLogins, renderedUsers } from './page-logins.ts'
 
@@ -19,6 +23,15 @@ export function earlyRows<Value>(rendered: Rendered<Value>): EarlyRows<Value> {
 }
 
 const nameOf = (id: string): string => toMapKey(utf8(id))
+
+/** An edited row keeps the conflicts of the fields that the edit leaves alone, as its entry will. */
+function edited<Value>(id: string, value: Value, old: Entry<Value> | undefined): Entry<Value> {
+  const kept = Object.entries<Conflicts[string]>(old?.conflicts ?? {}).filter(([, conflicts]) =>
+    conflicts?.every(({ path, shown }) => isSameValue(valueAt(value, path), shown.value))
+  )
+  if (kept.length === 0) return { id, value }
+  return { id, value, conflicts: Object.fromEntries(kept) as Conflicts<Value> }
+}
 
 class EarlyRows<Value> {
   readonly shown: Live<LiveRows<Value>>
@@ -59,7 +72,9 @@ class EarlyRows<Value> {
     const before = others.filter(other =>
       isReverse ? nameOf(other.id) > name : nameOf(other.id) < name
     )
-    this.#entries = value === undefined ? others : others.toSpliced(before.length, 0, { id, value })
+    const old = this.#entries.find(entry => entry.id === id)
+    this.#entries =
+      value === undefined ? others : others.toSpliced(before.length, 0, edited(id, value, old))
     this.#edited.set(showing(this.#rendered, this.#entries))
   }
 }

@@ -4,13 +4,9 @@
  */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import type { StoreError } from '../../dynamo/core/errors.ts'
+import type { Annotations, Entry } from '../../store/api/collections.ts'
 import { copyWithoutMinusZero } from '../../store/peer/collections/json-codec.ts'
 import { printableJson } from '../../store/support/escape.ts'
-
-interface Row<Value> {
-  readonly id: string
-  readonly value: Value
-}
 
 /** A page is rendered again and again, and one warning is enough. */
 const warned = /* @__PURE__ */ new RecentMap<string, true>(1024)
@@ -21,12 +17,12 @@ const warned = /* @__PURE__ */ new RecentMap<string, true>(1024)
  */
 export function plainEntries<Value>(
   list: string,
-  rows: readonly Row<Value>[]
-): readonly Row<Value>[] {
+  rows: readonly Entry<Value>[]
+): readonly Entry<Value>[] {
   const failures = new Map<string, StoreError>()
-  const plain = rows.flatMap(({ id, value }) => {
+  const plain = rows.flatMap(({ id, value, ...annotations }) => {
     try {
-      return [{ id, value: copyWithoutMinusZero(value) }]
+      return [{ id, value: copyWithoutMinusZero(value), ...plainAnnotations(annotations) }]
     } catch (error) {
       failures.set(printableJson([list, id]), error as StoreError)
       return []
@@ -40,6 +36,15 @@ export function plainEntries<Value>(
     warned.set(key, true)
   }
   return plain
+}
+
+/** A losing value that is no plain JSON must not hide its row. The page's own read will have it. */
+function plainAnnotations<Value>(annotations: Annotations<Value>): Annotations<Value> {
+  try {
+    return copyWithoutMinusZero(annotations)
+  } catch {
+    return {}
+  }
 }
 
 const mayBeOfJson = ({ code, message }: StoreError): boolean =>

@@ -5,6 +5,7 @@
  */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
+import { annotationsOf } from '../../store/api/annotations.ts'
 import type { Collection } from '../../store/api/collections.ts'
 import { boundText } from '../../store/api/first-value.ts'
 import type { Peer } from '../../store/api/peer.ts'
@@ -142,8 +143,8 @@ function rowsOf<Value>(
     entries: plainEntries(
       collection.list,
       items.flatMap(({ id, siblings }) => {
-        const { value } = collection.decode(id, siblings)
-        return value === undefined ? [] : [{ id, value }]
+        const { value, ...read } = collection.decode(id, siblings)
+        return value === undefined ? [] : [{ id, value, ...annotationsOf(read) }]
       })
     ),
     writes: items.map(({ id, siblings }) => [id, siblings.map(writeOf)])

@@ -13,10 +13,17 @@ export interface AnyRow {
 }
 
 /**
- * TanStack DB adds these to the rows that it hands out, and so they are in a copy of a row that is
- * inserted.
+ * These are in the rows that TanStack DB hands out, and so in a copy of a row that is inserted.
+ * `$conflicts` is ours, and it adds the others itself.
  */
-const virtualFields = ['$synced', '$hasPendingWrites', '$origin', '$key', '$collectionId']
+const virtualFields = [
+  '$synced',
+  '$hasPendingWrites',
+  '$origin',
+  '$key',
+  '$collectionId',
+  '$conflicts'
+]
 
 export class RowShape {
   readonly #hasScopes: boolean
@@ -75,8 +82,11 @@ export class RowShape {
     if (shapeError !== undefined) throw shapeError
   }
 
-  rowOf(scope: string | undefined, { id, value }: Entry<unknown>): AnyRow {
-    const fields = this.#field === undefined ? (value as object) : { [this.#field]: value }
+  rowOf(scope: string | undefined, { id, value, conflicts }: Entry<unknown>): AnyRow {
+    const fields = {
+      ...(this.#field === undefined ? (value as object) : { [this.#field]: value }),
+      ...(conflicts && { $conflicts: conflicts })
+    }
     return scope === undefined ? { id, ...fields } : { id, group: scope, ...fields }
   }
 

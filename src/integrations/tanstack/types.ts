@@ -2,6 +2,7 @@
 import type { CollectionConfig, PendingMutation } from '@tanstack/db'
 import type { StoreError } from '../../dynamo/core/errors.ts'
 import type { CollectionReads } from '../../store/api/collections.ts'
+import type { Conflicts } from '../../store/api/conflicts.ts'
 import type { Source } from '../../store/api/requests.ts'
 import type { Live } from '../../store/support/live.ts'
 
@@ -24,6 +25,8 @@ export interface RowOptions {
 /** An entry as a row: its `id`, its `group` if there are scopes, and its value. */
 export type Row<Value, Options extends RowOptions = RowOptions> = {
   readonly id: string
+  /** The entry's `conflicts`. It is never written. */
+  readonly $conflicts?: Conflicts<Value>
 } & (Options extends {
   readonly groups: object
 }

@@ -1,5 +1,6 @@
 /** The public types of a list's change feed, whose cursor survives restarts. */
 import type { StoreError } from '../../dynamo/core/errors.ts'
+import type { Annotations } from './collections.ts'
 import type { RangeEntry } from './requests.ts'
 
 export interface ChangesOptions {
@@ -37,7 +38,10 @@ export interface ListChanges {
 /** One page of a collection's feed. */
 export interface CollectionChanges<Value> extends Omit<ListChanges, 'changes'> {
   /** The present value of entries that have changed; `undefined` for a deleted one. */
-  readonly changes: readonly { readonly id: string; readonly value: Value | undefined }[]
+  readonly changes: readonly ({
+    readonly id: string
+    readonly value: Value | undefined
+  } & Annotations<Value>)[]
   /**
    * Changed entries with a value that this client cannot read. If none of its values can be read,
    * an entry is not among the `changes`.

@@ -136,10 +136,10 @@ export interface Item<Value> {
   readonly from: Source
 }
 
-export interface Entry<Value> extends Pick<
-  Item<Value>,
-  'newerVersion' | 'lastChange' | 'conflicts'
-> {
+/** What a read says about an entry beside its value. Each is only there if it applies. */
+export type Annotations<Value> = Pick<Item<Value>, 'newerVersion' | 'lastChange' | 'conflicts'>
+
+export interface Entry<Value> extends Annotations<Value> {
   readonly id: string
   readonly value: Value
 }
@@ -166,11 +166,7 @@ export interface Known {
 }
 
 export type LiveEntries<Value> = Entries<Value> & Known
-export type LiveEntry<Value> = Pick<
-  Item<Value>,
-  'value' | 'from' | 'newerVersion' | 'lastChange' | 'conflicts'
-> &
-  Known
+export type LiveEntry<Value> = Pick<Item<Value>, 'value' | 'from'> & Annotations<Value> & Known
 
 /** The reading calls of a collection. They fail like {@link Peer.get}. */
 export interface CollectionReads<Value> {
@@ -339,7 +335,7 @@ export interface Collection<Value> extends CollectionReads<Value> {
   decode(
     id: string,
     siblings: readonly SiblingInfo[]
-  ): Pick<Item<Value>, 'value' | 'values' | 'error' | 'newerVersion' | 'lastChange' | 'conflicts'>
+  ): Pick<Item<Value>, 'value' | 'values' | 'error'> & Annotations<Value>
 }
 
 /**

@@ -28,9 +28,11 @@ export type Conflicts<Value = unknown> = {
   readonly [Field in keyof Value & string]?: readonly Conflict<Value[Field]>[]
 } & { readonly [path: string]: readonly Conflict[] | undefined }
 
-/** What `resolveConflicts` asks of an update. */
+/** What `resolveConflicts`, or the writer of a derived list, asks of an update. */
 export interface Resolution {
   readonly conflicts: readonly Conflict[]
   /** The new value of their one field. Without it, each field keeps its value. */
   readonly choice?: { readonly value: unknown } | undefined
+  /** Writes each field like one of `lastWriteWins`, so that no conflict arises among such updates. */
+  readonly isLastWriteWins?: true
 }

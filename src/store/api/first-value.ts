@@ -6,6 +6,7 @@ import { hooksOf } from '../extension/hooks.ts'
 import { fromMapKey, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { partBytes } from '../support/key-input.ts'
+import { annotationsOf } from './annotations.ts'
 import type { CollectionReads, LiveEntries, LiveEntry } from './collections.ts'
 import type { KeyPart } from './keys.ts'
 import type { Rendered, RenderedRows } from './rendered.ts'
@@ -85,7 +86,9 @@ export function showing<Value>(
   rendered: Rendered<Value>,
   entries: RenderedRows<Value>['entries']
 ): LiveRows<Value> {
-  if ('id' in rendered) return { ...unknownEntry, value: entries[0]?.value, isKnown: true }
+  const [first] = entries
+  if ('id' in rendered)
+    return { ...unknownEntry, value: first?.value, ...annotationsOf(first ?? {}), isKnown: true }
   const next = boundBytes(rendered.next)
   return { ...unknownEntries, entries, next, isWhole: next === undefined, isKnown: true }
 }

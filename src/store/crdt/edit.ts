@@ -46,7 +46,7 @@ export function edited<Value>(
     ? writer.nextDot(before.seen, actor => traceOf(actor, before.root))
     : { actor: '', counter: 0 }
   const upgraders = upgradersOf(before)
-  const { stamp } = writer
+  const stamp = writer.resolution?.isLastWriteWins ? undefined : writer.stamp
   const edit: Edit = {
     ...dot,
     kind: writer.isPut && statesAll(type, stored, value) ? 'put' : 'update',

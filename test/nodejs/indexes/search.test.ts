@@ -1,12 +1,13 @@
 /** Word search, conflicts and needed files on real peers. */
 import fc from 'fast-check'
 import { expect, onTestFinished, test } from 'vitest'
-import { conflictsOf, neededFilesOf, searchOf } from '../../../src/entry/indexes.ts'
+import { conflictsOf, indexOf, neededFilesOf, searchOf } from '../../../src/entry/indexes.ts'
 import {
   authored,
   counter,
   encrypted,
   json,
+  lastWriteWins,
   map,
   multiValue,
   number,
@@ -106,17 +107,18 @@ async function writtenApart<Value>(
   return open(ada)
 }
 
-test('a multiValue field at any depth is a conflict, and fields that merge are none', async () => {
+test('a plain or multiValue field at any depth is a conflict, and fields that merge are none', async () => {
   const of = authored(
     record({
       ml: multiValue(number()),
       doses: map(multiValue(number())),
       note: text(),
       likes: counter(),
+      at: lastWriteWins(number()),
       other: register<object>({})
     })
   )
-  const base = { ml: { value: 1 }, doses: {}, note: '', likes: 0, other: {} }
+  const base = { ml: { value: 1 }, doses: {}, note: '', likes: 0, at: 0, other: {} }
   const lookalike = { value: 1, conflicts: [{ value: 1 }, { value: 2 }] }
   const log = await writtenApart(
     peer => peer.collection('log', { of }),
@@ -128,16 +130,30 @@ test('a multiValue field at any depth is a conflict, and fields that merge are n
         { ...base, doses: { noon: { value: 2 } } }
       ],
       merges: [
-        { ...base, note: 'a', likes: 1 },
-        { ...base, note: 'b', likes: 2, other: lookalike }
+        { ...base, note: 'a', likes: 1, at: 1 },
+        { ...base, note: 'a', likes: 2, at: 2, other: lookalike }
+      ],
+      plain: [
+        { ...base, note: 'a' },
+        { ...base, note: 'b' }
       ]
     }
   )
   const conflicts = conflictsOf(log)
   await conflicts.current()
-  expect(idsOf(await conflicts.entries())).toEqual(['field', 'inMap'])
+  expect(idsOf(await conflicts.entries())).toEqual(['field', 'inMap', 'plain'])
   await log.update('field', entry => entry && { ...entry, ml: { value: 2 } })
-  expect(await conflicts.count()).toBe(1)
+  expect(await conflicts.count()).toBe(2)
+})
+
+test('the stored index of 0.10.0, which knows only multiValue, is not taken for this one', async () => {
+  const log = await writtenApart(
+    peer => peer.collection('log', { of: text() }),
+    (collection, id, value) => collection.put(id, value),
+    { note: ['Rome', 'Paris'] }
+  )
+  await indexOf(log, { name: 'conflicts:', keys: () => [] }).current()
+  expect(await conflictsOf(log).count()).toBe(1)
 })
 
 test("a codec's values are a conflict if they differ, also when they are encrypted", async () => {

@@ -7,6 +7,7 @@
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { keyBytesMax } from '../../../dynamo/core/limits.ts'
+import { annotationsOf, hasSameAnnotations } from '../../api/annotations.ts'
 import type {
   Collection,
   CollectionReads,
@@ -292,24 +293,13 @@ function entryDecoder<Value>(
     if (known !== undefined) return known
     const id = textOf(item.item)
     if (id === undefined) return {}
-    const { value, error, newerVersion, lastChange, conflicts } = formats(id).read(item.siblings)
+    const read = formats(id).read(item.siblings)
+    const { value, error } = read
     let row: Entry<Value> | undefined
     if (value !== undefined) {
       const isUnchanged =
-        before !== undefined &&
-        before.newerVersion === newerVersion &&
-        isSameData(before.lastChange, lastChange) &&
-        isSameData(before.conflicts, conflicts) &&
-        isSameData(before.value, value)
-      row = isUnchanged
-        ? before
-        : {
-            id,
-            value,
-            ...(newerVersion !== undefined && { newerVersion }),
-            ...(lastChange && { lastChange }),
-            ...(conflicts && { conflicts })
-          }
+        before !== undefined && hasSameAnnotations(before, read) && isSameData(before.value, value)
+      row = isUnchanged ? before : { id, value, ...annotationsOf(read) }
     }
     const decodedItem = { row, fault: error && { id, error } }
     decoded.set(item, decodedItem)
@@ -353,8 +343,8 @@ function collectionChanges<Value>(
     )
     return {
       ...page,
-      changes: read.flatMap(({ id, value, error }) =>
-        value === undefined && error !== undefined ? [] : [{ id, value }]
+      changes: read.flatMap(({ id, value, error, ...rest }) =>
+        value === undefined && error !== undefined ? [] : [{ id, value, ...annotationsOf(rest) }]
       ),
       unreadable: read.flatMap(({ id, error }) => (error === undefined ? [] : [{ id, error }]))
     }

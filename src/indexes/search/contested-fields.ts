@@ -1,0 +1,46 @@
+/**
+ * Finds the fields of an entry that have several values. A plain field has the others in the entry's
+ * `conflicts`, and a `multiValue` has them in its own value. Both get one shape here.
+ */
+import type { Conflict, Conflicts } from '../../store/api/conflicts.ts'
+import type { ConcurrentValue, DataType, MultiValue } from '../../store/api/data-types.ts'
+
+export interface ContestedField {
+  readonly path: readonly string[]
+  /** The one that the field shows comes first. */
+  readonly values: readonly ConcurrentValue<unknown>[]
+  /** What `resolveConflicts` takes. A `multiValue` has none. */
+  readonly conflicts?: readonly Conflict[]
+}
+
+export function contestedFields(
+  type: DataType<unknown> | undefined,
+  value: unknown,
+  byField: Conflicts | undefined
+): readonly ContestedField[] {
+  const all = Object.values(byField ?? {}).flatMap(conflicts => conflicts ?? [])
+  // The key 'a.b' of a map and the nested field a.b share a name, so the path tells them apart.
+  const byPath = Map.groupBy(all, ({ path }) => JSON.stringify(path))
+  const plain = [...byPath.values()].map((conflicts): ContestedField => {
+    const { path, shown } = conflicts[0] as Conflict
+    const others = conflicts.map(({ path: _path, shown: _shown, ...written }) => written)
+    return { path, values: [shown, ...others], conflicts }
+  })
+  return [...plain, ...multiValuesIn(type, value, [])]
+}
+
+/** The walk follows the data type, because an app's own value may have a field `conflicts` too. */
+function multiValuesIn(
+  type: DataType<unknown> | undefined,
+  value: unknown,
+  path: readonly string[]
+): readonly ContestedField[] {
+  if (type === undefined || typeof value !== 'object' || value === null) return []
+  if (type.typeOf !== undefined)
+    return Object.entries(value).flatMap(([name, field]) =>
+      multiValuesIn(type.typeOf?.(name), field, [...path, name])
+    )
+  // A `multiValue` has `leafFits`, and a plain register, whose value is the app's own, has not.
+  const values = type.leafFits && (value as MultiValue<unknown>).conflicts
+  return values === undefined ? [] : [{ path, values }]
+}
