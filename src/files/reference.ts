@@ -114,6 +114,14 @@ export function checkedReference(reference: unknown): FileReference {
   }
 }
 
+/** Each part of a value that has the path and the hash of a file. */
+export function* referencesIn(value: unknown): Iterable<Pick<FileReference, 'path' | 'hash'>> {
+  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return
+  const { path, hash } = value as Record<string, unknown>
+  if (typeof path === 'string' && isPath(path) && isHash(hash)) yield { ...value, path, hash }
+  else for (const part of Object.values(value)) yield* referencesIn(part)
+}
+
 export function checkedPath(file: unknown): string {
   const { path } = Object(file) as { path?: unknown }
   if (typeof path !== 'string' || !isPath(path)) throw noReference()

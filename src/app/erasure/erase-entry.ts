@@ -28,7 +28,7 @@ import { forEachConcurrently, requestsAtOnce } from '../../store/support/semapho
  * Deletes an entry together with its history and its shared text, as a data protection request
  * demands. The entry may be deleted already. No hook is called for the erasure, or for the entry's
  * earlier changes that still wait, so remove its data from other services yourself. The files that
- * the entry refers to stay, so read the entry first, and delete them with `mesh.files.delete`. If
+ * the entry refers to stay, so read it and its `conflicts` first, and delete them with `mesh.files.delete`. If
  * it rejects, call it again. `peer` is that of the back end.
  *
  * Pass the entry's own list, such as `team.visits.in('2027-03')`. The call may take four seconds.

@@ -17,10 +17,9 @@
 import type { Album } from '../../relay-formats/album-port.ts'
 import { digestOfNames, type AlbumState } from '../../relay-formats/album.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { Mutex } from '../../store/support/mutex.ts'
-import { withReadLog } from '../../store/support/read-log.ts'
+import { emptyReadLog } from '../../store/support/read-log.ts'
 import type { ChangeMemory, FileMemory, NamedFiles } from './file-memory.ts'
-import { neededFiles } from './needed-files.ts'
+import { losingValuesIn, neededFiles, readAlone } from './needed-files.ts'
 import { sourcesIn, storedReferences, type StoredReferences } from './stored-references.ts'
 import type { GroupFilesOptions } from './types.ts'
 
@@ -71,7 +70,7 @@ export async function keptFiles(
   signal: AbortSignal
 ): Promise<KeptFiles> {
   const { peer, warn } = dependencies
-  const { needed, sources, isComplete } = await readAlone(peer, () => askApp(dependencies, signal))
+  const { needed, sources, losers, isComplete } = await askApp(dependencies, signal)
   const unchanged = mode === 'sweep' && (await unchangedFiles(dependencies, albums, needed))
   if (unchanged) {
     await remember(dependencies, { albums, needed, sources })
@@ -79,7 +78,7 @@ export async function keptFiles(
   }
   const contents = await Promise.all(albums.map(album => contentOf(album, needed, signal)))
   const listed = new Set(contents.flatMap(content => content.listed))
-  const found = await readAlone(peer, () => storedReferences(peer, listed, signal)).catch(
+  const found = await readAlone(peer, () => storedReferences(peer, listed, losers, signal)).catch(
     (error: unknown) => {
       signal.throwIfAborted()
       warn('no file is deleted, because the entries cannot be searched', error)
@@ -151,24 +150,14 @@ async function unchangedFiles(
   return areKept(names) ? [...names] : undefined
 }
 
-const readMutexes = new WeakMap<Peer, Mutex>()
-
-/**
- * Runs `read` under the peer's mutex. Two albums are swept at once, and the search for one album
- * must not get into the log of what `needed` reads for the other.
- */
-function readAlone<Result>(peer: Peer, read: () => Promise<Result>): Promise<Result> {
-  const mutex = readMutexes.get(peer) ?? new Mutex()
-  readMutexes.set(peer, mutex)
-  return mutex.run(read)
-}
-
 const filesOf = (named: readonly NamedFiles[]): string[] => named.flatMap(({ files }) => files)
 
 interface AppAnswer {
   readonly needed: ReadonlySet<string>
   /** The lists and keys that `needed` has read. */
   readonly sources: ReadonlySet<string>
+  /** The losing values of the entries that it has read. */
+  readonly losers: readonly unknown[]
   /** False if `needed` failed, or met a value that it could not read. */
   readonly isComplete: boolean
 }
@@ -178,19 +167,19 @@ async function askApp(
   { peer, needed, warn }: KeptFilesDependencies,
   signal: AbortSignal
 ): Promise<AppAnswer> {
-  const { result, log } = await withReadLog(peer, () =>
-    neededFiles(needed, peer).catch((error: unknown) => ({
-      files: new Map<string, never>(),
-      problem: error
-    }))
-  )
+  const { files, problem, log } = await neededFiles(needed, peer).catch((error: unknown) => ({
+    files: new Map<string, never>(),
+    problem: error,
+    log: emptyReadLog()
+  }))
   signal.throwIfAborted()
-  if (result.problem !== undefined)
-    warn('no file is deleted, because the option needed has failed', result.problem)
+  if (problem !== undefined)
+    warn('no file is deleted, because the option needed has failed', problem)
   return {
-    needed: new Set(result.files.keys()),
+    needed: new Set(files.keys()),
     sources: sourcesIn(log),
-    isComplete: result.problem === undefined && !log.hasUnreadable
+    losers: losingValuesIn(log),
+    isComplete: problem === undefined && !log.hasUnreadable
   }
 }
 

@@ -3,9 +3,15 @@
  *
  * Any member can write any value into an entry, so what the app passes on may be no reference at
  * all. Each one is checked, and a bad one does not hide the others.
+ *
+ * Ada and Ben replace a photo at once, and his is shown. `needed` names only his, but somebody may
+ * yet choose hers. So the losing values of the entries that `needed` has read count too.
  */
-import { checkedReference, type FileReference } from '../../files/reference.ts'
+import { checkedReference, referencesIn, type FileReference } from '../../files/reference.ts'
 import type { Peer } from '../../store/api/peer.ts'
+import { allConflicts } from '../../store/support/losing-values.ts'
+import { Mutex } from '../../store/support/mutex.ts'
+import { withReadLog, type ReadLog } from '../../store/support/read-log.ts'
 import { nameOfPath } from './paths.ts'
 import type { GroupFilesOptions } from './types.ts'
 
@@ -17,6 +23,8 @@ export interface NeededFiles {
    * value.
    */
   readonly problem?: unknown
+  /** What the app's function has read. */
+  readonly log: ReadLog
 }
 
 /** Calls the app's function, and rejects if that function does. */
@@ -24,16 +32,36 @@ export async function neededFiles(
   needed: GroupFilesOptions['needed'],
   peer: Peer
 ): Promise<NeededFiles> {
+  const { result, log } = await readAlone(peer, () =>
+    withReadLog(peer, async () => [...(await needed(peer))])
+  )
   const files = new Map<string, FileReference>()
-  let problem: unknown
-  for (const given of await needed(peer)) {
-    if (given === null || given === undefined) continue
+  /** Returns the error if this is no reference. */
+  const add = (given: unknown): unknown => {
     try {
       const file = checkedReference(given)
       files.set(nameOfPath(file.path), file)
+      return undefined
     } catch (error) {
-      problem ??= error
+      return error
     }
   }
-  return { files, problem }
+  for (const loser of referencesIn(losingValuesIn(log))) add(loser)
+  const problems = result.filter(given => given !== null && given !== undefined).map(add)
+  return { files, log, problem: problems.find(problem => problem !== undefined) }
+}
+
+export const losingValuesIn = ({ conflicts }: ReadLog): readonly unknown[] =>
+  conflicts.flatMap(allConflicts).map(({ value }) => value)
+
+const readMutexes = new WeakMap<Peer, Mutex>()
+
+/**
+ * Runs `read` under the peer's mutex. Two albums are swept at once, and the search for one album
+ * must not get into the log of what `needed` reads for the other.
+ */
+export function readAlone<Result>(peer: Peer, read: () => Promise<Result>): Promise<Result> {
+  const mutex = readMutexes.get(peer) ?? new Mutex()
+  readMutexes.set(peer, mutex)
+  return mutex.run(read)
 }

@@ -45,26 +45,18 @@ export const sourcesIn = ({ keys, lists }: ReadLog): ReadonlySet<string> =>
 /**
  * Finds the files whose paths, `group/BYTES/HASH`, occur in a stored value. `suspects` are the
  * names of files that a relay has. For those, the hash alone counts too, since an app may store a
- * reference in a form of its own.
+ * reference in a form of its own. `losers` are searched too: they are losing values that the app has
+ * decrypted.
  */
 export async function storedReferences(
   peer: Peer,
   suspects: Iterable<string>,
+  losers: readonly unknown[],
   signal: AbortSignal
 ): Promise<StoredReferences> {
   const byHash = new Map([...suspects].map(name => [name.slice(0, hashDigits), name]))
   const [inEntries, inRecords] = [new Set<string>(), new Set<string>()]
-  const decoder = new TextDecoder()
-  const opaqueSources = new Set<string>()
-  let hasOpaqueRecords = false
-  for await (const { source, value, isRecord } of storedValues(peer, signal)) {
-    const names = isRecord ? inRecords : inEntries
-    const plain = textOf(value)
-    if (plain === undefined || value.some(byte => byte < tabByte)) {
-      opaqueSources.add(source)
-      hasOpaqueRecords ||= isRecord === true
-    }
-    const text = plain ?? decoder.decode(value)
+  const search = (text: string, names: Set<string>): void => {
     for (const [, bytes, hash = ''] of text.matchAll(/group\/(\d+)\/([\da-f]{32})/g))
       names.add(fileName(hash, Number(bytes)))
     // The lookahead finds overlapping matches, so a hash is also found inside longer hex text.
@@ -72,6 +64,18 @@ export async function storedReferences(
       const name = byHash.get(hash)
       if (name !== undefined) names.add(name)
     }
+  }
+  for (const loser of losers) search(JSON.stringify(loser), inEntries)
+  const decoder = new TextDecoder()
+  const opaqueSources = new Set<string>()
+  let hasOpaqueRecords = false
+  for await (const { source, value, isRecord } of storedValues(peer, signal)) {
+    const plain = textOf(value)
+    if (plain === undefined || value.some(byte => byte < tabByte)) {
+      opaqueSources.add(source)
+      hasOpaqueRecords ||= isRecord === true
+    }
+    search(plain ?? decoder.decode(value), isRecord ? inRecords : inEntries)
   }
   const recordedNames = new Set([...inRecords].filter(isFileName))
   const names = new Set([...[...inEntries].filter(isFileName), ...recordedNames])

@@ -9,6 +9,7 @@ export interface GroupFilesOptions {
   /**
    * Gives the references in a group's entries. It may give `null` and `undefined` for entries that
    * have no file. The relay deletes a file 30 days after its reference has gone from all entries.
+   * The references in the `conflicts` of the entries that it reads count by themselves.
    * Read by `entries`, `get`, `range` or `neededFilesOf`, and not from a live value or a copy in
    * memory. A device cannot search an `encrypted` value or a Yjs document for references, so in a
    * group with those it goes by which collections this function has read. A read that the page

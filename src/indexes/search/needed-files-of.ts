@@ -5,6 +5,7 @@
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { FileReference } from '../../files/reference.ts'
+import { losingVersions } from '../../store/support/losing-values.ts'
 import { readLogs } from '../../store/support/read-log.ts'
 import { utf8 } from '../../store/support/text.ts'
 import { indexOf } from '../index-of.ts'
@@ -39,11 +40,13 @@ export async function neededFilesOf<Value>(
       'neededFilesOf needs a function, as in neededFilesOf(log, entry => entry.photo).'
     )
   const index = indexOf(collection, {
-    name: `files:${name}`,
+    // The index `files:` of 0.10.0 lacks the files of losing values.
+    name: `files.2:${name}`,
     version,
-    // A page may show any of a codec's concurrent values, so the files of all of them are needed.
-    keys: (value, { values }) =>
-      [value, ...(values.length > 1 ? values : [])]
+    // A page may show any of a codec's concurrent values, and a user may choose a losing value. So
+    // the files of all of them are needed.
+    keys: (value, { values, conflicts }) =>
+      [value, ...(values.length > 1 ? values : []), ...losingVersions(value, conflicts)]
         .flatMap(each => filesOf(each) ?? [])
         .flatMap(file =>
           file === null || file === undefined ? [] : [[JSON.stringify(file)] as const]

@@ -2,6 +2,7 @@
  * Records what a peer reads while a function of the app runs. A group's files need that for the
  * option `needed`: its answer says nothing of a list that it has not read, or could not decrypt.
  */
+import type { Conflicts } from '../api/conflicts.ts'
 
 /** What a peer has read since the log was opened. */
 export interface ReadLog {
@@ -9,12 +10,21 @@ export interface ReadLog {
   readonly keys: Uint8Array[]
   /** The lists of `range`, which a collection's `entries` calls too. */
   readonly lists: Uint8Array[]
+  /** The conflicts of the entries that were read. A losing value may refer to a file too. */
+  readonly conflicts: Conflicts[]
   /** True if an `encrypted` entry could not be read, such as for a missing key. */
   hasUnreadable: boolean
 }
 
 /** The open log of each peer that has one. */
 export const readLogs: WeakMap<object, ReadLog> = new WeakMap()
+
+export const emptyReadLog = (): ReadLog => ({
+  keys: [],
+  lists: [],
+  conflicts: [],
+  hasUnreadable: false
+})
 
 /**
  * Runs `read`, and resolves to its result with all that the peer has read meanwhile. Calls for one
@@ -24,7 +34,7 @@ export async function withReadLog<Result>(
   peer: object,
   read: () => Promise<Result>
 ): Promise<{ readonly result: Result; readonly log: ReadLog }> {
-  const log: ReadLog = { keys: [], lists: [], hasUnreadable: false }
+  const log = emptyReadLog()
   readLogs.set(peer, log)
   return { result: await read().finally(() => readLogs.delete(peer)), log }
 }

@@ -12,7 +12,7 @@ import { chown, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import process from 'node:process'
 import { unlessMissing } from '../../../adapters/filesystem/filesystem-error.ts'
-import { isHash, isPath } from '../../../files/reference.ts'
+import { referencesIn } from '../../../files/reference.ts'
 import { moveUploads, type FilesBucket } from '../../../app/server/files-bucket.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import { folderStorage, type FileStorage } from '../../../entry/files-server.ts'
@@ -175,11 +175,4 @@ export class LostFiles {
     for (const name of [...foldersAndFile, '.drafts', '.'])
       await chown(join(uploads, name), owner.uid, owner.gid).catch(() => undefined)
   }
-}
-
-function* referencesIn(value: unknown): Iterable<Reference> {
-  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return
-  const { path, hash } = value as Partial<Record<keyof Reference, unknown>>
-  if (typeof path === 'string' && isPath(path) && isHash(hash)) yield { path, hash }
-  else for (const part of Object.values(value)) yield* referencesIn(part)
 }

@@ -39,6 +39,7 @@ import type { ViewItem } from '../mirror/view-item.ts'
 import type { Formats } from './formats.ts'
 import { liveValue } from './live-reads.ts'
 import { isSameData } from '../../support/same-data.ts'
+import { readLogs } from '../../support/read-log.ts'
 import { unknownEntries, unknownEntry } from '../../api/unknown.ts'
 import type { CollectionChanges, ListChanges } from '../../api/changes.ts'
 import { mapped } from '../../engine/runtime/iterators.ts'
@@ -101,6 +102,10 @@ export function collectionReads<Value>(
   formats: Formats<Value>,
   isDataType = false
 ): CollectionReads<Value> & Pick<Collection<Value>, 'changes' | 'decode'> {
+  const logged = <Read extends Pick<Entry<Value>, 'conflicts'>>(read: Read): Read => {
+    if (read.conflicts !== undefined) readLogs.get(peer)?.conflicts.push(read.conflicts)
+    return read
+  }
   const itemOf = (
     id: string,
     { siblings, context }: Pick<GetResult, 'siblings' | 'context'>
@@ -155,7 +160,7 @@ export function collectionReads<Value>(
       if (options?.limit !== undefined || options?.bytesMax !== undefined) break
     } while (next !== undefined)
     return {
-      entries: read.flatMap(({ row }) => row ?? []),
+      entries: read.flatMap(({ row }) => (row ? logged(row) : [])),
       unreadable: read.flatMap(({ fault }) => fault ?? []),
       next,
       from,
@@ -196,12 +201,14 @@ export function collectionReads<Value>(
       const result = await peer.get(entryKey(list, id), options)
       const item = { ...itemOf(id, result), from: result.from }
       if (item.error !== undefined && item.value === undefined) throw item.error
-      return item
+      return logged(item)
     },
     // A data type prefers a sibling's `text`, which is stale if the caller has replaced its `value`.
     decode: (id, siblings) =>
-      formats(id).read(
-        isDataType ? siblings.map(each => ({ ...each, text: undefined })) : siblings
+      logged(
+        formats(id).read(
+          isDataType ? siblings.map(each => ({ ...each, text: undefined })) : siblings
+        )
       ),
     entries: options => entries('entries', options),
     keys: async options => (await entries('keys', options)).entries.map(({ id }) => id),
