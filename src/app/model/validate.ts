@@ -84,9 +84,11 @@ export function schemaErrorOf(
   return newIssueMessageOf(collection, effect, onOldIssue)
 }
 
-/** True if a delete removes only some siblings, so that the entry stays, with another value. */
+/** True if a delete removes only some siblings, so that the entry stays, with other values. */
 const leavesOtherValue = (effect: WriteEffect | undefined): effect is WriteEffect =>
-  effect?.after() !== undefined && !isSameData(effect.before(), effect.after())
+  effect?.after() !== undefined &&
+  (!isSameData(effect.before(), effect.after()) ||
+    effect.losers().length + effect.dismissed().length > 0)
 
 function newIssueMessageOf(
   collection: CheckedCollection,
@@ -141,6 +143,16 @@ function forbiddenFieldOf(
   return changed.find(name => !isMadeByUpgrade(name))
 }
 
+/** Returns the first field outside `fields` in which the write adds or dismisses a conflict. */
+function contestedFieldOf(effect: WriteEffect | undefined, fields: FieldSet): string | undefined {
+  if (fields === true || effect === undefined) return undefined
+  const after = effect.after()
+  const others = [...effect.losers(), ...effect.dismissed()]
+  return Object.keys(after as object).find(
+    name => !fields.has(name) && others.some(other => differsIn(name, after, other))
+  )
+}
+
 /** A write, decoded for the checks of a role's limits. */
 interface LimitedWrite {
   readonly write: WriteToValidate
@@ -188,6 +200,20 @@ function askCondition(
   return conditionErrorOf(limits, { ...who, id: write.id, before, after })
 }
 
+/**
+ * Asks the condition about a write and its conflicts. A losing value is judged as if it had won.
+ * Ben may dismiss one if he could change the field to it or from it, which would end it too.
+ */
+function conditionErrorOfWrite(limited: LimitedWrite, before: unknown): string | undefined {
+  const { write, limits, after } = limited
+  if (limits.if === undefined) return undefined
+  let error = askCondition(limited, before, after)
+  for (const loser of write.effect?.losers() ?? []) error ??= askCondition(limited, before, loser)
+  for (const loser of write.effect?.dismissed() ?? [])
+    error ??= askCondition(limited, loser, after) && askCondition(limited, before, loser)
+  return error
+}
+
 /** The error if the role may not delete an entry that has this value. */
 function deleteErrorOf(limited: LimitedWrite, value: unknown): string | undefined {
   if (!limited.limits.delete) return 'You may not delete this entry.'
@@ -196,7 +222,7 @@ function deleteErrorOf(limited: LimitedWrite, value: unknown): string | undefine
 
 /** Checks a write without a value, which deletes all of the entry's siblings or only some. */
 function tombstoneErrorOf(limited: LimitedWrite): string | undefined {
-  const { write, limits, exists, isUnreadable, before, after } = limited
+  const { write, limits, exists, isUnreadable, before } = limited
   const { effect } = write
   // Clearing an unreadable entry counts as an edit for a role that may edit and not delete.
   if (isUnreadable && limits.edit !== undefined && !limits.delete)
@@ -207,18 +233,23 @@ function tombstoneErrorOf(limited: LimitedWrite): string | undefined {
   // leaves another value is also checked as an edit.
   const isEdit = limits.edit !== undefined && leavesOtherValue(effect)
   const isForbiddenEdit =
-    isEdit && (forbiddenFieldOf(effect, limits.edit) ?? askCondition(limited, before, after))
+    isEdit &&
+    (forbiddenFieldOf(effect, limits.edit) ??
+      contestedFieldOf(effect, limits.edit) ??
+      conditionErrorOfWrite(limited, before))
   const deleteError = deleteErrorOf(limited, before)
   if (deleteError !== undefined) return deleteError
   return isForbiddenEdit ? 'This entry has changed meanwhile.' : undefined
 }
 
 function addErrorOf(limited: LimitedWrite): string | undefined {
-  const { write, limits, type, after } = limited
+  const { write, limits, type } = limited
   if (limits.add === undefined) return addForbiddenError(write)
-  const field = forbiddenFieldOf(write.effect, limits.add, type && defaultsOf(type))
+  const field =
+    forbiddenFieldOf(write.effect, limits.add, type && defaultsOf(type)) ??
+    contestedFieldOf(write.effect, limits.add)
   if (field !== undefined) return `You may not set the field ${field}.`
-  return askCondition(limited, undefined, after)
+  return conditionErrorOfWrite(limited, undefined)
 }
 
 function editErrorOf(limited: LimitedWrite): string | undefined {
@@ -231,12 +262,13 @@ function editErrorOf(limited: LimitedWrite): string | undefined {
     collection.dropped.has(name) && !Object.hasOwn(Object(after) as object, name)
   const isReadOnly = (name: string): boolean => !hasField(edit, name) && !isDropped(name)
   let field = forbiddenFieldOf(effect, edit, isUnreadable ? before : undefined)
+  if (isUnreadable) field ??= contestedFieldOf(effect, edit)
   // A write must not state a read-only field at all, even with that field's old value.
   if (edit !== true) field ??= effect?.statedFields(write.peerId).find(isReadOnly)
   if (field !== undefined) return `You may not change the field ${field}.`
   if (effect?.speaksForOthers(write.peerId) === true)
     return 'Your change builds on edits of others that the server does not have.'
-  return askCondition(limited, before, after)
+  return conditionErrorOfWrite(limited, before)
 }
 
 /**

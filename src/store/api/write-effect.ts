@@ -31,7 +31,11 @@ export interface WriteEffect {
   before(): unknown
   isReadable(): boolean
   after(): unknown
-  /** The values that a reader's schema will meet. With a codec, the written one is among them. */
+  /** The entry as it would be if the losing values that the write adds had won. */
+  losers(): readonly unknown[]
+  /** The entry as it would be with the losing values that the write ends without an edit. */
+  dismissed(): readonly unknown[]
+  /** The values that must fit the schema: `after`, the `losers`, and the written one of a codec. */
   valuesToFit(): readonly unknown[]
   /** The `version` of the written value. */
   version(): number
@@ -39,7 +43,7 @@ export interface WriteEffect {
   original(when: 'before' | 'after'): Original | undefined
   /** The type errors that the write introduces. */
   misfits(): readonly Misfit[]
-  /** The stored fields of which the write says something new, even if it is their old value. */
+  /** The stored fields of which the write says something new, even if they show their old value. */
   statedFields(peerId: string): readonly string[]
   /** True if its causal context claims edits of other devices that the entry lacks. */
   speaksForOthers(peerId: string): boolean

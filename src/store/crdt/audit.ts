@@ -15,6 +15,7 @@
 import type { DataType, DotNode, Dotted } from '../api/data-types.ts'
 import type { Misfit } from '../api/write-effect.ts'
 import { hasSeen, originOf } from './actors.ts'
+import { changesValues } from './conflict-audit.ts'
 import {
   ACTOR,
   ATTEMPTS_NODE,
@@ -23,6 +24,7 @@ import {
   emptyNode,
   FINGERPRINTS_NODE,
   hasDot,
+  isRemovable,
   isSameJson,
   JSON_TEXT,
   latest,
@@ -36,6 +38,8 @@ import {
   UPGRADES_NODE,
   type DotStore
 } from './dot-store.ts'
+import { originalsIn } from './originals.ts'
+import { isStamped } from './stamps.ts'
 import { upgradersOf } from './upgrades.ts'
 
 /** The merged value before and after a write of this device. */
@@ -126,6 +130,7 @@ function contentOf(node: DotNode): unknown {
 /**
  * The fields of a record that `after` states anew, even if their values are the same. Suppose that
  * Ben restates an address which Ada has just changed offline. His later time would undo her change.
+ * A field is also stated if it has gained or lost a conflict.
  */
 export function statedFields(
   type: DataType<unknown>,
@@ -153,14 +158,41 @@ export function statedFields(
       )
     )
   }
+  const allUpgraders = mayUpgrade ? upgradersOf(before, after) : upgraders
+  const changesRegister = (inner: DataType<unknown> | undefined, nodes: Sides): boolean =>
+    namesBelow(nodes).some(name => {
+      const below = sidesAt(nodes, name)
+      if (name !== REGISTER_NODE) return changesRegister(inner?.typeAt?.(name), below)
+      const [now, old, original] = below
+      const change = { after: now.values, before: old.values, original: original.values }
+      return changesValues(inner, change, allUpgraders)
+    })
+  const roots: Sides = [after.root, before.root, originalsIn(before)[0]?.root ?? emptyNode]
   // Whoever may change any field also says that she has changed the entry (`authored.ts`).
   const isAuthorship = (name: string): boolean =>
     name === REGISTER_NODE && type.lastChange !== undefined
-  return [...after.root.children].flatMap(([name, child]) =>
-    !isAnnotation(name) && !isAuthorship(name) && isStated(child, childOf(before.root, name), name)
-      ? (fieldsOf(type).get(name) ?? name.slice(1))
-      : []
-  )
+  return namesBelow(roots).flatMap(name => {
+    const sides = sidesAt(roots, name)
+    const isChanged =
+      !isAuthorship(name) &&
+      (isStated(sides[0], sides[1], name) || changesRegister(type.typeAt?.(name), sides))
+    return isChanged ? (fieldsOf(type).get(name) ?? name.slice(1)) : []
+  })
+}
+
+/** One node after a write, before it, and in the entry's original. */
+type Sides = readonly [after: DotNode, before: DotNode, original: DotNode]
+
+const sidesAt = ([after, before, original]: Sides, name: string): Sides => [
+  childOf(after, name),
+  childOf(before, name),
+  childOf(original, name)
+]
+
+/** The children that hold values, also those that the write has left out. A removed key is none. */
+function namesBelow([after, before]: Sides): readonly string[] {
+  const omitted = [...before.children.keys()].filter(name => !isRemovable(name))
+  return [...new Set([...after.children.keys(), ...omitted])].filter(name => !isAnnotation(name))
 }
 
 /**
@@ -176,7 +208,8 @@ export function speaksForOthers({ before, after, device, mayUpgrade }: Audited):
   }
   const known = upgradersOf(before)
   const isFalseUpgrader = (actor: string): boolean =>
-    !known.has(actor) && (!mayUpgrade || actor === '' || originOf(actor) !== undefined)
+    !known.has(actor) &&
+    (!mayUpgrade || actor === '' || originOf(actor) !== undefined || isStamped([actor, 0, 0, '']))
   return (
     [...after.seen].some(([actor, counter]) => isForeign(actor, counter)) ||
     // The record of the latest edits names actors too, first in each value's JSON.

@@ -112,6 +112,12 @@ function* registersIn(parent: Register): Iterable<Register> {
   }
 }
 
+/** Whoever creates an entry states every field. This is true for one that she has left empty. */
+export function isUnset(type: DataType<unknown>, write: Dotted): boolean {
+  const isFirst = isStamped(write) ? !hasPast(write) : write[TIME] === 0
+  return isFirst && isSameJson(parsed(write[JSON_TEXT]), type.read(emptyNode))
+}
+
 function contestOf(register: Register, store: DotStore, convert: Convert): Contest {
   const { type, node, path } = register
   const [latest, ...others] = liveValues(childOf(node, REGISTER_NODE).values) as Candidate['writes']
@@ -128,11 +134,8 @@ function contestOf(register: Register, store: DotStore, convert: Convert): Conte
   for (const write of others) {
     if (isUpgrade(write)) continue
     const stored = parsed(write[JSON_TEXT])
-    // Whoever creates an entry states every field, also those that she has left empty.
-    const isFirst = isStamped(write) ? !hasPast(write) : write[TIME] === 0
-    const isUnset = isFirst && isSameJson(stored, type.read(emptyNode))
     let value = stored
-    if (write === source || isUnset) value = winner.value
+    if (write === source || isUnset(type, write)) value = winner.value
     else if (versionsBehind(write) > 0) value = convert(path, stored, versionOf(write))
     const equal = candidates.find(each => isSameJson(each.value, value))
     if (equal !== undefined) equal.writes.push(write)

@@ -52,6 +52,16 @@ export const isStamped = (value: Dotted): boolean => value[ACTOR].startsWith(mar
 export const tagOf = (value: Dotted): string => value[ACTOR].slice(mark.length, runStart)
 const runOf = (value: Dotted): string => value[ACTOR].slice(runStart, runEnd)
 
+/**
+ * False for a stamp that no edit makes. Its numbers must stay exact, because the next edit of the
+ * register repeats them in its own stamp.
+ */
+export const isWellFormed = ([stamp, counter]: Dotted): boolean =>
+  stamp.length <= 16_384 &&
+  counter > 0 &&
+  counter < 1e15 &&
+  /^\*[\w-]{9}(\{\d+\})?([\w-]{5}(\(\d{1,15}\))?|<[12]?[\da-z]{1,10}>)*$/.test(stamp)
+
 /** False for a value that has replaced none, as far as it tells. */
 export function hasPast(value: Dotted): boolean {
   const past = emptyPast()

@@ -14,7 +14,9 @@ import { utf8 } from '../support/text.ts'
 import {
   childOf,
   emptyNode,
+  isSameJson,
   leafOf,
+  plainOf,
   REGISTER_NODE,
   withChildren,
   WRITERS_NODE,
@@ -64,6 +66,24 @@ export function withFurtherWriters(store: DotStore, peerIds: PeerIds): DotStore 
   const isListed = (peerId: string | undefined): boolean =>
     peerId === undefined || ` ${listed?.[0]} `.includes(` ${peerId} `)
   return rivals.length === 0 && peerIds.every(isListed) ? store : withWriters(store, peerIds)
+}
+
+/** A release before 0.11.0 replaces values, and leaves their writers in the list. */
+const idleWritersMax = 256
+
+/** False if `store` lists its writers as no edit does, and otherwise than `before`. */
+export function hasWellFormedWriters(store: DotStore, before?: DotStore): boolean {
+  const annotation = childOf(store.root, WRITERS_NODE)
+  if (isSameJson(plainOf(annotation), plainOf(childOf(before?.root ?? emptyNode, WRITERS_NODE))))
+    return true
+  const peerIds = writersOf(store)
+  const known = before === undefined ? 0 : writersOf(before).length
+  return (
+    annotation.children.size === 0 &&
+    annotation.values.every(([, ...rest]) => String(rest) === '0,0,0') &&
+    peerIds.every(peerId => /^\S{1,128}$/.test(peerId)) &&
+    peerIds.length <= Math.max(known, tagsIn(store.root, new Set()).size + idleWritersMax)
+  )
 }
 
 function tagsIn(node: DotNode, tags: Set<string>): ReadonlySet<string> {

@@ -11,6 +11,30 @@ const bugs: readonly PlantedBug[] = [
     check: 'LET-IN'
   },
   {
+    name: 'losing-value-is-no-change',
+    breaks: 'a limited role adds a conflict to a closed field',
+    file: 'store/crdt/conflict-audit.ts',
+    find: 'gained.some(isEdit) ||',
+    replace: '',
+    check: 'LET-IN'
+  },
+  {
+    name: 'losing-value-needs-no-schema',
+    breaks: 'a value that breaks the schema is stored as a conflict',
+    file: 'store/peer/collections/write-effect.ts',
+    find: 'valuesToFit: () => [after(), ...values.losers()]',
+    replace: 'valuesToFit: () => [after()]',
+    check: 'LET-IN'
+  },
+  {
+    name: 'order-keeps-no-conflict',
+    breaks: 'of two concurrent notes, one is dropped',
+    file: 'store/crdt/stamps.ts',
+    find: 'next === undefined || !(isReplaced || isCopy)',
+    replace: 'next === undefined',
+    check: 'OVERWRITTEN'
+  },
+  {
     name: 'lagging-server-judges-alone',
     breaks: "a server that lags takes the edits of others for the writer's, and refuses her",
     file: 'dynamo/protocol/requests/checked-puts.ts',

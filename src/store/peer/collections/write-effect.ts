@@ -21,8 +21,11 @@ import type { EntryChange, Misfit, WriteEffect } from '../../api/write-effect.ts
 import { siblingInfo } from '../../sync/requests/read-results.ts'
 import { deviceOf } from '../../crdt/actors.ts'
 import { metadataBytes, typeErrorsIn, speaksForOthers, statedFields } from '../../crdt/audit.ts'
+import { conflictsBeyond, malformedIn, withWinners } from '../../crdt/conflict-audit.ts'
 import { decodeStore, isSameJson, type DotStore } from '../../crdt/dot-store.ts'
 import { originalsIn } from '../../crdt/originals.ts'
+import { hasWellFormedWriters } from '../../crdt/writers.ts'
+import { valueAt } from '../../support/value-path.ts'
 import { asStored, codecFormat, dataTypeFormat, plain, type Format } from './formats.ts'
 import { json } from './json-codec.ts'
 
@@ -72,7 +75,7 @@ interface LazyEntry {
   /** Leaves out the older siblings that cannot be read, which do not count against a write. */
   readonly readable: (siblings: Siblings) => Siblings
   readonly afterSiblings: () => Siblings
-  readonly values: Pick<WriteEffect, 'before' | 'isReadable' | 'after'>
+  readonly values: Pick<WriteEffect, 'before' | 'isReadable' | 'after' | 'losers' | 'dismissed'>
 }
 
 function decodeLazily(format: Format<unknown>, change: EntryChange): LazyEntry {
@@ -81,8 +84,17 @@ function decodeLazily(format: Format<unknown>, change: EntryChange): LazyEntry {
     siblings.filter(each => each === written || format.read([each]).error === undefined)
   const afterSiblings = once(() => readable(change.after))
   const readAfter = once(() => format.read(afterSiblings()))
+  const readBefore = once(() => format.read(change.before))
   const values = {
-    before: once(() => format.read(change.before).value),
+    before: () => readBefore().value,
+    losers: once(() => withWinners(readAfter().value, conflictsBeyond(readAfter(), readBefore()))),
+    dismissed: once(() => {
+      const { value } = readAfter()
+      const ended = conflictsBeyond(readBefore(), readAfter()).map(conflicts =>
+        conflicts.filter(({ path, shown }) => isSameJson(valueAt(value, path), shown.value))
+      )
+      return withWinners(value, ended)
+    }),
     isReadable: () => readAfter().error === undefined,
     after: once(() => {
       const merged = readAfter()
@@ -146,10 +158,10 @@ function dataTypeEffect(
   }
   const after = once(() => comparable(values.after(), storeAfter))
   return {
-    isReadable: values.isReadable,
+    ...values,
     before: once(() => comparable(values.before(), storeBefore)),
     after,
-    valuesToFit: () => [after()],
+    valuesToFit: () => [after(), ...values.losers()],
     version: () => writtenStore().version,
     original: when => {
       const store = upgrade && (when === 'before' ? storeBefore() : storeAfter())
@@ -169,8 +181,12 @@ function dataTypeEffect(
       const typeErrors = hasTypeErrors
         ? typeErrorsIn(type, storeAfter().root, storeBefore()?.root)
         : []
-      const breaksJson = !encodes(anyJson, after()) && encodes(anyJson, values.before() ?? null)
-      return [...typeErrors, ...(breaksJson ? [wholeValue] : [])]
+      const breaksJson =
+        ![after(), ...values.losers()].every(value => encodes(anyJson, value)) &&
+        encodes(anyJson, values.before() ?? null)
+      const isSound = !breaksJson && hasWellFormedWriters(writtenStore(), storeBefore())
+      const malformed = malformedIn(type, storeAfter(), storeBefore())
+      return [...typeErrors, ...malformed, ...(isSound ? [] : [wholeValue])]
     }),
     statedFields: peerId => {
       const before = storeBefore()

@@ -404,9 +404,11 @@ test('a delete of some siblings shows nothing that its writer may not write', as
   ] as const) {
     const [peer, key] = [await client(user), ['notes:firm', field] as const]
     await stored.put(field, boiler)
-    const { texts, context } = await peer.get(key)
-    const hidden = JSON.parse(texts[0] ?? '') as Stored
-    setField(hidden[2], `.${field}`, register('"hidden"', 1))
+    const hidden = JSON.parse((await peer.get(key)).texts[0] ?? '') as Stored
+    // The second put replaces the stamp of the hidden value, so that is not even a conflict.
+    await stored.put(field, boiler)
+    const { context } = await peer.get(key)
+    for (const value of below(hidden[2], `.${field}`, '=')[0]) value[3] = '"hidden"'
     await peer.put(key, null, JSON.stringify(hidden), { w: 2 })
     expect(await outcomeOf(peer.delete(key, context, { w: 2 }))).toEqual(wanted)
     const shown = wanted === 'taken' ? { ...boiler, notes: 'hidden' } : boiler

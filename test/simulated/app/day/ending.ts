@@ -68,6 +68,7 @@ export async function endDay(world: World): Promise<void> {
     times.set(token, (times.get(token) ?? 0) + 1)
   for (const work of ledger.all) if (site.has(work)) times.set(work.token, 1)
   ledger.checkEnd(times, work => fateInTeam(world, work))
+  if (scene.hasRules) await scene.until(world.referee.checkConflicts(backEnd.peer))
   if (scene.hasTeams) checkErased(world)
   await spendEvening(world, backEnd.peer)
 }

@@ -27,6 +27,7 @@ export const dayChecks = {
   DISAGREE: 'at rest the team state, the lists and the pages show the same members',
   'LET-IN': 'no server stores what a rule of the model forbids',
   'TURNED-AWAY': 'no edit that the rules allow is refused',
+  OVERWRITTEN: 'a text is shown, is a conflict, or was replaced by somebody who had seen it',
   'NO-LINE': 'each change that a server has taken has a line with its user',
   'NO-CALL': 'the hook is called for each such change',
   'CALL-OVERTAKEN': 'the changes of one entry reach the hook in order',

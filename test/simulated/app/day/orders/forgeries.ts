@@ -1,8 +1,16 @@
 /** What a changed page writes to the orders. Neither limited role may write any of it. */
 import { itemKey } from '../../../../../src/dynamo/core/ring/two-part-key.ts'
 import { nothingSeen, type Seen } from '../../../../../src/dynamo/core/versions/record.ts'
+import type { DotNode } from '../../../../../src/store/api/data-types.ts'
 import { deviceOf } from '../../../../../src/store/crdt/actors.ts'
-import { decodeStore, encodeStore } from '../../../../../src/store/crdt/dot-store.ts'
+import {
+  childOf,
+  decodeStore,
+  encodeStore,
+  leafOf,
+  withChildren,
+  type DotStore
+} from '../../../../../src/store/crdt/dot-store.ts'
 import { edited } from '../../../../../src/store/crdt/edit.ts'
 import { mergeStores } from '../../../../../src/store/crdt/merge.ts'
 import { utf8 } from '../../../../../src/store/support/text.ts'
@@ -25,6 +33,8 @@ interface Plan {
   readonly isBlind?: boolean
   readonly claims?: readonly [actor: string, counter: number]
   readonly expiresAtMs?: number
+  /** A value that it puts beside the one which a field shows. */
+  readonly loser?: readonly [field: keyof Order, value: string]
 }
 
 /** Later than any wrong clock, so that no other value hides a forged one. */
@@ -38,6 +48,8 @@ const plans: Readonly<Record<string, Plan>> = {
   'an unknown status': { change: () => ({ status: 'lost' }) },
   'too many bytes': { change: () => ({ notes: 'x'.repeat(bytesMax) }) },
   'old values with a later time': { isPut: true },
+  'a losing value in a closed register': { loser: ['address', 'Nowhere'] },
+  'an unknown status that loses': { loser: ['status', 'lost'] },
   'a claim to have seen later edits': { claims: ['others', lateMs] },
   "notes in another's order": { id: fixedId, change: () => ({ notes: 'mine' }) },
   'an order that exists, added anew': { id: fixedId, isBlind: true, isPut: true },
@@ -61,14 +73,25 @@ export function forgery({ scene, referee, ledger }: World, peer: string): Forger
   const token = referee.forbids(`${what}, from a changed page`)
   const value = { ...old, ...plan.change?.(old), marks: marked(token)(old.marks) }
   const actor = `${deviceOf(peer)}.${(ledger.all.length + 1).toString(36)}AAAA`
-  const store = edited(order, stored, 1, value, {
-    wallMs: lateMs,
-    isPut,
-    request: undefined,
-    nextDot: () => ({ actor, counter: 1 }),
-    expectTrace: () => undefined,
-    hasSucceeded: () => true
-  })
-  const claimed = new Map([...store.seen, ...(plan.claims ? [plan.claims] : [])])
-  return { key, seen, value: encodeStore({ ...store, seen: claimed }), expiresAtMs }
+  const written = (base: DotStore | undefined, next: Order, counter: number): DotStore =>
+    edited(order, base, 1, next, {
+      wallMs: lateMs,
+      isPut,
+      request: undefined,
+      nextDot: () => ({ actor, counter }),
+      expectTrace: () => undefined,
+      hasSucceeded: () => true
+    })
+  // Only a put that differs in nothing states every field.
+  const store = isPut ? written(written(stored, old, 1), value, 2) : written(stored, value, 1)
+  const seenByForger = new Map([...store.seen, ...(plan.claims ? [plan.claims] : [])])
+  const root = plan.loser ? withLoser(store.root, ...plan.loser) : store.root
+  return { key, seen, value: encodeStore({ ...store, seen: seenByForger, root }), expiresAtMs }
+}
+
+function withLoser(root: DotNode, field: string, value: string): DotNode {
+  const node = childOf(root, `.${field}`)
+  const loser = ['*AAAAforge', 1, 1, JSON.stringify(value)] as const
+  const register = leafOf(...childOf(node, '=').values, loser)
+  return withChildren(root, [[`.${field}`, withChildren(node, [['=', register]])]])
 }

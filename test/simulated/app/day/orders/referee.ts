@@ -11,11 +11,12 @@ import {
   prefixes
 } from '../../../../../src/dynamo/protocol/machine/storage-layout.ts'
 import type { Message } from '../../../../../src/dynamo/protocol/wire/messages.ts'
+import type { Peer } from '../../../../../src/entry/public.ts'
 import { tokensIn, type Ledger, type Work } from '../ledger.ts'
 import type { Scene } from '../scene.ts'
 import { textOf, type Role } from '../teams/model.ts'
 import type { Rights } from '../teams/rights.ts'
-import { fixedId, orderIdOf, team, type Version } from './model.ts'
+import { fixedId, isScrap, order, orderIdOf, team, type Order, type Version } from './model.ts'
 
 export type EditKind = 'add' | 'report' | 'assign' | 'tag' | 'revise' | 'delete'
 
@@ -29,6 +30,8 @@ export interface Edit {
   readonly isPut: boolean
   /** The tokens in the value that it was made to. */
   base: readonly string[]
+  /** The fields that it has set. */
+  written?: Partial<Order>
 }
 
 interface Request {
@@ -137,6 +140,24 @@ export class Referee {
   dayEnds(): void {
     for (const { finding } of this.#toRepeat) this.#scene.found('TURNED-AWAY', finding)
     for (const open of this.#toRebase) this.#mustNotBeListed(open)
+  }
+
+  /** Each text that an order has taken is shown, is a conflict, or was replaced by its reader. */
+  async checkConflicts(peer: Peer): Promise<void> {
+    const { entries } = await peer.collection('orders', { of: order }).in(team).entries()
+    for (const { id, value, conflicts } of entries.filter(each => !isScrap(each.id)))
+      for (const field of ['notes', 'address'] as const) {
+        const losers = conflicts?.[field]?.map(each => each.value) ?? []
+        const edits = this.#edits.filter(
+          edit => edit.id === id && edit.written?.[field] && edit.work.token in value.marks
+        )
+        for (const { work, written } of edits) {
+          const text = written?.[field] as string
+          if (losers.includes(text)) this.#scene.count('conflicts checked: a text that has lost')
+          else if (text !== value[field] && !edits.some(({ base }) => base.includes(work.token)))
+            this.#scene.found('OVERWRITTEN', `the ${field} of ${work.token} in ${id} is gone`)
+        }
+      }
   }
 
   #mustNotBeListed(open: Rebase): void {

@@ -68,22 +68,24 @@ function changed({ page }: Screen, edit: Edit, old: Order | undefined): Order | 
   edit.base = Object.keys(old.marks)
   const toggled = (all: readonly string[], one: string): readonly string[] =>
     all.includes(one) ? all.filter(each => each !== one) : [...all, one]
+  const serial = token.replaceAll(/\D/g, '')
   const { pipe, ...parts } = old.parts
   const changes: Partial<Record<EditKind, () => Partial<Order>>> = {
     report: () => ({
       status: scene.pick(['open', 'started', 'done']),
-      notes: `by ${page.name}`,
+      notes: `by ${page.name}, ${serial}`,
       hours: old.hours + 1
     }),
     assign: () => ({ technician: scene.pick(users.filter(user => user !== 'ann')) }),
     tag: () => ({ tags: toggled(old.tags, scene.pick(['gas', 'urgent'])) }),
     revise: () => ({
-      address: `Elm ${scene.random.below(100)}`,
+      address: `Elm ${serial}`,
       price: old.price + scene.pick([-1, 5]),
       parts: pipe === 2 ? parts : { ...parts, pipe: (pipe ?? 0) + 1 }
     })
   }
-  return { ...old, ...changes[edit.kind]?.(), marks: marked(token)(old.marks) }
+  edit.written = changes[edit.kind]?.() ?? {}
+  return { ...old, ...edit.written, marks: marked(token)(old.marks) }
 }
 
 function newOrder(screen: Screen, office: Office): readonly [Edit, Order] {
