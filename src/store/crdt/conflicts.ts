@@ -89,9 +89,8 @@ export function conflictsIn<Value>(
     const field = path.join('.')
     if (conflicts.length > 0) byField.set(field, [...(byField.get(field) ?? []), ...conflicts])
   }
-  return byField.size === 0
-    ? undefined
-    : (Object.fromEntries(byField) as Conflicts as Conflicts<Value>)
+  const conflicts: Conflicts = Object.fromEntries(byField)
+  return byField.size === 0 ? undefined : (conflicts as Conflicts<Value>)
 }
 
 /** The registers below `parent` that keep their conflicts, and have several values. */

@@ -29,17 +29,16 @@ export const dryRunEdit: Edit = {
 
 /**
  * The store after the write. If nothing is `stored` yet, the new store has this `version`.
- * `withCarried` adds what goes along with a move or an undo (`moves.ts`). `endings` are the
- * conflicts that the edit ends (`conflicts.ts`).
+ * `withCarried` adds what goes along with a move or an undo (`moves.ts`). The writer's `endings` are
+ * the conflicts that the edit ends (`conflicts.ts`).
  */
 export function edited<Value>(
   type: DataType<Value>,
   stored: DotStore | undefined,
   version: number,
   value: Value,
-  writer: EditWriter,
-  withCarried: (after: DotStore, edit: Edit) => DotStore = after => after,
-  endings: readonly Ending[] = []
+  writer: EditWriter & { readonly endings?: readonly Ending[] },
+  withCarried: (after: DotStore, edit: Edit) => DotStore = after => after
 ): DotStore {
   const before = stored ?? { version, seen: new Map<string, number>(), root: emptyNode }
   const dot = type.needsDots
@@ -57,7 +56,7 @@ export function edited<Value>(
     registerActor: '',
     upgraders
   }
-  const written = withEndings(type.write(before.root, value, edit), endings, edit)
+  const written = withEndings(type.write(before.root, value, edit), writer.endings ?? [], edit)
   const root = withRemovalsRecorded(before, written, upgraders)
   // The trace measures how much of the actor's work lies under map keys (`traceOf`). Here it
   // includes the keys that this edit has removed. The next edit then finds a smaller trace, and

@@ -38,10 +38,14 @@ export function tagOfPeer(peerId: string): string {
   return tag
 }
 
+/** The id of every Ed25519 key begins alike, and the annotation has a tilde for that. */
+const shortened = (peerId: string): string => peerId.replace(/^12D3KooW/, '~')
+const lengthened = (listed: string): string => listed.replace(/^~/, '12D3KooW')
+
 /** The peer ids that a store lists, and these `others`. */
 export function writersOf({ root }: DotStore, others: PeerIds = []): readonly string[] {
   const listed = childOf(root, WRITERS_NODE).values.flatMap(([peerIds]) => peerIds.split(' '))
-  return [...new Set([...listed, ...others])].filter(peerId => peerId !== undefined)
+  return [...new Set([...listed.map(lengthened), ...others])].filter(peerId => peerId !== undefined)
 }
 
 /** The store that lists these `peerIds` too, and no peer whose values have all been replaced. */
@@ -51,6 +55,7 @@ export function withWriters(store: DotStore, peerIds: PeerIds): DotStore {
   const tags = tagsIn(store.root, new Set())
   const text = known
     .filter(peerId => tags.has(tagOfPeer(peerId)))
+    .map(shortened)
     .sort()
     .join(' ')
   const { values } = childOf(store.root, WRITERS_NODE)
@@ -64,7 +69,7 @@ export function withWriters(store: DotStore, peerIds: PeerIds): DotStore {
 export function withFurtherWriters(store: DotStore, peerIds: PeerIds): DotStore {
   const [listed, ...rivals] = childOf(store.root, WRITERS_NODE).values
   const isListed = (peerId: string | undefined): boolean =>
-    peerId === undefined || ` ${listed?.[0]} `.includes(` ${peerId} `)
+    peerId === undefined || ` ${listed?.[0]} `.includes(` ${shortened(peerId)} `)
   return rivals.length === 0 && peerIds.every(isListed) ? store : withWriters(store, peerIds)
 }
 

@@ -308,14 +308,13 @@ export function dataTypeFormat<Value>(
         current,
         version,
         value,
-        writer,
+        endings.length === 0 ? writer : { ...writer, endings },
         // A value that is moved or put back gets its earlier counts and its unknown fields again.
         (after, dotted) => {
           const counted = counts?.carriedInto(of, current, after, edit) ?? after
           const whole = fields?.carriedInto(current, counted, dotted) ?? counted
           return undo?.restoredIn(current, whole, writer) ?? whole
-        },
-        endings
+        }
       )
       // With `upgrade`, an entry notes its *original*, the older version that it was upgraded from.
       // A new entry notes that it has none.

@@ -169,7 +169,7 @@ class History {
         const isInRoom = path[0] === 'rooms'
         this.#replace(device, isOld && isInRoom ? path.slice(0, 2) : path)
         const empty = { name: '', isDone: false }
-        const base = isInRoom ? { ...job, rooms: { [path[1]!]: empty, ...job.rooms } } : job
+        const base = isInRoom ? { ...job, rooms: { [String(path[1])]: empty, ...job.rooms } } : job
         return write(withValueAt(base, path, this.#type(device)), act === 'put')
       }
       case 'restate':

@@ -65,8 +65,10 @@ export class World {
 
 /** Stamps each value as if it were a long text, whose stamp remembers 32 runs. */
 function withLongPasts(writer: Writer): Writer {
+  const { stamp: stampOf } = writer
+  if (stampOf === undefined) return writer
   const stamp: Writer['stamp'] = (value, version) => {
-    const [actor, counter] = writer.stamp!({ ...value, json: ' '.repeat(1024) }, version)
+    const [actor, counter] = stampOf({ ...value, json: ' '.repeat(1024) }, version)
     return [actor, counter, value.timeMs, value.json]
   }
   return { ...writer, stamp }

@@ -1,0 +1,116 @@
+/**
+ * `npm run bench -- edits [--rounds 7]`: what it costs that every field keeps its concurrent values.
+ * The rival is 0.10.0, whose fields keep only the latest one. Both edit a record of about 200 bytes.
+ *
+ * Sizes are those of the stored value. Each visit is a new page, which changes one field. Times are
+ * the CPU time of a peer in memory, as medians of alternating rounds.
+ */
+import { join } from 'node:path'
+import { parseArgs } from 'node:util'
+import type * as Nodejs from '../../src/entry/nodejs.ts'
+import type { SiblingInfo } from '../../src/store/api/requests.ts'
+import { entryOfRelease, sourcesOfRelease } from '../setup/release-sources.ts'
+import { median, printTable } from '../setup/table.ts'
+import { today, type Release } from '../unit/store/crdt/conflict-histories.ts'
+import { requestOf } from '../unit/store/crdt/pages.ts'
+
+const { values } = parseArgs({ options: { rounds: { type: 'string', default: '7' } } })
+const rival = '827ddbd4'
+const entries = 10_000
+const edits = 5000
+
+const typeOf = ({ flag, number, record, text }: Pick<typeof Nodejs, TypeName>) =>
+  record({ title: text(), price: number(), isDone: flag() })
+type TypeName = 'flag' | 'number' | 'record' | 'text'
+const milk = { title: 'Oat milk', price: 249, isDone: false }
+type Item = typeof milk
+
+const changes: readonly ((item: Item, visit: number) => Item)[] = [
+  item => ({ ...item, isDone: !item.isDone }),
+  (item, visit) => ({ ...item, title: `Milk ${visit}` }),
+  (item, visit) => ({ ...item, price: 200 + (visit % 97) })
+]
+
+/** The bytes of an entry after so many `visits` of some `devices`, which edit so many `fields`. */
+function bytesAfter(release: Release, visits: number, devices: number, fields: number): number {
+  const random = { bytes: (length: number) => crypto.getRandomValues(new Uint8Array(length)) }
+  const format = release.dataTypeFormat({ of: typeOf(release.types) })
+  let siblings: SiblingInfo[] = []
+  for (let visit = 0; visit <= visits; visit++) {
+    const peerId = `12D3KooW${String(visit % devices).repeat(44)}`
+    const actors = new release.Actors({ peerId, hasRefused: false }, random)
+    const old = format.read(siblings).value
+    const item = old === undefined ? milk : (changes[visit % fields]?.(old, visit) ?? old)
+    const writer = actors.writer('milk', Date.now() + visit * 60_000, old === undefined)
+    const value = format.write(siblings, item, writer)
+    const requestId = requestOf(String(visit))
+    siblings = [{ value, dot: 'ab', requestId, writer: peerId } as SiblingInfo]
+  }
+  return siblings[0]?.value?.length ?? 0
+}
+
+async function cpuMsOf(work: () => Promise<unknown>): Promise<number> {
+  const before = process.threadCpuUsage()
+  await work()
+  const { user, system } = process.threadCpuUsage(before)
+  return (user + system) / 1000
+}
+
+async function timesOf(build: typeof Nodejs): Promise<readonly [editUs: number, readMs: number]> {
+  await using peer = await build.createPeer({ cluster: 'bench', storage: 'memory' })
+  const items = peer.collection('items', { of: typeOf(build) })
+  for (let from = 0; from < entries; from += 100)
+    await Promise.all(Array.from({ length: 100 }, (_, at) => items.put(`${from + at}`, milk)))
+  const editMs = await cpuMsOf(async () => {
+    for (let edit = 0; edit < edits; edit++)
+      await items.update(`${edit % 1000}`, old => old && changes[edit % 3]?.(old, edit))
+  })
+  const readMs = await cpuMsOf(async () => {
+    const { entries: read } = await items.entries()
+    if (read.length !== entries) throw new Error(`${read.length} entries were read`)
+  })
+  return [(editMs * 1000) / edits, readMs]
+}
+
+const load = (path: string): Promise<object> =>
+  import(join(sourcesOfRelease(rival), 'store', `${path}.ts`))
+const earlier = {
+  ...(await load('crdt/actors')),
+  ...(await load('peer/collections/formats')),
+  types: await load('crdt/data-types')
+} as Release
+
+const rowOf = (title: string, ours: number, theirs: number): string[] => [
+  title,
+  ours.toFixed(0),
+  theirs.toFixed(0),
+  (ours / theirs).toFixed(2)
+]
+const sizeRow = (title: string, ...story: [visits: number, devices: number, fields: number]) =>
+  rowOf(title, bytesAfter(today, ...story), bytesAfter(earlier, ...story))
+
+const builds = [
+  await import('../../src/entry/nodejs.ts'),
+  await entryOfRelease<typeof Nodejs>(rival, 'nodejs')
+].map(build => ({ build, times: [] as (readonly [number, number])[] }))
+for (let round = 0; round < Number(values.rounds); round++)
+  for (const { build, times } of round % 2 === 0 ? builds : builds.toReversed())
+    times.push(await timesOf(build))
+const timeRow = (title: string, figure: 0 | 1): string[] => {
+  const [ours = 0, theirs = 0] = builds.map(({ times }) => median(times.map(each => each[figure])))
+  return rowOf(title, ours, theirs)
+}
+
+printTable(
+  ['', 'today', '0.10.0', 'ratio'],
+  [
+    sizeRow('bytes when it is new', 0, 1, 1),
+    sizeRow('bytes after 100 visits that tick it', 100, 1, 1),
+    sizeRow('bytes after 1,000 such visits', 1000, 1, 1),
+    sizeRow('bytes after 100 visits of two devices, to all fields', 100, 2, 3),
+    sizeRow('bytes after 1,000 such visits', 1000, 2, 3),
+    sizeRow('the same with three devices, each with a field of its own', 1000, 3, 3),
+    timeRow('CPU time of an edit, µs', 0),
+    timeRow('CPU time of reading 10,000 entries, ms', 1)
+  ]
+)
