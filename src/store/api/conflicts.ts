@@ -4,8 +4,8 @@
 export interface WrittenValue<Value = unknown> {
   readonly value: Value
   /**
-   * The writer's `peerId`. It is missing for a value of an upgrade or of a release before 0.11.0,
-   * and may be for one that the entry was created with, once that peer has left.
+   * The writer's `peerId`. It is missing for a value of an upgrade or of a release before 0.11.0.
+   * It may be for one that the entry was created with, if its id is a UUID or that peer has left.
    */
   readonly writer?: string
   /** In milliseconds since 1970, by the writer's clock. */

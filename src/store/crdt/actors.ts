@@ -33,7 +33,7 @@ import type { Resolution } from '../api/conflicts.ts'
 import type { Dotted, NewValue } from '../api/data-types.ts'
 import { utf8 } from '../support/text.ts'
 import { Runs } from './stamps.ts'
-import { tagOfPeer } from './writers.ts'
+import { hasRandomId, tagOfPeer } from './writers.ts'
 
 export interface EditDot {
   readonly actor: string
@@ -44,6 +44,8 @@ export interface EditDot {
 export interface Writer {
   /** The peer that makes the edit. It is missing if no user makes it. */
   readonly peerId?: string
+  /** True if an entry that this edit creates lists that peer among its writers (`writers.ts`). */
+  readonly listsCreator?: boolean
   /** The prefix of the names of this device's actors. */
   readonly device: string
   /** How many actors of this device the value must keep apart (`retirement.ts`). */
@@ -121,12 +123,18 @@ export class Actors {
   readonly #peer: ActingPeer
   readonly #random: Random
   readonly #retiresLate: boolean
+  readonly #isKnownToReaders: boolean
   readonly #lastStates = new RecentMap<string, ActorState>(editedEntriesMax)
   readonly #succeeded = new RecentMap<string, true>(editedEntriesMax)
   readonly #runs: Runs
   #edits = 0
 
-  constructor(peer: ActingPeer, random: Random, { retiresLate = false } = {}) {
+  constructor(
+    peer: ActingPeer,
+    random: Random,
+    { retiresLate = false, isKnownToReaders = true } = {}
+  ) {
+    this.#isKnownToReaders = isKnownToReaders
     this.#retiresLate = retiresLate
     this.#peer = peer
     this.#random = random
@@ -180,6 +188,7 @@ export class Actors {
       number,
       stamp: (value, version) => this.#runs.stamp(tag, number, version, value),
       peerId: this.#peer.peerId,
+      listsCreator: !this.#isKnownToReaders && !hasRandomId(entry),
       device,
       actorsMax,
       retiresLate: this.#retiresLate,

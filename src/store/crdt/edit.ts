@@ -64,7 +64,8 @@ export function edited<Value>(
   if (type.needsDots) writer.expectTrace(traceOf(dot.actor, before.root, root))
   const seen = type.needsDots ? new Map(before.seen).set(dot.actor, dot.counter) : before.seen
   const after = withCarried({ version: before.version, seen, root }, edit)
-  return withWriters(withAttempt(before, after, dot, writer), stored ? [writer.peerId] : [])
+  const isListed = stored !== undefined || writer.listsCreator === true
+  return withWriters(withAttempt(before, after, dot, writer), isListed ? [writer.peerId] : [])
 }
 
 /**

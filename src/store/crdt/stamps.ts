@@ -186,6 +186,10 @@ export class Runs {
 
   /** Stamps a value of the edit with this number, whose writer has this tag, in this schema version. */
   stamp(tag: string, edit: number, version: number, { json, timeMs, replaced }: NewValue): Dotted {
+    const [draft, other] = replaced
+    // A put is computed again on top of its own draft. That makes no second value of a first one.
+    if (draft?.[JSON_TEXT] === json && other === undefined && this.#isOfEdit(draft, edit))
+      return draft
     const past = historyOf(replaced)
     const run = this.#runToContinue(past, edit) ?? this.#newRun()
     const counter = (this.#lastValues.get(run)?.counter ?? 0) + 1
@@ -195,6 +199,11 @@ export class Runs {
     const pastText = textOfPast(past, Math.max(replaced.length, pastRunsMax(json)))
     const versionText = version > 1 ? `{${version}}` : ''
     return [mark + tag + run + versionText + pastText, counter, timeMs, json]
+  }
+
+  #isOfEdit(value: Dotted, edit: number): boolean {
+    const last = isStamped(value) ? this.#lastValues.get(runOf(value)) : undefined
+    return last?.edit === edit && last.counter === value[COUNTER]
   }
 
   /**

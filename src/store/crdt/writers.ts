@@ -3,8 +3,10 @@
  * (`stamps.ts`) has only a short hash of it, the writer's *tag*. An annotation at the root lists
  * the peer ids, each once, for as long as a value has its tag.
  *
- * Whoever creates an entry leaves her id out, which keeps an entry that is never edited small. Her
- * sibling names her while she is a member, and the next edit takes her id from there.
+ * Whoever creates an entry leaves her id out if she can, which keeps an entry that is never edited
+ * small. She can if readers know her as a member: her sibling then names her, and the next edit
+ * takes her id from there. She also can if the entry's id is random, because a first value is in
+ * conflict only with another creation of its id.
  */
 import { toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
 import { crc32 } from '../../dynamo/core/bytes/crc32.ts'
@@ -25,6 +27,10 @@ import {
 import { isStamped, tagOf } from './stamps.ts'
 
 type PeerIds = readonly (string | undefined)[]
+
+/** True if an entry's key, as JSON, ends in a UUID. */
+export const hasRandomId = (key: string): boolean =>
+  /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}"\]$/.test(key)
 
 /** A cache, because each edit asks for the tags of all writers of its entry. */
 const tagsOfPeers = new RecentMap<string, string>(256)

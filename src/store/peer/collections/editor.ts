@@ -59,8 +59,12 @@ export class Editor {
     this.#engineLink = engineLink
     this.#edits = edits
     this.#clearings = clearings
+    const { options } = engineLink
+    const isGroup = isFullyReplicated(options)
     this.#actors = new Actors(engineLink, engineLink.random, {
-      retiresLate: isFullyReplicated(engineLink.options)
+      retiresLate: isGroup,
+      // Friends who share only a mailbox never meet, and neither do the clients of a server.
+      isKnownToReaders: !isGroup && (options.durable || options.ticket === undefined)
     })
   }
 

@@ -14,8 +14,7 @@ import {
   type Peer,
   type ValueOf
 } from '../../../../src/entry/public.ts'
-import { addTab, clusterOf } from '../../../setup/dynamo/cast.ts'
-import { mailboxGroup } from '../../../setup/groups/mailbox-group.ts'
+import { inGroup, onRing } from './three-devices.ts'
 
 const cost = authored(record({ title: text(), price: multiValue(number()) }))
 const costs = (peer: Peer) => peer.collection('costs', { of: cost })
@@ -23,42 +22,6 @@ const read = (peer: Peer) => costs(peer).get('1')
 const edit = (change: Partial<ValueOf<typeof cost>>) => async (peer: Peer) => {
   await costs(peer).update('1', old => ({ title: '', price: { value: 0 }, ...old, ...change }))
   return peer.peerId
-}
-
-type Act<Result = unknown> = (peer: Peer) => Promise<Result>
-interface Devices {
-  at<Result>(index: number, act: Act<Result>): Promise<Result>
-  part(): void
-  meet(): Promise<void>
-}
-
-async function onRing(): Promise<Devices> {
-  const cluster = await clusterOf(1)
-  const tabs = [await addTab(cluster, 1), await addTab(cluster, 2), await addTab(cluster, 3)]
-  return {
-    at: async (index, act) => {
-      await cluster.run(1000)
-      return cluster.ask(tabs[index] ?? expect.unreachable(), act)
-    },
-    part: () => cluster.partition(...cluster.peers.map(peer => [peer])),
-    meet: async () => {
-      cluster.heal()
-      await cluster.run(60_000)
-      for (const tab of tabs) await cluster.ask(tab, peer => peer.get(['costs', '1']))
-    }
-  }
-}
-
-async function inGroup(): Promise<Devices> {
-  const { group, relay, ada, ben, cy } = mailboxGroup()
-  return {
-    at: (index, act) => group.visit([[ada, ben, cy][index] ?? expect.unreachable()], act),
-    part: () => void (relay.isAway = true),
-    meet: async () => {
-      relay.isAway = false
-      for (const friend of [ada, ben, cy, ada, ben]) await group.meet(friend)
-    }
-  }
 }
 
 describe.each([

@@ -1,0 +1,263 @@
+/** Every field keeps its concurrent values, through the calls that an app uses. */
+import { describe, expect, test } from 'vitest'
+import {
+  encrypted,
+  flag,
+  lastWriteWins,
+  map,
+  number,
+  record,
+  resolveConflicts,
+  text,
+  type Conflicts,
+  type DataType,
+  type Peer,
+  type ValueOf
+} from '../../../../src/entry/public.ts'
+import { inGroup, onRing, type Act } from './three-devices.ts'
+
+const cost = record({
+  title: text(),
+  isPaid: flag(),
+  updatedAt: lastWriteWins(number()),
+  shop: record({ city: text() }),
+  items: map(record({ name: text(), isDone: flag() }))
+})
+type Cost = ValueOf<typeof cost>
+const pizza: Cost = {
+  title: 'Pizza',
+  isPaid: false,
+  updatedAt: 0,
+  shop: { city: 'Rome' },
+  items: { a: { name: 'Cheese', isDone: false } }
+}
+const secret = encrypted(cost, [{ id: 'key', key: new Uint8Array(32).fill(7) }])
+const [ada, ben, cem] = [0, 1, 2]
+
+const losersOf = ({ conflicts }: { conflicts?: Conflicts }) =>
+  Object.fromEntries(
+    Object.entries(conflicts ?? {}).map(([field, all]) => [field, all?.map(({ value }) => value)])
+  )
+
+describe.each([
+  ['on a ring', onRing, cost],
+  ['on a ring, encrypted', onRing, secret],
+  ['in a group', inGroup, cost]
+])('%s', (_place, start, of) => {
+  const costs = (peer: Peer) => peer.collection('costs', { of })
+  const read = (peer: Peer) => costs(peer).get('1')
+  const edit = (change: Partial<Cost>) => async (peer: Peer) => {
+    await costs(peer).update('1', old => old && { ...old, ...change })
+    return peer.peerId
+  }
+
+  /** All have the pizza, and are now apart. */
+  async function apart() {
+    const devices = await start()
+    await devices.at(ada, peer => costs(peer).put('1', pizza))
+    await devices.meet()
+    devices.part()
+    const end = async () => {
+      await devices.meet()
+      const item = await devices.at(ada, read)
+      for (const other of [ben, cem]) {
+        const { value, conflicts } = await devices.at(other, read)
+        expect({ value, conflicts }).toEqual({ value: item.value, conflicts: item.conflicts })
+      }
+      return item
+    }
+    return { ...devices, end }
+  }
+
+  async function withTwoTitles() {
+    const devices = await apart()
+    const writers = [
+      await devices.at(ada, edit({ title: 'Funghi', updatedAt: 1 })),
+      await devices.at(ben, edit({ title: 'Diavola', updatedAt: 2 }))
+    ]
+    return { ...devices, writers, item: await devices.end() }
+  }
+
+  test('two renames show in gets, lists and watches, with writers and times', async () => {
+    const { at, item, writers } = await withTwoTitles()
+    expect(item.value).toEqual({ ...pizza, title: 'Diavola', updatedAt: 2 })
+    const wallTimeMs = expect.any(Number)
+    const shown = { value: 'Diavola', writer: writers[1], wallTimeMs }
+    const conflicts = {
+      title: [{ path: ['title'], value: 'Funghi', writer: writers[0], wallTimeMs, shown }]
+    }
+    expect(item.conflicts).toEqual(conflicts)
+    const listed = await at(cem, peer => costs(peer).entries())
+    expect(listed.entries[0]?.conflicts).toEqual(conflicts)
+    const watched = await at(cem, async peer => {
+      for await (const each of costs(peer).watch('1')) if (each.value) return each
+      return undefined
+    })
+    expect(watched?.conflicts).toEqual(conflicts)
+  })
+
+  test('nested fields conflict, and equal values do not', async () => {
+    const { at, end } = await apart()
+    const change = (city: string, name: string) =>
+      edit({ title: 'Same', shop: { city }, items: { a: { name, isDone: false } } })
+    await at(ada, change('Bari', 'Brie'))
+    await at(ben, change('Pisa', 'Feta'))
+    expect(losersOf(await end())).toEqual({ 'shop.city': ['Bari'], 'items.a.name': ['Brie'] })
+    await at(cem, edit({ items: { a: { name: 'Feta', isDone: true } } }))
+    expect(losersOf(await end())).toEqual({ 'shop.city': ['Bari'], 'items.a.name': ['Brie'] })
+  })
+
+  test('two creations of one id keep what each has filled in', async () => {
+    const { at, part, meet } = await start()
+    part()
+    const writer = await at(ada, async peer => {
+      await costs(peer).put('1', { ...pizza, title: 'Funghi' })
+      return peer.peerId
+    })
+    await at(ben, peer => costs(peer).put('1', { ...pizza, isPaid: true }))
+    await meet()
+    const { conflicts } = await at(cem, read)
+    expect(conflicts).toEqual({ title: [expect.objectContaining({ value: 'Funghi', writer })] })
+  })
+
+  test('an edit of the field ends its conflict, and other writes keep it', async () => {
+    const { at, end } = await withTwoTitles()
+    await at(cem, edit({ isPaid: true }))
+    await at(cem, async peer => costs(peer).put('1', (await read(peer)).value ?? pizza))
+    expect(losersOf(await end())).toEqual({ title: ['Funghi'] })
+    await at(cem, edit({ title: 'Calzone' }))
+    expect((await end()).conflicts).toBeUndefined()
+  })
+
+  test.each([
+    ['dismisses', {}, 'Diavola'],
+    ['keeps the shown value', { value: 'Diavola' }, 'Diavola'],
+    ['takes the other value', { value: 'Funghi' }, 'Funghi']
+  ])('Cem %s', async (_title, options, title) => {
+    const { at, end, item } = await withTwoTitles()
+    await at(cem, peer => resolveConflicts(costs(peer), '1', item.conflicts?.title, options))
+    const { value, conflicts } = await end()
+    expect([value?.title, conflicts]).toEqual([title, undefined])
+  })
+
+  test('a choice ends no value that has arrived since it was offered', async () => {
+    const { at, end, item } = await withTwoTitles()
+    await at(ben, edit({ title: 'Tonno' }))
+    await end()
+    const options = { value: 'Funghi' }
+    await at(cem, peer => resolveConflicts(costs(peer), '1', item.conflicts?.title, options))
+    const last = await end()
+    expect([last.value?.title, losersOf(last)]).toEqual(['Funghi', { title: ['Tonno'] }])
+  })
+
+  test('a choice brings no deleted entry back', async () => {
+    const { at, end, item } = await withTwoTitles()
+    await at(cem, peer => costs(peer).delete('1'))
+    const options = { value: 'Funghi' }
+    await at(cem, peer => resolveConflicts(costs(peer), '1', item.conflicts?.title, options))
+    expect((await end()).value).toBeUndefined()
+  })
+
+  test('a tick by put leaves a rename alone', async () => {
+    const { at, end } = await apart()
+    await at(ben, edit({ title: 'Diavola' }))
+    await at(ada, peer => costs(peer).put('1', { ...pizza, isPaid: true }))
+    const { value, conflicts } = await end()
+    expect([value, conflicts]).toEqual([{ ...pizza, title: 'Diavola', isPaid: true }, undefined])
+  })
+
+  test('a delete and a put in one batch state every field', async () => {
+    const { at, end } = await apart()
+    await at(ben, edit({ title: 'Diavola' }))
+    await at(ada, peer =>
+      peer.batch(batch => {
+        batch.delete(costs(peer), '1')
+        batch.put(costs(peer), '1', { ...pizza, isPaid: true })
+      })
+    )
+    const item = await end()
+    expect([item.value?.title, losersOf(item)]).toEqual(['Pizza', { title: ['Diavola'] }])
+  })
+
+  test.each<[string, Act]>([
+    ['delete', peer => costs(peer).delete('1')],
+    ['clear', peer => costs(peer).clear()]
+  ])("an undo of a %s leaves Ben's offline rename", async (_call, remove) => {
+    const { at, end } = await apart()
+    await at(ben, edit({ title: 'Diavola' }))
+    await at(ada, async peer => {
+      await remove(peer)
+      await costs(peer).put('1', pizza)
+    })
+    const { value, conflicts } = await end()
+    expect([value?.title, conflicts]).toEqual(['Diavola', undefined])
+  })
+})
+
+describe('on a ring', () => {
+  test("an undo leaves an entry alone that Ben's rename has revived", async () => {
+    const costs = (peer: Peer) => peer.collection('costs', { of: cost })
+    const { at, part, meet } = await onRing()
+    await at(ada, peer => costs(peer).put('1', pizza))
+    await meet()
+    part()
+    await at(ben, peer => costs(peer).update('1', old => old && { ...old, title: 'Diavola' }))
+    await at(ada, peer => costs(peer).delete('1'))
+    await meet()
+    await at(ada, peer => costs(peer).put('1', pizza))
+    await meet()
+    expect((await at(cem, peer => costs(peer).get('1'))).value?.title).toBe('Diavola')
+  })
+
+  /** Ada and Ben put one entry while they are apart, over a `first` value. */
+  async function afterTwoPuts<Value>(of: DataType<Value>, [first, ...values]: readonly Value[]) {
+    const devices = await onRing()
+    const put = (index: number, value: Value) =>
+      devices.at(index, peer => peer.collection('costs', { of }).put('1', value))
+    await put(ada, first as Value)
+    await devices.meet()
+    devices.part()
+    for (const [index, value] of values.entries()) await put(index, value)
+    await devices.meet()
+    return devices
+  }
+
+  test('an entry that is a single text has its conflicts under the empty name', async () => {
+    const { at } = await afterTwoPuts(text(), ['a', 'b', 'c'])
+    const item = await at(cem, peer => peer.collection('costs', { of: text() }).get('1'))
+    expect([item.value, losersOf(item)]).toEqual(['c', { '': ['b'] }])
+  })
+
+  test('an upgrade converts a losing value too', async () => {
+    const of = record({ price: number() })
+    const { at, meet } = await afterTwoPuts(of, [{ price: 1 }, { price: 2 }, { price: 3 }])
+    const inCents = (peer: Peer) =>
+      peer.collection('costs', { of, version: 2, upgrade: ({ price }) => ({ price: price * 100 }) })
+    const read = async () => {
+      const item = await at(cem, peer => inCents(peer).get('1'))
+      return [item.value, losersOf(item)]
+    }
+    expect(await read()).toEqual([{ price: 300 }, { price: [200] }])
+    await at(cem, peer => inCents(peer).update('1', old => old))
+    await meet()
+    expect(await read()).toEqual([{ price: 300 }, { price: [200] }])
+  })
+
+  test('resolveConflicts refuses what it would have to guess', async () => {
+    const of = record({ a: text(), b: text() })
+    const values = ['x', 'y', 'z'].map(each => ({ a: each, b: each }))
+    const { at } = await afterTwoPuts(of, values)
+    await at(cem, async peer => {
+      const costs = peer.collection('costs', { of })
+      const { conflicts } = await costs.get('1')
+      const both = [...(conflicts?.a ?? []), ...(conflicts?.b ?? [])]
+      const refused = { code: 'ERR_OPTIONS' }
+      await expect(resolveConflicts(costs, '1', both, { value: 'y' })).rejects.toMatchObject(
+        refused
+      )
+      await expect(resolveConflicts(costs, '1', conflicts as never)).rejects.toMatchObject(refused)
+      await resolveConflicts(costs, '1', both)
+      expect((await costs.get('1')).conflicts).toBeUndefined()
+    })
+  })
+})
