@@ -5,13 +5,13 @@
  * Sizes are those of the stored value. Each visit is a new page, which changes one field. Times are
  * the CPU time of a peer in memory, as medians of alternating rounds.
  */
-import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import type * as Nodejs from '../../src/entry/nodejs.ts'
 import type { SiblingInfo } from '../../src/store/api/requests.ts'
-import { entryOfRelease, sourcesOfRelease } from '../setup/release-sources.ts'
+import { entryOfRelease } from '../setup/release-sources.ts'
 import { median, printTable } from '../setup/table.ts'
 import { today, type Release } from '../unit/store/crdt/conflict-histories.ts'
+import { oldRelease } from '../unit/store/crdt/old-pages.ts'
 import { requestOf } from '../unit/store/crdt/pages.ts'
 
 const { values } = parseArgs({ options: { rounds: { type: 'string', default: '7' } } })
@@ -72,14 +72,6 @@ async function timesOf(build: typeof Nodejs): Promise<readonly [editUs: number, 
   return [(editMs * 1000) / edits, readMs]
 }
 
-const load = (path: string): Promise<object> =>
-  import(join(sourcesOfRelease(rival), 'store', `${path}.ts`))
-const earlier = {
-  ...(await load('crdt/actors')),
-  ...(await load('peer/collections/formats')),
-  types: await load('crdt/data-types')
-} as Release
-
 const rowOf = (title: string, ours: number, theirs: number): string[] => [
   title,
   ours.toFixed(0),
@@ -87,7 +79,7 @@ const rowOf = (title: string, ours: number, theirs: number): string[] => [
   (ours / theirs).toFixed(2)
 ]
 const sizeRow = (title: string, ...story: [visits: number, devices: number, fields: number]) =>
-  rowOf(title, bytesAfter(today, ...story), bytesAfter(earlier, ...story))
+  rowOf(title, bytesAfter(today, ...story), bytesAfter(oldRelease, ...story))
 
 const builds = [
   await import('../../src/entry/nodejs.ts'),

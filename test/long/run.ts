@@ -31,6 +31,10 @@ const runs: Readonly<Record<string, LongRun>> = {
     script: '../simulated/dynamo/friends/run.ts',
     shows: 'browsers alone keep a list, however their users come and go'
   },
+  edits: {
+    script: 'edits/run.ts',
+    shows: 'no concurrent edit of a field disappears, also beside pages of 0.10.0'
+  },
   rules: {
     script: '../simulated/app/rules/run.ts',
     shows: 'actions, agree and derived lists keep their promises under faults'

@@ -11,6 +11,7 @@ import { absenceBugs } from './absence-bugs.ts'
 import { accessBugs } from './access-bugs.ts'
 import { albumBugs } from './album-bugs.ts'
 import { batchBugs } from './batch-bugs.ts'
+import { conflictBugs } from './conflict-bugs.ts'
 import { dayBugs } from './day-bugs.ts'
 import { deviceBugs } from './device-bugs.ts'
 import { editBugs } from './edit-bugs.ts'
@@ -49,6 +50,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...deriveBugs,
   ...boxBugs,
   ...editBugs,
+  ...conflictBugs,
   ...excuseBugs,
   ...presenceBugs,
   ...textBugs,

@@ -26,7 +26,7 @@ export type Release = typeof today
 export interface Story {
   readonly steps: number
   readonly acts: readonly Act[]
-  /** The release of one of the four devices. */
+  /** The release of one of the devices. */
   readonly oldRelease?: Release
   /** True if so few pages write that no stamp forgets one. Then no conflict may be false. */
   readonly isExact?: boolean
@@ -43,6 +43,23 @@ export const mishaps = [
   'set clock'
 ] as const
 type Act = (typeof edits | typeof removals | typeof mishaps)[number]
+
+export const stories: Record<string, Story> = {
+  'three pages lose no text, show no false conflict, and name each writer': {
+    steps: 40,
+    // A restated value is rightly back, and so is a dismissed one beside an edit that never saw it.
+    acts: [...edits.filter(act => act !== 'restate' && act !== 'resolve'), 'set clock'],
+    isExact: true
+  },
+  'no text is lost and counts add up, through visits, restores and wrong clocks': {
+    steps: 60,
+    acts: [...edits, ...mishaps]
+  },
+  'no text is lost beside deletes and undos': {
+    steps: 60,
+    acts: [...edits, ...edits, ...removals, 'undo', ...mishaps]
+  }
+}
 
 const typeOf = ({ types: { counter, flag, map, record, text } }: Release) =>
   record({
@@ -114,7 +131,7 @@ class History {
   constructor(seed: number, story: Story) {
     this.#random = prng(seed)
     this.#story = story
-    this.#devices = ['ada', 'ben', 'cem', 'dan'].slice(0, story.isExact ? 3 : 4).map(name => {
+    this.#devices = ['ada', 'ben', 'cem', 'dan'].slice(story.isExact ? 1 : 0).map(name => {
       const release = (name === 'dan' && story.oldRelease) || today
       const tabs = this.#open(name, release)
       return { name, release, tabs, writes: [], backup: [], clockLeadMs: 0 }
@@ -279,10 +296,11 @@ class History {
     for (const conflict of conflictsOf(writes)) {
       this.conflictsSeen++
       assert.notDeepEqual(conflict.value, conflict.shown.value)
-      if (isExact)
-        assert.ok(!this.#replaced.has(conflict.value), `"${String(conflict.value)}" is back`)
       const typist = this.#typed.get(conflict.value)
-      if (isExact && typist !== undefined) assert.equal(conflict.writer, typist)
+      // An old page does not say which stamped text it replaces, so such a text may come back.
+      if (!isExact || (oldRelease !== undefined && typist !== undefined)) continue
+      assert.ok(!this.#replaced.has(conflict.value), `"${String(conflict.value)}" is back`)
+      if (typist !== undefined) assert.equal(conflict.writer, typist)
     }
     if (!acts.includes('delete')) assert.equal(value?.hours ?? 0, this.#hours)
     const reversed = read(writes.toReversed())

@@ -1,0 +1,72 @@
+/** Planted bugs in how a field keeps its concurrent values. */
+import type { PlantedBug } from './planted-bug.ts'
+
+const histories = 'unit/store/crdt/conflict-histories.test.ts'
+const besideOldPages = 'unit/store/crdt/conflicts-beside-old-pages.test.ts'
+
+export const conflictBugs: readonly PlantedBug[] = [
+  {
+    name: 'runs-alike-in-each-page',
+    breaks: 'an edit of a second tab, or after a restore, counts as replaced',
+    file: 'store/crdt/stamps.ts',
+    find: 'this.#random.bytes(4).reduce((sum, byte) => sum * 256 + byte)',
+    replace: 'this.#random.bytes(0).length',
+    foundBy: histories
+  },
+  {
+    name: 'run-goes-on-from-an-older-value',
+    breaks: 'an edit replaces a later value of its own page, which its writer has not seen',
+    file: 'store/crdt/stamps.ts',
+    find: '(last.counter === counter || last.edit === edit)',
+    replace: '(last.counter >= counter || last.edit === edit)',
+    foundBy: histories
+  },
+  {
+    name: 'stamp-names-no-unstamped-value',
+    breaks: 'a value of an old page comes back as a conflict after it was replaced',
+    file: 'store/crdt/stamps.ts',
+    find: "(unstampedUntilMs < 0 ? '' :",
+    replace: "(unstampedUntilMs < Infinity ? '' :",
+    foundBy: besideOldPages
+  },
+  {
+    name: 'put-ends-conflicts',
+    breaks: 'a put that changes nothing drops the losing values',
+    file: 'store/crdt/data-types.ts',
+    find: 'const losers = isChanged',
+    replace: "const losers = isChanged || edit.kind === 'put'",
+    foundBy: histories
+  },
+  {
+    name: 'put-states-all',
+    breaks: "a tick by put contests a friend's correction",
+    file: 'store/crdt/edit.ts',
+    find: 'writer.isPut && statesAll(type, stored, value)',
+    replace: 'writer.isPut && (statesAll(type, stored, value) || true)',
+    foundBy: histories
+  },
+  {
+    name: 'resolution-ends-unseen',
+    breaks: 'a choice drops a value that has arrived since it was offered',
+    file: 'store/crdt/conflicts.ts',
+    find: 'isSameJson(each.value, value) && writes[0][TIME] <= each.wallTimeMs',
+    replace: 'each.value !== undefined && value !== undefined',
+    foundBy: histories
+  },
+  {
+    name: 'dismissal-is-no-change',
+    breaks: 'a conflict stays if the user keeps the value that is shown',
+    file: 'store/crdt/conflicts.ts',
+    find: 'if (isKept && ended.length === 0) return []',
+    replace: 'if (isKept) return []',
+    foundBy: histories
+  },
+  {
+    name: 'undo-overwrites-revived-entry',
+    breaks: 'an undo replaces the edit that has brought its entry back',
+    file: 'store/crdt/deleted-entries.ts',
+    find: 'return isUndo && shareHistory(old, current) ?',
+    replace: 'return isUndo && !shareHistory(old, current) ?',
+    foundBy: histories
+  }
+]
