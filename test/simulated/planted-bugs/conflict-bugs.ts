@@ -2,7 +2,6 @@
 import type { PlantedBug } from './planted-bug.ts'
 
 const histories = 'unit/store/crdt/conflict-histories.test.ts'
-const besideOldPages = 'unit/store/crdt/conflicts-beside-old-pages.test.ts'
 
 export const conflictBugs: readonly PlantedBug[] = [
   {
@@ -23,11 +22,11 @@ export const conflictBugs: readonly PlantedBug[] = [
   },
   {
     name: 'stamp-names-no-unstamped-value',
-    breaks: 'a value of an old page comes back as a conflict after it was replaced',
+    breaks: 'a value without a stamp comes back as a conflict after it was replaced',
     file: 'store/crdt/stamps.ts',
     find: "(unstampedUntilMs < 0 ? '' :",
     replace: "(unstampedUntilMs < Infinity ? '' :",
-    foundBy: besideOldPages
+    foundBy: histories
   },
   {
     name: 'put-ends-conflicts',

@@ -30,15 +30,18 @@ export interface Story {
   readonly oldRelease?: Release
   /** True if so few pages write that no stamp forgets one. Then no conflict may be false. */
   readonly isExact?: boolean
+  /** True if all type into one field, so that its values pile up. */
+  readonly isCrowded?: boolean
 }
 
 export const edits = ['update', 'update', 'put', 'restate', 'tick', 'count', 'resolve'] as const
-export const removals = ['remove key', 'delete', 'undo'] as const
+export const removals = ['remove key', 'delete', 'undo', 'regret'] as const
 export const mishaps = [
   'reload',
   'reload',
   'backup',
   'restore',
+  'stale read',
   'copy profile',
   'set clock'
 ] as const
@@ -54,6 +57,21 @@ export const stories: Record<string, Story> = {
   'no text is lost and counts add up, through visits, restores and wrong clocks': {
     steps: 60,
     acts: [...edits, ...mishaps]
+  },
+  'the replaced texts of an app that exempts its fields are no conflicts': {
+    steps: 20,
+    acts: ['update', 'count'],
+    oldRelease: { ...today, types: { ...types, text: () => types.lastWriteWins(types.text()) } },
+    isExact: true
+  },
+  'a choice or a stale read loses none of many titles': {
+    steps: 40,
+    acts: ['update', 'update', 'update', 'resolve', 'backup', 'stale read'],
+    isCrowded: true
+  },
+  'an undo loses no edit that has revived its entry': {
+    steps: 40,
+    acts: ['update', 'update', 'update', 'regret']
   },
   'no text is lost beside deletes and undos': {
     steps: 60,
@@ -182,7 +200,7 @@ class History {
     switch (act) {
       case 'update':
       case 'put': {
-        const path = this.#pick(textPaths)
+        const path = this.#story.isCrowded ? ['title'] : this.#pick(textPaths)
         const isInRoom = path[0] === 'rooms'
         this.#replace(device, isOld && isInRoom ? path.slice(0, 2) : path)
         const empty = { name: '', isDone: false }
@@ -213,11 +231,19 @@ class History {
         return this.#store(device, undefined)
       case 'undo':
         return this.#undo(device, page)
+      case 'regret':
+        this.#act(device, page, 'delete')
+        this.#sync(device)
+        return this.#act(device, page, 'undo')
       case 'set clock':
         device.clockLeadMs = this.#pick([0, -3_600_000, 86_400_000])
         return
       case 'backup':
         device.backup = device.writes
+        return
+      case 'stale read':
+        // An owner that lags answers, so the page builds on less than it has written.
+        device.writes = device.backup
         return
       case 'copy profile':
       case 'restore':
