@@ -15,6 +15,7 @@ export { LeaveDialog } from '../integrations/react/dialogs/leave.tsx'
 export { LinkOpener } from '../integrations/react/dialogs/open-link.tsx'
 export { LockoutBanners } from '../integrations/react/dialogs/lockout.tsx'
 export { ReviewEditsDialog, UnsentEditsBanner } from '../integrations/react/dialogs/unsent.tsx'
+export { ConflictsBanner } from '../integrations/react/dialogs/conflicts.tsx'
 export { SyncStatus } from '../integrations/react/dialogs/sync-status.tsx'
 export {
   ActionButton,

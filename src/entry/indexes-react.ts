@@ -1,5 +1,6 @@
 /**
- * `dynamesh/indexes/react`: hooks that show an index, a search and conflicts. It needs `react`.
+ * `dynamesh/indexes/react`: hooks that show an index, a search and conflicts, and a screen that
+ * decides conflicts. It needs `react`.
  *
  * @packageDocumentation
  */
@@ -12,3 +13,13 @@ export {
   useIndexCount,
   useSearch
 } from '../integrations/react/use-index.ts'
+export {
+  type ConflictReviewOptions,
+  type ConflictReviewState,
+  type FieldInConflict,
+  type OfferedValue,
+  type ReviewedCollection,
+  useConflictReview
+} from '../integrations/react/use-conflict-review.ts'
+export { ConflictReview, type ConflictReviewProps } from '../integrations/react/conflict-review.tsx'
+export type { ConflictWords } from '../integrations/react/conflict-words.ts'

@@ -22,6 +22,7 @@ export {
   useStopped,
   useSyncState
 } from '../integrations/react/live-hooks.ts'
+export { useHasConflicts } from '../integrations/react/use-has-conflicts.ts'
 export { useEdits } from '../integrations/react/use-rendered.ts'
 export { PeerProvider } from '../integrations/react/use-peer.ts'
 

@@ -1,5 +1,5 @@
 /** The app's data, and who may change it. The page and the server both check each write by it. */
-import { flag, record, register, text, type ValueOf } from 'dynamesh'
+import { flag, lastWriteWins, record, register, text, type ValueOf } from 'dynamesh'
 import type { FileReference } from 'dynamesh/files'
 import type { RenderedEntries, RenderedEntry } from 'dynamesh/rendered'
 import { defineModel, type RoleOf, type TeamInfo } from 'dynamesh/teams'
@@ -15,6 +15,8 @@ const task = record({
   photo: register<FileReference | null>(null)
 })
 const comment = record({ task: text(), text: text() })
+/** No user types these, so of two concurrent values the earlier is not worth a review. */
+const latestText = lastWriteWins(text())
 const photo = z.nullable(z.object({ path: z.string() }))
 
 /** With `'own'`, a user reads all entries, and changes only her own. */
@@ -24,13 +26,13 @@ export const model = defineModel({
   collections: {
     tasks: { of: task, schema: z.object({ title: upTo(500), photo }), history: true },
     // Who has taken each task, by the task's id. Only the action `take` writes it.
-    takers: { of: text() },
+    takers: { of: latestText },
     // A comment needs no field for its author, because its id proves that.
     comments: { of: comment, schema: z.object({ text: upTo(5000) }) },
     // Each member tells the team her name, so no stranger learns it.
-    names: { of: text(), schema: upTo(nameLengthMax) },
+    names: { of: latestText, schema: upTo(nameLengthMax) },
     // The login writes the entry `name`, so a page has it offline too.
-    account: { of: text() }
+    account: { of: latestText }
   },
   roles: {
     admin: { ...anyMember, tasks: 'write', members: 'manage' },

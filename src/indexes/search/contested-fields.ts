@@ -18,9 +18,12 @@ export function contestedFields(
   value: unknown,
   byField: Conflicts | undefined
 ): readonly ContestedField[] {
-  const all = Object.values(byField ?? {}).flatMap(conflicts => conflicts ?? [])
   // The key 'a.b' of a map and the nested field a.b share a name, so the path tells them apart.
-  const byPath = Map.groupBy(all, ({ path }) => JSON.stringify(path))
+  const byPath = new Map<string, readonly Conflict[]>()
+  for (const conflict of Object.values(byField ?? {}).flatMap(each => each ?? [])) {
+    const name = JSON.stringify(conflict.path)
+    byPath.set(name, [...(byPath.get(name) ?? []), conflict])
+  }
   const plain = [...byPath.values()].map((conflicts): ContestedField => {
     const { path, shown } = conflicts[0] as Conflict
     const others = conflicts.map(({ path: _path, shown: _shown, ...written }) => written)

@@ -35,7 +35,11 @@ export interface GroupStatus {
   readonly tone: 'good' | 'busy' | 'warning'
   /** True with a warning if some edits are only on this device, and cannot leave it now. */
   readonly hasStuckEdits: boolean
+  /** True while an entry that the page reads has conflicts. Say so, also beside `'synced'`. */
+  readonly hasConflicts: boolean
 }
+
+type SyncWord = Omit<GroupStatus, 'hasConflicts'>
 
 export interface StatusFacts {
   readonly group: Pick<
@@ -50,19 +54,19 @@ export interface StatusFacts {
   readonly hasNetwork: boolean
 }
 
-const busy = (word: GroupStatus['word']): GroupStatus => ({
+const busy = (word: GroupStatus['word']): SyncWord => ({
   word,
   tone: 'busy',
   hasStuckEdits: false
 })
 
-const warning = (word: GroupStatus['word'], hasStuckEdits: boolean): GroupStatus => ({
+const warning = (word: GroupStatus['word'], hasStuckEdits: boolean): SyncWord => ({
   word,
   tone: 'warning',
   hasStuckEdits
 })
 
-export function groupStatusOf({ group, state, isSaving, hasNetwork }: StatusFacts): GroupStatus {
+export function groupStatusOf({ group, state, isSaving, hasNetwork }: StatusFacts): SyncWord {
   if (isSaving) return busy('saving')
   if (group.isRemoved) return warning('removed', group.hasUnsentEdits)
   const ofPeer = peerStatusOf(state)
@@ -79,7 +83,7 @@ export function groupStatusOf({ group, state, isSaving, hasNetwork }: StatusFact
   return group.hasUnsentEdits && !isSetAside ? busy('sending') : ofPeer
 }
 
-function peerStatusOf(state: GroupState): GroupStatus {
+function peerStatusOf(state: GroupState): SyncWord {
   const { isKnown, mailbox, firstSync, isShared, isReceiving, online } = state
   if (!isKnown || mailbox === 'checking') return busy('checking')
   if (mailbox === 'erased') return warning('withdrawn', !isShared)

@@ -21,6 +21,7 @@ import { unknownEntries, unknownEntry } from '../../store/api/unknown.ts'
 import type { Live } from '../../store/support/live.ts'
 import type { ActionDefinitions } from '../../app/actions/definition.ts'
 import type { Actions, ActionsState } from '../../app/actions/types.ts'
+import { useReportedConflicts, useReportedEntries } from './use-has-conflicts.ts'
 import { useLive } from './use-live.ts'
 import { useEarlyRows } from './use-rendered.ts'
 import type { GroupOptions, GroupState } from '../../store/api/group.ts'
@@ -66,6 +67,7 @@ export function useEntries<Value>(
   ): Live<LiveEntries<Value>> =>
     source.live({ ...range, limit, initial: rendered as RenderedEntries<Value> | undefined })
   const state = useRead(collection, { part: range, limit, suspend, initial }, open, unknownEntries)
+  useReportedEntries(collection?.peer, state.entries)
   return { ...state, sync: useSyncState(collection) }
 }
 
@@ -86,6 +88,7 @@ export function useEntry<Value>(
       source.liveEntry(id, { initial: rendered as RenderedEntry<Value> | undefined }),
     unknownEntry
   )
+  useReportedConflicts(collection?.peer, state.conflicts !== undefined)
   return { ...state, sync: useSyncState(collection, id) }
 }
 

@@ -10,6 +10,7 @@ import type { Peer } from '../../store/api/peer.ts'
 import { groupStatusOf, type GroupStatus } from './group-status.ts'
 import { useEntry, useGroup, useSyncState } from './live-hooks.ts'
 import { onPageEvents } from './page-events.ts'
+import { useHasConflicts } from './use-has-conflicts.ts'
 import { usePageLink } from './use-links.ts'
 
 const syncEveryMs = 60_000
@@ -17,7 +18,8 @@ const followNetwork = (changed: () => void): (() => void) =>
   onPageEvents(['online', 'offline'], changed)
 
 /**
- * One word for whether the group is current, and where the user's edits are.
+ * One word for whether the group is current, and where the user's edits are. `hasConflicts` says
+ * whether there is something to review.
  *
  * @example const { word, tone } = useGroupStatus(group, useGroupPeer(groups, group.id))
  */
@@ -29,7 +31,8 @@ export function useGroupStatus(group: Group, peer: Peer | undefined): GroupStatu
     () => navigator.onLine,
     () => true
   )
-  return groupStatusOf({ group, state, isSaving, hasNetwork })
+  const hasConflicts = useHasConflicts(peer)
+  return { ...groupStatusOf({ group, state, isSaving, hasNetwork }), hasConflicts }
 }
 
 /**

@@ -23,6 +23,7 @@ import type {
 } from '../../indexes/types.ts'
 import type { Collection, Known } from '../../store/api/collections.ts'
 import type { Live } from '../../store/support/live.ts'
+import { useReportedConflicts, useReportedEntries } from './use-has-conflicts.ts'
 import { useLive } from './use-live.ts'
 
 /** The result of a query, as a component shows it. */
@@ -58,7 +59,9 @@ export function useIndex<Value, const Key extends IndexKey>(
   query?: IndexQuery<NoInfer<Key>>
 ): ShownEntries<Value, Key> {
   const index = useIndexOf(collection, definition)
-  return useShownEntries(index, query, source => source.live(query))
+  const shown = useShownEntries(index, query, source => source.live(query))
+  useReportedEntries(collection?.peer, shown.entries)
+  return shown
 }
 
 /**
@@ -94,6 +97,7 @@ export function useSearch<Value>(
   const shown = useShownEntries(search, [text, limit, reverse], source =>
     source.live(text, { limit, reverse })
   )
+  useReportedEntries(collection?.peer, shown.entries)
   return useCounted(shown, search, text, source => source.liveCount(text))
 }
 
@@ -116,6 +120,7 @@ export function useConflicts<Value>(
     [...identityOf(collection), version]
   )
   const shown = useShownEntries(conflicts, query, source => source.live(query))
+  useReportedConflicts(collection?.peer, shown.entries.length > 0)
   return useCounted(shown, conflicts, undefined, source => source.liveCount())
 }
 

@@ -213,6 +213,28 @@ test('a comment has the name of its author, who alone can edit it', async () => 
   expect(await ben.page.locator('.members').getByRole('button').allInnerTexts()).toEqual(['Leave'])
 })
 
+test('two concurrent renames are both on both screens, until one person chooses', async () => {
+  await ben.goOffline()
+  await ben.task('Buy tea').getByLabel('Title').fill('Buy chai')
+  await ben.sees('waiting for the network')
+  await ada.task('Buy tea').getByLabel('Title').fill('Buy mate')
+  await ben.page.context().setOffline(false)
+  for (const user of [ada, ben]) {
+    await user.sees('on the server · edits to review')
+    await user.button('Keep Buy mate').waitFor()
+    await user.button('Use instead Buy chai').waitFor()
+  }
+  await ben.page.setViewportSize({ width: 400, height: 740 }) // SHOT
+  await ben.page.screenshot({ path: '/tmp/screens-login.png' }) // SHOT
+  await ben.button('Use instead Buy chai').click()
+  for (const user of [ada, ben]) {
+    await user.task('Buy chai').waitFor()
+    await user.page.getByText('to review').first().waitFor({ state: 'detached' })
+  }
+  await ada.task('Buy chai').getByLabel('Title').fill('Buy tea')
+  await ben.task('Buy tea').waitFor()
+})
+
 test('offline, a user founds and fills a team, and learns later that he has lost another', async () => {
   const { page } = ben
   await ben.goOffline()

@@ -130,6 +130,63 @@ test('friends search a list, see who has changed an item, and restore one with i
   expect(await attached.getByRole('button').count()).toBe(1)
 }, 600_000)
 
+test('two concurrent renames are both on both screens, until one person chooses', async () => {
+  const ada = await newUser()
+  await ada.press('You and your devices')
+  await ada.enter('Your name', 'Ada')
+  await ada.createList('Groceries', 'Milk')
+  await ada.press('Share')
+  const ben = await newUser(await ada.link('Can edit'))
+  await ben.press('Tell the others who you are')
+  await ben.enter('Your name', 'Ben')
+  await ben.sees('Ben (you)')
+  await ben.press('Close')
+  await ben.lists('Milk')
+  await ben.sees('Up to date')
+  await installed(ben)
+  const viewer = await newUser(await ada.link('Can view'))
+  await ada.press('Close')
+
+  // Going offline ends no open connection, so Ben opens the page again.
+  const address = ben.page.url()
+  await ben.page.goto('about:blank')
+  await ben.page.context().setOffline(true)
+  await ben.page.goto(address)
+  await ben.press('Edit Milk')
+  await ben.enter('Title', '<b>Oat</b> milk')
+  await ben.lists('<b>Oat</b> milk')
+  await ada.press('Edit Milk')
+  await ada.enter('Title', 'Soy milk')
+  await ada.lists('Soy milk')
+  await ben.page.context().setOffline(false)
+
+  const offers = ({ page }: ListUser) =>
+    page.getByRole('region', { name: '1 to review' }).getByRole('listitem').allTextContents()
+  for (const user of [ada, ben, viewer]) {
+    await user.sees('Up to date · Edits to review')
+    await expect
+      .poll(() => offers(user), { timeout: patienceMs })
+      .toEqual([
+        expect.stringMatching(user === ada ? /^Soy milk Ada \(you\) · \w/ : /^Soy milk Ada · \w/),
+        expect.stringMatching(/^<b>Oat<\/b> milk Ben/)
+      ])
+  }
+  expect(await viewer.page.locator('.conflicts button').count()).toBe(0)
+  await ada.page.getByRole('checkbox').click()
+  await ben.sees('1 of 1 done')
+  await ben.page.reload()
+  await ben.page.getByRole('button', { name: 'Keep Soy milk' }).waitFor()
+  await ben.page.screenshot({ path: '/tmp/screens-p2p.png' }) // SHOT
+
+  await ada.press('Use instead <b>Oat</b> milk')
+  for (const user of [ada, ben, viewer]) {
+    await user.lists('<b>Oat</b> milk')
+    await user.page.getByText('to review').first().waitFor({ state: 'detached' })
+  }
+  await ben.press('Recent changes')
+  await ben.sees('Ada renamed “Soy milk” to “<b>Oat</b> milk”')
+})
+
 test('a message shows in a browser without popovers', async () => {
   const ada = await newUser()
   await ada.page.addInitScript('delete HTMLElement.prototype.showPopover')

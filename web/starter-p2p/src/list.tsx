@@ -17,6 +17,7 @@ import {
 } from 'dynamesh/groups/react'
 import { useGroup, useStopped } from 'dynamesh/react'
 import { useState } from 'react'
+import { Conflicts } from './conflicts.tsx'
 import { IconButton } from './controls.tsx'
 import { canEdit, groups, nameOf, useOldRelayCheck } from './groups.ts'
 import { ListHistory } from './history.tsx'
@@ -70,6 +71,7 @@ export function List({ group }: { group: Group }) {
       <Banner group={group} peer={peer} onName={() => setDialog('members')} />
       {peer && <Unsent group={group} peer={peer} />}
       <LockoutBanners group={group} peer={peer} />
+      {peer && <Conflicts group={group} peer={peer} />}
       {peer && <Items peer={peer} group={group} search={search} />}
       {peer && canEdit(group) && (
         <AddItem peer={peer} group={group} isHidden={search !== undefined} />

@@ -1,10 +1,11 @@
 /** The user's teams, of which one is shown. */
 import { isStoreError } from 'dynamesh'
-import { useEntry, useGroup, useSyncState } from 'dynamesh/react'
+import { useEntry, useGroup, useHasConflicts, useSyncState } from 'dynamesh/react'
 import { useTeams } from 'dynamesh/teams/react'
 import { useEffect, useState } from 'react'
 import { model, shownTeam, type FirstRows } from '../model.ts'
 import type { AppSession } from '../server/rules.ts'
+import { Conflicts } from './conflicts.tsx'
 import { ask } from './controls.tsx'
 import { Invitation } from './invitation.tsx'
 import { Members } from './members.tsx'
@@ -27,6 +28,7 @@ export function App({ session, rows }: Props) {
   // The page stays with its team when the user joins another one elsewhere.
   if (team && !chosen) setChosen(team.id)
   const sync = useSyncState(session)
+  const hasConflicts = useHasConflicts(session?.peer)
   // What the user did to the HTML before this script ran would be lost.
   const [isHydrated, setHydrated] = useState(rows === undefined)
   useEffect(() => setHydrated(true), [])
@@ -46,7 +48,10 @@ export function App({ session, rows }: Props) {
       <header>
         <div>
           <h1>Tasks</h1>
-          <output data-state={sync}>{sync ?? 'opening'}</output>
+          <output data-state={sync}>
+            {sync ?? 'opening'}
+            {hasConflicts && ' · edits to review'}
+          </output>
         </div>
         <a href='/login'>{ownName || 'Account'}</a>
         <SignOut session={session} />
@@ -77,6 +82,7 @@ export function App({ session, rows }: Props) {
       {team ? (
         <ShownTeam key={team.id} team={team} ownName={ownName} session={session} rows={rows}>
           <Members />
+          {hasConflicts && <Conflicts />}
           <Tasks />
         </ShownTeam>
       ) : (

@@ -11,7 +11,8 @@ import { useDialogs, type GroupProps } from './provider.tsx'
  */
 export function SyncStatus({ group, peer }: GroupProps): ReactNode {
   const { words } = useDialogs()
-  const { word, tone, hasStuckEdits } = useGroupStatus(group, peer)
-  const text = words.statuses[word]
-  return <output className={tone}>{hasStuckEdits ? words.withStuckEdits(text) : text}</output>
+  const { word, tone, hasStuckEdits, hasConflicts } = useGroupStatus(group, peer)
+  const status = words.statuses[word]
+  const text = hasStuckEdits ? words.withStuckEdits(status) : status
+  return <output className={tone}>{hasConflicts ? words.withConflicts(text) : text}</output>
 }

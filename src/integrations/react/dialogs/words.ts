@@ -1,5 +1,6 @@
 /** All that the dialogs say. Many sentences tell the user whom to trust, or what she would lose. */
 import type { Role } from '../../../groups/api/people.ts'
+import { conflictWords } from '../conflict-words.ts'
 import type { GroupStatus } from '../group-status.ts'
 
 /** The texts of a question before a call that cannot be undone. */
@@ -32,7 +33,8 @@ const english = (group: string, groups: string) => ({
   ...openingWords(group, groups),
   ...unsentWords(group),
   ...leavingWords(group),
-  ...statusWords(group)
+  ...statusWords(group),
+  conflicts: conflictWords
 })
 
 const commonWords = (group: string) => ({
@@ -232,5 +234,6 @@ const statusWords = (group: string) => ({
     disconnected: 'Not connected',
     offline: 'Offline'
   } satisfies Record<GroupStatus['word'], string>,
-  withStuckEdits: (status: string) => `${status} · Edits only on this device`
+  withStuckEdits: (status: string) => `${status} · Edits only on this device`,
+  withConflicts: (status: string) => `${status} · Edits to review`
 })
