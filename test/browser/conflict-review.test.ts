@@ -53,7 +53,9 @@ test('a choice that fails says why, and its question stays', async () => {
   let isClosed = true
   const collection = ada.collection('items', {
     of: itemsOf(ada).type!,
-    check: () => (isClosed ? 'The list is closed.' : undefined)
+    check: () => {
+if (isClosed) throw new Error('The list is closed.')
+}
   })
   const { all, shows } = review<Item>({ collection })
   await shows('button', 'Keep', 'Use instead')

@@ -3,6 +3,7 @@
  * have shown. An edit is owed to all members for as long as a member's device or the mailbox holds it.
  */
 import type { Role } from '../../../src/groups/api/people.ts'
+import { noteId, noteProblems, type WrittenNote } from './notes.ts'
 import type { Acknowledged, HistoryView, Unsent, View } from './page.ts'
 import { People } from './people.ts'
 import { personOf, type DeviceName } from './story.ts'
@@ -32,6 +33,7 @@ interface Written extends Acknowledged {
 
 export class Ledger {
   readonly people = new People()
+  readonly notes: WrittenNote[] = []
   readonly #edits: Written[] = []
   readonly #subscribed = new Set<DeviceName>()
   readonly #fullDevices = new Set<DeviceName>()
@@ -195,6 +197,7 @@ export class Ledger {
         ? this.#outsiderProblems(device, view)
         : [
             ...this.#entryProblems(view),
+            ...noteProblems(this.notes, view),
             ...this.people.listProblems(view),
             ...(view.isReadOnly === (role === 'viewer') ? [] : [`has not the link of a ${role}`])
           ]
@@ -214,6 +217,7 @@ export class Ledger {
         !(unsent.includes(edit) || edit.isDiscarded || this.#isDeleted(edit.id))
     )
     const ownIds = new Set(unsent.map(({ id }): string | undefined => id))
+    if (this.notes.length > 0) ownIds.add(noteId)
     // A tab may close before it has reported what was typed last.
     const strangers = listed.filter(({ id }) => !ownIds.has(id) && id?.startsWith('typed') !== true)
     return [

@@ -2,12 +2,14 @@
  * Runs in Chromium: a family's app, with people, files and notifications, on public calls alone. It
  * is bundled once for each build, and records what it was promised and what it was refused.
  */
+import * as build from '../../../src/entry/browser-split.ts'
 import {
   encrypted,
   inviteLink,
   readOnlyInvite,
   record,
   register,
+  text,
   type DataTypeCollection,
   type Invite,
   type Peer
@@ -20,6 +22,7 @@ import { openGroups, type Group } from '../../../src/entry/groups.ts'
 import type { FileReference } from '../../../src/files/reference.ts'
 import type { Invitation, Role, UnsentEdit } from '../../../src/groups/api/people.ts'
 import { forgeCards, forgeRecords } from './forgeries.ts'
+import { noteId, type WrittenNote } from './notes.ts'
 import type { Edit, LinkChange } from './story.ts'
 
 export interface Acknowledged extends Edit {
@@ -37,6 +40,7 @@ export interface HistoryView {
 /** What has happened in a tab since the player last asked. */
 export interface Journal {
   readonly acknowledged: Acknowledged[]
+  readonly notes: WrittenNote[]
   /** The calls that a running peer has refused, and the stops of a peer that should go on. */
   readonly disturbances: string[]
 }
@@ -44,6 +48,8 @@ export interface Journal {
 /** What a tab shows. */
 export interface View {
   readonly entryIds: readonly string[]
+  /** The shown text of the note, and then its conflicts. The last release lists none. */
+  readonly noteTexts: readonly string[] | undefined
   readonly members: readonly { readonly name: string; readonly role: Role }[]
   readonly invitations: readonly Pick<Invitation, 'name' | 'role'>[]
   readonly isReadOnly: boolean
@@ -86,6 +92,17 @@ function collectionsOf(peer: Peer) {
   }
 }
 
+const notesOf = (peer: Peer) => peer.collection('notes', { of: record({ text: text() }) })
+/** The last release lacks this export, and its pages only pass the note on. */
+const resolveConflicts = Reflect.get(build, 'resolveConflicts') as
+  | typeof build.resolveConflicts
+  | undefined
+
+async function noteTextsOf(peer: Peer): Promise<readonly string[]> {
+  const { value, conflicts } = await notesOf(peer).get(noteId)
+  return value ? [value.text, ...(conflicts?.text ?? []).map(each => each.value)] : []
+}
+
 type Collections = ReturnType<typeof collectionsOf>
 
 function collectionFor(collections: Collections, id: string) {
@@ -98,8 +115,11 @@ async function readableEntries({ entry, recipe, secret: secrets }: Collections) 
   return lists.flatMap(list => list?.entries ?? [])
 }
 
-const needed = async (peer: Peer): Promise<(FileReference | null)[]> =>
-  (await readableEntries(collectionsOf(peer))).map(({ value }) => value.photo)
+const needed = async (peer: Peer): Promise<(FileReference | null)[]> => {
+  // A list that this function has not read might name a photo, and so would keep them all.
+  await notesOf(peer).entries()
+  return (await readableEntries(collectionsOf(peer))).map(({ value }) => value.photo)
+}
 const groups = openGroups({
   people,
   notifications,
@@ -108,7 +128,7 @@ const groups = openGroups({
   ...(relays.length > 0 && { relays }),
   ...(followsLinks && { followLinks: true })
 })
-const journal: Journal = { acknowledged: [], disturbances: [] }
+const journal: Journal = { acknowledged: [], notes: [], disturbances: [] }
 const pause = (ms: number) => new Promise(resolve => setTimeout(resolve, ms))
 const photoTextOf = (id: string): string =>
   `${id} `.repeat(id.startsWith('large') ? largePhotoBytes / (id.length + 1) : 500)
@@ -234,10 +254,32 @@ async function edit({ kind, id }: Edit): Promise<void> {
     }
     journal.acknowledged.push({ kind, id, hasRecord: 'history' in entries })
   } catch (error) {
-    // The ledger checks who may only read.
-    const isViewer = current.isReadOnly || (await group()).isReadOnly
-    if (isViewer && describe(error).startsWith('ERR_READ_ONLY')) return
-    if (!hasStopped(current)) journal.disturbances.push(`${kind} was refused: ${describe(error)}`)
+    await noteRefusal(current, kind, error)
+  }
+}
+
+async function noteRefusal(current: Screen, what: string, error: unknown): Promise<void> {
+  // The ledger checks who may only read.
+  const isViewer = current.isReadOnly || (await group()).isReadOnly
+  if (isViewer && describe(error).startsWith('ERR_READ_ONLY')) return
+  if (!hasStopped(current)) journal.disturbances.push(`${what} was refused: ${describe(error)}`)
+}
+
+/** Overwrites the note, and adds the entry by which `notes.ts` follows that write. */
+async function writeNote(written: string): Promise<void> {
+  if (resolveConflicts === undefined) return
+  const current = await screen()
+  const { peer, collections } = current
+  try {
+    const seen = await noteTextsOf(peer)
+    await peer.batch(batch => {
+      batch.update(notesOf(peer), noteId, () => ({ text: written }))
+      batch.put(collections.entry, written, { photo: null })
+    })
+    journal.notes.push({ text: written, seen })
+    journal.acknowledged.push({ kind: 'add', id: written, hasRecord: false })
+  } catch (error) {
+    await noteRefusal(current, 'a note', error)
   }
 }
 
@@ -261,10 +303,20 @@ async function awaitLockout(person: string, code: string): Promise<string> {
 
 const calls = {
   edit,
+  writeNote,
+  async chooseLosingNote(): Promise<void> {
+    const notes = notesOf((await screen()).peer)
+    const { value, conflicts } = await notes.get(noteId)
+    const [loser] = conflicts?.text ?? []
+    if (value === undefined || loser === undefined) throw new Error('the note has no conflict')
+    await resolveConflicts?.(notes, noteId, loser, { value: loser.value })
+    journal.notes.push({ text: loser.value, seen: [value.text] })
+  },
   /** What the page is waiting for, for the report of a step that does not end. */
   awaited: (): string => awaited,
   takeJournal: (): Journal => ({
     acknowledged: journal.acknowledged.splice(0),
+    notes: journal.notes.splice(0),
     disturbances: journal.disturbances.splice(0)
   }),
   open: async (): Promise<void> => void (await screen()),
@@ -445,7 +497,7 @@ const calls = {
   notify: () => onScreen(({ peer }) => groups.notifications.notify(peer, { title: 'News' })),
 
   view: (): Promise<View> =>
-    onScreen(async ({ collections, members }) => {
+    onScreen(async ({ peer, collections, members }) => {
       const { isRemoved = false, isReadOnly, hasUnsentEdits } = await group()
       const { members: listed = [], invitations = [] } = members.snapshot() ?? {}
       const roles = listed.map(({ name, isOwner, role = isOwner ? 'owner' : 'member' }) => ({
@@ -453,7 +505,8 @@ const calls = {
         role
       }))
       const entryIds = (await readableEntries(collections)).map(({ id }) => id)
-      return { entryIds, members: roles, invitations, isRemoved, isReadOnly, hasUnsentEdits }
+      const noteTexts = resolveConflicts && (await noteTextsOf(peer))
+      return { entryIds, noteTexts, members: roles, invitations, isRemoved, isReadOnly, hasUnsentEdits }
     }),
 
   /** A modified page forges records and cards, and then adds an entry that has no record. */

@@ -1,6 +1,7 @@
 /** Plays each kind of step, and the end of a story, in which the ledger is checked. */
 import { setTimeout } from 'node:timers/promises'
 import type { Tab } from './device.ts'
+import { checkConflict } from './play-conflict.ts'
 import { checkHistory } from './play-history.ts'
 import { checkUnsentEdits, rolePlayers } from './play-roles.ts'
 import {
@@ -60,6 +61,8 @@ const players: { [Kind in keyof Steps]: (world: World, step: Step<Kind>) => Prom
     for (const edit of step.edits) await tab.call('edit', edit)
     if (world.ledger.people.mayWrite(step.device)) await tab.call('notify')
     await world.sync(tab)
+    await world.writeNote(tab)
+    await world.sync(tab)
     if (!step.staysOpen) await world.closeTabs([tab])
   },
 
@@ -68,6 +71,7 @@ const players: { [Kind in keyof Steps]: (world: World, step: Step<Kind>) => Prom
     link.cut(true)
     const tab = await world.openTab(step)
     for (const edit of step.edits) await tab.call('edit', edit)
+    await world.writeNote(tab)
     await world.closeTabs([tab])
     link.cut(false)
   },
@@ -303,6 +307,7 @@ export function endingOf(world: World, { lastVisits, mayUseRoles }: Story): read
           }
         ]
       : []),
+    { title: 'two concurrent notes stay until one is chosen', play: () => checkConflict(world) },
     { title: 'a modified page forges no line or name', play: () => checkHistory(world) },
     { title: 'a notice reaches those who have subscribed', play: () => checkNotice(world) },
     { title: 'a newcomer who meets nobody gets everything', play: () => checkNewcomer(world) },

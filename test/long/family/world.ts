@@ -40,6 +40,7 @@ export class World {
   /** What `until` has last found wrong. */
   #awaited: readonly string[] = []
   #typingCount = 0
+  #noteCount = 0
   #isClosed = false
   readonly #stage: Stage
   readonly #relayKind: RelayKind
@@ -95,8 +96,9 @@ export class World {
 
   /** A release cannot be mended, so of its page only the acknowledgements count. */
   async readJournal(tab: Tab): Promise<void> {
-    const { acknowledged, disturbances } = await tab.call('takeJournal')
+    const { acknowledged, notes, disturbances } = await tab.call('takeJournal')
     for (const edit of acknowledged) this.ledger.acknowledged(tab.device.name, edit)
+    this.ledger.notes.push(...notes)
     if (tab.app === 'released') return
     for (const each of disturbances) this.problems.add(`${tab.device.name}: ${each}`)
   }
@@ -111,6 +113,13 @@ export class World {
 
   startTyping(tab: Tab): Promise<void> {
     return tab.call('startTyping', `typed ${++this.#typingCount}`)
+  }
+
+  /** Resolves to the text. Nothing may be arriving, or the page could replace more than it has read. */
+  async writeNote(tab: Tab): Promise<string> {
+    const text = `note ${++this.#noteCount}`
+    await tab.call('writeNote', text)
+    return text
   }
 
   /** Waits until a member's tab has the newest link, or a removed person's tab knows that it has not. */
