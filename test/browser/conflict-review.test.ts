@@ -54,8 +54,8 @@ test('a choice that fails says why, and its question stays', async () => {
   const collection = ada.collection('items', {
     of: itemsOf(ada).type!,
     check: () => {
-if (isClosed) throw new Error('The list is closed.')
-}
+      if (isClosed) throw new Error('The list is closed.')
+    }
   })
   const { all, shows } = review<Item>({ collection })
   await shows('button', 'Keep', 'Use instead')

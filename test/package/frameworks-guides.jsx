@@ -7,6 +7,7 @@ import { mount, unmount } from 'svelte'
 import { afterAll, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { createApp } from 'vue'
 import { model } from './model.js'
+import { Review } from './review.jsx'
 import { Tasks } from './tasks.jsx'
 import { Title } from './title.jsx'
 
@@ -54,6 +55,23 @@ test('the list works in React', async () => {
 test("the list works with a user's private collection", async () => {
   render(<Tasks team={teamsOf(await family.logIn('ada'), ofFamily).mine} />)
   await expectWorkingList(ofAda, 'Rice')
+})
+
+test('a review offers two concurrent notes, and writes the chosen one', async () => {
+  const notesOf = peer => peer.collection('notes', { of: text() })
+  const devices = [await cluster.device(), await cluster.device()]
+  for (const [at, device] of devices.entries()) {
+    device.cutNetwork(true)
+    await notesOf(device).put('gate', `Code ${at}`)
+  }
+  for (const device of devices) device.cutNetwork(false)
+  render(<Review notes={notesOf(devices[0])} />)
+  fireEvent.click(await screen.findByRole('button', { name: /Code 0/ }))
+  const stored = async () => {
+    const { value, conflicts } = await notesOf(cluster.server).get('gate')
+    return [value, conflicts]
+  }
+  await expect.poll(stored).toEqual(['Code 0', undefined])
 })
 
 test('the list works in Svelte', async () => {

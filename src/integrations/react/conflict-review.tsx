@@ -23,7 +23,7 @@ export interface ConflictReviewProps<Value> extends ConflictReviewOptions {
   readonly nameOf?: ((writer: string) => string | undefined) | undefined
   /** Shows the values without buttons. @default false */
   readonly isReadOnly?: boolean | undefined
-  /** The texts that replace the English ones. */
+  /** The texts that replace the English ones. @default none */
   readonly words?: Partial<ConflictWords> | undefined
 }
 

@@ -29,6 +29,7 @@ export interface OfferedValue extends ConcurrentValue<unknown> {
 export interface FieldInConflict<Value> {
   /** Tells the fields of a review apart, as React's `key` must. */
   readonly key: string
+  /** Its entry, with `id` and `value`. */
   readonly entry: Entry<Value>
   /** Its name in `conflicts`, such as `'title'`. It is empty if the entry is a single value. */
   readonly field: string

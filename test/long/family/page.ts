@@ -506,7 +506,15 @@ const calls = {
       }))
       const entryIds = (await readableEntries(collections)).map(({ id }) => id)
       const noteTexts = resolveConflicts && (await noteTextsOf(peer))
-      return { entryIds, noteTexts, members: roles, invitations, isRemoved, isReadOnly, hasUnsentEdits }
+      return {
+        entryIds,
+        noteTexts,
+        members: roles,
+        invitations,
+        isRemoved,
+        isReadOnly,
+        hasUnsentEdits
+      }
     }),
 
   /** A modified page forges records and cards, and then adds an entry that has no record. */
