@@ -4,6 +4,7 @@
  */
 import type { Conflict, Conflicts } from '../../store/api/conflicts.ts'
 import type { ConcurrentValue, DataType, MultiValue } from '../../store/api/data-types.ts'
+import { allConflicts } from '../../store/support/losing-values.ts'
 
 export interface ContestedField {
   readonly path: readonly string[]
@@ -20,7 +21,7 @@ export function contestedFields(
 ): readonly ContestedField[] {
   // The key 'a.b' of a map and the nested field a.b share a name, so the path tells them apart.
   const byPath = new Map<string, readonly Conflict[]>()
-  for (const conflict of Object.values(byField ?? {}).flatMap(each => each ?? [])) {
+  for (const conflict of allConflicts(byField)) {
     const name = JSON.stringify(conflict.path)
     byPath.set(name, [...(byPath.get(name) ?? []), conflict])
   }

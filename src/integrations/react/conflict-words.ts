@@ -21,7 +21,7 @@ export interface ConflictWords {
 
 export const conflictWords: ConflictWords = {
   toReview: count => `${count} to review`,
-  about: 'These edits were made at the same time. Choose which one stays.',
+  about: 'These edits have crossed. Choose which one stays.',
   keep: 'Keep',
   use: 'Use instead',
   thisDevice: 'This device',

@@ -224,8 +224,6 @@ test('two concurrent renames are both on both screens, until one person chooses'
     await user.button('Keep Buy mate').waitFor()
     await user.button('Use instead Buy chai').waitFor()
   }
-  await ben.page.setViewportSize({ width: 400, height: 740 }) // SHOT
-  await ben.page.screenshot({ path: '/tmp/screens-login.png' }) // SHOT
   await ben.button('Use instead Buy chai').click()
   for (const user of [ada, ben]) {
     await user.task('Buy chai').waitFor()

@@ -176,7 +176,6 @@ test('two concurrent renames are both on both screens, until one person chooses'
   await ben.sees('1 of 1 done')
   await ben.page.reload()
   await ben.page.getByRole('button', { name: 'Keep Soy milk' }).waitFor()
-  await ben.page.screenshot({ path: '/tmp/screens-p2p.png' }) // SHOT
 
   await ada.press('Use instead <b>Oat</b> milk')
   for (const user of [ada, ben, viewer]) {
