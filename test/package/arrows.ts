@@ -211,6 +211,11 @@ const exceptions: readonly Exception[] = [
     to: ['store/peer/collections/write-effect.ts']
   },
   {
+    reason: 'An HTTP client has no peer, so the handler edits and resolves as a collection does.',
+    from: ['app/http'],
+    to: ['store/peer/collections/outlined-entry.ts', 'store/peer/collections/resolve.ts']
+  },
+  {
     reason: 'Hooks read and write links with the public functions, whose entry would load a peer.',
     from: ['integrations/react'],
     to: [

@@ -3,19 +3,25 @@
  * (*siblings*) are merged, so a client needs no causal context. There are three kinds:
  *
  * - A collection with a *codec* also takes a context, to replace only what was read.
- * - A collection of a *data type* (a CRDT) has no use for a context, and refuses it.
+ * - A collection of a *data type* (a CRDT) takes one too, and the write is then made to the state
+ *   that was read (`entry-context.ts`).
  * - An *untyped* collection is one whose options the server lacks. It can only be read.
  *
  * A *weight* estimates the heap that a decoded value takes (`weights.ts`).
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
-import type { Collection } from '../../store/api/collections.ts'
+import type { Collection, CollectionOptions } from '../../store/api/collections.ts'
+import type { Conflict } from '../../store/api/conflicts.ts'
 import type { PutResult } from '../../store/api/requests.ts'
+import { OutlinedEntry } from '../../store/peer/collections/outlined-entry.ts'
+import { resolveConflicts } from '../../store/peer/collections/resolve.ts'
 import { keyBytes, partBytes } from '../../store/support/key-input.ts'
+import { kindOf } from '../../store/support/text.ts'
 import { jsonOf } from './body.ts'
 import { contextOf, type Call } from './call.ts'
 import { checkOf, type Check } from './checked-writes.ts'
 import { entryRow, plainError, shownEntry } from './entries.ts'
+import { entryContextOf, outlineIn, requestNameOf } from './entry-context.ts'
 import { eventsReply } from './events.ts'
 import { exactly } from './exact-codec.ts'
 import { HttpError } from './failures.ts'
@@ -31,6 +37,8 @@ import { mustBeMergePatch, mustBeWholeValue, mustNotBeJsonPatch } from './write-
 interface Opened {
   readonly collection: Collection<unknown>
   readonly kind: 'data type' | 'codec' | 'untyped'
+  /** Only for a data type. */
+  readonly outlined?: (id: string) => OutlinedEntry
 }
 
 interface OpenedEntry extends Opened {
@@ -39,29 +47,41 @@ interface OpenedEntry extends Opened {
 }
 
 export async function getEntry(call: Call): Promise<Reply> {
-  const { collection, kind, id, key } = entryOf(call)
+  const { collection, kind, outlined, id, key } = entryOf(call)
   mustGrantKey(call.login, key, 'read')
   const { siblings, context, from } = await call.peer.get(key, {
     ...call.target.options,
     signal: call.request.signal
   })
-  const { value, error } = shownEntry(call, collection, id, { key, siblings })
+  const { value, annotations, error } = shownEntry(call, collection, id, { key, siblings })
   if (value === undefined && error !== undefined) throw error
   if (value === undefined && kind === 'codec') return notFoundReply(call, context)
   if (value === undefined) throw notFound()
-  const entry = { id, value, from, unreadable: error && plainError(error) }
+  const entry = { id, value, ...annotations, from, unreadable: error && plainError(error) }
   // A context would let a write replace the sibling that could not be read.
-  return kind === 'codec' && error === undefined ? contextReply(entry, context) : jsonReply(entry)
+  if (kind === 'untyped' || error !== undefined) return jsonReply(entry)
+  return contextReply(
+    entry,
+    outlined ? entryContextOf(key, outlined(id).outline(siblings)) : context
+  )
 }
 
 export async function putEntry(call: Call): Promise<Reply> {
-  const { collection, kind, id, key, context } = await writableOf(call, true)
-  // A write without a context reads the entry first, so it needs the grant to read too.
-  if (context === undefined) mustGrantKey(call.login, key, 'read')
+  const { collection, kind, outlined, id, key, context } = await writableOf(call, true)
+  // Only the context of a codec spares a write the read of the entry.
+  const readsEntry = context === undefined || kind === 'data type'
+  if (readsEntry) mustGrantKey(call.login, key, 'read')
   mustBeWholeValue(call.request)
   const body = await call.body()
   const { options } = call.target
-  const weight = weightOf(body) + (context === undefined ? await storedWeightOf(call, key) : 0)
+  const weight = weightOf(body) + (readsEntry ? await storedWeightOf(call, key) : 0)
+  if (outlined !== undefined && context !== undefined) {
+    const [outline, name] = [outlineIn(key, context), requestNameOf(context, body)]
+    const written = await call.decoding(weight, () =>
+      call.adding(key, () => outlined(id).put(outline, jsonOf(body), name, options))
+    )
+    return contextReply(plainWrite(written), entryContextOf(key, written.outline))
+  }
   // `decoding` waits until the heap has space for this weight. `adding` refuses a new entry in a
   // full list.
   const result = await call.decoding(weight, async () => {
@@ -99,10 +119,47 @@ export async function patchEntry(call: Call): Promise<Reply> {
   return writeReply(kind, result)
 }
 
+/** Ends the conflicts that the body names, as `resolveConflicts` does. */
+export async function patchConflicts(call: Call): Promise<Reply> {
+  const { collection, kind, id, key } = await writableOf(call, false)
+  mustGrantKey(call.login, key, 'read')
+  const body = await call.body()
+  const result = await call.decoding(weightOf(body) + (await storedWeightOf(call, key)), () => {
+    const { conflicts, value } = resolutionIn(jsonOf(body))
+    return resolveConflicts(collection, id, conflicts, { ...call.target.options, value })
+  })
+  if (result === undefined) throw notFound()
+  return writeReply(kind, result)
+}
+
+function resolutionIn(body: unknown): { conflicts: readonly Conflict[]; value: unknown } {
+  const { conflicts, value, ...others } = Object(body) as Record<string, unknown>
+  // A misspelt `value` would dismiss the very value that the client has chosen.
+  const hasOthers = kindOf(body) !== 'an object' || Object.keys(others).length > 0
+  if (!hasOthers && Array.isArray(conflicts) && conflicts.length > 0) return { conflicts, value }
+  throw new StoreError(
+    'ERR_OPTIONS',
+    'The body must be {"conflicts":[…]}, with conflicts as a read has given them, and may have a "value".'
+  )
+}
+
 export async function deleteEntry(call: Call): Promise<Reply> {
-  const { collection, kind, id, key, context } = await writableOf(call, true)
+  const { collection, kind, outlined, id, key, context, check } = await writableOf(call, true)
   mustGrantKey(call.login, key, 'read')
   const { options } = call.target
+  if (outlined !== undefined && context !== undefined) {
+    const outline = outlineIn(key, context)
+    const read = await call.withReadPermit(() =>
+      call.peer.get(key, { timeoutMs: options.timeoutMs })
+    )
+    if (read.values.length > 0)
+      await call.decoding(decodableWeightOf(read.siblings), async () =>
+        outlined(id).mustBeUnchanged(outline, read.siblings)
+      )
+    check?.({ siblings: read.siblings })
+    const { existed, durable } = await call.peer.delete(key, read.context, options)
+    return jsonReply({ existed, durable })
+  }
   const { existed, durable } = await (kind === 'data type'
     ? collection.delete(id, options)
     : collection.delete(id, context, { ...options, force: context === undefined }))
@@ -141,20 +198,19 @@ function openCollection({ peer, request, settings, target }: Call, check?: Check
   // A PUT keeps nothing of the stored value, so it may replace a number that would be rounded.
   const isExact = options !== undefined && request.method !== 'PUT'
   const used = isExact ? exactly(options) : (options ?? untyped)
-  const collection = target
-    .scopes()
-    .reduce(
-      (outer, scope) => outer.in(scope),
-      peer.collection(name, check ? { ...used, check } : used)
-    )
+  const open = <Value>(given: CollectionOptions<Value>): Collection<Value> =>
+    target.scopes().reduce((outer, scope) => outer.in(scope), peer.collection(name, given))
+  const checked = check ? { ...used, check } : used
+  const collection = open(checked)
   if (options === undefined) return { collection, kind: 'untyped' }
-  return { collection, kind: options.of === undefined ? 'codec' : 'data type' }
+  if (checked.of === undefined) return { collection, kind: 'codec' }
+  return { collection, kind: 'data type', outlined: id => new OutlinedEntry(checked, open, id) }
 }
 
 function entryOf(call: Call): OpenedEntry {
-  const { collection, kind } = openCollection(call)
+  const opened = openCollection(call)
   const id = call.target.text('id')
-  return { collection, kind, id, key: keyBytes([collection.list, id]) }
+  return { ...opened, id, key: keyBytes([opened.collection.list, id]) }
 }
 
 /**
@@ -164,7 +220,9 @@ function entryOf(call: Call): OpenedEntry {
 async function writableOf(
   call: Call,
   takesContext: boolean
-): Promise<OpenedEntry & { readonly context: string | undefined }> {
+): Promise<
+  OpenedEntry & { readonly context: string | undefined; readonly check: Check | undefined }
+> {
   const entry = entryOf(call)
   const context = contextOf(call)
   mustGrantKey(call.login, entry.key, 'write')
@@ -179,13 +237,13 @@ async function writableOf(
       { allow: 'GET, HEAD, OPTIONS' }
     )
   }
-  if (context !== undefined && !(takesContext && entry.kind === 'codec'))
+  if (context !== undefined && !takesContext)
     throw new StoreError(
       'ERR_OPTIONS',
       'This write takes no Dynamesh-Context: it is made to the entry as it is now.'
     )
   const check = await checkOf(call, entry.key)
-  return { ...entry, ...(check && openCollection(call, check)), context }
+  return { ...entry, ...(check && openCollection(call, check)), context, check }
 }
 
 function writeReply(kind: Opened['kind'], result: PutResult): Reply {

@@ -17,15 +17,20 @@ import type { Call } from './call.ts'
 import { shortMessage } from './failures.ts'
 import { jsonObject } from './json-bytes.ts'
 import { notShown, rowBytesMax, tooLargeToShow, type Row } from './rows.ts'
+import { decoded } from './untyped.ts'
 import { decodableWeightOf } from './weights.ts'
 
 /** The rest of a row is for the id and an error. */
 const valueBytesMax = rowBytesMax - 32 * 1024
+/** A value lies this deep in `conflicts`, as in `title[0].shown.value`. */
+const conflictLevels = 4
 
 export interface ShownEntry {
   /** The JSON of the siblings that can be read, merged. */
   readonly value: Uint8Array | undefined
-  /** Why a sibling, or the whole entry, is left out. */
+  /** The JSON of what the read says beside the value. */
+  readonly annotations?: { readonly conflicts: Uint8Array | undefined }
+  /** Why a sibling, the conflicts, or the whole entry is left out. */
   readonly error: StoreError | undefined
 }
 
@@ -35,15 +40,20 @@ export function shownEntry(
   id: string,
   item: Pick<RangeEntry, 'key' | 'siblings'>
 ): ShownEntry {
-  let shown: ShownEntry
+  let shown: ShownEntry = { value: undefined, error: undefined }
   try {
     // This throws if the siblings are too large to be decoded together.
     decodableWeightOf(item.siblings)
-    const { value, error } = collection.decode(id, item.siblings)
+    const { value, error, conflicts } = decoded(collection, id, item.siblings)
     shown = { value: value === undefined ? undefined : valueJson(value), error }
+    // If this throws, the value is still shown.
+    const bytesMax = valueBytesMax - (shown.value?.length ?? 0)
+    const annotationJson = (given: unknown): Uint8Array | undefined =>
+      given === undefined ? undefined : valueJson(given, bytesMax, jsonDepthMax + conflictLevels)
+    shown = { ...shown, annotations: { conflicts: annotationJson(conflicts) } }
   } catch (error) {
     shown = {
-      value: undefined,
+      ...shown,
       error: isStoreError(error) ? error : notShown('has no form in JSON', error)
     }
   }
@@ -70,11 +80,16 @@ export function entryRow(
       )
     return {}
   }
-  const { value, error } = shownEntry(call, collection, id, item)
+  const { value, annotations, error } = shownEntry(call, collection, id, item)
   const hasRow = value !== undefined || (isChange && error === undefined)
   return {
     shown: hasRow
-      ? jsonObject({ id, value, deleted: isChange ? value === undefined : undefined })
+      ? jsonObject({
+          id,
+          value,
+          ...annotations,
+          deleted: isChange ? value === undefined : undefined
+        })
       : undefined,
     unreadable: error && jsonObject({ id, ...plainError(error) })
   }
@@ -87,7 +102,7 @@ export function plainError(error: StoreError): object {
 /**
  * Like `JSON.stringify`, but it throws for what that would change, and stops early at its limits.
  */
-function valueJson(value: unknown): Uint8Array {
+function valueJson(value: unknown, bytesMax = valueBytesMax, depthMax = jsonDepthMax): Uint8Array {
   const ancestors: unknown[] = []
   let length = 0
   const text = JSON.stringify(
@@ -96,9 +111,9 @@ function valueJson(value: unknown): Uint8Array {
       // `this` is the object that holds `part`, so the stack is unwound to that object.
       while (ancestors.length > 0 && ancestors.at(-1) !== this) ancestors.pop()
       length += (Array.isArray(this) ? 0 : lengthOf(name)) + lengthOf(part)
-      if (length > valueBytesMax) throw tooLargeToShow()
+      if (length > bytesMax) throw tooLargeToShow()
       if (typeof part === 'object' && part !== null) ancestors.push(part)
-      if (ancestors.length > jsonDepthMax)
+      if (ancestors.length > depthMax)
         throw notShown(`is nested deeper than ${jsonDepthMax} levels`)
       if (typeof part === 'number' && !Number.isFinite(part))
         throw notShown('has a number that is not finite')
@@ -108,7 +123,7 @@ function valueJson(value: unknown): Uint8Array {
     }
   )
   const bytes = utf8(text)
-  if (bytes.length > valueBytesMax) throw tooLargeToShow()
+  if (bytes.length > bytesMax) throw tooLargeToShow()
   return bytes
 }
 

@@ -7,6 +7,7 @@ import {
   followEntries,
   getEntries,
   getEntry,
+  patchConflicts,
   patchEntry,
   putEntry
 } from './collections.ts'
@@ -44,6 +45,9 @@ export const routes: Readonly<Record<string, Operations>> = {
     PUT: { kind: 'write', parameters: ['group', ...writing, 'expiresAt'], answer: putEntry },
     PATCH: { kind: 'write', parameters: ['group', ...writing, 'expiresAt'], answer: patchEntry },
     DELETE: { kind: 'write', parameters: ['group', ...writing], answer: deleteEntry }
+  },
+  '/collections/{collection}/conflicts/{id}': {
+    PATCH: { kind: 'write', parameters: ['group', ...writing], answer: patchConflicts }
   },
   '/collections/{collection}/entries': {
     GET: { kind: 'read', parameters: ['group', ...ranging], answer: getEntries }

@@ -4,15 +4,36 @@
  * the entry for its app.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
-import type { CollectionOptions } from '../../store/api/collections.ts'
+import type { Collection, CollectionOptions } from '../../store/api/collections.ts'
+import type { Conflicts } from '../../store/api/conflicts.ts'
+import type { SiblingInfo } from '../../store/api/requests.ts'
 import { readableValues } from '../../store/peer/operations/readable-values.ts'
 import { mustBeAsStored } from './exact-codec.ts'
+
+/** What the merge below has found. A codec has no other way to give conflicts. */
+class Guessed {
+  readonly read: { readonly value: unknown; readonly conflicts?: Conflicts }
+
+  constructor(read: Guessed['read']) {
+    this.read = read
+  }
+}
+
+/** `collection.decode`, also for a collection that was opened as {@link untyped}. */
+export function decoded(
+  collection: Collection<unknown>,
+  id: string,
+  siblings: readonly SiblingInfo[]
+): ReturnType<Collection<unknown>['decode']> {
+  const item = collection.decode(id, siblings)
+  return item.value instanceof Guessed ? { ...item, ...item.value.read } : item
+}
 
 export const untyped: CollectionOptions<unknown> = {
   codec: { encode: bytes => bytes as Uint8Array, decode: bytes => bytes },
   checkMerge: false,
-  merge: values => {
-    const [only, ...others] = readableValues(values as readonly Uint8Array[])
+  merge: (values, siblings) => {
+    const [only, ...others] = readableValues(siblings)
     if (only?.kind === 'encrypted')
       throw new StoreError(
         'ERR_DECRYPTION',
@@ -23,7 +44,7 @@ export const untyped: CollectionOptions<unknown> = {
     if (only?.kind !== 'entry' && only?.kind !== 'json')
       throw unreadable('is not JSON, or has a number that JavaScript would round')
     if (only.kind === 'json') mustBeAsStored(values[0] as Uint8Array, only.value)
-    return only.value
+    return new Guessed(only)
   }
 }
 

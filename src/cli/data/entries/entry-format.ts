@@ -28,6 +28,7 @@ import {
 import { mustFit } from '../../../store/support/key-input.ts'
 import { isSameData } from '../../../store/support/same-data.ts'
 import { kindOf } from '../../../store/support/text.ts'
+import { siblingOf } from '../../../store/support/unstored-sibling.ts'
 
 export type Siblings = readonly SiblingInfo[]
 export type EntryName = readonly [list: string, id: string]
@@ -156,19 +157,6 @@ export function entryNameOf(key: Uint8Array): EntryName | undefined {
 
 export const valuesOf = (siblings: Siblings): readonly Uint8Array[] =>
   siblings.flatMap(({ value }) => (value === undefined ? [] : [value]))
-
-/** A value that is not stored yet. */
-export const siblingOf = (value: Uint8Array): SiblingInfo => ({
-  value,
-  text: undefined,
-  writer: undefined,
-  writerReplica: '',
-  wallTimeMs: 0,
-  hybridTime: 0,
-  expiresAt: undefined,
-  requestId: '',
-  dot: ''
-})
 
 /**
  * Derives a request's name from the edit, to make it idempotent. A command may be killed while its

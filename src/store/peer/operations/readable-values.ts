@@ -6,10 +6,13 @@
  * its type. What only the type knows is missing: the fallback of a register, and a counter, set or
  * map that holds nothing. An `upgrade` does not run.
  */
+import type { Conflicts } from '../../api/conflicts.ts'
 import type { DataType, DotNode } from '../../api/data-types.ts'
 import type { Json } from '../../api/json.ts'
+import type { SiblingInfo } from '../../api/requests.ts'
+import { conflictsIn, mayHaveConflicts } from '../../crdt/conflicts.ts'
 import { counter, map, record, register, set } from '../../crdt/data-types.ts'
-import { decodeStore } from '../../crdt/dot-store.ts'
+import { decodeStore, isEntry } from '../../crdt/dot-store.ts'
 import { isCandidate, multiValue } from '../../crdt/multi-value.ts'
 import { mergeStores } from '../../crdt/merge.ts'
 import { json } from '../collections/json-codec.ts'
@@ -17,8 +20,11 @@ import { textOf } from '../../support/text.ts'
 
 /** What some stored bytes are, as far as the bytes themselves tell. */
 export type ReadableValue =
-  /** An entry of a collection with a data type, or JSON text, as the codec `json()` writes it. */
-  | { readonly kind: 'entry' | 'json'; readonly value: Json }
+  /**
+   * An entry of a collection with a data type, or JSON text, as the codec `json()` writes it. Only an
+   * entry may have `conflicts`.
+   */
+  | { readonly kind: 'entry' | 'json'; readonly value: Json; readonly conflicts?: Conflicts }
   /** Any other UTF-8 text. */
   | { readonly kind: 'text'; readonly value: string }
   /** A value of an `encrypted` collection. */
@@ -30,24 +36,45 @@ export type ReadableValue =
  * show any key. The siblings of a data type are merged into one `entry`, which comes first; other
  * values stay one each. A counter, set or map that holds nothing is left out of an entry, or is
  * `null`. A delete, which a refused write has as `undefined`, is left out too. It never throws.
+ * Given the `siblings` in place of their values, it can name more writers of `conflicts`.
  *
  * @example for (const { kind, value } of readableValues((await peer.get(['items', 'milk'])).values)) console.log(kind, value)
  */
 export function readableValues(
-  given: readonly (Uint8Array | undefined)[]
+  given: readonly (Uint8Array | Pick<SiblingInfo, 'value' | 'writer'> | undefined)[]
 ): readonly ReadableValue[] {
-  const values = given.filter(bytes => bytes !== undefined)
-  const each = values.map(bytes => entryOf([bytes]) ?? plainValue(bytes))
+  const siblings = given.map(one =>
+    ArrayBuffer.isView(one) ? { value: one, writer: undefined } : one
+  )
+  const values = siblings.flatMap(sibling => (sibling?.value === undefined ? [] : [sibling.value]))
+  const writers = siblings.map(sibling => sibling?.writer)
+  const each = values.map(bytes => entryOf([bytes], writers) ?? plainValue(bytes))
   const entries = values.filter((_bytes, index) => each[index]?.kind === 'entry')
-  const merged = entries.length > 1 ? entryOf(entries) : undefined
+  const merged = entries.length > 1 ? entryOf(entries, writers) : undefined
   return merged === undefined ? each : [merged, ...each.filter(({ kind }) => kind !== 'entry')]
 }
 
-function entryOf(values: readonly Uint8Array[]): ReadableValue | undefined {
-  return attempt(() => ({
-    kind: 'entry',
-    value: checked(valueIn(mergeStores(values.map(decodeStore)).root))
-  }))
+function entryOf(
+  values: readonly Uint8Array[],
+  writers: readonly (string | undefined)[]
+): ReadableValue | undefined {
+  return attempt(() => {
+    const store = mergeStores(values.map(decodeStore))
+    const value = checked(valueIn(store.root))
+    const conflicts = mayHaveConflicts(store.root)
+      ? conflictsIn<unknown>(anyType, store, (_path, loser) => loser, writers)
+      : undefined
+    return { kind: 'entry', value, ...(conflicts && { conflicts }) }
+  })
+}
+
+/** The type of any node. A loser that could not be shown as JSON again is no conflict. */
+const anyType: DataType<Json> = {
+  needsDots: false,
+  read: valueIn,
+  write: unchanged => unchanged,
+  accepts: value => attempt(() => json().encode(value as Json)) !== undefined,
+  typeAt: name => (name.startsWith('.') || isEntry(name) ? anyType : undefined)
 }
 
 function plainValue(bytes: Uint8Array): ReadableValue {
@@ -76,7 +103,6 @@ function plainValue(bytes: Uint8Array): ReadableValue {
 function valueIn(node: DotNode): Json {
   const names = [...node.children.keys()]
   const has = (kind: string): boolean => names.some(name => name.startsWith(kind))
-  const anyType: DataType<Json> = { needsDots: false, read: valueIn, write: unchanged => unchanged }
   if (has('.'))
     return record(
       Object.fromEntries(
@@ -120,7 +146,7 @@ function keyIdOf(bytes: Uint8Array): string | undefined {
     : undefined
 }
 
-function attempt(read: () => ReadableValue): ReadableValue | undefined {
+function attempt<Result>(read: () => Result): Result | undefined {
   try {
     return read()
   } catch {

@@ -84,7 +84,7 @@ test('a value that does not fit is refused, and changes nothing', async () => {
       code: 'ERR_VALUE_TOO_DEEP'
     })
   expect(await send('PUT', path, JSON.stringify(milk), { 'dynamesh-context': 'AA' })).toMatchObject(
-    { status: 400, code: 'ERR_OPTIONS' }
+    { status: 400, code: 'ERR_CONTEXT_MALFORMED' }
   )
   expect(await send('PUT', '/collections/carts/entries/42', '[7]')).toMatchObject({
     status: 422,

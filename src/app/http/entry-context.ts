@@ -1,0 +1,35 @@
+/**
+ * The `Dynamesh-Context` of an entry of a data type. It has the outline of the state that was read
+ * (`store/crdt/outline.ts`).
+ *
+ * Each has a nonce. So the same context with the same body is a retry, and counts once, while Ada and
+ * Ben, who have both read 3 likes and send 4, add one each.
+ */
+import { concatBytes, fromBase64Url, toBase64Url, toHex } from '../../dynamo/core/bytes/bytes.ts'
+import { sha256 } from '../../dynamo/core/bytes/hash.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { realEnvironment } from '../../store/support/environment.ts'
+import { textOf, utf8 } from '../../store/support/text.ts'
+
+/** It includes the key, because the counts of another entry's outline would be added to this one. */
+const checksumOf = (key: Uint8Array, text: string): string =>
+  toBase64Url(sha256(concatBytes(sha256(key), utf8(text))).subarray(0, 6))
+
+export function entryContextOf(key: Uint8Array, outline: string): Uint8Array {
+  const text = `${toBase64Url(realEnvironment.randomBytes(9))} ${outline}`
+  return utf8(`${checksumOf(key, text)} ${text}`)
+}
+
+export function outlineIn(key: Uint8Array, header: string): string {
+  const decoded = textOf(fromBase64Url(header) ?? new Uint8Array()) ?? ''
+  const [, checksum, text = '', outline = ''] = /^(\S+) (\S+ (.+))$/s.exec(decoded) ?? []
+  if (checksum === checksumOf(key, text)) return outline
+  throw new StoreError(
+    'ERR_CONTEXT_MALFORMED',
+    'The Dynamesh-Context is not one of this entry. Read the entry, and send its context unchanged.'
+  )
+}
+
+/** The name by which a data type recognizes a repeated PUT. */
+export const requestNameOf = (header: string, body: Uint8Array): string =>
+  toHex(sha256(concatBytes(utf8(`${header} `), body))).slice(0, 24)

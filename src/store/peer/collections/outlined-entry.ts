@@ -1,0 +1,155 @@
+/**
+ * Reads and edits an entry of a data type for a client that remembers only its *outline*
+ * (`crdt/outline.ts`). The edit is made to the state that the client has read, and then merged like
+ * that of a device that was offline.
+ *
+ * It needs only public calls: it opens the list with a codec whose values are the decrypted siblings.
+ */
+import { toBase64Url } from '../../../dynamo/core/bytes/bytes.ts'
+import { sha256 } from '../../../dynamo/core/bytes/hash.ts'
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { isFullyReplicated } from '../../../dynamo/core/ring/full-replication.ts'
+import type {
+  Codec,
+  Collection,
+  CollectionOptions,
+  DataTypeCollectionOptions
+} from '../../api/collections.ts'
+import type { Peer } from '../../api/peer.ts'
+import type { PutResult, SiblingInfo, UpdateOptions } from '../../api/requests.ts'
+import { Actors } from '../../crdt/actors.ts'
+import {
+  emptyNode,
+  encodeStore,
+  isSameJson,
+  storeOf,
+  textOfStore,
+  type DotStore
+} from '../../crdt/dot-store.ts'
+import { dryRunEdit } from '../../crdt/edit.ts'
+import { filledOutline, outlineOf } from '../../crdt/outline.ts'
+import { realEnvironment } from '../../support/environment.ts'
+import { siblingOf } from '../../support/unstored-sibling.ts'
+import { dataTypeFormat, isEncrypted, jsonCopy, plain, type Format } from './formats.ts'
+
+type Options = DataTypeCollectionOptions<unknown>
+type Siblings = readonly SiblingInfo[]
+
+/** In place of a longer outline, a client gets a digest of the store. */
+const outlineLengthMax = 5500
+const digestMark = '#'
+const actorsOfPeers = new WeakMap<Peer, Actors>()
+
+export class OutlinedEntry {
+  readonly #id: string
+  readonly #options: Options
+  readonly #format: Format<unknown>
+  readonly #states: Collection<Siblings>
+
+  /** `open` opens the entry's list with other options. */
+  constructor(
+    options: Options,
+    open: (options: CollectionOptions<Siblings>) => Collection<Siblings>,
+    id: string
+  ) {
+    const { of, check } = options
+    const format = dataTypeFormat(options)
+    const codec: Codec<Siblings> = {
+      decode: () => [],
+      encode: siblings => format.merge(siblings) as Uint8Array
+    }
+    this.#id = id
+    this.#options = options
+    this.#format = format
+    this.#states = open({
+      codec: isEncrypted(of) ? { ...of, inner: codec } : codec,
+      merge: (_values, siblings) => siblings,
+      checkMerge: false,
+      check
+    })
+  }
+
+  /** The outline of these stored siblings, all of which can be read. */
+  outline(stored: Siblings): string {
+    return this.#outlineOf(this.#states.decode(this.#id, stored).value ?? [])
+  }
+
+  /**
+   * Gives the outlined state this value. Calls with one `request` name count once. Resolves with the
+   * outline of what the client knows afterwards, which lacks what others have written meanwhile.
+   *
+   * @throws `ERR_CONFLICT` if that state cannot be made again
+   */
+  async put(
+    outline: string,
+    given: unknown,
+    request: string,
+    options: UpdateOptions
+  ): Promise<PutResult & { readonly outline: string }> {
+    const { peer, list } = this.#states
+    const format = this.#format
+    const value = jsonCopy(given)
+    const name = plain(this.#options.of).needsDots ? request : undefined
+    const edited = (base: Siblings, actors: Actors): SiblingInfo =>
+      siblingOf(format.write(base, value, actors.writer([list, this.#id], Date.now(), false, name)))
+    let known: Siblings = []
+    const change = (stored: Siblings = []): Siblings => {
+      if (format.contains(stored, request)) {
+        // What the first attempt's client knew is lost, unless nobody else has written.
+        const read = format.read(stored)
+        known = read.conflicts === undefined && isSameJson(read.value, value) ? stored : []
+        return stored
+      }
+      if (stored.length > 0 && outline === this.#outlineOf(stored))
+        return (known = [edited(stored, sharedActorsOf(peer))])
+      // An actor must not go on from an outdated state, in which it may not be retired yet.
+      known = [edited([this.#baseOf(outline, stored, value)], newActors(peer))]
+      return [...stored, ...known]
+    }
+    const result = (await this.#states.update(this.#id, change, options)) as PutResult
+    return { ...result, outline: this.#outlineOf(known) }
+  }
+
+  /** Throws `ERR_CONFLICT` unless these stored siblings are the outlined state. */
+  mustBeUnchanged(outline: string, stored: Siblings): void {
+    if (outline !== this.outline(stored)) throw outdated('has changed since it was read')
+  }
+
+  /** Without a value it is the bare mark, which fits no state. */
+  #outlineOf(siblings: Siblings): string {
+    const store = this.#format.store?.(siblings)
+    if (store === undefined) return digestMark
+    const text = textOfStore(outlineOf(store))
+    return text.length > outlineLengthMax ? digestOf(store) : text
+  }
+
+  #baseOf(text: string, stored: Siblings, value: unknown): SiblingInfo {
+    if (text.startsWith(digestMark)) throw outdated('has changed, and this context cannot say how')
+    const { of, version = 1 } = this.#options
+    const outline = storeOf(text)
+    const current = this.#format.store?.(stored)
+    if (outline.version !== (current?.version ?? Math.max(version, outline.version)))
+      throw outdated('has another version than when it was read')
+    const sent = plain(of).write(emptyNode, value, dryRunEdit)
+    return siblingOf(encodeStore(filledOutline(outline, current?.root ?? emptyNode, sent)))
+  }
+}
+
+function newActors(peer: Peer): Actors {
+  // The peer may have refused writes, which cannot be seen from here.
+  const device = { peerId: peer.peerId, hasRefused: true }
+  const retiresLate = isFullyReplicated(peer.ring())
+  return new Actors(device, { bytes: realEnvironment.randomBytes }, { retiresLate })
+}
+
+function sharedActorsOf(peer: Peer): Actors {
+  const actors = actorsOfPeers.get(peer) ?? newActors(peer)
+  actorsOfPeers.set(peer, actors)
+  return actors
+}
+
+const digestOf = (store: DotStore): string => digestMark + toBase64Url(sha256(encodeStore(store)))
+
+function outdated(why: string): StoreError {
+  return new StoreError('ERR_CONFLICT', `The entry ${why}. Nothing was written. Read it again.`)
+}

@@ -1,0 +1,206 @@
+/** No edit disappears over HTTP: conflicts are shown and resolved, and a PUT knows what it has read. */
+import { expect, test } from 'vitest'
+import {
+  counter,
+  encrypted,
+  flag,
+  map,
+  record,
+  set,
+  text,
+  type Conflicts,
+  type ValueOf
+} from '../../../../src/entry/nodejs.ts'
+import { editApart } from '../../../setup/conflicts.ts'
+import { serve, type Answer } from './served.ts'
+
+const item = record({
+  title: text(),
+  done: flag(),
+  likes: counter(),
+  tags: set(),
+  notes: map(text())
+})
+type Item = ValueOf<typeof item>
+const keys = [{ id: 'a', key: new Uint8Array(32).fill(1) }]
+const milk: Item = { title: 'Milk', done: false, likes: 3, tags: ['cold'], notes: { ada: 'whole' } }
+const path = '/collections/items/entries/milk'
+const conflictsPath = '/collections/items/conflicts/milk'
+
+const conflictsIn = ({ json }: Answer) => json['conflicts'] as Conflicts<Item> | undefined
+
+async function shop(isSecret = false) {
+  const options = { of: isSecret ? encrypted(item, keys) : item }
+  const served = await serve({ collections: { items: options } })
+  const items = served.peer.collection('items', options)
+  await items.put('milk', milk)
+  return {
+    ...served,
+    items,
+    /** Ben's edit, which the HTTP client has not seen. */
+    edit: (fields: Partial<Item>) =>
+      items.update('milk', value => value && { ...value, ...fields }),
+    put: (fields: Partial<Item>, { context }: Answer) =>
+      served.send('PUT', path, JSON.stringify({ ...milk, ...fields }), context),
+    titles: async () => {
+      const { value, conflicts } = await items.get('milk')
+      return [value?.title, ...(conflicts?.title ?? []).map(each => each.value)]
+    }
+  }
+}
+
+test('a get, a range and a feed have the conflicts, also without the type', async () => {
+  const { send, follow, items, peer } = await shop()
+  await editApart(items, 'milk', { title: 'Soy milk' }, { title: 'Oat milk' })
+  const { conflicts } = await items.get('milk')
+  expect(conflicts?.title).toMatchObject([{ value: 'Soy milk', writer: peer.peerId }])
+  for (const served of [{ send, follow }, await serve({}, peer)]) {
+    expect(conflictsIn(await served.send('GET', path))).toEqual(conflicts)
+    const page = await served.send('GET', '/collections/items/entries')
+    expect(page.json['entries']).toMatchObject([{ value: { title: 'Oat milk' }, conflicts }])
+    const feed = await served.follow('/collections/items/changes')
+    const changes = (await feed.untilCurrent()).flatMap(({ data }) => data['changes'])
+    expect(changes).toMatchObject([{ conflicts }])
+    await feed.cancel()
+  }
+})
+
+test('a loser is as hidden as its field: without a grant, a key, or a place in the type', async () => {
+  const { items, peer } = await shop()
+  await editApart(items, 'milk', { title: 'Soy milk' }, { title: 'Oat milk' })
+  const secrets = peer.collection('secrets', { of: encrypted(item, keys) })
+  await secrets.put('milk', milk)
+  await editApart(secrets, 'milk', { title: 'Soy milk' }, { title: 'Oat milk' })
+  const narrow = await serve({ collections: { items: { of: record({ done: flag() }) } } }, peer)
+  const login = () => ({ user: 'cy', grants: [{ prefix: [], write: true }] })
+  const blind = await serve({ collections: { items: { of: item } }, login }, peer)
+  const answers = [
+    await narrow.send('GET', path),
+    await narrow.send('GET', '/collections/secrets/entries/milk'),
+    await blind.send('GET', path),
+    await blind.send('PATCH', conflictsPath, '{"conflicts":[{}]}')
+  ]
+  expect(answers.map(({ status }) => status)).toEqual([200, 409, 403, 403])
+  for (const { text: body, context } of answers)
+    expect(
+      body + Buffer.from(context['dynamesh-context'] ?? '', 'base64url').toString()
+    ).not.toMatch(/Soy|Oat/)
+})
+
+test.each([false, true])('a client chooses or dismisses (encrypted: %s)', async isSecret => {
+  const { send, items, titles } = await shop(isSecret)
+  await editApart(
+    items,
+    'milk',
+    { title: 'Rice milk' },
+    { title: 'Soy milk' },
+    { title: 'Oat milk' }
+  )
+  const [soy, rice] = conflictsIn(await send('GET', path))?.title ?? []
+  const resolve = (body: object) => send('PATCH', conflictsPath, JSON.stringify(body))
+  for (const body of [{}, { conflicts: [] }, { conflicts: [{}] }, { conflicts: [soy], valeu: 'x' }])
+    expect(await resolve(body)).toMatchObject({ status: 400, code: 'ERR_OPTIONS' })
+  expect(await resolve({ conflicts: [soy], value: 7 })).toMatchObject({ status: 422 })
+
+  expect(await resolve({ conflicts: [soy], value: 'Soy milk' })).toMatchObject({ status: 200 })
+  expect(await titles()).toEqual(['Soy milk', 'Rice milk'])
+  expect(await resolve({ conflicts: [rice] })).toMatchObject({ status: 200 })
+  expect(await titles()).toEqual(['Soy milk'])
+  await items.delete('milk')
+  expect(await resolve({ conflicts: [rice], value: 'Rice milk' })).toMatchObject({ status: 404 })
+})
+
+test.each([false, true])('a tick by PUT undoes no later edit (encrypted: %s)', async isSecret => {
+  const { send, items, edit, put } = await shop(isSecret)
+  const read = await send('GET', path)
+  const byBen = { title: 'Oat milk', likes: 4, tags: ['vegan'], notes: { ben: 'two' } }
+  await edit(byBen)
+  const ticked = await put({ done: true }, read)
+  const after = await items.get('milk')
+  expect([after.value, after.conflicts]).toEqual([{ ...byBen, done: true }, undefined])
+
+  // The next context is of what this client knows, so its form still undoes nothing.
+  await put({ done: false, likes: 5, tags: ['cold', 'fresh'] }, ticked)
+  const later = await items.get('milk')
+  expect(later.value).toEqual({ ...byBen, done: false, likes: 6, tags: ['fresh', 'vegan'] })
+  expect(later.conflicts).toBeUndefined()
+})
+
+test.each(['Soy milk', ''])(
+  'a PUT of the title %j keeps the one that it has not seen',
+  async title => {
+    const { send, edit, put, titles } = await shop()
+    const read = await send('GET', path)
+    await edit({ title: 'Oat milk' })
+    await put({ title }, read)
+    expect((await titles()).toSorted()).toEqual(['Oat milk', title].toSorted())
+  }
+)
+
+test('a PUT ends the conflicts of a field that it changes, and revives no dismissed one', async () => {
+  const { send, items, edit, put, titles } = await shop()
+  await editApart(items, 'milk', { title: 'Soy milk' }, { title: 'Oat milk' })
+  const read = await send('GET', path)
+  const ticked = await put({ title: 'Oat milk', done: true }, read)
+  expect(await titles()).toEqual(['Oat milk', 'Soy milk'])
+  await edit({ likes: 9 })
+  await put({ title: 'Any milk' }, ticked)
+  expect(await titles()).toEqual(['Any milk'])
+
+  await items.delete('milk')
+  await put({ title: 'Oat milk', likes: 4 }, read)
+  expect(await titles()).toEqual(['Oat milk'])
+  expect((await items.get('milk')).value?.likes).toBe(4)
+})
+
+test('a repeated PUT counts once, and those of two readers count twice', async () => {
+  const { send, items, put } = await shop()
+  const [ada, ben] = [await send('GET', path), await send('GET', path)]
+  for (const read of [ada, ada, ben, ben, ada]) await put({ likes: 4 }, read)
+  expect((await items.get('milk')).value?.likes).toBe(5)
+})
+
+test('a form that saves again and again has no conflict with itself, and its context stays short', async () => {
+  const { send, put, titles } = await shop()
+  let last = await send('GET', path)
+  for (let likes = 0; likes < 20; likes++) last = await put({ title: `Milk ${likes}`, likes }, last)
+  expect(await titles()).toEqual(['Milk 19'])
+  expect(last.context['dynamesh-context']?.length).toBeLessThan(1000)
+})
+
+test('a context serves only its entry, and a DELETE only what it has read', async () => {
+  const { send, items, edit, titles } = await shop()
+  const read = await send('GET', path)
+  expect(await send('PUT', `${path}2`, JSON.stringify(milk), read.context)).toMatchObject({
+    status: 400,
+    code: 'ERR_CONTEXT_MALFORMED'
+  })
+  await edit({ title: 'Oat milk' })
+  expect(await send('DELETE', path, undefined, read.context)).toMatchObject({ status: 409 })
+  expect(await titles()).toEqual(['Oat milk'])
+  const { context } = await send('GET', path)
+  expect((await send('DELETE', path, undefined, context)).json['existed']).toBe(true)
+  expect((await send('DELETE', path, undefined, context)).json['existed']).toBe(false)
+  expect((await items.get('milk')).value).toBeUndefined()
+})
+
+test('a long text fits a context, and an entry with too many keys is refused if it has changed', async () => {
+  const { send, edit, put, titles } = await shop()
+  const title = 'Milk '.repeat(20_000)
+  await edit({ title })
+  const long = await send('GET', path)
+  await edit({ title: 'Oat milk' })
+  await put({ title, done: true }, long)
+  expect(await titles()).toEqual(['Oat milk'])
+
+  const notes = Object.fromEntries(Array.from({ length: 200 }, (_, at) => [`n${at}`, 'x']))
+  await edit({ notes })
+  const saved = await put({ notes }, await send('GET', path))
+  expect(saved.status).toBe(200)
+  await edit({ title: 'Soy milk' })
+  expect(await put({ notes, done: true }, saved)).toMatchObject({
+    status: 409,
+    code: 'ERR_CONFLICT'
+  })
+  expect(await titles()).toEqual(['Soy milk'])
+})
