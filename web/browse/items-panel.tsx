@@ -3,7 +3,7 @@ import type { Peer, RangeChange } from 'dynamesh'
 import { useEffect, useState } from 'preact/hooks'
 import { errorWords } from '../model/error-words.ts'
 import { keyOfBytes, type KeyName } from '../model/key-name.ts'
-import { valuesLine } from '../model/readable.ts'
+import { conflictsIn, valuesLine } from '../model/readable.ts'
 import { usePeerView } from '../model/use-peer.ts'
 import { PlainText } from '../view/plain-text.tsx'
 import { NameRow } from './name-row.tsx'
@@ -21,13 +21,14 @@ interface Items {
   readonly range?: RangeChange
   /** The values of each item in one line. */
   readonly lines?: readonly string[]
+  readonly hasConflicts?: readonly boolean[]
   readonly problem?: string
 }
 
 export function ItemsPanel({ list, open, onOpen }: ItemsPanelProps) {
   const { peer } = usePeerView()
   const paging = usePaging<Uint8Array>()
-  const { range, lines, problem } = useItems(peer, list, paging.cursor)
+  const { range, lines, hasConflicts, problem } = useItems(peer, list, paging.cursor)
   return (
     <section class='panel items-panel' aria-label='Items'>
       <div class='panel-head'>
@@ -52,6 +53,7 @@ export function ItemsPanel({ list, open, onOpen }: ItemsPanelProps) {
               onOpen={() => onOpen(name)}
             >
               {siblings.length > 1 && <span class='mark-siblings'>{siblings.length} siblings</span>}
+              {hasConflicts?.[index] === true && <span class='mark-siblings'>conflict</span>}
             </NameRow>
           )
         })}
@@ -69,7 +71,11 @@ function useItems(peer: Peer, list: KeyName, from: Uint8Array | undefined): Item
     const follow = async (): Promise<void> => {
       for await (const range of peer.watchRange(list.input, { from, limit: itemsShownMax, signal }))
         if (!signal.aborted)
-          setItems({ range, lines: range.entries.map(({ values }) => valuesLine(values)) })
+          setItems({
+            range,
+            lines: range.entries.map(({ values }) => valuesLine(values)),
+            hasConflicts: range.entries.map(({ siblings }) => conflictsIn(siblings).length > 0)
+          })
     }
     setItems({})
     follow().catch(

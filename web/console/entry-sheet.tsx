@@ -123,6 +123,7 @@ function Sheet({ list, typed, opened, onClose, onReadAgain }: FormProps) {
               </p>
             ))
           )}
+          {opened !== undefined && <Conflicts conflicts={opened.conflicts} />}
           {opened !== undefined && <Writes writes={opened.writes} />}
         </div>
         {overview.mayEdit && opened?.isInModel !== false && (
@@ -237,6 +238,30 @@ function SheetHead({ list, title, onLeave }: HeadProps) {
         Close
       </button>
     </div>
+  )
+}
+
+function Conflicts({ conflicts }: Pick<Opened, 'conflicts'>) {
+  if (conflicts.length === 0) return null
+  return (
+    <section class='field' aria-label='Conflicts'>
+      <p class='notice notice-alone'>
+        These values have lost to a concurrent edit. A change of their field ends them.
+      </p>
+      {conflicts.map(({ field, text, writer, atMs }, at) => (
+        <div key={at} class='field'>
+          <span class='field-name'>
+            <PlainText text={field || 'value'} />
+          </span>
+          <p class='code-block'>
+            <PlainText text={text} lengthMax={65_536} lines />
+          </p>
+          <p class='fine'>
+            Written {timeText(atMs)} by <PlainText text={writer ?? 'an unknown peer'} />
+          </p>
+        </div>
+      ))}
+    </section>
   )
 }
 

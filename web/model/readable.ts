@@ -2,7 +2,7 @@
  * Stored values as text for people. A collection stores an entry with its history, which nobody
  * wants to read.
  */
-import { readableValues, type ReadableValue, type SiblingInfo } from 'dynamesh'
+import { readableValues, type Conflict, type ReadableValue, type SiblingInfo } from 'dynamesh'
 import { byteCount } from './plain-text.ts'
 
 /**
@@ -14,6 +14,13 @@ export function entryText(siblings: readonly Pick<SiblingInfo, 'value'>[]): stri
     siblings.flatMap(({ value }) => (value === undefined ? [] : [value]))
   )
   return first?.kind === 'entry' ? JSON.stringify(first.value, undefined, 2) : undefined
+}
+
+/** The losing values of a collection's entry. */
+export function conflictsIn(siblings: readonly SiblingInfo[]): readonly Conflict[] {
+  const [first] = readableValues(siblings)
+  const conflicts = first?.kind === 'entry' ? first.conflicts : undefined
+  return Object.values(conflicts ?? {}).flatMap(ofField => ofField ?? [])
 }
 
 /** All values of a key in one line. */

@@ -3,16 +3,16 @@
  * and when, lines that only one of them has are marked, and each can be kept alone. A delete that
  * is concurrent with a value is a version like any other.
  */
-import type { SiblingInfo } from 'dynamesh'
+import type { Conflict, SiblingInfo } from 'dynamesh'
 import { commonLines } from '../model/merge-lines.ts'
-import { entryText } from '../model/readable.ts'
+import { conflictsIn, entryText } from '../model/readable.ts'
 import type { Clocks } from '../model/use-clocks.ts'
 import type { OpenKey } from '../model/use-key.ts'
 import { usePeerView } from '../model/use-peer.ts'
 import type { Clock } from '../model/vector-clock.ts'
 import { ClockLine, MergeSentence, WhyConcurrent } from './clock-line.tsx'
 import { MemberName } from './member-badge.tsx'
-import { ValueText } from './plain-text.tsx'
+import { PlainText, ValueText } from './plain-text.tsx'
 
 /** Siblings shown; a record may hold up to 64 of its own and more from repair. */
 const siblingsShownMax = 16
@@ -43,6 +43,11 @@ export function SiblingCompare({
           <ValueText value={new TextEncoder().encode(merged)} text={merged} />
         </div>
       )}
+      {conflictsIn(siblings)
+        .slice(0, siblingsShownMax)
+        .map((conflict, index) => (
+          <LosingValue key={index} {...conflict} />
+        ))}
       <ul class={`sibling-row count-${Math.min(siblings.length, 3)}`}>
         {siblings.slice(0, siblingsShownMax).map((sibling, index) => (
           <Sibling
@@ -136,6 +141,25 @@ function Sibling({ sibling, clock, open, common, canBeKept, letter }: SiblingPro
         </button>
       )}
     </li>
+  )
+}
+
+function LosingValue({ path, value, writer, wallTimeMs }: Conflict) {
+  const [text, written] = [JSON.stringify(value, undefined, 2), new Date(wallTimeMs)]
+  return (
+    <div class='sibling' role='group' aria-label='Conflict'>
+      <div class='sibling-head'>
+        <span class='mark-siblings'>conflict</span>
+        <PlainText text={path.join('.')} />
+        <span class='sibling-writer'>
+          {writer === undefined ? <span>an unknown peer</span> : <MemberName peerId={writer} />}
+        </span>
+        <time class='sibling-time' dateTime={isoTime(written)}>
+          {timeWords(written)}
+        </time>
+      </div>
+      <ValueText value={new TextEncoder().encode(text)} text={text} />
+    </div>
   )
 }
 

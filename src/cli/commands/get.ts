@@ -17,6 +17,8 @@ import { withAccess } from '../access/open-access.ts'
 import { getOptions, keyArgument } from '../data/requests/request-options.ts'
 import { reason } from '../shell/terminal/named-file.ts'
 import { accessFlags, commonFlags, keyHelp, readFlags } from '../shell/invocation/shared-flags.ts'
+import { conflictLines } from '../shell/report/conflict-lines.ts'
+import { conflictsAmong } from '../shell/report/item-lines.ts'
 import { getJson, siblingTable } from '../shell/report/sibling-list.ts'
 import type { Terminal } from '../shell/terminal/terminal.ts'
 import { writeEntry, writeFrames, writeValue } from '../data/requests/value-output.ts'
@@ -26,7 +28,7 @@ export const getCommand: Command = {
   summary: 'Write the value of a key to standard output.',
   description: [
     'Writes the bytes of the value as they are; on a terminal, characters that could act on it are escaped. A key without a value writes nothing and ends with exit code 1.',
-    "On a terminal, and with --readable, a collection's entry is shown as its JSON value, with its siblings merged. A counter, set or map that holds nothing is left out, because only the app knows the type.",
+    "On a terminal, and with --readable, a collection's entry is shown as its JSON value, with its siblings merged. A counter, set or map that holds nothing is left out, because only the app knows the type. Its conflicts go to standard error, and --json has them too.",
     'A key with several concurrent values (siblings) writes nothing, lists them on standard error, and ends with exit code 2: choose one with --sibling, or take all with --all or --json. `dynamesh put --resolve` then makes one value of them.',
     keyHelp
   ],
@@ -103,6 +105,8 @@ async function output(
   if (chosen !== undefined) return writeSibling(invocation, terminal, result, chosen)
   if (isAll) return writeAll(invocation, terminal, result)
   const isReadable = wantsReadable(invocation, terminal)
+  if (isReadable)
+    for (const line of conflictLines(conflictsAmong(result.siblings))) terminal.note(`(${line})`)
   if (result.values.length > 1 && isReadable && (await writeEntry(terminal, result.values))) {
     terminal.note(
       `(merged from ${result.values.length} concurrent values, as the app would; --all lists them)`

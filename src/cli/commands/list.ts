@@ -5,7 +5,8 @@ import { adviceFor } from '../data/entries/team-names.ts'
 import type { Command } from '../shell/invocation/command.ts'
 import { accessFlags, commonFlags, listHelp, readFlags } from '../shell/invocation/shared-flags.ts'
 import { exitCode } from '../shell/outcome/exit-code.ts'
-import { itemJson, itemLines } from '../shell/report/item-lines.ts'
+import type { ListItem } from '../../platforms/nodejs/control/list-pages.ts'
+import { conflictsAmong, itemJson, itemLines, readableIn } from '../shell/report/item-lines.ts'
 import { getOptions, listArgument, typedKey } from '../data/requests/request-options.ts'
 import { printableJson } from '../../store/support/escape.ts'
 
@@ -13,7 +14,7 @@ export const listCommand: Command = {
   name: 'list',
   summary: 'Print the items of a list or a collection, with their values.',
   description: [
-    "One line for each item, in byte order: its name, and its value. A collection's entry is shown as JSON, with its siblings merged. Other concurrent values get a line each. Characters that could act on a terminal are escaped.",
+    "One line for each item, in byte order: its name, and its value. A collection's entry is shown as JSON, with its siblings merged, and then its conflicts: each losing value of a field, with its writer and time. Other concurrent values get a line each. Characters that could act on a terminal are escaped.",
     'An entry is read without its type. So a counter, set or map that holds nothing is left out, a field has no fallback, and no upgrade runs.',
     listHelp,
     "If a team's id has a colon, write a backslash before it in LIST, as in 'expenses:7mah0\\:r4wn'."
@@ -29,6 +30,10 @@ export const listCommand: Command = {
       help: 'At most so many items. Default: all.'
     },
     reverse: { kind: 'switch', help: 'Begin with the last item.' },
+    conflicts: {
+      kind: 'switch',
+      help: 'Leave out the items that have no conflict, and no concurrent values.'
+    },
     ...readFlags,
     ...accessFlags,
     ...commonFlags
@@ -36,6 +41,7 @@ export const listCommand: Command = {
   examples: [
     ['dynamesh list todos', 'the entries of a collection'],
     ['dynamesh list chat:7 --reverse --limit 20', 'the last twenty items of a list'],
+    ['dynamesh list todos --conflicts', 'the entries that somebody should review'],
     ['dynamesh list todos --json', 'one JSON object per item']
   ],
   run: async (invocation, terminal) => {
@@ -50,12 +56,16 @@ export const listCommand: Command = {
       limit: invocation.number('limit'),
       reverse: invocation.switch('reverse')
     }
+    const isListed = ({ siblings }: ListItem): boolean =>
+      !invocation.switch('conflicts') ||
+      conflictsAmong(siblings) !== undefined ||
+      readableIn(siblings).length > 1
     let isEmpty = true
     let isCached = false
     let isWhole = true
     await withAccess(invocation, terminal, async access => {
       for await (const page of access.range(list, options)) {
-        for (const item of page.items)
+        for (const item of page.items.filter(isListed))
           await terminal.print(
             invocation.switch('json') ? printableJson(itemJson(item)) : itemLines(item)
           )

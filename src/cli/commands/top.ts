@@ -17,7 +17,7 @@ export const topCommand: Command = {
   summary:
     'Show the hottest, largest and most conflicting keys, the heaviest clients, and the largest teams.',
   description: [
-    'Asks every server. Rates are estimates over the last one to two minutes. A conflict is a write that left siblings. The requests for a list and for its items are added up as ["list",""].',
+    'Asks every server. Rates are estimates over the last one to two minutes. A conflict is a write that left siblings; `dynamesh list --conflicts` finds those of fields. The requests for a list and for its items are added up as ["list",""].',
     "Each server counts a limited number of keys a minute, so a rate can be too low by a thousandth of that server's requests.",
     'Clients with a ticket are listed if there are any. REFUSED counts their requests past the limits of the ticket.',
     'Teams are listed if the model of the app has the option space. Their sizes are those that count against their quotas.',

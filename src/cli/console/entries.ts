@@ -23,7 +23,7 @@ export async function openEntry(store: Store, key: Uint8Array): Promise<Opened> 
   const { siblings, context, values: stored } = await currentOf(store, key)
   if (stored.length === 0) throw goneError()
   const format = formatOf(store, key)
-  const { values, isTyped, remark } = shown(format, siblings)
+  const { values, isTyped, remark, conflicts } = shown(format, siblings)
   return {
     ...named(key),
     typed: isTyped ? { shape: shapeOf(format?.type), value: values[0] } : undefined,
@@ -31,6 +31,12 @@ export async function openEntry(store: Store, key: Uint8Array): Promise<Opened> 
       typeof value === 'string' ? value : JSON.stringify(value, null, 2)
     ),
     remark,
+    conflicts: conflicts.map(({ path, value, writer, wallTimeMs }) => ({
+      field: path.join('.'),
+      text: JSON.stringify(value),
+      writer,
+      atMs: wallTimeMs
+    })),
     isInModel: format !== undefined,
     context: toBase64Url(context),
     writes: siblings.flatMap(({ value, wallTimeMs, expiresAt }) =>

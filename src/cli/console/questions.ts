@@ -75,6 +75,13 @@ export interface Opened extends Named {
   /** The values as text. */
   readonly texts: readonly string[]
   readonly remark: string | undefined
+  /** The values that have lost to a concurrent edit of their field. `text` is JSON. */
+  readonly conflicts: readonly {
+    readonly field: string
+    readonly text: string
+    readonly writer: string | undefined
+    readonly atMs: number
+  }[]
   readonly isInModel: boolean
   readonly context: string
   readonly writes: readonly {

@@ -5,6 +5,7 @@
 import { authorOf } from '../../app/model/ids.ts'
 import { concatBytes, toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
 import { itemKey } from '../../dynamo/core/ring/two-part-key.ts'
+import { counted } from '../../dynamo/core/text/counted.ts'
 import { kindOf, utf8 } from '../../store/support/text.ts'
 import { currentKeys, type Current } from '../data/entries/current-items.ts'
 import { someKeyOf } from '../data/entries/selection.ts'
@@ -36,8 +37,9 @@ export async function tableOf(store: Store, query: Fields, signal: AbortSignal):
   const format = list === undefined ? undefined : formatOf(store, someKeyOf(list))
   const shape = format && shapeOf(format.type)
   const decoded = items.map(({ key, siblings }) => {
-    const { values, remark } = shown(formatOf(store, key), siblings)
-    return { name: named(key), value: values[0], remark }
+    const { values, remark, conflicts } = shown(formatOf(store, key), siblings)
+    const ofConflicts = conflicts.length > 0 ? counted(conflicts.length, 'conflict') : undefined
+    return { name: named(key), value: values[0], remark: remark ?? ofConflicts }
   })
   const values = decoded.map(({ value }) => value)
   const columns = list === undefined ? [] : fieldNamesOf(shape, values).slice(0, columnsMax)

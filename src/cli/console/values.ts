@@ -3,11 +3,13 @@
  * otherwise untyped.
  */
 import { counted } from '../../dynamo/core/text/counted.ts'
+import type { Conflict } from '../../store/api/conflicts.ts'
+import { allConflicts } from '../../store/support/losing-values.ts'
 import type { ReadableValue } from '../../store/peer/operations/readable-values.ts'
 import { faultsIn } from '../../app/runtime/json-faults.ts'
 import { isSameData } from '../../store/support/same-data.ts'
 import type { EntryFormat, Siblings } from '../data/entries/entry-format.ts'
-import { readableIn } from '../shell/report/item-lines.ts'
+import { conflictsAmong, readableIn } from '../shell/report/item-lines.ts'
 import type { Cell } from './questions.ts'
 
 export interface Shown {
@@ -16,12 +18,13 @@ export interface Shown {
   /** True if the only value is the whole entry as its app reads it, so that it can be edited. */
   readonly isTyped: boolean
   readonly remark: string | undefined
+  readonly conflicts: readonly Conflict[]
 }
 
 const cellLengthMax = 200
 
 export function shown(format: EntryFormat | undefined, siblings: Siblings): Shown {
-  const { value, error, newerVersion } = format?.read(siblings) ?? {}
+  const { value, error, newerVersion, conflicts } = format?.read(siblings) ?? {}
   let remark: string | undefined
   if (error) remark = `The model cannot read this. ${error.message}`
   else if (newerVersion !== undefined)
@@ -29,13 +32,14 @@ export function shown(format: EntryFormat | undefined, siblings: Siblings): Show
   if (value === undefined || error !== undefined) return untyped(siblings, remark)
   if (format?.type === undefined && !survivesJson(value, siblings))
     return untyped(siblings, 'JSON cannot hold this value as it is, so it is only shown.')
-  return { values: [value], isTyped: true, remark }
+  return { values: [value], isTyped: true, remark, conflicts: allConflicts(conflicts) }
 }
 
 function untyped(siblings: Siblings, remark: string | undefined): Shown {
   const values = readableIn(siblings).map(plainOf)
   const concurrent = values.length > 1 ? `${values.length} concurrent values` : undefined
-  return { values, isTyped: false, remark: remark ?? concurrent }
+  const conflicts = allConflicts(conflictsAmong(siblings))
+  return { values, isTyped: false, remark: remark ?? concurrent, conflicts }
 }
 
 function plainOf({ kind, value }: ReadableValue): unknown {

@@ -12,6 +12,7 @@ export const ownColumns = {
   list: '_list',
   id: '_id',
   value: '_value',
+  conflicts: '_conflicts',
   expiresAt: '_expiresAt'
 } as const
 

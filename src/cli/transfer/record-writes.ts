@@ -32,7 +32,9 @@ export function writesOf(
   const { value, error } = format.read(siblings)
   if (error !== undefined)
     throw bad('the model cannot read what is stored there; fix that with `dynamesh put --resolve`')
-  const bytes = format.edit(siblings, format.completed(record.entry, value))
+  const edited = format.edit(siblings, format.completed(record.entry, value))
+  const bytes =
+    format.withConflicts(edited ? [siblingOf(edited)] : siblings, record.losers ?? []) ?? edited
   return asWrites(bytes === undefined ? [] : [bytes])
 }
 

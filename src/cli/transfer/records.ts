@@ -4,6 +4,8 @@
  *
  *     {"list":"tasks","id":"milk","value":{"title":"Milk","done":false}}
  *
+ * An entry with losing values also has `conflicts`, as a read gives them.
+ *
  * An import also takes a *plain row*, whose fields stand beside its id. It must tell such a row from
  * the *wrapped* form above.
  *
@@ -13,6 +15,8 @@
 import { decodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
 import { keptExpiryMs } from '../../dynamo/core/versions/overdue.ts'
+import type { Conflicts } from '../../store/api/conflicts.ts'
+import type { Loser } from '../../store/crdt/added-conflicts.ts'
 import { json } from '../../store/peer/collections/json-codec.ts'
 import { readableValues } from '../../store/peer/operations/readable-values.ts'
 import { keyText } from '../../store/support/escape.ts'
@@ -26,6 +30,7 @@ import {
 } from '../data/entries/entry-format.ts'
 import { typedKey } from '../data/requests/request-options.ts'
 import { bad } from './faults.ts'
+import { losersIn } from './imported-conflicts.ts'
 import type { Field } from './values/field.ts'
 
 export interface ExportedRecord {
@@ -34,12 +39,16 @@ export interface ExportedRecord {
   readonly expiresAt?: string
   readonly kind?: 'json' | 'text' | 'bytes'
   readonly value: unknown
+  readonly conflicts?: Conflicts | undefined
 }
 
 export type ImportedRecord = {
   readonly key: Uint8Array
   readonly expiresAt: number | undefined
-} & ({ readonly entry: unknown } | { readonly values: readonly Uint8Array[] })
+} & (
+  | { readonly entry: unknown; readonly losers?: readonly Loser[] | undefined }
+  | { readonly values: readonly Uint8Array[] }
+)
 
 export interface RecordRules {
   /** The list for a record that names none. */
@@ -57,7 +66,7 @@ export interface RecordRules {
 const latestMs = Date.UTC(9999, 11, 31, 23, 59, 59, 999)
 
 const kinds: readonly unknown[] = ['json', 'text', 'bytes']
-const wrapperFields = new Set(['list', 'key', 'kind', 'value', 'expiresAt'])
+const wrapperFields = new Set(['list', 'key', 'kind', 'value', 'conflicts', 'expiresAt'])
 
 export function exportedRecord(
   key: Uint8Array,
@@ -75,11 +84,11 @@ export function exportedRecord(
 
 /** What the model cannot read, or JSON cannot hold, goes out as it is stored. */
 function typedValue(siblings: Siblings, format: EntryFormat): ExportedRecord {
-  const { value, error, newerVersion } = format.read(siblings)
+  const { value, error, newerVersion, conflicts } = format.read(siblings)
   const isWhole = error === undefined && newerVersion === undefined
   const canBeImported =
     isWhole && (isJson(value) || (format.type !== undefined && format.takes(value)))
-  return canBeImported ? { value } : asBytes(valuesOf(siblings))
+  return canBeImported ? { value, conflicts } : asBytes(valuesOf(siblings))
 }
 
 function isJson(value: unknown): boolean {
@@ -97,11 +106,12 @@ function isJson(value: unknown): boolean {
  */
 function untypedValue(key: Uint8Array, siblings: Siblings): ExportedRecord {
   const values = valuesOf(siblings)
-  const [only, other] = readableValues(values)
+  const [only, other] = readableValues(siblings)
   const isSingle = other === undefined
   // No collection has an id that is no text, so an import could not make that entry again.
   const hasOddId = partsOf(key) !== undefined && entryNameOf(key) === undefined
-  if (isSingle && only?.kind === 'entry') return hasOddId ? asBytes(values) : { value: only.value }
+  if (isSingle && only?.kind === 'entry')
+    return hasOddId ? asBytes(values) : { value: only.value, conflicts: only.conflicts }
   const text = isSingle && values[0] ? decodeUtf8(values[0]) : undefined
   if (text === undefined || text.includes('\0')) return asBytes(values)
   // JSON with other spacing goes out as text, so that it comes back byte for byte.
@@ -138,7 +148,9 @@ export function wrappedRecord(input: unknown, rules: RecordRules): ImportedRecor
         ? keyBytes(typedKey(key, 'The field key'))
         : keyOf(list, fields.get(rules.idField), rules.idField),
     expiresAt: timeOf(fields.get('expiresAt') ?? undefined),
-    ...(kind === undefined ? { entry: value } : { values: bytesOf(kind, value) })
+    ...(kind === undefined
+      ? { entry: value, losers: losersIn(fields.get('conflicts')) }
+      : { values: bytesOf(kind, value) })
   }
 }
 
@@ -151,6 +163,8 @@ function isWrapped(fields: ReadonlyMap<string, unknown>, rules: RecordRules): bo
   if (!fields.has('value')) return false
   if (otherFieldOf(fields, idField) !== undefined) return false
   if (list === undefined || fields.has('list')) return true
+  // A row may have a column of this name.
+  if (fields.has('conflicts') && kindOf(fields.get('conflicts')) !== 'an object') return false
   return !hasField(fieldOf(list), 'value') && isWrappedWithoutList(fields, rules)
 }
 

@@ -15,6 +15,7 @@ import { entryNameOf } from '../data/entries/entry-format.ts'
 import type { ImportChoices } from './choices.ts'
 import { Columns, ownColumns } from './columns.ts'
 import { bad, listed } from './faults.ts'
+import { losersIn } from './imported-conflicts.ts'
 import {
   keyOf,
   timeOf,
@@ -61,12 +62,12 @@ export class RowReader {
     const record = wrapped ?? this.#plainRow(value as object, text, number)
     // A record without an entry has nothing to convert.
     if (!('entry' in record)) return record
-    const { key, expiresAt, entry: input } = record
+    const { key, entry: input } = record
     // A plain row comes from another program, so its types may differ from the model's.
     const isForeign = wrapped === undefined && this.#rules.isDefined
     if (hasLongNumbers || isForeign) {
       const entry = this.#converted(key, input, isForeign)
-      return { key, expiresAt, entry: hasLongNumbers ? withoutLongNumbers(entry, rounds) : entry }
+      return { ...record, entry: hasLongNumbers ? withoutLongNumbers(entry, rounds) : entry }
     }
     return this.#convertedIfNeeded(record)
   }
@@ -104,6 +105,7 @@ export class RowReader {
     const key = keyOf(list, idText, id)
     const field = this.#rules.fieldOf(list ?? '')
     const expiresAt = timeOf(takeCell(ownColumns.expiresAt))
+    const losers = losersIn(takeCell(ownColumns.conflicts))
     if (field.type === undefined && this.#rules.formatOf(key) === undefined) throw unknownList(key)
     // In doubt, a column called `id` or `_id` is only the key, and any other is a field too.
     const isNamedId = /^_?id$/i.test(id ?? '')
@@ -114,8 +116,8 @@ export class RowReader {
     const hasNoFields = isSingleValueType(field) && !isPlainObject(field.fallback)
     const wholeEntryCell = takeCell(ownColumns.value)
     if (wholeEntryCell === undefined && !hasNoFields)
-      return { key, expiresAt, entry: this.#entryOf(cells, field, read) }
-    return { key, expiresAt, entry: this.#singleValueOf(cells, wholeEntryCell, field) }
+      return { key, expiresAt, losers, entry: this.#entryOf(cells, field, read) }
+    return { key, expiresAt, losers, entry: this.#singleValueOf(cells, wholeEntryCell, field) }
   }
 
   /** Reads an entry that is one value, from the column `_value` or the row's only other column. */

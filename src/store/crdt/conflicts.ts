@@ -194,7 +194,11 @@ export function endingsOf(
 }
 
 /** The register at a path of the app's names, if the entry has a value there. */
-function registerAt(root: DataType<unknown>, rootNode: DotNode, path: Path): Register | undefined {
+export function registerAt(
+  root: DataType<unknown>,
+  rootNode: DotNode,
+  path: Path
+): Register | undefined {
   let type: DataType<unknown> | undefined = root
   let node = rootNode
   const nodeNames: string[] = []

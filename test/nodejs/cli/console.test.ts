@@ -14,6 +14,7 @@ import { defineModel, historyOf } from '../../../src/entry/teams.ts'
 import { ringTools } from '../../../src/platforms/nodejs/control/ring-tools.ts'
 import { controlServer } from '../../../src/platforms/nodejs/control/server.ts'
 import * as exports from '../../setup/app/console-model.ts'
+import { editApart } from '../../setup/conflicts.ts'
 import { startPeer, temporaryFolder } from '../../setup/peers.ts'
 import { until } from '../../setup/until.ts'
 
@@ -182,4 +183,16 @@ test('a history says that the console has made a change', async () => {
   })
   const line = await until(async () => (await historyOf(expenses, 'paint').lines())[0])
   expect(line).toMatchObject({ via: 'console', before: { euros: 800 }, after: { euros: 80 } })
+})
+
+test('a row marks an entry with a conflict, and its sheet has the value, the writer and the time', async () => {
+  const { peer, expenses, ask, open } = await openConsole()
+  await editApart(expenses, 'paint', { euros: 8 }, { euros: 88 })
+  const atMs = (await expenses.get('paint')).conflicts?.euros?.[0]?.wallTimeMs
+  const { rows } = await ask('table', { list, isReversed: false, showsInternal: false })
+  expect(rows).toMatchObject([{ id: 'paint', remark: '1 conflict' }])
+  const { key, conflicts, typed } = await open('paint')
+  expect(conflicts).toEqual([{ field: 'euros', text: '8', writer: peer.peerId, atMs }])
+  await ask('edit', { key, before: typed?.value, after: { ...paint, euros: 8 } })
+  expect((await open('paint')).conflicts).toEqual([])
 })

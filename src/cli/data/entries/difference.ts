@@ -11,10 +11,10 @@ export function differenceText(before: unknown, after: unknown): string {
     return `${shortJson(before)} -> ${shortJson(after)}`
   const one = fieldsOf(before)
   const other = fieldsOf(after)
-  return [...new Set([...one.keys(), ...other.keys()])]
+  const changes = [...new Set([...one.keys(), ...other.keys()])]
     .filter(name => jsonOf(one.get(name)) !== jsonOf(other.get(name)))
     .map(name => `${printable(name)}: ${shortJson(one.get(name))} -> ${shortJson(other.get(name))}`)
-    .join(', ')
+  return changes.join(', ') || '(the same value, with other conflicts or in another form)'
 }
 
 /** `JSON.stringify`, which also takes the `BigInt` that a codec may give for a large number. */

@@ -13,10 +13,12 @@ import type {
   CollectionOptions,
   DataTypeCollectionOptions
 } from '../../../store/api/collections.ts'
+import type { Conflict } from '../../../store/api/conflicts.ts'
 import type { DataType } from '../../../store/api/data-types.ts'
 import type { SiblingInfo } from '../../../store/api/requests.ts'
 import { Actors } from '../../../store/crdt/actors.ts'
-import { emptyNode, isSameJson } from '../../../store/crdt/dot-store.ts'
+import { withLosers, type Loser } from '../../../store/crdt/added-conflicts.ts'
+import { emptyNode, encodeStore, isSameJson, type DotStore } from '../../../store/crdt/dot-store.ts'
 import {
   codecFormat,
   dataTypeFormat,
@@ -26,6 +28,8 @@ import {
   type Format
 } from '../../../store/peer/collections/formats.ts'
 import { mustFit } from '../../../store/support/key-input.ts'
+import { allConflicts } from '../../../store/support/losing-values.ts'
+import { valueAt } from '../../../store/support/value-path.ts'
 import { isSameData } from '../../../store/support/same-data.ts'
 import { kindOf } from '../../../store/support/text.ts'
 import { siblingOf } from '../../../store/support/unstored-sibling.ts'
@@ -53,6 +57,9 @@ export class EntryFormat {
   readonly type: DataType<unknown> | undefined
   readonly #name: EntryName
   readonly #format: Format<unknown>
+  /** Encrypts a format, if the collection is encrypted. */
+  readonly #wrapped: (format: Format<unknown>) => Format<unknown>
+  readonly #plainFormat: Format<unknown>
   readonly #check: CollectionOptions<unknown>['check']
 
   /** Encryption binds an entry to its name, and to the first name of its cluster. */
@@ -66,9 +73,10 @@ export class EntryFormat {
     this.type = options.of && plain(options.of)
     this.#name = name
     this.#check = options.check
-    this.#format = isEncrypted(coding)
-      ? coding.wrap(inner, { peer: { cluster }, link: { random, options: { firstCluster } } }, name)
-      : inner
+    const sealer = { peer: { cluster }, link: { random, options: { firstCluster } } }
+    this.#wrapped = format => (isEncrypted(coding) ? coding.wrap(format, sealer, name) : format)
+    this.#plainFormat = inner
+    this.#format = this.#wrapped(inner)
   }
 
   read(siblings: Siblings): Decoded<unknown> {
@@ -115,6 +123,45 @@ export class EntryFormat {
     return isUnchanged ? undefined : bytes
   }
 
+  /**
+   * The bytes that replace `siblings`, and have these losing values too, or `undefined` if the entry
+   * shows or lists them all. Throws if one fits no field.
+   */
+  withConflicts(siblings: Siblings, losers: readonly Loser[]): Uint8Array | undefined {
+    const missingIn = (state: Siblings): readonly Loser[] => {
+      const { value: entry, conflicts } = this.read(state)
+      const listed = allConflicts(conflicts)
+      return losers.filter(
+        ({ path, value }) =>
+          !isSameJson(valueAt(entry, path), value) &&
+          !listed.some(each => isSameJson(each.path, path) && isSameJson(each.value, value))
+      )
+    }
+    const { type } = this
+    const missing = losers.length === 0 ? [] : missingIn(siblings)
+    if (missing.length === 0) return undefined
+    if (type === undefined) throw fitsNoField(missing)
+    const write: Format<unknown>['write'] = (decrypted, _value, writer) => {
+      const store = this.#plainFormat.store?.(decrypted) as DotStore
+      return encodeStore(withLosers(type, store, missing, writer, random))
+    }
+    const writer = new Actors(device, random).writer(this.#name, Date.now(), false)
+    const bytes = this.#wrapped({ ...this.#plainFormat, write }).write(siblings, undefined, writer)
+    mustFit(bytes.length)
+    const unfit = missingIn([siblingOf(bytes)])
+    if (unfit.length > 0) throw fitsNoField(unfit)
+    return bytes
+  }
+
+  /** The bytes that replace `siblings`, and lack these conflicts. */
+  withoutConflicts(siblings: Siblings, conflicts: readonly Conflict[]): Uint8Array {
+    const writer = new Actors(device, random).writer(this.#name, Date.now(), false)
+    return this.#format.write(siblings, this.read(siblings).value, {
+      ...writer,
+      resolution: { conflicts }
+    })
+  }
+
   /** True if a new entry could have this value. */
   takes(value: unknown): boolean {
     try {
@@ -128,6 +175,14 @@ export class EntryFormat {
   #isSame(one: unknown, other: unknown): boolean {
     return this.type === undefined ? isSameData(one, other) : isSameJson(one, other)
   }
+}
+
+function fitsNoField([first]: readonly Loser[]): StoreError {
+  const field = JSON.stringify(first?.path.join('.').slice(0, 200))
+  return new StoreError(
+    'ERR_VALUE_TYPE',
+    `Its conflict in ${field} fits no field that keeps conflicts. Correct it, or take it out.`
+  )
 }
 
 /** `JSON.parse` reads any depth, but `JSON.stringify` overflows the stack at a few thousand. */

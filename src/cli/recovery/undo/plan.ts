@@ -15,7 +15,11 @@ import { partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
 import { keptExpiryMs } from '../../../dynamo/core/versions/overdue.ts'
 import type { KeyWrite } from '../../../platforms/nodejs/control/many-keys.ts'
 import type { GetOptions } from '../../../store/api/requests.ts'
+import type { Conflict } from '../../../store/api/conflicts.ts'
+import { allConflicts } from '../../../store/support/losing-values.ts'
+import { siblingOf } from '../../../store/support/unstored-sibling.ts'
 import { isKeyOfRights } from '../../../app/keys/rights-keys.ts'
+import { isSameJson } from '../../../store/crdt/dot-store.ts'
 import { utf8 } from '../../../store/support/text.ts'
 import type { Access } from '../../access/access.ts'
 import { currentItems, currentKeys, type Current } from '../../data/entries/current-items.ts'
@@ -191,15 +195,17 @@ async function changeOf(planning: Planning, now: Current): Promise<Change | unde
   }
   const saved = planning.formats.shown(key, backedUp, format)
   // A file may come back under another path. `moves` maps the old paths to the new ones.
-  const moves = await planning.files.movesIn(saved)
+  const conflicts = allConflicts(format?.read(backedUp).conflicts)
+  const moves = await planning.files.movesIn([saved, ...conflicts.map(({ value }) => value)])
   if (moves.size === 0 && areSame(wanted, present)) return undefined
-  const after =
-    moves.size === 0 ? saved : (JSON.parse(withMovedPaths(JSON.stringify(saved), moves)) as unknown)
+  const moved = (value: unknown): unknown =>
+    moves.size === 0 ? value : JSON.parse(withMovedPaths(JSON.stringify(value), moves))
+  const after = moved(saved)
   // A CRDT is edited back, and so is a typed entry whose files have moved. Any other key gets the
   // backup's bytes.
   const needsEdit = format !== undefined && (format.type !== undefined || moves.size > 0)
   const values = needsEdit
-    ? editedBack(format, backedUp, now.siblings, after)
+    ? editedBack(format, backedUp, now.siblings, { value: after, conflicts, moved })
     : plainValues(backedUp, moves)
   if (values.length === 0 || areSame(values, present)) return undefined
   const expiresAt = keptExpiryMs(backedUp) || undefined
@@ -225,6 +231,14 @@ function formatOf(
   return inferred && new EntryFormat(inferred, formats.clusterNames, name)
 }
 
+/** What an entry had in the backup. */
+interface Wanted {
+  readonly value: unknown
+  readonly conflicts: readonly Conflict[]
+  /** Gives the files of a value the paths under which they come back. */
+  readonly moved: (value: unknown) => unknown
+}
+
 /**
  * Returns the bytes that bring an entry back to `value`. Say that Ben is offline with the wrong
  * amount, and ticks the entry off. When his write arrives, the backup's bytes would lose to that
@@ -236,7 +250,7 @@ function editedBack(
   format: EntryFormat,
   backedUp: Siblings,
   now: Siblings,
-  value: unknown
+  { value, conflicts, moved }: Wanted
 ): readonly Uint8Array[] {
   const readable = now.filter(
     sibling => sibling.value !== undefined && format.read([sibling]).error === undefined
@@ -246,7 +260,14 @@ function editedBack(
   try {
     // An edit that changes nothing gives no bytes. The base is then written as it is, unless the
     // key has just those siblings already.
-    const bytes = format.edit(base, value) ?? (areAllReadable ? undefined : format.merge(base))
+    let bytes = format.edit(base, value) ?? (areAllReadable ? undefined : format.merge(base))
+    const state = (): Siblings => (bytes === undefined ? base : [siblingOf(bytes)])
+    const dangling = allConflicts(format.read(state()).conflicts).filter(
+      each => !isSameJson(moved(each.value), each.value)
+    )
+    if (dangling.length > 0) bytes = format.withoutConflicts(state(), dangling)
+    const losers = [...conflicts, ...dangling].map(each => ({ ...each, value: moved(each.value) }))
+    bytes = format.withConflicts(state(), losers) ?? bytes
     return bytes === undefined ? [] : [bytes]
   } catch {
     // The edit would be too large, the siblings cannot be read together, or the app's codec throws.

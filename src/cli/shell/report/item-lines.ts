@@ -2,6 +2,7 @@
 import { decodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
 import { toBase64Url, toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { counted } from '../../../dynamo/core/text/counted.ts'
+import type { Conflicts } from '../../../store/api/conflicts.ts'
 import type { SiblingInfo } from '../../../store/api/requests.ts'
 import {
   readableValues,
@@ -9,9 +10,11 @@ import {
 } from '../../../store/peer/operations/readable-values.ts'
 import type { ListItem } from '../../../platforms/nodejs/control/list-pages.ts'
 import { keyText, printable } from '../../../store/support/escape.ts'
+import { conflictLines } from './conflict-lines.ts'
 
 /**
  * One line for each value, each beginning with `mark`. Stored text cannot begin a line of its own.
+ * An entry's conflicts follow in its line.
  */
 export function itemLines({ item, siblings }: ListItem, mark = ''): string {
   const values = readableIn(siblings)
@@ -38,12 +41,19 @@ export function itemJson({ item, siblings, context }: ListItem): object {
 }
 
 export function readableIn(siblings: readonly SiblingInfo[]): readonly ReadableValue[] {
-  return readableValues(siblings.flatMap(({ value }) => (value === undefined ? [] : [value])))
+  return readableValues(siblings)
+}
+
+/** The conflicts of a collection's entry, as far as they can be read without its type. */
+export function conflictsAmong(siblings: readonly SiblingInfo[]): Conflicts | undefined {
+  const [first] = readableValues(siblings)
+  return first?.kind === 'entry' ? first.conflicts : undefined
 }
 
 function valueText(readable: ReadableValue): string {
   if (readable.kind === 'text') return readable.value
   if (readable.kind === 'encrypted') return `(encrypted with the key ${readable.keyId})`
   if (readable.kind === 'bytes') return `(${counted(readable.value.length, 'byte')}, not text)`
-  return JSON.stringify(readable.value)
+  const notes = conflictLines(readable.conflicts).map(line => `  (${line})`)
+  return JSON.stringify(readable.value) + notes.join('')
 }

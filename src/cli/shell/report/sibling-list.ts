@@ -4,10 +4,11 @@
  */
 import { toBase64Url } from '../../../dynamo/core/bytes/bytes.ts'
 import type { GetResult, SiblingInfo } from '../../../store/api/requests.ts'
-import { readableIn } from './item-lines.ts'
+import { conflictsAmong, readableIn } from './item-lines.ts'
 import { keyText, printable } from '../../../store/support/escape.ts'
 import { table } from '../terminal/table.ts'
 import { shortPeer } from './short-peer.ts'
+import { wallTime } from './wall-time.ts'
 
 /** Characters of a value shown in a list. */
 const previewLength = 24
@@ -43,6 +44,7 @@ export function getJson(key: Uint8Array, result: GetResult): object {
       index: index + 1,
       ...siblingJson(sibling)
     })),
+    conflicts: conflictsAmong(result.siblings),
     context: toBase64Url(result.context),
     from: result.from,
     r: result.r,
@@ -60,12 +62,6 @@ function siblingJson({ value, text, writer, writerReplica, dot, ...rest }: Sibli
           ...(text === undefined ? { base64: Buffer.from(value).toString('base64') } : { text })
         }
   return { ...content, writer: writer ?? null, writerReplica, writtenAt: wallTime(rest), dot }
-}
-
-function wallTime({ wallTimeMs }: Pick<SiblingInfo, 'wallTimeMs'>): string {
-  // A `Date` holds up to 8.64e15 ms, and `toISOString` throws beyond that.
-  const isDate = Number.isFinite(wallTimeMs) && Math.abs(wallTimeMs) < 8.64e15
-  return isDate ? new Date(wallTimeMs).toISOString().replace(/\.\d+Z$/, 'Z') : 'unknown'
 }
 
 function asEntry(sibling: SiblingInfo): SiblingInfo {

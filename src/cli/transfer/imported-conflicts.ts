@@ -1,0 +1,33 @@
+/** Reads the `conflicts` of an exported record, which an import gives to its entry again. */
+import type { Loser } from '../../store/crdt/added-conflicts.ts'
+import { kindOf } from '../../store/support/text.ts'
+import { bad } from './faults.ts'
+
+/** `input` is JSON text in a cell of CSV. Throws what is wrong. */
+export function losersIn(input: unknown): readonly Loser[] | undefined {
+  if (input === undefined || input === null) return undefined
+  const conflicts = typeof input === 'string' ? parsed(input) : input
+  const all =
+    kindOf(conflicts) === 'an object' ? Object.values(conflicts as object).flat() : [input]
+  if (all.every(isLoser)) return all
+  throw bad('its conflicts must be as an export has written them')
+}
+
+function parsed(text: string): unknown {
+  try {
+    return JSON.parse(text)
+  } catch {
+    return undefined
+  }
+}
+
+function isLoser(given: unknown): given is Loser {
+  const { path, value, writer, wallTimeMs } = Object(given) as Record<keyof Loser, unknown>
+  return (
+    Array.isArray(path) &&
+    path.every(name => typeof name === 'string') &&
+    value !== undefined &&
+    (writer === undefined || (typeof writer === 'string' && /^\S{1,128}$/.test(writer))) &&
+    Number.isSafeInteger(wallTimeMs)
+  )
+}

@@ -1,0 +1,56 @@
+/**
+ * Gives an entry losing values that it has had elsewhere, as in an export or a backup. Each gets a
+ * run of its own (`stamps.ts`), so it is concurrent with all that the entry has.
+ */
+import type { Random } from '../../dynamo/ports/random.ts'
+import type { Conflict } from '../api/conflicts.ts'
+import type { DataType, Dotted } from '../api/data-types.ts'
+import type { EditWriter } from './actors.ts'
+import { registerAt, type Ending } from './conflicts.ts'
+import { childOf, latest, REGISTER_NODE, TIME, type DotStore } from './dot-store.ts'
+import { edited } from './edit.ts'
+import { Runs } from './stamps.ts'
+import { tagOfPeer, withWriters } from './writers.ts'
+
+export type Loser = Omit<Conflict, 'shown'>
+
+/** A loser claims to have replaced this. Without a past, an empty one would count as never set. */
+const firstValue: Dotted = ['', 0, 1, '0']
+
+/** The store with these losers. It leaves out those whose path leads to no register. */
+export function withLosers(
+  type: DataType<unknown>,
+  store: DotStore,
+  losers: readonly Loser[],
+  writer: EditWriter,
+  random: Random
+): DotStore {
+  const value = type.read(store.root)
+  const stamped = ({ value, writer: peerId = '', wallTimeMs }: Loser): Dotted =>
+    new Runs(random).stamp(tagOfPeer(peerId), 0, store.version, {
+      json: JSON.stringify(value),
+      timeMs: Math.max(Math.min(wallTimeMs, writer.wallMs - 1), 2),
+      replaced: [firstValue]
+    })
+  const paths = new Map(losers.map(({ path }) => [JSON.stringify(path), path]))
+  const endings = [...paths].flatMap(([name, path]): Ending[] => {
+    const register = registerAt(type, store.root, path)
+    if (register === undefined) return []
+    const { values } = childOf(register.node, REGISTER_NODE)
+    const winner = latest(values) as Dotted
+    const added = losers.filter(each => JSON.stringify(each.path) === name).map(stamped)
+    const valuesAfter: Ending['valuesAfter'] = ({ stamp, wallMs }) => {
+      if (added.every(each => each[TIME] < winner[TIME])) return [...values, ...added]
+      // The shown value is older than a loser, so it is written again in order to stay shown.
+      const json = JSON.stringify(register.type.read(register.node))
+      const renewed = stamp?.({ json, timeMs: wallMs, replaced: [winner] })
+      return renewed ? [...values.filter(each => each !== winner), ...added, renewed] : values
+    }
+    return [{ nodeNames: register.nodeNames, valuesAfter }]
+  })
+  const after = edited(type, store, store.version, value, { ...writer, endings })
+  return withWriters(
+    after,
+    losers.map(loser => loser.writer)
+  )
+}

@@ -1,0 +1,123 @@
+/** The commands show an entry's conflicts, and carry them through an export, an import and an undo. */
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import type { FileReference } from '../../../../src/entry/nodejs-files.ts'
+import { resolveConflicts, type Collection } from '../../../../src/entry/nodejs.ts'
+import { allConflicts } from '../../../../src/store/support/losing-values.ts'
+import { editApart } from '../../../setup/conflicts.ts'
+import { delivered } from '../../app/server/app.ts'
+import { book, bookWithDevice, withModel } from './book.ts'
+import { expensesOf, paint, secretsOf } from './model.ts'
+
+/** All but `shown`, which is written anew when an entry is imported. */
+async function losersOf(collection: Pick<Collection<unknown>, 'get'>, id: string) {
+  const { value, conflicts } = await collection.get(id)
+  return { value, losers: allConflicts(conflicts).map(({ shown: _shown, ...loser }) => loser) }
+}
+
+async function contested() {
+  const app = await book()
+  const expenses = expensesOf(app.peer)
+  for (const id of ['calm', 'paint']) await expenses.put(id, paint)
+  const noted = (note: string) => ({ ada: { cents: 4000, note } })
+  await editApart(
+    expenses,
+    'paint',
+    { title: '', euros: 8, shares: noted('cash') },
+    { title: 'Red\n"paint"' },
+    { title: 'Blue paint', euros: 0, shares: noted('card') }
+  )
+  return { ...app, expenses }
+}
+
+test('get and list show each losing value, its writer and its time', async () => {
+  const { peer, expenses, run } = await contested()
+  const { conflicts } = await expenses.get('paint')
+  const time = new Date(conflicts?.euros?.[0]?.wallTimeMs ?? 0).toISOString().slice(0, 19)
+  const line = `(conflict in euros: 8, written by …${peer.peerId.slice(-10)} at ${time}Z)`
+  const get = ['get', '["expenses","paint"]']
+  const readable = await run([...get, '--readable'])
+  expect(JSON.parse(readable.text)).toMatchObject({ title: 'Blue paint' })
+  expect(readable.stderr).toContain(line)
+  expect(JSON.parse((await run([...get, '--json'])).text)).toMatchObject({ conflicts })
+
+  const { text } = await run(['list', 'expenses', '--conflicts'])
+  expect(text.trimEnd().split('\n')).toEqual([expect.stringContaining(line)])
+  expect(text).toContain('(conflict in shares.ada.note: "cash"')
+  const json = await run(['list', 'expenses', '--conflicts', '--json'])
+  expect(JSON.parse(json.text)).toMatchObject({ item: 'paint', values: [{ conflicts }] })
+})
+
+test.each([
+  ['out.jsonl', withModel],
+  ['out.jsonl', []],
+  ['out.csv', ['--format', 'csv', ...withModel]]
+])('an import of %s brings the conflicts back, and only once', async (name, flags) => {
+  const [from, to] = [await contested(), await book()]
+  const file = join(to.folder, name)
+  await from.ok('export', file, '--list', 'expenses', ...flags)
+  expect(await readFile(file, 'utf8')).toContain('cash')
+  const importing = ['import', file, '--list', 'expenses', '--yes', ...withModel]
+  expect(await to.ok(...importing)).toMatchObject({ added: 2 })
+  const copy = expensesOf(to.peer)
+  const exported = await losersOf(from.expenses, 'paint')
+  expect(exported.losers).toHaveLength(4)
+  expect(await losersOf(copy, 'paint')).toEqual(exported)
+  expect(await to.ok(...importing)).toMatchObject({ unchanged: 2 })
+
+  await resolveConflicts(copy, 'paint', allConflicts((await copy.get('paint')).conflicts))
+  expect((await losersOf(copy, 'paint')).losers).toEqual([])
+  expect(await to.ok(...importing)).toMatchObject({ changed: 1 })
+  expect(await losersOf(copy, 'paint')).toEqual(exported)
+})
+
+test('the conflicts of an encrypted entry are imported, and one that fits no field is refused', async () => {
+  const { peer, run } = await book()
+  const loser = { path: ['pin'], value: '2', writer: 'ben', wallTimeMs: 1_700_000_000_000 }
+  const importing = (conflicts: unknown) =>
+    run(['import', '-', ...withModel], {
+      stdin: JSON.stringify({ list: 'secrets', id: 'door', value: { pin: '1' }, conflicts })
+    })
+  for (const pin of [[{ ...loser, value: 2 }], [{ ...loser, path: ['code'] }], ['2']]) {
+    const { code, stderr } = await importing({ pin })
+    expect([code, stderr]).toEqual([64, expect.stringMatching(/line 1.*conflict/s)])
+  }
+  expect(await secretsOf(peer).keys()).toEqual([])
+  expect((await importing({ pin: [loser] })).code).toBe(0)
+  expect(await losersOf(secretsOf(peer), 'door')).toEqual({ value: { pin: '1' }, losers: [loser] })
+})
+
+test.each([[withModel], [[]]])('an undo brings the conflicts of a backup back', async flags => {
+  const { expenses, ok } = await contested()
+  const saved = await losersOf(expenses, 'paint')
+  await ok('backup', 'night')
+  const undo = ['undo', 'night', '--list', 'expenses', '--yes', ...flags]
+  await expenses.put('paint', paint)
+  expect(await ok(...undo)).toMatchObject({ changed: 1 })
+  expect(await losersOf(expenses, 'paint')).toEqual(saved)
+  expect(await ok(...undo)).toMatchObject({ changed: 0 })
+  await expenses.delete('paint')
+  expect(await ok(...undo)).toMatchObject({ broughtBack: 1 })
+  expect(await losersOf(expenses, 'paint')).toEqual(saved)
+})
+
+test('an undo brings the deleted photo of a losing value back', async () => {
+  const { peer, ben, ok } = await bookWithDevice()
+  const lost = await ben.files.add('photos', new Blob(['lost']))
+  const shown = await ben.files.add('photos', new Blob(['shown']))
+  await delivered(ben)
+  const expenses = expensesOf(peer)
+  await expenses.put('paint', paint)
+  await editApart(expenses, 'paint', { photo: lost }, { photo: shown })
+  await ok('backup', 'night')
+  await Promise.all([expenses.delete('paint'), ben.files.delete(lost)])
+  await delivered(ben)
+
+  const undo = ['undo', 'night', '--list', 'expenses', '--yes']
+  expect(await ok(...undo)).toMatchObject({ broughtBack: 1, files: 1 })
+  const { value, losers } = await losersOf(expenses, 'paint')
+  expect([value, losers.length]).toEqual([{ ...paint, photo: shown }, 1])
+  expect(await (await ben.files.get(losers[0]?.value as FileReference)).text()).toBe('lost')
+  expect(await ok(...undo)).toMatchObject({ changed: 0, files: 0 })
+})
