@@ -97,7 +97,7 @@ describe('the app and the integrations', () => {
     const names = ['src/app', 'src/integrations']
       .flatMap(folder => sourceFiles(folder))
       .flatMap(file => unexportedNames(readText(file), exported))
-    const ofCheck = ['changeOf', 'differsIn', 'effectOf', 'mergedValue']
+    const ofCheck = ['changeOf', 'differsIn', 'effectOf', 'mergedEntry']
     const others = ['rebased', 'copyWithoutMinusZero', 'isInvitationLink']
     expect(new Set(names)).toEqual(new Set([...ofCheck, ...others]))
   })

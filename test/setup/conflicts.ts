@@ -1,5 +1,5 @@
 /** Makes an entry with conflicts on one real peer. */
-import type { Collection } from '../../src/entry/public.ts'
+import type { Collection, Peer } from '../../src/entry/public.ts'
 import { until } from './until.ts'
 
 /**
@@ -11,7 +11,7 @@ export async function editApart<Value>(
   id: string,
   ...changes: readonly NoInfer<Partial<Value>>[]
 ): Promise<void> {
-  const { peer } = collection
+  const peer = collection.peer as Peer
   const key = [collection.list, id] as const
   const [base] = (await peer.get(key)).values
   if (base === undefined) throw new Error(`There is no entry ${id}.`)

@@ -19,8 +19,8 @@ export function entryText(siblings: readonly Pick<SiblingInfo, 'value'>[]): stri
 /** The losing values of a collection's entry. */
 export function conflictsIn(siblings: readonly SiblingInfo[]): readonly Conflict[] {
   const [first] = readableValues(siblings)
-  const conflicts = first?.kind === 'entry' ? first.conflicts : undefined
-  return Object.values(conflicts ?? {}).flatMap(ofField => ofField ?? [])
+  if (first?.kind !== 'entry' || first.conflicts === undefined) return []
+  return Object.values(first.conflicts).flatMap(ofField => ofField ?? [])
 }
 
 /** All values of a key in one line. */

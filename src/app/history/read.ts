@@ -36,7 +36,8 @@ export interface EntryHistory<Value = unknown> {
  * in the model. It gives the newest 100 records, and takes `{ limit }` for more. Throws
  * `ERR_OPTIONS`.
  *
- * A write that changes nothing has no record. If Ben types "Gas smell" into a field, that is one
+ * A write that changes nothing has no record. That of a dismissed conflict has the losing value as
+ * its `before`. If Ben types "Gas smell" into a field, that is one
  * record, which ends when he pauses for five seconds or anything else changes in the entry. Typing
  * is what inserts or deletes text at one place, so a replaced value always gets a record of its
  * own.

@@ -10,7 +10,11 @@
  * A *weight* estimates the heap that a decoded value takes (`weights.ts`).
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
-import type { Collection, CollectionOptions } from '../../store/api/collections.ts'
+import type {
+  Collection,
+  CollectionOptions,
+  DataTypeCollectionOptions
+} from '../../store/api/collections.ts'
 import type { Conflict } from '../../store/api/conflicts.ts'
 import type { PutResult } from '../../store/api/requests.ts'
 import { OutlinedEntry } from '../../store/peer/collections/outlined-entry.ts'
@@ -204,7 +208,8 @@ function openCollection({ peer, request, settings, target }: Call, check?: Check
   const collection = open(checked)
   if (options === undefined) return { collection, kind: 'untyped' }
   if (checked.of === undefined) return { collection, kind: 'codec' }
-  return { collection, kind: 'data type', outlined: id => new OutlinedEntry(checked, open, id) }
+  const typed = checked as DataTypeCollectionOptions<unknown>
+  return { collection, kind: 'data type', outlined: id => new OutlinedEntry(typed, open, id) }
 }
 
 function entryOf(call: Call): OpenedEntry {

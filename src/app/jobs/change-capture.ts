@@ -20,10 +20,11 @@ import type { CompanionWrite, WriteCapture, AcceptedWrite } from '../../dynamo/c
 import type { Peer } from '../../store/api/peer.ts'
 import { wasRestored } from '../runtime/write-check.ts'
 import { keyBytes } from '../../store/support/key-input.ts'
+import { recordedValues } from '../../store/support/losing-values.ts'
 import { textOf } from '../../store/support/text.ts'
 import { islandModeOf } from '../../store/extension/hooks.ts'
 import type { Author } from '../../store/extension/write-author.ts'
-import { mergedValue } from '../../store/peer/collections/write-effect.ts'
+import { mergedEntry } from '../../store/peer/collections/write-effect.ts'
 import { depthRecord, tracedName } from '../derive/hook-depth.ts'
 import type { RecordedChange } from '../history/record.ts'
 import { HistoryRecorder } from '../history/recorder.ts'
@@ -200,9 +201,11 @@ export class ChangeCapture implements WriteCapture {
         isOfOtherBackEnd &&
         (exceedsModel(collection, change) || hasUnknownValue(collection, change))
       if (needsOtherModel) return 'queue'
-      const before = mergedValue(options, change.before)
-      const after = mergedValue(options, change.after)
-      return this.recorder.record(collection, { ...change, before, after }, write)
+      const values = recordedValues(
+        mergedEntry(options, change.before),
+        mergedEntry(options, change.after)
+      )
+      return this.recorder.record(collection, { ...change, ...values }, write)
     } catch {
       // A function of the app has thrown. The back end that tries again reports that.
       return 'queue'

@@ -9,10 +9,11 @@
  */
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { hookDepthMax } from '../../dynamo/core/limits.ts'
-import { mergedValue } from '../../store/peer/collections/write-effect.ts'
+import { mergedEntry } from '../../store/peer/collections/write-effect.ts'
 import type { Strand } from '../runtime/strands.ts'
 import { orderItem } from '../actions/operator.ts'
 import { majorityOf } from '../agree/paxos.ts'
+import { recordedValues } from '../../store/support/losing-values.ts'
 import { isSameValue } from '../../store/support/same-value.ts'
 import { ErasedEntries } from '../history/erased.ts'
 import { writeRecord } from '../history/write.ts'
@@ -41,6 +42,12 @@ type Change = EventHeader & Pick<ChangedEntry, 'before' | 'after' | 'team'>
  */
 const waitMsMax = 3_600_000
 
+/** A hook is told only of what readers see, so a dismissed conflict is no change to it. */
+const shownValues: typeof recordedValues = (before, after) => ({
+  before: before.value,
+  after: after.value
+})
+
 export class Changes {
   readonly #dependencies: ChangeDependencies
   readonly #erased: ErasedEntries
@@ -57,7 +64,7 @@ export class Changes {
     const { keepMs, hasHook } = decodeEvent([bytes])
     // Without a retention, no history record is left to write.
     if (keepMs === undefined) return hasHook
-    const found = await this.#changeIn(item, bytes)
+    const found = await this.#changeIn(item, bytes, recordedValues)
     if (found === undefined) return false
     const change = { ...found, sortKey: sortKeyOf(item) }
     try {
@@ -102,7 +109,11 @@ export class Changes {
    * Resolves to `undefined` if the event is to be dropped, as for a write that has changed nothing,
    * or for an entry that is being erased.
    */
-  async #changeIn(item: string, first: Uint8Array): Promise<Change | undefined> {
+  async #changeIn(
+    item: string,
+    first: Uint8Array,
+    valuesOf = shownValues
+  ): Promise<Change | undefined> {
     const { peer, environment, signal, model } = this.#dependencies
     const keys = furtherKeysOf(item, first)
     const chunks = [first]
@@ -132,8 +143,10 @@ export class Changes {
       throw missingError(`a value of a field of ${collection.name} that a change has`)
 
     const { options, audience } = collection
-    const before = mergedValue(options, event.before)
-    const after = mergedValue(options, event.after)
+    const { before, after } = valuesOf(
+      mergedEntry(options, event.before),
+      mergedEntry(options, event.after)
+    )
     if (isSameValue(before, after)) return undefined
     if (await this.#erased.has({ ...event, audience }, environment.monotonicMs())) return undefined
     return {

@@ -20,6 +20,7 @@ import type { GroupSigning, Signer } from '../people/cards/signing.ts'
 import { differenceOf, isKeystroke, typeOfChange } from '../../store/support/difference.ts'
 import type { Environment } from '../../store/support/environment.ts'
 import { recordListOf } from '../../store/support/history-lists.ts'
+import { recordedValues } from '../../store/support/losing-values.ts'
 import { isSameValue } from '../../store/support/same-value.ts'
 import { requestsAtOnce, Semaphore, type Release } from '../../store/support/semaphore.ts'
 import {
@@ -169,9 +170,11 @@ export class Recorder {
     { id: entry, siblings = [], value }: EntryWrite
   ): Change | undefined {
     const read = list.plain.decode(entry, siblings)
-    const after = value && list.plain.decode(entry, [list.siblingOf(value)]).value
-    const values = { before: read.value, after }
-    if (isSameValue(values.before, after)) return undefined
+    const values = recordedValues(
+      read,
+      list.plain.decode(entry, value ? [list.siblingOf(value)] : [])
+    )
+    if (isSameValue(values.before, values.after)) return undefined
     this.#sequence = (this.#sequence + 1) % sequenceMax
     const type = typeOfChange(values)
     const facts = { entry, type, at: list.nowMs, sequence: this.#sequence, version: list.version }

@@ -5,7 +5,7 @@
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { FileReference } from '../../files/reference.ts'
-import { losingVersions } from '../../store/support/losing-values.ts'
+import { conflictsByField, withWinners } from '../../store/support/losing-values.ts'
 import { readLogs } from '../../store/support/read-log.ts'
 import { utf8 } from '../../store/support/text.ts'
 import { indexOf } from '../index-of.ts'
@@ -46,7 +46,11 @@ export async function neededFilesOf<Value>(
     // A page may show any of a codec's concurrent values, and a user may choose a losing value. So
     // the files of all of them are needed.
     keys: (value, { values, conflicts }) =>
-      [value, ...(values.length > 1 ? values : []), ...losingVersions(value, conflicts)]
+      [
+        value,
+        ...(values.length > 1 ? values : []),
+        ...withWinners(value, conflictsByField(conflicts))
+      ]
         .flatMap(each => filesOf(each) ?? [])
         .flatMap(file =>
           file === null || file === undefined ? [] : [[JSON.stringify(file)] as const]

@@ -3,16 +3,13 @@
  * A reader lists such a *loser* as a conflict, and its stamp (`stamps.ts`) decides which later
  * arrivals a merge drops. So a validator must judge both.
  */
-import type { Conflict, Conflicts } from '../api/conflicts.ts'
 import type { DataType, DotNode, Dotted } from '../api/data-types.ts'
 import type { Misfit } from '../api/write-effect.ts'
-import { valueAt, withValueAt } from '../support/value-path.ts'
 import { isUnset } from './conflicts.ts'
 import {
   ACTOR,
   childOf,
   emptyNode,
-  isSameJson,
   JSON_TEXT,
   parsed,
   REGISTER_NODE,
@@ -90,34 +87,3 @@ export function changesValues(
 }
 
 /** An entry as a reader gets it. */
-interface Read {
-  readonly value: unknown
-  readonly conflicts?: Conflicts | undefined
-}
-
-/** The conflicts of `entry` whose values `other` neither lists nor shows. */
-export function conflictsBeyond(entry: Read, other: Read): readonly (readonly Conflict[])[] {
-  return Object.entries(entry.conflicts ?? {}).map(([field, conflicts = []]) => {
-    const theirs = Object.hasOwn(other.conflicts ?? {}, field) ? other.conflicts?.[field] : []
-    return conflicts.filter(
-      ({ path, value }) =>
-        !isSameJson(value, valueAt(other.value, path)) &&
-        !theirs?.some(each => isSameJson([each.path, each.value], [path, value]))
-    )
-  })
-}
-
-/**
- * The entry as it would be if these conflicts had won. Each result takes one from every field, since
- * Ben's new start and end of a meeting may be valid only together.
- */
-export function withWinners(
-  entry: unknown,
-  byField: readonly (readonly Conflict[])[]
-): readonly unknown[] {
-  const results: unknown[] = []
-  for (const conflicts of byField)
-    for (const [at, { path, value }] of conflicts.entries())
-      results[at] = withValueAt(results[at] ?? entry, path, value)
-  return results
-}

@@ -15,6 +15,7 @@ import {
   type Peer
 } from '../../../src/entry/nodejs.ts'
 import type { PeerOptions } from '../../../src/entry/nodejs.ts'
+import { editApart } from '../../setup/conflicts.ts'
 import { startBrowser } from '../../setup/launch.ts'
 import { temporaryFolder } from '../../setup/peers.ts'
 import { RunningProgram } from '../../setup/processes/program-process.ts'
@@ -113,6 +114,11 @@ test('the page shows lists, entries as JSON, siblings and its outbox, and only t
   )
   await page.getByRole('group', { name: 'Merged entry' }).getByText('"amount": 5').waitFor()
   expect(await page.getByRole('button', { name: 'Keep only' }).count()).toBe(0)
+
+  const groceries = server.collection('items', { of: item }).in('groceries')
+  await editApart(groceries, 'tea', { title: 'Green tea' }, { title: 'Black tea' })
+  await open(page, 'Items', 'tea 2 siblings conflict')
+  await page.getByRole('group', { name: 'Conflict' }).getByText('"Green tea"').waitFor()
 
   await open(page, 'Lists', 'carts')
   await open(page, 'Items', 'ada 2 siblings')

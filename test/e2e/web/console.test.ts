@@ -9,6 +9,7 @@ import { actionsOf, defineAction } from '../../../src/entry/actions.ts'
 import { createSecret, startServer } from '../../../src/entry/server.ts'
 import { defineTeams } from '../../../src/entry/teams.ts'
 import { expensesOf, paint } from '../../setup/app/console-model.ts'
+import { editApart } from '../../setup/conflicts.ts'
 import { startBrowser } from '../../setup/launch.ts'
 import { patienceMs } from '../../setup/patience.ts'
 import { addressOf, startCluster, startPeer, temporaryFolder } from '../../setup/peers.ts'
@@ -73,9 +74,12 @@ test('an operator corrects, adds, finds and deletes entries, sees a team, and en
   const expenses = expensesOf(mesh.peer, team)
   const markup = '<img src=x onerror=alert(1)>'
   await expenses.put('paint', { ...paint, title: markup })
+  await editApart(expenses, 'paint', { euros: 11 }, { euros: 12 })
   const { page, complaints, lines } = await browse('--data', data, '--model', model, '--edit')
 
   await cell(page, markup).click()
+  const conflicts = await page.getByRole('region', { name: 'Conflicts' }).innerText()
+  expect(conflicts).toMatch(new RegExp(`euros\\s+11\\s+Written .+ by ${mesh.peer.peerId}`))
   await fill(page, 'euros', '80.5')
   await fill(page, 'New element of tags', 'hall')
   await page.keyboard.press('Enter')

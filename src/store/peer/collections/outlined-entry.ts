@@ -86,7 +86,8 @@ export class OutlinedEntry {
     request: string,
     options: UpdateOptions
   ): Promise<PutResult & { readonly outline: string }> {
-    const { peer, list } = this.#states
+    const { list } = this.#states
+    const peer = this.#states.peer as Peer
     const format = this.#format
     const value = jsonCopy(given)
     const name = plain(this.#options.of).needsDots ? request : undefined

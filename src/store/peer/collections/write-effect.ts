@@ -21,12 +21,19 @@ import type { EntryChange, Misfit, WriteEffect } from '../../api/write-effect.ts
 import { siblingInfo } from '../../sync/requests/read-results.ts'
 import { deviceOf } from '../../crdt/actors.ts'
 import { metadataBytes, typeErrorsIn, speaksForOthers, statedFields } from '../../crdt/audit.ts'
-import { conflictsBeyond, malformedIn, withWinners } from '../../crdt/conflict-audit.ts'
+import { malformedIn } from '../../crdt/conflict-audit.ts'
 import { decodeStore, isSameJson, type DotStore } from '../../crdt/dot-store.ts'
 import { originalsIn } from '../../crdt/originals.ts'
 import { hasWellFormedWriters } from '../../crdt/writers.ts'
-import { valueAt } from '../../support/value-path.ts'
-import { asStored, codecFormat, dataTypeFormat, plain, type Format } from './formats.ts'
+import { conflictsBeyond, withDismissed, withWinners } from '../../support/losing-values.ts'
+import {
+  asStored,
+  codecFormat,
+  dataTypeFormat,
+  plain,
+  type Decoded,
+  type Format
+} from './formats.ts'
 import { json } from './json-codec.ts'
 
 type Siblings = readonly SiblingInfo[]
@@ -88,13 +95,7 @@ function decodeLazily(format: Format<unknown>, change: EntryChange): LazyEntry {
   const values = {
     before: () => readBefore().value,
     losers: once(() => withWinners(readAfter().value, conflictsBeyond(readAfter(), readBefore()))),
-    dismissed: once(() => {
-      const { value } = readAfter()
-      const ended = conflictsBeyond(readBefore(), readAfter()).map(conflicts =>
-        conflicts.filter(({ path, shown }) => isSameJson(valueAt(value, path), shown.value))
-      )
-      return withWinners(value, ended)
-    }),
+    dismissed: once(() => withDismissed(readBefore(), readAfter())),
     isReadable: () => readAfter().error === undefined,
     after: once(() => {
       const merged = readAfter()
@@ -223,11 +224,11 @@ function dataTypeEffect(
 }
 
 /** What a reader gets of these siblings, without those that it cannot read. */
-export function mergedValue(
+export function mergedEntry(
   options: CollectionOptions<unknown>,
   siblings: readonly CheckedWrite['written'][]
-): unknown {
-  return formatOf(options).read(siblings.map(infoOf)).value
+): Decoded<unknown> {
+  return formatOf(options).read(siblings.map(infoOf))
 }
 
 function formatOf(options: CollectionOptions<unknown>): Format<unknown> {

@@ -6,12 +6,13 @@ import { Recounts } from '../../../../src/app/quota/recounts.ts'
 import type { InnerTeamServer } from '../../../../src/app/teams/team-server.ts'
 import { logOf } from '../../../../src/dynamo/core/document-log.ts'
 import type { ActionDefinitions } from '../../../../src/entry/actions.ts'
-import { eraseEntry } from '../../../../src/entry/server.ts'
+import { eraseEntry, resolveConflicts } from '../../../../src/entry/server.ts'
 import { collectionsOf, historyOf } from '../../../../src/entry/teams.ts'
 import { testApp, type TestAppOptions } from '../../../../src/entry/testing.ts'
 import { Expiry } from '../../../../src/store/engine/driver/expiry.ts'
 import { hooksOf } from '../../../../src/store/extension/hooks.ts'
 import { keyBytes } from '../../../../src/store/support/key-input.ts'
+import { editApart } from '../../../setup/conflicts.ts'
 import { until } from '../../../setup/until.ts'
 import { boiler, model } from './firm.ts'
 
@@ -127,4 +128,21 @@ test('an erasure takes the values and the note of a stuck hook, and calls no hoo
   await app.settled()
   expect([await queued(), await historyOf(jobs, 'a').lines()]).toEqual([[], []])
   expect(hook).not.toHaveBeenCalled()
+})
+
+test('a choice and a dismissal each leave a record, and an erasure takes those too', async () => {
+  const { app, jobs, adasJobs } = await firmWith()
+  await jobs.put('a', boiler)
+  await editApart(jobs, 'a', { notes: 'tap', status: 'lost' }, { notes: 'pipe', status: 'done' })
+  const { conflicts } = await adasJobs.get('a')
+  await resolveConflicts(adasJobs, 'a', conflicts?.status, { ...stored, value: 'lost' })
+  await resolveConflicts(adasJobs, 'a', conflicts?.notes, stored)
+  await app.settled()
+  expect((await historyOf(jobs, 'a').lines()).slice(0, 2)).toMatchObject([
+    { user: 'ada', fields: ['notes'], before: { notes: 'tap' }, after: { notes: 'pipe' } },
+    { user: 'ada', fields: ['status'], before: { status: 'done' }, after: { status: 'lost' } }
+  ])
+  await eraseEntry(app.peer, jobs, 'a')
+  for await (const { key } of app.peer.keys())
+    expect(Buffer.concat((await app.peer.get(key)).values).toString()).not.toContain('"tap')
 })

@@ -5,6 +5,7 @@ import { expect, test } from 'vitest'
 import { httpHandler } from '../../../../src/entry/http.ts'
 import { renderedEntries } from '../../../../src/entry/rendered.ts'
 import { collectionsOf } from '../../../../src/entry/teams.ts'
+import { editApart } from '../../../setup/conflicts.ts'
 import { startPeer, temporaryFolder } from '../../../setup/peers.ts'
 import { commands } from '../../cli/operator/book.ts'
 import { boiler, job, model } from './plumbers.ts'
@@ -64,6 +65,35 @@ test('each limit holds over HTTP, for entries and for bytes', async () => {
   expect(await ask('ben', 'PATCH', entry('1'), { address: 'Oak 2' })).toMatch(/^403/)
   handle = httpHandler(await startPeer(), { model, login })
   expect(await ask('ada', 'PUT', entry('1'), boiler)).toMatch(/^503 .*lacks the app's model/)
+})
+
+test('each limit holds for a PUT with a context, and for a resolution', async () => {
+  const { mesh, jobs } = await firm()
+  const handle = httpHandler(mesh.peer, { model, login: request => mesh.login(request, undefined) })
+  const ask = (method: string, route: string, body?: object, context = '') =>
+    handle(
+      new Request(`http://localhost/collections/jobs/${route}/1?group=firm`, {
+        method,
+        headers: { 'dynamesh-user': 'ben', 'dynamesh-context': context },
+        body: JSON.stringify(body) ?? null
+      })
+    )
+  const context = (await ask('GET', 'entries')).headers.get('dynamesh-context') ?? ''
+  await editApart(jobs, '1', { address: 'Oak 2', hours: 2 }, { address: 'Ash 3' })
+  const { conflicts } = await jobs.get('1')
+  const answers = [
+    await ask('PUT', 'entries', { ...boiler, address: 'Fir 4' }, context),
+    await ask('PUT', 'entries', { ...boiler, hours: 9 }, context),
+    await ask('PATCH', 'conflicts', { conflicts: conflicts?.address }),
+    await ask('PUT', 'entries', { ...boiler, notes: 'tap' }, context)
+  ]
+  expect(answers.map(({ status }) => status)).toEqual([403, 403, 403, 200])
+  const current = (await ask('GET', 'entries')).headers.get('dynamesh-context') ?? ''
+  expect((await ask('DELETE', 'entries', undefined, current)).status).toBe(403)
+  expect(await jobs.get('1')).toMatchObject({
+    value: { address: 'Ash 3', hours: 2, notes: 'tap' },
+    conflicts
+  })
 })
 
 test("a server renders a model's rows for a member, and for no stranger", async () => {

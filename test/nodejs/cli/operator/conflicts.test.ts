@@ -6,8 +6,10 @@ import type { FileReference } from '../../../../src/entry/nodejs-files.ts'
 import { resolveConflicts, type Collection } from '../../../../src/entry/nodejs.ts'
 import { allConflicts } from '../../../../src/store/support/losing-values.ts'
 import { editApart } from '../../../setup/conflicts.ts'
-import { delivered } from '../../app/server/app.ts'
-import { book, bookWithDevice, withModel } from './book.ts'
+import { runCommand } from '../../../setup/processes/test-terminal.ts'
+import { eventually } from '../../../setup/until.ts'
+import { backEnd, delivered } from '../../app/server/app.ts'
+import { book, bookWithDevice, ring, withModel } from './book.ts'
 import { expensesOf, paint, secretsOf } from './model.ts'
 
 /** All but `shown`, which is written anew when an entry is imported. */
@@ -120,4 +122,32 @@ test('an undo brings the deleted photo of a losing value back', async () => {
   expect([value, losers.length]).toEqual([{ ...paint, photo: shown }, 1])
   expect(await (await ben.files.get(losers[0]?.value as FileReference)).text()).toBe('lost')
   expect(await ok(...undo)).toMatchObject({ changed: 0, files: 0 })
+})
+
+test("an app's backup keeps the conflicts", async () => {
+  const { expenses, mesh, folder, ok } = await contested()
+  const { conflicts } = await expenses.get('paint')
+  await ok('backup', 'night')
+  await mesh.stop()
+  const data = join(folder, 'restored')
+  expect((await runCommand(['restore', 'night', '--data', data], { folder })).code).toBe(0)
+  const { peer } = (await backEnd({ data })).mesh
+  expect((await expensesOf(peer).get('paint')).conflicts).toEqual(conflicts)
+})
+
+test("the backups of a ring's servers keep the conflicts", async () => {
+  const [old, fresh] = [await ring(), await ring()]
+  const expenses = expensesOf(old.peer)
+  await expenses.put('paint', paint)
+  await editApart(expenses, 'paint', { euros: 8 }, { euros: 88 })
+  for (const [at, server] of old.servers.entries()) {
+    const file = join(old.folder, `${at}.backup`)
+    await server.ok('backup', file)
+    await fresh.servers[at]?.ok('restore', file)
+  }
+  const { conflicts } = await expenses.get('paint')
+  expect(conflicts?.euros).toMatchObject([{ value: 8, writer: old.peer.peerId }])
+  await eventually(async () =>
+    expect((await expensesOf(fresh.peer).get('paint')).conflicts).toEqual(conflicts)
+  )
 })

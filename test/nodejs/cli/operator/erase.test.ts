@@ -11,8 +11,11 @@ import { filesHandler, folderStorage } from '../../../../src/entry/files-server.
 import {
   authorityOf,
   createKey,
+  eraseEntry,
   issueTicket,
   json,
+  record,
+  resolveConflicts,
   serveUsers,
   text
 } from '../../../../src/entry/server.ts'
@@ -21,6 +24,7 @@ import { sessionHandler } from '../../../../src/entry/session-server.ts'
 import { serveTeams } from '../../../../src/entry/teams-server.ts'
 import { ownId, teamsOf, userGroup } from '../../../../src/entry/teams.ts'
 import { syncDoc } from '../../../../src/entry/yjs.ts'
+import { editApart } from '../../../setup/conflicts.ts'
 import { addressOf, startPeer, temporaryFolder } from '../../../setup/peers.ts'
 import { until } from '../../../setup/until.ts'
 import { backEnd, browserAt, delivered, listening, smallRing } from '../../app/server/app.ts'
@@ -335,4 +339,34 @@ test('compact also takes a value whose delete is in the same file', async () => 
   expect(await wordsIn(data)).toEqual(['draft'])
   await ok('compact')
   expect(await wordsIn(data)).toEqual([])
+})
+
+test('an erasure, an expiry, a delete and a dismissal leave no byte of a losing value', async () => {
+  const { mesh, data, ok } = await app()
+  const [of, ids] = [
+    record({ title: text() }),
+    ['erased', 'expired', 'deleted', 'dismissed', 'kept']
+  ]
+  const cards = mesh.peer.collection('cards', { of })
+  const drafts = mesh.peer.collection('drafts', { of }).in(userGroup(user))
+  for (const [list, id] of [...ids.map(each => [cards, each] as const), [drafts, 'own'] as const]) {
+    await list.put(id, { title: '' })
+    await editApart(list, id, { title: `<<${id}>>` }, { title: 'shown' })
+  }
+  expect(await wordsIn(data)).toEqual([...ids, 'own'].toSorted())
+
+  await eraseEntry(mesh.peer, cards, 'erased')
+  await cards.update('expired', same => same, { expiresAt: Date.now() + 50 })
+  await cards.delete('deleted')
+  await resolveConflicts(cards, 'dismissed', (await cards.get('dismissed')).conflicts?.title)
+  await ok('erase', user, '--yes')
+  await until(async () => (await cards.get('expired')).value === undefined)
+  await until(async () => {
+    await ok('compact')
+    return !(await wordsIn(data)).includes('expired')
+  })
+  expect(await wordsIn(data)).toEqual(['kept'])
+  // An entry of the same id begins anew.
+  await cards.put('erased', { title: 'new' })
+  expect((await cards.get('erased')).conflicts).toBeUndefined()
 })

@@ -19,7 +19,7 @@ import {
   keyOfRow,
   prefixes
 } from '../../../../../src/dynamo/protocol/machine/storage-layout.ts'
-import { mergedValue } from '../../../../../src/store/peer/collections/write-effect.ts'
+import { mergedEntry } from '../../../../../src/store/peer/collections/write-effect.ts'
 import { pause } from '../../../../../src/store/support/pause.ts'
 import { captureWrites } from '../../../../../src/app/runtime/write-check.ts'
 import type { Process } from '../../rules/stage.ts'
@@ -70,9 +70,9 @@ export class AfterWrites {
     const taken = this.#taken.get(id) ?? new Map<string, Dot[]>()
     this.#taken.set(id, taken)
     // An edit changes nothing if it arrives after the put that has removed it.
-    const shown = tokensOf(mergedValue(options, record.siblings) as Order | undefined)
+    const shown = tokensOf(mergedEntry(options, record.siblings).value as Order | undefined)
     for (const sibling of record.siblings)
-      for (const token of tokensOf(mergedValue(options, [sibling]) as Order | undefined))
+      for (const token of tokensOf(mergedEntry(options, [sibling]).value as Order | undefined))
         if (shown.includes(token)) taken.set(token, [...(taken.get(token) ?? []), sibling.dot])
   }
 
