@@ -21,7 +21,7 @@ export function NamesPanel({ kind, open, onOpen }: NamesPanelProps) {
   const { page, problem } = useNames(kind, paging.cursor, readings)
   const [showsInternal, setShowsInternal] = useState(false)
   const all = (page?.names ?? []).map(bytes => keyOfBytes(Uint8Array.from(bytes)))
-  const names = all.filter(({ text }) => showsInternal || !/^@|:@yjs/.test(text))
+  const names = all.filter(({ text }) => showsInternal || !/^@|:@yjs|:\\@moved/.test(text))
   const title = kind === 'lists' ? 'Lists' : 'Keys'
   return (
     <section class='panel' aria-label={title}>

@@ -2,6 +2,7 @@
  * Reads the scopes of a collection from the names of its stored lists. A *scope* is an argument of
  * `collection.in(scope)`, such as a team's id, and each has a list of its own.
  */
+import { isAddressList } from '../../dynamo/core/move-traces.ts'
 import { isLogName } from '../../dynamo/core/document-log.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { textOf, utf8 } from '../../store/support/text.ts'
@@ -33,7 +34,8 @@ export async function* storedScopes(
 ): AsyncGenerator<readonly string[]> {
   for await (const list of namesUnder(peer, 'lists', utf8(collection), signal, rest)) {
     const name = textOf(list) ?? ''
-    // The list of edits of an entry's shared text is named like a subscope, but is none.
-    if (!isLogName(name)) yield scopesOf(name)
+    // The list of edits of an entry's shared text is named like a subscope, but is none. Nor
+    // is that of the forwarding addresses.
+    if (!isLogName(name) && !isAddressList(name)) yield scopesOf(name)
   }
 }

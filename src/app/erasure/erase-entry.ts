@@ -3,6 +3,7 @@
  * in its history, its shared text, the queued change events for hooks, and the rows of derived
  * lists.
  */
+import { addressListOf } from '../../dynamo/core/move-traces.ts'
 import { logOf } from '../../dynamo/core/document-log.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { KeyPart } from '../../store/api/keys.ts'
@@ -93,6 +94,7 @@ async function eraseOnce(peer: Peer, list: string, id: string): Promise<{ hadEve
   // into the history.
   if (siblings.length > 0) await peer.delete(key, context, write)
   await peer.deleteList(logOf(key), { w: write.w })
+  await eraseAddress(peer, list, id)
 
   const [collection = ''] = list.split(/[:/]/)
   // A *strand* is the part of the job queue that has the change events of one entry.
@@ -116,6 +118,19 @@ async function eraseOnce(peer: Peer, list: string, id: string): Promise<{ hadEve
     await peer.delete(record.key, record.context, write)
   })
   return { hadEvents }
+}
+
+/** Deletes the forwarding address that a move from this id has left. */
+async function eraseAddress(peer: Peer, list: string, id: string): Promise<void> {
+  const { read, write } = majorityOf(peer)
+  const key = [addressListOf(list), id] as const
+  try {
+    const { values, context } = await peer.get(key, read)
+    if (values.length > 0) await peer.delete(key, context, write)
+  } catch (error) {
+    // An address whose key is too long has never been written.
+    if (!hasCode(error, /^ERR_KEY_/)) throw error
+  }
 }
 
 async function forEachIn(

@@ -3,6 +3,7 @@
  * collections and files. Her *own* entries, those that she has authored in shared collections, are
  * erased only on request. Each step is idempotent, so a crashed erasure can be run again.
  */
+import { isAddressList } from '../../dynamo/core/move-traces.ts'
 import { isLogName } from '../../dynamo/core/document-log.ts'
 import { entryOfWrite } from '../../dynamo/core/log-keys.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
@@ -204,4 +205,4 @@ const documentIdOf = (log: Uint8Array): Uint8Array | undefined =>
 /** True for a list that holds the edits of a shared text. */
 const isLog = (list: Uint8Array): boolean => isLogName(textOf(list) ?? '')
 const isListOfEntries = (list: Uint8Array): boolean =>
-  !isLog(list) && !isHistory(textOf(list) ?? '')
+  !isLog(list) && !isHistory(textOf(list) ?? '') && !isAddressList(textOf(list) ?? '')

@@ -7,6 +7,7 @@
  * *depth* of a write is the number of hooks in a row that have led to it, which stops endless loops
  * (`../derive/hook-depth.ts`).
  */
+import { isAddressList, isMoveTombstone } from '../../dynamo/core/move-traces.ts'
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { replicaOf, writerOf } from '../../dynamo/core/identifiers.ts'
 import { actionRecordMsMax } from '../../dynamo/core/limits.ts'
@@ -85,7 +86,9 @@ export class ChangeCapture implements WriteCapture {
    */
   covers(key: Uint8Array): boolean {
     const [list] = partsOf(key) ?? []
-    const name = collectionOf((list && textOf(list)) ?? '')
+    const listName = (list && textOf(list)) ?? ''
+    if (isAddressList(listName)) return false
+    const name = collectionOf(listName)
     if (this.#isTraced(name)) return true
     const { options, encrypted, history } = this.#model.collections.get(name) ?? {}
     return !!options && !encrypted && (history !== undefined || this.#hasHook(name))
@@ -266,7 +269,8 @@ export class ChangeCapture implements WriteCapture {
  */
 function authorOf({ grants, author, written }: AcceptedWrite): Author {
   if (grants !== undefined) return { via: 'page', user: holderOf(grants).user }
-  const isExpiry = written.value === undefined && Boolean(written.expiresAtMs)
+  const isExpiry =
+    written.value === undefined && Boolean(written.expiresAtMs) && !isMoveTombstone(written)
   if (author === undefined) return { via: isExpiry ? 'expiry' : 'server' }
   try {
     return { via: 'server', ...(JSON.parse(textOf(author) ?? '') as Partial<Author>) }

@@ -11,9 +11,11 @@ import { reservedKeys } from '../keys/reserved-keys.ts'
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { documentOf } from '../../dynamo/core/document-log.ts'
 import { entryOfWrite } from '../../dynamo/core/log-keys.ts'
-import { reasonLengthMax } from '../../dynamo/core/limits.ts'
+import { forwardingPlacesMax, keyBytesMax, reasonLengthMax } from '../../dynamo/core/limits.ts'
+import { isAddressList, moveTombstone } from '../../dynamo/core/move-traces.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
-import { recordExpiryMs } from '../../dynamo/core/versions/record.ts'
+import { isBeginning } from '../../dynamo/core/versions/overdue.ts'
+import { maximalSiblings, recordExpiryMs, type Sibling } from '../../dynamo/core/versions/record.ts'
 import type { CheckedWrite, Validator, Verdict } from '../../dynamo/core/write-check.ts'
 import { changeOf } from '../../store/peer/collections/write-effect.ts'
 import { authorSuffixOf } from '../../store/support/own-id.ts'
@@ -37,6 +39,8 @@ import { holderOf, isGrantedByApp, rolesFor, type Holder } from './labels.ts'
  */
 const deployMsMax = 3_600_000
 const reportEveryMs = 60_000
+/** JSON takes up to six characters for a byte of a key. */
+const addressBytesMax = forwardingPlacesMax * (6 * keyBytesMax + 8)
 
 const rejected = (reason: string | undefined): Verdict | undefined =>
   reason === undefined ? undefined : { status: 'rejected', reason }
@@ -105,7 +109,42 @@ function verdictOf(
     : rolesOf(rules, collection, rolesFor(grants, scopeSuffix), () => isOwn(key, holder))
   if (roles === undefined)
     return needsLaterModel(checked, "The server's model does not let your role write here.")
-  return rejected(faultOfKey(collection, checked)) ?? verdictOnEntry(collection, checked, roles)
+  if (isAddressList(toMapKey(list))) return rejected(faultOfAddress(collection, checked, roles))
+  const fault = faultOfKey(collection, checked) ?? faultOfLateEdit(checked)
+  return rejected(fault) ?? verdictOnEntry(collection, checked, roles)
+}
+
+/** A forwarding address is no entry. Whoever may move entries away may leave one. */
+function faultOfAddress(
+  { limits }: CheckedCollection,
+  { written }: CheckedWrite,
+  roles: readonly (string | undefined)[]
+): string | undefined {
+  if (roles.every(role => limits.get(role)?.delete === false))
+    return 'You may not delete this entry.'
+  const { value, expiresAtMs } = written
+  const isAddress =
+    value === undefined || (expiresAtMs !== undefined && value.length <= addressBytesMax)
+  return isAddress ? undefined : 'The value is no forwarding address.'
+}
+
+/** Ben has edited a job offline, which Ada has taken to another team. It must not be in both. */
+function faultOfLateEdit({ after, written }: CheckedWrite): string | undefined {
+  const own = after.siblings.find(({ request }) => request === written.request)
+  if (own?.value === undefined) return undefined
+  // A new entry under the same id has replaced none of the writes that the move has.
+  const hasTakenThisEntry = ({ superseded }: Sibling): boolean =>
+    superseded.some(
+      moved =>
+        !isBeginning(moved) && own.superseded.some(({ request }) => request === moved.request)
+    )
+  const isLate = maximalSiblings(after).some(
+    each =>
+      each.value === undefined &&
+      each.expiresAtMs === moveTombstone.closed &&
+      hasTakenThisEntry(each)
+  )
+  return isLate ? 'This entry has been moved, and your change cannot follow it.' : undefined
 }
 
 /**

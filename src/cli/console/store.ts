@@ -1,4 +1,5 @@
 /** The data that the console shows: access to the cluster, and the app's model if one is named. */
+import { isAddressList } from '../../dynamo/core/move-traces.ts'
 import { decodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
 import { toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
@@ -30,4 +31,5 @@ export function named(key: Uint8Array): Named {
 }
 
 /** True for the lists and keys of actions, sessions and teams, and for the logs of documents. */
-export const isInternal = (name: string): boolean => /^@|:@yjs([.#]\w+)?$/.test(name)
+export const isInternal = (name: string): boolean =>
+  /^@|:@yjs([.#]\w+)?$/.test(name) || isAddressList(name)

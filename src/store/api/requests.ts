@@ -132,6 +132,8 @@ export interface SiblingInfo {
   readonly hybridTime: number
   /** When it expires, in milliseconds since 1970. A delete has it if an expiry caused it. */
   readonly expiresAt: number | undefined
+  /** True for the delete with which `moveEntry` has taken an entry of a data type away. */
+  readonly isMove?: true
   /**
    * The request id of the write, as in its {@link PutResult}. Lets a writer recognise its own
    * writes.

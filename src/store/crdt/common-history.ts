@@ -5,16 +5,36 @@
 import type { DotNode, Dotted } from '../api/data-types.ts'
 import { originOf } from './actors.ts'
 import { childOf, JSON_TEXT, latest, REGISTER_NODE, TIME, type DotStore } from './dot-store.ts'
-import { shareRun, unstampedTimeOf } from './stamps.ts'
+import { runsOf, shareRun, unstampedTimeOf } from './stamps.ts'
 
 /** The values of one register in each of two stores. */
 type Pair = readonly [readonly Dotted[], readonly Dotted[]]
 
+function editorsOf({ seen }: DotStore): readonly string[] {
+  return [...seen].flatMap(([actor, counter]) => (counter > 0 && originOf(actor) ? [actor] : []))
+}
+
+/** Names for the writes that a store goes back to. Replicas have one of them in common. */
+export function ancestorsOf(store: DotStore): readonly string[] {
+  const editors = editorsOf(store)
+  if (editors.length > 0) return editors
+  return registersOf(store.root, store.root).flatMap(([values]) => {
+    const timeMs = unstampedTimeOf(values)
+    return [...runsOf(values), ...(timeMs > 1 ? [`${timeMs}`] : [])]
+  })
+}
+
+/** True if all these stores are replicas of the first. */
+export function areOneEntry([first, ...others]: readonly DotStore[]): boolean {
+  // Only one of two replicas may have editors, if an upgrade has added the first counter.
+  const isReplica = (each: DotStore): boolean =>
+    first !== undefined && (shareHistory(first, each) || shareHistory(each, first))
+  return others.every(isReplica)
+}
+
 export function shareHistory(one: DotStore, other: DotStore): boolean {
-  const editors = [...one.seen].filter(
-    ([actor, counter]) => counter > 0 && originOf(actor) !== undefined
-  )
-  if (editors.length > 0) return editors.some(([actor]) => (other.seen.get(actor) ?? 0) > 0)
+  const editors = editorsOf(one)
+  if (editors.length > 0) return editors.some(actor => (other.seen.get(actor) ?? 0) > 0)
   // A record of registers has no dots. An unstamped write is known only by its time, which two
   // entries of one batch have in common, so their values of that time must agree too.
   const pairs = registersOf(one.root, other.root)

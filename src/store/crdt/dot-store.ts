@@ -20,6 +20,7 @@
  * | `^`     | metadata at the root     | the upgrades that were made (`upgrades.ts`)          |
  * | `<`     | metadata at the root     | the entry as it was before them (`originals.ts`)     |
  * | `@`     | metadata at the root     | the latest edits, to find repeats (`attempts.ts`)    |
+ * | `@m`    | metadata at the root     | the entry's last move (`arrivals.ts`)                |
  * | `@w`    | metadata at the root     | the writers of the registers (`writers.ts`)          |
  * | `~`     | metadata at the root     | the requests of earlier edits (`fingerprints.ts`)    |
  *
@@ -46,6 +47,7 @@ export const TAKEN_NODE = '%'
 export const UPGRADES_NODE = '^'
 export const ORIGINAL_NODE = '<'
 export const ATTEMPTS_NODE = '@'
+export const MOVES_NODE = '@m'
 export const WRITERS_NODE = '@w'
 export const FINGERPRINTS_NODE = '~'
 

@@ -21,6 +21,7 @@ import {
   isSameJson,
   leafOf,
   ORIGINAL_NODE,
+  plainOf,
   sumOf,
   UPGRADES_NODE,
   withChildren,
@@ -94,6 +95,17 @@ function countedByRoute(before: DotNode, after: DotNode, route: Route): DotNode 
 export function areReplicas(source: DotStore, occupant: DotStore, { from, to }: Route): boolean {
   const hasMoved = occupant.seen.has(actorFor(from)) || source.seen.has(actorFor(to))
   return hasMoved && shareHistory(source, occupant)
+}
+
+/** True if the stores differ at most in their version vectors, and in annotations at their roots. */
+export function haveSameContent(one: DotStore, other: DotStore): boolean {
+  const contentOf = ({ root }: DotStore): unknown =>
+    plainOf(
+      withEachChild(root, (child, name) =>
+        /^[.=#+/]/.test(name) ? withoutSnapshots(child) : emptyNode
+      )
+    )
+  return isSameJson(contentOf(one), contentOf(other))
 }
 
 /**

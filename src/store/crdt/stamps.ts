@@ -159,6 +159,11 @@ export function replacing(winner: Dotted, losers: readonly Dotted[]): Dotted {
   return [winner[ACTOR] + past, winner[COUNTER], winner[TIME], winner[JSON_TEXT]]
 }
 
+/** The runs that the stamps of a register name. */
+export const runsOf = (values: readonly Dotted[]): readonly string[] => [
+  ...historyOf(values).runs.keys()
+]
+
 /** True if the stamps of two registers name a common run. */
 export function shareRun(one: readonly Dotted[], other: readonly Dotted[]): boolean {
   const theirs = historyOf(other).runs

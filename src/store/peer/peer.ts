@@ -72,6 +72,8 @@ import { Clearings } from './collections/clearing.ts'
 import { Collections } from './collections/collection.ts'
 import { Editor } from './collections/editor.ts'
 import { Notices } from './collections/notices.ts'
+import { Reunion } from './collections/reunion.ts'
+import { Strays } from './collections/strays.ts'
 import { presenceOf } from './collections/presence.ts'
 import { chunksOf } from '../sync/device/backup-source.ts'
 import { TabParts } from '../sync/device/tab-parts.ts'
@@ -137,6 +139,7 @@ export class PublicPeer extends EventTarget implements Peer {
     const collections = new Collections({
       ...shared,
       peer: this,
+      strays: new Strays(engineLink, paths => new Reunion(this, this.#internals).run(paths)),
       mirrors: this.#mirrors,
       mustRun: () => engineLink.mustRun()
     })

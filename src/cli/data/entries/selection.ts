@@ -3,6 +3,7 @@
  * and `import`. A *scope* is one list of a collection: `tasks:firm` has the tasks of the team
  * `firm`.
  */
+import { isAddressList } from '../../../dynamo/core/move-traces.ts'
 import { decodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
 import { authorOf, isChosenId, userGroup } from '../../../app/model/ids.ts'
 import { documentOf } from '../../../dynamo/core/document-log.ts'
@@ -159,7 +160,9 @@ export async function* selectedLists(
   do {
     const { names, next, isWhole } = await access.lists(after, signal)
     if (!isWhole) throw ownersAwayError()
-    yield* names.filter(name => selection.has(listAndIdOf(someKeyOf(name))[0] ?? ''))
+    yield* names.filter(
+      name => !isAddressList(name) && selection.has(listAndIdOf(someKeyOf(name))[0] ?? '')
+    )
     after = next
   } while (after !== undefined)
 }

@@ -9,8 +9,9 @@
  * `:presence:hall`, covers no key and no list. A grant for own entries lets its holder write only
  * the items that end in her name, so the key proves the author, and no value has to be read.
  */
-import { equalBytes } from '../bytes/bytes.ts'
+import { equalBytes, toMapKey } from '../bytes/bytes.ts'
 import { entryOfWrite } from '../log-keys.ts'
+import { isAddressList } from '../move-traces.ts'
 import { partsOf } from '../ring/two-part-key.ts'
 import { grantsOverKey, indexOf, isForRooms, readsAllUnder, type Grant } from './grant-lookup.ts'
 
@@ -61,7 +62,9 @@ function isOwn(key: Uint8Array, ending: Uint8Array): boolean {
  * one with the longest prefix counts.
  */
 export function itemsMaxOf(grants: readonly Grant[], key: Uint8Array): number | undefined {
-  if (!indexOf(grants).hasItemLimits || partsOf(key) === undefined) return undefined
+  const list = indexOf(grants).hasItemLimits ? partsOf(key)?.[0] : undefined
+  // A list of ten items has had more than ten moves, and their addresses expire.
+  if (list === undefined || isAddressList(toMapKey(list))) return undefined
   return grantsOverKey(grants, key).findLast(({ itemsMax }) => itemsMax !== undefined)?.itemsMax
 }
 

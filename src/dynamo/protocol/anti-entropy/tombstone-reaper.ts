@@ -18,9 +18,12 @@
  * has a row for each delete, sorted by the delete's time. A delete is *undated* if its peer was cut
  * off, and so did not know the cluster time.
  */
+import { isMoveTombstone } from '../../core/move-traces.ts'
+import { wallTimeMs } from '../../core/versions/hybrid-clock.ts'
+import type { Sibling } from '../../core/versions/record.ts'
 import { toMapKey } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { reapBatchMax } from '../../core/limits.ts'
+import { moveFollowedMs, reapBatchMax } from '../../core/limits.ts'
 import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 import { recordHash } from '../../core/versions/record-hash.ts'
 import type { HintedHandoff } from '../handoff/hinted-handoff.ts'
@@ -175,6 +178,12 @@ export class TombstoneReaper extends Machine<TombstoneReaperDependencies> {
     return atMs === undated || atMs + time.graceMs <= time.at(this.io.now)
   }
 
+  /** The tombstone of a move outlasts the grace period, because late edits must still meet it. */
+  #isRecentMove(sibling: Sibling): boolean {
+    const ageMs = this.io.now.wallMs - wallTimeMs(sibling.wallTime)
+    return isMoveTombstone(sibling) && Math.abs(ageMs) < moveFollowedMs
+  }
+
   /** True when this peer is the first owner of the key, and may reap it now. */
   #leadsReaping(key: Uint8Array): boolean {
     const { routing, hints, replica } = this.dependencies
@@ -205,7 +214,8 @@ export class TombstoneReaper extends Machine<TombstoneReaperDependencies> {
         return { row, operations: [{ type: 'delete', key: storageKey }] }
       if (mustBeginCount)
         return { row, operations: [countedFrom(storageKey, time.counted(this.io.now))] }
-      entry = { key, hash: recordHash(row.record) }
+      if (!row.record.siblings.some(each => this.#isRecentMove(each)))
+        entry = { key, hash: recordHash(row.record) }
       return { row }
     })
     return isDurable ? entry : undefined

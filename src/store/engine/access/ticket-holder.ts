@@ -15,6 +15,7 @@
  * grant tells the app's validator who the holder is. In a *takeover*, this tab starts the peer in
  * place of another tab.
  */
+import { grantsOverKey } from '../../../dynamo/core/members/grant-lookup.ts'
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { PeerId } from '../../../dynamo/core/identifiers.ts'
@@ -244,6 +245,12 @@ export class TicketHolder {
     const terms = this.held?.terms
     if (terms?.role !== 'client') return true
     return right === 'list' ? grantsList(terms.grants, key) : grantsKey(terms.grants, right, key)
+  }
+
+  hasGrantOverBoth(one: Uint8Array, other: Uint8Array): boolean {
+    const grants = this.held?.terms.grants ?? []
+    const overOther = grantsOverKey(grants, other)
+    return grantsOverKey(grants, one).some(grant => grant.write && overOther.includes(grant))
   }
 
   /** True if the servers validate each write of this client by the app's model. */

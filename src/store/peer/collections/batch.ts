@@ -18,6 +18,7 @@ import type { Batch, BatchEntryOptions, BatchResult } from '../../api/batch.ts'
 import type { SiblingInfo, UpdateChange } from '../../api/requests.ts'
 import { checkRequestOptions } from '../../engine/input/options.ts'
 import { hasValue, PendingEdit, type PendingEdits } from '../mirror/edits.ts'
+import { leavingOut } from '../mirror/rendered-subject.ts'
 import type { BatchAnswer, BatchKey, BatchQuestion } from '../../sync/requests/batch.ts'
 import type { WaitPolicy } from '../../sync/requests/edit-basis.ts'
 import type { PlannedWrite, UpdateRound } from '../../sync/requests/update.ts'
@@ -48,7 +49,9 @@ export interface Step {
   /** A move sets this and `expiresAtMs` in `valueAfter`, because they depend on its source. */
   format?: Format<unknown>
   /** The new value. `undefined` deletes, and `'unchanged'` leaves the key as it is. */
-  valueAfter(siblings: Siblings, isKept?: boolean): Uint8Array | undefined | 'unchanged'
+  valueAfter(siblings: Siblings, round?: UpdateRound): Uint8Array | undefined | 'unchanged'
+  /** True for a sibling that the write must not supersede. */
+  readonly spares?: (sibling: SiblingInfo) => boolean
   /** 0 for never. `undefined` keeps the expiry that was read. */
   expiresAtMs?: number | undefined
   /** Only for the delete of an entry. */
@@ -230,12 +233,13 @@ class CollectedBatch {
   /**
    * Makes the write for the key with this index, from the siblings that the running peer has read.
    */
-  writeAt(index: number, { siblings, plan, isKept }: UpdateRound): PlannedWrite | undefined {
+  writeAt(index: number, round: UpdateRound): PlannedWrite | undefined {
+    const { siblings, plan } = round
     const { batchKey, steps } = this.#keySteps[index] as KeySteps
     let current: Siblings = siblings
     let write: PlannedWrite | undefined
     for (const step of steps) {
-      const value = withKeyInErrors(batchKey.key, () => step.valueAfter(current, isKept))
+      const value = withKeyInErrors(batchKey.key, () => step.valueAfter(current, round))
       if (value === 'unchanged') continue
       const recordOfDelete = step.recording?.observe(current, value)
       if (recordOfDelete !== undefined) this.recordsOfDeletes.push(recordOfDelete)
@@ -243,6 +247,8 @@ class CollectedBatch {
       write = { ...plan, value, expiresAtMs, isStep: steps.some(({ format }) => format?.isStep) }
       // A rebase keeps only this device's own edits, and a moved entry must arrive whole.
       if (step.isMove) write = { ...write, base: undefined }
+      if (step.spares)
+        write = { ...write, seen: leavingOut(plan.seen, siblings.filter(step.spares)) }
       if (step === steps.at(-1)) break
       // The next step sees this step's value as the key's only sibling.
       const own = value && this.dependencies.editor.sibling(value, current)
@@ -331,12 +337,12 @@ class CollectedBatch {
   ): void {
     mustBeChange(change)
     const expiresAtMs = this.#expiryOf(options)
-    const valueAfter: Step['valueAfter'] = (siblings, isKept) => {
+    const valueAfter: Step['valueAfter'] = (siblings, round) => {
       const value = changedValue(format, change as (value: unknown) => unknown, siblings, () =>
         this.dependencies.notices.changeNotReturned(list)
       )
       if (value === undefined) return 'unchanged'
-      const bytes = bytesOf(siblings, value, isKept)
+      const bytes = bytesOf(siblings, value, round?.isKept)
       // Written again, a value that the owners have would win over a concurrent delete.
       const isStored =
         format.statesChanges === true &&

@@ -13,6 +13,8 @@
 import { writeStep } from '../../support/write-step.ts'
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
+import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
+import { editedEntriesMax } from '../../../dynamo/core/limits.ts'
 import { requestOf, withoutValue, type RequestId } from '../../../dynamo/core/identifiers.ts'
 import { folded, retryIdOf } from '../../../dynamo/core/request-names.ts'
 import type { ClearCollectionOptions, ClearResult } from '../../api/clearing.ts'
@@ -36,7 +38,7 @@ import type {
 } from '../../api/requests.ts'
 import { DroppedFields } from '../../crdt/dropped-fields.ts'
 import { KnownCounts } from '../../crdt/known-counts.ts'
-import { amended, type Amendment, type EntryContext } from '../../crdt/moves.ts'
+import { amended, collectionOf, type Amendment, type EntryContext } from '../../crdt/moves.ts'
 import { DeletedEntries } from '../../crdt/deleted-entries.ts'
 import { UnknownFields } from '../../crdt/unknown-fields.ts'
 import { decodeStore, encodeStore } from '../../crdt/dot-store.ts'
@@ -68,6 +70,7 @@ import {
   type Format,
   type Formats
 } from './formats.ts'
+import type { Strays } from './strays.ts'
 import type { Notices } from './notices.ts'
 import type { ContextInput } from '../../api/keys.ts'
 import type { BeforeDeletes } from '../service/clear.ts'
@@ -82,6 +85,7 @@ interface CollectionDependencies extends ReadDependencies {
   readonly editor: Editor
   readonly clearings: Clearings
   readonly notices: Notices
+  readonly strays: Strays
 }
 
 /** What a batch needs to write the entries of a collection. */
@@ -128,6 +132,8 @@ export class Collections {
   )
   readonly #fields = new UnknownFields(this.dropped)
   readonly amending = new Amending()
+  /** The options of the lists of data types that were opened lately. */
+  readonly #definitions = new RecentMap<string, object>(editedEntriesMax)
 
   constructor(dependencies: CollectionDependencies) {
     this.#dependencies = dependencies
@@ -145,6 +151,12 @@ export class Collections {
   /** `undefined` for anything but a collection of this peer. */
   writingOf(collection: unknown): EntryWriting | undefined {
     return this.writings.get(Reflect.get(Object(collection), 'update') as object)
+  }
+
+  /** The options with which this tab has opened a list of a data type, or else its collection. */
+  definitionOf(list: string): DataTypeCollectionOptions<unknown> | undefined {
+    const found = this.#definitions.get(list) ?? this.#definitions.get(collectionOf({ list }) ?? '')
+    return found as DataTypeCollectionOptions<unknown> | undefined
   }
 
   /** Adds the collection's encryption and its check to the `inner` formats. */
@@ -221,6 +233,7 @@ export class Collections {
     const { editor } = this.#dependencies
     const type = plain(definition.of)
     const formats = this.#dataTypeFormats(list, definition)
+    this.#definitions.set(list, definition)
     return {
       ...collectionReads(this.#dependencies, list, formats, true),
       ...(isEncrypted(definition.of) && { isEncrypted: true }),
@@ -276,7 +289,8 @@ export class Collections {
         type.shape === undefined
           ? undefined
           : this.#fields.of(entry, type, definition.version ?? 1),
-        this.#deleted.of(entry, type)
+        this.#deleted.of(entry, type),
+        sighting => this.#dependencies.strays.notice([list, id], sighting)
       )
     })
   }

@@ -199,7 +199,12 @@ export class EntryWrite<Value> {
     if (applied === undefined) edits.show(edit)
     const expiresAtMs =
       applied === undefined ? plan.expiresAtMs : this.#mergedExpiryMs(applied, others)
-    const seen = leavingOut(plan.seen, stale)
+    // An edit stays concurrent with a move that it has not seen, and so follows the entry.
+    const isSeen = ({ dot }: SiblingInfo): boolean => result.base.some(each => each.dot === dot)
+    const missedMoves = hasValue(result.base)
+      ? others.filter(each => each.isMove && !isSeen(each))
+      : []
+    const seen = leavingOut(plan.seen, [...stale, ...missedMoves])
     return { ...plan, seen, value, isMergedByReaders: true, expiresAtMs, isStep: format.isStep }
   }
 

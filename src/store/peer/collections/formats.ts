@@ -21,6 +21,8 @@ import type {
 import type { Conflicts } from '../../api/conflicts.ts'
 import type { DataType } from '../../api/data-types.ts'
 import type { SiblingInfo } from '../../api/requests.ts'
+import { withMissedMove } from '../../crdt/arrivals.ts'
+import { areOneEntry } from '../../crdt/common-history.ts'
 import { hasAttempt, writtenBy } from '../../crdt/attempts.ts'
 import { conflictsIn, endingsOf, mayHaveConflicts, type Convert } from '../../crdt/conflicts.ts'
 import type { EntryUndo } from '../../crdt/deleted-entries.ts'
@@ -30,6 +32,7 @@ import {
   emptyNode,
   encodeStore,
   isSameJson,
+  MOVES_NODE,
   sortedJson,
   type DotStore
 } from '../../crdt/dot-store.ts'
@@ -51,6 +54,7 @@ import { validated } from '../../crdt/schema.ts'
 import type { Writer } from '../../crdt/actors.ts'
 import { withFurtherWriters } from '../../crdt/writers.ts'
 import { valueAt, withValueAt } from '../../support/value-path.ts'
+import type { Sighting } from './strays.ts'
 import { json } from './json-codec.ts'
 import { lastWritten } from '../../support/last-write-wins.ts'
 import { ownBytes, textOf } from '../../support/text.ts'
@@ -162,13 +166,16 @@ export function plain<Inner>(given: Inner | Encrypted<Inner>): Inner {
  * `counts`, `fields` and `undo` are this tab's memory of one entry: its counters, the fields that
  * this program does not know, and its state at a delete. Reads and deletes fill that memory, and a
  * write takes from it when the entry is moved or put back (`store/crdt/README.md`).
+ *
+ * `onMoveTrace` is called for each read of an entry that a move may have left behind.
  */
 export function dataTypeFormat<Value>(
   { of: type, schema, version = 1, upgrade }: DataTypeCollectionOptions<Value>,
   onNewerVersion?: (version: number) => void,
   counts?: EntryCounts,
   fields?: EntryFields,
-  undo?: EntryUndo
+  undo?: EntryUndo,
+  onMoveTrace?: (sighting: Sighting) => void
 ): Format<Value> {
   const of = plain(type)
   const mergeStores = (stores: readonly DotStore[]): DotStore =>
@@ -179,9 +186,11 @@ export function dataTypeFormat<Value>(
         )
   const merged = (siblings: readonly SiblingInfo[]): DotStore | undefined => {
     const stores = storesOf(siblings)
-    return stores.length === 0
-      ? undefined
-      : withFurtherWriters(mergeStores(stores), writersAmong(siblings))
+    if (stores.length === 0) return undefined
+    const store = withFurtherWriters(mergeStores(stores), writersAmong(siblings))
+    // The write of this merge will supersede the tombstone of a move, so the store takes its note.
+    const move = siblings.find(({ isMove }) => isMove)
+    return move && areOneEntry(stores) ? withMissedMove(store, Math.floor(move.wallTimeMs)) : store
   }
   const valueOf = (store: DotStore): Value =>
     store.version < version && upgrade !== undefined
@@ -261,6 +270,8 @@ export function dataTypeFormat<Value>(
     read: siblings =>
       readEach(siblings, storeOf, stores => {
         const store = mergeStores(stores)
+        if (siblings.length > 1 || store.root.children.has(MOVES_NODE))
+          onMoveTrace?.({ siblings, stores, merged: store })
         const isNewer = store.version > version
         if (isNewer) onNewerVersion?.(store.version)
         const value = validated(schema, valueOf(store), 'ERR_VALUE_MALFORMED')

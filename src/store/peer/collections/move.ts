@@ -15,7 +15,7 @@ import { hasValue } from '../mirror/edits.ts'
 import { openBatches, type BatchDependencies, type Step } from './batch.ts'
 import { entryKey } from './collection-reads.ts'
 import { changedValue } from './collection.ts'
-import { arrivalFormat, type Departure, type Place } from './moved-value.ts'
+import { arrivalFormat, routeOf, type Departure, type Place } from './moved-value.ts'
 
 const moveOptions = ['to', 'newId', 'change', 'expiresAt'] as const
 
@@ -87,7 +87,7 @@ function addMove(batch: Batch, collection: unknown, id: string, options: unknown
   let hasDestination = false
 
   const source = from.formats(from.id)
-  const takeFromSource: Step['valueAfter'] = siblings => {
+  const takeFromSource: Step['valueAfter'] = (siblings, round) => {
     // Adding the destination below may throw, and the application may catch that and go on with its
     // batch. The source must then stay.
     if (!hasDestination) return 'unchanged'
@@ -99,7 +99,8 @@ function addMove(batch: Batch, collection: unknown, id: string, options: unknown
     )
     if (value === undefined) return 'unchanged'
     source.check?.(siblings)
-    departure = { from, siblings, value, store: source.store?.(siblings) }
+    const leavesAddress = round?.leavesAddress === true
+    departure = { from, siblings, value, store: source.store?.(siblings), leavesAddress }
     // The source's new value is none, which deletes it.
     return undefined
   }
@@ -119,8 +120,10 @@ function addMove(batch: Batch, collection: unknown, id: string, options: unknown
   // date. Offline, a destination that was never read counts as free.
   const shown = edits.shown(from.key)
   const isFresh = shown?.isEditable === true && hasValue(shown.siblings)
+  // The value of a codec has no history, by which an edit could be told from a new entry.
+  const route = 'of' in from.options ? routeOf(from, to) : undefined
   collected.add(
-    { key: from.key, waitPolicy: isFresh ? 'never' : 'always' },
+    { key: from.key, waitPolicy: isFresh ? 'never' : 'always', route },
     { isMove: true, format: source, valueAfter: takeFromSource }
   )
   collected.add({ key: to.key, waitPolicy: 'drafted' }, arrival)

@@ -9,12 +9,14 @@ import { equalBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { CodecCollectionOptions, DataTypeCollectionOptions } from '../../api/collections.ts'
 import type { SiblingInfo } from '../../api/requests.ts'
+import { withArrival } from '../../crdt/arrivals.ts'
 import { encodeStore, type DotStore } from '../../crdt/dot-store.ts'
 import { areReplicas, converted, movedStore } from '../../crdt/moved-store.ts'
 import { collectionOf } from '../../crdt/moves.ts'
 import { mergeWithOriginals } from '../../crdt/originals.ts'
 import { encodeRetired } from '../../crdt/retirement.ts'
 import { validated } from '../../crdt/schema.ts'
+import type { MoveRoute } from '../../sync/requests/departures.ts'
 import type { Collections, EntryWriting } from './collection.ts'
 import { codecFormat, dataTypeFormat, isAtOwners, jsonCopy, plain, type Format } from './formats.ts'
 
@@ -34,6 +36,18 @@ export interface Departure {
   readonly value: unknown
   /** The CRDT state before that change. A codec has none. */
   readonly store: DotStore | undefined
+  /** False if the readers of one place must not learn of the other. */
+  readonly leavesAddress: boolean
+}
+
+/** A list of a data type. */
+export interface TypedList {
+  readonly list: string
+  readonly options: TypeOptions
+}
+
+export function routeOf(from: Place, to: Place): MoveRoute {
+  return { from: [from.list, from.id], to: [to.list, to.id] }
 }
 
 /** The destination's format, with its encryption and its check, whose `write` stores the entry. */
@@ -61,20 +75,31 @@ function ofCodec({ options }: Place): Format<unknown> {
   return { ...format, write }
 }
 
-function ofDataType(source: DotStore, { from, siblings }: Departure, to: Place): Format<unknown> {
+function ofDataType(
+  source: DotStore,
+  { from, siblings, leavesAddress }: Departure,
+  to: Place
+): Format<unknown> {
   const options = to.options as TypeOptions
   const format = dataTypeFormat(options)
-  const route = { from: JSON.stringify([from.list, from.id]), to: JSON.stringify([to.list, to.id]) }
+  const paths = routeOf(from, to)
+  const route = { from: JSON.stringify(paths.from), to: JSON.stringify(paths.to) }
+  // Ada may publish a draft under a new id because the old one has her name.
+  const namesSource =
+    leavesAddress && (collectionOf(from) === collectionOf(to) || from.id === to.id)
   const write: Format<unknown>['write'] = (occupants, given, writer) => {
     const occupant = format.store?.(occupants)
     if (occupant !== undefined && !areReplicas(source, occupant, route)) throw occupied()
     const value = jsonCopy(validated(options.schema, given, 'ERR_VALUE_TYPE'))
-    const base =
-      collectionOf(from) === collectionOf(to)
-        ? source
-        : forOtherCollection(source, from.options as TypeOptions, options)
-    const store = movedStore(plain(options.of), base, { value, route, writer })
-    if (occupant !== undefined) return encodeStore(mergeWithOriginals([occupant, store]))
+    const base = storeFor(
+      source,
+      { list: from.list, options: from.options as TypeOptions },
+      { list: to.list, options }
+    )
+    const moved = movedStore(plain(options.of), base, { value, route, writer })
+    const joined = occupant === undefined ? moved : mergeWithOriginals([occupant, moved])
+    const store = withArrival(joined, { ...paths, namesSource, wallMs: writer.wallMs })
+    if (occupant !== undefined) return encodeStore(store)
     // `encodeRetired` also folds the device's old actors into one (`../../crdt/retirement.ts`).
     // That is done only if the owners have all of the source's writes.
     return siblings.every(isAtOwners) ? encodeRetired(store, writer) : encodeStore(store)
@@ -86,11 +111,10 @@ function ofDataType(source: DotStore, { from, siblings }: Departure, to: Place):
  * Each collection numbers its own versions, so the entry gets that of its destination. An entry that
  * is newer than this program must keep its number, or a newer program would upgrade it again.
  */
-function forOtherCollection(
-  store: DotStore,
-  { of: fromType, version: fromVersion = 1 }: TypeOptions,
-  { of: toType, version: toVersion = 1 }: TypeOptions
-): DotStore {
+export function storeFor(store: DotStore, from: TypedList, to: TypedList): DotStore {
+  if (collectionOf(from) === collectionOf(to)) return store
+  const { of: fromType, version: fromVersion = 1 } = from.options
+  const { of: toType, version: toVersion = 1 } = to.options
   const isNewer = store.version > fromVersion
   if (isNewer && toVersion !== fromVersion && toVersion !== store.version)
     throw new StoreError(

@@ -161,6 +161,8 @@ export function serviceOf(peer: Lifecycle) {
           return (await peer.view.find(key))?.record ?? emptyRecord
         })
       ),
+    mayWrite: async (_caller: Caller, key: Uint8Array) =>
+      running().tickets?.grants('write', key) !== false,
     changes: ({ signal }: Caller, asked: CheckedChanges) => {
       peer.mustRun()
       return listChanges(peer, asked, signal)

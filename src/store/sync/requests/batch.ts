@@ -13,7 +13,7 @@
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
-import { outboxInFlightMax } from '../../../dynamo/core/limits.ts'
+import { moveFollowedMs, outboxInFlightMax } from '../../../dynamo/core/limits.ts'
 import { retryIdOf } from '../../../dynamo/core/request-names.ts'
 import { openContext } from '../../../dynamo/core/versions/context-token.ts'
 import { keptExpiryMs } from '../../../dynamo/core/versions/overdue.ts'
@@ -30,10 +30,13 @@ import type { CallRecord } from '../outbox/taken-calls.ts'
 import { inSteps, writesPerStep } from '../../engine/runtime/batch-steps.ts'
 import { TimeSlice } from '../../engine/runtime/time-slice.ts'
 import { untilAborted } from '../../support/wait.ts'
+import { placesIn } from '../../support/forwarding-address.ts'
+import { utf8 } from '../../support/text.ts'
+import { tracesOf, type MoveRoute } from './departures.ts'
 import type { WaitPolicy } from './edit-basis.ts'
 import type { Reading } from './reads.ts'
 import { putError } from './results.ts'
-import { readResult, resultOf, seenForPut, seenIn } from './sealed-results.ts'
+import { readResult, resultOf, seenForPut, seenIn, serversMs } from './sealed-results.ts'
 import {
   baseOf,
   madeToFailedEdit,
@@ -45,7 +48,12 @@ import type { WriteDependencies, Writes } from './write.ts'
 
 /** One key of a batch. It is read with this wait policy, unless its write has a context. */
 export type BatchKey =
-  | { readonly key: Uint8Array; readonly waitPolicy: WaitPolicy }
+  | {
+      readonly key: Uint8Array
+      readonly waitPolicy: WaitPolicy
+      /** Only at the source of a move. Its delete leaves traces (`departures.ts`). */
+      readonly route?: MoveRoute | undefined
+    }
   | { readonly key: Uint8Array; readonly context: ContextToken }
 
 /**
@@ -172,16 +180,35 @@ export class Batches {
         await slice.pauseIfOver()
         run.calls.advanced()
         const page = keys.slice(from, from + keysPerPage)
-        const readings = await allEnded(page.map(read))
-        const rounds = page.map((batchKey, index) =>
-          this.#roundFor(batchKey, readings[index], request)
+        const routes = page.map(batchKey => ('route' in batchKey ? batchKey.route : undefined))
+        const traces = routes.map(route => route && tracesOf(run, route))
+        // The lock of its entry stands for that of a forwarding address.
+        const addresses = traces.map(
+          (each): BatchKey | undefined =>
+            each?.addressKey && { key: each.addressKey, waitPolicy: 'never' }
         )
+        const readings = await allEnded(
+          [...page, ...addresses].map(async each => each && read(each))
+        )
+        const rounds = page.map((batchKey, index) => ({
+          ...this.#roundFor(batchKey, readings[index], request),
+          leavesAddress: addresses[index] !== undefined
+        }))
         const answer = await back({ from, rounds })
         for (const [index, planned] of answer.entries()) {
           const { key } = page[index] as BatchKey
           if (planned === undefined) continue
           const isLeftOut = leftOut.size > 0 && leftOut.has(toMapKey(key))
-          if (!isLeftOut) made.writes.push(this.#writeOf(key, planned))
+          if (isLeftOut) continue
+          const [write, route, address] = [
+            this.#writeOf(key, planned),
+            routes[index],
+            addresses[index]
+          ]
+          made.writes.push({ ...write, expiresAtMs: traces[index]?.tombstone ?? write.expiresAtMs })
+          if (route === undefined || address === undefined) continue
+          const round = this.#roundFor(address, readings[page.length + index], request)
+          made.writes.push(this.#addressWrite(address.key, round, route))
         }
       }
       return made
@@ -224,6 +251,12 @@ export class Batches {
     if (isDelete) return plannedAsWrite(key, planned, false)
     const seenByPut = seenForPut(this.#dependencies.run, seen, expiresAtMs)
     return plannedAsWrite(key, { ...planned, seen: seenByPut }, false)
+  }
+
+  #addressWrite(key: Uint8Array, { siblings, plan }: UpdateRound, { to }: MoveRoute): Write {
+    const value = utf8(JSON.stringify(placesIn(siblings, to)))
+    const expiresAtMs = Math.floor(serversMs(this.#dependencies.run)) + moveFollowedMs
+    return this.#writeOf(key, { ...plan, base: undefined, value, expiresAtMs })
   }
 
   /** Without an outbox, the first failure ends the batch, and the writes before it stay. */

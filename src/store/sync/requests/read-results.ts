@@ -2,6 +2,7 @@
  * Turns a stored record into the result of a read, as callers see it: its values, their texts, and
  * a context.
  */
+import { isMoveTombstone } from '../../../dynamo/core/move-traces.ts'
 import { formatDot } from '../../../dynamo/core/versions/dot.ts'
 import { wallTimeMs } from '../../../dynamo/core/versions/hybrid-clock.ts'
 import { writerOf, type ReplicaId } from '../../../dynamo/core/identifiers.ts'
@@ -40,7 +41,7 @@ export function siblingInfo(
 ): SiblingInfo {
   const writerReplica = writerOf(request)
   const bytes = value?.slice()
-  return {
+  const info = {
     value: bytes,
     text: bytes === undefined ? undefined : toText(bytes),
     writer: view.ofReplica(writerReplica)?.peerId,
@@ -51,6 +52,9 @@ export function siblingInfo(
     requestId: request,
     dot: formatDot(dot)
   }
+  return isMoveTombstone({ value, expiresAtMs })
+    ? { ...info, expiresAt: undefined, isMove: true }
+    : info
 }
 
 /**

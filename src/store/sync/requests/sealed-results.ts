@@ -50,7 +50,7 @@ export function seenForPut(run: Sealer, seen: Seen, expiresAtMs = 0): Seen {
 }
 
 /** The present wall time by the servers' clocks. */
-function serversMs({ protocol, clock }: Sealer): number {
+export function serversMs({ protocol, clock }: Sealer): number {
   return clock.wallMs() - protocol.clockLeadMs
 }
 

@@ -66,6 +66,8 @@ export interface UpdateRound {
   readonly plan: WritePlan
   /** True if the siblings are from a cached copy. */
   readonly isKept?: boolean
+  /** True at the source of a move that will leave a forwarding address. */
+  readonly leavesAddress?: boolean
   /**
    * The owners have not answered yet. The write of this round is only stored, in case the page ends
    * before the real round.

@@ -1,0 +1,71 @@
+/** Under a model, an edit follows its entry within the team, and is refused between teams. */
+import { expect, test } from 'vitest'
+import { addressListOf } from '../../../src/dynamo/core/move-traces.ts'
+import { counter, moveEntry, record, text } from '../../../src/entry/public.ts'
+import { defineModel } from '../../../src/entry/teams.ts'
+import { checkedFirm } from './checked-firm.ts'
+
+const of = record({ notes: text(), visits: counter() })
+const job = { notes: 'Boiler', visits: 1 }
+const roles = {
+  boss: { jobs: 'write', members: 'manage' },
+  technician: { jobs: { add: true, edit: true, delete: true } },
+  apprentice: { jobs: { add: true, edit: true } }
+} as const
+const model = defineModel({ collections: { jobs: { of } }, roles })
+
+async function withJob(role: keyof typeof roles) {
+  const firm = await checkedFirm<typeof job>(model)
+  const [ada, ben] = [await firm.device('boss'), await firm.device(role)]
+  await ada.put(job)
+  await ben.watch()
+  return { ...firm, ada, ben, visit: () => ben.edit(old => ({ visits: old.visits + 1 })) }
+}
+
+test.each(['technician', 'apprentice'] as const)('the edit of a(n) %s follows', async role => {
+  const { cluster, office, ada, ben, visit } = await withJob(role)
+  await ben.offline(async () => {
+    await visit()
+    await ada.ask(jobs => moveEntry(jobs, '1', { to: jobs.in('done') }))
+  })
+  // An apprentice may not delete, so the source goes when somebody who may has read it.
+  await ada.read()
+  await cluster.run(5000)
+  expect(await office.read()).toBeUndefined()
+  const { value } = await office.ask(jobs => jobs.in('done').get('1'))
+  expect(value).toEqual({ ...job, visits: 2 })
+  expect(await ben.unsent()).not.toContain('refused')
+})
+
+test('an edit of a job that has gone to another team is refused, and a new job is not', async () => {
+  const { office, ben, visit } = await withJob('technician')
+  const cleo = await withJob('technician')
+  await ben.offline(async () => {
+    await visit()
+    await office.ask((jobs, peer) =>
+      moveEntry(jobs, '1', { to: peer.collection('jobs', { of }).in('other') })
+    )
+  })
+  expect(await office.read()).toBeUndefined()
+  expect(await ben.unsent()).toEqual(['refused'])
+
+  const stranger = await cleo.device('technician')
+  await stranger.offline(async () => {
+    await stranger.put({ notes: 'Roof', visits: 0 })
+    await cleo.office.ask((jobs, peer) =>
+      moveEntry(jobs, '1', { to: peer.collection('jobs', { of }).in('other') })
+    )
+  })
+  expect(await cleo.office.read()).toEqual({ notes: 'Roof', visits: 0 })
+})
+
+test('a forwarding address needs the right to delete, and an expiry', async () => {
+  const { ada, ben } = await withJob('apprentice')
+  const key = [addressListOf('jobs:firm'), '1'] as const
+  const expiresAt = Date.UTC(2200, 0)
+  const rejected = { code: 'ERR_REJECTED' }
+  await expect(
+    ben.ask((_, peer) => peer.put(key, null, '[]', { expiresAt }))
+  ).rejects.toMatchObject(rejected)
+  await expect(ada.ask((_, peer) => peer.put(key, null, '[]'))).rejects.toMatchObject(rejected)
+})

@@ -1,0 +1,21 @@
+/** A moved entry exists once, with each note and each count that was written beside its moves. */
+import { describe, expect, test } from 'vitest'
+import { isLong } from '../../../setup/sample.ts'
+import { playMoves, type Act, type Story } from './move-histories.ts'
+
+const edits: readonly Act[] = ['note', 'count', 'count', 'move', 'move', 'move', 'link', 'link']
+const stories: Record<string, Story> = {
+  'edits and moves, through crashes': { acts: [...edits, 'crash'] },
+  'beside puts, deletes and undos': { acts: [...edits, ...edits, 'put', 'put', 'undo', 'delete'] },
+  'onto taken ids': { acts: edits, sharesId: true }
+}
+/** Every third seed encrypts. */
+const seeds = Array.from({ length: isLong ? 60 : 3 }, (_, index) => index + 1)
+
+describe.each(['a group', 'a ring', 'clients'] as const)('in %s', topology => {
+  describe.each(Object.entries(stories))('%s', (_title, story) => {
+    test.each(seeds)('seed %i', async seed => {
+      expect(await playMoves(topology, seed, story)).toBeGreaterThan(0)
+    })
+  })
+})
