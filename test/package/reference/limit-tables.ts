@@ -26,6 +26,8 @@ const subjects: Readonly<Record<string, readonly Limit[]>> = {
     'rangeLimitMax',
     'batchWritesMax',
     'batchBytesMax',
+    'moveFollowedMs',
+    'forwardingPlacesMax',
     'outboxWritesMax',
     'outboxBytesMax',
     'retainedWritesMax',

@@ -19,6 +19,7 @@ async function withJob(role: keyof typeof roles) {
   const [ada, ben] = [await firm.device('boss'), await firm.device(role)]
   await ada.put(job)
   await ben.watch()
+  await ben.read()
   return { ...firm, ada, ben, visit: () => ben.edit(old => ({ visits: old.visits + 1 })) }
 }
 

@@ -21,6 +21,7 @@ import { boxBugs } from './box-bugs.ts'
 import { deriveBugs } from './derive-bugs.ts'
 import { hookBugs } from './hook-bugs.ts'
 import { modelBugs } from './model-bugs.ts'
+import { moveBugs } from './move-bugs.ts'
 import { outboxBugs } from './outbox-bugs.ts'
 import { overloadBugs } from './overload-bugs.ts'
 import type { PlantedBug } from './planted-bug.ts'
@@ -59,6 +60,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...outboxBugs,
   ...overloadBugs,
   ...batchBugs,
+  ...moveBugs,
   ...linkBugs,
   ...peopleBugs,
   ...roleBugs,

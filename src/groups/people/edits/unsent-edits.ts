@@ -10,6 +10,7 @@
  * deletes the old one, it *sets the edits aside*: it copies them into its record of the group. They
  * stay there until the group has them, or she discards them.
  */
+import { isAddressList } from '../../../dynamo/core/move-traces.ts'
 import { fromHex, toBase64Url, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { writerOf } from '../../../dynamo/core/identifiers.ts'
 import { partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
@@ -127,6 +128,9 @@ export async function setStorageAside(
   }
 }
 
+/** The forwarding address of a move is no edit that anybody would review. */
+const isAddress = (key: Uint8Array): boolean => isAddressList(toMapKey(partsOf(key)?.[0] ?? key))
+
 /**
  * Lists this device's current values and deletes, except those that are sure to have reached the
  * group. Without `trustsUploads`, it lists all of them.
@@ -141,7 +145,7 @@ async function editsIn(peer: Peer, trustsUploads = true): Promise<readonly Store
     const own = maximalSiblings(record).filter(
       ({ request }) => !otherWriters.has(writerOf(request))
     )
-    if (own.length === 0 || (key !== undefined && isReserved(key))) return []
+    if (own.length === 0 || (key !== undefined && (isReserved(key) || isAddress(key)))) return []
     const version = toMapKey(fromHex(place) as Uint8Array) + toMapKey(recordHashBytes(record))
     const isSettled = uploaded.isSettled.get(version)
     if (isSettled === true) return []

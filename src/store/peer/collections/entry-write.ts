@@ -204,7 +204,7 @@ export class EntryWrite<Value> {
     const missedMoves = hasValue(result.base)
       ? others.filter(each => each.isMove && !isSeen(each))
       : []
-    const seen = leavingOut(plan.seen, [...stale, ...missedMoves])
+    const seen = leavingOut(leavingOut(plan.seen, stale), missedMoves)
     return { ...plan, seen, value, isMergedByReaders: true, expiresAtMs, isStep: format.isStep }
   }
 

@@ -21,8 +21,9 @@ const moveOptions = ['to', 'newId', 'change', 'expiresAt'] as const
 
 /**
  * Moves an entry to another id, list or collection, also offline. The entry keeps its expiry and
- * the fields that this program does not know. If two users make the same move, it counts once. If
- * the destination refuses the entry, it stays where it was.
+ * the fields that this program does not know. If two users make the same move, it counts once. A
+ * concurrent edit of a data type follows the entry. If the destination refuses the entry, it stays
+ * where it was.
  *
  * Fails with `ERR_CONFLICT` if another entry is at the destination, with `ERR_NOT_KNOWN_YET` offline
  * if the entry was never read, and otherwise like `peer.batch`.

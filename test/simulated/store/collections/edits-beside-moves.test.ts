@@ -192,6 +192,6 @@ test('the traces of a move outlast other tombstones, and then go', async () => {
   await cluster.stop(server)
   await cluster.run(moveFollowedMs)
   cluster.start(server)
-  await cluster.run(600_000)
-  expect(cluster.keys(server)).toHaveLength(1)
+  await cluster.runUntil(() => cluster.keys(server).length === 1, 3_600_000)
+  expect(cluster.keys(server)).toEqual(['u:firm:paid/7'])
 })

@@ -84,7 +84,7 @@ describe('an offline move', () => {
     ['open', 'closed'],
     ['closed', 'open']
   ])(
-    'that meets an edit leaves two entries, which a move from %s to %s joins',
+    'that meets an edit is joined with it by a move from %s to %s, before any repair',
     async (from, to) => {
       const { cluster, ben, onceOnline } = await withBenOffline()
       await cluster.ask(ben, move('open', 'closed'))

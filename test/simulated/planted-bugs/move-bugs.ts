@@ -1,0 +1,32 @@
+/** The planted bugs of edits that follow a moved entry. */
+import type { PlantedBug } from './planted-bug.ts'
+
+const foundBy = 'simulated/store/collections/edits-beside-moves.test.ts'
+const reunion = 'store/peer/collections/reunion.ts'
+
+export const moveBugs: readonly PlantedBug[] = [
+  {
+    name: 'stray-goes-without-its-edit',
+    breaks: 'an edit beside a move is deleted before the moved entry has it',
+    file: reunion,
+    find: 'haveSameContent(mergedWith([each]), home.store)',
+    replace: 'haveSameContent(mergedWith([each]), mergedWith([each]))',
+    foundBy: 'simulated/store/collections/move-histories.test.ts'
+  },
+  {
+    name: 'stray-borrows-rights',
+    breaks: "a reader forwards another user's edit to a list that its writer may not write",
+    file: reunion,
+    find: 'authorities.length === 0',
+    replace: 'authorities.length >= 0',
+    foundBy
+  },
+  {
+    name: 'move-is-reaped-like-a-delete',
+    breaks: 'an edit of last week does not follow its moved entry',
+    file: 'dynamo/protocol/anti-entropy/tombstone-reaper.ts',
+    find: 'Math.abs(ageMs) < moveFollowedMs',
+    replace: 'Math.abs(ageMs) < -moveFollowedMs',
+    foundBy
+  }
+]
