@@ -18,7 +18,8 @@ export type {
   Item,
   Known,
   LiveEntries,
-  LiveEntry
+  LiveEntry,
+  SchemaIssue
 } from '../store/api/collections.ts'
 export type {
   Batch,

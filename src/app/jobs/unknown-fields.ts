@@ -44,7 +44,10 @@ export function hasUnknownValue(
         options,
         changeOf({ before: recordOf([]), after: recordOf(siblings), written })
       )
-      return !effect.isReadable() || effect.misfits().some(({ isUnknown }) => !isUnknown)
+      return (
+        !effect.isReadable() ||
+        effect.misfits().some(({ isUnknown, isMetadata }) => !isUnknown && !isMetadata)
+      )
     })
   return isMisread(after) || isMisread(before)
 }

@@ -11,6 +11,7 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 import { keptExpiryMs } from '../../dynamo/core/versions/overdue.ts'
 import type { CollectionOptions, EntryWrite } from '../../store/api/collections.ts'
 import type { SiblingInfo } from '../../store/api/requests.ts'
+import type { Schema } from '../../store/crdt/schema.ts'
 import { writeStep } from '../../store/support/write-step.ts'
 import { teamOfName } from './ids.ts'
 import type { CheckedCollection, Limits, PageUser } from './checked-model.ts'
@@ -53,9 +54,13 @@ export function optionsOf(
     if (typeof verdict === 'string') throw rejection(verdict)
     return verdict
   }
-  // An entry of a data type is shown although it breaks the schema, so that a user can fix it. A
-  // codec has nothing but the schema to say what its values are.
-  return options && { ...options, ...(options.of === undefined && { schema }), check }
+  // A codec has nothing but the schema to say what its values are. A data type needs it only for
+  // the `issues` of its entries.
+  const advisory: Schema | undefined = schema && {
+    '~standard': schema['~standard'],
+    isAdvisory: true
+  }
+  return options && { ...options, schema: options.of === undefined ? schema : advisory, check }
 }
 
 /**
@@ -66,7 +71,7 @@ type Verdict = string | typeof writeStep | undefined
 
 function verdictOn(
   collection: CheckedCollection,
-  { list, id, siblings, value, expiresAt }: EntryWrite,
+  { list, id, siblings, value, expiresAt, deleted }: EntryWrite,
   page: ReturnType<Writer>,
   steps: EditSteps
 ): Verdict {
@@ -80,6 +85,10 @@ function verdictOn(
     collection,
     id,
     peerId: page?.peerId ?? '',
+    deleted: () => {
+      const bytes = deleted?.()
+      return bytes && [unsentSiblingOf(bytes)]
+    },
     setsExpiry: (expiresAt ?? Infinity) < oldExpiresAt
   })
   const schemaError = schemaErrorOf(write)

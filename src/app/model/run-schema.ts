@@ -1,31 +1,16 @@
 /** Validates a value synchronously against a Standard Schema. */
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { StoreError } from '../../dynamo/core/errors.ts'
-
-export interface Issue {
-  readonly path: readonly string[]
-  readonly message: string
-  /** True if the validator says that a function of the app (a *refinement*) has found the issue. */
-  readonly isRefinement?: boolean
-  /** All values that an enum allows, if the validator lists them. */
-  readonly allowed?: readonly unknown[] | undefined
-}
+import type { Issue } from '../../store/crdt/added-issues.ts'
+import { issuesOf } from '../../store/crdt/schema.ts'
 
 export const asynchronousSchema =
   'schema is asynchronous, and writes are checked without waiting. Make such a check in an action'
 
 /** Throws `ERR_OPTIONS` if the value reaches an asynchronous refinement. */
 export function issuesIn(schema: StandardSchemaV1, value: unknown): readonly Issue[] {
-  const result = schema['~standard'].validate(value)
-  if ('then' in result) {
-    result.then(undefined, () => undefined)
-    throw errorBehindPromise(schema, value)
-  }
-  const issues = Array.from(result.issues ?? [], issueOf)
-  if (result.issues && issues.length === 0)
-    return [{ path: [], message: 'The value does not fit its schema.' }]
   return [
-    ...issues,
+    ...issuesOf(schema, value, () => errorBehindPromise(schema, value)),
     ...protoPathsIn(value, new Set()).map(path => ({ path, message: 'Choose another name.' }))
   ]
 }
@@ -58,19 +43,6 @@ function errorBehindPromise(schema: StandardSchemaV1, value: unknown): Error {
   return new StoreError('ERR_OPTIONS', `The collection's ${asynchronousSchema}.`, {
     details: { schema: 'asynchronous' }
   })
-}
-
-/** What Zod, Valibot and ArkType add to the standard's fields. */
-type VendorFields = Partial<Record<'code' | 'kind' | 'values' | 'options', unknown>>
-
-function issueOf(issue: StandardSchemaV1.Issue & VendorFields): Issue {
-  const { path = [], message, code, kind, options, values = options } = issue
-  return {
-    path: Array.from(path, step => String(typeof step === 'object' ? step.key : step)),
-    message,
-    isRefinement: code === 'custom' || code === 'predicate' || kind === 'validation',
-    allowed: Array.isArray(values) && values.length > 0 ? values : undefined
-  }
 }
 
 /** Finds each key `__proto__`. Zod and Valibot skip it, so a map could have any value under it. */

@@ -17,7 +17,7 @@ import type { EntryChange, WriteEffect } from '../../store/api/write-effect.ts'
 import { isSameData } from '../../store/support/same-data.ts'
 import type { CheckedCollection, FieldSet, Limits } from './checked-model.ts'
 import { defaultsOf, hasField, conditionErrorOf, type Who } from './limits.ts'
-import { newIssueOf } from './schema-issues.ts'
+import { issueAddedBy } from './schema-issues.ts'
 
 export interface WriteToValidate extends EntryChange {
   readonly collection: CheckedCollection
@@ -25,6 +25,8 @@ export interface WriteToValidate extends EntryChange {
   readonly peerId: string
   /** True if the entry would expire, and earlier than it did. */
   readonly setsExpiry: boolean
+  /** What this writer has last deleted under the key, if that is known. */
+  readonly deleted?: (() => EntryChange['before'] | undefined) | undefined
   /** `undefined` where the bytes say nothing: for encrypted entries and shared text. */
   readonly effect: WriteEffect | undefined
 }
@@ -60,9 +62,17 @@ export function unknownSchemaOf({
 
 /**
  * The validation error of a write that breaks its collection's type, schema or size limit. An entry
- * that is malformed already may stay so in the fields that a write leaves alone.
+ * that is malformed already may stay so in the fields that a write leaves alone, and may come back
+ * so when its delete is undone.
  */
-export function schemaErrorOf(
+export function schemaErrorOf(write: WriteToValidate, onOldIssue?: () => void): string | undefined {
+  const error = addedFaultOf(write, onOldIssue)
+  const isAdd = write.before.every(({ value }) => value === undefined)
+  const before = error !== undefined && isAdd ? write.deleted?.() : undefined
+  return before ? addedFaultOf(writeToValidate({ ...write, before }), onOldIssue) : error
+}
+
+function addedFaultOf(
   { collection, before, written, effect }: WriteToValidate,
   onOldIssue?: () => void
 ): string | undefined {
@@ -95,7 +105,7 @@ function newIssueMessageOf(
   effect: WriteEffect,
   onOldIssue?: () => void
 ): string | undefined {
-  const issue = newIssueOf(collection, effect, onOldIssue)
+  const issue = issueAddedBy(collection, effect, onOldIssue)
   return (
     issue && (issue.path.length === 0 ? issue.message : `${labelOf(issue.path)}: ${issue.message}`)
   )

@@ -31,6 +31,7 @@ import {
   schemaErrorOf,
   unknownSchemaOf
 } from '../model/validate.ts'
+import { DeletedFaults } from './deleted-faults.ts'
 import { holderOf, isGrantedByApp, rolesFor, type Holder } from './labels.ts'
 
 /**
@@ -60,11 +61,12 @@ export function modelValidatorOf(
 ): Validator | undefined {
   const { model } = rules
   if (model === undefined) return undefined
+  const deletedFaults = new DeletedFaults()
   let reportedMs = -Infinity
   return write => {
     let verdict: Verdict | undefined
     try {
-      verdict = verdictOf(rules, model, write)
+      verdict = verdictOf(rules, model, write, deletedFaults)
     } catch (error) {
       if (performance.now() - reportedMs > reportEveryMs) {
         reportedMs = performance.now()
@@ -83,7 +85,8 @@ export function modelValidatorOf(
 function verdictOf(
   rules: CheckedRules,
   model: CheckedModel,
-  checked: CheckedWrite
+  checked: CheckedWrite,
+  deletedFaults: DeletedFaults
 ): Verdict | undefined {
   const { key, grants } = checked
   const [list = key] = partsOf(key) ?? []
@@ -111,7 +114,7 @@ function verdictOf(
     return needsLaterModel(checked, "The server's model does not let your role write here.")
   if (isAddressList(toMapKey(list))) return rejected(faultOfAddress(collection, checked, roles))
   const fault = faultOfKey(collection, checked) ?? faultOfLateEdit(checked)
-  return rejected(fault) ?? verdictOnEntry(collection, checked, roles)
+  return rejected(fault) ?? verdictOnEntry(collection, checked, roles, deletedFaults)
 }
 
 /** A forwarding address is no entry. Whoever may move entries away may leave one. */
@@ -172,7 +175,8 @@ function faultOfKey(
 function verdictOnEntry(
   collection: CheckedCollection,
   checked: CheckedWrite,
-  roles: readonly (string | undefined)[]
+  roles: readonly (string | undefined)[],
+  deletedFaults: DeletedFaults
 ): Verdict | undefined {
   const { key, grants, before, after } = checked
   const limited = roles.flatMap(role => {
@@ -186,6 +190,7 @@ function verdictOnEntry(
     collection,
     id: textOf(partsOf(key)?.[1] ?? key) ?? '',
     peerId: checked.client,
+    deleted: () => deletedFaults.of(checked.client, key),
     setsExpiry: (recordExpiryMs(after) ?? Infinity) < (recordExpiryMs(before) ?? Infinity)
   })
   const unknownSchema = unknownSchemaOf(write)
@@ -196,6 +201,8 @@ function verdictOnEntry(
   const violations = limited.flatMap(
     ({ role, limits }) => permissionErrorOf(write, limits, { user, role }) ?? []
   )
+  if (violations.length === 0 && write.written.value === undefined && collection.schema)
+    deletedFaults.noteDelete(key, write)
   // While Ben's role is being changed, his ticket has both roles. If only one of them allows the
   // write, it waits for his next ticket, which says which role he has.
   const rolesDisagree = violations.length > 0 && violations.length < roles.length

@@ -89,7 +89,7 @@ function withEarlierFields(
   // A line without fields has the whole value, such as a text.
   const earlier = fields.length === 0 ? before : { ...Object.fromEntries(kept), ...before }
   if (isSameValue(earlier, present)) throw new NothingToRestore()
-  const value = validated(options.schema, earlier, 'ERR_VALUE_TYPE')
+  const value = validated(options.schema, earlier, () => present, type)
   const actorOfUndo = `<${id.slice(-12)}`
   return edited(type, store, store.version, value, writer, after => ({
     ...after,

@@ -5,7 +5,7 @@
 import { isSameData } from '../support/same-data.ts'
 import type { Annotations } from './collections.ts'
 
-const names = ['newerVersion', 'lastChange', 'conflicts'] as const
+const names = ['newerVersion', 'lastChange', 'conflicts', 'issues'] as const
 
 /** The annotations that a read has, without its other members. */
 export function annotationsOf<Value>(read: Annotations<Value>): Annotations<Value> {

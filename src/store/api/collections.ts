@@ -49,6 +49,8 @@ export interface EntryWrite {
   readonly siblings: readonly SiblingInfo[] | undefined
   /** The bytes to be stored, or `undefined` for a delete. */
   readonly value: Uint8Array | undefined
+  /** The bytes of the entry that this page has last deleted under the id, which an undo brings back. */
+  readonly deleted?: (() => Uint8Array | undefined) | undefined
   /** The option of the call. */
   readonly expiresAt: number | undefined
 }
@@ -61,8 +63,8 @@ export interface DataTypeCollectionOptions<Value> {
   /** The data type, e.g. `record({ title: text(), done: flag() })`. */
   readonly of: DataType<Value> | Encrypted<DataType<Value>>
   /**
-   * A synchronous Standard Schema (zod, valibot, arktype). It checks what is written and read, and
-   * changes nothing.
+   * A synchronous Standard Schema (zod, valibot, arktype). A write must add no fault to its entry.
+   * An entry that has one is read with its `issues`. With a codec, one of the wrong type is unreadable.
    * @default none
    */
   readonly schema?: StandardSchemaV1 | undefined
@@ -112,6 +114,14 @@ export interface CodecCollectionOptions<Value> extends Pick<
 export interface CollectionOptions<Value>
   extends Partial<DataTypeCollectionOptions<Value>>, Partial<CodecCollectionOptions<Value>> {}
 
+/** What a collection's schema finds wrong with an entry. */
+export interface SchemaIssue {
+  /** The fields, keys and indexes that lead to the fault. */
+  readonly path: readonly string[]
+  /** The schema's own message. */
+  readonly message: string
+}
+
 /** The result of reading one entry. */
 export interface Item<Value> {
   /** All readable values merged; `undefined` when there is none. */
@@ -131,13 +141,21 @@ export interface Item<Value> {
    * stay until somebody changes that field, or calls `resolveConflicts`.
    */
   readonly conflicts?: Conflicts<Value>
+  /**
+   * Only there while `value` breaks the collection's `schema`, because it is older than that or was
+   * merged from valid edits. It lists up to 100 faults.
+   */
+  readonly issues?: readonly SchemaIssue[]
   readonly context: Context
   /** See {@link GetResult.from}. */
   readonly from: Source
 }
 
 /** What a read says about an entry beside its value. Each is only there if it applies. */
-export type Annotations<Value> = Pick<Item<Value>, 'newerVersion' | 'lastChange' | 'conflicts'>
+export type Annotations<Value> = Pick<
+  Item<Value>,
+  'newerVersion' | 'lastChange' | 'conflicts' | 'issues'
+>
 
 export interface Entry<Value> extends Annotations<Value> {
   readonly id: string

@@ -14,6 +14,8 @@ export interface EntryChange {
 /** A type error: a part of a value that its type lacks, or defines with other values. */
 export interface Misfit {
   readonly isUnknown: boolean
+  /** True if only stamps or the number of a register's values are at fault. */
+  readonly isMetadata?: true
   /** The fields and keys that lead to it. */
   readonly path: readonly string[]
 }

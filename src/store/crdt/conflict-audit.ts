@@ -52,7 +52,8 @@ export function malformedIn(
     }
     const isOverfull =
       added.length > valuesMax.added || (added.length > 0 && values.length > valuesMax.all)
-    if (isOverfull || added.some(isMalformed)) misfits.push({ isUnknown: false, path })
+    if (isOverfull || added.some(isMalformed))
+      misfits.push({ isUnknown: false, isMetadata: true, path })
     for (const [name, child] of node.children) {
       const inner = type.typeAt?.(name)
       if (inner)

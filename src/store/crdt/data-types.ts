@@ -56,7 +56,7 @@ export function register<Value>(
   ..._json: OnlyJson<Value>
 ): DataType<Value> {
   const fits = (value: unknown): boolean =>
-    value !== undefined && issuesOf(schema, value) === undefined
+    value !== undefined && issuesOf(schema, value).length === 0
   const hides = (node: DotNode): boolean => {
     const stored = latest(childOf(node, REGISTER_NODE).values)
     return stored !== undefined && !fits(jsonOf(stored))

@@ -33,6 +33,8 @@ import { withWriters, writersOf } from './writers.ts'
 /** The cache of deleted entries, as the format of one entry uses it. */
 export interface EntryUndo {
   noteDelete(store: DotStore, bytes: number): void
+  /** The entry as this page has last deleted it. */
+  deleted(): DotStore | undefined
   /** One batch deletes the entry and writes it anew. That is deliberate, and so no undo. */
   noteReset(): void
   /**
@@ -77,6 +79,8 @@ export class DeletedEntries {
         this.#byPath.set(path, { store, bytes, atMs: site.nowMs() })
         this.#bytes += bytes
       },
+      deleted: () =>
+        this.#byPath.size === 0 ? undefined : this.#byPath.get(topOf(site).path)?.store,
       noteReset: () => this.#forget(topOf(site).path),
       revivedIn: (current, value, writer) => {
         const old = undoneBy(writer)

@@ -44,7 +44,7 @@ export class Model {
 
   schemaOf(list: string): StandardSchemaV1 | undefined {
     const { schema } = Object(this.optionsOf(list)) as { readonly schema?: StandardSchemaV1 }
-    return schema ?? this.#definition?.collections.get(partsOfList(list)[0])?.schema
+    return this.#definition?.collections.get(partsOfList(list)[0])?.schema ?? schema
   }
 
   /** The lists that it declares, such as `tasks` and `records:*`. */

@@ -23,7 +23,7 @@ export function checkedFormat<Value>(
   entry: { readonly list: string; readonly id: string; readonly expiresAt: number | undefined }
 ): Format<Value> {
   const validate: NonNullable<Format<Value>['check']> = (siblings, value) => {
-    const answer: unknown = check({ ...entry, siblings, value })
+    const answer: unknown = check({ ...entry, siblings, value, deleted: format.deleted })
     if (answer === writeStep) checked.isStep = true
   }
   const checked: Format<Value> = {

@@ -23,6 +23,7 @@ import type { Peer } from '../../api/peer.ts'
 import type {
   GetResult,
   RangeOptions,
+  SiblingInfo,
   Source,
   WatchOptions,
   WatchRangeOptions
@@ -76,6 +77,9 @@ export function checkedId(id: unknown): string {
  */
 export const withheldContext: Context = Uint8Array.of(0)
 
+/** The siblings that a codec's entry was read with, by the context of that read. */
+export const siblingsRead: WeakMap<object, readonly SiblingInfo[]> = new WeakMap()
+
 export function usableContext(context: ContextInput): ContextInput {
   if (context !== withheldContext) return context
   throw new StoreError(
@@ -111,6 +115,7 @@ export function collectionReads<Value>(
     { siblings, context }: Pick<GetResult, 'siblings' | 'context'>
   ): Omit<Item<Value>, 'from'> => {
     const read = formats(id).read(siblings)
+    if (!isDataType && context !== noContext) siblingsRead.set(context, siblings)
     return { ...read, context: read.error?.code === 'ERR_DECRYPTION' ? withheldContext : context }
   }
   const entryOf = entryDecoder(formats)

@@ -364,8 +364,8 @@ export class Collections {
     const { peer, engineLink, editor } = this.#dependencies
     const format = codecFormat(definition)
     const formats = this.formats(list, definition, () => format)
-    const encode = (value: unknown): Uint8Array =>
-      plain(definition.codec).encode(validated(definition.schema, value as Value, 'ERR_VALUE_TYPE'))
+    const encode = (value: unknown, before?: () => unknown): Uint8Array =>
+      plain(definition.codec).encode(validated(definition.schema, value as Value, before))
     return {
       ...collectionReads(this.#dependencies, list, formats),
       ...(isEncrypted(definition.codec) && { isEncrypted: true }),
@@ -375,7 +375,10 @@ export class Collections {
         const key = this.#keyToWrite(list, id)
         const entryFormat = formats(id, options?.expiresAt)
         const { sealed } = entryFormat
-        const bytes = editor.preparing(key, () => encode(value))
+        const replaced = editor.siblingsCovered(key, context)
+        const bytes = editor.preparing(key, () =>
+          encode(value, () => entryFormat.read(replaced).value)
+        )
         this.dropped.notePut(list, id, value)
         const put = (stored: Uint8Array, named: typeof options): Promise<PutResult> => {
           this.#check(key, entryFormat, stored)

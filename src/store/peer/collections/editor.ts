@@ -32,6 +32,7 @@ import { preparing } from '../service/failing-early.ts'
 import type { EngineLink } from '../service/engine-link.ts'
 import { Actors, type Writer } from '../../crdt/actors.ts'
 import type { Clearings } from './clearing.ts'
+import { siblingsRead } from './collection-reads.ts'
 import { EntryWrite, type Basis, type OwnSibling, type ValueChange } from './entry-write.ts'
 import type { Format } from './formats.ts'
 import { renderedAmong } from '../mirror/rendered-subject.ts'
@@ -157,6 +158,15 @@ export class Editor {
   siblingsShown(key: Key): Siblings | undefined {
     const siblings = this.#edits.shown(keyBytes(key))?.siblings
     return siblings !== undefined && hasValue(siblings) ? siblings : undefined
+  }
+
+  /**
+   * What a put with this context replaces, as far as this tab knows. A context is opaque here, so
+   * one that no read of a collection has given is taken to cover what is shown.
+   */
+  siblingsCovered(key: Key, context: unknown): Siblings {
+    if (context === undefined || context === null) return []
+    return siblingsRead.get(context) ?? this.siblingsShown(key) ?? []
   }
 
   /**

@@ -50,7 +50,7 @@ import { overwrites } from '../../crdt/overwriting.ts'
 import { encodeRetired } from '../../crdt/retirement.ts'
 import type { EntryFields } from '../../crdt/unknown-fields.ts'
 import { isProvisional } from '../../sync/outbox/provisional-actor.ts'
-import { validated } from '../../crdt/schema.ts'
+import { issuesOf, schemaError, shownIssues, validated } from '../../crdt/schema.ts'
 import type { Writer } from '../../crdt/actors.ts'
 import { withFurtherWriters } from '../../crdt/writers.ts'
 import { valueAt, withValueAt } from '../../support/value-path.ts'
@@ -65,7 +65,7 @@ type Siblings = readonly SiblingInfo[]
 
 export type Decoded<Value> = Pick<
   Item<Value>,
-  'value' | 'values' | 'error' | 'newerVersion' | 'lastChange' | 'conflicts'
+  'value' | 'values' | 'error' | 'newerVersion' | 'lastChange' | 'conflicts' | 'issues'
 >
 
 export interface Format<Value> {
@@ -98,6 +98,8 @@ export interface Format<Value> {
    * and unknown fields if the entry is moved or put back. Never throws.
    */
   readonly noteDelete?: ((siblings: readonly SiblingInfo[]) => void) | undefined
+  /** The bytes of the entry that this page has last deleted here. */
+  readonly deleted?: () => Uint8Array | undefined
   /** Called if one batch deletes the entry and writes it again. That write is no undo. */
   readonly noteReset?: (() => void) | undefined
   /**
@@ -266,6 +268,10 @@ export function dataTypeFormat<Value>(
     putsDifference: of.typeOf !== undefined,
     store: siblings => upgraded(merged(siblings)),
     noteDelete: hasMemory ? noteDelete : undefined,
+    deleted: () => {
+      const store = undo?.deleted()
+      return store && encodeStore(store)
+    },
     noteReset: undo && (() => undo.noteReset()),
     read: siblings =>
       readEach(siblings, storeOf, stores => {
@@ -274,7 +280,7 @@ export function dataTypeFormat<Value>(
           onMoveTrace?.({ siblings, stores, merged: store })
         const isNewer = store.version > version
         if (isNewer) onNewerVersion?.(store.version)
-        const value = validated(schema, valueOf(store), 'ERR_VALUE_MALFORMED')
+        const value = valueOf(store)
         // An upgrade will change the counts of an older entry, so those are not tracked.
         const awaitsUpgrade = store.version < version && upgrade !== undefined
         if (counts !== undefined && !awaitsUpgrade) {
@@ -290,15 +296,14 @@ export function dataTypeFormat<Value>(
           values,
           ...(lastChange && { lastChange }),
           ...(conflicts && { conflicts }),
+          ...shownIssues(schema, value),
           ...(isNewer && { newerVersion: store.version })
         }
       }),
     write: (siblings, given, writer, isKept = false) => {
-      const value = jsonCopy(validated(schema, given, 'ERR_VALUE_TYPE'))
       let current = merged(siblings)
-      // This throws if a newer program has written a value that this program's schema refuses.
-      if (current !== undefined && current.version > version)
-        validated(schema, valueOf(current), 'ERR_VALUE_MALFORMED')
+      const earlier = current ?? undo?.deleted()
+      const value = jsonCopy(validated(schema, given, () => earlier && valueOf(earlier), of))
       const { resolution } = writer
       const latest = resolution && upgraded(current)
       const endings = latest ? endingsOf(of, latest, resolution, converter(latest)) : []
@@ -415,8 +420,13 @@ export function jsonCopy<Value>(value: Value): Value {
 export function codecFormat<Value>(options: CodecCollectionOptions<Value>): Format<Value> {
   const { merge, schema, checkMerge = isDevelopment() } = options
   const codec = plain(options.codec)
-  const decode = (bytes: Uint8Array): Value =>
-    validated(schema, codec.decode(bytes), 'ERR_VALUE_MALFORMED')
+  // Here the schema also does the job of `of`: no `merge` and no screen gets a value of another type.
+  const decode = (bytes: Uint8Array): Value => {
+    const value = codec.decode(bytes)
+    const issues = issuesOf(schema, value)
+    if (issues.every(({ isOfType }) => isOfType)) return value
+    throw schemaError('ERR_VALUE_MALFORMED', issues)
+  }
   const read = (siblings: readonly SiblingInfo[]): Decoded<Value> =>
     readEach(siblings, decode, (values, writes) => {
       if (merge === 'last-write-wins') {
@@ -440,8 +450,14 @@ export function codecFormat<Value>(options: CodecCollectionOptions<Value>): Form
       return { value: merge(values, writes), values }
     })
   return {
-    read,
-    write: (_siblings, value) => ownBytes(codec.encode(validated(schema, value, 'ERR_VALUE_TYPE'))),
+    read: siblings => {
+      const item = read(siblings)
+      return schema && item.value !== undefined
+        ? { ...item, ...shownIssues(schema, item.value) }
+        : item
+    },
+    write: (siblings, value) =>
+      ownBytes(codec.encode(validated(schema, value, () => read(siblings).value))),
     merge: siblings => {
       const { value, error } = read(siblings)
       if (error !== undefined) throw error

@@ -90,7 +90,11 @@ function ofDataType(
   const write: Format<unknown>['write'] = (occupants, given, writer) => {
     const occupant = format.store?.(occupants)
     if (occupant !== undefined && !areReplicas(source, occupant, route)) throw occupied()
-    const value = jsonCopy(validated(options.schema, given, 'ERR_VALUE_TYPE'))
+    const { of, schema } = from.options as TypeOptions
+    // Under the same schema, a move adds no fault.
+    const before = (): unknown =>
+      schema === options.schema ? plain(of).read(source.root) : undefined
+    const value = jsonCopy(validated(options.schema, given, before, plain(options.of)))
     const base = storeFor(
       source,
       { list: from.list, options: from.options as TypeOptions },

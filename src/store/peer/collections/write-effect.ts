@@ -185,9 +185,15 @@ function dataTypeEffect(
       const breaksJson =
         ![after(), ...values.losers()].every(value => encodes(anyJson, value)) &&
         encodes(anyJson, values.before() ?? null)
-      const isSound = !breaksJson && hasWellFormedWriters(writtenStore(), storeBefore())
       const malformed = malformedIn(type, storeAfter(), storeBefore())
-      return [...typeErrors, ...malformed, ...(isSound ? [] : [wholeValue])]
+      return [
+        ...typeErrors,
+        ...malformed,
+        ...(breaksJson ? [wholeValue] : []),
+        ...(hasWellFormedWriters(writtenStore(), storeBefore())
+          ? []
+          : [{ ...wholeValue, isMetadata: true as const }])
+      ]
     }),
     statedFields: peerId => {
       const before = storeBefore()

@@ -116,3 +116,33 @@ test('an asynchronous refinement that only valid input reaches is named, and an 
   expect(refused.snapshot()).toMatchObject([{ item: '2' }])
   expect(errors).toMatchObject([{ code: 'ERR_OPTIONS', details: { schema: 'asynchronous' } }])
 })
+
+test('an invalid entry shows its issues, and only who has deleted it may put it back', async () => {
+  const model = defineModel({
+    collections: { offers: { of, schema } },
+    public: { offers: 'write' }
+  })
+  const warn = vi.spyOn(console, 'warn').mockReturnValue()
+  onTestFinished(() => warn.mockRestore())
+  const app = await testApp({ model })
+  onTestFinished(app.stop)
+  const old = { ...valid, tags: ['regular'] }
+  const stored = app.peer.collection('offers', { of })
+  await stored.put('1', old)
+  const [ada, ben] = [await app.logIn('ada'), await app.logIn('ben')]
+  const unchecked = ({ peer }: typeof ada) => peer.collection('offers', { of })
+  const { offers } = ada.teams.everyone
+  expect((await offers.get('1')).issues).toEqual([{ path: ['tags', '0'], message: 'Long.' }])
+  for (const remove of [() => offers.delete('1'), () => offers.clear()]) {
+    await remove()
+    await app.settled()
+    expect(await outcomeOf(unchecked(ben).put('1', old))).toBe('The field tags.0: Long.')
+    expect(await outcomeOf(unchecked(ada).put('2', old))).toBe('The field tags.0: Long.')
+    expect(await outcomeOf(offers.put('1', old))).toBe('taken')
+    await app.settled()
+    expect((await stored.get('1')).value).toEqual(old)
+  }
+  await offers.delete('1')
+  const worse = unchecked(ada).put('1', { ...old, to: 1 })
+  expect(await outcomeOf(worse)).toBe('Ends early.')
+})
