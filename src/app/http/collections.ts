@@ -20,6 +20,7 @@ import type { PutResult } from '../../store/api/requests.ts'
 import { OutlinedEntry } from '../../store/peer/collections/outlined-entry.ts'
 import { resolveConflicts } from '../../store/peer/collections/resolve.ts'
 import { keyBytes, partBytes } from '../../store/support/key-input.ts'
+import { mustNameExpiry } from '../../store/support/named-expiry.ts'
 import { kindOf } from '../../store/support/text.ts'
 import { jsonOf } from './body.ts'
 import { contextOf, type Call } from './call.ts'
@@ -78,6 +79,7 @@ export async function putEntry(call: Call): Promise<Reply> {
   mustBeWholeValue(call.request)
   const body = await call.body()
   const { options } = call.target
+  if (kind !== 'data type' || context !== undefined) await mustKnowExpiry(call, key)
   const weight = weightOf(body) + (readsEntry ? await storedWeightOf(call, key) : 0)
   if (outlined !== undefined && context !== undefined) {
     const [outline, name] = [outlineIn(key, context), requestNameOf(context, body)]
@@ -97,6 +99,18 @@ export async function putEntry(call: Call): Promise<Reply> {
     })
   })
   return writeReply(kind, result)
+}
+
+/** Only the put of a data type reads the entry, and so sees by itself that this expires. */
+async function mustKnowExpiry(
+  { peer, withReadPermit, target }: Call,
+  key: Uint8Array
+): Promise<void> {
+  const { expiresAt, timeoutMs } = target.options
+  if (expiresAt !== undefined) return
+  // If the entry cannot be read now, the write itself says what that means.
+  const read = await withReadPermit(() => peer.get(key, { timeoutMs }).catch(() => undefined))
+  mustNameExpiry(undefined, read?.siblings ?? [], 0)
 }
 
 export async function patchEntry(call: Call): Promise<Reply> {

@@ -140,6 +140,7 @@ function option(name: string, bytes: Uint8Array): ValueOf<Option> {
   if (type === 'bytes') return bytes
   const text = asText(name, bytes)
   if (type === 'text') return text
+  if (name === 'expiresAt' && text === 'Infinity') return Infinity
   if (type === 'integer' && /^\d+$/.test(text) && Number.isSafeInteger(Number(text)))
     return Number(text)
   // Python writes its booleans with a capital letter.

@@ -90,8 +90,10 @@ export interface WriteOptions extends RequestOptions {
 export interface PutOptions extends WriteOptions {
   /**
    * When the value is deleted, in milliseconds since 1970, by the clocks of most servers.
-   * `Infinity` for never. A `put` without this option lifts the expiry. An `update` after the time
-   * finds no value, and begins a new one without an expiry.
+   * `Infinity` for never. A collection's `put` over an entry that expires fails with `ERR_OPTIONS`
+   * without this option, and `details.expiresAt` is the entry's time. A plain `peer.put` replaces
+   * the value with its expiry. An `update` after the time finds no value, and begins a new one
+   * without an expiry.
    * @default never for a `put`; an `update` keeps the expiry that it reads
    */
   readonly expiresAt?: number | undefined

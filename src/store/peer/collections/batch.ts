@@ -33,6 +33,7 @@ import {
   type EntryWriting,
   type Recording
 } from './collection.ts'
+import { mustNameExpiry } from '../../support/named-expiry.ts'
 import type { Notices } from './notices.ts'
 import type { Writer } from '../../crdt/actors.ts'
 import type { Editor } from './editor.ts'
@@ -309,7 +310,8 @@ class CollectedBatch {
     value: unknown,
     options: unknown
   ): void {
-    const expiresAtMs = this.#expiryOf(options, encode && 'batch put') ?? 0
+    const { editor } = this.dependencies
+    const expiresAtMs = this.#expiryOf(options, encode && 'batch put')
     const { context } = (options ?? {}) as BatchEntryOptions
     this.dependencies.collections.dropped.notePut(list, id, value)
     // The value is copied now, because the caller may change it before the key has been read.
@@ -327,7 +329,13 @@ class CollectedBatch {
       context === undefined
         ? { key, waitPolicy: this.dependencies.edits.isShown(key) ? 'never' : 'if-known' }
         : { key, context: contextInput(context) }
-    this.add(batchKey, { valueAfter, expiresAtMs, format, recording })
+    const covered = editor.siblingsCovered(entryKey(list, id), context)
+    this.add(batchKey, {
+      valueAfter: withNamedExpiry(valueAfter, expiresAtMs, covered, editor),
+      expiresAtMs: expiresAtMs ?? 0,
+      format,
+      recording
+    })
   }
 
   #addEntryUpdate(
@@ -453,6 +461,19 @@ function constantStep(
   return siblings => {
     check?.(checksSiblings ? siblings : undefined, value)
     return value
+  }
+}
+
+/** A put with a context reads no siblings. It replaces those that its context has `covered`. */
+function withNamedExpiry(
+  valueAfter: Step['valueAfter'],
+  expiresAtMs: number | undefined,
+  covered: Siblings,
+  editor: Editor
+): Step['valueAfter'] {
+  return siblings => {
+    mustNameExpiry(expiresAtMs, [...covered, ...siblings], editor.nowMs)
+    return valueAfter(siblings)
   }
 }
 

@@ -71,6 +71,7 @@ import {
   type Formats
 } from './formats.ts'
 import type { Strays } from './strays.ts'
+import { mustNameExpiry } from '../../support/named-expiry.ts'
 import type { Notices } from './notices.ts'
 import type { ContextInput } from '../../api/keys.ts'
 import type { BeforeDeletes } from '../service/clear.ts'
@@ -245,8 +246,11 @@ export class Collections {
         const key = this.#keyToWrite(list, id)
         const copy = editor.preparing(key, () => jsonCopy(value))
         this.dropped.notePut(list, id, value)
-        const change = { isPut: true, valueAfter: () => copy }
-        // A put without `expiresAt` ends an earlier expiry, which an update would keep.
+        const valueAfter = (siblings: readonly SiblingInfo[]): Value => {
+          mustNameExpiry(options?.expiresAt, siblings, editor.nowMs)
+          return copy
+        }
+        const change = { isPut: true, valueAfter }
         const expiresAt = options?.expiresAt ?? Infinity
         return this.amending.after(() =>
           editor.write(key, formats(id, options?.expiresAt), change, { ...options, expiresAt })
@@ -376,6 +380,7 @@ export class Collections {
         const entryFormat = formats(id, options?.expiresAt)
         const { sealed } = entryFormat
         const replaced = editor.siblingsCovered(key, context)
+        editor.preparing(key, () => mustNameExpiry(options?.expiresAt, replaced, editor.nowMs))
         const bytes = editor.preparing(key, () =>
           encode(value, () => entryFormat.read(replaced).value)
         )

@@ -166,3 +166,17 @@ test("a null in a patch takes a record's field back to its fallback, at any dept
     style: {}
   })
 })
+
+test('a PUT over an entry that expires names the expiry, and Infinity lifts it', async () => {
+  const { send, peer } = await serve({ collections: { todos, carts } })
+  const expiresAt = Date.now() + 3_600_000
+  for (const [name, value] of Object.entries({ todos: milk, carts: ['milk'] })) {
+    const put = (query = '') =>
+      send('PUT', `/collections/${name}/entries/1${query}`, JSON.stringify(value))
+    await put(`?expiresAt=${expiresAt}`)
+    expect(await put()).toMatchObject({ status: 400, code: 'ERR_OPTIONS' })
+    expect((await peer.get([name, '1'])).siblings).toMatchObject([{ expiresAt }])
+    await put('?expiresAt=Infinity')
+    expect((await peer.get([name, '1'])).siblings).toMatchObject([{ expiresAt: undefined }])
+  }
+})

@@ -1,0 +1,21 @@
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { keptExpiryMs } from '../../dynamo/core/versions/overdue.ts'
+
+/**
+ * Refuses a put that names no expiry, if the siblings that it replaces have one. Neither guess is
+ * safe: lifting it makes a guest's code permanent, and keeping it deletes a confirmed booking.
+ */
+export function mustNameExpiry(
+  named: number | undefined,
+  replaced: Parameters<typeof keptExpiryMs>[0],
+  nowMs: number
+): void {
+  const expiresAt = keptExpiryMs(replaced)
+  if (named !== undefined || expiresAt === 0 || expiresAt <= nowMs) return
+  throw new StoreError(
+    'ERR_OPTIONS',
+    'The entry expires, so a put must name expiresAt: a time, or Infinity to lift the expiry. ' +
+      'An update keeps it. Nothing was written.',
+    { details: { refusal: 'entry expires', expiresAt } }
+  )
+}
