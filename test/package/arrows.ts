@@ -216,6 +216,11 @@ const exceptions: readonly Exception[] = [
     to: ['store/peer/collections/outlined-entry.ts', 'store/peer/collections/resolve.ts']
   },
   {
+    reason: 'A model must judge a value by its schema exactly as a collection does.',
+    from: ['app/model'],
+    to: ['store/crdt/schema.ts', 'store/crdt/added-issues.ts']
+  },
+  {
     reason: 'Hooks read and write links with the public functions, whose entry would load a peer.',
     from: ['integrations/react'],
     to: [

@@ -56,7 +56,7 @@ export interface ErrorTable {
   ERR_VALUE_TOO_DEEP: 'LimitError'
   /**
    * A stored value cannot be read as the collection's type, or is no Yjs update. Something else
-   * wrote the key, the value does not fit the schema, or your codec, merge or upgrade threw.
+   * wrote the key, a codec's value is not of its schema's type, or your codec, merge or upgrade threw.
    * @remedy Look at `cause`. Read the key as bytes with `peer.get`, and then replace or delete it.
    */
   ERR_VALUE_MALFORMED: 'CorruptionError'
