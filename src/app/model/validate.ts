@@ -272,7 +272,10 @@ function editErrorOf(limited: LimitedWrite): string | undefined {
     collection.dropped.has(name) && !Object.hasOwn(Object(after) as object, name)
   const isReadOnly = (name: string): boolean => !hasField(edit, name) && !isDropped(name)
   let field = forbiddenFieldOf(effect, edit, isUnreadable ? before : undefined)
-  if (isUnreadable) field ??= contestedFieldOf(effect, edit)
+  // The edit of an old tab may give an upgrade another result, and that a conflict.
+  const contested = contestedFieldOf(effect, edit)
+  if (contested !== undefined && isSameData(effect?.original('before'), effect?.original('after')))
+    field ??= contested
   // A write must not state a read-only field at all, even with that field's old value.
   if (edit !== true) field ??= effect?.statedFields(write.peerId).find(isReadOnly)
   if (field !== undefined) return `You may not change the field ${field}.`

@@ -215,7 +215,7 @@ export interface ErrorTable {
   ERR_STORE_LOCKED: 'StorageError'
   /**
    * The storage has a format that this version does not read, or another tab runs a newer version.
-   * Nothing was changed.
+   * Or an edit is of a field that the `upgrade` of a newer app has converted. Nothing was changed.
    * @remedy Install the version that the message names. In a browser, reload the page.
    */
   ERR_STORE_VERSION: 'StorageError'

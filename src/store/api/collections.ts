@@ -72,7 +72,8 @@ export interface DataTypeCollectionOptions<Value> {
   readonly version?: number | undefined
   /**
    * Fills in an entry of an older version when it is read. It is called again when an edit of the
-   * old app arrives late, so let it depend on its arguments alone. If its result does not fit the
+   * old app arrives late, and with trial values, to find the fields that it reads. An old app can no
+   * longer edit those. So let it depend on its arguments alone. If its result does not fit the
    * type, the read fails with `ERR_VALUE_MALFORMED` and the field's name.
    */
   readonly upgrade?: ((value: NoInfer<Value>, version: number) => NoInfer<Value>) | undefined

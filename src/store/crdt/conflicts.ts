@@ -24,8 +24,16 @@ import {
   type DotStore
 } from './dot-store.ts'
 import { editedKey } from './edited-key.ts'
-import { hasPast, isStamped, liveValues, replacing, tagOf, versionOf } from './stamps.ts'
-import { upgradersOf } from './upgrades.ts'
+import {
+  hasPast,
+  hasSeenResult,
+  isStamped,
+  liveValues,
+  replacing,
+  tagOf,
+  versionOf
+} from './stamps.ts'
+import { upgradersOf, upgradeTimeOf } from './upgrades.ts'
 import { tagOfPeer, writersOf } from './writers.ts'
 
 type Path = readonly string[]
@@ -74,7 +82,8 @@ export function conflictsIn<Value>(
     const tag = writes.filter(isStamped).map(tagOf)[0]
     const [writer, namesake] = writers.filter(peerId => tagOfPeer(peerId) === tag)
     const isKnown = writer !== undefined && namesake === undefined
-    return { ...(isKnown && { writer }), wallTimeMs: writes[0][TIME] }
+    const wallTimeMs = Math.max(writes[0][TIME], upgradeTimeOf(store, writes[0]))
+    return { ...(isKnown && { writer }), wallTimeMs }
   }
   const byField = new Map<string, Conflict[]>()
   for (const register of registersIn({ type, node: store.root, path: [], nodeNames: [] })) {
@@ -119,7 +128,8 @@ export function isUnset(type: DataType<unknown>, write: Dotted): boolean {
 
 function contestOf(register: Register, store: DotStore, convert: Convert): Contest {
   const { type, node, path } = register
-  const [latest, ...others] = liveValues(childOf(node, REGISTER_NODE).values) as Candidate['writes']
+  const { values } = childOf(node, REGISTER_NODE)
+  const [latest, ...others] = liveValues(values) as Candidate['writes']
   const upgraders = upgradersOf(store)
   const isUpgrade = (write: Dotted): boolean => upgraders.has(write[ACTOR])
   const versionsBehind = (write: Dotted): number =>
@@ -130,8 +140,17 @@ function contestOf(register: Register, store: DotStore, convert: Convert): Conte
     : undefined
   const winner = { value: type.read(node), writes: [latest] as [Dotted, ...Dotted[]] }
   const candidates = [winner]
-  for (const write of others) {
-    if (isUpgrade(write)) continue
+  // Ada corrects the cents that an upgrade has made of 800 euros. Then Ben's 80 euros arrive from
+  // his old tab, and the upgrade is made again. Its new result is concurrent with her edit.
+  const isLateResult = (write: Dotted): boolean =>
+    upgraders.get(write[ACTOR]) === Math.max(...upgraders.values()) &&
+    versionOf(latest) === store.version &&
+    isStamped(latest) &&
+    !hasSeenResult(values, write)
+  for (const write of [
+    ...others.filter(each => !isUpgrade(each)),
+    ...values.filter(isLateResult)
+  ]) {
     const stored = parsed(write[JSON_TEXT])
     let value = stored
     if (write === source || isUnset(type, write)) value = winner.value

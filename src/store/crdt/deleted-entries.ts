@@ -21,6 +21,7 @@ import {
   latest,
   leafOf,
   REGISTER_NODE,
+  SOURCES_NODE,
   TIME,
   UPGRADES_NODE,
   withChildren,
@@ -129,6 +130,7 @@ function restored(node: DotNode, old: DotNode, takesDots: boolean): DotNode {
     const deleted = childOf(old, name)
     // A name with a dot is a field of a record.
     if (name.startsWith('.')) return restored(current, deleted, takesDots)
+    if (name === SOURCES_NODE && current.values.length === 0) return deleted
     const value = name === REGISTER_NODE ? latest(current.values) : undefined
     if (value !== undefined) return restoredRegister(value, liveValues(deleted.values))
     const hasDots = name.startsWith(COUNTER_NODE) || isRemovable(name)

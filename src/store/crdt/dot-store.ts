@@ -21,6 +21,7 @@
  * | `<`     | metadata at the root     | the entry as it was before them (`originals.ts`)     |
  * | `@`     | metadata at the root     | the latest edits, to find repeats (`attempts.ts`)    |
  * | `@m`    | metadata at the root     | the entry's last move (`arrivals.ts`)                |
+ * | `@u`    | metadata at the root     | the fields that upgrades read (`upgrade-sources.ts`) |
  * | `@w`    | metadata at the root     | the writers of the registers (`writers.ts`)          |
  * | `~`     | metadata at the root     | the requests of earlier edits (`fingerprints.ts`)    |
  *
@@ -48,6 +49,7 @@ export const UPGRADES_NODE = '^'
 export const ORIGINAL_NODE = '<'
 export const ATTEMPTS_NODE = '@'
 export const MOVES_NODE = '@m'
+export const SOURCES_NODE = '@u'
 export const WRITERS_NODE = '@w'
 export const FINGERPRINTS_NODE = '~'
 

@@ -14,16 +14,19 @@
  * | `*`, `Qx3f`, `k9ZbA` | the mark of a stamp, the writer's tag (`writers.ts`), and the run |
  * | `{2}` | the entry's schema version, if that is above 1 |
  * | `7hTq0(4)` | a run whose values it has replaced, up to the fourth. `(1)` is left out |
+ * | `Zp0aa(0)` | a hash of an upgrade's result that it has replaced |
  * | `<mbc1x2k0>` | the time, in base 36, up to which it has replaced *unstamped* values |
  *
  * Unstamped values are those of an upgrade, of `lastWriteWins`, and of releases before 0.11.0. Among
  * themselves the latest wins.
  */
 import { toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
+import { crc32 } from '../../dynamo/core/bytes/crc32.ts'
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import { editedEntriesMax } from '../../dynamo/core/limits.ts'
 import type { Random } from '../../dynamo/ports/random.ts'
 import type { Dotted, NewValue } from '../api/data-types.ts'
+import { utf8 } from '../support/text.ts'
 import { ACTOR, byTime, COUNTER, JSON_TEXT, TIME } from './dot-store.ts'
 
 /** The values that a stamp stands for. */
@@ -96,9 +99,24 @@ function addValues(past: Past, values: readonly Dotted[]): Past {
     if (isStamped(value)) addRun(past, runOf(value), value[COUNTER])
     // A default that nobody has set has the time 0, and loses to every value anyway.
     else if (value[TIME] > 0) past.unstampedUntilMs = Math.max(past.unstampedUntilMs, value[TIME])
+    if (isOfUpgrade(value)) addRun(past, runOfResult(value), 0)
   }
   return past
 }
+
+/** The actors of devices have a full stop. Those of release 0.1.0 have none, which does no harm. */
+const isOfUpgrade = ([actor]: Dotted): boolean => /^[^*.][^.]*$/.test(actor)
+
+/** An upgrade may be made again under another name, so its result is known by its content. */
+const runOfResult = (value: Dotted): string => runName(crc32(utf8(value[JSON_TEXT])))
+
+/** True if the writer of one of these values had seen this result of an upgrade. */
+export const hasSeenResult = (values: readonly Dotted[], result: Dotted): boolean =>
+  historyOf(values.filter(isStamped)).runs.has(runOfResult(result))
+
+/** Five characters take the upper 30 of 32 bits. */
+const runName = (id: number): string =>
+  toBase64Url(Uint8Array.of(id >> 24, id >> 16, id >> 8, id)).slice(0, runLength)
 
 /** These values, and all that they have replaced. */
 function historyOf(values: readonly Dotted[]): Past {
@@ -167,7 +185,7 @@ export const runsOf = (values: readonly Dotted[]): readonly string[] => [
 /** True if the stamps of two registers name a common run. */
 export function shareRun(one: readonly Dotted[], other: readonly Dotted[]): boolean {
   const theirs = historyOf(other).runs
-  return [...historyOf(one).runs.keys()].some(run => theirs.has(run))
+  return [...historyOf(one).runs].some(([run, counter]) => counter > 0 && theirs.has(run))
 }
 
 /** The time of the last unstamped value that a register has, or has replaced. Otherwise -1. */
@@ -225,9 +243,8 @@ export class Runs {
 
   #newRun(): string {
     const start = this.#lastId ?? this.#random.bytes(4).reduce((sum, byte) => sum * 256 + byte)
-    // Five characters take the upper 30 of 32 bits.
     const id = (start + 4) >>> 0
     this.#lastId = id
-    return toBase64Url(Uint8Array.of(id >> 24, id >> 16, id >> 8, id)).slice(0, runLength)
+    return runName(id)
   }
 }

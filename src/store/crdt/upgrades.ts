@@ -176,6 +176,12 @@ function losesRemovables(before: DotNode, after: DotNode): boolean {
   )
 }
 
+/** About when the entry that an upgrade has converted to this value was last edited. Otherwise 0. */
+export function upgradeTimeOf(store: DotStore, [actor]: Dotted): number {
+  const recency = upgradesIn(store).find(({ actors }) => actors.includes(actor))?.recency ?? 0
+  return recency < recognisedRecency - 1 ? recency : 0
+}
+
 /** For the actor of each upgrade in these stores, the version from which it began. */
 export function upgradersOf(...stores: readonly DotStore[]): ReadonlyMap<string, number> {
   const all = stores.flatMap(upgradesIn).sort((a, b) => b.from - a.from)

@@ -49,6 +49,7 @@ import {
 import { overwrites } from '../../crdt/overwriting.ts'
 import { encodeRetired } from '../../crdt/retirement.ts'
 import type { EntryFields } from '../../crdt/unknown-fields.ts'
+import { mustKeepSources, withSources } from '../../crdt/upgrade-sources.ts'
 import { isProvisional } from '../../sync/outbox/provisional-actor.ts'
 import { issuesOf, schemaError, shownIssues, validated } from '../../crdt/schema.ts'
 import type { Writer } from '../../crdt/actors.ts'
@@ -315,6 +316,8 @@ export function dataTypeFormat<Value>(
       current = latest ?? upgraded(current)
       const deleted = current && undo?.revivedIn(current, value, writer)
       if (current && deleted) return encodeStore(mergeStores([current, deleted]))
+      if (current !== undefined && current.version > version)
+        mustKeepSources(of, current, version, asStored(of, value))
       const { isPut, retiresLate } = writer
       const edit = { isPut, retiresLate, hybridTime: latestTimeOf(siblings) }
       // A field that this version does not know may be a set, which needs a dot.
@@ -334,8 +337,10 @@ export function dataTypeFormat<Value>(
       )
       // With `upgrade`, an entry notes its *original*, the older version that it was upgraded from.
       // A new entry notes that it has none.
-      const store =
-        current === undefined && upgrade !== undefined ? withOriginal(written, noOriginal) : written
+      let store = written
+      if (upgrade !== undefined && current === undefined) store = withOriginal(store, noOriginal)
+      if (upgrade !== undefined && store.version === version)
+        store = withSources(of, store, upgrade)
       // Retiring old actors shrinks the metadata. It waits until the owners have all siblings.
       return siblings.every(isAtOwners) ? encodeRetired(store, writer) : encodeStore(store)
     },

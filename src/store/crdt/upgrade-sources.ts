@@ -1,0 +1,121 @@
+/**
+ * Keeps an old app from editing a field that a newer `upgrade` has converted. Version 2 fills
+ * `cents` from `euros`. If Ben's old tab corrected `euros` afterwards, nobody would ever see that.
+ *
+ * His tab lacks that function, so a newer app notes in each entry which fields it reads: its
+ * *sources*. The actor of such an annotation is a list with one item on each line: the version of
+ * the old app, and the sources' node names. Its time is the newer version. An entry that is no
+ * record is one source, with the empty name.
+ */
+import { StoreError } from '../../dynamo/core/errors.ts'
+import type { DataType, Dotted } from '../api/data-types.ts'
+import { valueAt } from '../support/value-path.ts'
+import {
+  childOf,
+  COUNTER,
+  isSameJson,
+  leafOf,
+  SOURCES_NODE,
+  TIME,
+  withChildren,
+  type DotStore
+} from './dot-store.ts'
+
+type Fields = Readonly<Record<string, unknown>>
+
+const nameOf = (type: DataType<unknown>, field: string): string =>
+  `.${type.typeOf?.(field)?.storedName ?? field}`
+
+/** The store, which lists the sources of this `upgrade` to its version. */
+export function withSources<Value>(
+  type: DataType<Value>,
+  store: DotStore,
+  upgrade: (value: Value, version: number) => Value
+): DotStore {
+  const { version, root } = store
+  if (version < 2 || childOf(root, SOURCES_NODE).values.some(each => each[TIME] === version))
+    return store
+  // An upgrade from the first version takes every step, so it stands for the versions in between.
+  const lists = [...new Set([1, version - 1])].map((from): Dotted => {
+    const names = type.fieldAt
+      ? fieldsReadBy(
+          fields => upgrade(fields as Value, from) as Fields,
+          () => type.read(root) as Fields
+        ).map(field => nameOf(type, field))
+      : ['']
+    return [[from, ...names].join('\n'), from, version, '0']
+  })
+  return { ...store, root: withChildren(root, [[SOURCES_NODE, leafOf(...lists)]]) }
+}
+
+/**
+ * The fields that `upgrade` does more with than to copy them. A spread such as `{ ...bill }` gets
+ * them all, so two trials tell: which ones it asks for by name, and which it cannot do without.
+ */
+function fieldsReadBy(upgrade: (fields: Fields) => Fields, read: () => Fields): readonly string[] {
+  const named = new Set<string | symbol>()
+  let spread: string | symbol | undefined
+  const spy = new Proxy(read(), {
+    // A spread asks for each property's descriptor just before its value.
+    getOwnPropertyDescriptor: (fields, name) =>
+      Reflect.getOwnPropertyDescriptor(fields, (spread = name)),
+    get: (fields, name): unknown => {
+      if (spread !== name) named.add(name)
+      spread = undefined
+      return Reflect.get(fields, name)
+    }
+  })
+  const attempt = (fields: Fields): Fields | undefined => {
+    try {
+      return { ...upgrade(fields) }
+    } catch {
+      return undefined
+    }
+  }
+  attempt(spy)
+  const [result, again] = [attempt(read()), attempt(read())]
+  // Any use of a revoked proxy throws, also by a later step that reads a copy of the entry.
+  const { proxy: poison, revoke } = Proxy.revocable({}, {})
+  revoke()
+  const isUsed = (field: string): boolean => {
+    const trial = attempt({ ...read(), [field]: poison })
+    if (result === undefined || trial?.[field] !== poison) return true
+    // A random id differs anyway.
+    const isStable = (other: string): boolean => isSameJson(result[other], again?.[other])
+    try {
+      return Object.keys(result).some(
+        other => other !== field && isStable(other) && !isSameJson(result[other], trial[other])
+      )
+    } catch {
+      return true
+    }
+  }
+  return Object.keys(read()).filter(field => named.has(field) || isUsed(field))
+}
+
+/** Throws if an app of this `version` would change a source of a newer upgrade to `value`. */
+export function mustKeepSources<Value>(
+  type: DataType<Value>,
+  { root }: DotStore,
+  version: number,
+  value: Value
+): void {
+  const lists = childOf(root, SOURCES_NODE).values.filter(
+    each => each[COUNTER] <= version && version < each[TIME]
+  )
+  const nearest = Math.max(...lists.map(each => each[COUNTER]))
+  const before = type.read(root)
+  for (const [list, from, newerVersion] of lists)
+    for (const name of from === nearest ? list.split('\n').slice(1) : []) {
+      const field = type.fieldAt?.(name)
+      const path = field === undefined ? [] : [field]
+      const isKnown = field !== undefined || name === ''
+      if (isKnown && !isSameJson(valueAt(before, path), valueAt(value, path)))
+        throw new StoreError(
+          'ERR_STORE_VERSION',
+          `A newer version of this app has converted ${field ?? 'this entry'}, so nothing was ` +
+            'written. Reload, and make the change again.',
+          { details: { field, newerVersion } }
+        )
+    }
+}

@@ -1,0 +1,110 @@
+/** An old app edits no converted field in silence. */
+import { expect, onTestFinished, test } from 'vitest'
+import {
+  flag,
+  number,
+  record,
+  resolveConflicts,
+  storedAs,
+  text,
+  type ValueOf
+} from '../../../../src/entry/public.ts'
+import { testCluster } from '../../../../src/entry/testing.ts'
+
+const first = record({ euros: number(), status: text('open'), isChecked: flag() })
+const second = record({
+  euros: number(),
+  state: storedAs('status', text('open')),
+  isChecked: flag(),
+  cents: number(),
+  label: text()
+})
+type Bill = ValueOf<typeof second>
+const paint = { euros: 800, status: 'open', isChecked: false }
+const inCents = (bill: Bill): Bill => ({ ...bill, cents: bill.euros * 100 })
+
+async function start(upgrade: (bill: Bill, version: number) => Bill, version = 2) {
+  const testing = await testCluster()
+  onTestFinished(() => testing.stop())
+  const [ada, ben] = [await testing.device(), await testing.device()]
+  const his = ben.collection('bills', { of: first })
+  const hers = ada.collection('bills', { of: second, version, upgrade })
+  await his.put('paint', paint)
+  return { ada, ben, his, hers }
+}
+
+const upgrades: Record<string, readonly [(bill: Bill) => Bill, refused: readonly string[]]> = {
+  'fills a new field': [inCents, ['euros']],
+  'converts in place': [bill => ({ ...bill, euros: bill.euros * 100 }), ['euros']],
+  'compares with another value': [
+    bill => ({ ...bill, label: bill.state === 'paid' ? 'Paid' : '' }),
+    ['status']
+  ],
+  'reads a copy in a later step': [bill => inCents({ ...bill, label: 'new' }), ['euros']],
+  'makes an id': [bill => ({ ...inCents(bill), label: crypto.randomUUID() }), ['euros']],
+  'reads nothing': [bill => ({ ...bill, label: 'new' }), []]
+}
+
+test.each(Object.entries(upgrades))(
+  'only the fields are refused that an upgrade reads which %s',
+  async (_, [upgrade, refused]) => {
+    const { his, hers } = await start(upgrade)
+    await hers.update('paint', bill => bill && { ...bill, label: 'seen' })
+    await hers.put('new', { euros: 1, state: 'open', isChecked: false, cents: 100, label: '' })
+    for (const id of ['paint', 'new']) {
+      const errors: unknown[] = []
+      for (const change of [{ euros: 80 }, { status: 'paid' }, { isChecked: true }])
+        await his
+          .update(id, bill => bill && { ...bill, ...change })
+          .catch((error: unknown) => errors.push(error))
+      expect(errors).toMatchObject(
+        refused.map(field => ({
+          code: 'ERR_STORE_VERSION',
+          outcome: 'none',
+          message: expect.stringContaining('Reload'),
+          details: { field, newerVersion: 2 }
+        }))
+      )
+    }
+  }
+)
+
+test('an app of the version in between is refused only what the last step reads', async () => {
+  const { ben, hers } = await start((bill, version) => {
+    const next = version < 2 ? inCents(bill) : bill
+    return { ...next, label: next.state.toUpperCase() }
+  }, 3)
+  await hers.update('paint', bill => bill && { ...bill, isChecked: true })
+  const his = ben.collection('bills', { of: second, version: 2, upgrade: inCents })
+  const edit = (change: Partial<Bill>) =>
+    his.update('paint', bill => bill && { ...bill, ...change })
+  await edit({ euros: 80, cents: 8000 })
+  await expect(edit({ state: 'paid' })).rejects.toMatchObject({ code: 'ERR_STORE_VERSION' })
+})
+
+test('an offline edit is converted, and is a conflict if the new field was edited too', async () => {
+  const { ben, his, hers } = await start(inCents)
+  const ids = ['converted', 'contested', 'unrelated']
+  for (const id of ids) await his.put(id, paint)
+  const beganMs = Date.now() - 1000
+  ben.cutNetwork(true)
+  for (const id of ids) await his.put(id, { ...paint, ...(id !== 'unrelated' && { euros: 80 }) })
+  await his.put('unrelated', { ...paint, isChecked: true })
+  for (const id of ids)
+    await hers.update(
+      id,
+      bill => bill && { ...bill, ...(id === 'converted' ? { label: 'seen' } : { cents: 90_000 }) }
+    )
+  ben.cutNetwork(false)
+  await ben.sent()
+  // His old app merges the siblings, without knowing the upgrade.
+  await his.update('contested', bill => bill && { ...bill, isChecked: true })
+  const [converted, contested, unrelated] = await Promise.all(ids.map(id => hers.get(id)))
+  expect([converted?.value?.cents, converted?.conflicts]).toEqual([8000, undefined])
+  expect([unrelated?.value?.cents, unrelated?.conflicts]).toEqual([90_000, undefined])
+  const [conflict] = contested?.conflicts?.cents ?? []
+  expect(conflict).toMatchObject({ value: 8000, shown: { value: 90_000 } })
+  expect(conflict?.wallTimeMs).toBeGreaterThan(beganMs)
+  await resolveConflicts(hers, 'contested', conflict)
+  expect(await hers.get('contested')).not.toHaveProperty('conflicts')
+})
