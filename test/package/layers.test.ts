@@ -98,8 +98,9 @@ describe('the app and the integrations', () => {
       .flatMap(folder => sourceFiles(folder))
       .flatMap(file => unexportedNames(readText(file), exported))
     const ofCheck = ['changeOf', 'differsIn', 'effectOf', 'mergedEntry']
+    const ofSchema = ['issuesOf', 'newIssueOf', 'Issue', 'Schema', 'blankLeavesOf']
     const others = ['rebased', 'copyWithoutMinusZero', 'isInvitationLink']
-    expect(new Set(names)).toEqual(new Set([...ofCheck, ...others]))
+    expect(new Set(names)).toEqual(new Set([...ofCheck, ...ofSchema, ...others]))
   })
 
   test('a planted import of an inner name is found', () => {

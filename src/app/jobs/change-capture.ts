@@ -226,12 +226,13 @@ export class ChangeCapture implements WriteCapture {
     keepMs: number | undefined
   ): readonly CompanionWrite[] {
     const { sortKey, before, after, ...metadata } = change
-    const isOfThisBackEnd = write.client === this.#peer.peerId
+    // A page's write has passed this model, so a field that the model lacks is a dropped one.
+    const needsNoLaterModel = write.client === this.#peer.peerId || write.grants !== undefined
     const head = {
       ...metadata,
       keepMs: keepMs === Infinity ? forever : keepMs,
       hasHook: this.#hasHook(collection.name),
-      isUndeclared: (isOfThisBackEnd && exceedsModel(collection, change)) || undefined,
+      isUndeclared: (needsNoLaterModel && exceedsModel(collection, change)) || undefined,
       island: islandModeOf(this.#peer).state === 'island' ? this.#peer.peerId : undefined
     }
     const parts = encodeEvent(head, { before, after })

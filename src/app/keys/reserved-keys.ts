@@ -23,6 +23,8 @@ export const reservedKeys = {
   jobs: '@jobs',
   /** The collections that have a hook. */
   hookedCollections: '@jobs-hooked.1',
+  /** The fields of the app's present and earlier models (`app/validation/earlier-fields.ts`). */
+  modelFields: '@model-fields.1',
   /** What only back ends read of teams, such as the team states. */
   teamState: '@teams:',
   /** For each team, its members as pages see them. */

@@ -28,6 +28,18 @@ export interface CheckedCollection {
   readonly limits: ReadonlyMap<string | undefined, Limits>
 }
 
+/** A field of a model that a server has once run. */
+export interface EarlierField {
+  readonly collection: string
+  /** The stored names that lead to it. A map's key is empty. */
+  readonly path: readonly string[]
+  /** The roles that could not set it in a new entry, and not edit it. Outside teams the role is empty. */
+  readonly noAdd?: readonly string[]
+  readonly noEdit?: readonly string[]
+  /** What it has stored while it is not set. */
+  readonly blank?: readonly string[]
+}
+
 /** `true` stands for all fields. */
 export type FieldSet = true | ReadonlySet<string>
 

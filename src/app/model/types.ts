@@ -34,9 +34,9 @@ export interface CollectionDeclaration<Value = unknown> {
   /** As for `peer.collection`. @default 1 */
   readonly version?: number
   /**
-   * The stored names of fields that the type once had, at any depth. Old tabs still write them, and
-   * an entry that is moved takes them along. The server takes no other field that the type lacks,
-   * so also name the fields that went before the app had a model.
+   * The stored names of fields, at any depth, that went before a server of 0.11.0 ran the model. Old
+   * tabs still write them, and an entry that is moved takes them along. A server remembers later
+   * ones by itself, and takes no other field that the type lacks.
    * @default none
    */
   readonly dropped?: readonly string[]

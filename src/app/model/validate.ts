@@ -15,7 +15,7 @@ import type { DataType } from '../../store/api/data-types.ts'
 import { differsIn, effectOf } from '../../store/peer/collections/write-effect.ts'
 import type { EntryChange, WriteEffect } from '../../store/api/write-effect.ts'
 import { isSameData } from '../../store/support/same-data.ts'
-import type { CheckedCollection, FieldSet, Limits } from './checked-model.ts'
+import type { CheckedCollection, EarlierField, FieldSet, Limits } from './checked-model.ts'
 import { defaultsOf, hasField, conditionErrorOf, type Who } from './limits.ts'
 import { issueAddedBy } from './schema-issues.ts'
 
@@ -25,6 +25,8 @@ export interface WriteToValidate extends EntryChange {
   readonly peerId: string
   /** True if the entry would expire, and earlier than it did. */
   readonly setsExpiry: boolean
+  /** The fields that the collection had in earlier models. Only a server knows them. */
+  readonly earlier?: readonly EarlierField[] | undefined
   /** What this writer has last deleted under the key, if that is known. */
   readonly deleted?: (() => EntryChange['before'] | undefined) | undefined
   /** `undefined` where the bytes say nothing: for encrypted entries and shared text. */
@@ -46,17 +48,20 @@ const labelOf = (path: readonly string[]): string =>
 export function unknownSchemaOf({
   collection,
   written,
-  effect
-}: Pick<WriteToValidate, 'collection' | 'written' | 'effect'>): string | undefined {
+  effect,
+  earlier = []
+}: Pick<WriteToValidate, 'collection' | 'written' | 'effect' | 'earlier'>): string | undefined {
   if (written.value === undefined || effect?.isReadable() !== true) return undefined
   const version = collection.options?.version ?? 1
   if (effect.version() > version)
     return `The entry has version ${effect.version()}, and the server's model has ${version}.`
   // In an earlier version, a field may have had another type.
   if (effect.version() < version) return undefined
+  const isDropped = (name = ''): boolean =>
+    collection.dropped.has(name) || earlier.some(({ path }) => path.at(-1) === name)
   const unknown = effect
     .misfits()
-    .find(({ isUnknown, path }) => isUnknown && !collection.dropped.has(path.at(-1) ?? ''))
+    .find(({ isUnknown, path }) => isUnknown && !isDropped(path.at(-1)))
   return unknown && `${labelOf(unknown.path)} is not in the server's model.`
 }
 
@@ -257,9 +262,28 @@ function addErrorOf(limited: LimitedWrite): string | undefined {
   if (limits.add === undefined) return addForbiddenError(write)
   const field =
     forbiddenFieldOf(write.effect, limits.add, type && defaultsOf(type)) ??
-    contestedFieldOf(write.effect, limits.add)
+    contestedFieldOf(write.effect, limits.add) ??
+    closedEarlierFieldOf(limited)
   if (field !== undefined) return `You may not set the field ${field}.`
   return conditionErrorOfWrite(limited, undefined)
+}
+
+/** The earlier models that had a field of this stored name, which the type no longer has. */
+const earlierOf = ({ write }: LimitedWrite, name: string): readonly EarlierField[] =>
+  write.earlier?.filter(({ path }) => isSameData(path, [name])) ?? []
+
+/** A dropped field that a new entry sets, although no model has let the role do that. */
+function closedEarlierFieldOf(limited: LimitedWrite): string | undefined {
+  const { write, who } = limited
+  const isAllowed = (name: string): boolean =>
+    write.collection.dropped.has(name) ||
+    earlierOf(limited, name).some(
+      ({ noAdd, blank }) =>
+        noAdd?.includes(who.role ?? '') !== true ||
+        write.effect?.leavesOf(name).every(leaf => blank?.includes(leaf))
+    )
+  const names = write.earlier?.flatMap(({ path }) => (path.length === 1 ? path : []))
+  return names?.find(name => !isAllowed(name))
 }
 
 function editErrorOf(limited: LimitedWrite): string | undefined {
@@ -267,9 +291,13 @@ function editErrorOf(limited: LimitedWrite): string | undefined {
   const { collection, effect } = write
   const { edit } = limits
   if (edit === undefined) return 'You may not change this entry.'
-  // A field that the type no longer has is writable for everybody, because no new page reads it.
+  // A field that the type no longer has stays writable for the roles that could edit it. One that
+  // the model lists as `dropped` is so for everybody.
+  const wasOpen = ({ noEdit }: EarlierField): boolean =>
+    noEdit?.includes(limited.who.role ?? '') !== true
   const isDropped = (name: string): boolean =>
-    collection.dropped.has(name) && !Object.hasOwn(Object(after) as object, name)
+    (collection.dropped.has(name) || earlierOf(limited, name).some(wasOpen)) &&
+    !Object.hasOwn(Object(after) as object, name)
   const isReadOnly = (name: string): boolean => !hasField(edit, name) && !isDropped(name)
   let field = forbiddenFieldOf(effect, edit, isUnreadable ? before : undefined)
   // The edit of an old tab may give an upgrade another result, and that a conflict.

@@ -11,6 +11,7 @@ import { quotaValidator } from '../quota/check.ts'
 import { Counts } from '../quota/counts.ts'
 import type { NamesUnder } from '../members/erasing.ts'
 import type { CheckedRules } from '../model/rules.ts'
+import { rememberFields, type EarlierFields } from './earlier-fields.ts'
 import { modelValidatorOf } from './server-check.ts'
 
 export interface Enforcement {
@@ -38,8 +39,10 @@ export function enforceRules(
     if (!signal.aborted && !isTransientError(error)) (onError ?? print)(error)
   }
   const counts = rules.space && new Counts({ peer, rules, namesUnder, signal, onError: report })
+  const earlier: EarlierFields = new Map()
+  if (rules.model) void rememberFields(peer, rules.model, earlier, { signal, onError: report })
   // The quota check counts each write that it lets pass, so it comes last.
-  const ofModel = modelValidatorOf(rules, onError)
+  const ofModel = modelValidatorOf(rules, onError, earlier)
   const ofSpace = counts && quotaValidator(counts)
   const validator: Validator | undefined =
     ofModel && ofSpace ? write => ofModel(write) ?? ofSpace(write) : (ofModel ?? ofSpace)
@@ -62,5 +65,8 @@ const isTransientError = (error: unknown): boolean =>
 
 function print(error: unknown): void {
   // oxlint-disable-next-line no-console -- Nobody else would learn that a quota may not hold.
-  console.error('dynamesh: counting the space of a team has failed, and is tried again:', error)
+  console.error(
+    "dynamesh: counting the space of a team, or storing the model's fields, has failed, and is tried again:",
+    error
+  )
 }

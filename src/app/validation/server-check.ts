@@ -32,6 +32,7 @@ import {
   unknownSchemaOf
 } from '../model/validate.ts'
 import { DeletedFaults } from './deleted-faults.ts'
+import type { EarlierFields } from './earlier-fields.ts'
 import { holderOf, isGrantedByApp, rolesFor, type Holder } from './labels.ts'
 
 /**
@@ -51,22 +52,29 @@ const roleIsChanging = deferred('Your role is being changed.')
 const mustAskOtherServers = deferred('The server has yet to ask the other servers.')
 const noLimitedRoles: readonly string[] = []
 
+/** What a server knows beyond its model and the entry. */
+interface Memory {
+  readonly deletedFaults: DeletedFaults
+  readonly earlier: EarlierFields
+}
+
 /**
  * Returns the validator of a model, or `undefined` for the rules of `defineTeams`, which need none.
  * `onError` gets what the app's functions throw, once a minute at most. It must not throw.
  */
 export function modelValidatorOf(
   rules: CheckedRules,
-  onError: (error: unknown) => void = printFailedRule
+  onError: (error: unknown) => void = printFailedRule,
+  earlier: EarlierFields = new Map()
 ): Validator | undefined {
   const { model } = rules
   if (model === undefined) return undefined
-  const deletedFaults = new DeletedFaults()
+  const memory = { deletedFaults: new DeletedFaults(), earlier }
   let reportedMs = -Infinity
   return write => {
     let verdict: Verdict | undefined
     try {
-      verdict = verdictOf(rules, model, write, deletedFaults)
+      verdict = verdictOf(rules, model, write, memory)
     } catch (error) {
       if (performance.now() - reportedMs > reportEveryMs) {
         reportedMs = performance.now()
@@ -86,7 +94,7 @@ function verdictOf(
   rules: CheckedRules,
   model: CheckedModel,
   checked: CheckedWrite,
-  deletedFaults: DeletedFaults
+  memory: Memory
 ): Verdict | undefined {
   const { key, grants } = checked
   const [list = key] = partsOf(key) ?? []
@@ -98,7 +106,10 @@ function verdictOf(
   const name = textOf(list.subarray(0, nameEnd)) ?? ''
   // Reserved keys are checked first, because a grant of the app's own may cover everything.
   const isServerOnly =
-    isHistory(name) || name.startsWith(reservedKeys.jobs) || name.startsWith(reservedKeys.derived)
+    isHistory(name) ||
+    [reservedKeys.jobs, reservedKeys.derived, reservedKeys.modelFields].some(each =>
+      name.startsWith(each)
+    )
   if (isServerOnly) return rejected('Only the server writes here.')
   const collection = model.collections.get(name)
   if (collection === undefined) {
@@ -114,7 +125,7 @@ function verdictOf(
     return needsLaterModel(checked, "The server's model does not let your role write here.")
   if (isAddressList(toMapKey(list))) return rejected(faultOfAddress(collection, checked, roles))
   const fault = faultOfKey(collection, checked) ?? faultOfLateEdit(checked)
-  return rejected(fault) ?? verdictOnEntry(collection, checked, roles, deletedFaults)
+  return rejected(fault) ?? verdictOnEntry(collection, checked, roles, memory)
 }
 
 /** A forwarding address is no entry. Whoever may move entries away may leave one. */
@@ -176,7 +187,7 @@ function verdictOnEntry(
   collection: CheckedCollection,
   checked: CheckedWrite,
   roles: readonly (string | undefined)[],
-  deletedFaults: DeletedFaults
+  { deletedFaults, earlier }: Memory
 ): Verdict | undefined {
   const { key, grants, before, after } = checked
   const limited = roles.flatMap(role => {
@@ -190,6 +201,7 @@ function verdictOnEntry(
     collection,
     id: textOf(partsOf(key)?.[1] ?? key) ?? '',
     peerId: checked.client,
+    earlier: earlier.get(collection.name),
     deleted: () => deletedFaults.of(checked.client, key),
     setsExpiry: (recordExpiryMs(after) ?? Infinity) < (recordExpiryMs(before) ?? Infinity)
   })

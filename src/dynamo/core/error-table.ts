@@ -408,7 +408,7 @@ export interface ErrorTable {
    * page's, or too few of them answer. A device keeps the write and tries again, and an `error` event
    * tells of that.
    * @remedy Finish the deploy, and start each server with the model. If the message names a field that
-   * the app no longer has, add it to `dropped` of its collection.
+   * the app has dropped before a server of 0.11.0 ran it, add it to `dropped` of its collection.
    */
   ERR_DEFERRED: 'QuorumError'
   /**

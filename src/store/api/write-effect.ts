@@ -47,6 +47,8 @@ export interface WriteEffect {
   misfits(): readonly Misfit[]
   /** The stored fields of which the write says something new, even if they show their old value. */
   statedFields(peerId: string): readonly string[]
+  /** What a record stores under this name after the write, as texts without dots and times. */
+  leavesOf(storedName: string): readonly string[]
   /** True if its causal context claims edits of other devices that the entry lacks. */
   speaksForOthers(peerId: string): boolean
   /**

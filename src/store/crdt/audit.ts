@@ -127,6 +127,15 @@ function contentOf(node: DotNode): unknown {
   return [node.values.map(value => value[JSON_TEXT]).sort(), children]
 }
 
+/** What a node stores, without dots and times: a text for each value, element and key. */
+export function leavesIn(node: DotNode, path = ''): readonly string[] {
+  return [...node.children].flatMap(([name, child]) => {
+    if (isAnnotation(name)) return []
+    const own = isRemovable(name) ? [''] : child.values.map(value => value[JSON_TEXT])
+    return [...own.map(json => path + name + json), ...leavesIn(child, path + name)]
+  })
+}
+
 /**
  * The fields of a record that `after` states anew, even if their values are the same. Suppose that
  * Ben restates an address which Ada has just changed offline. His later time would undo her change.

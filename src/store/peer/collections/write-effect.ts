@@ -16,13 +16,21 @@ import type {
   CollectionOptions,
   DataTypeCollectionOptions
 } from '../../api/collections.ts'
+import type { DataType } from '../../api/data-types.ts'
 import type { SiblingInfo } from '../../api/requests.ts'
 import type { EntryChange, Misfit, WriteEffect } from '../../api/write-effect.ts'
 import { siblingInfo } from '../../sync/requests/read-results.ts'
 import { deviceOf } from '../../crdt/actors.ts'
-import { metadataBytes, typeErrorsIn, speaksForOthers, statedFields } from '../../crdt/audit.ts'
+import {
+  leavesIn,
+  metadataBytes,
+  typeErrorsIn,
+  speaksForOthers,
+  statedFields
+} from '../../crdt/audit.ts'
 import { malformedIn } from '../../crdt/conflict-audit.ts'
-import { decodeStore, isSameJson, type DotStore } from '../../crdt/dot-store.ts'
+import { childOf, decodeStore, emptyNode, isSameJson, type DotStore } from '../../crdt/dot-store.ts'
+import { dryRunEdit } from '../../crdt/edit.ts'
 import { originalsIn } from '../../crdt/originals.ts'
 import { hasWellFormedWriters } from '../../crdt/writers.ts'
 import { conflictsBeyond, withDismissed, withWinners } from '../../support/losing-values.ts'
@@ -130,6 +138,7 @@ function codecEffect(
       writtenValues().every(value => encodes(codec, value)) ? [] : [wholeValue]
     ),
     statedFields: () => [],
+    leavesOf: () => [],
     speaksForOthers: () => false,
     bytesBefore: () => largestValueBytes(change.before),
     bytesBeyond: () => bytes.length
@@ -201,6 +210,7 @@ function dataTypeEffect(
         ? statedFields(type, { before, after: storeAfter(), device: deviceOf(peerId), mayUpgrade })
         : []
     },
+    leavesOf: name => leavesIn(childOf(storeAfter().root, `.${name}`)),
     speaksForOthers: peerId => {
       const before = storeBefore()
       return (
@@ -241,6 +251,11 @@ function formatOf(options: CollectionOptions<unknown>): Format<unknown> {
   return options.of
     ? dataTypeFormat(options as DataTypeCollectionOptions<unknown>)
     : codecFormat({ ...(options as CodecCollectionOptions<unknown>), checkMerge: false })
+}
+
+/** What `WriteEffect.leavesOf` gives for a field of this type that a new entry leaves empty. */
+export function blankLeavesOf(type: DataType<unknown>): readonly string[] {
+  return leavesIn(type.write(emptyNode, type.read(emptyNode), dryRunEdit))
 }
 
 /** Compares a field of two records as their type does, to which the order of keys is no change. */

@@ -1,0 +1,101 @@
+/**
+ * Remembers the fields of an app's models in the store, so that a server can tell a dropped field
+ * from one of the next deploy. Ben adds a job offline, and that evening a deploy drops `colour`. His
+ * write still has that field, and must not wait for a model that will never come.
+ *
+ * After a rollback, the fields of the later model look dropped too, and count again once it is back.
+ * So the memory also has what that model forbade each role to do with them.
+ */
+import { isStoreError } from '../../dynamo/core/errors.ts'
+import type { DataType } from '../../store/api/data-types.ts'
+import type { Peer } from '../../store/api/peer.ts'
+import { set } from '../../store/crdt/data-types.ts'
+import { blankLeavesOf } from '../../store/peer/collections/write-effect.ts'
+import { realEnvironment } from '../../store/support/environment.ts'
+import { pause } from '../../store/support/pause.ts'
+import { reservedKeys } from '../keys/reserved-keys.ts'
+import type { CheckedCollection, CheckedModel, EarlierField } from '../model/checked-model.ts'
+import { defaultsOf, hasField } from '../model/limits.ts'
+import type { Worker } from '../runtime/durable-queue.ts'
+import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
+
+/** The fields that each collection had, and has no longer. */
+export type EarlierFields = Map<string, readonly EarlierField[]>
+
+/** An element of a collection's set, as JSON. `revision` is that of the first model that had it. */
+type Remembered = readonly [revision: number, field: EarlierField]
+
+const backoff = { firstMs: 500, longestMs: 30_000 }
+
+/**
+ * Fills `earlier`, and stores the fields of this model. Until then a write with a dropped field is
+ * deferred. It runs until it has succeeded or the signal aborts, and never rejects.
+ */
+export async function rememberFields(
+  peer: Peer,
+  model: CheckedModel,
+  earlier: EarlierFields,
+  { signal, onError }: Worker
+): Promise<void> {
+  for (let failures = 1; !signal.aborted; failures++) {
+    try {
+      return await rememberOnce(peer, model, earlier, signal)
+    } catch (error) {
+      // A back end may start before its servers do, and a full server is reported elsewhere.
+      if (!isStoreError(error)) onError(error)
+    }
+    await pause(realEnvironment, jitteredBackoffMs(realEnvironment, failures, backoff), signal)
+  }
+}
+
+async function rememberOnce(
+  peer: Peer,
+  { collections, revision }: CheckedModel,
+  earlier: EarlierFields,
+  signal: AbortSignal
+): Promise<void> {
+  const memory = peer.collection(reservedKeys.modelFields, { of: set() })
+  const { value: stored = [] } = await memory.get('all', { signal })
+  const all = stored.map(element => JSON.parse(element) as Remembered)
+  // A model of a later revision is that of a deploy which has yet to reach this server.
+  const known = all.flatMap(([since, field]) => (since <= revision ? [field] : []))
+  const present = [...collections.values()].flatMap(fieldsOf)
+  const placeOf = ({ collection, path }: EarlierField): string => JSON.stringify([collection, path])
+  const places = new Set(present.map(placeOf))
+  const dropped = known.filter(field => !places.has(placeOf(field)))
+  for (const name of collections.keys())
+    earlier.set(
+      name,
+      dropped.filter(field => field.collection === name)
+    )
+  const texts = new Set(known.map(field => JSON.stringify(field)))
+  const added = present
+    .filter(field => !texts.has(JSON.stringify(field)))
+    .map(field => JSON.stringify([revision, field] satisfies Remembered))
+  if (added.length > 0) await memory.update('all', (old = []) => [...old, ...added], { signal })
+}
+
+function fieldsOf({ name, options, encrypted, limits }: CheckedCollection): EarlierField[] {
+  const closedTo = (verb: 'add' | 'edit', field: string): readonly string[] =>
+    [...limits].flatMap(([role = '', { [verb]: fields }]) =>
+      fields !== undefined && hasField(fields, field) ? [] : [role]
+    )
+  const below = (type: DataType<unknown> | undefined, path: readonly string[]): EarlierField[] => {
+    if (type?.typeOf === undefined) return []
+    // Only a record has `fallbackOf`. The keys of a map are all alike.
+    if (type.fallbackOf === undefined) return below(type.typeOf(''), [...path, ''])
+    return Object.keys(defaultsOf(type) as object).flatMap(field => {
+      const inner = type.typeOf?.(field) as DataType<unknown>
+      const own = { collection: name, path: [...path, inner.storedName ?? field] }
+      // The limits of a role name only the outermost fields.
+      const closed = path.length === 0 &&
+        limits.size > 0 && {
+          noAdd: closedTo('add', field),
+          noEdit: closedTo('edit', field),
+          blank: blankLeavesOf(inner)
+        }
+      return [{ ...own, ...closed }, ...below(inner, own.path)]
+    })
+  }
+  return encrypted ? [] : below(options?.of as DataType<unknown> | undefined, [])
+}
