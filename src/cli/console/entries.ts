@@ -69,9 +69,9 @@ export async function editEntry(
   const { values, isTyped, remark } = shown(format, read.siblings)
   if (!isTyped) throw new StoreError('ERR_CONFLICT', `${remark ?? ''} Nothing was written.`)
   const after = format.completed(submitted, before)
-  // Both values are validated first, because only values that fit the type can be merged. A type
-  // validates a value by writing it.
-  for (const value of [before, after]) format.edit([], value)
+  // Both values are validated first, because only values that fit the type can be merged. The
+  // schema judges only the result, since the entry may break it already.
+  for (const value of [before, after]) format.mustFitType(value)
   const value = rebased(shapeOf(format.type), { before, after, current: values[0] })
   return write(store, key, read, format.edit(read.siblings, value))
 }

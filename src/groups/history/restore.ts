@@ -27,6 +27,7 @@ import {
 import { edited } from '../../store/crdt/edit.ts'
 import { isFieldOrKey } from '../../store/crdt/moves.ts'
 import { validated } from '../../store/crdt/schema.ts'
+import { mustKeepSources } from '../../store/crdt/upgrade-sources.ts'
 import { fieldsOf } from '../../store/support/difference.ts'
 import { isSameValue } from '../../store/support/same-value.ts'
 import { hasFixedFields } from './line.ts'
@@ -90,6 +91,7 @@ function withEarlierFields(
   const earlier = fields.length === 0 ? before : { ...Object.fromEntries(kept), ...before }
   if (isSameValue(earlier, present)) throw new NothingToRestore()
   const value = validated(options.schema, earlier, () => present, type)
+  mustKeepSources(type, store, options.version ?? 1, value)
   const actorOfUndo = `<${id.slice(-12)}`
   return edited(type, store, store.version, value, writer, after => ({
     ...after,

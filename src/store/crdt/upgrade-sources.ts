@@ -13,6 +13,7 @@ import { valueAt } from '../support/value-path.ts'
 import {
   childOf,
   COUNTER,
+  emptyNode,
   isSameJson,
   leafOf,
   SOURCES_NODE,
@@ -20,6 +21,7 @@ import {
   withChildren,
   type DotStore
 } from './dot-store.ts'
+import { dryRunEdit } from './edit.ts'
 
 type Fields = Readonly<Record<string, unknown>>
 
@@ -103,14 +105,17 @@ export function mustKeepSources<Value>(
   const lists = childOf(root, SOURCES_NODE).values.filter(
     each => each[COUNTER] <= version && version < each[TIME]
   )
+  if (lists.length === 0) return
   const nearest = Math.max(...lists.map(each => each[COUNTER]))
   const before = type.read(root)
+  // The order of a set's elements is no change.
+  const after = type.read(type.write(emptyNode, value, dryRunEdit))
   for (const [list, from, newerVersion] of lists)
     for (const name of from === nearest ? list.split('\n').slice(1) : []) {
       const field = type.fieldAt?.(name)
       const path = field === undefined ? [] : [field]
       const isKnown = field !== undefined || name === ''
-      if (isKnown && !isSameJson(valueAt(before, path), valueAt(value, path)))
+      if (isKnown && !isSameJson(valueAt(before, path), valueAt(after, path)))
         throw new StoreError(
           'ERR_STORE_VERSION',
           `A newer version of this app has converted ${field ?? 'this entry'}, so nothing was ` +

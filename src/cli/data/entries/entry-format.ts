@@ -20,6 +20,7 @@ import { Actors } from '../../../store/crdt/actors.ts'
 import { withLosers, type Loser } from '../../../store/crdt/added-conflicts.ts'
 import { emptyNode, encodeStore, isSameJson, type DotStore } from '../../../store/crdt/dot-store.ts'
 import {
+  asStored,
   codecFormat,
   dataTypeFormat,
   isEncrypted,
@@ -97,6 +98,11 @@ export class EntryFormat {
    */
   completed(input: unknown, before: unknown): unknown {
     return completed(this.type, input, before)
+  }
+
+  /** Throws for a value that is not of the collection's data type. */
+  mustFitType(value: unknown): void {
+    if (this.type !== undefined) asStored(this.type, value)
   }
 
   /**

@@ -316,8 +316,7 @@ export function dataTypeFormat<Value>(
       current = latest ?? upgraded(current)
       const deleted = current && undo?.revivedIn(current, value, writer)
       if (current && deleted) return encodeStore(mergeStores([current, deleted]))
-      if (current !== undefined && current.version > version)
-        mustKeepSources(of, current, version, asStored(of, value))
+      if (current !== undefined) mustKeepSources(of, current, version, value)
       const { isPut, retiresLate } = writer
       const edit = { isPut, retiresLate, hybridTime: latestTimeOf(siblings) }
       // A field that this version does not know may be a set, which needs a dot.

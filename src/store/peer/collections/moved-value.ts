@@ -17,6 +17,7 @@ import { mergeWithOriginals } from '../../crdt/originals.ts'
 import { encodeRetired } from '../../crdt/retirement.ts'
 import { validated } from '../../crdt/schema.ts'
 import type { MoveRoute } from '../../sync/requests/departures.ts'
+import { mustKeepSources } from '../../crdt/upgrade-sources.ts'
 import type { Collections, EntryWriting } from './collection.ts'
 import { codecFormat, dataTypeFormat, isAtOwners, jsonCopy, plain, type Format } from './formats.ts'
 
@@ -90,11 +91,12 @@ function ofDataType(
   const write: Format<unknown>['write'] = (occupants, given, writer) => {
     const occupant = format.store?.(occupants)
     if (occupant !== undefined && !areReplicas(source, occupant, route)) throw occupied()
-    const { of, schema } = from.options as TypeOptions
+    const { of, schema, version = 1 } = from.options as TypeOptions
     // Under the same schema, a move adds no fault.
     const before = (): unknown =>
       schema === options.schema ? plain(of).read(source.root) : undefined
     const value = jsonCopy(validated(options.schema, given, before, plain(options.of)))
+    if (of === options.of) mustKeepSources(plain(of), source, version, value)
     const base = storeFor(
       source,
       { list: from.list, options: from.options as TypeOptions },

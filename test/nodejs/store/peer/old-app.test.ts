@@ -2,6 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import {
   flag,
+  moveEntry,
   number,
   record,
   resolveConflicts,
@@ -68,6 +69,23 @@ test.each(Object.entries(upgrades))(
     }
   }
 )
+
+test('nor does a batch, a move or an undo get an old app past that', async () => {
+  const { ben, his, hers } = await start(inCents)
+  await hers.update('paint', bill => bill && { ...bill, label: 'seen' })
+  const corrected = { ...paint, euros: 80 }
+  const refusal = { code: 'ERR_STORE_VERSION' }
+  await his.get('paint')
+  await expect(ben.batch(batch => batch.put(his, 'paint', corrected))).rejects.toMatchObject(
+    refusal
+  )
+  await expect(
+    moveEntry(his, 'paint', { newId: 'moved', change: () => corrected })
+  ).rejects.toMatchObject(refusal)
+  await his.delete('paint')
+  await his.put('paint', paint)
+  await expect(his.put('paint', corrected)).rejects.toMatchObject(refusal)
+})
 
 test('an app of the version in between is refused only what the last step reads', async () => {
   const { ben, hers } = await start((bill, version) => {

@@ -1,5 +1,12 @@
 /** Random histories of devices that run three versions of an app: upgrades are no edits. */
 import { expect, test } from 'vitest'
+import {
+  decodeStore,
+  emptyNode,
+  encodeStore,
+  SOURCES_NODE,
+  withChildren
+} from '../../../../src/store/crdt/dot-store.ts'
 import { prng } from '../../../../src/dynamo/core/prng.ts'
 import { counter, map, number, record, set, text } from '../../../../src/store/crdt/data-types.ts'
 import { dataTypeFormat, type Format } from '../../../../src/store/peer/collections/formats.ts'
@@ -58,6 +65,13 @@ type Item = ReturnType<typeof filled> & {
   labels: string[]
 }
 
+/** A page of 0.10.0 also edits a field that a newer upgrade has read, so the merge must bear that. */
+function withoutSources(bytes: Uint8Array | undefined): Uint8Array | undefined {
+  if (bytes === undefined) return undefined
+  const store = decodeStore(bytes)
+  return encodeStore({ ...store, root: withChildren(store.root, [[SOURCES_NODE, emptyNode]]) })
+}
+
 test('an entry is the upgrade of one value that somebody wrote, and every later edit counts once', () => {
   for (const seed of seeds(sample(100))) {
     const world = new World(prng(seed))
@@ -81,10 +95,8 @@ test('an entry is the upgrade of one value that somebody wrote, and every later 
         item => ((real.copy += 1), { copy: item.copy + 1 })
       ]
       const edit = world.pick(edits.slice(0, [1, 5, 6][device.version]))
-      const siblings = siblingsOf(
-        device.bytes,
-        world.random.below(2) === 0 ? world.pick(copies) : undefined
-      )
+      const received = world.random.below(2) === 0 ? world.pick(copies) : undefined
+      const siblings = siblingsOf(...[device.bytes, received].map(withoutSources))
       const format = versions[device.version] as unknown as Format<Item>
       device.bytes = device.page.update(format, siblings, item => ({ ...item, ...edit(item) }))
       copies.push(device.bytes)
