@@ -29,7 +29,7 @@ export interface ShownEntry {
   /** The JSON of the siblings that can be read, merged. */
   readonly value: Uint8Array | undefined
   /** The JSON of what the read says beside the value. */
-  readonly annotations?: { readonly conflicts: Uint8Array | undefined }
+  readonly annotations?: Readonly<Record<'conflicts' | 'issues', Uint8Array | undefined>>
   /** Why a sibling, the conflicts, or the whole entry is left out. */
   readonly error: StoreError | undefined
 }
@@ -44,13 +44,17 @@ export function shownEntry(
   try {
     // This throws if the siblings are too large to be decoded together.
     decodableWeightOf(item.siblings)
-    const { value, error, conflicts } = decoded(collection, id, item.siblings)
+    const { value, error, conflicts, issues } = decoded(collection, id, item.siblings)
     shown = { value: value === undefined ? undefined : valueJson(value), error }
     // If this throws, the value is still shown.
-    const bytesMax = valueBytesMax - (shown.value?.length ?? 0)
-    const annotationJson = (given: unknown): Uint8Array | undefined =>
-      given === undefined ? undefined : valueJson(given, bytesMax, jsonDepthMax + conflictLevels)
-    shown = { ...shown, annotations: { conflicts: annotationJson(conflicts) } }
+    let bytesLeft = valueBytesMax - (shown.value?.length ?? 0)
+    const annotationJson = (given: object | undefined): Uint8Array | undefined => {
+      const json = given && valueJson(given, bytesLeft, jsonDepthMax + conflictLevels)
+      bytesLeft -= json?.length ?? 0
+      return json
+    }
+    const annotations = { conflicts: annotationJson(conflicts), issues: annotationJson(issues) }
+    shown = { ...shown, annotations }
   } catch (error) {
     shown = {
       ...shown,

@@ -90,7 +90,7 @@ export class Page {
     const [today, later] = this.#lists
     const fresh = { title: 'Milk', done: false, amount: 1, tags: [] }
     return {
-      put: () => today.put(id, fresh),
+      put: () => today.put(id, fresh, { expiresAt: Infinity }),
       tick: () => today.update(id, old => old && { ...old, title: word, done: !old.done }),
       count: () => today.update(id, old => old && { ...old, amount: old.amount + 1 }),
       tag: () => today.update(id, old => old && { ...old, tags: [...old.tags.slice(-1), word] }),

@@ -180,3 +180,12 @@ test('a PUT over an entry that expires names the expiry, and Infinity lifts it',
     expect((await peer.get([name, '1'])).siblings).toMatchObject([{ expiresAt: undefined }])
   }
 })
+
+test('an entry that breaks its schema is served with its issues', async () => {
+  const schema = z.object({ title: z.string().max(3, 'Too long.') })
+  const { send, peer } = await serve({ collections: { todos: { ...todos, schema } } })
+  await peer.collection('todos', todos).put('1', milk)
+  const entry = { value: milk, issues: [{ path: ['title'], message: 'Too long.' }] }
+  expect((await send('GET', '/collections/todos/entries/1')).json).toMatchObject(entry)
+  expect((await send('GET', '/collections/todos/entries')).json).toMatchObject({ entries: [entry] })
+})
