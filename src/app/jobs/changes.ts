@@ -114,16 +114,10 @@ export class Changes {
     first: Uint8Array,
     valuesOf = shownValues
   ): Promise<Change | undefined> {
-    const { peer, environment, signal, model } = this.#dependencies
+    const { environment, model } = this.#dependencies
     const keys = furtherKeysOf(item, first)
-    const chunks = [first]
-    for (const key of keys) {
-      const { values, siblings } = await peer.get(key, { ...majorityOf(peer).read, signal })
-      // A deleted chunk means that a back end has crashed while it deleted the event.
-      const isDeleted = values.length === 0 && siblings.length > 0
-      if (isDeleted) return undefined
-      chunks.push(...values.slice(0, 1))
-    }
+    const chunks = await this.#chunksOf(first, keys)
+    if (chunks === undefined) return undefined
     const event = decodeEvent(chunks)
     const collection = model?.collections.get(nameOf(item))
 
@@ -155,6 +149,20 @@ export class Changes {
       after,
       team: audience === 'team' ? teamOfName(event.list) : undefined
     }
+  }
+
+  /** The chunks of an event that have arrived, or `undefined` if the event is being deleted. */
+  async #chunksOf(first: Uint8Array, keys: readonly string[]): Promise<Uint8Array[] | undefined> {
+    const { peer, signal } = this.#dependencies
+    const chunks = [first]
+    for (const key of keys) {
+      const { values, siblings } = await peer.get(key, { ...majorityOf(peer).read, signal })
+      // A deleted chunk means that a back end has crashed while it deleted the event.
+      const isDeleted = values.length === 0 && siblings.length > 0
+      if (isDeleted) return undefined
+      chunks.push(...values.slice(0, 1))
+    }
+    return chunks
   }
 
   async #isOutdated(): Promise<boolean> {

@@ -10,6 +10,7 @@ import {
   record,
   register,
   resolveConflicts,
+  text,
   type Invite,
   type Peer
 } from '../../../src/entry/nodejs.ts'
@@ -105,3 +106,24 @@ test.each([
     await ada.expectKept(byBen)
   }
 )
+
+test('a losing photo stays at the relay, also if it is encrypted in a form of the app', async () => {
+  const notesOf = (peer: Peer) =>
+    peer.collection('notes', { of: encrypted(record({ photo: text() }), keys) })
+  const ada = await device(async peer =>
+    (await notesOf(peer).entries()).entries.map(
+      ({ value }) => JSON.parse(value.photo) as FileReference
+    )
+  )
+  const photos = [
+    await ada.files.add(new Blob(['By Ada'])),
+    await ada.files.add(new Blob(['By Ben']))
+  ]
+  await notesOf(ada.peer).put('taxi', { photo: 'null' })
+  await editApart(
+    notesOf(ada.peer),
+    'taxi',
+    ...photos.map(photo => ({ photo: JSON.stringify(photo) }))
+  )
+  await ada.expectKept(...photos)
+})

@@ -107,7 +107,7 @@ export class OutlinedEntry {
       known = [edited([this.#baseOf(outline, stored, value)], newActors(peer))]
       return [...stored, ...known]
     }
-    const result = (await this.#states.update(this.#id, change, options)) as PutResult
+    const result = await this.#states.update(this.#id, change, options)
     return { ...result, outline: this.#outlineOf(known) }
   }
 
