@@ -10,6 +10,7 @@
  * A *weight* estimates the heap that a decoded value takes (`weights.ts`).
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
+import { keptExpiryMs } from '../../dynamo/core/versions/overdue.ts'
 import type {
   Collection,
   CollectionOptions,
@@ -62,7 +63,16 @@ export async function getEntry(call: Call): Promise<Reply> {
   if (value === undefined && error !== undefined) throw error
   if (value === undefined && kind === 'codec') return notFoundReply(call, context)
   if (value === undefined) throw notFound()
-  const entry = { id, value, ...annotations, from, unreadable: error && plainError(error) }
+  // A PUT must name the expiry, so its client has to know it.
+  const expiresAt = keptExpiryMs(siblings) || undefined
+  const entry = {
+    id,
+    value,
+    ...annotations,
+    expiresAt,
+    from,
+    unreadable: error && plainError(error)
+  }
   // A context would let a write replace the sibling that could not be read.
   if (kind === 'untyped' || error !== undefined) return jsonReply(entry)
   return contextReply(

@@ -27,14 +27,14 @@ export const exportCommand: Command = {
   summary: 'Write the data of a collection, a team or a user as CSV or JSON.',
   description: [
     'One line for each entry, like {"list":"tasks","id":"milk","value":{"title":"Milk"}}, which `dynamesh import` takes. Without FILE, or with -, the lines go to standard output. FILE appears only when it is complete, and only you may read it.',
-    'An entry with conflicts also has "conflicts": the losing values of each field, with their writers and times.',
+    'An entry with conflicts also has "conflicts": the losing values of each field, with their writers and times. With --model, one that breaks its schema has "issues".',
     'With --model, an entry is as the app reads it: upgraded, with all its fields, and decrypted. The export has the references of files, but not their bytes.',
     'Without --model, an entry is as `dynamesh list` shows it, and a field has the name that it is stored as.',
     'A value that is not an entry gets a "kind", and an import gives it back byte for byte. The kind json is for plain JSON, and text is for other text. The kind bytes is for shared documents, and for what the model cannot read or JSON cannot hold. Its value is an array with each concurrent value in base64.',
     'No entry stops an export. The command names the first ten entries that go out as bytes in spite of a model.',
     'Times go out as they are stored, so a time that was imported with --time-zone comes back in UTC. An expiry after the year 9999 is written as the end of that year.',
     'CSV has one collection, with a column for each field. A set, a map or an object is JSON in its cell. The format is that of RFC 4180, and a file begins with a byte order mark, by which Excel knows UTF-8. Where Excel writes 1,5, add --separator semicolon --decimal comma.',
-    'Five more columns appear where they are needed, and an import reads them. _list has the list of each entry, and _id has the id if the entries have a field id. _value has an entry without fields, _conflicts has its conflicts as JSON, and _expiresAt says when an entry expires.',
+    'Six more columns appear where they are needed, and an import reads them. _list has the list of each entry, and _id has the id if the entries have a field id. _value has an entry without fields, _conflicts and _issues have those as JSON, and _expiresAt says when an entry expires.',
     "A spreadsheet must not run a user's text as a formula (CSV injection). So a text that begins with =, +, -, @, a tab or a line break gets an apostrophe before it. So does a formula after a comma, a semicolon, a tab or a line break inside a text, because a spreadsheet may begin a cell there. `dynamesh import` takes these apostrophes off again."
   ],
   arguments: [{ name: 'FILE', required: false }],

@@ -41,7 +41,7 @@ export const importCommand: Command = {
     'A number or a date that can be read in two ways, like 1.250 or 01/02/2027, is refused, unless another cell of its column or a flag tells which. A number like 4.00638E+12, whose last digits Excel has lost, is refused unless you pass --round. Format such a column as text when you open the file in Excel.',
     "A column has dates if the schema demands them, or with --type COLUMN=date. A text field then gets 2027-02-01 or 2027-02-01T09:30:00.000Z, and a number field gets milliseconds since 1970. A time without an offset needs --time-zone, and a day begins in that zone or else in UTC. A year of two digits and a spreadsheet's day number are refused.",
     'A file is in UTF-8, unless --encoding names another encoding. It may have a byte order mark, any line ends, and empty rows. The header of CSV must be among its first 100 lines. A cell may have a quote inside, as in 5" pipe. A cell that begins with a quote and does not end with one is refused. So are a row with too few or too many cells, and a last row called Total.',
-    'The conflicts of an exported entry come back with it. An import adds them to those that the entry has, and a field whose value it changes loses its earlier ones.',
+    'The conflicts of an exported entry come back with it. An import adds them to those that the entry has, and a field whose value it changes loses its earlier ones. An entry that was exported with issues comes back although it breaks its schema.',
     'An import brings no deleted file back, so use `dynamesh undo` for entries with files.'
   ],
   arguments: [{ name: 'FILE', required: true }],

@@ -22,13 +22,19 @@ export interface Shown {
 }
 
 const cellLengthMax = 200
+const remarkLengthMax = 500
 
 export function shown(format: EntryFormat | undefined, siblings: Siblings): Shown {
-  const { value, error, newerVersion, conflicts } = format?.read(siblings) ?? {}
+  const { value, error, newerVersion, conflicts, issues } = format?.read(siblings) ?? {}
   let remark: string | undefined
   if (error) remark = `The model cannot read this. ${error.message}`
   else if (newerVersion !== undefined)
     remark = `This is of version ${newerVersion}, so it may have fields that the model lacks.`
+  else if (issues !== undefined)
+    remark = `This breaks the schema. ${issues
+      .map(({ path, message }) => [...path, message].join(': '))
+      .join('. ')
+      .slice(0, remarkLengthMax)}`
   if (value === undefined || error !== undefined) return untyped(siblings, remark)
   if (format?.type === undefined && !survivesJson(value, siblings))
     return untyped(siblings, 'JSON cannot hold this value as it is, so it is only shown.')

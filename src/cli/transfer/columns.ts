@@ -13,6 +13,7 @@ export const ownColumns = {
   id: '_id',
   value: '_value',
   conflicts: '_conflicts',
+  issues: '_issues',
   expiresAt: '_expiresAt'
 } as const
 

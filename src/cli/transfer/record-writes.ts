@@ -32,7 +32,8 @@ export function writesOf(
   const { value, error } = format.read(siblings)
   if (error !== undefined)
     throw bad('the model cannot read what is stored there; fix that with `dynamesh put --resolve`')
-  const edited = format.edit(siblings, format.completed(record.entry, value))
+  const editor = record.hasIssues === true ? format.unchecked() : format
+  const edited = editor.edit(siblings, format.completed(record.entry, value))
   const bytes =
     format.withConflicts(edited ? [siblingOf(edited)] : siblings, record.losers ?? []) ?? edited
   return asWrites(bytes === undefined ? [] : [bytes])

@@ -4,7 +4,8 @@
  *
  *     {"list":"tasks","id":"milk","value":{"title":"Milk","done":false}}
  *
- * An entry with losing values also has `conflicts`, as a read gives them.
+ * An entry with losing values also has `conflicts`, and one that breaks its schema `issues`, as a read
+ * gives them.
  *
  * An import also takes a *plain row*, whose fields stand beside its id. It must tell such a row from
  * the *wrapped* form above.
@@ -15,6 +16,7 @@
 import { decodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
 import { keptExpiryMs } from '../../dynamo/core/versions/overdue.ts'
+import type { SchemaIssue } from '../../store/api/collections.ts'
 import type { Conflicts } from '../../store/api/conflicts.ts'
 import type { Loser } from '../../store/crdt/added-conflicts.ts'
 import { json } from '../../store/peer/collections/json-codec.ts'
@@ -40,13 +42,19 @@ export interface ExportedRecord {
   readonly kind?: 'json' | 'text' | 'bytes'
   readonly value: unknown
   readonly conflicts?: Conflicts | undefined
+  readonly issues?: readonly SchemaIssue[] | undefined
 }
 
 export type ImportedRecord = {
   readonly key: Uint8Array
   readonly expiresAt: number | undefined
 } & (
-  | { readonly entry: unknown; readonly losers?: readonly Loser[] | undefined }
+  | {
+      readonly entry: unknown
+      readonly losers?: readonly Loser[] | undefined
+      /** True if the entry broke its schema when it was exported. It comes back all the same. */
+      readonly hasIssues?: boolean
+    }
   | { readonly values: readonly Uint8Array[] }
 )
 
@@ -66,7 +74,7 @@ export interface RecordRules {
 const latestMs = Date.UTC(9999, 11, 31, 23, 59, 59, 999)
 
 const kinds: readonly unknown[] = ['json', 'text', 'bytes']
-const wrapperFields = new Set(['list', 'key', 'kind', 'value', 'conflicts', 'expiresAt'])
+const wrapperFields = new Set(['list', 'key', 'kind', 'value', 'conflicts', 'issues', 'expiresAt'])
 
 export function exportedRecord(
   key: Uint8Array,
@@ -84,11 +92,11 @@ export function exportedRecord(
 
 /** What the model cannot read, or JSON cannot hold, goes out as it is stored. */
 function typedValue(siblings: Siblings, format: EntryFormat): ExportedRecord {
-  const { value, error, newerVersion, conflicts } = format.read(siblings)
+  const { value, error, newerVersion, conflicts, issues } = format.read(siblings)
   const isWhole = error === undefined && newerVersion === undefined
   const canBeImported =
     isWhole && (isJson(value) || (format.type !== undefined && format.takes(value)))
-  return canBeImported ? { value, conflicts } : asBytes(valuesOf(siblings))
+  return canBeImported ? { value, conflicts, issues } : asBytes(valuesOf(siblings))
 }
 
 function isJson(value: unknown): boolean {
@@ -149,7 +157,11 @@ export function wrappedRecord(input: unknown, rules: RecordRules): ImportedRecor
         : keyOf(list, fields.get(rules.idField), rules.idField),
     expiresAt: timeOf(fields.get('expiresAt') ?? undefined),
     ...(kind === undefined
-      ? { entry: value, losers: losersIn(fields.get('conflicts')) }
+      ? {
+          entry: value,
+          losers: losersIn(fields.get('conflicts')),
+          hasIssues: areIssues(fields.get('issues'))
+        }
       : { values: bytesOf(kind, value) })
   }
 }
@@ -163,7 +175,8 @@ function isWrapped(fields: ReadonlyMap<string, unknown>, rules: RecordRules): bo
   if (!fields.has('value')) return false
   if (otherFieldOf(fields, idField) !== undefined) return false
   if (list === undefined || fields.has('list')) return true
-  // A row may have a column of this name.
+  // A row may have a column of these names.
+  if (fields.has('issues') && !areIssues(fields.get('issues'))) return false
   if (fields.has('conflicts') && kindOf(fields.get('conflicts')) !== 'an object') return false
   return !hasField(fieldOf(list), 'value') && isWrappedWithoutList(fields, rules)
 }
@@ -212,6 +225,9 @@ function mustBeRow(fields: ReadonlyMap<string, unknown>, { list, idField }: Reco
 /** The first field that a wrapped record cannot have. */
 const otherFieldOf = (fields: ReadonlyMap<string, unknown>, idField: string): string | undefined =>
   [...fields.keys()].find(name => name !== idField && !wrapperFields.has(name))
+
+const areIssues = (given: unknown): boolean =>
+  Array.isArray(given) && given.length > 0 && given.every(each => 'message' in Object(each))
 
 const hasField = (entry: Field, name: string): boolean =>
   entry.isRecord && entry.names.includes(name)

@@ -79,7 +79,8 @@ export class RowReader {
   #convertedIfNeeded(record: Extract<ImportedRecord, { readonly entry: unknown }>): ImportedRecord {
     const { key, entry: input } = record
     const staysAsItIs = (): boolean =>
-      !this.#isReshaping && this.#rules.formatOf(key)?.takes(input) === true
+      !this.#isReshaping &&
+      (record.hasIssues === true || this.#rules.formatOf(key)?.takes(input) === true)
     try {
       const entry = this.#converted(key, input, false)
       return isUnchanged(input, entry) || staysAsItIs() ? record : { ...record, entry }
@@ -106,6 +107,7 @@ export class RowReader {
     const field = this.#rules.fieldOf(list ?? '')
     const expiresAt = timeOf(takeCell(ownColumns.expiresAt))
     const losers = losersIn(takeCell(ownColumns.conflicts))
+    const hasIssues = takeCell(ownColumns.issues) !== undefined
     if (field.type === undefined && this.#rules.formatOf(key) === undefined) throw unknownList(key)
     // In doubt, a column called `id` or `_id` is only the key, and any other is a field too.
     const isNamedId = /^_?id$/i.test(id ?? '')
@@ -116,8 +118,14 @@ export class RowReader {
     const hasNoFields = isSingleValueType(field) && !isPlainObject(field.fallback)
     const wholeEntryCell = takeCell(ownColumns.value)
     if (wholeEntryCell === undefined && !hasNoFields)
-      return { key, expiresAt, losers, entry: this.#entryOf(cells, field, read) }
-    return { key, expiresAt, losers, entry: this.#singleValueOf(cells, wholeEntryCell, field) }
+      return { key, expiresAt, losers, hasIssues, entry: this.#entryOf(cells, field, read) }
+    return {
+      key,
+      expiresAt,
+      losers,
+      hasIssues,
+      entry: this.#singleValueOf(cells, wholeEntryCell, field)
+    }
   }
 
   /** Reads an entry that is one value, from the column `_value` or the row's only other column. */

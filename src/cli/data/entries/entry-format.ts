@@ -61,6 +61,8 @@ export class EntryFormat {
   /** Encrypts a format, if the collection is encrypted. */
   readonly #wrapped: (format: Format<unknown>) => Format<unknown>
   readonly #plainFormat: Format<unknown>
+  /** The same format without the schema and the model's rules. */
+  readonly unchecked: () => EntryFormat
   readonly #check: CollectionOptions<unknown>['check']
 
   /** Encryption binds an entry to its name, and to the first name of its cluster. */
@@ -74,6 +76,8 @@ export class EntryFormat {
     this.type = options.of && plain(options.of)
     this.#name = name
     this.#check = options.check
+    this.unchecked = () =>
+      new EntryFormat({ ...options, schema: undefined, check: undefined }, names, name)
     const sealer = { peer: { cluster }, link: { random, options: { firstCluster } } }
     this.#wrapped = format => (isEncrypted(coding) ? coding.wrap(format, sealer, name) : format)
     this.#plainFormat = inner

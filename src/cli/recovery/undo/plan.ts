@@ -226,7 +226,9 @@ function formatOf(
   const name = entryNameOf(key)
   if (name === undefined) return undefined
   const format = formats.of(key)
-  if (format !== undefined && format.read(backedUp).error === undefined) return format
+  const { error, issues } = format?.read(backedUp) ?? {}
+  // The backup may be older than a stricter schema.
+  if (format !== undefined && error === undefined) return issues ? format.unchecked() : format
   const inferred = inferredOptions(valuesOf([...backedUp, ...now]))
   return inferred && new EntryFormat(inferred, formats.clusterNames, name)
 }

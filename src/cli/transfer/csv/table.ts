@@ -3,7 +3,7 @@
  * so the rows wait in a temporary file.
  *
  * An object gets a column for each field. `ownColumns` are the columns that are no fields: the
- * list, the id, the expiry, the conflicts, and `value`, which holds an entry that does not fit into columns.
+ * list, the id, the expiry, the conflicts, the issues, and `value`, which holds an entry that does not fit into columns.
  */
 import { open } from 'node:fs/promises'
 import { csvLines } from '../../../app/csv/write.ts'
@@ -46,7 +46,15 @@ export class Table {
   }
 
   /** The line for the temporary file, or `undefined` for a record that no row can hold. */
-  lineOf({ list, id, kind, value, conflicts, expiresAt }: ExportedRecord): string | undefined {
+  lineOf({
+    list,
+    id,
+    kind,
+    value,
+    conflicts,
+    issues,
+    expiresAt
+  }: ExportedRecord): string | undefined {
     if (kind === 'bytes' || list === undefined) return undefined
     const entry = this.#rules.fieldOf(list)
     const hasColumnPerField =
@@ -62,11 +70,13 @@ export class Table {
     if (list !== this.#rules.list) this.#columns.add(ownColumns.list)
     if (expiresAt !== undefined) this.#columns.add(ownColumns.expiresAt)
     if (conflicts !== undefined) this.#columns.add(ownColumns.conflicts)
+    if (issues !== undefined) this.#columns.add(ownColumns.issues)
     return printableJson([
       [ownColumns.list, list],
       [ownColumns.id, id],
       [ownColumns.expiresAt, expiresAt],
       [ownColumns.conflicts, conflicts],
+      [ownColumns.issues, issues],
       ...fields
     ])
   }

@@ -1,5 +1,6 @@
 /** No edit disappears over HTTP: conflicts are shown and resolved, and a PUT knows what it has read. */
 import { expect, test } from 'vitest'
+import { z } from 'zod'
 import {
   counter,
   encrypted,
@@ -203,4 +204,26 @@ test('a long text fits a context, and an entry with too many keys is refused if 
     code: 'ERR_CONFLICT'
   })
   expect(await titles()).toEqual(['Soy milk'])
+})
+
+test('an entry shows its issues and its expiry, and a PUT with a context respects both', async () => {
+  const { peer, items } = await shop()
+  const expiresAt = Date.now() + 3_600_000
+  await items.put('milk', milk, { expiresAt })
+  const schema = z.object({ title: z.string().min(5, 'too short'), likes: z.int().max(5) })
+  const { send } = await serve({ collections: { items: { of: item, schema } } }, peer)
+  const read = await send('GET', path)
+  const issues = [{ path: ['title'], message: 'too short' }]
+  expect(read.json).toMatchObject({ value: milk, issues, expiresAt })
+  expect((await send('GET', '/collections/items/entries')).json['entries']).toMatchObject([
+    { issues }
+  ])
+
+  const put = async (fields: Partial<Item>, query: string) =>
+    (await send('PUT', path + query, JSON.stringify({ ...milk, ...fields }), read.context)).status
+  expect(await put({ done: true }, '')).toBe(400)
+  expect(await put({ likes: 6 }, `?expiresAt=${expiresAt}`)).toBe(422)
+  expect(await put({ done: true }, '?expiresAt=Infinity')).toBe(200)
+  const { json } = await send('GET', path)
+  expect([json['value'], json['expiresAt']]).toEqual([{ ...milk, done: true }, undefined])
 })

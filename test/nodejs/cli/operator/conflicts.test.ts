@@ -3,7 +3,12 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import type { FileReference } from '../../../../src/entry/nodejs-files.ts'
-import { resolveConflicts, type Collection } from '../../../../src/entry/nodejs.ts'
+import {
+  record,
+  resolveConflicts,
+  text as textType,
+  type Collection
+} from '../../../../src/entry/nodejs.ts'
 import { allConflicts } from '../../../../src/store/support/losing-values.ts'
 import { editApart } from '../../../setup/conflicts.ts'
 import { runCommand } from '../../../setup/processes/test-terminal.ts'
@@ -150,4 +155,28 @@ test("the backups of a ring's servers keep the conflicts", async () => {
   await eventually(async () =>
     expect((await expensesOf(fresh.peer).get('paint')).conflicts).toEqual(conflicts)
   )
+})
+
+test('an entry that breaks its schema is exported with its issues, imported and undone', async () => {
+  const { peer, folder, run, ok } = await book()
+  const jobs = peer.collection('jobs', { of: record({ title: textType(), dueDate: textType() }) })
+  const flags = ['--list', 'jobs:firm', '--model', join(import.meta.dirname, 'firm-model.ts')]
+  const [old, job] = [jobs.in('firm'), { title: 'Boiler', dueDate: 'soon' }]
+  await old.put('1', job)
+  await ok('backup', 'night')
+  await ok('export', 'jobs.jsonl', ...flags)
+  const { issues, ...plain } = JSON.parse(
+    await readFile(join(folder, 'jobs.jsonl'), 'utf8')
+  ) as Record<string, unknown>
+  expect([plain, issues]).toMatchObject([{ value: job }, [{ path: ['dueDate'] }]])
+
+  await old.delete('1')
+  const stdin = JSON.stringify(plain)
+  expect((await run(['import', '-', '--any-team', ...flags], { stdin })).code).toBe(64)
+  expect(await ok('import', 'jobs.jsonl', '--any-team', ...flags)).toMatchObject({ added: 1 })
+  expect((await old.get('1')).value).toEqual(job)
+
+  await old.put('1', { ...job, dueDate: '2027-03-01' })
+  expect(await ok('undo', 'night', '--yes', ...flags)).toMatchObject({ changed: 1 })
+  expect(await old.get('1')).toMatchObject({ value: job, values: [job] })
 })
