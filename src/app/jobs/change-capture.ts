@@ -21,7 +21,7 @@ import type { CompanionWrite, WriteCapture, AcceptedWrite } from '../../dynamo/c
 import type { Peer } from '../../store/api/peer.ts'
 import { wasRestored } from '../runtime/write-check.ts'
 import { keyBytes } from '../../store/support/key-input.ts'
-import { recordedValues } from '../../store/support/losing-values.ts'
+import { recordedValues } from '../../store/api/losing-values.ts'
 import { textOf } from '../../store/support/text.ts'
 import { islandModeOf } from '../../store/extension/hooks.ts'
 import type { Author } from '../../store/extension/write-author.ts'

@@ -4,7 +4,7 @@
  */
 import { counted } from '../../dynamo/core/text/counted.ts'
 import type { Conflict } from '../../store/api/conflicts.ts'
-import { allConflicts } from '../../store/support/losing-values.ts'
+import { allConflicts } from '../../store/api/losing-values.ts'
 import type { ReadableValue } from '../../store/peer/operations/readable-values.ts'
 import { faultsIn } from '../../app/runtime/json-faults.ts'
 import { isSameData } from '../../store/support/same-data.ts'

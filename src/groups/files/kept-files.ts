@@ -19,7 +19,7 @@ import { digestOfNames, type AlbumState } from '../../relay-formats/album.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { emptyReadLog } from '../../store/support/read-log.ts'
 import type { ChangeMemory, FileMemory, NamedFiles } from './file-memory.ts'
-import { losingValuesIn, neededFiles, readAlone } from './needed-files.ts'
+import { neededFiles, readAlone } from './needed-files.ts'
 import { sourcesIn, storedReferences, type StoredReferences } from './stored-references.ts'
 import type { GroupFilesOptions } from './types.ts'
 
@@ -178,7 +178,7 @@ async function askApp(
   return {
     needed: new Set(files.keys()),
     sources: sourcesIn(log),
-    losers: losingValuesIn(log),
+    losers: log.losers,
     isComplete: problem === undefined && !log.hasUnreadable
   }
 }

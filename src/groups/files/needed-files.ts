@@ -9,7 +9,6 @@
  */
 import { checkedReference, referencesIn, type FileReference } from '../../files/reference.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { allConflicts } from '../../store/support/losing-values.ts'
 import { Mutex } from '../../store/support/mutex.ts'
 import { withReadLog, type ReadLog } from '../../store/support/read-log.ts'
 import { nameOfPath } from './paths.ts'
@@ -46,13 +45,10 @@ export async function neededFiles(
       return error
     }
   }
-  for (const loser of referencesIn(losingValuesIn(log))) add(loser)
+  for (const loser of referencesIn(log.losers)) add(loser)
   const problems = result.filter(given => given !== null && given !== undefined).map(add)
   return { files, log, problem: problems.find(problem => problem !== undefined) }
 }
-
-export const losingValuesIn = ({ conflicts }: ReadLog): readonly unknown[] =>
-  conflicts.flatMap(allConflicts).map(({ value }) => value)
 
 const readMutexes = new WeakMap<Peer, Mutex>()
 

@@ -20,7 +20,7 @@ import type { GroupSigning, Signer } from '../people/cards/signing.ts'
 import { differenceOf, isKeystroke, typeOfChange } from '../../store/support/difference.ts'
 import type { Environment } from '../../store/support/environment.ts'
 import { recordListOf } from '../../store/support/history-lists.ts'
-import { recordedValues } from '../../store/support/losing-values.ts'
+import { recordedValues } from '../../store/api/losing-values.ts'
 import { isSameValue } from '../../store/support/same-value.ts'
 import { requestsAtOnce, Semaphore, type Release } from '../../store/support/semaphore.ts'
 import {

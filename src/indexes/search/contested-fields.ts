@@ -4,7 +4,7 @@
  */
 import type { Conflict, Conflicts } from '../../store/api/conflicts.ts'
 import type { ConcurrentValue, DataType, MultiValue } from '../../store/api/data-types.ts'
-import { allConflicts } from '../../store/support/losing-values.ts'
+import { allConflicts } from '../../store/api/losing-values.ts'
 
 export interface ContestedField {
   readonly path: readonly string[]

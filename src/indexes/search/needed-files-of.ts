@@ -5,7 +5,7 @@
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { FileReference } from '../../files/reference.ts'
-import { conflictsByField, withWinners } from '../../store/support/losing-values.ts'
+import { conflictsByField, withWinners } from '../../store/api/losing-values.ts'
 import { readLogs } from '../../store/support/read-log.ts'
 import { utf8 } from '../../store/support/text.ts'
 import { indexOf } from '../index-of.ts'

@@ -2,7 +2,6 @@
  * Records what a peer reads while a function of the app runs. A group's files need that for the
  * option `needed`: its answer says nothing of a list that it has not read, or could not decrypt.
  */
-import type { Conflicts } from '../api/conflicts.ts'
 
 /** What a peer has read since the log was opened. */
 export interface ReadLog {
@@ -10,8 +9,8 @@ export interface ReadLog {
   readonly keys: Uint8Array[]
   /** The lists of `range`, which a collection's `entries` calls too. */
   readonly lists: Uint8Array[]
-  /** The conflicts of the entries that were read. A losing value may refer to a file too. */
-  readonly conflicts: Conflicts[]
+  /** The losing values of the entries that were read, which may refer to files too. */
+  readonly losers: unknown[]
   /** True if an `encrypted` entry could not be read, such as for a missing key. */
   hasUnreadable: boolean
 }
@@ -22,7 +21,7 @@ export const readLogs: WeakMap<object, ReadLog> = new WeakMap()
 export const emptyReadLog = (): ReadLog => ({
   keys: [],
   lists: [],
-  conflicts: [],
+  losers: [],
   hasUnreadable: false
 })
 

@@ -29,11 +29,11 @@ import {
   type Format
 } from '../../../store/peer/collections/formats.ts'
 import { mustFit } from '../../../store/support/key-input.ts'
-import { allConflicts } from '../../../store/support/losing-values.ts'
+import { allConflicts } from '../../../store/api/losing-values.ts'
 import { valueAt } from '../../../store/support/value-path.ts'
 import { isSameData } from '../../../store/support/same-data.ts'
 import { kindOf } from '../../../store/support/text.ts'
-import { siblingOf } from '../../../store/support/unstored-sibling.ts'
+import { siblingOf } from '../../../store/api/unstored-sibling.ts'
 
 export type Siblings = readonly SiblingInfo[]
 export type EntryName = readonly [list: string, id: string]

@@ -1,7 +1,7 @@
 /** An entry's conflicts for people: each losing value, who has written it, and when. */
 import type { Conflicts } from '../../../store/api/conflicts.ts'
 import { printable } from '../../../store/support/escape.ts'
-import { allConflicts } from '../../../store/support/losing-values.ts'
+import { allConflicts } from '../../../store/api/losing-values.ts'
 import { shortPeer } from './short-peer.ts'
 import { wallTime } from './wall-time.ts'
 

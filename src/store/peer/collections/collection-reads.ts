@@ -40,6 +40,7 @@ import type { ViewItem } from '../mirror/view-item.ts'
 import type { Formats } from './formats.ts'
 import { liveValue } from './live-reads.ts'
 import { isSameData } from '../../support/same-data.ts'
+import { allConflicts } from '../../api/losing-values.ts'
 import { readLogs } from '../../support/read-log.ts'
 import { unknownEntries, unknownEntry } from '../../api/unknown.ts'
 import type { CollectionChanges, ListChanges } from '../../api/changes.ts'
@@ -107,7 +108,8 @@ export function collectionReads<Value>(
   isDataType = false
 ): CollectionReads<Value> & Pick<Collection<Value>, 'changes' | 'decode'> {
   const logged = <Read extends Pick<Entry<Value>, 'conflicts'>>(read: Read): Read => {
-    if (read.conflicts !== undefined) readLogs.get(peer)?.conflicts.push(read.conflicts)
+    if (read.conflicts !== undefined)
+      for (const { value } of allConflicts(read.conflicts)) readLogs.get(peer)?.losers.push(value)
     return read
   }
   const itemOf = (

@@ -29,7 +29,7 @@ import {
 import { dryRunEdit } from '../../crdt/edit.ts'
 import { filledOutline, outlineOf } from '../../crdt/outline.ts'
 import { realEnvironment } from '../../support/environment.ts'
-import { siblingOf } from '../../support/unstored-sibling.ts'
+import { siblingOf } from '../../api/unstored-sibling.ts'
 import { dataTypeFormat, isEncrypted, jsonCopy, plain, type Format } from './formats.ts'
 
 type Options = DataTypeCollectionOptions<unknown>

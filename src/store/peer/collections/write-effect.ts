@@ -33,7 +33,7 @@ import { childOf, decodeStore, emptyNode, isSameJson, type DotStore } from '../.
 import { dryRunEdit } from '../../crdt/edit.ts'
 import { originalsIn } from '../../crdt/originals.ts'
 import { hasWellFormedWriters } from '../../crdt/writers.ts'
-import { conflictsBeyond, withDismissed, withWinners } from '../../support/losing-values.ts'
+import { conflictsBeyond, withDismissed, withWinners } from '../../api/losing-values.ts'
 import {
   asStored,
   codecFormat,

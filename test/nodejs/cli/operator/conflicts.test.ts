@@ -9,7 +9,7 @@ import {
   text as textType,
   type Collection
 } from '../../../../src/entry/nodejs.ts'
-import { allConflicts } from '../../../../src/store/support/losing-values.ts'
+import { allConflicts } from '../../../../src/store/api/losing-values.ts'
 import { editApart } from '../../../setup/conflicts.ts'
 import { runCommand } from '../../../setup/processes/test-terminal.ts'
 import { eventually } from '../../../setup/until.ts'

@@ -1,5 +1,5 @@
 /** Lets a format read or merge bytes that no owner has yet. */
-import type { SiblingInfo } from '../api/requests.ts'
+import type { SiblingInfo } from './requests.ts'
 
 /** A value that is not stored yet. */
 export const siblingOf = (value: Uint8Array): SiblingInfo => ({

@@ -1,7 +1,7 @@
 /** What an entry could still become, when somebody resolves its conflicts. */
-import type { Conflict, Conflicts } from '../api/conflicts.ts'
-import { isSameValue } from './same-value.ts'
-import { valueAt, withValueAt } from './value-path.ts'
+import type { Conflict, Conflicts } from './conflicts.ts'
+import { isSameValue } from '../support/same-value.ts'
+import { valueAt, withValueAt } from '../support/value-path.ts'
 
 interface Read {
   readonly value: unknown
