@@ -99,7 +99,7 @@ describe('the app and the integrations', () => {
       .flatMap(file => unexportedNames(readText(file), exported))
     const ofCheck = ['changeOf', 'differsIn', 'effectOf', 'mergedEntry']
     const ofSchema = ['issuesOf', 'newIssueOf', 'Issue', 'Schema', 'blankLeavesOf']
-    const others = ['rebased', 'copyWithoutMinusZero', 'isInvitationLink']
+    const others = ['rebased', 'copyWithoutMinusZero', 'isInvitationLink', 'OutlinedEntry']
     expect(new Set(names)).toEqual(new Set([...ofCheck, ...ofSchema, ...others]))
   })
 
