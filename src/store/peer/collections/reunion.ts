@@ -91,7 +91,7 @@ export class Reunion {
         if (repair === undefined) return steps === 0 ? 'nothing' : 'reunited'
         await this.#write(repair)
       }
-      return 'unknown'
+      return 'refused'
     } catch (error) {
       return isStoreError(error) && error.retryable ? 'unknown' : 'refused'
     }
@@ -207,6 +207,7 @@ export class Reunion {
 
   async #write({ site, replaces, value, expiresAtMs, movesTo }: Repair): Promise<void> {
     const isRead = ({ dot }: SiblingInfo): boolean => replaces.some(each => each.dot === dot)
+    const isMerge = value !== undefined && replaces.length > 0
     const batchKey: BatchKey = {
       key: keyBytes(entryKey(...site.path)),
       waitPolicy: 'always',
@@ -218,7 +219,8 @@ export class Reunion {
         expiresAtMs,
         // If the entry has changed since the search, the next search decides anew.
         valueAfter: now => (now.filter(isRead).length === replaces.length ? value : 'unchanged'),
-        spares: each => each.value !== undefined && !isRead(each)
+        // The home may have missed a move itself, which its tombstone must go on saying.
+        spares: each => (each.value === undefined ? isMerge && !!each.isMove : !isRead(each))
       })
     )
   }

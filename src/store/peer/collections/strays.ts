@@ -20,8 +20,8 @@ export interface Sighting {
 }
 
 /**
- * `'unknown'` means that the owners could not be asked, and `'refused'` that they have not taken a
- * write.
+ * `'unknown'` means that the owners could not be asked, and `'refused'` that further writes are of
+ * no use for now.
  */
 export type Outcome = 'reunited' | 'nothing' | 'unknown' | 'refused'
 type Reunite = (paths: readonly EntryPath[]) => Promise<Outcome>

@@ -3,7 +3,15 @@ import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
 import { moveFollowedMs } from '../../../../src/dynamo/core/limits.ts'
 import { addressListOf } from '../../../../src/dynamo/core/move-traces.ts'
-import { counter, moveEntry, record, text, type Peer } from '../../../../src/entry/public.ts'
+import {
+  counter,
+  map,
+  moveEntry,
+  record,
+  set,
+  text,
+  type Peer
+} from '../../../../src/entry/public.ts'
 import type { Cluster } from '../../../../src/simulation/cluster/cluster.ts'
 import { ada as server } from '../../../setup/dynamo/cast.ts'
 import { guardedCluster, own } from '../../authority.ts'
@@ -179,6 +187,38 @@ test('an edit of a field that the destination lacks stays at the source', async 
   await cluster.ask(ben, peer => Promise.resolve(titles(peer)))
   cluster.heal()
   expect(await afterLook(cluster, ben, 'u:firm:new')).toEqual([tipped])
+})
+
+test("an old app's edit follows an upgraded entry, with its removals and its conflict", async () => {
+  const { cluster, devices } = await worldOf('a group')
+  const [ada, ben] = devices
+  const of = record({ title: text(), price: counter(), tags: set(), parts: map(counter()) })
+  const old = (peer: Peer, list: string) => peer.collection('u', { of }).in(list)
+  const inCents = (peer: Peer, list: string) =>
+    peer
+      .collection('u', { of, version: 2, upgrade: job => ({ ...job, price: 100 * job.price }) })
+      .in(list)
+  const job = { title: 'Boiler', price: 8, tags: ['gas', 'urgent'], parts: { valve: 2, seal: 1 } }
+  await cluster.ask(ben, peer => old(peer, 'open').put('7', job))
+  await cluster.run(60_000)
+  cluster.network.isolate(ben)
+  const late = { title: 'By Ben', price: 9, tags: ['gas'], parts: { valve: 3 } }
+  await cluster.ask(ben, peer => old(peer, 'open').put('7', late))
+  await cluster.run(30_000)
+  await cluster.ask(ada, peer =>
+    moveEntry(inCents(peer, 'open'), '7', {
+      to: inCents(peer, 'done'),
+      change: moved => ({ ...moved, title: 'By Ada' })
+    })
+  )
+  cluster.heal()
+  await cluster.run(60_000)
+  await cluster.ask(ada, peer => inCents(peer, 'open').keys())
+  await cluster.run(10_000)
+  expect(await cluster.ask(ada, peer => inCents(peer, 'open').keys())).toEqual([])
+  const { value, conflicts } = await cluster.ask(ada, peer => inCents(peer, 'done').get('7'))
+  expect(value).toEqual({ ...late, title: 'By Ada', price: 900 })
+  expect(conflicts?.title).toMatchObject([{ value: 'By Ben' }])
 })
 
 test('the traces of a move outlast other tombstones, and then go', async () => {

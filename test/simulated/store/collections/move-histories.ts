@@ -58,6 +58,9 @@ export interface Story {
   readonly sharesId?: true
 }
 
+/** Each history begins with a move while somebody may be offline. */
+const opening: readonly Act[] = ['link', 'link', 'move']
+
 /** Returns the number of moves that were made. */
 export async function playMoves(topology: Topology, seed: number, story: Story): Promise<number> {
   const random = prng(seed)
@@ -126,7 +129,7 @@ export async function playMoves(topology: Topology, seed: number, story: Story):
 
   const offline = new Set<PeerId>()
   for (let step = 0; step < 24; step++) {
-    const [device, act] = [pick(devices), step < 2 ? 'link' : pick(story.acts)]
+    const [device, act] = [pick(devices), opening[step] ?? pick(story.acts)]
     log.push(`${devices.indexOf(device)} ${act} n${step}`)
     if (act === 'link') {
       if (!offline.delete(device)) offline.add(device)
