@@ -20,6 +20,7 @@ import {
   JSON_TEXT,
   latest,
   leafOf,
+  MOVES_NODE,
   REGISTER_NODE,
   SOURCES_NODE,
   TIME,
@@ -131,6 +132,8 @@ function restored(node: DotNode, old: DotNode, takesDots: boolean): DotNode {
     // A name with a dot is a field of a record.
     if (name.startsWith('.')) return restored(current, deleted, takesDots)
     if (name === SOURCES_NODE && current.values.length === 0) return deleted
+    // An entry that is put back is still at home where it was moved to.
+    if (name === MOVES_NODE) return deleted
     const value = name === REGISTER_NODE ? latest(current.values) : undefined
     if (value !== undefined) return restoredRegister(value, liveValues(deleted.values))
     const hasDots = name.startsWith(COUNTER_NODE) || isRemovable(name)
