@@ -1,6 +1,6 @@
 /** The exports that the browser's and the Node.js entry of `dynamesh` have in common. */
+export type { Annotations, SchemaIssue } from '../store/api/annotations.ts'
 export type {
-  Annotations,
   Codec,
   CodecCollection,
   CodecCollectionOptions,
@@ -18,8 +18,7 @@ export type {
   Item,
   Known,
   LiveEntries,
-  LiveEntry,
-  SchemaIssue
+  LiveEntry
 } from '../store/api/collections.ts'
 export type {
   Batch,

@@ -1,6 +1,7 @@
 /** The public types of `dynamesh/indexes`. */
 import type { StoreError } from '../dynamo/core/errors.ts'
-import type { Annotations, Collection, Entry, Item, Known } from '../store/api/collections.ts'
+import type { Annotations } from '../store/api/annotations.ts'
+import type { Collection, Entry, Item, Known } from '../store/api/collections.ts'
 import type { SiblingInfo } from '../store/api/requests.ts'
 import type { Live } from '../store/support/live.ts'
 

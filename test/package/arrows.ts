@@ -230,6 +230,11 @@ const exceptions: readonly Exception[] = [
     ]
   },
   {
+    reason: 'A review calls the public resolveConflicts, whose entry would load a peer.',
+    from: ['integrations/react'],
+    to: ['store/peer/collections/resolve.ts']
+  },
+  {
     reason: 'TanStack DB hands over whole rows, which must become edits of a CRDT.',
     from: ['integrations/tanstack'],
     to: ['store/crdt/rebase.ts']

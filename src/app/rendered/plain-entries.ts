@@ -4,7 +4,8 @@
  */
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import type { StoreError } from '../../dynamo/core/errors.ts'
-import type { Annotations, Entry } from '../../store/api/collections.ts'
+import type { Annotations } from '../../store/api/annotations.ts'
+import type { Entry } from '../../store/api/collections.ts'
 import { copyWithoutMinusZero } from '../../store/peer/collections/json-codec.ts'
 import { printableJson } from '../../store/support/escape.ts'
 

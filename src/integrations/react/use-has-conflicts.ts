@@ -4,7 +4,7 @@
  * the status needs no list of the app's collections.
  */
 import { useEffect, useMemo } from 'react'
-import type { Annotations } from '../../store/api/collections.ts'
+import type { Annotations } from '../../store/api/annotations.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { cell, type Cell } from '../../store/support/live.ts'
 import { useLive } from './use-live.ts'

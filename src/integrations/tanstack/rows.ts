@@ -14,7 +14,7 @@ export interface AnyRow {
 
 /**
  * These are in the rows that TanStack DB hands out, and so in a copy of a row that is inserted.
- * `$conflicts` is ours, and it adds the others itself.
+ * `$conflicts` and `$issues` are ours, and it adds the others itself.
  */
 const virtualFields = [
   '$synced',
@@ -22,7 +22,8 @@ const virtualFields = [
   '$origin',
   '$key',
   '$collectionId',
-  '$conflicts'
+  '$conflicts',
+  '$issues'
 ]
 
 export class RowShape {
@@ -82,10 +83,11 @@ export class RowShape {
     if (shapeError !== undefined) throw shapeError
   }
 
-  rowOf(scope: string | undefined, { id, value, conflicts }: Entry<unknown>): AnyRow {
+  rowOf(scope: string | undefined, { id, value, conflicts, issues }: Entry<unknown>): AnyRow {
     const fields = {
       ...(this.#field === undefined ? (value as object) : { [this.#field]: value }),
-      ...(conflicts && { $conflicts: conflicts })
+      ...(conflicts && { $conflicts: conflicts }),
+      ...(issues && { $issues: issues })
     }
     return scope === undefined ? { id, ...fields } : { id, group: scope, ...fields }
   }

@@ -1,6 +1,7 @@
 /** The public types of `dynamesh/tanstack`. */
 import type { CollectionConfig, PendingMutation } from '@tanstack/db'
 import type { StoreError } from '../../dynamo/core/errors.ts'
+import type { SchemaIssue } from '../../store/api/annotations.ts'
 import type { CollectionReads } from '../../store/api/collections.ts'
 import type { Conflicts } from '../../store/api/conflicts.ts'
 import type { Source } from '../../store/api/requests.ts'
@@ -27,6 +28,8 @@ export type Row<Value, Options extends RowOptions = RowOptions> = {
   readonly id: string
   /** The entry's `conflicts`. It is never written. */
   readonly $conflicts?: Conflicts<Value>
+  /** The entry's `issues`. It is never written. */
+  readonly $issues?: readonly SchemaIssue[]
 } & (Options extends {
   readonly groups: object
 }

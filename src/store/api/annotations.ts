@@ -3,7 +3,37 @@
  * compares these members here, so that a new one reaches every screen.
  */
 import { isSameData } from '../support/same-data.ts'
-import type { Annotations } from './collections.ts'
+import type { Conflicts } from './conflicts.ts'
+import type { Authorship } from './data-types.ts'
+
+/** What a collection's schema finds wrong with an entry. */
+export interface SchemaIssue {
+  /** The fields, keys and indexes that lead to the fault. */
+  readonly path: readonly string[]
+  /** The schema's own message. */
+  readonly message: string
+}
+
+/** What a read says about an entry beside its value. Each is only there if it applies. */
+export interface Annotations<Value> {
+  /**
+   * Only there if the entry was written with a higher `version` than this collection has: that
+   * version. The entry may then have fields that this app does not show.
+   */
+  readonly newerVersion?: number
+  /** Who has changed the entry last. Only there once it was written with a type of `authored`. */
+  readonly lastChange?: Authorship
+  /**
+   * Only there while concurrent edits of a field differ: the values that `value` does not show. They
+   * stay until somebody changes that field, or calls `resolveConflicts`.
+   */
+  readonly conflicts?: Conflicts<Value>
+  /**
+   * Only there while `value` breaks the collection's `schema`, because it is older than that or was
+   * merged from valid edits. It lists up to 100 faults.
+   */
+  readonly issues?: readonly SchemaIssue[]
+}
 
 const names = ['newerVersion', 'lastChange', 'conflicts', 'issues'] as const
 

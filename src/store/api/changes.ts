@@ -1,6 +1,6 @@
 /** The public types of a list's change feed, whose cursor survives restarts. */
 import type { StoreError } from '../../dynamo/core/errors.ts'
-import type { Annotations } from './collections.ts'
+import type { Annotations } from './annotations.ts'
 import type { RangeEntry } from './requests.ts'
 
 export interface ChangesOptions {

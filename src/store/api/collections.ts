@@ -2,8 +2,8 @@
 import type { ClearCollectionOptions, ClearResult } from './clearing.ts'
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import type { StoreError } from '../../dynamo/core/errors.ts'
-import type { Conflicts } from './conflicts.ts'
-import type { Authorship, DataType } from './data-types.ts'
+import type { Annotations } from './annotations.ts'
+import type { DataType } from './data-types.ts'
 import type { Live } from '../support/live.ts'
 import type { ChangesOptions, CollectionChanges } from './changes.ts'
 import type { Context, ContextInput } from './keys.ts'
@@ -115,48 +115,17 @@ export interface CodecCollectionOptions<Value> extends Pick<
 export interface CollectionOptions<Value>
   extends Partial<DataTypeCollectionOptions<Value>>, Partial<CodecCollectionOptions<Value>> {}
 
-/** What a collection's schema finds wrong with an entry. */
-export interface SchemaIssue {
-  /** The fields, keys and indexes that lead to the fault. */
-  readonly path: readonly string[]
-  /** The schema's own message. */
-  readonly message: string
-}
-
 /** The result of reading one entry. */
-export interface Item<Value> {
+export interface Item<Value> extends Annotations<Value> {
   /** All readable values merged; `undefined` when there is none. */
   readonly value: Value | undefined
   readonly values: readonly Value[]
   /** Why a sibling could not be read. */
   readonly error: StoreError | undefined
-  /**
-   * Only there if the entry was written with a higher `version` than this collection has: that
-   * version. The entry may then have fields that this app does not show.
-   */
-  readonly newerVersion?: number
-  /** Who has changed the entry last. Only there once it was written with a type of `authored`. */
-  readonly lastChange?: Authorship
-  /**
-   * Only there while concurrent edits of a field differ: the values that `value` does not show. They
-   * stay until somebody changes that field, or calls `resolveConflicts`.
-   */
-  readonly conflicts?: Conflicts<Value>
-  /**
-   * Only there while `value` breaks the collection's `schema`, because it is older than that or was
-   * merged from valid edits. It lists up to 100 faults.
-   */
-  readonly issues?: readonly SchemaIssue[]
   readonly context: Context
   /** See {@link GetResult.from}. */
   readonly from: Source
 }
-
-/** What a read says about an entry beside its value. Each is only there if it applies. */
-export type Annotations<Value> = Pick<
-  Item<Value>,
-  'newerVersion' | 'lastChange' | 'conflicts' | 'issues'
->
 
 export interface Entry<Value> extends Annotations<Value> {
   readonly id: string

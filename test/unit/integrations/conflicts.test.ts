@@ -1,6 +1,7 @@
 /** Conflicts show wherever entries show, also when nothing else of an entry changes. */
 import { createCollection } from '@tanstack/db'
 import { expect, onTestFinished, test } from 'vitest'
+import { z } from 'zod'
 import { derive } from '../../../src/entry/derive.ts'
 import { conflictsOf, indexOf, searchOf } from '../../../src/entry/indexes.ts'
 import { resolveConflicts, text, type Conflicts } from '../../../src/entry/public.ts'
@@ -10,7 +11,7 @@ import { testCluster } from '../../../src/entry/testing.ts'
 import { earlyRows } from '../../../src/app/rendered/early-rows.ts'
 import type { Live } from '../../../src/store/support/live.ts'
 import { eventually } from '../../setup/until.ts'
-import { reconnect } from '../app/devices.ts'
+import { reconnect, twoUsers } from '../app/devices.ts'
 import { itemsOf, renamedApart, type Item } from './renamed-apart.ts'
 
 type Shown = { readonly value: Item | undefined; readonly conflicts?: Conflicts<Item> } | undefined
@@ -93,6 +94,22 @@ test('a rendered page has the conflicts, until an early edit changes their field
   expect(shown()).toEqual(['Soy milk', 'Oat milk'])
   earlyRows(entry).set('milk', { title: 'Rice milk', done: true })
   expect(shown()).toEqual(['Rice milk'])
+})
+
+test('the issues of an entry reach the same views', async () => {
+  const { cluster, ada } = await twoUsers()
+  await cluster.server.collection('names', { of: text() }).put('ada', 'Adalbert')
+  const schema = z.string().max(3, 'too long')
+  const names = ada.collection('names', { of: text(), schema })
+  const table = createCollection(dynameshOptions(names, { field: 'name' }))
+  onTestFinished(() => table.cleanup())
+  await table.preload()
+  const { entries } = await indexOf(names, { name: 'all', keys: () => [[]] }).entries()
+  const login = { user: 'ada', grants: [{ prefix: 'names', read: true }] }
+  const atServer = cluster.server.collection('names', { of: text(), schema })
+  const rendered = await renderedEntries(atServer, login)
+  for (const issues of [table.get('ada')?.$issues, entries[0]?.issues, rendered.entries[0]?.issues])
+    expect(issues).toEqual([{ path: [], message: 'too long' }])
 })
 
 test('a row that two back ends have derived at once has no conflict', async () => {
