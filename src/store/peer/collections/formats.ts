@@ -263,6 +263,20 @@ export function dataTypeFormat<Value>(
       // Nobody can put back a value that cannot be read.
     }
   }
+  /**
+   * With `upgrade`, an entry notes the fields that this reads. It also notes its *original*, the older
+   * version that it was upgraded from, and a new entry that it has none.
+   */
+  const withUpgradeNoted = (written: DotStore, isNew: boolean): DotStore => {
+    if (upgrade === undefined) return written
+    const store = isNew ? withOriginal(written, noOriginal) : written
+    return store.version === version ? withSources(of, store, upgrade) : store
+  }
+  /** The value of a write, if that adds no fault to the entry, or to the one that it puts back. */
+  const fitting = (given: Value, current: DotStore | undefined): Value => {
+    const earlier = current ?? undo?.deleted()
+    return jsonCopy(validated(schema, given, () => earlier && valueOf(earlier), of))
+  }
   const hasMemory = (counts ?? fields ?? undo) !== undefined
   return {
     statesChanges: true,
@@ -303,8 +317,7 @@ export function dataTypeFormat<Value>(
       }),
     write: (siblings, given, writer, isKept = false) => {
       let current = merged(siblings)
-      const earlier = current ?? undo?.deleted()
-      const value = jsonCopy(validated(schema, given, () => earlier && valueOf(earlier), of))
+      const value = fitting(given, current)
       const { resolution } = writer
       const latest = resolution && upgraded(current)
       const endings = latest ? endingsOf(of, latest, resolution, converter(latest)) : []
@@ -334,12 +347,7 @@ export function dataTypeFormat<Value>(
           return undo?.restoredIn(current, whole, writer) ?? whole
         }
       )
-      // With `upgrade`, an entry notes its *original*, the older version that it was upgraded from.
-      // A new entry notes that it has none.
-      let store = written
-      if (upgrade !== undefined && current === undefined) store = withOriginal(store, noOriginal)
-      if (upgrade !== undefined && store.version === version)
-        store = withSources(of, store, upgrade)
+      const store = withUpgradeNoted(written, current === undefined)
       // Retiring old actors shrinks the metadata. It waits until the owners have all siblings.
       return siblings.every(isAtOwners) ? encodeRetired(store, writer) : encodeStore(store)
     },

@@ -25,7 +25,7 @@ const modelOf = (of: DataType<unknown>, edit: readonly string[], revision = 1) =
       dispatcher: {},
       archivist: {}
     }
-  } as never) as never
+  }) as never
 const jobsOf = (peer: Peer) => peer.collection('jobs', { of: yesterdays }).in('firm')
 const remembered = async (peer: Peer) => (await peer.get(['@model-fields.1', 'all'])).texts.join()
 
@@ -33,7 +33,7 @@ async function start(revision: number) {
   const changed: string[] = []
   const app = await realApp({
     model: modelOf(yesterdays, ['title', 'colour', 'parts'], revision),
-    onChange: { jobs: ({ id }: { id: string }) => void changed.push(id) } as never
+    onChange: { jobs: ({ id }: { id: string }) => void changed.push(id) }
   })
   await until(async () => (await remembered(app.mesh.peer)).includes('colour'))
   return { ...app, changed }
