@@ -85,7 +85,7 @@ async function openSocket(
     socket.once('connect', resolve).once('error', reject)
   )
   const pipe = new MessagePipe(bytes => void socket.write(bytes), receive)
-  socket.on('data', chunk => pipe.data(chunk))
+  socket.on('data', (chunk: Buffer) => pipe.data(chunk))
   return { send: message => pipe.send(message), close: async () => void socket.destroy() }
 }
 

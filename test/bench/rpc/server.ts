@@ -25,7 +25,7 @@ async function serveSockets(): Promise<string> {
       bytes => void socket.write(bytes),
       message => pipe.send(message)
     )
-    socket.on('data', chunk => pipe.data(chunk))
+    socket.on('data', (chunk: Buffer) => pipe.data(chunk))
   })
   await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
   return String((server.address() as AddressInfo).port)

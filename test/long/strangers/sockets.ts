@@ -10,7 +10,7 @@ const connectMs = 5000
 async function open(world: World, port: number): Promise<Socket | undefined> {
   const socket = connect({ host: '127.0.0.1', port })
   socket.on('error', () => {})
-  socket.on('data', bytes => world.heard(`port ${port}`, bytes))
+  socket.on('data', (bytes: Buffer) => world.heard(`port ${port}`, bytes))
   return new Promise(resolve => {
     const timer = setTimeout(() => socket.destroy(), connectMs)
     socket.once('connect', () => (clearTimeout(timer), resolve(socket)))

@@ -57,7 +57,7 @@ for (const seed of seeds.split(',').map(Number)) {
   await new Promise(resolve => process.send?.({ seed, problems } satisfies HuntMessage, resolve))
   if (problems.length > 0) break
 }
-process.disconnect()
+process.disconnect?.()
 
 async function problemsOf(seed: number): Promise<readonly string[]> {
   try {
