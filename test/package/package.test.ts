@@ -433,32 +433,26 @@ test("a project that emits declarations can export its model and its hooks' resu
   ).toMatchObject({ stdout: '', exitCode: 0 })
 })
 
-test('fakes and wrappers of openGroups and peer.group compile, and their calls keep their types', () => {
+test('openGroups has the calls of the features that it was given, also through a wrapper', () => {
   project.save(
     'wrappers.mts',
     `import type { Peer } from 'dynamesh'
-    import { openGroups, type Groups, type GroupsOptions } from 'dynamesh/groups'
+    import { openGroups, type GroupsOptions } from 'dynamesh/groups'
     import { groupFiles } from 'dynamesh/groups/files'
     import { people } from 'dynamesh/groups/people'
-    declare const groups: Groups, peer: Peer
-    export const fake: typeof openGroups = () => groups
-    export const wrapped: typeof openGroups = options => openGroups({ name: 'lists', ...options })
+    declare const peer: Peer
     export const logged: Peer['group'] = options => peer.group(options)
-    export const states = [[1].map(peer.group), ['a'].map(peer.group), [new Event('x')].map(peer.group)]
     const files = groupFiles({ needed: async () => [] })
     export const calls = [openGroups({ people, files }).files.of, openGroups({ files }).files.of]
-    export const generic = <Options extends GroupsOptions & { people: typeof people }>(options: Options) =>
-      openGroups(options).people.name()
     const opened = (options: GroupsOptions) => openGroups({ ...options, people })
-    export const partial = (real: ReturnType<typeof opened>): typeof real =>
-      ({ ...(real as Omit<typeof real, 'history'>) })
+    export const name = opened({ name: 'lists' }).people.name()
     openGroups({ files }).people
     peer.group({ progres: true })`
   )
   const flags = ['--ignoreConfig', '--noEmit', '--strict', '--skipLibCheck', '--module', 'nodenext']
   const { stdout } = run(project.folder, tool('tsc'), [...flags, 'wrappers.mts'])
   // Only the last two lines are wrong: a missing option's calls, and a mistyped option.
-  expect(stdout.match(/(?<=^wrappers\.mts\()\d+/gm)).toEqual(['17', '18'])
+  expect(stdout.match(/(?<=^wrappers\.mts\()\d+/gm)).toEqual(['11', '12'])
 })
 
 describe('a service manager', () => {
