@@ -7,20 +7,17 @@ import process from 'node:process'
 import { nodeVersionProblem } from '../platforms/nodejs/nodejs-requirement.ts'
 import { restartWithSmallYoungHeap } from './young-heap.ts'
 
-const problem = nodeVersionProblem(process.versions.node)
+const problem = nodeVersionProblem()
 if (problem === undefined) {
   const [, , command, ...words] = process.argv
   const keepsMailboxes = command === 'relay' && words.some(word => word.startsWith('--mailboxes'))
   if (command === 'start' || keepsMailboxes) restartWithSmallYoungHeap()
-  // The compile cache speeds up later starts. Deno and an older Node.js lack the function, so it is
-  // not imported above.
+  // The compile cache speeds up later starts. Deno lacks the function, so it is not imported above.
   const loader: { readonly enableCompileCache?: () => unknown } = await import('node:module')
   loader.enableCompileCache?.()
   const { main } = await import('./program.ts')
   await main(process.argv.slice(2))
 } else {
-  const advice =
-    'In a checkout of dynamesh, after `npm ci`, `npx node dist/cli/main.js` runs it with the Node.js that was installed there.'
-  process.stderr.write(`dynamesh: ${problem} [ERR_NODE_VERSION]\n  ${advice}\n`)
+  process.stderr.write(`dynamesh: ${problem} [ERR_NODE_VERSION]\n`)
   process.exitCode = 78
 }

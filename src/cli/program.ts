@@ -3,7 +3,7 @@
  * exit code. The only place that catches everything: an error reaches people as a sentence, never
  * as a stack trace.
  */
-import { trackAuthors, writingAs, type Via } from '../store/extension/write-author.ts'
+import { writingAs, type Via } from '../store/extension/write-author.ts'
 import { readFileSync } from 'node:fs'
 import process from 'node:process'
 import { parseInvocation, usageError } from './shell/invocation/arguments.ts'
@@ -143,7 +143,6 @@ async function dispatch(
   const invocation = parseInvocation(command, words)
   if (invocation.switch('help')) return printed(terminal, commandHelp(command))
   const via = originOfWrites.get(name)
-  if (via !== undefined) trackAuthors()
   return writingAs(via && { via }, () => command.run(invocation, terminal))
 }
 

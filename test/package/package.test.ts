@@ -285,7 +285,7 @@ describe('an old Node.js', () => {
   const pretend =
     'data:text/javascript,' +
     encodeURIComponent(
-      "Object.defineProperty(process, 'versions', { value: { ...process.versions, node: '20.11.1' } })"
+      "Object.defineProperty(process, 'versions', { value: { ...process.versions, node: '24.11.1' } })"
     )
   const importing = [
     '--input-type=module',
@@ -295,7 +295,7 @@ describe('an old Node.js', () => {
 
   test('is refused by the library before libp2p is evaluated', () => {
     const { stdout } = run(project.folder, process.execPath, ['--import', pretend, ...importing])
-    expect(stdout).toMatch(/^ERR_NODE_VERSION .*22\.12.*20\.11\.1/)
+    expect(stdout).toMatch(/^ERR_NODE_VERSION .*Node\.js 26.*24\.11\.1/)
   })
 
   test('is refused by the command line', () => {
@@ -305,7 +305,7 @@ describe('an old Node.js', () => {
       'node_modules/dynamesh/dist/cli/main.js',
       'status'
     ])
-    expect(stderr).toMatch(/22\.12.*20\.11\.1.*ERR_NODE_VERSION/)
+    expect(stderr).toMatch(/Node\.js 26.*24\.11\.1.*ERR_NODE_VERSION/)
     expect(exitCode).toBe(78)
   })
 
@@ -314,7 +314,7 @@ describe('an old Node.js', () => {
     .map(folder => join(folder, 'node'))
     .filter(existsSync)
   const old = candidates.find(
-    path => Number(/^v(\d+)/.exec(run('.', path, ['--version']).stdout)?.[1] ?? 99) < 22
+    path => Number(/^v(\d+)/.exec(run('.', path, ['--version']).stdout)?.[1] ?? 99) < 26
   )
 
   test.runIf(old !== undefined)('is refused when it is a real one', () => {

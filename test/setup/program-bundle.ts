@@ -28,7 +28,7 @@ await build({
   build: {
     ssr: fileURLToPath(sourceProgram),
     outDir: fileURLToPath(new URL('.', bundledProgram)),
-    target: 'node22',
+    target: 'node26',
     rolldownOptions: { output: { entryFileNames: 'main.mjs', chunkFileNames: '[name].mjs' } }
   }
 })

@@ -1,7 +1,7 @@
 # The whole app in one container. In this folder, after `npm install`:
 #   docker build -t my-app .
 #   docker run -p 127.0.0.1:3000:3000 -v my-app:/data --stop-timeout 30 my-app
-FROM docker.io/library/node:24-slim AS build
+FROM docker.io/library/node:26-slim AS build
 WORKDIR /app
 COPY package.json package-lock.json ./
 COPY vendor vendor
@@ -10,7 +10,7 @@ COPY . .
 # Better Auth names Vitest as an optional peer, so --omit=dev alone would keep that, and Vite.
 RUN npm run build && npm pkg delete devDependencies && npm prune --omit=dev --no-audit --no-fund && rm -r vendor
 
-FROM docker.io/library/node:24-slim
+FROM docker.io/library/node:26-slim
 WORKDIR /app
 COPY --from=build /app .
 RUN mkdir -m 700 /data && chown 1000:1000 /data

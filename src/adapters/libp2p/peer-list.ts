@@ -64,8 +64,6 @@ export async function fetchPeerList(
   signal: AbortSignal,
   clock: Clock
 ): Promise<PeerList> {
-  // Not `AbortSignal.timeout`: inside `AbortSignal.any`, Node.js 22.12 may collect it as garbage,
-  // and then it never fires.
   const timeout = new AbortController()
   const cancelTimeout = clock.schedule(fetchTimeoutMs, () => timeout.abort())
   return readPeerList(

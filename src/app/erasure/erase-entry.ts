@@ -9,7 +9,7 @@ import type { KeyPart } from '../../store/api/keys.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { RangeEntry, RangeResult } from '../../store/api/requests.ts'
 import { backedUp } from '../../store/extension/hooks.ts'
-import { trackAuthors, writingAs } from '../../store/extension/write-author.ts'
+import { writingAs } from '../../store/extension/write-author.ts'
 import { keyBytes } from '../../store/support/key-input.ts'
 import { pause } from '../../store/support/pause.ts'
 import { realEnvironment } from '../../store/support/environment.ts'
@@ -49,7 +49,6 @@ export async function eraseEntry(
     throw new StoreError('ERR_OPTIONS', 'eraseEntry needs a peer, a collection and an id.')
   // The write's coordinator would add a history record for each delete, unless its author says that
   // it is an erasure.
-  trackAuthors()
   await writingAs({ via: 'erasure' }, async () => {
     const { hadEvents } = await eraseOnce(peer, collection.list, id)
     const derivedRows = async () =>

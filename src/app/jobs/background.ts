@@ -9,7 +9,6 @@ import { captureWrites } from '../runtime/write-check.ts'
 import { backedUp } from '../../store/extension/hooks.ts'
 import { abortOnStop } from '../runtime/stopping.ts'
 import { realEnvironment, type Environment } from '../../store/support/environment.ts'
-import { trackAuthors } from '../../store/extension/write-author.ts'
 import { printFailure } from '../actions/calls.ts'
 import { jobHooksOf } from '../actions/job-starts.ts'
 import { deriveDeclared, type DeclaredDerivation } from '../derive/declared.ts'
@@ -70,7 +69,6 @@ export function startBackground(given: BackgroundDependencies, declared: Declare
   const published = given.provenApp?.then(publish) ?? publish()
   const worker =
     isCapturing || declared.jobs.size > 0 ? new Worker({ ...dependencies, published }) : undefined
-  if (worker !== undefined) trackAuthors()
   const { onError = printDeriveError } = given
   const derivations = [...declared.derived].flatMap(([into, list]) =>
     model ? deriveDeclared({ ...basics, model, traced, onError }, into, list) : []

@@ -9,7 +9,6 @@ import type { Peer } from '../../store/api/peer.ts'
 import { json } from '../../store/peer/collections/json-codec.ts'
 import { pause } from '../../store/support/pause.ts'
 import { captureWrites } from '../runtime/write-check.ts'
-import { trackAuthors } from '../../store/extension/write-author.ts'
 import { majorityOf, type ProposerDependencies } from '../agree/paxos.ts'
 import type { CheckedModel } from '../model/checked-model.ts'
 import type { Counts } from '../quota/counts.ts'
@@ -57,7 +56,6 @@ export function captureForBackEnds(
 ): void {
   const capture = new ChangeCapture(peer, model, undefined, counts)
   captureWrites(peer, capture)
-  trackAuthors()
   hookedOf(peer)
     .liveEntry(id)
     .subscribe(({ isKnown, value }) => {

@@ -167,8 +167,7 @@ function pathOf(request: IncomingMessage & { readonly originalUrl?: string }): s
 /**
  * Makes the server emit upgrades for the mesh's path. Node.js emits an upgrade only if somebody
  * listens, but then each one. Java's client offers HTTP/2 by an upgrade with every request, and the
- * app must go on answering those as plain requests. `shouldUpgradeCallback` allows that since
- * Node.js 22.21.
+ * app must go on answering those as plain requests. `shouldUpgradeCallback` allows that.
  */
 function listenForWebSockets(
   server: Server & { shouldUpgradeCallback?: (request: IncomingMessage) => boolean }

@@ -181,7 +181,7 @@ export const startCommand: Command = {
     'With an invite link it is an always-on copy for that group. It is reached through the relays, and listens only if --lan, --host, --port, --ws-port or --announce is given.',
     "In a group with people, the always-on copy always uses the mailbox, and its invite file can keep the first link when the group gets a new one. The data folder has the copy's key in people.json, and the storage in a subfolder. Such a copy refuses --backup, because a continuous backup belongs to one link. A removed copy keeps its data, and `dynamesh status` says that it is no longer in the group.",
     'Let a service manager start node_modules/.bin/dynamesh, because npx ends without waiting for the peer.',
-    'The command runs Node.js with --max-semi-space-size=8, which saves about 100 MB and costs a twentieth more CPU time at full load. It does not add that flag on Windows, under PM2, if your script hands on an open file, or if you give Node.js flags of your own. In those cases, put the flag into NODE_OPTIONS.'
+    'The command runs Node.js with --max-semi-space-size=8, which saves about 50 MB and costs a twentieth more CPU time at full load. It does not add that flag on Windows, under PM2, if your script hands on an open file, or if you give Node.js flags of your own. In those cases, put the flag into NODE_OPTIONS.'
   ],
   arguments: [],
   flags: {

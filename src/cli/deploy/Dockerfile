@@ -1,5 +1,5 @@
 # A server. docs/operating/servers.md in the package shows how to build and run it.
-ARG BASE=docker.io/library/node:24-slim
+ARG BASE=docker.io/library/node:26-slim
 FROM $BASE
 # The address of a packed tarball. There is no default, because dynamesh has no release on npm.
 ARG PACKAGE

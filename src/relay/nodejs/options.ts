@@ -50,7 +50,7 @@ export interface RelayOptions {
   /**
    * Keeps an encrypted mailbox for each group that asks for one. A text is short for `{ storage }`.
    * Run Node.js with `--max-semi-space-size=8` then, as `dynamesh relay` does, or the process takes
-   * about 100 MB more.
+   * about 50 MB more.
    * @default none: the relay stores nothing
    */
   readonly mailboxes?: string | RelayMailboxOptions | undefined

@@ -46,15 +46,11 @@ const shared = globalThis as {
   process?: { getBuiltinModule?(name: string): unknown }
 }
 
-/**
- * Node.js 22 pays for `AsyncLocalStorage` with each promise, so it is off until something needs the
- * authors.
- */
-export function trackAuthors(): void {
+function createScopes(): Scopes | undefined {
   const hooks = shared.process?.getBuiltinModule?.('node:async_hooks') as
     | { readonly AsyncLocalStorage: new () => Scopes }
     | undefined
-  shared[scopesKey] ??= hooks && new hooks.AsyncLocalStorage()
+  return hooks && new hooks.AsyncLocalStorage()
 }
 
 export const currentAuthor = (): Author | undefined => shared[scopesKey]?.getStore()?.author
@@ -63,7 +59,7 @@ export function writingAs<Result>(
   author: Author | undefined,
   work: () => Promise<Result>
 ): Promise<Result> {
-  const scopes = shared[scopesKey]
+  const scopes = (shared[scopesKey] ??= createScopes())
   const scope = { author }
   // The author is cleared when `work` ends, because a timer or a connection that it has opened
   // lives on, and serves others.

@@ -24,7 +24,7 @@ const firstSuccesses: Readonly<Record<string, RegExp>> = {
 
 const clone = join(folderUntilExit('clone'), 'dynamesh')
 
-/** A newcomer's PATH lacks this checkout's tools and its Node.js. */
+/** A newcomer's PATH lacks this checkout's tools. */
 const newcomer = {
   PATH: (process.env['PATH'] ?? '')
     .split(delimiter)

@@ -178,7 +178,7 @@ async function service(): Promise<void> {
 }
 
 /**
- * What the recipe needs of `node:24-slim`, from this machine: Node.js, npm, a shell, their
+ * What the recipe needs of `node:26-slim`, from this machine: Node.js, npm, a shell, their
  * libraries and the user `node`.
  */
 function baseFiles(tarball: string): string {

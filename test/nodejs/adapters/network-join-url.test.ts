@@ -99,7 +99,7 @@ test.each([
   ).rejects.toThrow(reason)
 })
 
-test('a server that never answers is given up by a timer of the clock, which no garbage collection can take', async () => {
+test('a server that never answers is given up after ten seconds', async () => {
   const server = createServer().listen(0, '127.0.0.1')
   onTestFinished(() => server.close().closeAllConnections())
   await once(server, 'listening')

@@ -376,12 +376,18 @@ test.each([
 })
 
 test('an old Node.js is refused before anything is imported', async () => {
-  const pretend = `data:text/javascript,Object.defineProperty(process,'versions',{value:{...process.versions,node:'20.19.0'}})`
+  const pretend = `data:text/javascript,Object.defineProperty(process,'versions',{value:{...process.versions,node:'24.19.0'}})`
   const { code, stderr, stdout } = await runProcess(['--help'], {
     nodeFlags: ['--import', pretend]
   })
   expect(code).toBe(78)
-  expect(stderr).toContain('Node.js 22.12 or newer')
-  expect(stderr).toContain('20.19.0')
+  expect(stderr).toContain('Node.js 26 or newer')
+  expect(stderr).toContain('24.19.0')
   expect(stdout).toHaveLength(0)
+})
+
+test.each(['Bun/1.5.0', 'Deno/2.9.0'])('%s may report an old Node.js', async userAgent => {
+  const pretend = `data:text/javascript,Object.defineProperty(process.versions,'node',{value:'24.19.0'});Object.defineProperty(navigator,'userAgent',{value:'${userAgent}'})`
+  const { code, stderr } = await runProcess(['--help'], { nodeFlags: ['--import', pretend] })
+  expect(code, stderr).toBe(0)
 })

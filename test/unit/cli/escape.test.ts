@@ -101,14 +101,9 @@ test('a table is aligned by the width of its characters', () => {
 describe('a command to paste', () => {
   test.each([
     [
-      { npm_config_user_agent: 'npm/11.0.0 node/v24.1.0 linux x64' },
+      { npm_config_user_agent: 'npm/11.0.0 node/v26.1.0 linux x64' },
       '/srv/dist/cli/main.js',
       'npx dynamesh'
-    ],
-    [
-      { npm_config_user_agent: 'npm/10.0.0 node/v20.20.2 linux x64' },
-      '/srv/dist/cli/main.js',
-      'npx node dist/cli/main.js'
     ],
     [{}, '/srv/dist/cli/main.js', 'node dist/cli/main.js'],
     [{}, '/usr/local/bin/dynamesh', 'dynamesh'],

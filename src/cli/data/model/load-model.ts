@@ -63,7 +63,7 @@ function onlyModelIn(exports: object, file: string): CheckedRules | undefined {
 }
 
 async function exportsOf(path: string, file: string): Promise<object> {
-  // Node.js has these hooks from 22.15 on. Without them, the app's imports are resolved as they are.
+  // Bun lacks these hooks, and resolves the app's imports as they are.
   const hooks = (modules as Partial<typeof modules>).registerHooks?.({ resolve })
   try {
     await access(path)
@@ -71,7 +71,7 @@ async function exportsOf(path: string, file: string): Promise<object> {
   } catch (cause) {
     const advice =
       Reflect.get(Object(cause), 'code') === 'ERR_UNKNOWN_FILE_EXTENSION'
-        ? ' Node.js runs .js and .mjs, and from 22.18 on .ts.'
+        ? ' Node.js runs .js, .mjs and .ts.'
         : ''
     throw new StoreError(
       'ERR_CONFIG',

@@ -5,7 +5,7 @@
 #   RAILWAY_RUN_UID  0, so that the relay may write to the volume at /data
 #   RELAY_FLAGS      further flags, such as --proxy NETWORK for the addresses that the log names
 # For a scraper in the host's private network, add the flag --metrics-host 0.0.0.0.
-ARG BASE=docker.io/library/node:24-slim
+ARG BASE=docker.io/library/node:26-slim
 FROM $BASE
 # The address of a packed tarball. There is no default, because dynamesh has no release on npm.
 ARG PACKAGE

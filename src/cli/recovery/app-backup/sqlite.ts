@@ -2,13 +2,11 @@
  * Saves an app's SQLite files, such as its accounts, each as one file. It retries the snapshot of
  * `sqlite-snapshot.ts`, and asks a busy app to delay its writes.
  */
-import { execFile } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { realpath } from 'node:fs/promises'
 import { join } from 'node:path'
-import process from 'node:process'
+import { DatabaseSync } from 'node:sqlite'
 import { setTimeout as pause } from 'node:timers/promises'
-import { promisify } from 'node:util'
 import { runInThisContext } from 'node:vm'
 import { backoffMs } from '../../../dynamo/core/backoff.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
@@ -51,9 +49,9 @@ export async function snapshotOf(
   try {
     const isCopied = await copyBetweenWrites(await realpath(file), copy, app)
     if (!isCopied) await snapshot.copyAsReader(file, copy, busyMs)
-    else if (existsSync(`${copy}-wal`)) await checkpoint(copy)
+    else if (existsSync(`${copy}-wal`)) checkpoint(copy)
   } catch (cause) {
-    const message = `The database ${file} cannot be saved: ${reasonOf(cause)}. Let no transaction stay open. A database that is written all the time needs Node.js 22.16 or newer.`
+    const message = `The database ${file} cannot be saved: ${reasonOf(cause)}. Let no transaction stay open.`
     throw new StoreError('ERR_IO', message, { cause })
   }
   return copy
@@ -89,10 +87,12 @@ async function copyBetweenWrites(
   return false
 }
 
-/** Moves the copied log into the copied database. Node.js 22.12 has SQLite only behind a flag. */
-async function checkpoint(copy: string): Promise<void> {
-  const script = `const database = new (require('node:sqlite').DatabaseSync)(process.argv[1])
+/** Moves the copied log into the copied database. */
+function checkpoint(copy: string): void {
+  const database = new DatabaseSync(copy)
+  try {
     database.exec('pragma wal_checkpoint(truncate)')
-    database.close()`
-  await promisify(execFile)(process.execPath, ['--experimental-sqlite', '-e', script, copy])
+  } finally {
+    database.close()
+  }
 }

@@ -3,13 +3,8 @@
  * it is pasted.
  */
 import { basename, relative, resolve } from 'node:path'
-import { nodeVersionProblem } from '../../../platforms/nodejs/nodejs-requirement.ts'
 
-/**
- * Returns the words that call this program. Inside a checkout that is `npx dynamesh`, which uses
- * the Node.js installed there. But if the machine's own Node.js is too old, npm first prints many
- * lines of warnings, and naming the file avoids those.
- */
+/** The words that call this program. After `npm start` in a checkout, that is `npx dynamesh`. */
 export function invocationText(
   environment: Readonly<Record<string, string | undefined>>,
   script: string,
@@ -17,10 +12,8 @@ export function invocationText(
 ): string {
   if (basename(script) === 'dynamesh')
     return environment['npm_command'] === undefined ? 'dynamesh' : 'npx dynamesh'
-  const file = shellQuoted(relative(folder, resolve(folder, script)))
-  const npm = / node\/v(\S+)/.exec(` ${environment['npm_config_user_agent'] ?? ''}`)
-  if (npm === null) return `node ${file}`
-  return nodeVersionProblem(npm[1] ?? '') === undefined ? 'npx dynamesh' : `npx node ${file}`
+  if (/\bnode\/v/.test(environment['npm_config_user_agent'] ?? '')) return 'npx dynamesh'
+  return `node ${shellQuoted(relative(folder, resolve(folder, script)))}`
 }
 
 /** A folder as a person would type it from `folder`. */

@@ -54,9 +54,7 @@ export class SpillingRows implements RowMap {
 
   #spill(): void {
     this.#freeBytes = Infinity
-    // Bun and Node.js 22.12 lack SQLite, and go on in memory.
-    const sqlite: typeof import('node:sqlite') | undefined = process.getBuiltinModule('node:sqlite')
-    if (sqlite === undefined) return
+    const sqlite = process.getBuiltinModule('node:sqlite')
     // A database without a name is private to this process, and is gone even after a crash.
     const stored = new StoredRows(new sqlite.DatabaseSync(''))
     for (const [key, value] of this.#rows) stored.set(key, value)

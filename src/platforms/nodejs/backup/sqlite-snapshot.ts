@@ -5,8 +5,8 @@
  * With a write-ahead log, SQLite's online backup disturbs no writer. Without one, even its shortest
  * read makes a write fail with "database is locked". So such a file is copied without a lock, and
  * the copy counts only if nothing was written meanwhile. If SQLite cannot read the file, because it
- * is encrypted or Node.js is older than 22.16, its logs are copied with it. The result is what a
- * crash would leave, from which SQLite recovers.
+ * is encrypted, its logs are copied with it. The result is what a crash would leave, from which
+ * SQLite recovers.
  */
 
 /** The files that SQLite keeps beside a database. */
@@ -17,7 +17,7 @@ export interface SqliteSnapshot {
   isDatabase(file: string): boolean
   /** True while a transaction may have written only some of its pages. */
   isMidCommit(file: string): boolean
-  /** True if `copyAsReader` is available, and would disturb no writer. */
+  /** True if `copyAsReader` would disturb no writer. */
   hasReadableWal(file: string): boolean
   /** SQLite's online backup. It waits up to `busyMs` for a writer's lock. */
   copyAsReader(file: string, copy: string, busyMs: number): Promise<void>
@@ -56,10 +56,7 @@ export const sqliteSnapshotSource: string = `(() => {
   const isDatabase = file => headOf(file, 16).toString() === 'SQLite format 3\\0'
   // SQLite fills in the journal's head before it changes the file, and clears it when it is done.
   const isMidCommit = file => isDatabase(file) && headOf(file + '-journal', 1).some(Boolean)
-  const hasReadableWal = file =>
-    isDatabase(file) &&
-    fs.existsSync(file + '-wal') &&
-    process.getBuiltinModule('node:sqlite')?.backup !== undefined
+  const hasReadableWal = file => isDatabase(file) && fs.existsSync(file + '-wal')
 
   // Changes with each write. It leaves out -shm, which readers change and SQLite can rebuild.
   function stateAtRest(file) {
@@ -79,8 +76,7 @@ export const sqliteSnapshotSource: string = `(() => {
 
   async function copyAsReader(file, copy, busyMs) {
     remove(copy)
-    const { backup, DatabaseSync } = process.getBuiltinModule('node:sqlite') ?? {}
-    if (backup === undefined) throw new Error('this Node.js lacks the online backup of SQLite')
+    const { backup, DatabaseSync } = process.getBuiltinModule('node:sqlite')
     const database = new DatabaseSync(file, { readOnly: true })
     try {
       database.exec('pragma busy_timeout = ' + busyMs)

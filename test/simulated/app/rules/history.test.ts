@@ -11,7 +11,7 @@ import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
 import { record, register, text, type Peer } from '../../../../src/entry/server.ts'
 import { collectionsOf, defineModel, historyOf } from '../../../../src/entry/teams.ts'
 import { hooksOf } from '../../../../src/store/extension/hooks.ts'
-import { trackAuthors, writingAs } from '../../../../src/store/extension/write-author.ts'
+import { writingAs } from '../../../../src/store/extension/write-author.ts'
 import { Stage, type Process } from './stage.ts'
 
 const access = { public: { orders: 'read' } } as const
@@ -27,7 +27,6 @@ const groups = ['a', 'b', 'c', 'd', 'e', 'f']
 const ordersOf = (peer: Peer, group: string) => collectionsOf(peer, newer).everyone.orders.in(group)
 
 async function machinesOf(count: number, onChange = {}, first: object = newer, next = newer) {
-  trackAuthors()
   const stage = new Stage({ seed: 'history', partitions: 8 })
   const { cluster } = stage
   const deployed = new Set<PeerId>()
