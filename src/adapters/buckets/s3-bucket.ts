@@ -18,6 +18,7 @@ import {
   wholeBody,
   withReadDeadline
 } from './s3-transport.ts'
+import { elementsOf, rootOf, textElement, textOf, type XmlElement } from './s3-xml.ts'
 
 type Fields = Readonly<Record<string, string>>
 
@@ -63,7 +64,6 @@ const transientCodes = /^(?:SlowDown|TooManyRequests|RequestTime)/
 /** The credentials have expired, or were rotated. */
 const staleKeyCodes =
   /^(?:ExpiredToken|TokenRefreshRequired|Invalid(?:Token|AccessKeyId)|SignatureD)/
-const ENTITIES: Fields = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" }
 
 export class S3Bucket {
   readonly #url: string
@@ -83,7 +83,7 @@ export class S3Bucket {
    * Yields the elements with this tag whose keys begin with `prefix`. `extraQuery` may have
    * `after`, which only saves work: keys before it may come too.
    */
-  async *list(prefix: string, tag: string, extraQuery: Fields = {}): AsyncGenerator<string> {
+  async *list(prefix: string, tag: string, extraQuery: Fields = {}): AsyncGenerator<XmlElement> {
     let token: string | undefined
     do {
       const query = { ...extraQuery, ...(token && { 'continuation-token': token }) }
@@ -112,7 +112,7 @@ export class S3Bucket {
   }
 
   /** The key in an element of a listing, without the folder of `bucketUrl`. */
-  keyOf(element: string, tag = 'Key'): string {
+  keyOf(element: XmlElement, tag = 'Key'): string {
     return (textOf(element, tag) ?? '').slice(this.#location?.folder.length)
   }
 
@@ -161,17 +161,17 @@ export class S3Bucket {
    * The elements of the unfinished multipart uploads whose keys begin with `prefix`. `undefined` if
    * the key or the server does not allow such a listing.
    */
-  async uploads(prefix: string): Promise<string[] | undefined> {
+  async uploads(prefix: string): Promise<XmlElement[] | undefined> {
     const { root, folder } = await this.#knownLocation()
-    const found: string[] = []
+    const found: XmlElement[] = []
     for (let extraQuery: Fields = {}; ;) {
       const query = { uploads: '', prefix: folder + prefix, ...extraQuery }
       const answer = await this.#send('GET', `${root}/`, { query })
       if (refusesUploads(answer)) return undefined
-      if (!isDocument(answer, 'ListMultipartUploadsResult')) throw unexpected(answer)
-      found.push(...elementsOf(answer.text, 'Upload'))
-      const [key, id] = ['NextKeyMarker', 'NextUploadIdMarker'].map(tag => textOf(answer.text, tag))
-      if (textOf(answer.text, 'IsTruncated') !== 'true' || !key) return found
+      const page = expectedDocument(answer, 'ListMultipartUploadsResult')
+      found.push(...elementsOf(page, 'Upload'))
+      const [key, id] = ['NextKeyMarker', 'NextUploadIdMarker'].map(tag => textOf(page, tag))
+      if (textOf(page, 'IsTruncated') !== 'true' || !key) return found
       extraQuery = { 'key-marker': key, 'upload-id-marker': id ?? '' }
     }
   }
@@ -228,17 +228,15 @@ export class S3Bucket {
       const { root, folder } = await this.#knownLocation()
       const objects = keys
         .slice(from, from + deletesMax)
-        .map(key => (folder + key).replaceAll(/[&<>]/g, sign => `&#${sign.charCodeAt(0)};`))
-        .map(key => `<Object><Key>${key}</Key></Object>`)
+        .map(key => `<Object>${textElement('Key', folder + key)}</Object>`)
       const body = `<Delete><Quiet>true</Quiet>${objects.join('')}</Delete>`
       const extraMs = objects.length * deleteMsPerKey
       const options = { query: { delete: '' }, headers: md5Header(body), body, extraMs }
       const answer = await this.#send('POST', `${root}/`, options)
-      if (!isDocument(answer, 'DeleteResult')) throw unexpected(answer)
-      const failure = elementsOf(answer.text, 'Error').find(
-        error => textOf(error, 'Code') !== 'NoSuchKey'
-      )
-      if (failure !== undefined) throw unexpected({ ...answer, text: `<Error>${failure}</Error>` })
+      const code = elementsOf(expectedDocument(answer, 'DeleteResult'), 'Error')
+        .map(error => textOf(error, 'Code') ?? '')
+        .find(each => each !== 'NoSuchKey')
+      if (code !== undefined) throw unexpected({ ...answer, text: textElement('Code', code) })
     }
   }
 
@@ -266,10 +264,13 @@ export class S3Bucket {
   }
 
   /** The XML of an answer that must have this root. S3 can report an error with the status 200. */
-  async document(method: string, key: string, root: string, options: SendOptions): Promise<string> {
-    const answer = await this.send(method, key, options)
-    if (!isDocument(answer, root)) throw unexpected(answer)
-    return answer.text
+  async document(
+    method: string,
+    key: string,
+    root: string,
+    options: SendOptions
+  ): Promise<XmlElement> {
+    return expectedDocument(await this.send(method, key, options), root)
   }
 
   send(method: string, key: string, options: SendOptions = {}): Promise<S3Answer> {
@@ -300,7 +301,7 @@ export class S3Bucket {
    * Fetches one page of a listing. A URL does not say where the bucket's name ends and the folder
    * begins, so the first listing tries each split of the URL.
    */
-  async #page(prefix: string, pageQuery: Fields): Promise<string> {
+  async #page(prefix: string, pageQuery: Fields): Promise<XmlElement> {
     let firstAnswer: S3Answer | undefined
     for (const location of this.#location ? [this.#location] : possibleLocationsOf(this.#url)) {
       const { after = '', ...rest } = pageQuery
@@ -313,9 +314,10 @@ export class S3Bucket {
       }
       const answer = await this.#send('GET', `${location.root}/`, { query })
       firstAnswer ??= answer
-      if (!isDocument(answer, 'ListBucketResult')) continue
-      this.#location ??= { ...location, name: textOf(answer.text, 'Name') }
-      return answer.text
+      const page = documentOf(answer, 'ListBucketResult')
+      if (page === undefined) continue
+      this.#location ??= { ...location, name: textOf(page, 'Name') }
+      return page
     }
     throw unexpected(firstAnswer as S3Answer)
   }
@@ -400,12 +402,16 @@ function possibleLocationsOf(url: string): BucketLocation[] {
   }))
 }
 
-/** True for a whole XML document with this root. */
-function isDocument({ status, text }: S3Answer, root: string): boolean {
-  // After the XML declaration comes the root, which has a closing tag or is self-closing.
-  const body = text.replace(/^\s*<\?xml[^>]*>/, '').trim()
-  const isWhole = body.endsWith(`</${root}>`) || /^<[^>]*\/>$/.test(body)
-  return status === 200 && new RegExp(`^<${root}[\\s/>]`).test(body) && isWhole
+/** The root of the answer, if that is a success and a whole XML document with this root. */
+function documentOf({ status, text }: S3Answer, rootName: string): XmlElement | undefined {
+  const root = status === 200 ? rootOf(text) : undefined
+  return root?.name === rootName ? root : undefined
+}
+
+function expectedDocument(answer: S3Answer, rootName: string): XmlElement {
+  const root = documentOf(answer, rootName)
+  if (root === undefined) throw unexpected(answer)
+  return root
 }
 
 /** A server without multipart uploads may ignore the query, and list the bucket. */
@@ -413,7 +419,8 @@ function refusesUploads(answer: S3Answer): boolean {
   const { status, text } = answer
   const code = s3CodeOf(text)
   const isDenied = status >= 400 && status < 500 && code !== undefined && !transientCodes.test(code)
-  return isDenied || status === 405 || status === 501 || isDocument(answer, 'ListBucketResult')
+  const listsBucket = documentOf(answer, 'ListBucketResult') !== undefined
+  return isDenied || status === 405 || status === 501 || listsBucket
 }
 
 export function unexpected({ method, status, text }: S3Answer): StoreError {
@@ -432,24 +439,4 @@ function adviceFor(s3Code: string | undefined, text: string): string {
   if (s3Code !== 'NotImplemented') return 'Check bucketUrl, region and the key.'
   const [, header] = /<Header>([\w-]{1,64})</.exec(text) ?? []
   return `This server lacks ${header ? `the header ${header}` : 'that call'}. Use one that has it.`
-}
-
-export function elementsOf(xml: string, tag: string): string[] {
-  return Array.from(
-    xml.matchAll(new RegExp(`<${tag}>(.*?)</${tag}>`, 'gs')),
-    ([, text = '']) => text
-  )
-}
-
-/** The text of the first element with this tag. */
-export function textOf(xml: string, tag: string): string | undefined {
-  // Decodes entities such as `&amp;`, `&#38;` and `&#x26;`. The leading 0 makes `x26` a hex number.
-  return elementsOf(xml, tag)[0]?.replace(/&(#?)(\w{1,6});/g, (all, isNumber, name: string) =>
-    isNumber ? String.fromCharCode(Number(`0${name}`)) : (ENTITIES[name] ?? all)
-  )
-}
-
-/** A file without a time is taken for new, so that no sweep deletes it. */
-export function timeOf(xml: string, tag: string): number {
-  return Date.parse(textOf(xml, tag) ?? '') || Date.now()
 }

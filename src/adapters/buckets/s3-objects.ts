@@ -5,7 +5,8 @@
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { fullS3Codes, type Bucket, type BucketObject } from '../../store/support/bucket.ts'
 import { reasonOf } from '../../store/support/text.ts'
-import { textOf, timeOf, unexpected, type S3Bucket } from './s3-bucket.ts'
+import { unexpected, type S3Bucket } from './s3-bucket.ts'
+import { textOf, timeOf } from './s3-xml.ts'
 import type { Remedies } from './remedies.ts'
 
 /**

@@ -6,14 +6,8 @@ import { isStoreError } from '../../../dynamo/core/errors.ts'
 import { s3CodeOf } from '../../../store/support/responses.ts'
 import { isPath } from '../../../files/reference.ts'
 import { s3PartBytes, type ExtendedStorage, type Multipart } from './file-storage.ts'
-import {
-  elementsOf,
-  moveMs,
-  textOf,
-  timeOf,
-  unexpected,
-  type S3Bucket
-} from '../../../adapters/buckets/s3-bucket.ts'
+import { moveMs, unexpected, type S3Bucket } from '../../../adapters/buckets/s3-bucket.ts'
+import { elementsOf, textElement, textOf, timeOf } from '../../../adapters/buckets/s3-xml.ts'
 
 interface Upload {
   readonly path: string
@@ -67,16 +61,16 @@ export function s3Parts(
     const all = Array.from({ length: Math.ceil(bytes / s3PartBytes) }, (_, index) => {
       const partNumber = `${index + 1}`
       const offset = index * s3PartBytes
-      const part = uploaded.get(partNumber) ?? ''
+      const part = uploaded.get(partNumber)
       const size = Math.min(s3PartBytes, bytes - offset)
-      const etag = textOf(part, 'Size') === `${size}` ? elementsOf(part, 'ETag')[0] : undefined
+      const etag = part && textOf(part, 'Size') === `${size}` ? textOf(part, 'ETag') : undefined
       return { partNumber, offset, bytes: size, etag }
     })
     const missing = all.filter(({ etag }) => etag === undefined)
     if (missing.length === 0) {
       const parts = all.map(
         ({ partNumber, etag }) =>
-          `<Part><PartNumber>${partNumber}</PartNumber><ETag>${etag ?? ''}</ETag></Part>`
+          `<Part><PartNumber>${partNumber}</PartNumber>${textElement('ETag', etag ?? '')}</Part>`
       )
       const body = `<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`
       await bucket.document('POST', path, 'CompleteMultipartUploadResult', {

@@ -15,7 +15,8 @@ import {
   type Selection,
   type StoredFile
 } from './file-storage.ts'
-import { S3Bucket, textOf, timeOf } from '../../../adapters/buckets/s3-bucket.ts'
+import { S3Bucket } from '../../../adapters/buckets/s3-bucket.ts'
+import { textOf, timeOf } from '../../../adapters/buckets/s3-xml.ts'
 import { fitsHeader, S3Keys, type S3Credentials } from '../../../adapters/buckets/s3-keys.ts'
 import { s3Parts } from './s3-parts.ts'
 import { registerOriginal } from './wrapped-storage.ts'

@@ -5,7 +5,8 @@
  */
 import { isStoreError } from '../../../dynamo/core/errors.ts'
 import type { FileStorage } from './file-storage.ts'
-import { timeOf, type S3Bucket } from '../../../adapters/buckets/s3-bucket.ts'
+import type { S3Bucket } from '../../../adapters/buckets/s3-bucket.ts'
+import { timeOf } from '../../../adapters/buckets/s3-xml.ts'
 
 /** No user's folder has a name with a dot. */
 const folder = '.trash/'

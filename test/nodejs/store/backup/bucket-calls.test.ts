@@ -104,3 +104,32 @@ test.for<readonly [string, string, RequestListener]>([
   await bucket.put('a', Uint8Array.of(7))
   expect([await bucket.whole('a'), faults]).toEqual([Uint8Array.of(7), []])
 })
+
+/** Lists the keys of a server that answers each request with this text. */
+async function keysListedIn(text: string): Promise<readonly string[]> {
+  const { url } = await listening(createServer((_, answer) => void answer.end(text)))
+  const keys = new S3Keys(() => ({ accessKeyId: 'id', secretAccessKey: 'key' }))
+  const bucket = new S3Bucket(`${url}/files`, 'us-east-1', keys)
+  const listed: string[] = []
+  for await (const object of bucket.list('', 'Contents')) listed.push(bucket.keyOf(object))
+  return listed
+}
+
+test('a listing gives its keys in each spelling that XML has', async () => {
+  const listing = `  <?xml version="1.0" encoding="UTF-8"?>
+    <ListBucketResult xmlns="http://s3.amazonaws.com/doc/2006-03-01/">
+      <Contents xmlns=""><Key>a&amp;b</Key></Contents>
+      <Contents><Key><![CDATA[c&d]]></Key></Contents>
+      <Contents><Key>&#128512;&#x1F600;&#32;</Key></Contents>
+      <Contents><Key>foreign&#x1;&#27;</Key></Contents>
+    </ListBucketResult>`
+  expect(await keysListedIn(listing)).toEqual(['a&b', 'c&d', '😀😀 ', 'foreign\uFFFD\uFFFD'])
+})
+
+test.for([
+  '<ListBucketResult><Contents><Key>a</Key></Contents>',
+  '<ListBucketResult><Contents><Key>a</ListBucketResult>',
+  '<html><ListBucketResult/></html>'
+])('%s is no listing', async text => {
+  await expect(keysListedIn(text)).rejects.toThrow('That is no answer of S3')
+})
