@@ -92,10 +92,11 @@ test('a table is aligned by the width of its characters', () => {
       [
         ['日本', '1'],
         ['abc', '10'],
-        ['e\u0301', '100']
+        ['e\u0301', '100'],
+        ['👍🏽𠮷', '2']
       ]
     )
-  ).toBe('NAME    N\n日本    1\nabc    10\ne\u0301     100')
+  ).toBe('NAME    N\n日本    1\nabc    10\ne\u0301     100\n👍🏽𠮷    2')
 })
 
 describe('a command to paste', () => {

@@ -2,6 +2,7 @@
  * Tables of plain text: columns aligned by the width that characters take on a terminal, numbers to
  * the right.
  */
+import stringWidth from 'fast-string-width'
 import { printable } from '../../../store/support/escape.ts'
 
 export interface Column {
@@ -13,7 +14,7 @@ export interface Column {
 export function table(columns: readonly Column[], rows: readonly (readonly string[])[]): string {
   const cells = [columns.map(column => column.title), ...rows.map(row => row.map(printable))]
   const widths = columns.map((_, index) =>
-    Math.max(...cells.map(row => textWidth(row[index] ?? '')))
+    Math.max(...cells.map(row => stringWidth(row[index] ?? '')))
   )
   return cells.map(row => line(columns, widths, row)).join('\n')
 }
@@ -48,24 +49,8 @@ function line(
 ): string {
   const padded = columns.map((column, index) => {
     const cell = row[index] ?? ''
-    const padding = ' '.repeat(Math.max(0, (widths[index] ?? 0) - textWidth(cell)))
+    const padding = ' '.repeat(Math.max(0, (widths[index] ?? 0) - stringWidth(cell)))
     return column.align === 'right' ? padding + cell : cell + padding
   })
   return padded.join('  ').trimEnd()
-}
-
-const wideCharacter =
-  /[\u1100-\u115f\u2e80-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff00-\uff60\uffe0-\uffe6]|\p{Emoji_Presentation}/u
-
-/**
- * Columns that `text` takes: two for wide East Asian characters and emoji, none for combining
- * marks.
- */
-function textWidth(text: string): number {
-  let width = 0
-  for (const character of text) {
-    if (/\p{M}/u.test(character)) continue
-    width += wideCharacter.test(character) ? 2 : 1
-  }
-  return width
 }
