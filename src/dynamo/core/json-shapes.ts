@@ -65,7 +65,7 @@ export function parsed<Value>(text: string | undefined, isValue: Check<Value>): 
   }
 }
 
-/** Compares two values as JSON. Unlike `isSameData`, it takes an undefined field as missing. */
-export function isSameJson(one: unknown, other: unknown): boolean {
+/** Compares two values by their JSON, so the order of fields counts, and an undefined field does not. */
+export function hasSameJsonText(one: unknown, other: unknown): boolean {
   return JSON.stringify(one) === JSON.stringify(other)
 }

@@ -85,7 +85,7 @@ import { checkRoster } from './rosters/roster-sync.ts'
 import { handingOver, removing, settingRole } from './owners/roles.ts'
 import { hasMakerSteppedDown } from './rosters/roster-plan.ts'
 import { linkIdOf, nameLengthMax } from './formats/roster.ts'
-import { isSameJson } from '../../dynamo/core/json-shapes.ts'
+import { hasSameJsonText } from '../../dynamo/core/json-shapes.ts'
 import {
   eraseOldMailboxes,
   hasUploaded,
@@ -174,7 +174,7 @@ export class DevicePerson {
     if (isReadOnly(group.invite)) return false
     if (isOwner(group) && hasMakerSteppedDown(rosterOf(group))) return true
     const { name } = await this.#host.person.read()
-    return !isSameJson(membershipOf(group).link.announced?.name, name)
+    return !hasSameJsonText(membershipOf(group).link.announced?.name, name)
   }
 
   async setName(text: string): Promise<void> {
@@ -480,7 +480,7 @@ export class DevicePerson {
     // signatures out, or a tab with that option and a tab without it would keep rewriting each
     // other's cards.
     await host.signedCards?.keep(peer, group, invite, cards)
-    if (!isSameJson(announced, membershipOf(group).link.announced)) {
+    if (!hasSameJsonText(announced, membershipOf(group).link.announced)) {
       if (!host.signedCards) await Promise.all(cards.map(card => writeCard(peer, card)))
       await updateGroup(host, { ...group, invite }, latest =>
         withLinkState(latest, { announced, ...(isJoining(latest) && { card: 'unsent' }) })

@@ -6,7 +6,7 @@
 import { reading, resultOf } from '../../../adapters/indexeddb/requests.ts'
 import { newPerson, type OwnPerson, type Stored } from '../../people/records/host.ts'
 import { personFrom, storedPersonOf, type StoredPerson } from '../../people/records/stored-form.ts'
-import { isSameJson } from '../../../dynamo/core/json-shapes.ts'
+import { hasSameJsonText } from '../../../dynamo/core/json-shapes.ts'
 import { withDatabase, writing } from '../device/record-database.ts'
 
 const store = 'person'
@@ -20,7 +20,7 @@ export function storedPerson(name: string, changed: () => void): Stored<OwnPerso
       const { person, isChanged } = await writing(name, store, async transaction => {
         const before = await personIn(transaction)
         const after = change(before)
-        const isNew = !isSameJson(after, before)
+        const isNew = !hasSameJsonText(after, before)
         if (isNew) transaction.objectStore(store).put({ id, person: storedPersonOf(after) })
         return { person: after, isChanged: isNew }
       })

@@ -30,7 +30,7 @@ import { membershipOf, rosterWithRolesOf } from '../records/membership.ts'
 import { isKey } from '../keys/person-key.ts'
 import { listedIn } from '../formats/roster.ts'
 import { sameAsStatement } from '../keys/same-person.ts'
-import { isSameJson, parsed } from '../../../dynamo/core/json-shapes.ts'
+import { hasSameJsonText, parsed } from '../../../dynamo/core/json-shapes.ts'
 import { originOf, type Signatures } from './signing.ts'
 
 /**
@@ -92,7 +92,7 @@ export class SignedCards implements CardSigning {
     ]
     const isStored = (card: Card): boolean =>
       stored.some(
-        each => each.signature !== undefined && isSameJson(contentOf(each), contentOf(card))
+        each => each.signature !== undefined && hasSameJsonText(contentOf(each), contentOf(card))
       )
     for (const card of cards)
       if (!isStored(card)) await writeCard(peer, await this.sign(group, card))

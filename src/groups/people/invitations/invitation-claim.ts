@@ -47,7 +47,7 @@ import { newKeyPair, type KeyPair } from '../keys/person-key.ts'
 import { attemptsMax, busyError } from '../formats/register.ts'
 import { rankIn, roleRanks, type Ending } from '../formats/roster.ts'
 import { movedAside } from '../records/set-aside.ts'
-import { isSameJson } from '../../../dynamo/core/json-shapes.ts'
+import { hasSameJsonText } from '../../../dynamo/core/json-shapes.ts'
 import { standingOf, type Standing } from './offered-link.ts'
 
 const pendingClaimsMax = 16
@@ -96,7 +96,7 @@ export async function acceptInvitation(
 export async function resumeClaims(host: PeopleHost): Promise<void> {
   for (const pending of (await host.person.read()).claims ?? []) {
     const { document: found } = await new InvitationRegister(host, pending).read()
-    if (isSameJson(found, pending.claim)) await addGroup(host, pending)
+    if (hasSameJsonText(found, pending.claim)) await addGroup(host, pending)
     else if (found !== undefined && found.state !== 'open') await dropPending(host, pending.id)
   }
 }
@@ -112,7 +112,7 @@ export async function keepClaim(host: PeopleHost, id: string): Promise<void> {
   if (invitation === undefined || !isOpenIn(rosterOf(group), invitation.id)) return
   const register = new InvitationRegister(host, invitation)
   const reading = await register.readLeniently()
-  if (!isSameJson(reading.document, invitation.claim))
+  if (!hasSameJsonText(reading.document, invitation.claim))
     await register.replace(reading, invitation.claim)
 }
 
@@ -131,7 +131,9 @@ async function finishOrRefuse(
   found: Exclude<InvitationState, { state: 'open' }> | undefined
 ): Promise<string> {
   if (found === undefined) throw notReadyError()
-  const pending = (await host.person.read()).claims?.find(({ claim }) => isSameJson(claim, found))
+  const pending = (await host.person.read()).claims?.find(({ claim }) =>
+    hasSameJsonText(claim, found)
+  )
   if (pending !== undefined) return addGroup(host, pending)
   await dropPending(host, invitationId)
   if (found.state !== 'claimed') throw endedError(found.state)

@@ -31,7 +31,7 @@ import { membershipOf, withSomeKey } from '../records/membership.ts'
 import { finishMove, mustHold, mustNotHaveMoved } from './new-keyring.ts'
 import { keyBytesOf } from '../keys/person-key.ts'
 import { attemptsMax, busyError, fromAnyRelay, Register } from '../formats/register.ts'
-import { isSameJson } from '../../../dynamo/core/json-shapes.ts'
+import { hasSameJsonText } from '../../../dynamo/core/json-shapes.ts'
 
 /** Each sync asks all relays of a keyring, so the groups add at most this many. */
 const groupRelaysMax = 4
@@ -171,7 +171,7 @@ async function syncRegister(
     if (isSeen) return head
     const own = await mergeIntoDevice(host, address, document)
     const merged = mergeKeyrings(document ?? { ...own, groups: [] }, own)
-    if (isSameJson(merged, document)) return head
+    if (hasSameJsonText(merged, document)) return head
     const written = await register.write(names, merged, host.environment)
     if (written === undefined) continue
     // This merge stores the versions of the labels, so that the user's next rename gets a higher

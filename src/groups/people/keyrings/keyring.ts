@@ -42,7 +42,7 @@ import {
 } from '../records/membership.ts'
 import type { Randomness } from '../keys/person-key.ts'
 import { linkIdOf } from '../formats/roster.ts'
-import { isSameJson } from '../../../dynamo/core/json-shapes.ts'
+import { hasSameJsonText } from '../../../dynamo/core/json-shapes.ts'
 import {
   copiesMax,
   forgottenMax,
@@ -174,7 +174,7 @@ function withEntry(group: KnownGroup, entry: KeyringGroup): KnownGroup {
     label
   })
   const changed = withLinkState(merged, { roster: rosterOf(merged) ?? roster })
-  return isSameJson(changed, group) ? group : changed
+  return hasSameJsonText(changed, group) ? group : changed
 }
 
 /**

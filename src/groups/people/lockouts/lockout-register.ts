@@ -20,7 +20,7 @@ import { isLockoutRequest, isSignedByAll, knownRequests } from '../records/locko
 import { membershipOf, updateGroup, withMembership } from '../records/membership.ts'
 import { keyPairOf } from '../keys/person-key.ts'
 import { attemptsMax, busyError, fromAnyRelay, listingAt, Register } from '../formats/register.ts'
-import { isFormatOne, isSameJson, listOf, objectOf } from '../../../dynamo/core/json-shapes.ts'
+import { isFormatOne, hasSameJsonText, listOf, objectOf } from '../../../dynamo/core/json-shapes.ts'
 
 type Requests = readonly LockoutRequest[]
 
@@ -59,7 +59,9 @@ export async function postRequest(
   const isOwn = ({ newId }: LockoutRequest): boolean =>
     newId === own.newId || membershipOf(group).keys.some(({ id }) => id === newId)
   await changeRequests(host, group, found =>
-    found.some(each => isSameJson(each, own)) ? found : [own, ...found.filter(each => !isOwn(each))]
+    found.some(each => hasSameJsonText(each, own))
+      ? found
+      : [own, ...found.filter(each => !isOwn(each))]
   )
 }
 
@@ -69,13 +71,13 @@ export async function collectRequests(host: PeopleHost, group: KnownGroup): Prom
   const found = await changeRequests(host, group, unchanged => unchanged)
   const verified: LockoutRequest[] = []
   for (const request of found) {
-    if ([...verified, ...known].some(each => isSameJson(each, request))) continue
+    if ([...verified, ...known].some(each => hasSameJsonText(each, request))) continue
     // Verifying takes milliseconds, so the page gets a turn before each request.
     await pause(host.environment, 0)
     if (isSignedByAll(request)) verified.push(request)
   }
   // `knownRequests` leaves out the stored requests that have lapsed.
-  const hasAnyLapsed = !isSameJson(known, membershipOf(group).lockoutRequests?.requests ?? [])
+  const hasAnyLapsed = !hasSameJsonText(known, membershipOf(group).lockoutRequests?.requests ?? [])
   if (verified.length === 0 && !hasAnyLapsed) return
   await updateGroup(host, group, latest => {
     const requests = onePerKey([...verified, ...knownRequests(latest)]).slice(0, knownRequestsMax)
@@ -113,7 +115,7 @@ async function changeRequests(
       })
       const found = document?.requests ?? []
       const requests = change(found).slice(0, requestsMax)
-      if (isSameJson(requests, found)) return found
+      if (hasSameJsonText(requests, found)) return found
       if (await register.write(names, { format: 1, requests }, host.environment)) return found
     }
     throw busyError()

@@ -31,7 +31,7 @@ import {
   type Roster,
   type RosterTwo
 } from '../formats/roster.ts'
-import { isSameJson } from '../../../dynamo/core/json-shapes.ts'
+import { hasSameJsonText } from '../../../dynamo/core/json-shapes.ts'
 import { isReadOnlySecret } from '../../../store/engine/input/read-only.ts'
 
 export const keysMax = 64
@@ -123,7 +123,7 @@ export function keyStateOf({ keys, lockout, retired }: KeyState): KeyState {
  */
 export function withKeyState(group: KnownGroup, state: KeyState): KnownGroup {
   const before = membershipOf(group)
-  if (isSameJson(keyStateOf(before), keyStateOf(state))) return group
+  if (hasSameJsonText(keyStateOf(before), keyStateOf(state))) return group
   const { lockout: _lockout, retired: _retired, ...rest } = before
   const link = { ...before.link, seen: [] }
   return { ...group, membership: { ...rest, ...keyStateOf(state), link } }

@@ -29,7 +29,7 @@ import {
 import { attemptsMax, busyError, isAppended, listingAt, replacingAll } from '../formats/register.ts'
 import { logOf, rosterRegisters } from './roster-log.ts'
 import { isBehind, repair } from './roster-sync.ts'
-import { isSameJson } from '../../../dynamo/core/json-shapes.ts'
+import { hasSameJsonText } from '../../../dynamo/core/json-shapes.ts'
 
 const forwardVisitEveryMs = 7 * 86_400_000
 const uploadMsMax = 60_000
@@ -71,7 +71,7 @@ export async function visitForwards(
     await updateGroup(host, group, latest =>
       withMembership(latest, {
         forwards: membershipOf(latest).forwards.map(each =>
-          isSameJson(each, forward) ? { ...each, visitedMs: nowMs } : each
+          hasSameJsonText(each, forward) ? { ...each, visitedMs: nowMs } : each
         )
       })
     )

@@ -53,7 +53,7 @@ import {
   type RosterTwo
 } from '../formats/roster.ts'
 import { draftOf, mergedPlan, type Draft } from './roster-plan.ts'
-import { isSameJson } from '../../../dynamo/core/json-shapes.ts'
+import { hasSameJsonText } from '../../../dynamo/core/json-shapes.ts'
 
 export interface RosterCheck {
   /** The group after the check. It has its newest link, unless this person was removed. */
@@ -299,7 +299,7 @@ function follow(
         ...(invitation && { isAwaited: isOpenIn(roster, invitation.id) })
       })
     const moved = withLinkState(movedTo(renewed, invite), { roster, signer })
-    const staysInSameRegister = roster.owner === signer && isSameJson(roster.relays, relays)
+    const staysInSameRegister = roster.owner === signer && hasSameJsonText(roster.relays, relays)
     if (staysInSameRegister) return moved
     const forward = { signer, relays, ...lastRosterFor(latest, roster) }
     return withMembership(moved, { forwards: [forward, ...forwards].slice(0, forwardsMax) })
@@ -325,7 +325,7 @@ async function markSeen(
   if (seen.every(name => link.seen.includes(name))) return
   const withSeen = (latest: KnownGroup): KnownGroup => {
     // A key that has arrived meanwhile may open the roster, which must then be read again.
-    const hasNewKey = !isSameJson(idsIn(membershipOf(latest)), idsIn(membershipOf(group)))
+    const hasNewKey = !hasSameJsonText(idsIn(membershipOf(latest)), idsIn(membershipOf(group)))
     return hasNewKey ? latest : withLinkState(latest, { ...learned, seen })
   }
   // On a full disk the group must still sync. The next check then fetches the roster again.
