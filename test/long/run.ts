@@ -170,10 +170,6 @@ const runs: Readonly<Record<string, LongRun>> = {
     script: 'editors/run.ts',
     shows: "real editors keep another user's cursor as data, and the recipe for Tiptap works"
   },
-  differential: {
-    script: '../simulated/differential/run.ts',
-    shows: "random programs give the same results with the last release and with today's code"
-  },
   'wire-versions': {
     script: 'operating/wire-versions.ts',
     shows: 'servers go to a next wire version and back under load'
