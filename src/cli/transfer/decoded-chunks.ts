@@ -3,6 +3,9 @@ import { badFile } from './faults.ts'
 
 export const lineBreaksIn = (text: string): number => text.match(/\r\n?|\n/g)?.length ?? 0
 
+/** Each encoding's byte order mark, in hex. */
+const byteOrderMarks = { 'utf-8': 'efbbbf', 'utf-16le': 'fffe', 'utf-16be': 'feff' }
+
 /**
  * Yields the text without its byte order mark, up to the first fault. Then it throws
  * `ERR_VALUE_MALFORMED` with the line of that fault.
@@ -35,8 +38,28 @@ export async function* decodedChunks(
       )
   }
 
-  for await (const chunk of chunks) yield* decode(chunk)
+  let isFirst = true
+  for await (const chunk of chunks) {
+    if (isFirst) mustFitByteOrderMark(chunk, decoder.encoding)
+    isFirst = false
+    yield* decode(chunk)
+  }
   yield* decode(undefined)
+}
+
+/**
+ * A `TextDecoder` reads another encoding's mark as text. Ada's script always says `--encoding
+ * windows-1252`, and Ben sends her a file in UTF-8: his "Müller" would be stored as "MÃ¼ller".
+ */
+function mustFitByteOrderMark(start: Uint8Array, encoding: string): void {
+  const hex = Buffer.from(start.subarray(0, 3)).toString('hex')
+  const [marked] = Object.entries(byteOrderMarks).find(([, mark]) => hex.startsWith(mark)) ?? []
+  if (marked === undefined || marked === encoding) return
+  throw badFile(
+    `the file is not text in ${encoding.toUpperCase()}, since it has the byte order mark of ` +
+      `${marked.toUpperCase()}; read it with --encoding ${marked}`,
+    1
+  )
 }
 
 /** `undefined` for `chunk` ends the file. The result is `undefined` for malformed bytes. */

@@ -88,6 +88,22 @@ test('a table that is not UTF-8 is refused, until --encoding names its encoding'
       expect(await imported(bytes, flags)).toMatch(/zero bytes.*--encoding/)
 })
 
+test('a byte order mark that contradicts --encoding is refused, and names the right one', async () => {
+  const { imported } = await firm()
+  // Below a title, a misread mark would spoil no column's name, and so go unnoticed.
+  const text = '\uFEFFJobs\nid,title\na,Müller\n'
+  for (const [bytes, wrong, right] of [
+    [Buffer.from(text), 'windows-1252', 'utf-8'],
+    [Buffer.from(text, 'utf16le'), 'utf-16be', 'utf-16le'],
+    [Buffer.from(text, 'utf16le').swap16(), 'utf-16', 'utf-16be']
+  ] as const) {
+    expect(await imported(bytes, `--encoding ${wrong}`)).toMatch(
+      new RegExp(`line 1: .*byte order mark.*--encoding ${right}\\.`)
+    )
+    expect(await imported(bytes, `--encoding ${right}`)).toMatchObject({ a: { title: 'Müller' } })
+  }
+})
+
 test('a cell gets the type of its field, and a doubt is settled by its column or a flag', async () => {
   const { imported } = await firm()
   const asTime = '--type madeMs=date --time-zone Europe/Berlin'
