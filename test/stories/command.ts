@@ -56,7 +56,7 @@ export const simulateStoriesCommand: Command = {
   ...simulateCommand,
   description: [
     ...simulateCommand.description,
-    `In a clone, "${storyCommand} [flags]" also plays the stories of test/stories/README.md. A switch chooses one. With --faults burst, the servers are overloaded. A member lies with --faults lies, or with some of: ${lieKinds.join(', ')}.`
+    `A switch chooses one of those stories, which test/stories/README.md explains. With --faults burst, the servers are overloaded. A member lies with --faults lies, or with some of: ${lieKinds.join(', ')}.`
   ],
   flags: { ...storySwitches, ...simulateCommand.flags },
   examples: [

@@ -16,7 +16,8 @@ export const simulateCommand: Command = {
   summary: 'Run whole clusters under virtual time and faults.',
   description: [
     'A seed decides everything: the cluster, its clients, and every fault of networks, disks, clocks and peers. It is checked all along that nothing acknowledged is lost and no conflict is invented, and at the end that all replicas are equal. The same seed gives the same run, event by event.',
-    'A seed that fails is shrunk to fewer calls, fewer peers and only the faults that it takes. It is printed with its replay command, and the exit code is 70.'
+    'A seed that fails is shrunk to fewer calls, fewer peers and only the faults that it takes. It is printed with its replay command, and the exit code is 70.',
+    'The stories of devices, groups, overloads and members that lie are no part of the package. In a clone of its repository, `npm run simulate` plays them too.'
   ],
   arguments: [],
   flags: seedFlags,
