@@ -8,8 +8,12 @@ import { cell, type Live } from '../../store/support/live.ts'
 import { following } from '../runtime/work.ts'
 import type { ServerProblem, SessionProblem } from './types.ts'
 
+/**
+ * `workProblems` are those of the device's own work, such as refused writes. `lostData` has the
+ * server's refusal for as long as it lasts. Dismissing hides that refusal, and a new one shows again.
+ */
 export function withServerProblem(
-  ofWork: Live<readonly SessionProblem[]>,
+  workProblems: Live<readonly SessionProblem[]>,
   lostData: Live<StoreError | undefined>,
   peer: Peer
 ): Live<readonly SessionProblem[]> {
@@ -23,9 +27,10 @@ export function withServerProblem(
     retry: () => peer.renewTicket().catch(() => undefined),
     discard: async () => dismissed.set(refusal)
   })
+  // A snapshot must be the same array until something changes, or React would render for ever.
   let last: { work: unknown; error: StoreError; all: readonly SessionProblem[] } | undefined
-  return following([ofWork, lostData, dismissed], () => {
-    const work = ofWork.snapshot()
+  return following([workProblems, lostData, dismissed], () => {
+    const work = workProblems.snapshot()
     const error = lostData.snapshot()
     if (error === undefined || error === dismissed.snapshot()) return work
     if (last?.work !== work || last.error !== error)

@@ -1,6 +1,9 @@
 /**
- * The parts of a device: bindings that take a user's work and keep it outside the outbox, such as
- * files. A sign-out asks them all, and a session shows them all.
+ * How an extension reports its unsent work. A peer knows only the writes in its own outbox. A *part*
+ * is an extension with a queue of its own, such as the uploads of files.
+ *
+ * Ada attaches a photo offline, and signs out. Her outbox is empty, but the photo exists only on her
+ * device. So a sign-out asks each part what it would lose, and a session shows the work of all parts.
  */
 import type { StoreError } from '../../dynamo/core/errors.ts'
 import type { Live } from '../support/live.ts'
@@ -31,13 +34,13 @@ export interface Problem {
   discard(): Promise<void>
 }
 
-/** What a part has that no server has. */
+/** The work of a part that has reached no server yet. */
 export interface PartWork {
-  /** Where the work is. */
+  /** How far the work has come on its way to a server. */
   readonly state: SyncState
-  /** The pieces of work that go on by themselves. */
+  /** The number of pieces that will be sent without the user's help. */
   readonly unsent: number
-  /** The pieces of work for which waiting does not help. */
+  /** The number of pieces for which waiting does not help. */
   readonly refused: number
   /** What the user can retry or discard. */
   readonly problems: readonly Problem[]
@@ -47,14 +50,14 @@ export interface PartWork {
 
 /** A part of a device. `openFiles`, `actionsOf` and `syncDoc` each add one. */
 export interface DevicePart {
-  /** One piece of its work, such as `'file'`. A sign-out then counts in `details.files`. */
+  /** The noun for one piece of its work, such as `'file'`. A sign-out then counts in `details.files`. */
   readonly kind: string
   /**
    * Names the store that keeps the work through reloads. Tabs whose parts have the same name count
    * it once. `undefined` if only this tab has the work.
    */
   readonly name?: string | undefined
-  /** What the part has now. */
+  /** The part's unsent work, as it changes. */
   readonly work: Live<PartWork>
   /**
    * Resolves when the work that the part has now is sent, refused or in the outbox, or when the

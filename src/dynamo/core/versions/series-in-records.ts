@@ -2,6 +2,10 @@
  * Deduplicates offline edits at their coordinator. A *series* is a device's successive edits of one
  * key, which its outbox coalesces into one put. The put carries a high-water mark of the series
  * (`series.ts`), so an earlier edit that arrives later is recognised as superseded.
+ *
+ * Ada edits a note three times offline, and her laptop is backed up after the second edit. Only the
+ * third is sent. Then Ben restores that backup, whose outbox sends the second edit. The record has
+ * the mark of the third, so the second does not come back as a sibling.
  */
 import { writerOf, type RequestId } from '../identifiers.ts'
 import type { Seen, Sibling, StoredRecord, SupersededWrite } from './record.ts'
@@ -10,6 +14,7 @@ import { isSeries } from './series.ts'
 
 /**
  * Adds a put's series markers to the writes that it supersedes, so that the record remembers them.
+ * A marker stands for writes that no coordinator has numbered, so it has no dot.
  */
 export function withSeries(seen: Seen, series: readonly RequestId[]): Seen {
   if (series.length === 0) return seen
@@ -32,7 +37,9 @@ export function afterSeries(
   [edit]: readonly RequestId[]
 ): Sibling | undefined {
   if (edit === undefined) return undefined
-  const reaches = ({ request }: SupersededWrite): boolean =>
+  // A marker is its series (`writerOf`) and then its sequence number, in hex of a fixed width. So
+  // the markers of one series compare as texts.
+  const coversEdit = ({ request }: SupersededWrite): boolean =>
     request >= edit && isSeries(request) && request.startsWith(writerOf(edit))
-  return siblings.find(({ superseded }) => superseded.some(reaches))
+  return siblings.find(({ superseded }) => superseded.some(coversEdit))
 }

@@ -79,6 +79,7 @@ export interface OwnMember {
   readonly weight: number
   readonly durable: boolean
   readonly zone: string | undefined
+  /** The weight and zone that still serve while copies move to the new ones. */
   readonly former?: Placement | undefined
   readonly replica: ReplicaId
 }
@@ -104,6 +105,7 @@ export interface MembershipDependencies {
   readonly detector: Pick<FailureDetector, 'connectedPeers' | 'ping'>
   readonly neighbourhood: Pick<Neighbourhood, 'neighbours'>
   readonly viewPolling: { takesTurn(neighbour: PeerId): boolean }
+  /** The machines that only a member runs. */
   readonly member:
     | {
         readonly departure: { heard(from: PeerId): void }
@@ -351,10 +353,10 @@ export class Membership extends Machine<MembershipDependencies> {
   }
 
   #onViewsEqual(from: PeerId): void {
-    // No member begins an exchange with a transient client. If its first reply was lost, the client
-    // would wait for ever.
-    const isMember = this.shared === this.#view
-    if (isMember && this.#view.get(from) === undefined) this.compare(from)
+    // A sender that is in no view is a transient client, with which no member begins an exchange. It
+    // gets the digest back, or it would wait for ever if the first one that it was sent was lost.
+    const isSelfMember = this.shared === this.#view
+    if (isSelfMember && this.#view.get(from) === undefined) this.compare(from)
     // An equal view has the record of a departure, so both peers now know of that departure.
     if (this.#own.status === 'left') this.dependencies.member?.departure.heard(from)
     else if (this.#view.get(from)?.status === 'left') this.#awaitingConfirmation.add(from)
@@ -452,7 +454,8 @@ export class Membership extends Machine<MembershipDependencies> {
 
   /**
    * Returns false for a record whose incarnation is so high that the member might never be able to
-   * publish a higher one. Such a record is ignored.
+   * publish a higher one. Such a record is ignored. Otherwise Eve could evict Ada for good, by an
+   * eviction with the highest number. The ceiling rises with the clock, so Ada can always pass it.
    */
   #isRefutable({ peerId, issuer, incarnation }: MemberRecord): boolean {
     if (incarnation >= forgedMin)
@@ -504,6 +507,9 @@ export class Membership extends Machine<MembershipDependencies> {
    * storage has forgotten. An evicted peer has missed writes to its partitions, so it joins again.
    * The new incarnation uses this run's sequence numbers. Others may get the record before it is
    * durable, and the next run must not publish a different one under the same version.
+   *
+   * Ben evicts Ada in her incarnation 3 while her laptop sleeps. She wakes, gets that record, and
+   * publishes incarnation 4, which replaces the eviction in every view.
    */
   #refute(record: MemberRecord): void {
     // If this peer has signed the record itself, its storage has forgotten a run.
@@ -540,6 +546,7 @@ export class Membership extends Machine<MembershipDependencies> {
         zone,
         replica,
         addresses: this.#addresses,
+        // The former placement is encoded as the last address, so it needs one's place.
         ...(former && { former, addresses: this.#addresses.slice(0, memberAddressesMax - 1) }),
         ending: isGone(status) ? nextDepartureNumber(this.#view.lastDepartureNumber) : 0
       },
