@@ -5,6 +5,7 @@ export const lineBreaksIn = (text: string): number => text.match(/\r\n?|\n/g)?.l
 
 /** Each encoding's byte order mark, in hex. */
 const byteOrderMarks = { 'utf-8': 'efbbbf', 'utf-16le': 'fffe', 'utf-16be': 'feff' }
+const markBytesMax = 3
 
 /**
  * Yields the text without its byte order mark, up to the first fault. Then it throws
@@ -38,10 +39,13 @@ export async function* decodedChunks(
       )
   }
 
-  let isFirst = true
+  let start = Buffer.alloc(0)
   for await (const chunk of chunks) {
-    if (isFirst) mustFitByteOrderMark(chunk, decoder.encoding)
-    isFirst = false
+    // A chunk may end inside the mark.
+    if (start.length < markBytesMax) {
+      start = Buffer.concat([start, chunk.subarray(0, markBytesMax)])
+      mustFitByteOrderMark(start, decoder.encoding)
+    }
     yield* decode(chunk)
   }
   yield* decode(undefined)
@@ -51,8 +55,8 @@ export async function* decodedChunks(
  * A `TextDecoder` reads another encoding's mark as text. Ada's script always says `--encoding
  * windows-1252`, and Ben sends her a file in UTF-8: his "Müller" would be stored as "MÃ¼ller".
  */
-function mustFitByteOrderMark(start: Uint8Array, encoding: string): void {
-  const hex = Buffer.from(start.subarray(0, 3)).toString('hex')
+function mustFitByteOrderMark(start: Buffer, encoding: string): void {
+  const hex = start.toString('hex')
   const [marked] = Object.entries(byteOrderMarks).find(([, mark]) => hex.startsWith(mark)) ?? []
   if (marked === undefined || marked === encoding) return
   throw badFile(
