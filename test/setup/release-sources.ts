@@ -26,11 +26,6 @@ export function requireHistory(): void {
 const git = (...words: readonly string[]): Buffer =>
   execFileSync('git', words, { cwd: projectFolder, maxBuffer: 2 ** 26 })
 
-export function textOfRelease(commit: string, file: string): string {
-  requireHistory()
-  return git('show', `${commit}:${file}`).toString()
-}
-
 /** The folder `src` of a commit. It lies inside the project, so that it finds the packages. */
 export function sourcesOfRelease(commit: string): string {
   requireHistory()

@@ -2,25 +2,26 @@
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { derive } from '../../../src/entry/derive.ts'
-import { authorityOf, issueTicket, text } from '../../../src/entry/nodejs.ts'
+import { authorityOf, issueTicket, text, type Peer } from '../../../src/entry/nodejs.ts'
 import { addressOf, startPeer, temporaryFolder } from '../../setup/peers.ts'
 import { Release } from '../../setup/releases/fixtures.ts'
 
-test('the unsent write of a client of 0.1.0, which it stored as a hint, arrives', async () => {
+/** Starts the server of a fixture of 0.1.0, and then its client, which has a write that is unsent. */
+async function serverAfterDelivery(fixture: string): Promise<Peer> {
   const release = new Release('817c4ac')
-  const { key } = release.json<{ readonly key: string }>('client.json')
-  const folder = release.unpack('client.tar.gz', await temporaryFolder())
+  const { key } = release.json<{ readonly key: string }>(`${fixture}.json`)
+  const folder = release.unpack(`${fixture}.tar.gz`, await temporaryFolder())
   const [cluster, authority] = ['test', authorityOf(key)]
   const server = await startPeer({
     authority,
     storage: join(folder, 'server'),
     ticket: ({ peerId }) => issueTicket(key, { cluster, peerId, role: 'operator' })
   })
-  expect((await server.get('cart/sent')).texts).toEqual(['bread'])
-  expect((await server.get('cart/unsent')).texts).toEqual([])
+  expect(await server.get('cart/sent')).toMatchObject({ texts: ['bread'] })
+  expect(await server.get('cart/unsent')).toMatchObject({ texts: [] })
 
-  const grants = [{ prefix: 'cart', read: true, write: true }]
-  await startPeer({
+  const grants = [{ prefix: [] as const, read: true, write: true }]
+  const client = await startPeer({
     authority,
     storage: join(folder, 'client'),
     listen: [],
@@ -28,6 +29,18 @@ test('the unsent write of a client of 0.1.0, which it stored as a hint, arrives'
     ticket: ({ peerId }) => issueTicket(key, { cluster, peerId, role: 'client', grants })
   })
   await expect.poll(async () => (await server.get('cart/unsent')).texts).toEqual(['milk'])
+  await client.sent()
+  return server
+}
+
+test('the unsent write of a client of 0.1.0, which it stored as a hint, arrives', async () => {
+  const server = await serverAfterDelivery('client')
+  expect((await server.get('cart/unsent')).texts).toEqual(['milk'])
+})
+
+test("a visitor's heartbeat, which 0.1.0 stored as a hint too, is not sent", async () => {
+  const server = await serverAfterDelivery('heartbeat')
+  expect((await server.get(':presence:kitchen')).texts).toEqual([])
 })
 
 test('derived rows of 0.6.0, which have no reverse index, are kept and move on', async () => {

@@ -5,6 +5,7 @@
 import { describe, expect, expectTypeOf, test } from 'vitest'
 import { teamsMaxOf } from '../../../../src/app/members/grants.ts'
 import { outcomeOf, type Change, type TeamState } from '../../../../src/app/members/team-state.ts'
+import { hashOf } from '../../../../src/app/model/ids.ts'
 import { checkedRules } from '../../../../src/app/model/rules.ts'
 import { logOf } from '../../../../src/dynamo/core/document-log.ts'
 import { grantsKey } from '../../../../src/dynamo/core/members/grants.ts'
@@ -194,5 +195,13 @@ describe('a team state', () => {
     ] as const
     const back = changed(changed(changed(founded, add), remove, 'removal'), add)
     expect(changed(back, remove, 'removal').members).toEqual(back.members)
+  })
+
+  test('keeps a user out by a ban as 0.5.0 stored it, which has no refusal', () => {
+    const invited = changed(founded, { type: 'invite', id: 'link', role: 'member', expiresAt: 2 })
+    const version = invited.version + 1
+    const stored: TeamState = { ...invited, version, barred: [[hashOf('ben'), version]] }
+    expect(after(stored, { type: 'join', id: 'link', user: 'ben' }).refusal).toBe('no invitation')
+    expect(after(stored, { type: 'join', id: 'link', user: 'cyd' }).refusal).toBeUndefined()
   })
 })
