@@ -34,12 +34,13 @@ test('a collection goes from an app to a ring, with all that its lists hold', as
 
   for (const flags of [withModel, []]) {
     const file = join(to.folder, `${flags.length}.jsonl`)
+    const importing = ['import', file, '--any-team', ...withModel]
     await from.ok('export', file, '--collection', 'expenses', ...flags)
     expect(await readFile(file, 'utf8')).toMatch(/^\{"list":"expenses","id":"paint","value":\{/)
-    expect(await to.servers[0]?.ok('import', file, '--dry-run', ...withModel)).toMatchObject(
+    expect(await to.servers[0]?.ok(...importing, '--dry-run')).toMatchObject(
       flags.length > 0 ? { added: 7 } : { unchanged: 7 }
     )
-    if (flags.length > 0) await to.ok('import', file, ...withModel)
+    if (flags.length > 0) await to.ok(...importing)
   }
   const exported = async ({ run }: Pick<typeof to, 'run'>): Promise<string> =>
     (await run(['export', '--collection', 'expenses'])).text
@@ -119,7 +120,7 @@ test('an import takes the forms in which people save JSON', async () => {
     mongoexport,
     gzip: gzipSync(forms.lines)
   })) {
-    const words = ['import', '-', '--list', `expenses:${name}`, ...withModel]
+    const words = ['import', '-', '--list', `expenses:${name}`, '--any-team', ...withModel]
     expect((await run(words, { stdin })).text).toBe('2 added, 0 changed, 0 unchanged\n')
     expect((await run(words, { stdin })).text).toBe('0 added, 0 changed, 2 unchanged\n')
     expect(await contentsOf(expensesOf(peer).in(name))).toMatchObject({
@@ -133,7 +134,7 @@ test('JSON in UTF-16 is refused, until --encoding names it', async () => {
   const { run } = await book()
   for (const [index, mark] of ['\uFEFF', ''].entries()) {
     const stdin = Buffer.from(mark + lines.join('\r\n'), 'utf16le')
-    const words = ['import', '-', '--list', `expenses:${index}`, ...withModel]
+    const words = ['import', '-', '--list', `expenses:${index}`, '--any-team', ...withModel]
     expect((await run(words, { stdin })).stderr).toMatch(/line 1: .*UTF-8.*--encoding/)
     expect((await run([...words, '--encoding', 'utf-16le'], { stdin })).text).toBe(
       '2 added, 0 changed, 0 unchanged\n'
