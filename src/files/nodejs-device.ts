@@ -82,7 +82,7 @@ async function* chunksOf(
   for (let start = 0; start < blob.size; start += chunkBytes) {
     yield (
       whole?.subarray(start, start + chunkBytes) ??
-        new Uint8Array(await blob.slice(start, start + chunkBytes).arrayBuffer())
+      new Uint8Array(await blob.slice(start, start + chunkBytes).arrayBuffer())
     )
     onProgress?.(Math.min(start + chunkBytes, blob.size))
   }

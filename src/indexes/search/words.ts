@@ -60,23 +60,21 @@ const keyLengthMax = { word: 40, run: 8 } as const
 
 /** Removes the differences that a search ignores: case, accents, width, and the kind of kana. */
 function fold(text: string): string {
-  return (
-    text
-      .replace(apostrophes, "'")
-      .replace(fractions, ' $&')
-      .replace(zeroWidthBreaks, ' ')
-      .replace(arabicDigits, digit => String(digit.charCodeAt(0) % 16))
-      .normalize('NFKD')
-      .replace(accents, '')
-      .replace(invisibles, '')
-      // The way through upper case turns ẞ and ß into ss, and the dotless ı into i.
-      .toLowerCase()
-      .toUpperCase()
-      .toLowerCase()
-      .replace(specialLetters, letter => plainLetters[letter] ?? letter)
-      .replace(katakana, kana => String.fromCharCode(kana.charCodeAt(0) - katakanaOffset))
-      .normalize('NFC')
-  )
+  return text
+    .replace(apostrophes, "'")
+    .replace(fractions, ' $&')
+    .replace(zeroWidthBreaks, ' ')
+    .replace(arabicDigits, digit => String(digit.charCodeAt(0) % 16))
+    .normalize('NFKD')
+    .replace(accents, '')
+    .replace(invisibles, '')
+    // The way through upper case turns ẞ and ß into ss, and the dotless ı into i.
+    .toLowerCase()
+    .toUpperCase()
+    .toLowerCase()
+    .replace(specialLetters, letter => plainLetters[letter] ?? letter)
+    .replace(katakana, kana => String.fromCharCode(kana.charCodeAt(0) - katakanaOffset))
+    .normalize('NFC')
 }
 
 /** Splits at spaces and punctuation, and around each run of a script without spaces. */
