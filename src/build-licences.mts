@@ -19,7 +19,7 @@ export function licencesOfModules(moduleIds: Iterable<string>): string {
 }
 
 /** One text for the packages in these folders. Throws if the licence of one is not known. */
-export function licencesOf(folders: readonly string[]): string {
+function licencesOf(folders: readonly string[]): string {
   const sections = [...new Set([...new Set(folders)].map(sectionOf))].sort()
   const needsApache = sections.some(section => section.includes('at the end of this file'))
   return [

@@ -8,16 +8,11 @@ import { readText } from '../setup/project.ts'
 const manual = readText('docs/reference/dependencies.md')
 const apacheTerms = 'TERMS AND CONDITIONS FOR USE, REPRODUCTION, AND DISTRIBUTION'
 
-test.each([
-  ['webrtc', apacheTerms],
-  ['classic-level', 'Permission is hereby granted']
-])('the copy of %s has its licence, and the manual has its version', (folder, terms) => {
-  const { name, version } = JSON.parse(readText(`dist/carried/${folder}/package.json`)) as Record<
-    'name' | 'version',
-    string
-  >
-  expect(readText(`dist/carried/${folder}/LICENSE`)).toContain(terms)
-  expect(manual).toContain(`| \`${name}\` | ${version} |`)
+test('the copy of classic-level has its licence, and the manual has its version', () => {
+  const folder = 'dist/carried/classic-level'
+  const { version } = JSON.parse(readText(`${folder}/package.json`)) as { version: string }
+  expect(readText(`${folder}/LICENSE`)).toContain('Permission is hereby granted')
+  expect(manual).toContain(`\`classic-level\` ${version} `)
 })
 
 test('the manual has the versions of LevelDB and Snappy, whose licences are beside their sources', () => {

@@ -95,14 +95,12 @@ describe('the tarball', () => {
     ).toEqual([])
   })
 
-  test.each(['@libp2p/webrtc', 'classic-level'])(
+  test.each(['classic-level'])(
     'names what its copy of %s imports, in a range that the library allows',
     library => {
       const code = project.packed
         .filter(
-          path =>
-            path.startsWith(`dist/carried/${basename(library)}/`) &&
-            /(?<!react-native)\.js$/.test(path)
+          path => path.startsWith(`dist/carried/${basename(library)}/`) && path.endsWith('.js')
         )
         .map(path => readFileSync(join(project.folder, 'node_modules/dynamesh', path), 'utf8'))
       const imports = code.flatMap(text =>

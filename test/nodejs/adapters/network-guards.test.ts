@@ -9,7 +9,7 @@ import { testNetwork } from '../../setup/network-peers.ts'
 import { until } from '../../setup/until.ts'
 
 interface Asked {
-  incomingConnection(name: string, host: string, port: number, signal: AbortSignal): Promise<void>
+  incomingConnection(...request: unknown[]): Promise<void>
 }
 
 test('a peer can be joined over WebRTC', async () => {
@@ -65,11 +65,11 @@ test('WebRTC connection requests start a bounded number of handshakes, and finis
   const asked = transport.createListener({} as never) as unknown as Asked
   const { signal } = new AbortController()
   const asking = Array.from({ length: 1000 }, (_, port) =>
-    asked.incomingConnection('name', '192.0.2.1', port, signal)
+    asked.incomingConnection(4301, 'server', 'client', undefined, '192.0.2.1', port, signal)
   )
   expect(made).toHaveLength(webRtcHandshakesMax)
   for (const end of made) end()
   await Promise.all(asking)
-  void asked.incomingConnection('name', '192.0.2.1', 1, signal)
+  void asked.incomingConnection(4301, 'server', 'client', undefined, '192.0.2.1', 1, signal)
   expect(made).toHaveLength(webRtcHandshakesMax + 1)
 })

@@ -86,7 +86,7 @@ describe('the muxer', () => {
     }
   })
 
-  test('refills the window of a stream once a quarter of it is used', () => {
+  test('refills the window of a stream in large steps', () => {
     const connection = muxed(patchedYamux)
     const data = (flag: number, bytes: number): Uint8Array => {
       const frame = new Uint8Array(12 + bytes)

@@ -4,7 +4,7 @@
  * which limits it while it is *pending*, that is, until its peer is admitted.
  */
 import { createSocket } from 'node:dgram'
-import { once, type EventEmitter } from 'node:events'
+import { once } from 'node:events'
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http'
 import type { ListenOptions, Server, Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
@@ -20,7 +20,6 @@ import { hostText } from '../../net/ip-addresses.ts'
 import type { PendingConnection } from './pending-connections.ts'
 import type { Entrance, TransportFactory } from '../transport-set.ts'
 import { Tunnels } from './tunnels.nodejs.ts'
-import { endedBy } from '../patches/web-sockets.ts'
 
 /** The part of libp2p's listeners that accepts sockets. */
 interface SocketListener {
@@ -37,17 +36,6 @@ interface WebSocketListener extends SocketListener {
 /** The part of the package `ws` by which libp2p listens. */
 interface WebSocketServer {
   readonly options: unknown
-  handleUpgrade(
-    request: IncomingMessage,
-    socket: Duplex,
-    head: Buffer,
-    done: (socket: OpenWebSocket, request: IncomingMessage) => void
-  ): void
-}
-
-interface OpenWebSocket extends EventEmitter {
-  close(code?: number, reason?: string): void
-  terminate(): void
 }
 
 /** Reports each socket to the entrance before it is read. */
@@ -60,8 +48,8 @@ export function guardedTcp(factory: TransportFactory, entrance: Entrance): Trans
 }
 
 /**
- * Reports each WebSocket to the entrance, since libp2p never closes a silent one, and guards the
- * HTTP requests. `onListening` gets the object that accepts sockets from another HTTP server.
+ * Reports each WebSocket to the entrance, which closes a silent one, and guards the HTTP
+ * requests. `onListening` gets the object that accepts sockets from another HTTP server.
  */
 export function guardedWebSockets(
   factory: TransportFactory,
@@ -92,7 +80,7 @@ export function guardedWebSockets(
       requiredMemberParts.webSocketServer,
       listener.wsServer
     )
-    guardMessages(wsServer)
+    limitMessages(wsServer)
     guardHttpRequests(listener, entrance)
     guardUpgrades(listener, entrance, (request, socket, head) => {
       if (listReaders.has(socket)) return socket.destroy().destroyed
@@ -185,24 +173,12 @@ const peerListHeaders = {
   'access-control-allow-origin': '*'
 }
 
-/**
- * Closes a WebSocket that violates the protocol. libp2p leaves its errors unhandled, which ends the
- * process, and accepts messages of 100 MiB.
- */
-function guardMessages(wsServer: WebSocketServer): void {
+/** libp2p accepts messages of 100 MiB. */
+function limitMessages(wsServer: WebSocketServer): void {
   requiredPart<{ maxPayload: number }>(
     requiredMemberParts.webSocketOptions,
     wsServer.options
   ).maxPayload = webSocketBytesMax
-  const handleUpgrade = wsServer.handleUpgrade.bind(wsServer)
-  wsServer.handleUpgrade = (request, socket, head, done) =>
-    handleUpgrade(request, socket, head, (opened, request) => {
-      opened.on('error', () => opened.terminate())
-      done(
-        endedBy(opened, () => opened.terminate()),
-        request
-      )
-    })
 }
 
 /** Gives a plain HTTP request a single response, which is the list of peers or a refusal. */
@@ -244,8 +220,19 @@ function guardUpgrades(
 /** The part of libp2p's listener for WebRTC that takes a request to connect. */
 interface WebRtcListener {
   readonly connections: ReadonlyMap<string, WebRtcConnection>
-  incomingConnection(name: string, host: string, port: number, signal: AbortSignal): Promise<void>
+  incomingConnection(...request: WebRtcRequest): Promise<void>
 }
+
+/** A STUN request. A *ufrag* is the user name by which ICE knows one end of a connection. */
+type WebRtcRequest = [
+  ownPort: number,
+  serverUfrag: string,
+  clientUfrag: string,
+  clientPassword: string | undefined,
+  host: string,
+  port: number,
+  signal: AbortSignal
+]
 
 interface WebRtcConnection extends EventTarget {
   readonly connectionState: string
@@ -282,15 +269,17 @@ export function guardedWebRtc(factory: TransportFactory, entrance: Entrance): Tr
     const listener = requiredPart<WebRtcListener>(requiredMemberParts.webRtcListener, created)
     const incoming = listener.incomingConnection.bind(listener)
     let handshakesInProgress = 0
-    listener.incomingConnection = async (name, host, port, signal) => {
-      const key = `${host}:${port}:${name}`
+    listener.incomingConnection = async (...request) => {
+      const [ownPort, serverUfrag, clientUfrag, password, host, port, signal] = request
+      const key = `${host}:${port}:${serverUfrag}:${clientUfrag}`
       const isKnown = listener.connections.has(key)
       if (isKnown || handshakesInProgress >= webRtcHandshakesMax) return
       handshakesInProgress += 1
       const timeout = new AbortController()
       const timer = setTimeout(() => timeout.abort(), webRtcHandshakeMs)
       try {
-        await incoming(name, host, port, AbortSignal.any([signal, timeout.signal]))
+        const ended = AbortSignal.any([signal, timeout.signal])
+        await incoming(ownPort, serverUfrag, clientUfrag, password, host, port, ended)
       } finally {
         clearTimeout(timer)
         handshakesInProgress -= 1
@@ -317,10 +306,7 @@ function trackPendingWebRtc(
   })
 }
 
-/**
- * Throws if a UDP port cannot be bound. libp2p would not say why, and would remember the failure,
- * so that it could neither stop nor try again.
- */
+/** Throws if a UDP port cannot be bound. libp2p would not say why. */
 async function mustBeFree(host: string, port: number): Promise<void> {
   const socket = createSocket(host.includes(':') ? 'udp6' : 'udp4')
   try {

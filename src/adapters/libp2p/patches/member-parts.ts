@@ -57,7 +57,7 @@ export const requiredMemberParts = {
   webSocketServer: {
     package: 'ws',
     file: 'lib/websocket-server.js',
-    members: ['options', 'handleUpgrade'],
+    members: ['options'],
     purpose: 'to limit the size of messages'
   },
   webSocketOptions: {
@@ -86,12 +86,6 @@ export const optionalMemberParts = {
     file: 'dist/src/rtcpeerconnection-to-conn.js',
     members: ['peerConnection'],
     purpose: 'to tell that a TURN server is in use'
-  },
-  webRtcTransport: {
-    package: '@libp2p/webrtc',
-    file: 'dist/src/private-to-private/transport.js',
-    members: ['_closeOnShutdown'],
-    purpose: 'to free closed connections'
   },
   webRtcMuxer: {
     package: '@libp2p/webrtc',

@@ -1,13 +1,10 @@
 /**
- * libp2p's yamux with four fixes.
+ * libp2p's yamux with three fixes.
  *
  * After the other end disconnects, buffered bytes may still be read. Yamux answers them (pings,
  * windows, resets), and the failed writes throw: that discards what is unread, or ends a Node.js
  * process from a microtask. Here such writes are dropped: they would have been lost anyway, and the
  * close event follows.
- *
- * Yamux answers each data frame with a window update. Here updates are batched until they add up to
- * a quarter of the window; the sender can use the rest meanwhile.
  *
  * Yamux answers every ping and opens every stream, which costs more than sending them: 240 kB of
  * such frames kept a peer busy for 1.5 s. So only a few frames are accepted before admission.
@@ -47,11 +44,7 @@ export function patchedYamux(init: YamuxMuxerInit = {}): () => StreamMuxerFactor
     return {
       protocol: factory.protocol,
       createStreamMuxer: connection =>
-        withFrameLimit(
-          factory.createStreamMuxer(
-            withFewerUpdates(withBoundedAnswers(withoutLateWrites(connection)))
-          )
-        )
+        withFrameLimit(factory.createStreamMuxer(withBoundedAnswers(withoutLateWrites(connection))))
     }
   }
 }
@@ -69,37 +62,8 @@ export function checkYamux({ logger }: { readonly logger: ComponentLogger }): ob
   return {}
 }
 
-/** Window updates are sent in steps of this size, which is a quarter of the smallest window. */
-const updateBytes = 64 * 1024
+/** A yamux header has a version, a type, 2 bytes of flags, 4 of stream id and 4 of length. */
 const headerBytes = 12
-/**
- * A yamux header has a version, a type, 2 bytes of flags, 4 of stream id and 4 of length. This is
- * the type of a window update.
- */
-const windowUpdate = 1
-
-/** Patches the connection so that it batches the window updates of each stream, and returns it. */
-function withFewerUpdates(connection: MessageStream): MessageStream {
-  const unsentBytesByStream = new Map<number, number>()
-  const send = connection.send.bind(connection)
-  connection.send = data => {
-    if (!(data instanceof Uint8Array) || data.length !== headerBytes || data[1] !== windowUpdate)
-      return send(data)
-    const header = new DataView(data.buffer, data.byteOffset, headerBytes)
-    const stream = header.getUint32(4)
-    const bytes = header.getUint32(8) + (unsentBytesByStream.get(stream) ?? 0)
-    const hasFlag = header.getUint16(2) !== 0
-    if (!hasFlag && bytes < updateBytes) {
-      unsentBytesByStream.set(stream, bytes)
-      return true
-    }
-    // An update with a flag also opens, ends or resets the stream.
-    unsentBytesByStream.delete(stream)
-    header.setUint32(8, bytes)
-    return send(data)
-  }
-  return connection
-}
 
 /**
  * Patches the connection so that it aborts when too many pings, openings and resets wait for the

@@ -42,7 +42,7 @@ export const requiredParts = {
     package: '@libp2p/websockets',
     file: 'dist/src/index.js',
     members: ['_connect'],
-    purpose: 'to close the sockets that it gives up'
+    purpose: 'to open a socket at a path'
   }
 } as const satisfies Record<string, Part>
 
@@ -95,7 +95,7 @@ export const optionalParts = {
  * Noise has one error name for all failed handshakes. Only this text says that another peer
  * answered than the address names.
  */
-export const otherPeerWords = 'does not match expected remote identity'
+export const otherPeerWords = 'does not match expected remote peer id'
 
 /** `owner` with the type of its private members. Throws `ERR_CONFIG` if one of them is missing. */
 export function requiredPart<Members>(part: Part, owner: unknown): Members {

@@ -1,21 +1,14 @@
 /**
- * libp2p's WebRTC transport with two fixes.
- *
- * It keeps each connection for its shutdown, until an event `close` that `RTCPeerConnection` does
- * not have. Chromium allows a page 500 connections, closed or not. Here none is kept: the host
- * closes the open ones when it stops.
+ * libp2p's WebRTC transport, patched for the diallers of dynamesh 0.10.
  *
  * Both ends close the channel `init`, which only serves the handshake. If the dialled end is first,
- * the dialler waits for it to open until its timeout. Here the dialled end leaves it to the dialler.
+ * such a dialler waits for it to open until its timeout. Here the dialled end leaves it to the
+ * dialler.
  */
 import type { StreamMuxerFactory, Upgrader } from '@libp2p/interface'
 import type { TransportFactory } from '../transport-set.ts'
 import { optionalMemberParts } from './member-parts.ts'
 import { optionalPart } from './private-parts.ts'
-
-interface ConnectionKeeper {
-  _closeOnShutdown: () => void
-}
 
 interface ChannelHandler {
   onDataChannel: (channel: RTCDataChannel, earlyMessages?: unknown) => void
@@ -33,10 +26,7 @@ export function patchedWebRtc(create: TransportFactory): TransportFactory {
     const patchedComponents = Object.create(components, {
       upgrader: { value: upgrader }
     }) as typeof components
-    const transport = create(patchedComponents)
-    const keeper = optionalPart<ConnectionKeeper>(optionalMemberParts.webRtcTransport, transport)
-    if (keeper !== undefined) keeper._closeOnShutdown = () => {}
-    return transport
+    return create(patchedComponents)
   }
 }
 

@@ -1,11 +1,8 @@
 /**
- * libp2p's WebSockets, patched to close reliably.
+ * libp2p's WebSockets, which here open their sockets at a path, or take one that was opened early.
  *
- * libp2p aborts a connection with the close code 1006, which no WebSocket accepts: the call fails,
- * and the socket stays open for as long as the other end likes (js-libp2p pull request 3625). It
- * also leaks a socket whose dial is aborted before it opens. Chromium opens one at a time to a
- * host, so one that gets no answer would hold up all others for minutes; under Node.js it keeps the
- * process alive.
+ * A socket whose dial is aborted is closed at once. Chromium opens one at a time to a host, so one
+ * that gets no answer would hold up all others for minutes; under Node.js it keeps the process alive.
  */
 import type { Transport } from '@libp2p/interface'
 import { webSockets } from '@libp2p/websockets'
@@ -15,17 +12,10 @@ import type { EarlyDial } from '../early-dial.ts'
 import { requiredPart, requiredParts } from './private-parts.ts'
 import type { TransportFactory } from '../transport-set.ts'
 
-/** The part of a WebSocket that is patched here. */
-interface Closing {
-  close(code?: number, reason?: string): void
-}
-
 /** The part of libp2p's transport that opens a socket. */
 interface Connecting extends Transport {
-  _connect(address: Multiaddr, options?: { readonly signal?: AbortSignal }): Promise<Closing>
+  _connect(address: Multiaddr, options?: { readonly signal?: AbortSignal }): Promise<WebSocket>
 }
-
-const abnormalCloseCode = 1006
 
 /**
  * `paths` has the path of each origin that was joined by its URL. A multiaddr with a path would not
@@ -35,7 +25,9 @@ export function patchedWebSockets(
   paths: ReadonlyMap<string, string> = new Map(),
   early?: EarlyDial
 ): TransportFactory {
-  const create = webSockets()
+  // The entrance times handshakes. libp2p's timer would also end a socket that is tunnelled to
+  // another server, since libp2p never sees its upgrade.
+  const create = webSockets({ inboundHandshakeTimeout: 0 })
   return components => {
     const transport = requiredPart<Connecting>(requiredParts.webSocketTransport, create(components))
     transport._connect = async (address, options) => {
@@ -45,16 +37,10 @@ export function patchedWebSockets(
       // A balancer picks any server, which passes the socket on to the one that is named.
       const query = peer === undefined ? '' : `?to=${peer}`
       const atRoot = (): Promise<WebSocket> => openSocket(origin, options?.signal, early)
-      let opening: Promise<WebSocket>
-      if (path === undefined) opening = atRoot()
-      else {
-        // A proxy may also serve the list of peers below a path, and WebSockets at its root.
-        const fallback = path === '/' ? undefined : atRoot
-        opening = openSocket(origin + path + query, options?.signal).catch(fallback)
-      }
-      const socket = await opening
-      const close = socket.close.bind(socket)
-      return endedBy(socket, () => close())
+      if (path === undefined) return atRoot()
+      // A proxy may also serve the list of peers below a path, and WebSockets at its root.
+      const fallback = path === '/' ? undefined : atRoot
+      return openSocket(origin + path + query, options?.signal).catch(fallback)
     }
     return transport
   }
@@ -81,11 +67,4 @@ function openSocket(
     socket.removeEventListener('error', giveUp)
     signal?.removeEventListener('abort', giveUp)
   })
-}
-
-/** Patches the socket so that `end` is called when libp2p aborts it, and returns it. */
-export function endedBy<Socket extends Closing>(socket: Socket, end: () => void): Socket {
-  const close = socket.close.bind(socket)
-  socket.close = (code, reason) => (code === abnormalCloseCode ? end() : close(code, reason))
-  return socket
 }
